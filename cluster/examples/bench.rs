@@ -14,8 +14,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use mpss_cluster::{Member, Replica, ReplicaOptions, Role};
-use mpss_domain::{Command, ProvinceId, Verb};
-use mpss_runtime::Seams;
+use mpss_domain::{Command, CommandEnvelope, ProvinceId};
+use mpss_runtime::Env;
 use mpss_runtime::real::{FileDisk, OsRandom, TcpTransport, TokioClock, TokioSpawner};
 
 #[tokio::main]
@@ -27,24 +27,24 @@ async fn main() {
 
     let dir = tempfile::tempdir_in(std::env::var("BENCH_DIR").unwrap_or_else(|_| ".".to_owned())).unwrap();
     let mut transports = Vec::new();
-    let mut founders = BTreeMap::new();
+    let mut initial_members = BTreeMap::new();
     for node in 1..=replicas {
         let transport = TcpTransport::bind("127.0.0.1:0").await.unwrap();
         let raft_address = transport.local_addr().to_string();
-        founders.insert(node, Member { raft_address, http_url: String::new() });
+        initial_members.insert(node, Member { raft_address, http_url: String::new() });
         transports.push((node, transport));
     }
     let mut group = Vec::new();
     for (node, transport) in transports {
-        let seams = Seams {
+        let env = Env {
             clock: Arc::new(TokioClock::new()),
             random: Arc::new(OsRandom),
             spawner: Arc::new(TokioSpawner::new()),
             disk: Arc::new(FileDisk::open(dir.path().join(node.to_string())).unwrap()),
             transport: Arc::new(transport),
         };
-        let options = ReplicaOptions::new(node, ProvinceId::NATIONAL, founders.clone());
-        group.push(Replica::start(options, seams, Arc::new(|reason| panic!("{reason}"))).await.unwrap());
+        let options = ReplicaOptions::new(node, ProvinceId::NATIONAL, initial_members.clone());
+        group.push(Replica::start(options, env, Arc::new(|reason| panic!("{reason}"))).await.unwrap());
     }
     let leader = loop {
         if let Some(leader) = group.iter().find(|replica| replica.watch().borrow().role == Role::Leader)
@@ -97,6 +97,6 @@ async fn main() {
     }
 }
 
-fn command() -> Command {
-    Command::internal(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: Vec::new() }))
+fn command() -> CommandEnvelope {
+    CommandEnvelope::internal(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: Vec::new() }))
 }

@@ -5,7 +5,7 @@ use bincode::config::{Configuration, LittleEndian, Varint};
 use bytes::Bytes;
 use mpss_domain::base::encoding::decode_prefix;
 pub(crate) use mpss_domain::base::encoding::encode_onto;
-use mpss_domain::{Batch, Command, LogTime};
+use mpss_domain::{Batch, CommandEnvelope, LogTime};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -80,14 +80,14 @@ pub(crate) fn decode_stream<T: DeserializeOwned>(reader: &mut impl std::io::Read
 }
 
 /// Encodes a command for inclusion in a batch.
-pub(crate) fn encode_command(command: &Command) -> Vec<u8> {
+pub(crate) fn encode_command(command: &CommandEnvelope) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(128);
     encode_onto(command, &mut bytes);
     bytes
 }
 
 /// Decodes a command received from another replica.
-pub(crate) fn decode_command(bytes: &[u8]) -> Result<Command, CodecError> {
+pub(crate) fn decode_command(bytes: &[u8]) -> Result<CommandEnvelope, CodecError> {
     decode_body(bytes)
 }
 
@@ -115,7 +115,7 @@ pub fn decode_batch(bytes: &[u8]) -> Result<Batch, CodecError> {
 
 #[cfg(test)]
 mod tests {
-    use mpss_domain::Verb;
+    use mpss_domain::Command;
     use mpss_domain::command;
 
     use super::*;
@@ -123,9 +123,9 @@ mod tests {
     #[test]
     fn joined_commands_equal_encoded_batch() {
         let commands = vec![
-            Command::internal(Verb::Tick),
-            Command::internal(Verb::CompareDigest(command::CompareDigest { index: 300, digest: 7 << 90 })),
-            Command::internal(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: Vec::new() })),
+            CommandEnvelope::internal(Command::Tick),
+            CommandEnvelope::internal(Command::CompareDigest(command::CompareDigest { index: 300, digest: 7 << 90 })),
+            CommandEnvelope::internal(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: Vec::new() })),
         ];
         let at = LogTime(1_795_437_296_789);
         let encoded: Vec<_> = commands.iter().map(encode_command).collect();
@@ -155,7 +155,7 @@ mod tests {
         let mut bytes = vec![FORMAT_VERSION];
         encode_onto(&u64::MAX, &mut bytes);
         assert!(decode::<Vec<u8>>(&bytes).is_err());
-        assert!(decode::<Vec<Command>>(&bytes).is_err());
+        assert!(decode::<Vec<CommandEnvelope>>(&bytes).is_err());
         assert!(decode::<String>(&bytes).is_err());
     }
 }

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_domain::cold::{ColdJournal, NotOnDisk, Proof, Recall};
-use mpss_domain::{Command, State, Verb};
+use mpss_domain::{Command, CommandEnvelope, State};
 use mpss_runtime::Clock;
 
 use crate::codec;
 use crate::errors::{ProposeError, ReadError};
-use crate::history::History;
+use crate::journal::JournalStore;
 use crate::pending_reply::ReplyFuture;
 use crate::proposer::Queue;
 use crate::raft_runtime::NodeScope;
@@ -18,7 +18,7 @@ use crate::raft_runtime::NodeScope;
 /// Reader of a replica's cold rows.
 #[derive(Clone)]
 pub(crate) struct ColdReader {
-    pub(crate) history: History,
+    pub(crate) journal_store: JournalStore,
     pub(crate) scope: Arc<NodeScope>,
     pub(crate) clock: Arc<dyn Clock>,
 }
@@ -32,18 +32,19 @@ impl ColdReader {
         deadline: Duration,
         read: impl Fn(State, &dyn ColdJournal) -> Result<R, NotOnDisk> + Clone + Send + 'static,
     ) -> Result<R, ReadError> {
-        let mut changes = self.history.watch();
+        let mut changes = self.journal_store.watch();
         loop {
             changes.borrow_and_update();
-            let (state, history, read) = (state.clone(), self.history.clone(), read.clone());
-            let found = self.scope.on_dedicated("cold rows", Box::pin(async move { read(state, &history) })).await;
+            let (state, journal_store, read) = (state.clone(), self.journal_store.clone(), read.clone());
+            let found =
+                self.scope.on_dedicated("cold rows", Box::pin(async move { read(state, &journal_store) })).await;
             if let Ok(found) = found.ok_or(ReadError::Stopped)? {
                 return Ok(found);
             }
             tokio::select! {
                 biased;
                 () = self.clock.sleep_until(deadline) => {
-                    tracing::warn!(gaps = ?self.history.gaps(), "{NotOnDisk}");
+                    tracing::warn!(gaps = ?self.journal_store.gaps(), "{NotOnDisk}");
                     return Err(ReadError::Unavailable);
                 }
                 changed = changes.changed() => changed.map_err(|_| ReadError::Stopped)?,
@@ -55,7 +56,7 @@ impl ColdReader {
     pub(crate) async fn recall_for(
         &self,
         state: &State,
-        command: Command,
+        command: CommandEnvelope,
         queue: &Queue,
         deadline: Duration,
     ) -> Result<Vec<ReplyFuture>, ProposeError> {
@@ -66,7 +67,7 @@ impl ColdReader {
 
 pub(crate) fn push(proofs: &[Proof], queue: &Queue, deadline: Duration) -> Result<Vec<ReplyFuture>, ProposeError> {
     let push = |proofs: &[Proof]| {
-        let command = Command::internal(Verb::Recall(Recall { proofs: proofs.to_vec() }));
+        let command = CommandEnvelope::internal(Command::Recall(Recall { proofs: proofs.to_vec() }));
         queue.push(codec::encode_command(&command).into(), deadline, false)
     };
     proofs.chunks(Recall::PROOFS_MAX).map(push).collect()

@@ -18,18 +18,18 @@ use crate::replica_status::{ReplicaStatus, Role};
 
 /// Minimum time without a quorum acknowledgement before a leader steps aside. Followers respond only after syncing, and
 /// a disk may stall briefly.
-const STEP_ASIDE_MIN: Duration = Duration::from_millis(1_600);
+const STEP_DOWN_MIN: Duration = Duration::from_millis(1_600);
 
 /// Connectivity of a replica to its group.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Contact {
     /// `true` if this replica can take part in writes: it is a leader in contact with a quorum, or in contact with the
     /// leader.
-    pub is_led: bool,
+    pub has_leader: bool,
     /// Time since each other replica last responded, or since this replica became leader. Empty except on the leader.
     pub replicas: BTreeMap<u64, Duration>,
     /// Longest silence after which a replica still counts as reachable.
-    pub patience: Duration,
+    pub timeout: Duration,
     /// Offset of the local clock from the group's clock, in ms; negative if it is behind.
     pub clock_ahead_ms: i64,
 }
@@ -37,8 +37,8 @@ pub struct Contact {
 impl Contact {
     /// Returns whether the leader is in contact with replica `node`, or `None` if that is unknown here.
     #[must_use]
-    pub fn hears(&self, node: u64) -> Option<bool> {
-        self.replicas.get(&node).map(|silent| *silent <= self.patience)
+    pub fn is_connected(&self, node: u64) -> Option<bool> {
+        self.replicas.get(&node).map(|silent| *silent <= self.timeout)
     }
 }
 
@@ -100,7 +100,7 @@ pub(crate) fn quorum_silent(raft: &Raft) -> Option<Duration> {
 /// Task that lets the group replace a leader that can send but not receive. Its heartbeats and entries would otherwise
 /// suppress elections indefinitely. Without a quorum it stops sending for two election timeouts, then resumes for the
 /// same time.
-pub(crate) struct StepAside {
+pub(crate) struct StepDown {
     pub(crate) raft: Raft,
     pub(crate) link: Arc<Link>,
     pub(crate) clock: Arc<dyn Clock>,
@@ -109,9 +109,9 @@ pub(crate) struct StepAside {
     pub(crate) election_max: Duration,
 }
 
-impl StepAside {
+impl StepDown {
     pub(crate) async fn run(mut self) {
-        let period = (self.election_max * 2).max(STEP_ASIDE_MIN);
+        let period = (self.election_max * 2).max(STEP_DOWN_MIN);
         let is_leader = |status: &ReplicaStatus| status.role == Role::Leader && status.voters.len() > 1;
         loop {
             self.link.appends_paused.store(false, Ordering::Relaxed);
@@ -125,7 +125,7 @@ impl StepAside {
             self.leader_contact.set_leader(is_leader(&self.status.borrow()), self.clock.as_ref());
             let lacks_quorum = quorum_silent(&self.raft).is_none_or(|silent| silent > period);
             #[cfg(feature = "mutants")]
-            let lacks_quorum = lacks_quorum && !crate::mutant::Mutant::DeafLeaderStays.is_planted();
+            let lacks_quorum = lacks_quorum && !crate::mutant::Mutant::IsolatedLeaderStays.is_planted();
             if is_leader(&self.status.borrow()) && lacks_quorum {
                 tracing::warn!("no majority responds; this leader steps down");
                 self.link.appends_paused.store(true, Ordering::Relaxed);

@@ -20,7 +20,7 @@ use crate::Member;
 use crate::group_clock::GroupClock;
 use crate::machine::Raft;
 use crate::network::link::Link;
-use crate::network::wire::{DigestAnswer, DigestAsked, Kind};
+use crate::network::wire::{DigestRequest, DigestResponse, Kind};
 use crate::replica_status::{ReplicaStatus, Role};
 
 /// Result of the vote on the leader's digest.
@@ -88,8 +88,8 @@ impl DigestVote {
     }
 
     async fn query_voter(&self, node: u64, member: &Member, index: u64) -> Option<u128> {
-        let request = DigestAsked { index };
-        self.link.call::<_, DigestAnswer>(node, member, Kind::Digest, &request, self.rpc_timeout).await.ok()?.digest
+        let request = DigestRequest { index };
+        self.link.call::<_, DigestResponse>(node, member, Kind::Digest, &request, self.rpc_timeout).await.ok()?.digest
     }
 
     /// Transfers leadership and stops this replica, which has diverged.

@@ -11,25 +11,26 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::state::journal::{JournalBody, PostingReason, StatementLine};
 use mpss_domain::{
-    AccountId, AccountKind, AccountSelector, Batch, Channel, Command, JournalRecord, LedgerAccount, LogTime, Money,
-    Msisdn, OrderId, Outcome, PasswordVerdict, PasswordVerifier, ProductId, ProvinceId, RecordPosition, Refusal, Reply,
-    Request, SpId, StateVersion, TopUpId, Verb, VersionRange,
+    AccountId, AccountKind, AccountSelector, Batch, Channel, Command, CommandEnvelope, JournalRecord, LedgerAccount,
+    LogTime, Money, Msisdn, OrderId, Outcome, PasswordCheck, PasswordVerifier, ProductId, ProvinceId, RecordPosition,
+    Refusal, Reply, Request, SpId, StateVersion, TopUpId, VersionRange,
 };
 
-use crate::history::row;
+use crate::blobs::messages::{HoldRequest, HoldResponse, PartRequest, PartResponse};
+use crate::journal::row;
 use crate::member::Member;
 use crate::network::wire::{
-    self, AppendAnswer, ChunkAnswer, ChunkHead, DoubtAnswer, DoubtAsked, Envelope, HistoryAnswer, HistoryAsked, Kind,
-    LogEndAnswer, ProposeAnswer, ProposeRefusal, ReadIndexAnswer, Refusal as WireRefusal, StartAnswer, StartAsked,
-    StartHereAnswer, TransferAnswer, TransferAsked, VersionsAnswer, VersionsAsked, VoteAnswer, VoteAsked,
+    self, AppendResponse, ChunkHead, ChunkResponse, CurrentIncarnationResponse, Envelope, IncarnationRequest,
+    IncarnationResponse, JournalRequest, JournalResponse, Kind, LeaderTransferRequest, LeaderTransferResponse,
+    LogEndResponse, ProposeRefusal, ProposeResponse, ReadIndexResponse, Refusal as WireRefusal, SuspectLogRequest,
+    SuspectLogResponse, VersionsRequest, VersionsResponse, VoteRequestMessage, VoteResponseMessage,
 };
-use crate::papers::messages::{HoldAnswer, HoldAsked, PartAnswer, PartAsked};
 use crate::stored::{
-    DoubtMark, HistoryPart, Identity, KnownDisks, KnownStart, KnownStarts, LogIdRow, MembershipRow, SegmentStart,
-    SnapshotHead, StoredMembershipRow, VoteRow,
+    Identity, JournalPart, KnownDisks, KnownIncarnation, KnownIncarnations, LogIdRow, MembershipRow, SegmentStart,
+    SnapshotHead, StoredMembershipRow, SuspectMark, VoteRow,
 };
 use crate::types::{Payload, RaftEntry, RaftPayload, log_id};
-use crate::{codec, sealed_file};
+use crate::{codec, framed_file};
 
 const GOLDEN: &str = include_str!("golden.txt");
 
@@ -49,33 +50,36 @@ fn id<T: IssuedId>(serial: u64) -> T {
     T::from_bits((7 << 22) | serial)
 }
 
-fn commands() -> Vec<Command> {
-    let verdict = PasswordVerdict { verifier_version: 3, matches: true };
+fn commands() -> Vec<CommandEnvelope> {
+    let password_check = PasswordCheck { verifier_version: 3, matches: true };
     vec![
-        Command::internal(Verb::Tick),
-        Command::internal(Verb::CompareDigest(command::CompareDigest { index: 300, digest: 1 << 100 })),
-        Command::internal(Verb::AdmitSp(command::AdmitSp {
+        CommandEnvelope::internal(Command::Tick),
+        CommandEnvelope::internal(Command::CompareDigest(command::CompareDigest { index: 300, digest: 1 << 100 })),
+        CommandEnvelope::internal(Command::AdmitSp(command::AdmitSp {
             name: "彩票".to_owned(),
-            notice_url: "http://sp.example/".to_owned(),
+            webhook_url: "http://sp.example/".to_owned(),
         })),
-        Command::new(
+        CommandEnvelope::new(
             Some(Request { key: u128::MAX, content: 5 }),
-            Verb::OpenAccount(command::OpenAccount {
+            Command::OpenAccount(command::OpenAccount {
                 msisdn: msisdn(),
                 kind: AccountKind::StoredValue,
                 tier: Tier::Basic,
                 language: Language::Chinese,
                 verifier: PasswordVerifier { pepper: 1, salt: [2; 16], tag: [3; 32] },
-                verdict,
+                password_check,
                 per_payment_limit: Some(Money::fen(10_000)),
                 daily_limit: None,
                 funding: None,
             }),
         ),
-        Command::internal(Verb::TopUpCash(command::TopUpCash { account: id::<AccountId>(1), amount: Money::fen(-1) })),
-        Command::new(
+        CommandEnvelope::internal(Command::TopUpCash(command::TopUpCash {
+            account: id::<AccountId>(1),
+            amount: Money::fen(-1),
+        })),
+        CommandEnvelope::new(
             Some(Request { key: 1, content: 2 }),
-            Verb::PlaceOrder(command::Purchase {
+            Command::PlaceOrder(command::Purchase {
                 msisdn: msisdn(),
                 home: province(),
                 epoch: 4,
@@ -84,12 +88,12 @@ fn commands() -> Vec<Command> {
                 quantity: 3,
                 account: AccountSelector::Kind(AccountKind::StoredValue),
                 channel: Channel::App,
-                verdict: Some(verdict),
+                password_check: Some(password_check),
                 kind: command::PurchaseKind::Plain,
             }),
         ),
-        Command::internal(Verb::RecordDeliveries(command::RecordDeliveries {
-            answers: vec![(id::<OrderId>(3), true)],
+        CommandEnvelope::internal(Command::RecordDeliveries(command::RecordDeliveries {
+            responses: vec![(id::<OrderId>(3), true)],
         })),
     ]
 }
@@ -168,29 +172,29 @@ fn stored() -> Vec<(&'static str, Vec<u8>)> {
         content_digest: 1 << 90,
         state_digest: 2,
     };
-    let suspect_log = DoubtMark { segment: "segment".to_owned(), offset: 300, last_log_id: Some(row_id(7)) };
+    let suspect_log = SuspectMark { segment: "segment".to_owned(), offset: 300, last_log_id: Some(row_id(7)) };
     vec![
         ("command batch", codec::encode(&Batch { at: at(), commands: commands() })),
         ("journal row", row::rows_of(&records())[0].value.to_vec()),
-        ("journal progress", codec::encode(&crate::history::progress::Progress { cursor: 9, gaps: vec![(2, 5)] })),
+        ("journal progress", codec::encode(&crate::journal::progress::Progress { cursor: 9, gaps: vec![(2, 5)] })),
         ("log membership", codec::encode(&membership().membership)),
         ("log segment start", codec::encode(&SegmentStart { purged: Some(row_id(1)), committed: None })),
-        ("file vote", sealed_file::seal(&vote())),
-        ("file identity", sealed_file::seal(&Identity { province: province(), node: 1, disk: 22 })),
-        ("file disks", sealed_file::seal(&KnownDisks { group: 11, disks: BTreeMap::from([(2, 33)]) })),
+        ("file vote", framed_file::frame(&vote())),
+        ("file identity", framed_file::frame(&Identity { province: province(), node: 1, disk: 22 })),
+        ("file disks", framed_file::frame(&KnownDisks { group: 11, disks: BTreeMap::from([(2, 33)]) })),
         ("file starts", {
-            let others = BTreeMap::from([(2, KnownStart { start: 44, reached: 300 })]);
-            sealed_file::seal(&KnownStarts { own: vec![7, 9], others })
+            let others = BTreeMap::from([(2, KnownIncarnation { incarnation: 44, reached: 300 })]);
+            framed_file::frame(&KnownIncarnations { own: vec![7, 9], others })
         }),
         (
             "backup history part",
-            sealed_file::seal(&HistoryPart { after: 4, upto: 7, rows: vec![(6 << 16, vec![1, 2, 3])] }),
+            framed_file::frame(&JournalPart { after: 4, upto: 7, rows: vec![(6 << 16, vec![1, 2, 3])] }),
         ),
-        ("file doubt", sealed_file::seal(&suspect_log)),
-        ("snapshot head", crate::sealed_file::seal(&head)),
+        ("file doubt", framed_file::frame(&suspect_log)),
+        ("snapshot head", crate::framed_file::frame(&head)),
         (
             "raise version",
-            codec::encode_command(&Command::internal(Verb::RaiseVersion(command::RaiseVersion {
+            codec::encode_command(&CommandEnvelope::internal(Command::RaiseVersion(command::RaiseVersion {
                 to: StateVersion(2),
             }))),
         ),
@@ -215,46 +219,56 @@ fn wire_samples() -> Vec<(&'static str, Vec<u8>)> {
             let envelope = envelope(Kind::Append);
             wire::encode_append(&envelope, vote(), Some(row_id(7)), Some(row_id(6)), &entries).to_vec()
         }),
-        ("append answers", body(&[AppendAnswer::Success, AppendAnswer::Partial(Some(row_id(8)))])),
-        ("append refused", body(&[AppendAnswer::Conflict, AppendAnswer::HigherVote(vote())])),
-        ("vote", body(&VoteAsked { vote: vote(), last: Some(row_id(7)), transfer: false })),
-        ("vote answer", body(&VoteAnswer { vote: vote(), granted: true, last: None })),
+        ("append answers", body(&[AppendResponse::Success, AppendResponse::Partial(Some(row_id(8)))])),
+        ("append refused", body(&[AppendResponse::Conflict, AppendResponse::HigherVote(vote())])),
+        ("vote", body(&VoteRequestMessage { vote: vote(), last: Some(row_id(7)), transfer: false })),
+        ("vote answer", body(&VoteResponseMessage { vote: vote(), granted: true, last: None })),
         ("chunk", body(&chunk)),
-        ("chunk answers", body(&[ChunkAnswer::Continue, ChunkAnswer::Restart, ChunkAnswer::Installed(vote())])),
-        ("chunk refused", body(&ChunkAnswer::HigherVote(vote()))),
-        ("transfer", body(&TransferAsked { from: vote(), to: 3, last: Some(row_id(7)) })),
+        ("chunk answers", body(&[ChunkResponse::Continue, ChunkResponse::Restart, ChunkResponse::Installed(vote())])),
+        ("chunk refused", body(&ChunkResponse::HigherVote(vote()))),
+        ("transfer", body(&LeaderTransferRequest { from: vote(), to: 3, last: Some(row_id(7)) })),
         (
             "transfer answers",
-            body(&[TransferAnswer::Accepted, TransferAnswer::VoteChanged(vote()), TransferAnswer::NotFlushed(None)]),
+            body(&[
+                LeaderTransferResponse::Accepted,
+                LeaderTransferResponse::VoteChanged(vote()),
+                LeaderTransferResponse::NotFlushed(None),
+            ]),
         ),
         ("propose", wire::encode_propose(&envelope(Kind::Propose), 450, &[b"one".as_slice(), b"three"]).to_vec()),
-        ("propose not leader", body(&ProposeAnswer::NotLeader)),
-        ("propose results", body(&ProposeAnswer::Results(results))),
-        ("read index answers", body(&[ReadIndexAnswer::Index(9), ReadIndexAnswer::NotLeader])),
-        ("history", body(&HistoryAsked { after: 1, upto: 300 })),
-        ("history answer", body(&HistoryAnswer { after: 1, upto: 2, rows: vec![(2 << 16, vec![1, 2, 3].into())] })),
-        ("doubt", body(&[DoubtAsked::Begin, DoubtAsked::End])),
-        ("doubt answers", body(&[DoubtAnswer::Leads { vote: vote(), last: Some(row_id(7)) }, DoubtAnswer::NotLeader])),
-        ("log end", body(&LogEndAnswer { last: Some(row_id(7)) })),
+        ("propose not leader", body(&ProposeResponse::NotLeader)),
+        ("propose results", body(&ProposeResponse::Results(results))),
+        ("read index answers", body(&[ReadIndexResponse::Index(9), ReadIndexResponse::NotLeader])),
+        ("journal", body(&JournalRequest { after: 1, upto: 300 })),
+        ("journal answer", body(&JournalResponse { after: 1, upto: 2, rows: vec![(2 << 16, vec![1, 2, 3].into())] })),
+        ("suspect", body(&[SuspectLogRequest::Begin, SuspectLogRequest::End])),
+        (
+            "doubt answers",
+            body(&[SuspectLogResponse::Leads { vote: vote(), last: Some(row_id(7)) }, SuspectLogResponse::NotLeader]),
+        ),
+        ("log end", body(&LogEndResponse { last: Some(row_id(7)) })),
         ("versions", {
-            let query = VersionsAsked { known: BTreeMap::from([(1, versions(2)), (3, versions(300))]) };
+            let query = VersionsRequest { known: BTreeMap::from([(1, versions(2)), (3, versions(300))]) };
             let mut request = wire::begin_request(&envelope(Kind::Versions), 0).to_vec();
             request.extend_from_slice(&body(&query));
             request
         }),
-        ("versions answer", body(&VersionsAnswer { executes: versions(2) })),
-        ("start", body(&StartAsked { start: 9, before: vec![7], log_end: Some(300), applied: 299 })),
+        ("versions answer", body(&VersionsResponse { supported_versions: versions(2) })),
+        ("start", body(&IncarnationRequest { incarnation: 9, before: vec![7], log_end: Some(300), applied: 299 })),
         ("start answers", {
-            use StartAnswer::{Elsewhere, Known, OtherCopy, OutOfReach, Shorter};
-            body(&[Known, OutOfReach, Elsewhere, OtherCopy, Shorter { had: 300 }])
+            use IncarnationResponse::{Elsewhere, Known, OtherCopy, Shorter, Unreachable};
+            body(&[Known, Unreachable, Elsewhere, OtherCopy, Shorter { had: 300 }])
         }),
-        ("start here answer", body(&StartHereAnswer { start: 9 })),
-        ("blob kinds", vec![Kind::PaperHold as u8, Kind::PaperPart as u8]),
-        ("blob hold", body(&HoldAsked { id: [7; 32] })),
-        ("blob hold answers", body(&[HoldAnswer::Held, HoldAnswer::DiskFull, HoldAnswer::Failed])),
-        ("blob part", body(&PartAsked { id: [7; 32], offset: 300 })),
-        ("blob part answers", body(&[PartAnswer::Part { paper_bytes: 9, bytes: vec![1, 255] }, PartAnswer::Missing])),
-        ("answer", wire::encode_response(22, Ok(&LogEndAnswer { last: None })).to_vec()),
+        ("start here answer", body(&CurrentIncarnationResponse { incarnation: 9 })),
+        ("blob kinds", vec![Kind::BlobHold as u8, Kind::BlobPart as u8]),
+        ("blob hold", body(&HoldRequest { id: [7; 32] })),
+        ("blob hold answers", body(&[HoldResponse::Held, HoldResponse::DiskFull, HoldResponse::Failed])),
+        ("blob part", body(&PartRequest { id: [7; 32], offset: 300 })),
+        (
+            "blob part answers",
+            body(&[PartResponse::Part { blob_bytes: 9, bytes: vec![1, 255] }, PartResponse::Missing]),
+        ),
+        ("answer", wire::encode_response(22, Ok(&LogEndResponse { last: None })).to_vec()),
         ("refusal", wire::encode_response::<()>(22, Err(&WireRefusal::WrongTarget { node: 1, province: 44 })).to_vec()),
         (
             "refusals",
@@ -263,7 +277,7 @@ fn wire_samples() -> Vec<(&'static str, Vec<u8>)> {
                 WireRefusal::OtherGroup { node: 1 },
                 WireRefusal::UnknownDisk { node: 1 },
                 WireRefusal::OtherDisk { node: 1 },
-                WireRefusal::InDoubt,
+                WireRefusal::SuspectLog,
                 WireRefusal::Stopped,
             ]),
         ),
@@ -297,7 +311,7 @@ fn golden_samples_round_trip() {
     assert_eq!(codec::decode_batch(bytes("command batch")), Ok(Batch { at: at(), commands: commands() }));
     assert_eq!(row::decode_rows(bytes("journal row")).expect("reads"), records());
     assert_eq!(codec::decode(bytes("log membership")), Ok(membership().membership));
-    assert_eq!(sealed_file::unseal(bytes("file vote")), Ok(vote()));
+    assert_eq!(framed_file::unframe(bytes("file vote")), Ok(vote()));
     let wire_samples = wire_samples();
     let bytes = |name: &str| {
         let found = wire_samples.iter().find(|(known, _)| *known == name).map(|(_, bytes)| bytes.clone());

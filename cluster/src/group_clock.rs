@@ -22,7 +22,7 @@ use tokio::sync::watch;
 
 use crate::Member;
 use crate::network::link::{Link, LinkError};
-use crate::network::wire::{ClockAnswer, Kind};
+use crate::network::wire::{ClockResponse, Kind};
 use crate::replica_status::{ReplicaStatus, Role};
 
 /// Maximum offset at which a replica still uses its local clock, in ms.
@@ -164,7 +164,7 @@ impl ClockPoller {
     /// Returns the wall clock of `node` minus the local monotonic time, in milliseconds.
     async fn read_clock(&self, node: u64, member: &Member) -> Result<i64, LinkError> {
         let sent_at = self.clock.monotonic();
-        let response = self.link.call::<_, ClockAnswer>(node, member, Kind::Clock, &(), self.rpc_timeout).await?;
+        let response = self.link.call::<_, ClockResponse>(node, member, Kind::Clock, &(), self.rpc_timeout).await?;
         let midpoint = (sent_at + self.clock.monotonic()) / 2;
         Ok(i64::try_from(response.wall_ms).unwrap_or(i64::MAX) - ms(midpoint))
     }

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use mpss_runtime::{Disk, Random};
 
 use crate::errors::StartError;
+use crate::framed_file;
 use crate::options::ReplicaOptions;
-use crate::sealed_file;
 use crate::stored::Identity;
 
 const FILE: &str = "identity";
@@ -23,7 +23,7 @@ pub(crate) async fn claim(
     options: &ReplicaOptions,
 ) -> Result<Identity, StartError> {
     let io = |source| StartError::Io { what: "reading the identity of the data directory".to_owned(), source };
-    if let Some(found) = sealed_file::read::<Identity>(disk, FILE).await? {
+    if let Some(found) = framed_file::read::<Identity>(disk, FILE).await? {
         if (found.province, found.node) != (options.province, options.node) {
             return Err(StartError::Foreign(format!(
                 "the data directory belongs to replica {} of province {}, not to replica {} of province {}",
@@ -35,7 +35,7 @@ pub(crate) async fn claim(
         }
         return Ok(found);
     }
-    let log = disk.folder("log").await.map_err(io)?;
+    let log = disk.subdir("log").await.map_err(io)?;
     if !log.list().await.map_err(io)?.is_empty() {
         return Err(StartError::Foreign("the data directory has a log but no identity".to_owned()));
     }
@@ -52,6 +52,6 @@ pub(crate) async fn create(
     random.fill(&mut bytes);
     let disk_id = u64::from_le_bytes(bytes).max(1);
     let identity = Identity { province: options.province, node: options.node, disk: disk_id };
-    sealed_file::write(disk, FILE, &identity).await?;
+    framed_file::write(disk, FILE, &identity).await?;
     Ok(identity)
 }

@@ -4,20 +4,20 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use mpss_domain::{Batch, Command, ProvinceId};
+use mpss_domain::{Batch, CommandEnvelope, ProvinceId};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::codec::{self, CodecError};
+use crate::framed_file;
 use crate::log::{record, segment, vote_file};
-use crate::network::wire::{self, AppendAnswer, ChunkAnswer, Kind, VoteAnswer, VoteAsked};
-use crate::sealed_file;
+use crate::network::wire::{self, AppendResponse, ChunkResponse, Kind, VoteRequestMessage, VoteResponseMessage};
 use crate::snapshot::store;
 use crate::stored::{LogIdRow, MembershipRow, VoteRow};
 use crate::types::{RaftEntry, RaftPayload};
 
 /// Log id: the index and leader of an entry. Ordered by index first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Place {
+pub struct LogPosition {
     /// Log index.
     pub index: u64,
     /// Raft term.
@@ -37,7 +37,7 @@ pub struct Ballot {
     pub committed: bool,
 }
 
-impl From<LogIdRow> for Place {
+impl From<LogIdRow> for LogPosition {
     fn from(row: LogIdRow) -> Self {
         Self { index: row.index, term: row.term, node: row.node }
     }
@@ -52,7 +52,7 @@ impl From<VoteRow> for Ballot {
 /// Forges a proposal of `command` by an attacker who knows neither the group id nor the disk ids. With `stops`, it
 /// carries a wrong disk id for replica `to`, which stops a replica that trusts the message.
 #[must_use]
-pub fn forged_proposal(province: ProvinceId, [from, to]: [u64; 2], stops: bool, command: &Command) -> Bytes {
+pub fn forged_proposal(province: ProvinceId, [from, to]: [u64; 2], stops: bool, command: &CommandEnvelope) -> Bytes {
     let envelope =
         wire::Envelope { kind: Kind::Propose, province, group: 0, from, from_disk: 1, to, to_disk: stops.into() };
     wire::encode_propose(&envelope, 1_000, &[codec::encode_command(command)])
@@ -60,7 +60,7 @@ pub fn forged_proposal(province: ProvinceId, [from, to]: [u64; 2], stops: bool, 
 
 /// Returns `true` if `request` is a [`forged_proposal`] and the replica went on to check its disk ids or its command.
 #[must_use]
-pub fn was_believed(request: &Bytes, response: &Bytes) -> bool {
+pub fn was_accepted(request: &Bytes, response: &Bytes) -> bool {
     wire::take_envelope(&mut request.clone()).is_ok_and(|envelope| (envelope.group, envelope.from_disk) == (0, 1))
         && !matches!(
             wire::decode_response::<()>(response),
@@ -70,15 +70,15 @@ pub fn was_believed(request: &Bytes, response: &Bytes) -> bool {
 
 /// A Raft request from one replica to another.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Question {
+pub enum RpcRequest {
     /// A request to append entries up to and including `end`.
     Append {
         /// Vote of the sending leader.
         leader: Ballot,
         /// The receiver's last matching entry if it accepts the request.
-        end: Option<Place>,
+        end: Option<LogPosition>,
         /// The entries, each with a hash of its payload.
-        entries: Vec<(Place, u64)>,
+        entries: Vec<(LogPosition, u64)>,
     },
     /// A vote request.
     Vote(Ballot),
@@ -90,19 +90,19 @@ pub enum Question {
 
 /// Decodes a request, or returns `None` if it is malformed.
 #[must_use]
-pub fn question(request: &Bytes) -> Option<Question> {
+pub fn rpc_request(request: &Bytes) -> Option<RpcRequest> {
     let mut body = request.clone();
     let envelope = wire::take_envelope(&mut body).ok()?;
     Some(match envelope.kind {
         Kind::Append => {
             let (head, entries) = wire::decode_append(body).ok()?;
-            let end = entries.last().map(|entry| entry.log_id.into()).or(head.previous).map(Place::from);
+            let end = entries.last().map(|entry| entry.log_id.into()).or(head.previous).map(LogPosition::from);
             let entries = entries.iter().map(|entry| (LogIdRow::from(entry.log_id).into(), hash_of(entry))).collect();
-            Question::Append { leader: head.vote.into(), end, entries }
+            RpcRequest::Append { leader: head.vote.into(), end, entries }
         }
-        Kind::Vote => Question::Vote(codec::decode_body::<VoteAsked>(&body).ok()?.vote.into()),
-        Kind::SnapshotChunk => Question::Snapshot(wire::decode_chunk(body).ok()?.0.vote.into()),
-        _ => Question::Other,
+        Kind::Vote => RpcRequest::Vote(codec::decode_body::<VoteRequestMessage>(&body).ok()?.vote.into()),
+        Kind::SnapshotChunk => RpcRequest::Snapshot(wire::decode_chunk(body).ok()?.0.vote.into()),
+        _ => RpcRequest::Other,
     })
 }
 
@@ -122,7 +122,7 @@ pub enum Promise {
     /// The response requires no durable state.
     Nothing,
     /// The log holds this entry and all earlier ones, and the replica follows this leader.
-    Holds(Option<Place>, Ballot),
+    Holds(Option<LogPosition>, Ballot),
     /// The replica has granted this vote.
     Voted(Ballot),
     /// The replica has installed a snapshot from this leader.
@@ -131,22 +131,22 @@ pub enum Promise {
 
 /// Returns the durable state that `response` implies: log entries, a vote or a snapshot.
 #[must_use]
-pub fn promise(request: &Question, response: &[u8]) -> Promise {
+pub fn promise(request: &RpcRequest, response: &[u8]) -> Promise {
     match request {
-        Question::Append { leader, end, .. } => match wire::decode_response::<AppendAnswer>(response) {
-            Ok((_, Ok(AppendAnswer::Success))) => Promise::Holds(*end, *leader),
-            Ok((_, Ok(AppendAnswer::Partial(end)))) => Promise::Holds(end.map(Place::from), *leader),
+        RpcRequest::Append { leader, end, .. } => match wire::decode_response::<AppendResponse>(response) {
+            Ok((_, Ok(AppendResponse::Success))) => Promise::Holds(*end, *leader),
+            Ok((_, Ok(AppendResponse::Partial(end)))) => Promise::Holds(end.map(LogPosition::from), *leader),
             _ => Promise::Nothing,
         },
-        Question::Vote(ballot) => match wire::decode_response::<VoteAnswer>(response) {
+        RpcRequest::Vote(ballot) => match wire::decode_response::<VoteResponseMessage>(response) {
             Ok((_, Ok(response))) if response.granted => Promise::Voted(*ballot),
             _ => Promise::Nothing,
         },
-        Question::Snapshot(leader) => match wire::decode_response::<ChunkAnswer>(response) {
-            Ok((_, Ok(ChunkAnswer::Installed(_)))) => Promise::Installed(*leader),
+        RpcRequest::Snapshot(leader) => match wire::decode_response::<ChunkResponse>(response) {
+            Ok((_, Ok(ChunkResponse::Installed(_)))) => Promise::Installed(*leader),
             _ => Promise::Nothing,
         },
-        Question::Other => Promise::Nothing,
+        RpcRequest::Other => Promise::Nothing,
     }
 }
 
@@ -155,17 +155,17 @@ pub fn promise(request: &Question, response: &[u8]) -> Promise {
 pub struct DurableLog {
     /// Entries by index, each with a hash of its payload. Purged entries stay, so that old promises can still be
     /// checked.
-    pub entries: BTreeMap<u64, (Place, u64)>,
+    pub entries: BTreeMap<u64, (LogPosition, u64)>,
     /// The durable vote.
     pub vote: Option<Ballot>,
 }
 
 impl DurableLog {
     /// Records that `bytes` of the file `name` in the log directory are durable, and returns the entries among them.
-    pub fn written(&mut self, name: &str, bytes: &[u8]) -> Vec<(Place, u64)> {
+    pub fn written(&mut self, name: &str, bytes: &[u8]) -> Vec<(LogPosition, u64)> {
         let mut added = Vec::new();
         if name == vote_file::FILE {
-            if let Ok(vote) = sealed_file::unseal::<VoteRow>(bytes) {
+            if let Ok(vote) = framed_file::unframe::<VoteRow>(bytes) {
                 self.vote = self.vote.max(Some(vote.into()));
             }
         } else if segment::segment_epoch(name).is_some() || segment::spare_number(name).is_some() {
@@ -178,11 +178,11 @@ impl DurableLog {
         added
     }
 
-    fn follow(&mut self, found: &record::Record, added: &mut Vec<(Place, u64)>) {
+    fn follow(&mut self, found: &record::Record, added: &mut Vec<(LogPosition, u64)>) {
         let head = found.header;
         match head.kind {
             record::Kind::Blank | record::Kind::Commands | record::Kind::Membership => {
-                let id = Place { index: head.index, term: head.term, node: head.node };
+                let id = LogPosition { index: head.index, term: head.term, node: head.node };
                 let hash = xxh3_64_with_seed(&found.payload, head.kind as u64);
                 self.entries.insert(head.index, (id, hash));
                 added.push((id, hash));
@@ -196,15 +196,15 @@ impl DurableLog {
 
     /// Returns `true` if the log holds this entry.
     #[must_use]
-    pub fn holds(&self, id: Place) -> bool {
+    pub fn holds(&self, id: LogPosition) -> bool {
         self.entries.get(&id.index).is_some_and(|(found, _)| *found == id)
     }
 }
 
 /// Parses the id of a snapshot's last entry from its file name. Returns `None` for other files.
 #[must_use]
-pub fn snapshot_place(name: &str) -> Option<Place> {
-    store::parse_name(name).map(Place::from)
+pub fn snapshot_position(name: &str) -> Option<LogPosition> {
+    store::parse_name(name).map(LogPosition::from)
 }
 
 /// Returns the length of the prefix of `segment` that holds valid records, in bytes. Later bytes are never read.
@@ -260,11 +260,17 @@ mod tests {
         let mut log = DurableLog::default();
         let name = segment::segment_name(1);
         assert_eq!(log.written(&name, &bytes).len(), 3);
-        assert!(log.holds(Place { index: 6, term: 3, node: 2 }) && !log.holds(Place { index: 6, term: 3, node: 1 }));
+        assert!(
+            log.holds(LogPosition { index: 6, term: 3, node: 2 })
+                && !log.holds(LogPosition { index: 6, term: 3, node: 1 })
+        );
         let mut cut = Vec::new();
         record::put(&mut cut, &header(record::Kind::Truncate, 5, 4), &[]);
         log.written(&name, &cut);
-        assert!(log.holds(Place { index: 4, term: 3, node: 2 }) && !log.holds(Place { index: 5, term: 3, node: 2 }));
+        assert!(
+            log.holds(LogPosition { index: 4, term: 3, node: 2 })
+                && !log.holds(LogPosition { index: 5, term: 3, node: 2 })
+        );
         // A torn write contributes only its complete records.
         let mut torn = DurableLog::default();
         assert_eq!(torn.written(&name, &bytes[..bytes.len() / 2]).len(), 1);
@@ -273,7 +279,7 @@ mod tests {
     #[test]
     fn durable_vote_never_regresses() {
         let mut log = DurableLog::default();
-        let vote = |term| sealed_file::seal(&VoteRow { term, node: 1, committed: false });
+        let vote = |term| framed_file::frame(&VoteRow { term, node: 1, committed: false });
         log.written(vote_file::FILE, &vote(4));
         log.written(vote_file::FILE, &vote(2));
         assert_eq!(log.vote.map(|vote| vote.term), Some(4));
@@ -283,9 +289,9 @@ mod tests {
 
     #[test]
     fn snapshot_name_encodes_last_entry() {
-        let id = Place { index: 0x2a, term: 3, node: 1 };
+        let id = LogPosition { index: 0x2a, term: 3, node: 1 };
         let name = "snapshot-000000000000002a-0000000000000003-0000000000000001";
-        assert_eq!(snapshot_place(name), Some(id));
-        assert_eq!(snapshot_place("building"), None);
+        assert_eq!(snapshot_position(name), Some(id));
+        assert_eq!(snapshot_position("building"), None);
     }
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures::{Stream, StreamExt};
-use mpss_domain::{Applied, Outcome, ProvinceId, Refusal, Reply, State, StateVersion, Verb};
+use mpss_domain::{ApplyResult, Command, Outcome, ProvinceId, Refusal, Reply, State, StateVersion};
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::{OptionalSend, RaftSnapshotBuilder, Snapshot};
 use parking_lot::RwLock;
@@ -15,13 +15,13 @@ use tokio::sync::watch;
 
 use crate::apply_observer::{AppliedEntry, ApplyObserver};
 use crate::codec;
-use crate::executes::SupportedVersions;
 use crate::fatal::Fatal;
-use crate::history::feeder::Feed;
+use crate::journal::feeder::Feed;
 use crate::raft_runtime::NodeScope;
 use crate::snapshot::file::{self, SnapshotFile};
 use crate::snapshot::store::SnapshotStore;
 use crate::stored::{SnapshotHead, StoredMembershipRow};
+use crate::supported_versions::SupportedVersions;
 use crate::types::{RaftLeader, RaftLogId, RaftPayload, Replies, SnapshotMeta, StoredMembership, Types};
 
 /// State shared between the state machine and its readers.
@@ -37,13 +37,13 @@ pub(crate) struct Shared {
 
 impl Shared {
     /// Returns a refusal if the command needs a state version that is not active yet.
-    pub(crate) fn refuse_if_too_new(&self, verb: &Verb) -> Option<Reply> {
-        if verb.since() == StateVersion::FIRST {
+    pub(crate) fn refuse_if_too_new(&self, command: &Command) -> Option<Reply> {
+        if command.since() == StateVersion::FIRST {
             return None;
         }
         let state = self.state.read();
-        let outcome = Outcome::Refused(Refusal::NotYet);
-        (verb.since() > state.version()).then(|| Reply { outcome, index: state.index(), replayed: false })
+        let outcome = Outcome::Refused(Refusal::UpgradeInProgress);
+        (command.since() > state.version()).then(|| Reply { outcome, index: state.index(), replayed: false })
     }
     pub(crate) fn new(state: State) -> Arc<Self> {
         let index = state.index();
@@ -60,12 +60,12 @@ impl Shared {
 pub(crate) struct Machine {
     pub(crate) shared: Arc<Shared>,
     pub(crate) snapshots: Arc<SnapshotStore>,
-    pub(crate) history: Feed,
+    pub(crate) journal_store: Feed,
     pub(crate) scope: Arc<NodeScope>,
     pub(crate) fatal: Fatal,
     province: ProvinceId,
     observer: Option<Arc<dyn ApplyObserver>>,
-    executes: SupportedVersions,
+    supported_versions: SupportedVersions,
     last_applied: Option<RaftLogId>,
     membership: StoredMembership,
 }
@@ -74,18 +74,18 @@ pub(crate) struct Machine {
 pub(crate) struct Parts {
     pub(crate) shared: Arc<Shared>,
     pub(crate) snapshots: Arc<SnapshotStore>,
-    pub(crate) history: Feed,
+    pub(crate) journal_store: Feed,
     pub(crate) scope: Arc<NodeScope>,
     pub(crate) fatal: Fatal,
     pub(crate) province: ProvinceId,
     pub(crate) observer: Option<Arc<dyn ApplyObserver>>,
-    pub(crate) executes: SupportedVersions,
+    pub(crate) supported_versions: SupportedVersions,
 }
 
 impl Machine {
     /// Creates a state machine that resumes from the current snapshot, whose state `parts.shared` must hold.
     pub(crate) fn new(parts: Parts) -> Self {
-        let Parts { shared, snapshots, history, scope, fatal, province, observer, executes } = parts;
+        let Parts { shared, snapshots, journal_store, scope, fatal, province, observer, supported_versions } = parts;
         let head = snapshots.current().map(|snapshot| snapshot.head);
         let last_applied: Option<RaftLogId> = head.as_ref().and_then(|head| head.last_log_id).map(Into::into);
         let membership = head.and_then(|head| head.membership.to_raft()).unwrap_or_default();
@@ -93,20 +93,32 @@ impl Machine {
         if let Some(observer) = observer.as_ref().filter(|_| last_applied.is_some()) {
             observer.installed(&shared.state.read());
         }
-        Self { shared, snapshots, history, scope, fatal, province, observer, executes, last_applied, membership }
+        Self {
+            shared,
+            snapshots,
+            journal_store,
+            scope,
+            fatal,
+            province,
+            observer,
+            supported_versions,
+            last_applied,
+            membership,
+        }
     }
 
-    fn apply_commands(&self, id: RaftLogId, payload: &[u8]) -> io::Result<Applied> {
+    fn apply_commands(&self, id: RaftLogId, payload: &[u8]) -> io::Result<ApplyResult> {
         let index = id.index;
         let batch = codec::decode_batch(payload).map_err(|error| {
             // Whether or not other replicas can decode the entry, this one must not skip it.
             io::Error::other(self.refuse(format!("entry {index} cannot be read: {error}")))
         })?;
         if let Some(to) = batch.raises_to()
-            && to > self.executes.range.newest
+            && to > self.supported_versions.range.newest
         {
             // Stop before applying any of the entry: the new version has different rules.
-            let what = self.executes.unsupported_message(&format!("the log requires {to} at entry {index}"), to);
+            let what =
+                self.supported_versions.unsupported_message(&format!("the log requires {to} at entry {index}"), to);
             return Err(io::Error::other(self.refuse(what)));
         }
         let applied = std::panic::catch_unwind(AssertUnwindSafe(|| self.shared.state.write().apply(index, &batch)));
@@ -157,7 +169,7 @@ impl Machine {
             membership: self.membership.clone(),
             province: self.province,
             snapshots: self.snapshots.clone(),
-            history: self.history.clone(),
+            journal_store: self.journal_store.clone(),
             scope: self.scope.clone(),
         }
     }
@@ -202,7 +214,7 @@ impl RaftStateMachine<Types> for Machine {
                 responder.send(replies);
             }
             // The journal store is written last. If it lags far behind, its bounded queue applies backpressure.
-            self.history.entry(index, journal).await;
+            self.journal_store.entry(index, journal).await;
         }
         Ok(())
     }
@@ -233,7 +245,7 @@ impl RaftStateMachine<Types> for Machine {
         self.membership = meta.last_membership.clone();
         self.shared.applied.send_replace(index);
         self.shared.effects.send_replace(index);
-        self.history.jump(index).await;
+        self.journal_store.jump(index).await;
         Ok(())
     }
 
@@ -266,7 +278,7 @@ pub(crate) struct Builder {
     membership: StoredMembership,
     province: ProvinceId,
     snapshots: Arc<SnapshotStore>,
-    history: Feed,
+    journal_store: Feed,
     scope: Arc<NodeScope>,
 }
 
@@ -276,7 +288,7 @@ impl RaftSnapshotBuilder<Types> for Builder {
     async fn build_snapshot(&mut self) -> Result<Snapshot<RaftLeader, u64, crate::Member, SnapshotFile>, io::Error> {
         // Journal records can be recomputed only from the log, and a snapshot allows the log to be purged. So flush the
         // journal store first.
-        self.history.flush().await;
+        self.journal_store.flush().await;
         let state = self.state.take().ok_or_else(|| io::Error::other("a snapshot is built once"))?;
         let head = SnapshotHead {
             state_version: state.version(),

@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use mpss_domain::cold::ColdPolicy;
-use mpss_domain::{Command, LogTime, Verb};
+use mpss_domain::{Command, CommandEnvelope, LogTime};
 use mpss_runtime::{Clock, Disk};
 use tokio::sync::watch;
 
@@ -40,7 +40,7 @@ pub(crate) struct Timekeeper {
     pub(crate) shared: Arc<Shared>,
     pub(crate) queue: Arc<Queue>,
     pub(crate) status: watch::Receiver<ReplicaStatus>,
-    pub(crate) propose_deadline: Duration,
+    pub(crate) propose_timeout: Duration,
     pub(crate) digest_interval_entries: u64,
     pub(crate) digests: DigestVote,
     pub(crate) cold: ColdReader,
@@ -61,13 +61,13 @@ impl Timekeeper {
                 self.tick().await;
             }
             if let Some(policy) = self.new_cold_policy() {
-                self.propose(Verb::SetColdPolicy(policy)).await;
+                self.propose(Command::SetColdPolicy(policy)).await;
             }
             if index >= compared + self.digest_interval_entries.max(1) {
                 match self.digests.collect(index, digest).await {
                     DigestResult::Right => {
                         compared = index;
-                        self.propose(Verb::CompareDigest(command::CompareDigest { index, digest })).await;
+                        self.propose(Command::CompareDigest(command::CompareDigest { index, digest })).await;
                     }
                     DigestResult::Wrong { theirs, node } => {
                         return self.digests.step_down_and_stop((index, digest), (node, theirs)).await;
@@ -82,16 +82,16 @@ impl Timekeeper {
     /// Proposes a tick and waits for its reply, so that the same tick is not proposed repeatedly.
     async fn tick(&self) {
         let cold_state = Some(self.shared.state.read())
-            .filter(|state| state.names_cold_rows(&Verb::Tick))
+            .filter(|state| state.refers_to_cold_rows(&Command::Tick))
             .map(|state| Box::new(state.clone()));
         let mut recalls = Vec::new();
         if let Some(state) = cold_state {
             // Timers must not wait long for the disk; the next tick retries.
             let deadline = self.clock.monotonic() + POLL_INTERVAL;
-            let recall = self.cold.recall_for(&state, Command::internal(Verb::Tick), &self.queue, deadline);
+            let recall = self.cold.recall_for(&state, CommandEnvelope::internal(Command::Tick), &self.queue, deadline);
             recalls = recall.await.unwrap_or_default();
         }
-        self.propose(Verb::Tick).await;
+        self.propose(Command::Tick).await;
         drop(recalls);
     }
 
@@ -130,9 +130,9 @@ impl Timekeeper {
         }
     }
 
-    async fn propose(&self, verb: Verb) {
-        let command = codec::encode_command(&Command::internal(verb));
-        let deadline = self.clock.monotonic() + self.propose_deadline;
+    async fn propose(&self, body: Command) {
+        let command = codec::encode_command(&CommandEnvelope::internal(body));
+        let deadline = self.clock.monotonic() + self.propose_timeout;
         // If the queue rejects the command, the next round proposes it again.
         if let Ok(waiting) = self.queue.push(command.into(), deadline, true) {
             let _ = waiting.await;

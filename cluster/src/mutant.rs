@@ -16,17 +16,17 @@ pub enum Mutant {
     /// A leader serves reads without confirming its leadership.
     LeaseReadByDeposedLeader,
     /// A state loaded from a snapshot has lost its request deduplication table.
-    SnapshotForgetsRequests,
+    SnapshotOmitsRequests,
     /// A replica timestamps entries with its local clock and ignores the group's clock.
     OwnClockTrusted,
     /// Incarnations are not checked, so a cloned or rolled-back data directory is accepted.
-    StartsNotCompared,
+    IncarnationsNotCompared,
     /// A leader that receives no responses does not step aside.
-    DeafLeaderStays,
+    IsolatedLeaderStays,
     /// The sender's node id in an envelope is not checked against its certificate.
-    ClaimedReplicaBelieved,
+    ClaimedReplicaTrusted,
     /// A node that is not a member of the group is served like a member.
-    OutsiderServed,
+    NonMemberServed,
 }
 
 impl Mutant {
@@ -37,12 +37,12 @@ impl Mutant {
         Self::TornTailTruncated,
         Self::LeaderRestored,
         Self::LeaseReadByDeposedLeader,
-        Self::SnapshotForgetsRequests,
+        Self::SnapshotOmitsRequests,
         Self::OwnClockTrusted,
-        Self::StartsNotCompared,
-        Self::DeafLeaderStays,
-        Self::ClaimedReplicaBelieved,
-        Self::OutsiderServed,
+        Self::IncarnationsNotCompared,
+        Self::IsolatedLeaderStays,
+        Self::ClaimedReplicaTrusted,
+        Self::NonMemberServed,
     ];
 
     /// Returns the name used on the command line.
@@ -54,12 +54,12 @@ impl Mutant {
             Self::TornTailTruncated => "torn-tail-truncated",
             Self::LeaderRestored => "leader-restored",
             Self::LeaseReadByDeposedLeader => "lease-read-by-deposed-leader",
-            Self::SnapshotForgetsRequests => "snapshot-forgets-requests",
+            Self::SnapshotOmitsRequests => "snapshot-omits-requests",
             Self::OwnClockTrusted => "own-clock-trusted",
-            Self::StartsNotCompared => "starts-not-compared",
-            Self::DeafLeaderStays => "deaf-leader-stays",
-            Self::ClaimedReplicaBelieved => "claimed-replica-believed",
-            Self::OutsiderServed => "outsider-served",
+            Self::IncarnationsNotCompared => "incarnations-not-compared",
+            Self::IsolatedLeaderStays => "isolated-leader-stays",
+            Self::ClaimedReplicaTrusted => "claimed-replica-trusted",
+            Self::NonMemberServed => "non-member-served",
         }
     }
 

@@ -7,8 +7,8 @@ use mpss_domain::cold::ColdPolicy;
 use mpss_domain::{ProvinceId, StateVersion, VersionRange};
 
 use crate::errors::StartError;
-use crate::executes::SupportedVersions;
 use crate::member::Member;
+use crate::supported_versions::SupportedVersions;
 
 /// Configuration of a replica.
 #[derive(Debug, Clone)]
@@ -18,7 +18,7 @@ pub struct ReplicaOptions {
     /// The province that the replica's group serves.
     pub province: ProvinceId,
     /// Initial members of the group; empty for a replica that joins an existing group.
-    pub founders: BTreeMap<u64, Member>,
+    pub initial_members: BTreeMap<u64, Member>,
     /// Heartbeat interval.
     pub heartbeat: Duration,
     /// Minimum election timeout.
@@ -32,7 +32,7 @@ pub struct ReplicaOptions {
     /// Maximum number of queued commands; further commands are refused as busy.
     pub queue_commands_max: usize,
     /// Timeout for committing a command, after which its outcome may be unknown.
-    pub propose_deadline: Duration,
+    pub propose_timeout: Duration,
     /// Size of a log segment, in bytes.
     pub segment_bytes: u64,
     /// Log growth that triggers a snapshot, in bytes.
@@ -54,10 +54,10 @@ impl ReplicaOptions {
     ///
     /// # Errors
     /// [`StartError::Foreign`] if there are none.
-    pub(crate) fn executes(&self) -> Result<SupportedVersions, StartError> {
+    pub(crate) fn supported_versions(&self) -> Result<SupportedVersions, StartError> {
         let executes = SupportedVersions::up_to(self.state_version_max);
         if executes.range.newest < executes.range.oldest {
-            let supported = VersionRange::THIS_PROGRAM;
+            let supported = VersionRange::SUPPORTED;
             let what = format!("state_version_max is {}, and the binary supports {supported}", self.state_version_max);
             return Err(StartError::Foreign(what));
         }
@@ -66,18 +66,18 @@ impl ReplicaOptions {
 
     /// Returns default options, suitable for a local network.
     #[must_use]
-    pub fn new(node: u64, province: ProvinceId, founders: BTreeMap<u64, Member>) -> Self {
+    pub fn new(node: u64, province: ProvinceId, initial_members: BTreeMap<u64, Member>) -> Self {
         Self {
             node,
             province,
-            founders,
+            initial_members,
             heartbeat: Duration::from_millis(100),
             election_min: Duration::from_millis(400),
             election_max: Duration::from_millis(800),
             batch_commands_max: 1_024,
             entries_in_flight_max: 4,
             queue_commands_max: 16_384,
-            propose_deadline: Duration::from_secs(5),
+            propose_timeout: Duration::from_secs(5),
             segment_bytes: 64 << 20,
             snapshot_log_bytes: 256 << 20,
             snapshot_interval: Duration::from_secs(3_600),

@@ -24,7 +24,7 @@ use crate::errors::ProposeError;
 use crate::group_clock::GroupClock;
 use crate::machine::Raft;
 use crate::network::link::{Link, LinkError};
-use crate::network::wire::{self, Kind, PROPOSE_COMMANDS_MAX, ProposeAnswer, ProposeRefusal};
+use crate::network::wire::{self, Kind, PROPOSE_COMMANDS_MAX, ProposeRefusal, ProposeResponse};
 use crate::pending_reply::{PendingReply, ReplyFuture};
 use crate::raft_runtime::NodeScope;
 use crate::replica_status::{ReplicaStatus, Role};
@@ -380,11 +380,11 @@ impl Proposer {
         let request = wire::encode_propose(&self.link.envelope(Kind::Propose, leader), deadline_ms, &batch);
         let response = tokio::select! {
             biased;
-            response = self.link.send::<ProposeAnswer>(leader, member, request, left) => response,
+            response = self.link.send::<ProposeResponse>(leader, member, request, left) => response,
             () = self.leader_replaced(leader) => return retry_on_new_leader(batch),
         };
         match response {
-            Ok(ProposeAnswer::Results(results)) if results.len() == batch.len() => {
+            Ok(ProposeResponse::Results(results)) if results.len() == batch.len() => {
                 let mut again = Vec::new();
                 for (queued, result) in batch.into_iter().zip(results) {
                     match result {
@@ -404,11 +404,11 @@ impl Proposer {
                 }
                 again
             }
-            Ok(ProposeAnswer::NotLeader) | Err(LinkError::Unreachable(_) | LinkError::Refused(_)) => {
+            Ok(ProposeResponse::NotLeader) | Err(LinkError::Unreachable(_) | LinkError::Refused(_)) => {
                 put_back(&batch);
                 batch
             }
-            Ok(ProposeAnswer::Results(_)) | Err(LinkError::Unknown(_)) => {
+            Ok(ProposeResponse::Results(_)) | Err(LinkError::Unknown(_)) => {
                 finish_all(batch, &ProposeError::Unknown);
                 Vec::new()
             }

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 
 use mpss_runtime::transport::ServeGuard;
-use mpss_runtime::{Clock, Seams};
+use mpss_runtime::{Clock, Env};
 use openraft::async_runtime::WatchReceiver;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, watch};
@@ -14,19 +14,21 @@ use tokio::sync::{Semaphore, watch};
 use crate::Member;
 use crate::apply_observer::ApplyObserver;
 use crate::backup::BackupOptions;
-use crate::backup::keeper::BackupWriter;
+use crate::backup::writer::BackupWriter;
+use crate::blobs::BlobStore;
+use crate::blobs::dir::BlobDir;
 use crate::cold::ColdReader;
-use crate::contact::{LeaderContact, StepAside};
+use crate::contact::{LeaderContact, StepDown};
 use crate::digests::DigestVote;
 use crate::errors::StartError;
-use crate::executes::SupportedVersions;
 use crate::fatal::Fatal;
 use crate::group_clock::{ClockPoller, GroupClock};
-use crate::history::feeder::{self, Feed};
-use crate::history::filler::Filler;
-use crate::history::{History, opening};
+use crate::incarnations::{IncarnationAnnouncer, Incarnations};
+use crate::journal::feeder::{self, Feed};
+use crate::journal::filler::Filler;
+use crate::journal::{JournalStore, opening};
 use crate::log::store::LogStore;
-use crate::log::{doubt_mark, vote_file};
+use crate::log::{suspect_mark, vote_file};
 use crate::machine::{Machine, Parts, Raft, Shared};
 use crate::maintenance::{SnapshotScheduler, Timekeeper};
 use crate::network::client::Clients;
@@ -34,15 +36,13 @@ use crate::network::disks::{self, Disks};
 use crate::network::link::Link;
 use crate::network::service::{RpcHandler, Service};
 use crate::options::ReplicaOptions;
-use crate::papers::Papers;
-use crate::papers::shelf::BlobDir;
 use crate::proposer::{Proposer, Queue};
 use crate::raft_runtime::NodeScope;
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::snapshot::receiver::Receiver;
 use crate::snapshot::store::SnapshotStore;
-use crate::starts::{IncarnationAnnouncer, Incarnations};
 use crate::stored::Identity;
+use crate::supported_versions::SupportedVersions;
 use crate::suspect_log::{Gate, Group, Resolver};
 use crate::types::RaftMembership;
 use crate::versions::{PeerVersions, VersionRaiser};
@@ -65,8 +65,8 @@ pub(crate) struct ReplicaTasks {
     pub(crate) shared: Arc<Shared>,
     pub(crate) queue: Arc<Queue>,
     pub(crate) status: watch::Receiver<ReplicaStatus>,
-    pub(crate) history: History,
-    pub(crate) papers: Papers,
+    pub(crate) journal_store: JournalStore,
+    pub(crate) blobs: BlobStore,
     pub(crate) cold: ColdReader,
     pub(crate) link: Arc<Link>,
     pub(crate) peer_versions: Arc<PeerVersions>,
@@ -81,34 +81,46 @@ pub(crate) struct ReplicaTasks {
 impl ReplicaTasks {
     pub(crate) async fn start(
         options: ReplicaOptions,
-        seams: Seams,
+        env: Env,
         on_fatal: Arc<dyn Fn(String) + Send + Sync>,
         observer: Option<Arc<dyn ApplyObserver>>,
     ) -> Result<Arc<Self>, StartError> {
-        let clock = GroupClock::new(seams.clock);
-        let seams = Seams { clock: clock.clone(), ..seams };
-        let scope = NodeScope::new(seams.spawner.clone(), seams.random.fork("raft"));
+        let clock = GroupClock::new(env.clock);
+        let env = Env { clock: clock.clone(), ..env };
+        let scope = NodeScope::new(env.spawner.clone(), env.random.fork("raft"));
         let entered = scope.clone();
-        entered.enter(Self::assemble(options, seams, clock, on_fatal, scope, observer)).await
+        entered.enter(Self::assemble(options, env, clock, on_fatal, scope, observer)).await
     }
 
     async fn assemble(
         options: ReplicaOptions,
-        seams: Seams,
+        env: Env,
         clock: Arc<GroupClock>,
         on_fatal: Arc<dyn Fn(String) + Send + Sync>,
         scope: Arc<NodeScope>,
         observer: Option<Arc<dyn ApplyObserver>>,
     ) -> Result<Arc<Self>, StartError> {
         let fatal = Fatal::new(on_fatal);
-        let executes = options.executes()?;
+        let supported_versions = options.supported_versions()?;
         // Disk reads block, so they run on a dedicated thread.
-        let opening = StorageOpener { options: options.clone(), executes, seams: seams.clone(), fatal: fatal.clone() };
+        let opening =
+            StorageOpener { options: options.clone(), supported_versions, env: env.clone(), fatal: fatal.clone() };
         let opened = scope
             .on_dedicated("replica open", Box::pin(async move { opening.open().await }))
             .await
             .ok_or_else(|| StartError::Raft("the replica was stopped during startup".to_owned()))??;
-        let Opened { disk, disks, disk_changes, starts, log, log_disk, snapshots, state, history, blob_dir } = opened;
+        let Opened {
+            disk,
+            disks,
+            disk_changes,
+            incarnations,
+            log,
+            log_disk,
+            snapshots,
+            state,
+            journal_store,
+            blob_dir,
+        } = opened;
         let mut suspect_log = log.suspect_log.is_some();
         let log = log.start(&scope);
         let head = snapshots.current().map(|snapshot| snapshot.head);
@@ -117,7 +129,7 @@ impl ReplicaTasks {
         if suspect_log && is_alone(membership.as_ref(), options.node) {
             // No other replica has a copy of the entries to recover from.
             tracing::warn!("the last batch of the log was bad and is lost; this replica is the only one");
-            doubt_mark::clear(&log_disk)
+            suspect_mark::clear(&log_disk)
                 .await
                 .map_err(|source| StartError::Io { what: "clearing the suspect mark of the log".to_owned(), source })?;
             suspect_log = false;
@@ -125,47 +137,47 @@ impl ReplicaTasks {
         let gate = Gate::new(suspect_log);
         let config = Arc::new(settings::raft_config(&options, suspect_log)?);
 
-        let (feed, feeder) = feeder::channel(history.clone());
-        scope.spawn_service_dedicated("history feeder", feeder.run(seams.clock.clone(), fatal.clone()));
-        scope.spawn_service("history healer", opening::heal(history.clone(), seams.clone(), fatal.clone()));
+        let (feed, feeder) = feeder::channel(journal_store.clone());
+        scope.spawn_service_dedicated("journal feeder", feeder.run(env.clock.clone(), fatal.clone()));
+        scope.spawn_service("journal healer", opening::heal(journal_store.clone(), env.clone(), fatal.clone()));
         if let Some(last) = head.and_then(|head| head.last_log_id) {
             feed.jump(last.index).await;
         }
         let shared = Shared::new(state);
         let link = Arc::new(Link {
-            transport: seams.transport.clone(),
+            transport: env.transport.clone(),
             province: options.province,
             node: options.node,
             disk,
             disks: disks.clone(),
-            starts,
+            incarnations,
             fatal: fatal.clone(),
             appends_paused: AtomicBool::new(false),
         });
-        scope.spawn_service_dedicated("disks", disks.keep(seams.disk.clone(), disk_changes));
+        scope.spawn_service_dedicated("disks", disks.keep(env.disk.clone(), disk_changes));
         let machine = Machine::new(Parts {
             shared: shared.clone(),
             snapshots: snapshots.clone(),
-            history: feed.clone(),
+            journal_store: feed.clone(),
             scope: scope.clone(),
             fatal: fatal.clone(),
             province: options.province,
             observer,
-            executes,
+            supported_versions,
         });
         let clients = Clients {
             link: link.clone(),
-            append_deadline: options.election_max,
-            chunk_deadline: CHUNK_TIMEOUT,
-            transfers: Arc::new(AtomicU64::new(random_id(&seams))),
+            append_timeout: options.election_max,
+            chunk_timeout: CHUNK_TIMEOUT,
+            transfers: Arc::new(AtomicU64::new(random_id(&env))),
         };
         let pristine = log.is_pristine() && snapshots.current().is_none();
         let members: BTreeMap<u64, Member> = membership.as_ref().map_or_else(
-            || options.founders.clone(),
+            || options.initial_members.clone(),
             |known| known.nodes().map(|(node, member)| (*node, member.clone())).collect(),
         );
         if !pristine {
-            link.starts.require_confirmation(members.keys().copied().filter(|node| *node != options.node));
+            link.incarnations.require_confirmation(members.keys().copied().filter(|node| *node != options.node));
         }
         let raft = Box::pin(Raft::build(options.node, config, clients, log.clone(), machine))
             .await
@@ -174,18 +186,18 @@ impl ReplicaTasks {
         let queue = Queue::new(options.queue_commands_max);
         let closing = Arc::new(AtomicBool::new(false));
         let status = status::follow(&raft, &log, &scope, &fatal, &queue, &closing, options.node);
-        let peer_versions = PeerVersions::new(options.node, executes);
+        let peer_versions = PeerVersions::new(options.node, supported_versions);
         let leader_contact = Arc::new(LeaderContact::default());
-        let papers = Papers::new(blob_dir, link.clone(), scope.clone(), raft.clone(), status.clone());
+        let blobs = BlobStore::new(blob_dir, link.clone(), scope.clone(), raft.clone(), status.clone());
         let service = Arc::new(Service {
-            papers: papers.clone(),
+            blobs: blobs.clone(),
             raft: raft.clone(),
             shared: shared.clone(),
             link: link.clone(),
             gate: gate.clone(),
             receiver: Arc::new(Receiver::new(snapshots.clone())),
             queue: queue.clone(),
-            history: history.clone(),
+            journal_store: journal_store.clone(),
             log: log.clone(),
             peer_versions: peer_versions.clone(),
             clock: clock.clone(),
@@ -195,29 +207,29 @@ impl ReplicaTasks {
             rpc_timeout: options.election_max,
             installing: AtomicU32::new(0),
         });
-        let serving = seams
+        let serving = env
             .transport
             .serve(Arc::new(RpcHandler(service)))
             .await
             .map_err(|source| StartError::Io { what: "serving the other replicas".to_owned(), source })?;
         raft.run();
-        if pristine && options.founders.keys().next() == Some(&options.node) {
+        if pristine && options.initial_members.keys().next() == Some(&options.node) {
             // Only the initial member with the lowest id initializes the group; two would create two logs.
-            let founders = options.founders.clone();
-            if let Err(error) = raft.initialize(founders).await {
+            let initial_members = options.initial_members.clone();
+            if let Err(error) = raft.initialize(initial_members).await {
                 tracing::warn!(%error, "this replica did not initialize the group");
             }
         }
         let tasks = Arc::new(Self {
-            cold: ColdReader { history: history.clone(), scope: scope.clone(), clock: clock.clone() },
+            cold: ColdReader { journal_store: journal_store.clone(), scope: scope.clone(), clock: clock.clone() },
             clock,
             leader_contact,
             raft,
             shared,
             queue,
             status,
-            history,
-            papers,
+            journal_store,
+            blobs,
             link,
             peer_versions,
             log,
@@ -228,13 +240,13 @@ impl ReplicaTasks {
             closing,
             options,
         });
-        tasks.start_tasks(&seams, gate, log_disk, members);
+        tasks.start_tasks(&env, gate, log_disk, members);
         Ok(tasks)
     }
 
     fn start_tasks(
         &self,
-        seams: &Seams,
+        env: &Env,
         gate: Arc<Gate>,
         log_disk: Arc<dyn mpss_runtime::Disk>,
         members: BTreeMap<u64, Member>,
@@ -271,13 +283,13 @@ impl ReplicaTasks {
                 .map_or(0, |last| last.index),
             rpc_timeout: self.options.election_max,
         };
-        self.scope.spawn_service("starts", announcer.run());
+        self.scope.spawn_service("incarnations", announcer.run());
         let timekeeper = Timekeeper {
             clock: self.clock.clone(),
             shared: self.shared.clone(),
             queue: self.queue.clone(),
             status: self.status.clone(),
-            propose_deadline: self.options.propose_deadline,
+            propose_timeout: self.options.propose_timeout,
             digest_interval_entries: self.options.digest_interval_entries,
             cold: self.cold.clone(),
             cold_policy: self.options.cold_policy,
@@ -298,10 +310,10 @@ impl ReplicaTasks {
             status: self.status.clone(),
             peer_versions: self.peer_versions.clone(),
             rpc_timeout: self.options.election_max,
-            propose_deadline: self.options.propose_deadline,
+            propose_timeout: self.options.propose_timeout,
         };
         self.scope.spawn_service("versions", version_raiser.run());
-        let step_aside = StepAside {
+        let step_aside = StepDown {
             raft: self.raft.clone(),
             link: self.link.clone(),
             clock: self.clock.clone(),
@@ -316,30 +328,30 @@ impl ReplicaTasks {
             shared: self.shared.clone(),
             log: self.log.clone(),
             snapshots: self.snapshots.clone(),
-            disk: seams.disk.clone(),
+            disk: env.disk.clone(),
             status: self.status.clone(),
             options: self.options.clone(),
         };
         self.scope.spawn_service("archivist", snapshot_scheduler.run());
         let filler = Filler {
-            history: self.history.clone(),
+            journal_store: self.journal_store.clone(),
             link: self.link.clone(),
             clock: self.clock.clone(),
             scope: self.scope.clone(),
             status: self.status.clone(),
         };
-        self.scope.spawn_service("history filler", filler.run());
-        if seams.disk.path().is_some() {
-            let archive = crate::history::archive::keep(
-                self.history.clone(),
+        self.scope.spawn_service("journal filler", filler.run());
+        if env.disk.path().is_some() {
+            let archive = crate::journal::archive::keep(
+                self.journal_store.clone(),
                 self.shared.clone(),
-                seams.clone(),
+                env.clone(),
                 self.options.archive_after,
             );
-            self.scope.spawn_service("history archive", archive);
+            self.scope.spawn_service("journal archive", archive);
         }
         if gate.is_suspect() {
-            let (raft, founders) = (self.raft.clone(), self.options.founders.clone());
+            let (raft, initial_members) = (self.raft.clone(), self.options.initial_members.clone());
             let group = move || {
                 let known = raft.metrics().borrow_watched().membership_config.membership().clone();
                 if known.voter_ids().next().is_some() {
@@ -348,7 +360,7 @@ impl ReplicaTasks {
                         members: known.nodes().map(|(node, member)| (*node, member.clone())).collect(),
                     };
                 }
-                Group { voters: vec![founders.keys().copied().collect()], members: founders.clone() }
+                Group { voters: vec![initial_members.keys().copied().collect()], members: initial_members.clone() }
             };
             let resolver = Resolver {
                 gate,
@@ -363,23 +375,22 @@ impl ReplicaTasks {
                 leader_timeout: self.options.election_max,
                 deadline: self.options.election_max,
             };
-            self.scope.spawn_service("doubt", resolver.run());
+            self.scope.spawn_service("suspect", resolver.run());
         }
     }
 
-    /// Spawns the tasks of [`crate::Replica::keep_backup`].
-    pub(crate) fn keep_backup(&self, options: BackupOptions) -> watch::Receiver<u64> {
+    /// Spawns the tasks of [`crate::Replica::start_backup`].
+    pub(crate) fn start_backup(&self, options: BackupOptions) -> watch::Receiver<u64> {
         let (reached, progress) = watch::channel(0);
-        let papers =
-            backup::papers::keep(self.papers.clone(), options.disk.clone(), self.clock.clone(), progress.clone());
-        self.scope.spawn_service_dedicated("backup papers", papers);
+        let blobs = backup::blobs::keep(self.blobs.clone(), options.disk.clone(), self.clock.clone(), progress.clone());
+        self.scope.spawn_service_dedicated("backup papers", blobs);
         let backup_writer = BackupWriter {
             options,
             identity: Identity { province: self.options.province, node: self.options.node, disk: self.link.disk },
             clock: self.clock.clone(),
             log: self.log.clone(),
             snapshots: self.snapshots.clone(),
-            history: self.history.clone(),
+            journal_store: self.journal_store.clone(),
             status: self.status.clone(),
             reached,
         };
@@ -393,7 +404,7 @@ impl ReplicaTasks {
             return;
         }
         // Drain queued and in-flight commands, for at most the time that a caller would wait.
-        let deadline = self.clock.monotonic() + self.options.propose_deadline;
+        let deadline = self.clock.monotonic() + self.options.propose_timeout;
         self.queue.refuse_more();
         while self.clock.monotonic() < deadline && self.status.borrow().role != Role::Stopped && !self.queue.is_idle() {
             self.clock.sleep(DRAIN_INTERVAL).await;
@@ -416,16 +427,16 @@ fn is_alone(membership: Option<&RaftMembership>, node: u64) -> bool {
 }
 
 /// Returns a random number that is unlikely to repeat in another incarnation.
-fn random_id(seams: &Seams) -> u64 {
+fn random_id(env: &Env) -> u64 {
     let mut bytes = [0; 8];
-    seams.random.fill(&mut bytes);
+    env.random.fill(&mut bytes);
     u64::from_le_bytes(bytes) >> 8
 }
 
 struct StorageOpener {
     options: ReplicaOptions,
-    executes: SupportedVersions,
-    seams: Seams,
+    supported_versions: SupportedVersions,
+    env: Env,
     fatal: Fatal,
 }
 
@@ -433,27 +444,27 @@ struct Opened {
     /// Disk id of the data directory.
     disk: u64,
     disks: Arc<Disks>,
-    starts: Arc<Incarnations>,
+    incarnations: Arc<Incarnations>,
     disk_changes: tokio::sync::mpsc::Receiver<()>,
     log: crate::log::store::Opened,
     log_disk: Arc<dyn mpss_runtime::Disk>,
     snapshots: Arc<SnapshotStore>,
     state: mpss_domain::State,
-    history: History,
+    journal_store: JournalStore,
     blob_dir: BlobDir,
 }
 
 impl StorageOpener {
     async fn open(self) -> Result<Opened, StartError> {
-        let Self { options, executes, seams, fatal } = self;
-        let disk = &seams.disk;
+        let Self { options, supported_versions, env, fatal } = self;
+        let disk = &env.disk;
         let io = |source| StartError::Io { what: "opening the directories of the replica".to_owned(), source };
-        let identity = identity::claim(disk, &seams.random, &options).await?;
-        let group_id = disks::derive_group_id(options.province, &options.founders);
+        let identity = identity::claim(disk, &env.random, &options).await?;
+        let group_id = disks::derive_group_id(options.province, &options.initial_members);
         let (disks, disk_changes) = Disks::open(disk, group_id).await?;
-        let snapshots_disk = disk.folder("snapshots").await.map_err(io)?;
-        let (snapshots, state) = SnapshotStore::open(snapshots_disk, options.province, executes).await?;
-        let log_disk = disk.folder("log").await.map_err(io)?;
+        let snapshots_disk = disk.subdir("snapshots").await.map_err(io)?;
+        let (snapshots, state) = SnapshotStore::open(snapshots_disk, options.province, supported_versions).await?;
+        let log_disk = disk.subdir("log").await.map_err(io)?;
         disk.sync_dir().await.map_err(io)?;
         let log = LogStore::open(log_disk.clone(), options.segment_bytes, fatal).await?;
         if log.store.has_lost_vote() {
@@ -461,20 +472,20 @@ impl StorageOpener {
                 "it is missing, and the log holds entries of a leader that this replica has voted for".to_owned();
             return Err(StartError::Damaged { file: vote_file::FILE.to_owned(), offset: 0, what });
         }
-        let history = opening::open(&seams).await?;
-        let starts = Incarnations::open(&seams).await?;
+        let journal_store = opening::open(&env).await?;
+        let starts = Incarnations::open(&env).await?;
         let blob_dir = BlobDir::open(disk, options.segment_bytes.saturating_mul(RESERVE_SEGMENTS)).await.map_err(io)?;
         Ok(Opened {
             blob_dir,
             disk: identity.disk,
             disks: Arc::new(disks),
-            starts: Arc::new(starts),
+            incarnations: Arc::new(starts),
             disk_changes,
             log,
             log_disk,
             snapshots: Arc::new(snapshots),
             state: state.unwrap_or_else(|| mpss_domain::State::new(options.province)),
-            history,
+            journal_store,
         })
     }
 }

@@ -141,22 +141,22 @@ pub(crate) struct KnownDisks {
 
 /// This replica's incarnation ids, oldest first, and the newest known incarnation of each peer.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct KnownStarts {
+pub(crate) struct KnownIncarnations {
     pub(crate) own: Vec<u64>,
-    pub(crate) others: BTreeMap<u64, KnownStart>,
+    pub(crate) others: BTreeMap<u64, KnownIncarnation>,
 }
 
 /// An incarnation of another replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct KnownStart {
-    pub(crate) start: u64,
+pub(crate) struct KnownIncarnation {
+    pub(crate) incarnation: u64,
     /// Highest applied index that the replica has reported.
     pub(crate) reached: u64,
 }
 
 /// Journal rows of the entries in `(after, upto]` in a backup, each with the position of its first record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct HistoryPart {
+pub(crate) struct JournalPart {
     pub(crate) after: u64,
     pub(crate) upto: u64,
     pub(crate) rows: Vec<(u64, Vec<u8>)>,
@@ -164,7 +164,7 @@ pub(crate) struct HistoryPart {
 
 /// Marker of a suspect log: its last batch was torn or corrupt, so any number of acknowledged entries may be missing.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct DoubtMark {
+pub(crate) struct SuspectMark {
     pub(crate) segment: String,
     pub(crate) offset: u64,
     /// Id of the last readable entry.

@@ -23,11 +23,11 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
 use crate::Member;
-use crate::log::doubt_mark;
 use crate::log::store::LogStore;
+use crate::log::suspect_mark;
 use crate::machine::Raft;
 use crate::network::link::Link;
-use crate::network::wire::{DoubtAnswer, DoubtAsked, Kind, LogEndAnswer};
+use crate::network::wire::{Kind, LogEndResponse, SuspectLogRequest, SuspectLogResponse};
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::stored::{LogIdRow, VoteRow};
 use crate::types::RaftVote;
@@ -149,9 +149,14 @@ impl Resolver {
     /// that fails or the leader changes.
     async fn confirm_with(&mut self, vote: VoteRow) -> bool {
         let Some(member) = self.member(vote.node) else { return false };
-        let pending =
-            self.link.call::<_, DoubtAnswer>(vote.node, &member, Kind::Doubt, &DoubtAsked::Begin, self.deadline);
-        let Ok(DoubtAnswer::Leads { vote: leads, last }) = pending.await else { return false };
+        let pending = self.link.call::<_, SuspectLogResponse>(
+            vote.node,
+            &member,
+            Kind::SuspectLog,
+            &SuspectLogRequest::Begin,
+            self.deadline,
+        );
+        let Ok(SuspectLogResponse::Leads { vote: leads, last }) = pending.await else { return false };
         // A leader with an older vote than this replica's may lack entries of the newer leader.
         let own_vote = self.log.vote();
         if leads != vote || own_vote.is_some_and(|own_vote| own_vote > RaftVote::from(vote)) {
@@ -204,7 +209,7 @@ impl Resolver {
             .iter()
             .filter(|(node, _)| **node != this)
             .map(|(node, member)| {
-                let pending = self.link.call::<_, LogEndAnswer>(*node, member, Kind::LogEnd, &(), self.deadline);
+                let pending = self.link.call::<_, LogEndResponse>(*node, member, Kind::LogEnd, &(), self.deadline);
                 let node = *node;
                 async move { (node, pending.await) }
             })
@@ -226,7 +231,7 @@ impl Resolver {
 
     /// Clears the suspect state.
     async fn clear_suspect(&self, leader: u64) {
-        if let Err(error) = doubt_mark::clear(&self.log_disk).await {
+        if let Err(error) = suspect_mark::clear(&self.log_disk).await {
             self.link.fatal.report(format!("clearing the suspect mark of the log failed: {error}"));
             return;
         }
@@ -235,7 +240,13 @@ impl Resolver {
         tracing::info!(leader, "the log is confirmed; this replica votes again");
         if let Some(member) = self.member(leader).filter(|_| leader != self.link.node) {
             // Best effort: the leader no longer needs to allow a shorter log.
-            let ended = self.link.call::<_, DoubtAnswer>(leader, &member, Kind::Doubt, &DoubtAsked::End, self.deadline);
+            let ended = self.link.call::<_, SuspectLogResponse>(
+                leader,
+                &member,
+                Kind::SuspectLog,
+                &SuspectLogRequest::End,
+                self.deadline,
+            );
             let _ = ended.await;
         }
     }

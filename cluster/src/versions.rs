@@ -16,16 +16,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use mpss_domain::{Command, State, StateVersion, Verb, VersionRange};
+use mpss_domain::{Command, CommandEnvelope, State, StateVersion, VersionRange};
 use mpss_runtime::Clock;
 use tokio::sync::watch;
 
-use crate::executes::SupportedVersions;
 use crate::machine::Shared;
 use crate::network::link::{Link, LinkError};
-use crate::network::wire::{Kind, VersionsAnswer, VersionsAsked};
+use crate::network::wire::{Kind, VersionsRequest, VersionsResponse};
 use crate::proposer::Queue;
 use crate::replica_status::{ReplicaStatus, Role};
+use crate::supported_versions::SupportedVersions;
 use crate::{Member, codec};
 
 /// Interval at which the leader polls versions while an upgrade is possible.
@@ -37,15 +37,15 @@ const SKIPPED_ROUNDS: u32 = 9;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Versions {
     /// The active version of this replica's state.
-    pub in_force: StateVersion,
+    pub active: StateVersion,
     /// The last reported version range of each replica. The leader collects them and passes them to the others.
-    pub executed: BTreeMap<u64, VersionRange>,
+    pub supported: BTreeMap<u64, VersionRange>,
 }
 
 /// Versions that other replicas last reported, for status output.
 pub(crate) struct PeerVersions {
     node: u64,
-    executes: SupportedVersions,
+    supported_versions: SupportedVersions,
     others: watch::Sender<BTreeMap<u64, VersionRange>>,
     /// Held during a version round and during a membership change, so that neither uses data that the other is about to
     /// change.
@@ -53,14 +53,19 @@ pub(crate) struct PeerVersions {
 }
 
 impl PeerVersions {
-    pub(crate) fn new(node: u64, executes: SupportedVersions) -> Arc<Self> {
-        Arc::new(Self { node, executes, others: watch::Sender::default(), changing: tokio::sync::Mutex::new(()) })
+    pub(crate) fn new(node: u64, supported_versions: SupportedVersions) -> Arc<Self> {
+        Arc::new(Self {
+            node,
+            supported_versions,
+            others: watch::Sender::default(),
+            changing: tokio::sync::Mutex::new(()),
+        })
     }
 
     /// Returns the known version ranges, including this replica's.
     pub(crate) fn all(&self) -> BTreeMap<u64, VersionRange> {
         let mut all = self.others.borrow().clone();
-        all.insert(self.node, self.executes.range);
+        all.insert(self.node, self.supported_versions.range);
         all
     }
 
@@ -74,9 +79,9 @@ impl PeerVersions {
     }
 
     /// Stores the ranges that the leader sent and responds with this replica's.
-    pub(crate) fn handle_request(&self, request: VersionsAsked) -> VersionsAnswer {
+    pub(crate) fn handle_request(&self, request: VersionsRequest) -> VersionsResponse {
         self.replace(request.known);
-        VersionsAnswer { executes: self.executes.range }
+        VersionsResponse { supported_versions: self.supported_versions.range }
     }
 }
 
@@ -91,8 +96,8 @@ pub(crate) async fn query(
     known: BTreeMap<u64, VersionRange>,
     deadline: Duration,
 ) -> Result<VersionRange, LinkError> {
-    let request = VersionsAsked { known };
-    Ok(link.call::<_, VersionsAnswer>(node, member, Kind::Versions, &request, deadline).await?.executes)
+    let request = VersionsRequest { known };
+    Ok(link.call::<_, VersionsResponse>(node, member, Kind::Versions, &request, deadline).await?.supported_versions)
 }
 
 /// Leader task that polls the replicas' version ranges and raises the active version.
@@ -104,7 +109,7 @@ pub(crate) struct VersionRaiser {
     pub(crate) status: watch::Receiver<ReplicaStatus>,
     pub(crate) peer_versions: Arc<PeerVersions>,
     pub(crate) rpc_timeout: Duration,
-    pub(crate) propose_deadline: Duration,
+    pub(crate) propose_timeout: Duration,
 }
 
 impl VersionRaiser {
@@ -126,8 +131,9 @@ impl VersionRaiser {
                 continue;
             }
             self.round().await;
-            let in_force = self.shared.state.read().version();
-            rounds_to_skip = if in_force < self.peer_versions.executes.range.newest { 0 } else { SKIPPED_ROUNDS };
+            let active = self.shared.state.read().version();
+            rounds_to_skip =
+                if active < self.peer_versions.supported_versions.range.newest { 0 } else { SKIPPED_ROUNDS };
         }
     }
 
@@ -145,16 +151,17 @@ impl VersionRaiser {
         let all_responded = ranges.len() == others.len();
         self.peer_versions.replace(ranges);
         let agreed = self.peer_versions.all().values().map(|range| range.newest).min();
-        let in_force = self.shared.state.read().version();
-        if let Some(to) = agreed.filter(|to| all_responded && *to > in_force) {
-            tracing::info!(%in_force, %to, "all replicas support a newer state version; raising it");
+        let active = self.shared.state.read().version();
+        if let Some(to) = agreed.filter(|to| all_responded && *to > active) {
+            tracing::info!(%active, %to, "all replicas support a newer state version; raising it");
             self.propose(to).await;
         }
     }
 
     async fn propose(&self, to: StateVersion) {
-        let command = codec::encode_command(&Command::internal(Verb::RaiseVersion(command::RaiseVersion { to })));
-        let deadline = self.clock.monotonic() + self.propose_deadline;
+        let command =
+            codec::encode_command(&CommandEnvelope::internal(Command::RaiseVersion(command::RaiseVersion { to })));
+        let deadline = self.clock.monotonic() + self.propose_timeout;
         // If the queue rejects the command, the next round proposes it again.
         if let Ok(waiting) = self.queue.push(command.into(), deadline, true) {
             let _ = waiting.await;
@@ -163,18 +170,18 @@ impl VersionRaiser {
 }
 
 /// Returns the reason why a replica that executes `offered` (`None` if unknown) cannot join a group at version
-/// `in_force`, if there is one.
-pub(crate) fn refusal_reason(node: u64, offered: Option<VersionRange>, in_force: StateVersion) -> Option<String> {
+/// `active`, if there is one.
+pub(crate) fn refusal_reason(node: u64, offered: Option<VersionRange>, active: StateVersion) -> Option<String> {
     match offered {
-        Some(range) if range.contains(in_force) => None,
+        Some(range) if range.contains(active) => None,
         Some(range) => Some(format!(
-            "replica {node} supports state versions {range} and the group is at {in_force}: install a binary that \
+            "replica {node} supports state versions {range} and the group is at {active}: install a binary that \
              supports it"
         )),
         // No binary is too old for the first version, so an unreachable replica may be added.
-        None if in_force == StateVersion::FIRST => None,
+        None if active == StateVersion::FIRST => None,
         None => Some(format!(
-            "replica {node} does not report which state versions it supports, and the group is at {in_force}: start it \
+            "replica {node} does not report which state versions it supports, and the group is at {active}: start it \
              before it is added"
         )),
     }
@@ -182,6 +189,6 @@ pub(crate) fn refusal_reason(node: u64, offered: Option<VersionRange>, in_force:
 
 impl Versions {
     pub(crate) fn of(state: &State, peer_versions: &PeerVersions) -> Self {
-        Self { in_force: state.version(), executed: peer_versions.all() }
+        Self { active: state.version(), supported: peer_versions.all() }
     }
 }

@@ -6,22 +6,22 @@ use std::time::Duration;
 use crate::support::memory_group::{MemoryGroup, address};
 use crate::support::{admit, propose, province, quick, tick, until, within};
 use mpss_cluster::ReplicaOptions;
-use mpss_cluster::backup::{BackupError, BackupOptions, Point, Reached, restore, verify};
+use mpss_cluster::backup::{BackupError, BackupOptions, BackupPosition, Point, restore, verify};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::ColdPolicy;
-use mpss_domain::{Command, OrderId, PaymentId, ProvinceId, ReversalId, State, Verb, command};
+use mpss_domain::{Command, CommandEnvelope, OrderId, PaymentId, ProvinceId, ReversalId, State, command};
 use mpss_runtime::Disk;
 use mpss_runtime::memory::{Crash, Device};
 
 fn keep(group: &MemoryGroup, node: u64, to: &Device) -> tokio::sync::watch::Receiver<u64> {
-    group.replica(node).keep_backup(BackupOptions {
+    group.replica(node).start_backup(BackupOptions {
         disk: to.open(),
         snapshot_interval: Duration::ZERO,
-        snapshots_kept: 2,
+        snapshots_retained: 2,
     })
 }
 
-async fn check(from: &Device, to: Point) -> Result<Reached, BackupError> {
+async fn check(from: &Device, to: Point) -> Result<BackupPosition, BackupError> {
     let disk: Arc<dyn Disk> = from.open();
     verify(&disk, to, &mut |_| {}).await
 }
@@ -30,22 +30,22 @@ async fn check(from: &Device, to: Point) -> Result<Reached, BackupError> {
 async fn restore_group(lost: MemoryGroup, from: &Device, to: Point) -> MemoryGroup {
     let mut group = MemoryGroup { devices: Default::default(), nodes: Default::default(), ..lost };
     let source: Arc<dyn Disk> = from.open();
-    for node in group.founders.keys().copied().collect::<Vec<_>>() {
+    for node in group.initial_members.keys().copied().collect::<Vec<_>>() {
         let device = Device::default();
-        device.keep_stand_in();
-        let (seams, _) = group.machine(node, &device, &address(node));
-        let options = ReplicaOptions::new(node, province(), group.founders.clone());
-        restore(&source, to, &options, &seams, &mut |_| {}).await.expect("restored");
+        device.set_store_substitute();
+        let (env, _) = group.machine(node, &device, &address(node));
+        let options = ReplicaOptions::new(node, province(), group.initial_members.clone());
+        restore(&source, to, &options, &env, &mut |_| {}).await.expect("restored");
         group.devices.insert(node, device);
     }
-    for node in group.founders.keys().copied().collect::<Vec<_>>() {
+    for node in group.initial_members.keys().copied().collect::<Vec<_>>() {
         group.start_node(node).await.expect("starts");
     }
     group
 }
 
 fn crash_all(mut group: MemoryGroup) -> MemoryGroup {
-    for node in group.founders.keys().copied().collect::<Vec<_>>() {
+    for node in group.initial_members.keys().copied().collect::<Vec<_>>() {
         group.crash(node, Crash::Kept);
     }
     group
@@ -114,7 +114,7 @@ async fn backup_replays_to_any_point_since_oldest_snapshot() {
         assert!(by_time.entry >= *index && by_time.at == *at, "{by_time:?}, not {at} and entry {index}");
     }
     let error = check(&backup, Point::Entry(states[3].0)).await.expect_err("it was pruned");
-    assert!(matches!(error, BackupError::Unfit(_)), "{error}");
+    assert!(matches!(error, BackupError::Incompatible(_)), "{error}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -131,8 +131,11 @@ async fn backup_reports_missing_cold_rows_and_restores_them_once_copied() {
     let (now, sichuan) = (replica.read(State::now), ProvinceId::new(51).expect("a province"));
     let (order, payment) = (OrderId::issue(now, sichuan, 0), PaymentId::issue(now, sichuan, 1));
     let reversal = ReversalId::issue(now, sichuan, 2);
-    propose(replica, Command::internal(Verb::ReversePayment(command::ReversePayment { payment, reversal, order })))
-        .await;
+    propose(
+        replica,
+        CommandEnvelope::internal(Command::ReversePayment(command::ReversePayment { payment, reversal, order })),
+    )
+    .await;
     until(replica, "the payment to leave", |_| replica.read(|state| state.may_be_cold(payment.into()))).await;
 
     // The journal store is in memory, so the replica restarts with only its snapshot. Drop all responses to it.
@@ -153,14 +156,14 @@ async fn backup_reports_missing_cold_rows_and_restores_them_once_copied() {
     assert!(error.to_string().contains("lacks the journal"), "{error}");
 
     set_deaf(&group, false);
-    group.replica(keeper).read_about(&[payment.into()], |_| ()).await.expect("the gap is filled");
+    group.replica(keeper).read_with_cold(&[payment.into()], |_| ()).await.expect("the gap is filled");
     group.replica(keeper).snapshot_now().await.expect("taken");
     advance(&group).await;
     advance(&group).await;
     check(&backup, Point::Newest).await.expect("it is complete");
     let group = restore_group(crash_all(group), &backup, Point::Newest).await;
     let first = |state: &State| state.payment(payment).and_then(|row| row.reversal);
-    assert_eq!(group.replica(group.leader().await).read_about(&[payment.into()], first).await, Ok(Some(reversal)));
+    assert_eq!(group.replica(group.leader().await).read_with_cold(&[payment.into()], first).await, Ok(Some(reversal)));
 }
 
 #[tokio::test(start_paused = true)]
@@ -218,21 +221,21 @@ async fn blobs_are_backed_up_restored_and_verified() {
     let group = MemoryGroup::start(1).await;
     let backup = Device::default();
     let mut names = backup.names_changed();
-    let mut ids = vec![group.replica(1).papers().put(b"before the backup").await.expect("kept")];
+    let mut ids = vec![group.replica(1).blobs().put(b"before the backup").await.expect("kept")];
     let mut reached = keep(&group, 1, &backup);
     let last = propose(group.replica(1), admit("sp")).await.index;
     within("the backup", reached.wait_for(|reached| *reached >= last)).await.expect("it is kept");
-    ids.push(group.replica(1).papers().put(b"while it is kept").await.expect("kept"));
-    while !ids.iter().all(|id| backup.names("papers").contains(&hex::encode(id))) {
+    ids.push(group.replica(1).blobs().put(b"while it is kept").await.expect("kept"));
+    while !ids.iter().all(|id| backup.names("blobs").contains(&hex::encode(id))) {
         within("the papers", names.changed()).await.expect("the device is there");
     }
     let group = restore_group(crash_all(group), &backup, Point::Newest).await;
     for id in &ids {
-        group.replica(1).papers().open(*id).await.expect("it is restored");
+        group.replica(1).blobs().open(*id).await.expect("it is restored");
     }
     check(&backup, Point::Newest).await.expect("it is complete");
     let name = hex::encode(ids[0]);
-    backup.edit("papers", &name, |bytes| bytes[0] ^= 1);
+    backup.edit("blobs", &name, |bytes| bytes[0] ^= 1);
     let error = check(&backup, Point::Newest).await.expect_err("a blob is corrupt");
     assert!(matches!(&error, BackupError::Damaged { file, .. } if file.ends_with(&name)), "{error}");
 }

@@ -8,8 +8,8 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::ColdPolicy;
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::{
-    AccountKind, AccountSelector, Channel, Command, EffectId, Money, OrderId, Outcome, PasswordVerdict, PaymentId,
-    ProvinceId, Request, ReversalId, Scope, State, Verb, command,
+    AccountKind, AccountSelector, Channel, Command, CommandEnvelope, EffectId, Money, OrderId, Outcome, PasswordCheck,
+    PaymentId, ProvinceId, Request, ReversalId, Scope, State, command,
 };
 use mpss_runtime::memory::Crash;
 
@@ -32,7 +32,7 @@ async fn replica_with_journal_gap_cannot_serve_cold_rows_or_be_sole_voter() {
     let payment = PaymentId::issue(now, sichuan, 1);
     let reversal = |serial| {
         let (reversal, order) = (ReversalId::issue(now, sichuan, serial), OrderId::issue(now, sichuan, 0));
-        Command::internal(Verb::ReversePayment(command::ReversePayment { payment, reversal, order }))
+        CommandEnvelope::internal(Command::ReversePayment(command::ReversePayment { payment, reversal, order }))
     };
     assert_eq!(propose(group.replica(leader), reversal(2)).await.outcome, Outcome::Reversed);
     let is_evicted = |state: &State| state.may_be_cold(payment.into());
@@ -48,33 +48,33 @@ async fn replica_with_journal_gap_cannot_serve_cold_rows_or_be_sole_voter() {
     group.start_node(other).await.expect("starts again");
     let index = propose(group.replica(leader), tick()).await.index;
     within("the log", async { while group.replica(other).read_at(index, |_| ()).await.is_err() {} }).await;
-    assert!(group.replica(other).history().missing_entries() > 0);
+    assert!(group.replica(other).journal_store().missing_entries() > 0);
     assert_eq!(group.replica(other).propose(reversal(3)).await, Err(ProposeError::Unavailable));
-    assert!(group.replica(other).read_about(&[payment.into()], |_| ()).await.is_err());
+    assert!(group.replica(other).read_with_cold(&[payment.into()], |_| ()).await.is_err());
     let alone = group.replica(leader).change_voters(vec![other]).await;
-    assert!(matches!(&alone, Err(MembershipError::Refused(why)) if why.contains("still copying")), "{alone:?}");
+    assert!(matches!(&alone, Err(MembershipError::Refused(reason)) if reason.contains("still copying")), "{alone:?}");
 
     set_deaf(&group, false);
     assert_eq!(propose(group.replica(other), reversal(3)).await.outcome, Outcome::Reversed);
     let (name, first) = ([payment.into()], |state: &State| state.payment(payment).and_then(|row| row.reversal));
-    assert_eq!(group.replica(other).read_about(&name, first).await, Ok(Some(ReversalId::issue(now, sichuan, 2))));
+    assert_eq!(group.replica(other).read_with_cold(&name, first).await, Ok(Some(ReversalId::issue(now, sichuan, 2))));
     assert_eq!(group.replica(leader).change_voters(vec![other]).await, Ok(()));
 }
 
 /// Creates an SP, a product and a funded account, and returns a purchase command.
-async fn purchase_at(replica: &Replica) -> Command {
-    let apply = async |verb| propose(replica, Command::internal(verb)).await.outcome;
+async fn purchase_at(replica: &Replica) -> CommandEnvelope {
+    let apply = async |command| propose(replica, CommandEnvelope::internal(command)).await.outcome;
     let Outcome::Account(buyer) = propose(replica, open_account(1)).await.outcome else { panic!("not opened") };
     let (account, amount) = (buyer.account.id, Money::yuan(1));
-    apply(Verb::TopUpCash(command::TopUpCash { account, amount })).await;
+    apply(Command::TopUpCash(command::TopUpCash { account, amount })).await;
     let Outcome::Sp(sp) = propose(replica, admit("shop")).await.outcome else { panic!("not admitted") };
     let (title, application, scope) = ("goods".into(), Application::PayPerUse, Scope::Local);
     let terms = Terms { sp, title, application, scope, price: amount, delivery_deadline_ms: 60_000 };
-    let upload = Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
+    let upload = Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
     let Outcome::Product(product) = apply(upload).await else { panic!("not uploaded") };
-    apply(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
-    apply(Verb::PublishProduct(command::PublishProduct { product })).await;
-    let verb = Verb::PlaceOrder(command::Purchase {
+    apply(Command::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
+    apply(Command::PublishProduct(command::PublishProduct { product })).await;
+    let command = Command::PlaceOrder(command::Purchase {
         msisdn: buyer.account.msisdn,
         home: province(),
         epoch: replica.read(|state| state.plan().epoch),
@@ -83,10 +83,10 @@ async fn purchase_at(replica: &Replica) -> Command {
         quantity: 1,
         account: AccountSelector::Kind(AccountKind::StoredValue),
         channel: Channel::App,
-        verdict: Some(PasswordVerdict { verifier_version: 1, matches: true }),
+        password_check: Some(PasswordCheck { verifier_version: 1, matches: true }),
         kind: command::PurchaseKind::Plain,
     });
-    Command::new(Some(Request { key: 1, content: 1 }), verb)
+    CommandEnvelope::new(Some(Request { key: 1, content: 1 }), command)
 }
 
 #[tokio::test(start_paused = true)]
@@ -99,10 +99,11 @@ async fn follower_replaying_old_reply_has_recalled_order() {
     let purchase = purchase_at(leader).await;
     let first = propose(leader, purchase.clone()).await;
     let Outcome::Order(order) = first.outcome else { panic!("{first:?}") };
-    let delivered = Verb::RecordDeliveries(command::RecordDeliveries { answers: vec![(order, true)] });
-    propose(leader, Command::internal(delivered)).await;
+    let delivered = Command::RecordDeliveries(command::RecordDeliveries { responses: vec![(order, true)] });
+    propose(leader, CommandEnvelope::internal(delivered)).await;
     let effects = leader.read(|state| state.effects_from(EffectId(0)).map(|row| row.id).collect());
-    propose(leader, Command::internal(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects }))).await;
+    propose(leader, CommandEnvelope::internal(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects })))
+        .await;
     until_state(follower, "the order to leave", |state| state.may_be_cold(order.into())).await;
 
     // The follower receives the leader's reply but not the entry that recalled the order.

@@ -140,7 +140,7 @@ async fn leadership_is_transferred_on_request() {
 async fn partitioned_leader_confirms_no_stale_read_and_majority_continues() {
     let group = MemoryGroup::start_tuned(3, |options| {
         support::quick(options);
-        options.propose_deadline = std::time::Duration::from_millis(1_500);
+        options.propose_timeout = std::time::Duration::from_millis(1_500);
     })
     .await;
     let old = group.leader().await;
@@ -171,7 +171,7 @@ async fn leader_without_responses_steps_aside() {
     let others: Vec<u64> = [1, 2, 3].into_iter().filter(|node| *node != old).collect();
     propose(group.replica(old), admit("before")).await;
     let contact = group.replica(old).contact();
-    assert!(contact.is_led && others.iter().all(|node| contact.hears(*node) == Some(true)), "{contact:?}");
+    assert!(contact.has_leader && others.iter().all(|node| contact.is_connected(*node) == Some(true)), "{contact:?}");
     let set_deaf = |deaf| {
         for other in &others {
             group.network.set_deaf(&support::memory_group::address(old), &support::memory_group::address(*other), deaf);
@@ -180,7 +180,7 @@ async fn leader_without_responses_steps_aside() {
     set_deaf(true);
     // Entries in flight suppress elections just as heartbeats do.
     let (_, new) = futures::join!(group.replica(old).propose(admit("on its way")), group.leader_among(&others));
-    assert!(group.replica(new).contact().is_led);
+    assert!(group.replica(new).contact().has_leader);
     admitted(propose(group.replica(new), admit("after")).await.outcome);
     set_deaf(false);
     until(group.replica(old), "the old leader to follow", |status| status.leader == Some(new)).await;
@@ -199,6 +199,6 @@ async fn raft_core_panic_is_fatal() {
     let _ = group.replica(leader).propose(admit("lied about")).await;
     let stopped = until(group.replica(leader), "the leader to stop", |status| status.role == Role::Stopped).await;
     assert_eq!(stopped.leader, None, "a stopped replica does not lead");
-    let why = group.nodes[&leader].fatal.lock().clone().expect("it said why before it stopped");
-    assert!(why.contains("replication"), "{why}");
+    let reason = group.nodes[&leader].fatal.lock().clone().expect("it said why before it stopped");
+    assert!(reason.contains("replication"), "{reason}");
 }

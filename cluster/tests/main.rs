@@ -5,13 +5,13 @@
 #![expect(clippy::disallowed_methods, reason = "tests do not run in the simulator")]
 
 mod backup;
+mod blobs;
 mod cold_rows;
 mod first_steps;
 mod leadership;
 mod membership;
 mod one_bad_machine;
 mod outcomes;
-mod papers;
 mod snapshots;
 mod support;
 mod suspect_log;

@@ -37,7 +37,7 @@ async fn dead_replica_is_replaced_under_new_node_id() {
 /// Options under which a leader times out in the first step of a membership change and leaves it incomplete.
 fn short_propose_timeout(options: &mut mpss_cluster::ReplicaOptions) {
     support::quick(options);
-    options.propose_deadline = Duration::from_millis(200);
+    options.propose_timeout = Duration::from_millis(200);
     // The leader stays in office while it gets no responses.
     options.election_min = Duration::from_secs(3);
     options.election_max = Duration::from_secs(4);
@@ -69,7 +69,10 @@ async fn interrupted_membership_change_is_completed_before_next() {
     group.replica(leader).remove_learner(5).await.expect("it is not there any more");
     until(group.replica(leader), "no learner", |status| status.learners.is_empty()).await;
     let refused = group.replica(leader).remove_learner(4).await;
-    assert!(matches!(&refused, Err(MembershipError::Refused(why)) if why.contains("replica 4 votes")), "{refused:?}");
+    assert!(
+        matches!(&refused, Err(MembershipError::Refused(reason)) if reason.contains("replica 4 votes")),
+        "{refused:?}"
+    );
 }
 
 #[tokio::test(start_paused = true)]

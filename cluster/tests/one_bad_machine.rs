@@ -127,7 +127,7 @@ async fn log_without_vote_file_fails_to_open() {
     let leader = group.leader().await;
     propose(group.replica(leader), admit("before")).await;
     group.crash(leader, Crash::Kept);
-    let log = group.devices[&leader].open().folder("log").await.expect("a folder");
+    let log = group.devices[&leader].open().subdir("log").await.expect("a folder");
     log.remove("vote").await.expect("it was there");
     log.sync_dir().await.expect("removed");
     let error = group.start_node(leader).await.expect_err("it would vote twice");

@@ -7,11 +7,11 @@ use crate::support::memory_group::{MemoryGroup, address};
 use crate::support::{admit, propose, quick, until};
 use futures::future::select_all;
 use mpss_cluster::{ProposeError, ReadError, Role};
-use mpss_domain::{Command, Outcome, Request, Verb};
+use mpss_domain::{Command, CommandEnvelope, Outcome, Request};
 
 fn short(options: &mut mpss_cluster::ReplicaOptions) {
     quick(options);
-    options.propose_deadline = Duration::from_millis(600);
+    options.propose_timeout = Duration::from_millis(600);
     options.queue_commands_max = 8;
 }
 
@@ -50,7 +50,7 @@ async fn lost_response_returns_unknown_and_retry_is_replayed() {
     until(group.replica(follower), "the leader", |status| status.leader == Some(leader)).await;
     propose(group.replica(follower), admit("before")).await;
     group.network.set_deaf(&address(follower), &address(leader), true);
-    let command = Command::new(Some(Request { key: 7, content: 7 }), admit("once").verb);
+    let command = CommandEnvelope::new(Some(Request { key: 7, content: 7 }), admit("once").command);
     let result = group.replica(follower).propose(command.clone()).await;
     assert_eq!(result, Err(ProposeError::Unknown));
     group.network.set_deaf(&address(follower), &address(leader), false);
@@ -148,7 +148,8 @@ async fn digest_mismatch_stops_replica() {
     let leader = group.leader().await;
     let reply = propose(group.replica(leader), admit("before")).await;
     // A wrong digest in the log looks like divergence to every replica.
-    let wrong_digest = Command::internal(Verb::CompareDigest(command::CompareDigest { index: reply.index, digest: 1 }));
+    let wrong_digest =
+        CommandEnvelope::internal(Command::CompareDigest(command::CompareDigest { index: reply.index, digest: 1 }));
     let _ = group.replica(leader).propose(wrong_digest).await;
     // A stopped replica sends nothing more, so the last of the three may never learn that the entry is committed.
     let ends = [1, 2, 3].map(|node| {

@@ -16,10 +16,10 @@ fn small(options: &mut mpss_cluster::ReplicaOptions) {
 
 /// Waits until a replica's journal store has no gaps and covers `index`.
 async fn until_journal_complete(replica: &Replica, index: u64) {
-    let mut changed = replica.history().watch();
+    let mut changed = replica.journal_store().watch();
     within("the history", async {
         loop {
-            if replica.history().cursor() >= index && replica.history().gaps().is_empty() {
+            if replica.journal_store().cursor() >= index && replica.journal_store().gaps().is_empty() {
                 return;
             }
             changed.changed().await.expect("the journal store is open");
@@ -30,7 +30,7 @@ async fn until_journal_complete(replica: &Replica, index: u64) {
 
 /// Returns all records of a replica's journal store.
 fn records(replica: &Replica) -> Vec<mpss_domain::JournalRecord> {
-    replica.history().range(RecordPosition::from_number(0), usize::MAX).expect("whole")
+    replica.journal_store().range(RecordPosition::from_number(0), usize::MAX).expect("whole")
 }
 
 #[tokio::test(start_paused = true)]
@@ -152,7 +152,7 @@ async fn lost_journal_store_is_rebuilt_from_another_replica() {
     group.replica(lost).snapshot_now().await.expect("taken");
     group.replica(lost).shutdown().await;
     drop(group.nodes.remove(&lost));
-    std::fs::remove_dir_all(group.path(lost).join("history")).expect("removed");
+    std::fs::remove_dir_all(group.path(lost).join("journal")).expect("removed");
     group.restart(lost).await.expect("starts again");
     within("everything", async { while group.replica(lost).read_at(last, |_| ()).await.is_err() {} }).await;
     until_journal_complete(group.replica(lost), last).await;

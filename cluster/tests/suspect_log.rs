@@ -7,7 +7,7 @@ use mpss_domain::{Outcome, SpId};
 use mpss_runtime::memory::Crash;
 
 fn is_suspect(group: &MemoryGroup, node: u64) -> bool {
-    group.devices[&node].names("log").iter().any(|name| name == "doubt")
+    group.devices[&node].names("log").iter().any(|name| name == "suspect")
 }
 
 async fn until_recovered(group: &MemoryGroup, node: u64) {

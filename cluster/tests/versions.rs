@@ -7,7 +7,7 @@ use std::sync::Arc;
 use crate::support::memory_group::{MemoryGroup, address};
 use crate::support::{self, admit, member, propose, until, within};
 use mpss_cluster::{MembershipError, Replica, ReplicaOptions, Role, StartError, Versions};
-use mpss_domain::{Command, Outcome, Refusal, SpId, State, StateVersion, Verb, VersionRange};
+use mpss_domain::{Command, CommandEnvelope, Outcome, Refusal, SpId, State, StateVersion, VersionRange};
 use mpss_runtime::memory::Crash;
 use tokio::sync::watch;
 
@@ -31,13 +31,13 @@ const fn up_to(newest: StateVersion) -> VersionRange {
     VersionRange { oldest: FIRST, newest }
 }
 
-fn raise(to: u16) -> Command {
-    Command::internal(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion(to) }))
+fn raise(to: u16) -> CommandEnvelope {
+    CommandEnvelope::internal(Command::RaiseVersion(command::RaiseVersion { to: StateVersion(to) }))
 }
 
 /// Waits until a replica's view of the group's versions satisfies `wanted`.
 async fn until_known(replica: &Replica, what: &str, wanted: impl Fn(&Versions) -> bool) -> Versions {
-    let (mut status, mut reports) = (replica.watch(), replica.versions_heard());
+    let (mut status, mut reports) = (replica.watch(), replica.versions_reported());
     within(what, async {
         loop {
             status.borrow_and_update();
@@ -58,14 +58,14 @@ async fn until_known(replica: &Replica, what: &str, wanted: impl Fn(&Versions) -
 
 async fn until_active(group: &MemoryGroup, nodes: &[u64], version: StateVersion) {
     for node in nodes {
-        until_known(group.replica(*node), "the active version", |known| known.in_force == version).await;
+        until_known(group.replica(*node), "the active version", |known| known.active == version).await;
     }
 }
 
 /// Waits until the leader knows the version range of every replica in `nodes`.
 async fn until_all_reported(group: &MemoryGroup, nodes: &[u64]) -> Versions {
     let leader = group.leader_among(nodes).await;
-    until_known(group.replica(leader), "everyone's versions", |known| known.executed.len() == nodes.len()).await
+    until_known(group.replica(leader), "everyone's versions", |known| known.supported.len() == nodes.len()).await
 }
 
 /// Asserts that the replicas agree on the state, after enough entries for digest comparisons.
@@ -101,7 +101,7 @@ async fn uniform_group_raises_version_automatically() {
         let group = MemoryGroup::start_tuned(count, quick).await;
         let nodes: Vec<u64> = (1..=count).collect();
         until_active(&group, &nodes, NEWEST).await;
-        assert_eq!(propose(group.replica(1), Verb::NoOp.into()).await.outcome, Outcome::Done);
+        assert_eq!(propose(group.replica(1), Command::NoOp.into()).await.outcome, Outcome::Done);
         all_equal(&group, &nodes).await;
     }
 }
@@ -114,9 +114,9 @@ async fn command_of_inactive_version_never_enters_log() {
     let leader = group.leader_among(&ALL).await;
     let before = propose(group.replica(leader), admit("before")).await.index;
     for node in ALL {
-        let newer = Command::internal(Verb::NoOp);
+        let newer = CommandEnvelope::internal(Command::NoOp);
         let reply = group.replica(node).propose(newer).await.expect("a reply");
-        assert_eq!(reply.outcome, Outcome::Refused(Refusal::NotYet), "replica {node}");
+        assert_eq!(reply.outcome, Outcome::Refused(Refusal::UpgradeInProgress), "replica {node}");
     }
     let after = propose(group.replica(leader), admit("after")).await.index;
     assert_eq!(after, before + 1, "something came between the two");
@@ -126,13 +126,13 @@ async fn command_of_inactive_version_never_enters_log() {
 async fn one_old_binary_blocks_version_raise() {
     let mut group = MemoryGroup::start_held(3, &[2], quick).await;
     let known = until_all_reported(&group, &ALL).await;
-    assert_eq!(known.in_force, FIRST);
-    assert_eq!(known.executed, [(1, up_to(NEWEST)), (2, up_to(FIRST)), (3, up_to(NEWEST))].into());
+    assert_eq!(known.active, FIRST);
+    assert_eq!(known.supported, [(1, up_to(NEWEST)), (2, up_to(FIRST)), (3, up_to(NEWEST))].into());
     all_equal(&group, &ALL).await;
-    assert_eq!(group.replica(1).versions().in_force, FIRST);
+    assert_eq!(group.replica(1).versions().active, FIRST);
     // The leader passes the ranges to the other replicas.
     for node in ALL {
-        until_known(group.replica(node), "what the leader knows", |known| known.executed.len() == 3).await;
+        until_known(group.replica(node), "what the leader knows", |known| known.supported.len() == 3).await;
     }
     group.state_version_max.clear();
     stop_and_start(&mut group, 2).await;
@@ -154,9 +154,9 @@ async fn unreachable_replica_blocks_version_raise() {
         stop_and_start(&mut group, *node).await;
     }
     let known = until_all_reported(&group, &up).await;
-    assert!(known.executed.values().all(|range| *range == up_to(NEWEST)));
+    assert!(known.supported.values().all(|range| *range == up_to(NEWEST)));
     all_equal(&group, &up).await;
-    assert_eq!(known.in_force, FIRST);
+    assert_eq!(known.active, FIRST);
     group.start_node(down).await.expect("starts again");
     until_active(&group, &ALL, NEWEST).await;
 }
@@ -207,7 +207,7 @@ async fn rolling_upgrade_with_rollback_under_load_loses_nothing() {
     for (node, max) in [(1, NEWEST), (2, NEWEST), (1, FIRST), (1, NEWEST), (3, NEWEST)] {
         more(40).await;
         for other in ALL {
-            assert_eq!(group.replica(other).versions().in_force, FIRST, "before all can");
+            assert_eq!(group.replica(other).versions().active, FIRST, "before all can");
         }
         group.state_version_max.insert(node, max);
         stop_and_start(&mut group, node).await;
@@ -231,12 +231,12 @@ async fn rolling_upgrade_with_rollback_under_load_loses_nothing() {
 async fn learner_with_old_binary_is_refused() {
     let mut group = MemoryGroup::start_held(1, &[2, 3], small).await;
     until_active(&group, &[1], NEWEST).await;
-    let refused = |node: u64, why: &str| Err(MembershipError::Refused(format!("replica {node} {why}")));
+    let refused = |node: u64, reason: &str| Err(MembershipError::Refused(format!("replica {node} {reason}")));
 
-    let executes =
+    let supported_versions =
         format!("executes state versions 1 to 1 and the group is at {NEWEST}: install a program that supports it");
     group.start_node(2).await.expect("starts and waits");
-    assert_eq!(group.replica(1).add_learner(2, member(&address(2))).await, refused(2, &executes));
+    assert_eq!(group.replica(1).add_learner(2, member(&address(2))).await, refused(2, &supported_versions));
     group.state_version_max.remove(&3);
     group.start_node(3).await.expect("starts and waits");
     let status = group.replica(1).watch().borrow().clone();
@@ -275,11 +275,11 @@ async fn unreachable_learner_is_refused_above_first_version() {
     let group = MemoryGroup::start_tuned(1, quick).await;
     until_active(&group, &[1], NEWEST).await;
     let refused = group.replica(1).add_learner(2, member(&address(2))).await;
-    let why = format!(
+    let reason = format!(
         "replica 2 does not report which state versions it supports, and the group is at {NEWEST}: start it before it is \
          added"
     );
-    assert_eq!(refused, Err(MembershipError::Refused(why)));
+    assert_eq!(refused, Err(MembershipError::Refused(reason)));
 }
 
 #[tokio::test(start_paused = true)]
@@ -360,5 +360,5 @@ async fn snapshot_of_newer_version_fails_startup() {
     assert!(matches!(&refused, StartError::Foreign(what) if what.contains("state_version_max is 0")), "{refused}");
     group.state_version_max.clear();
     group.start_node(1).await.expect("starts again");
-    assert_eq!(group.replica(1).versions().in_force, NEWEST);
+    assert_eq!(group.replica(1).versions().active, NEWEST);
 }

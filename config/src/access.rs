@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
-use crate::check::{Checked, number};
+use crate::check::{CheckedValues, number};
 use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
@@ -48,7 +48,7 @@ pub enum AuthMode {
 pub struct OperatorSettings {
     /// Company sign-in.
     pub oidc: OidcSettings,
-    /// Client certificates of staff users (`mpss ca person`).
+    /// Client certificates of staff users (`mpss ca user`).
     pub client_certificate: ClientCertificate,
 }
 
@@ -108,7 +108,7 @@ impl std::fmt::Debug for AuditSettings {
     }
 }
 
-pub(crate) fn check(checked: &mut Checked) {
+pub(crate) fn check(checked: &mut CheckedValues) {
     let Some(issuer) = checked.text("operator.oidc.issuer").filter(|issuer| !issuer.is_empty()) else { return };
     if !["https://", "http://127.0.0.1:"].iter().any(|start| issuer.starts_with(start)) {
         checked.add("operator.oidc.issuer", "must be empty or begin with https://".to_owned());

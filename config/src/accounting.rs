@@ -3,18 +3,18 @@
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
-use crate::check::{Checked, number};
+use crate::check::{CheckedValues, number};
 use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
-    Key { path: "accounting.cdr_folder", kind: Kind::Folder },
+    Key { path: "accounting.cdr_dir", kind: Kind::Directory },
     Key { path: "accounting.cdr_done_suffix", kind: Kind::AnyText },
     Key { path: "accounting.cdr_push_url", kind: Kind::UrlOrEmpty },
     Key { path: "accounting.cdr_push_key", kind: Kind::LongKeyOrEmpty },
     number("accounting.receipt_due_ms", 1_000, 31_536_000_000, "ms"),
     number("accounting.file_bytes_max", 1_024, 1 << 30, "bytes"),
-    Key { path: "accounting.inbox", kind: Kind::FolderOrEmpty },
-    number("accounting.keep_years", 1, 100, "years"),
+    Key { path: "accounting.inbox", kind: Kind::DirectoryOrEmpty },
+    number("accounting.retention_years", 1, 100, "years"),
     Key { path: "accounting.sign_key", kind: Kind::LongKeyOrEmpty },
 ];
 
@@ -24,7 +24,7 @@ pub(crate) const KEYS: &[Key] = &[
 pub struct AccountingSettings {
     /// Directory to which this node writes CDR files for the billing system; relative to the data directory. Each node
     /// needs its own.
-    pub cdr_folder: String,
+    pub cdr_dir: String,
     /// Suffix of the empty marker file that follows each CDR file, such as ".ok"; empty for no marker.
     pub cdr_done_suffix: String,
     /// Base URL to which the leader uploads each CDR file, in order, with PUT; empty to disable.
@@ -39,7 +39,7 @@ pub struct AccountingSettings {
     /// directory; empty to disable. Each node needs its own.
     pub inbox: String,
     /// Retention period of counterparties' files and the journal, in years. A node never deletes either.
-    pub keep_years: u16,
+    pub retention_years: u16,
     /// Ed25519 seed that signs day-end certificates: 32 bytes as 64 hex digits, the same on all nodes of a province.
     pub sign_key: String,
 }
@@ -65,11 +65,11 @@ fn bytes_of(key: &str) -> Option<Zeroizing<[u8; 32]>> {
 
 impl std::fmt::Debug for AccountingSettings {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("AccountingSettings").field("cdr_folder", &self.cdr_folder).finish_non_exhaustive()
+        f.debug_struct("AccountingSettings").field("cdr_dir", &self.cdr_dir).finish_non_exhaustive()
     }
 }
 
-pub(crate) fn check(checked: &mut Checked) {
+pub(crate) fn check(checked: &mut CheckedValues) {
     let is_set = |key| checked.text(key).is_some_and(|text| !text.is_empty());
     if is_set("accounting.cdr_push_url") && checked.text("accounting.cdr_push_key") == Some("") {
         checked.add("accounting.cdr_push_key", "must be set with accounting.cdr_push_url".to_owned());

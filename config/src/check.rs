@@ -13,12 +13,12 @@ use crate::problem::Problem;
 const SHOWN_CHARS_MAX: usize = 80;
 
 /// Values that were checked one by one.
-pub(crate) struct Checked {
+pub(crate) struct CheckedValues {
     values: BTreeMap<String, Value>,
     problems: Vec<Problem>,
 }
 
-impl Checked {
+impl CheckedValues {
     /// Removes a value and returns it as a string.
     pub(crate) fn take(&mut self, path: &str) -> Option<String> {
         self.values.remove(path).map(|value| value.to_string())
@@ -33,7 +33,7 @@ impl Checked {
     pub(crate) fn new(root: &Map<String, Value>, sections: BTreeMap<String, String>, keys: &[&[Key]]) -> Self {
         let keys: Vec<&Key> = keys.iter().copied().flatten().collect();
         let mut check =
-            Check { keys, sections, values: BTreeMap::new(), problems: Vec::new(), spoilt: BTreeSet::new() };
+            Checker { keys, sections, values: BTreeMap::new(), problems: Vec::new(), rejected: BTreeSet::new() };
         check.table("", root);
         check.missing(root);
         Self { values: check.values, problems: check.problems }
@@ -122,16 +122,16 @@ impl Checked {
     }
 }
 
-struct Check<'a> {
+struct Checker<'a> {
     keys: Vec<&'a Key>,
     sections: BTreeMap<String, String>,
     values: BTreeMap<String, Value>,
     problems: Vec<Problem>,
     /// Rejected paths. Missing values below them are not reported.
-    spoilt: BTreeSet<String>,
+    rejected: BTreeSet<String>,
 }
 
-impl Check<'_> {
+impl Checker<'_> {
     fn table(&mut self, above: &str, table: &Map<String, Value>) {
         // Sorted: the order of a hash map must not show.
         let sorted: BTreeMap<&String, &Value> = table.iter().collect();
@@ -144,12 +144,13 @@ impl Check<'_> {
                 }
                 Some(key) => self.value(&path, key, value),
                 None if !self.keys.iter().any(|key| is_section_of(&path, key.path)) => {
-                    let hint = self.resembling(&path).map(|like| format!("; did you mean {like}?")).unwrap_or_default();
+                    let hint =
+                        self.most_similar(&path).map(|like| format!("; did you mean {like}?")).unwrap_or_default();
                     self.refuse(&path, None, value, format!("there is no such setting{hint}"));
                 }
                 None => match &value.kind {
                     ValueKind::Table(inner) => {
-                        if self.name_is_good(&path, value) {
+                        if self.check_name(&path, value) {
                             self.table(&path, inner);
                         }
                     }
@@ -160,7 +161,7 @@ impl Check<'_> {
     }
 
     fn value(&mut self, path: &str, key: &Key, value: &Value) {
-        if key.path.ends_with(".*") && !self.name_is_good(path, value) {
+        if key.path.ends_with(".*") && !self.check_name(path, value) {
             return;
         }
         match key.kind.read(value, is_from_environment(value)) {
@@ -176,7 +177,7 @@ impl Check<'_> {
     }
 
     /// Checks the last part of `path` when it stands for a `*`.
-    fn name_is_good(&mut self, path: &str, value: &Value) -> bool {
+    fn check_name(&mut self, path: &str, value: &Value) -> bool {
         let Some((section, name)) = path.rsplit_once('.') else { return true };
         let is_name = self.keys.iter().any(|key| {
             let mut pattern = key.path.split('.');
@@ -208,7 +209,7 @@ impl Check<'_> {
                 },
             };
             for path in paths {
-                let spoilt = self.spoilt.iter().any(|spoilt| is_at_or_below(&path, spoilt));
+                let spoilt = self.rejected.iter().any(|spoilt| is_at_or_below(&path, spoilt));
                 if !spoilt && !self.values.contains_key(&path) {
                     let expected =
                         format!("{}; set it in the settings file or as {}", key.kind.expected(), variable_of(&path));
@@ -219,14 +220,14 @@ impl Check<'_> {
     }
 
     fn refuse(&mut self, path: &str, value_shown: Option<String>, value: &Value, expected: String) {
-        self.spoilt.insert(path.to_owned());
+        self.rejected.insert(path.to_owned());
         let section = || self.sections.get(path).cloned();
         let source = section().or_else(|| first_origin(value)).unwrap_or_else(|| "an empty section".to_owned());
         self.problems.push(Problem { key: path.to_owned(), value: value_shown, source: Some(source), expected });
     }
 
     /// The setting whose name is nearest to `path`.
-    fn resembling(&self, path: &str) -> Option<&'static str> {
+    fn most_similar(&self, path: &str) -> Option<&'static str> {
         let nearest = self.keys.iter().map(|key| (distance(path, key.path), key.path)).min()?;
         (nearest.0 <= 3).then_some(nearest.1)
     }

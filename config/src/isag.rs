@@ -7,7 +7,7 @@ use std::time::Duration;
 use mpss_domain::{AccountKind, SpId};
 use serde::Deserialize;
 
-use crate::check::{Checked, number};
+use crate::check::{CheckedValues, number};
 use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
@@ -15,12 +15,12 @@ pub(crate) const KEYS: &[Key] = &[
     number("isag.time_stamp_window_ms", 1_000, 3_600_000, "ms"),
     number("isag.replays_max", 1, 10_000_000, "messages"),
     Key { path: "isag.account_kind", kind: Kind::OneOf(&["virtual", "communication", "bank"]) },
-    number("isag.patience_ms", 100, 600_000, "ms"),
+    number("isag.confirm_timeout_ms", 100, 600_000, "ms"),
     number("isag.requests_in_flight_max", 1, 100_000, "requests"),
     number("isag.message_bytes_max", 1_024, 1_048_576, "bytes"),
-    number("isag.text_requests_per_second", 0, 10_000, "requests"),
+    number("isag.sms_requests_per_second", 0, 10_000, "requests"),
     Key { path: "isag_sps.*.sp_id", kind: Kind::Sp },
-    Key { path: "isag_sps.*.notice_url", kind: Kind::UrlOrEmpty },
+    Key { path: "isag_sps.*.webhook_url", kind: Kind::UrlOrEmpty },
 ];
 
 /// Digits of an SP's number at the ISAG.
@@ -40,13 +40,13 @@ pub struct IsagSettings {
     pub account_kind: String,
     /// Time for which a charge request waits for the subscriber's confirmation, in ms. After it, the SP gets an unknown
     /// outcome and retries.
-    pub patience_ms: u64,
+    pub confirm_timeout_ms: u64,
     /// Maximum number of concurrent requests, most of which wait for a subscriber.
     pub requests_in_flight_max: usize,
     /// Maximum size of a message, in bytes.
     pub message_bytes_max: usize,
     /// Rate limit of sendSms per SP and node, in requests per second; 0 for no limit.
-    pub text_requests_per_second: u32,
+    pub sms_requests_per_second: u32,
 }
 
 impl IsagSettings {
@@ -69,10 +69,10 @@ impl IsagSettings {
         Duration::from_millis(self.time_stamp_window_ms)
     }
 
-    /// Returns [`Self::patience_ms`] as a duration.
+    /// Returns [`Self::confirm_timeout_ms`] as a duration.
     #[must_use]
-    pub const fn patience(&self) -> Duration {
-        Duration::from_millis(self.patience_ms)
+    pub const fn confirm_timeout(&self) -> Duration {
+        Duration::from_millis(self.confirm_timeout_ms)
     }
 }
 
@@ -83,7 +83,7 @@ pub struct IsagSpSettings {
     /// Id of the SP, as admitted here.
     pub sp_id: String,
     /// Webhook URL; empty for the SP's usual one.
-    pub notice_url: String,
+    pub webhook_url: String,
 }
 
 /// Returns `true` if `text` is an SP id.
@@ -92,7 +92,7 @@ pub(crate) fn is_sp(text: &str) -> bool {
 }
 
 /// Checks that no SP has two numbers, which would make its webhook URL ambiguous.
-pub(crate) fn check(checked: &mut Checked) {
+pub(crate) fn check(checked: &mut CheckedValues) {
     let numbers: Vec<String> = checked.names("isag_sps").into_iter().map(str::to_owned).collect();
     let mut seen: BTreeMap<String, String> = BTreeMap::new();
     for number in numbers {

@@ -5,14 +5,14 @@ use std::time::Duration;
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
-use crate::check::{Checked, number};
+use crate::check::{CheckedValues, number};
 use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
     Key { path: "ivr.state_key", kind: Kind::LongKeyOrEmpty },
     Key { path: "ivr.languages", kind: Kind::OneOf(&["both", "chinese", "english"]) },
     Key { path: "ivr.operator", kind: Kind::AnyText },
-    number("ivr.entry_tries_max", 1, 9, "tries"),
+    number("ivr.entry_attempts_max", 1, 9, "tries"),
     number("ivr.entry_timeout_ms", 1_000, 60_000, "ms"),
     number("ivr.call_lifetime_ms", 10_000, 3_600_000, "ms"),
     number("ivr.call_steps_max", 2, 1_000, "steps"),
@@ -40,7 +40,7 @@ pub struct IvrSettings {
     /// Number to which callers are transferred for a human operator; empty for none.
     pub operator: String,
     /// Maximum number of attempts for one input.
-    pub entry_tries_max: u8,
+    pub entry_attempts_max: u8,
     /// Timeout for one input, in ms.
     pub entry_timeout_ms: u64,
     /// Maximum duration of a call, in ms.
@@ -73,7 +73,7 @@ impl std::fmt::Debug for IvrSettings {
             .field("state_key", &!self.state_key.is_empty())
             .field("languages", &self.languages)
             .field("operator", &self.operator)
-            .field("entry_tries_max", &self.entry_tries_max)
+            .field("entry_attempts_max", &self.entry_attempts_max)
             .field("call_lifetime_ms", &self.call_lifetime_ms)
             .finish_non_exhaustive()
     }
@@ -117,7 +117,7 @@ impl Drop for IvrGatewaySettings {
 }
 
 /// Checks that gateways have a state key and distinct HMAC keys, and that the operator's number is valid.
-pub(crate) fn check(checked: &mut Checked) {
+pub(crate) fn check(checked: &mut CheckedValues) {
     let names: Vec<String> = checked.names("ivr_gateways").into_iter().map(str::to_owned).collect();
     if !names.is_empty() && checked.text("ivr.state_key").is_some_and(str::is_empty) {
         checked.add_secret("ivr.state_key", "needed with gateways in ivr_gateways".to_owned());

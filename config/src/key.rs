@@ -33,14 +33,14 @@ pub(crate) enum Kind {
     },
     Province,
     /// A path in the file system.
-    Folder,
+    Directory,
     /// The same, or empty.
-    FolderOrEmpty,
+    DirectoryOrEmpty,
     SocketAddress,
     /// An IP address and a port, or empty.
     SocketAddressOrEmpty,
     /// `true` or `false`.
-    YesOrNo,
+    Boolean,
     /// The name of a header in lowercase letters, or empty.
     HeaderOrEmpty,
     HostPort,
@@ -91,7 +91,7 @@ impl Name {
     /// The kind of name below `section`.
     pub(crate) fn below(section: &str) -> Self {
         match section {
-            "founders" => Self::Replica,
+            "initial_members" => Self::Replica,
             "provinces" => Self::Province,
             "isag_sps" => Self::IsagNumber,
             "ivr_gateways" => Self::IvrGateway,
@@ -135,13 +135,13 @@ impl Kind {
                  platform"
                     .into()
             }
-            Self::Folder => "must be the path of a directory".into(),
-            Self::FolderOrEmpty => "must be the path of a directory or empty".into(),
+            Self::Directory => "must be the path of a directory".into(),
+            Self::DirectoryOrEmpty => "must be the path of a directory or empty".into(),
             Self::SocketAddress => "must be an IP address and a port such as \"127.0.0.1:8080\"".into(),
             Self::SocketAddressOrEmpty => {
                 "must be an IP address and a port such as \"127.0.0.1:8083\", or empty".into()
             }
-            Self::YesOrNo => "must be true or false".into(),
+            Self::Boolean => "must be true or false".into(),
             Self::HeaderOrEmpty => "must be the name of a header in lowercase letters, or empty".into(),
             Self::HostPort => "must be a host and a port such as \"10.44.0.1:8082\"".into(),
             Self::BaseUrl => "must be a URL of the form \"http://host:port\"".into(),
@@ -181,7 +181,7 @@ impl Kind {
                 };
                 (*min..=*max).contains(&number).then_some(ValueKind::U64(number))
             }
-            Self::YesOrNo => match &value.kind {
+            Self::Boolean => match &value.kind {
                 ValueKind::Boolean(yes) => Some(ValueKind::Boolean(*yes)),
                 ValueKind::String(text) if lenient => text.parse().ok().map(ValueKind::Boolean),
                 _ => None,
@@ -208,10 +208,10 @@ impl Kind {
 
     fn accepts(&self, text: &str) -> bool {
         match self {
-            Self::Number { .. } | Self::PeerUrls | Self::YesOrNo => false,
+            Self::Number { .. } | Self::PeerUrls | Self::Boolean => false,
             Self::Province => text.parse::<ProvinceId>().is_ok(),
-            Self::Folder => !text.is_empty() && !text.contains('\0'),
-            Self::FolderOrEmpty => !text.contains('\0'),
+            Self::Directory => !text.is_empty() && !text.contains('\0'),
+            Self::DirectoryOrEmpty => !text.contains('\0'),
             Self::SocketAddress => text.parse::<SocketAddr>().is_ok(),
             Self::SocketAddressOrEmpty => text.is_empty() || Self::SocketAddress.accepts(text),
             Self::HeaderOrEmpty => text.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-'),

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use zeroize::Zeroizing;
 
 use crate::Settings;
-use crate::check::{Checked, number};
+use crate::check::{CheckedValues, number};
 use crate::key::{Key, Kind};
 
 macro_rules! versioned {
@@ -34,7 +34,7 @@ macro_rules! versioned {
         }
 
         pub(crate) const KEYS: &[Key] = &[
-            $(Key { path: concat!($name, ".keys.*"), kind: Kind::Pepper }, number(concat!($name, ".give_out"), 0, 65_535, ""),)*
+            $(Key { path: concat!($name, ".keys.*"), kind: Kind::Pepper }, number(concat!($name, ".active_version"), 0, 65_535, ""),)*
             Key { path: "vault.digest_key", kind: Kind::LongKeyOrEmpty },
             Key { path: "portal.digest_key", kind: Kind::LongKeyOrEmpty },
         ];
@@ -46,9 +46,9 @@ versioned! {
     Tickets "tickets" "tickets.key";
     Portal "portal" "portal.session_key";
     Ivr "ivr" "ivr.state_key";
-    Bank "bank" "rails.bank_door_key";
-    Upp "upp" "upp.door_key";
-    Sms "sms" "outbox.sms_door_key";
+    Bank "bank" "rails.bank_inbound_key";
+    Upp "upp" "upp.inbound_key";
+    Sms "sms" "outbox.sms_inbound_key";
 }
 
 /// The versions of one key, each as 64 hex digits.
@@ -91,9 +91,10 @@ impl Settings {
 }
 
 /// Moves the settings of `key` to `key_versions`.
-pub(crate) fn resolve(checked: &mut Checked, key: VersionedKey) {
+pub(crate) fn resolve(checked: &mut CheckedValues, key: VersionedKey) {
     let (name, single) = (key.name(), key.setting());
-    let [keys, give_out, digest_key] = ["keys", "give_out", "digest_key"].map(|part| format!("{name}.{part}"));
+    let [keys, active_version, digest_key] =
+        ["keys", "active_version", "digest_key"].map(|part| format!("{name}.{part}"));
     let numbers: Vec<u64> = checked.names(&keys).iter().filter_map(|version| version.parse().ok()).collect();
     let mut all: BTreeMap<_, _> = numbers
         .into_iter()
@@ -104,14 +105,14 @@ pub(crate) fn resolve(checked: &mut Checked, key: VersionedKey) {
     {
         checked.add_secret(single, format!("is version 1, and so is {keys}.1: set one of them"));
     }
-    let in_use = checked.number(&give_out).filter(|version| *version > 0).or(all.keys().max().copied());
+    let in_use = checked.number(&active_version).filter(|version| *version > 0).or(all.keys().max().copied());
     if in_use.is_some_and(|version| !all.contains_key(&version)) && !checked.has_problem_in(name) {
-        checked.add(&give_out, format!("must be 0 or the version of one of {keys}"));
+        checked.add(&active_version, format!("must be 0 or the version of one of {keys}"));
     }
     if checked.text(&digest_key) == Some("") && !all.is_empty() && !all.contains_key(&1) {
         checked.add_secret(&digest_key, "must have the digits of version 1 once that is removed".to_owned());
     }
-    checked.take(&give_out);
+    checked.take(&active_version);
     let digests = checked.take(&digest_key);
     let Some((in_use, digits)) = in_use.and_then(|version| all.get_key_value(&version)) else { return };
     checked.put(single, digits);
@@ -128,9 +129,10 @@ mod tests {
     use super::*;
 
     /// The first bytes of the vault's key in use, of its digest key, and of its other keys.
-    fn vault(give_out: u16, keys: &[(&str, u8)]) -> Result<Vec<u8>, String> {
-        let mut text =
-            format!("node = {{ province = '44', number = 1, data_dir = '/x' }}\nvault.give_out = {give_out}\n");
+    fn vault(active_version: u16, keys: &[(&str, u8)]) -> Result<Vec<u8>, String> {
+        let mut text = format!(
+            "node = {{ province = '44', number = 1, data_dir = '/x' }}\nvault.active_version = {active_version}\n"
+        );
         text.push_str(&format!("password.peppers.1 = '{}'\n", "5a".repeat(32)));
         text.extend(keys.iter().map(|(name, byte)| format!("vault.{name} = '{}'\n", hex::encode([*byte; 32]))));
         let settings = Settings::parse(&text, "test", []).map_err(|error| error.to_string())?;
@@ -149,8 +151,11 @@ mod tests {
     #[test]
     fn mistakes_name_their_setting() {
         let wrong = [vault(3, &[("key", 1)]), vault(0, &[("keys.2", 2)]), vault(0, &[("key", 1), ("keys.1", 2)])];
-        for (result, setting) in wrong.into_iter().zip(["vault.give_out", "vault.digest_key", "vault.keys.1"]) {
-            assert!(result.as_ref().is_err_and(|why| why.contains(setting) && !why.contains("0101")), "{result:?}");
+        for (result, setting) in wrong.into_iter().zip(["vault.active_version", "vault.digest_key", "vault.keys.1"]) {
+            assert!(
+                result.as_ref().is_err_and(|reason| reason.contains(setting) && !reason.contains("0101")),
+                "{result:?}"
+            );
         }
     }
 }

@@ -41,7 +41,7 @@ impl Layer {
         Ok(Self(root))
     }
 
-    /// A settings file; `place` names it in errors.
+    /// A settings file; `origin` names it in errors.
     pub(crate) fn file(text: &str, place: &str) -> Result<Self, SettingsError> {
         let lines: Vec<usize> = text.bytes().enumerate().filter(|(_, byte)| *byte == b'\n').map(|(at, _)| at).collect();
         Self::toml(text, place, &|at| format!("{place}, line {}", 1 + lines.partition_point(|end| *end < at)))
@@ -53,7 +53,7 @@ impl Layer {
             let before = &text.as_bytes()[..at];
             let line_start = before.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
             SettingsError::Syntax {
-                place: place.to_owned(),
+                origin: place.to_owned(),
                 line: 1 + before.iter().filter(|byte| **byte == b'\n').count(),
                 column: 1 + at - line_start,
                 message: error.message().to_owned(),

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use crate::check::{Checked, number};
+use crate::check::{CheckedValues, number};
 use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
@@ -31,7 +31,7 @@ impl NationSettings {
     }
 }
 
-pub(crate) fn check(checked: &mut Checked) {
+pub(crate) fn check(checked: &mut CheckedValues) {
     let knows_platform = checked.text("node.province") == Some("00") || checked.names("provinces").contains("00");
     if checked.text("nation.directory") == Some("national") && (checked.text("tls.dir") == Some("") || !knows_platform)
     {

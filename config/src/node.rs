@@ -12,15 +12,15 @@ use crate::key::{Key, Kind, REPLICA_NUMBER_MAX};
 pub(crate) const KEYS: &[Key] = &[
     Key { path: "node.province", kind: Kind::Province },
     number("node.number", 1, REPLICA_NUMBER_MAX, ""),
-    Key { path: "node.data_dir", kind: Kind::Folder },
+    Key { path: "node.data_dir", kind: Kind::Directory },
     Key { path: "listen.public", kind: Kind::SocketAddress },
     Key { path: "listen.peer", kind: Kind::SocketAddress },
     Key { path: "listen.raft", kind: Kind::SocketAddress },
     Key { path: "listen.sp", kind: Kind::SocketAddress },
     Key { path: "listen.operator", kind: Kind::SocketAddress },
     Key { path: "listen.metrics", kind: Kind::SocketAddress },
-    Key { path: "founders.*.raft_address", kind: Kind::HostPort },
-    Key { path: "founders.*.public_url", kind: Kind::BaseUrl },
+    Key { path: "initial_members.*.raft_address", kind: Kind::HostPort },
+    Key { path: "initial_members.*.public_url", kind: Kind::BaseUrl },
     Key { path: "provinces.*.peer_urls", kind: Kind::PeerUrls },
 ];
 

@@ -10,12 +10,12 @@ use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
     Key { path: "outbox.sms_url", kind: Kind::UrlOrEmpty },
-    Key { path: "outbox.sms_door_key", kind: Kind::LongKeyOrEmpty },
+    Key { path: "outbox.sms_inbound_key", kind: Kind::LongKeyOrEmpty },
     number("outbox.sms_batch_max", 1, 10_000, "texts"),
-    number("outbox.notice_batch_max", 1, 10_000, "notices"),
-    number("outbox.request_deadline_ms", 10, 300_000, "ms"),
-    number("outbox.pause_min_ms", 1, 60_000, "ms"),
-    number("outbox.pause_max_ms", 1, 3_600_000, "ms"),
+    number("outbox.webhook_batch_max", 1, 10_000, "webhooks"),
+    number("outbox.request_timeout_ms", 10, 300_000, "ms"),
+    number("outbox.backoff_min_ms", 1, 60_000, "ms"),
+    number("outbox.backoff_max_ms", 1, 3_600_000, "ms"),
 ];
 
 /// Delivery of webhooks and SMS.
@@ -27,17 +27,17 @@ pub struct OutboxSettings {
     pub sms_url: String,
     /// HMAC key with which the gateway signs inbound SMS: 32 bytes as 64 hex digits; empty to reject inbound SMS over
     /// HTTP.
-    pub sms_door_key: String,
+    pub sms_inbound_key: String,
     /// Maximum number of SMS per request.
     pub sms_batch_max: usize,
     /// Maximum number of webhook events per request to an SP.
-    pub notice_batch_max: usize,
+    pub webhook_batch_max: usize,
     /// Timeout of a request to an SP or the SMS gateway, in ms.
-    pub request_deadline_ms: u64,
+    pub request_timeout_ms: u64,
     /// Initial retry backoff, in ms; it doubles with each attempt.
-    pub pause_min_ms: u64,
+    pub backoff_min_ms: u64,
     /// Maximum retry backoff, in ms.
-    pub pause_max_ms: u64,
+    pub backoff_max_ms: u64,
 }
 
 impl std::fmt::Debug for OutboxSettings {
@@ -52,7 +52,7 @@ impl std::fmt::Debug for OutboxSettings {
 
 impl Drop for OutboxSettings {
     fn drop(&mut self) {
-        zeroize::Zeroize::zeroize(&mut self.sms_door_key);
+        zeroize::Zeroize::zeroize(&mut self.sms_inbound_key);
     }
 }
 
@@ -62,26 +62,26 @@ impl OutboxSettings {
     /// # Panics
     /// If the settings were built by hand with an invalid value. Loaded settings are always valid.
     #[must_use]
-    pub fn sms_door_key_bytes(&self) -> Option<Zeroizing<Vec<u8>>> {
-        let key = || Zeroizing::new(hex::decode(&self.sms_door_key).expect("loaded settings have a key in hex"));
-        (!self.sms_door_key.is_empty()).then(key)
+    pub fn sms_inbound_key_bytes(&self) -> Option<Zeroizing<Vec<u8>>> {
+        let key = || Zeroizing::new(hex::decode(&self.sms_inbound_key).expect("loaded settings have a key in hex"));
+        (!self.sms_inbound_key.is_empty()).then(key)
     }
 
-    /// Returns [`Self::request_deadline_ms`] as a duration.
+    /// Returns [`Self::request_timeout_ms`] as a duration.
     #[must_use]
-    pub const fn request_deadline(&self) -> Duration {
-        Duration::from_millis(self.request_deadline_ms)
+    pub const fn request_timeout(&self) -> Duration {
+        Duration::from_millis(self.request_timeout_ms)
     }
 
-    /// Returns [`Self::pause_min_ms`] as a duration.
+    /// Returns [`Self::backoff_min_ms`] as a duration.
     #[must_use]
-    pub const fn pause_min(&self) -> Duration {
-        Duration::from_millis(self.pause_min_ms)
+    pub const fn backoff_min(&self) -> Duration {
+        Duration::from_millis(self.backoff_min_ms)
     }
 
-    /// Returns [`Self::pause_max_ms`] as a duration.
+    /// Returns [`Self::backoff_max_ms`] as a duration.
     #[must_use]
-    pub const fn pause_max(&self) -> Duration {
-        Duration::from_millis(self.pause_max_ms)
+    pub const fn backoff_max(&self) -> Duration {
+        Duration::from_millis(self.backoff_max_ms)
     }
 }

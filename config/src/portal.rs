@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
-use crate::check::{Checked, number};
+use crate::check::{CheckedValues, number};
 use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
@@ -18,7 +18,7 @@ pub(crate) const KEYS: &[Key] = &[
     number("portal.address_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
     number("portal.requests_in_flight_max", 1, 100_000, "requests"),
     number("portal.form_bytes_max", 1_024, 1_048_576, "bytes"),
-    number("portal.address_wrong_max", 1, 100_000, "attempts"),
+    number("portal.address_failures_max", 1, 100_000, "attempts"),
     number("portal.lock_ms", 1_000, 86_400_000, "ms"),
     number("portal.hashes_at_once_max", 1, 64, "passwords"),
 ];
@@ -45,7 +45,7 @@ pub struct PortalSettings {
     /// Maximum size of a form, in bytes.
     pub form_bytes_max: usize,
     /// Number of failed sign-ins that lock an IP address out of this node.
-    pub address_wrong_max: u32,
+    pub address_failures_max: u32,
     /// Duration of a lockout, and the period over which failures are counted, in ms.
     pub lock_ms: u64,
     /// Maximum number of staff passwords that are hashed concurrently; each takes about 20 MB and tens of ms.
@@ -93,8 +93,8 @@ impl Drop for PortalSettings {
 }
 
 /// Checks that a portal has its key, and that the idle timeout fits into a session.
-pub(crate) fn check(checked: &mut Checked) {
-    let is_set = |checked: &Checked, key: &str| checked.text(key).is_some_and(|text| !text.is_empty());
+pub(crate) fn check(checked: &mut CheckedValues) {
+    let is_set = |checked: &CheckedValues, key: &str| checked.text(key).is_some_and(|text| !text.is_empty());
     if is_set(checked, "portal.listen") && checked.text("portal.session_key").is_some_and(str::is_empty) {
         let what = "must be set where portal.listen is, the same on all nodes of a province";
         checked.add_secret("portal.session_key", what.to_owned());

@@ -17,10 +17,10 @@ pub enum SettingsError {
         source: std::io::Error,
     },
     /// The settings file is not valid TOML. The line itself is not repeated: it may hold a secret.
-    #[error("{place}, line {line}, column {column}: invalid TOML: {message}")]
+    #[error("{origin}, line {line}, column {column}: invalid TOML: {message}")]
     Syntax {
         /// The file.
-        place: String,
+        origin: String,
         /// Line, from 1.
         line: usize,
         /// Column, from 1, in bytes.

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use crate::check::{Checked, number};
+use crate::check::{CheckedValues, number};
 use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
@@ -23,11 +23,11 @@ pub(crate) const KEYS: &[Key] = &[
     },
     Key { path: "rails.bank_mac_over", kind: Kind::OneOf(&["bytes", "fields"]) },
     Key { path: "rails.bank_mac_key", kind: Kind::KeyOrEmpty },
-    Key { path: "rails.bank_door_key", kind: Kind::LongKeyOrEmpty },
-    Key { path: "rails.bank_notice_url", kind: Kind::UrlOrEmpty },
+    Key { path: "rails.bank_inbound_key", kind: Kind::LongKeyOrEmpty },
+    Key { path: "rails.bank_webhook_url", kind: Kind::UrlOrEmpty },
     number("rails.bank_in_flight_max", 1, 10_000, "messages"),
-    number("rails.bank_connect_deadline_ms", 10, 60_000, "ms"),
-    number("rails.bank_line_test_ms", 100, 3_600_000, "ms"),
+    number("rails.bank_connect_timeout_ms", 10, 60_000, "ms"),
+    number("rails.bank_echo_interval_ms", 100, 3_600_000, "ms"),
     number("rails.bank_reconnect_min_ms", 1, 60_000, "ms"),
     number("rails.bank_reconnect_max_ms", 1, 3_600_000, "ms"),
 ];
@@ -67,15 +67,15 @@ pub struct RailSettings {
     pub bank_mac_key: String,
     /// HMAC key of the bank's HTTP requests (bindings, top-ups, freezes): 32 bytes as 64 hex digits; empty to reject
     /// them.
-    pub bank_door_key: String,
+    pub bank_inbound_key: String,
     /// The bank's webhook URL for binding requests and their status; empty if the bank polls.
-    pub bank_notice_url: String,
+    pub bank_webhook_url: String,
     /// Maximum number of messages that await a response.
     pub bank_in_flight_max: usize,
     /// Connect timeout, in ms.
-    pub bank_connect_deadline_ms: u64,
+    pub bank_connect_timeout_ms: u64,
     /// Idle time after which an echo test is sent, in ms.
-    pub bank_line_test_ms: u64,
+    pub bank_echo_interval_ms: u64,
     /// Initial reconnect backoff, in ms; it doubles with each attempt.
     pub bank_reconnect_min_ms: u64,
     /// Maximum reconnect backoff, in ms.
@@ -118,7 +118,7 @@ const BANK_IDENTITY: [(&str, &str); 3] = [
 ];
 
 /// Checks the length of the MAC key, and that the province has its own identity at the bank.
-pub(crate) fn check(checked: &mut Checked) {
+pub(crate) fn check(checked: &mut CheckedValues) {
     let has_bank = checked.text("rails.bank_address").is_some_and(|address| !address.is_empty());
     for (key, example) in BANK_IDENTITY {
         if has_bank && checked.text(key) == Some(example) {

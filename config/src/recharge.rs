@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use crate::check::Checked;
+use crate::check::CheckedValues;
 use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[Key { path: "recharge.url", kind: Kind::UrlOrEmpty }];
@@ -16,7 +16,7 @@ pub struct RechargeSettings {
 }
 
 /// Checks that `vault.key` is set, which encrypts a PIN until it is sent to the platform.
-pub(crate) fn check(checked: &mut Checked) {
+pub(crate) fn check(checked: &mut CheckedValues) {
     let has_platform = checked.text("recharge.url").is_some_and(|url| !url.is_empty());
     if has_platform && checked.text("vault.key") == Some("") {
         checked.add("recharge.url", "needs vault.key, which encrypts PINs".to_owned());

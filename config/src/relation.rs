@@ -2,16 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use crate::check::Checked;
+use crate::check::CheckedValues;
 
 /// Maximum number of initial members. More replicas only slow down writes.
-pub(crate) const FOUNDERS_MAX: usize = 9;
+pub(crate) const INITIAL_MEMBERS_MAX: usize = 9;
 
-pub(crate) fn check(checked: &mut Checked) {
+pub(crate) fn check(checked: &mut CheckedValues) {
     replication(checked);
-    deadlines(checked);
+    timeouts(checked);
     listeners(checked);
-    founders(checked);
+    initial_members(checked);
     peppers(checked);
     crate::tls::check(checked);
     crate::access::check(checked);
@@ -21,18 +21,18 @@ pub(crate) fn check(checked: &mut Checked) {
     crate::recharge::check(checked);
     crate::upp::check(checked);
     crate::sp::check(checked);
-    crate::seal::check(checked);
+    crate::password_encryption::check(checked);
     crate::isag::check(checked);
     crate::portal::check(checked);
     crate::ivr::check(checked);
     crate::smpp::check(checked);
-    crate::isag_texts::check(checked);
+    crate::isag_sms::check(checked);
     at_most(checked, "rails.bank_reconnect_min_ms", "rails.bank_reconnect_max_ms");
     at_most(checked, "smpp.reconnect_min_ms", "smpp.reconnect_max_ms");
     at_most(checked, "smpp.receipt_wait_ms", "smpp.give_up_ms");
 }
 
-fn replication(checked: &mut Checked) {
+fn replication(checked: &mut CheckedValues) {
     let (heartbeat, election_min) = ("replication.heartbeat_ms", "replication.election_min_ms");
     if let (Some(beat), Some(min)) = (checked.number(heartbeat), checked.number(election_min))
         && beat.saturating_mul(2) >= min
@@ -46,17 +46,17 @@ fn replication(checked: &mut Checked) {
     at_most(checked, "replication.segment_bytes", "replication.snapshot_log_bytes");
 }
 
-fn deadlines(checked: &mut Checked) {
-    at_most(checked, "dispatch.try_deadline_ms", "dispatch.payment_deadline_ms");
-    at_most(checked, "dispatch.pause_min_ms", "dispatch.pause_max_ms");
-    at_most(checked, "outbox.pause_min_ms", "outbox.pause_max_ms");
-    at_most(checked, "door.header_deadline_ms", "door.request_deadline_ms");
+fn timeouts(checked: &mut CheckedValues) {
+    at_most(checked, "dispatch.attempt_timeout_ms", "dispatch.payment_timeout_ms");
+    at_most(checked, "dispatch.backoff_min_ms", "dispatch.backoff_max_ms");
+    at_most(checked, "outbox.backoff_min_ms", "outbox.backoff_max_ms");
+    at_most(checked, "http.header_timeout_ms", "http.request_timeout_ms");
     // The inner timeouts must expire first, so that the request still gets a response.
-    less(checked, "replication.propose_deadline_ms", "door.request_deadline_ms");
-    less(checked, "dispatch.payment_deadline_ms", "door.request_deadline_ms");
+    less(checked, "replication.propose_timeout_ms", "http.request_timeout_ms");
+    less(checked, "dispatch.payment_timeout_ms", "http.request_timeout_ms");
 }
 
-fn listeners(checked: &mut Checked) {
+fn listeners(checked: &mut CheckedValues) {
     let keys = ["listen.public", "listen.peer", "listen.raft", "portal.listen"];
     for (position, key) in keys.iter().enumerate() {
         for earlier in &keys[..position] {
@@ -69,11 +69,11 @@ fn listeners(checked: &mut Checked) {
     }
 }
 
-fn founders(checked: &mut Checked) {
-    if checked.has_problem_in("founders") {
+fn initial_members(checked: &mut CheckedValues) {
+    if checked.has_problem_in("initial_members") {
         return;
     }
-    let mut names: Vec<String> = checked.names("founders").into_iter().map(str::to_owned).collect();
+    let mut names: Vec<String> = checked.names("initial_members").into_iter().map(str::to_owned).collect();
     names.sort_by_key(|name| name.parse::<u64>().ok());
     if let Some(number) = checked.number("node.number")
         && !names.is_empty()
@@ -87,21 +87,21 @@ fn founders(checked: &mut Checked) {
     }
     // A file that was copied from another node, and its number forgotten.
     let (number, own) = (checked.number("node.number"), checked.text("listen.raft").map(str::to_owned));
-    let is_own = |name: &&String| checked.text(&format!("founders.{name}.raft_address")) == own.as_deref();
+    let is_own = |name: &&String| checked.text(&format!("initial_members.{name}.raft_address")) == own.as_deref();
     if let Some(name) = names.iter().find(is_own).filter(|name| number.is_some_and(|number| name.parse() != Ok(number)))
     {
         let name = name.clone();
         let address = checked.shown("listen.raft");
         checked.add("node.number", format!("must be {name}: {address} is the address of initial member {name}"));
     }
-    if let Some(extra) = names.get(FOUNDERS_MAX) {
-        let expected = format!("exceeds the limit: a group starts with {FOUNDERS_MAX} replicas at most");
-        checked.add(&format!("founders.{extra}.raft_address"), expected);
+    if let Some(extra) = names.get(INITIAL_MEMBERS_MAX) {
+        let expected = format!("exceeds the limit: a group starts with {INITIAL_MEMBERS_MAX} replicas at most");
+        checked.add(&format!("initial_members.{extra}.raft_address"), expected);
     }
     for setting in ["raft_address", "public_url"] {
         let mut seen: BTreeMap<String, String> = BTreeMap::new();
         for name in &names {
-            let key = format!("founders.{name}.{setting}");
+            let key = format!("initial_members.{name}.{setting}");
             let Some(value) = checked.text(&key).map(str::to_owned) else { continue };
             if let Some(earlier) = seen.get(&value) {
                 let other = checked.shown(earlier);
@@ -113,7 +113,7 @@ fn founders(checked: &mut Checked) {
     }
 }
 
-fn peppers(checked: &mut Checked) {
+fn peppers(checked: &mut CheckedValues) {
     if checked.names("password.peppers").is_empty() && !checked.has_problem_in("password") {
         let expected = "at least one pepper is needed, 32 bytes as 64 hex digits; set it as \
                         MPSS__PASSWORD__PEPPERS__1 or in a settings file that its owner alone can read";
@@ -121,15 +121,15 @@ fn peppers(checked: &mut Checked) {
     }
 }
 
-fn less(checked: &mut Checked, small: &str, large: &str) {
+fn less(checked: &mut CheckedValues, small: &str, large: &str) {
     relate(checked, small, large, "less than", |small, large| small < large);
 }
 
-fn at_most(checked: &mut Checked, small: &str, large: &str) {
+fn at_most(checked: &mut CheckedValues, small: &str, large: &str) {
     relate(checked, small, large, "at most", |small, large| small <= large);
 }
 
-fn relate(checked: &mut Checked, small: &str, large: &str, words: &str, holds: fn(u64, u64) -> bool) {
+fn relate(checked: &mut CheckedValues, small: &str, large: &str, words: &str, holds: fn(u64, u64) -> bool) {
     if let (Some(a), Some(b)) = (checked.number(small), checked.number(large))
         && !holds(a, b)
     {

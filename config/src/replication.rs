@@ -15,7 +15,7 @@ pub(crate) const KEYS: &[Key] = &[
     number("replication.batch_commands_max", 1, 65_536, "commands"),
     number("replication.entries_in_flight_max", 1, 256, "entries"),
     number("replication.queue_commands_max", 1, 1_048_576, "commands"),
-    number("replication.propose_deadline_ms", 50, 600_000, "ms"),
+    number("replication.propose_timeout_ms", 50, 600_000, "ms"),
     number("replication.segment_bytes", 65_536, 4_294_967_296, "bytes"),
     number("replication.snapshot_log_bytes", 65_536, 1_099_511_627_776, "bytes"),
     number("replication.snapshot_interval_ms", 1_000, 604_800_000, "ms"),
@@ -40,7 +40,7 @@ pub struct ReplicationSettings {
     /// Maximum number of queued commands; further requests get 503 immediately.
     pub queue_commands_max: usize,
     /// Timeout for a command to be committed, in ms. After it, the outcome is unknown.
-    pub propose_deadline_ms: u64,
+    pub propose_timeout_ms: u64,
     /// Size of a log segment, in bytes.
     pub segment_bytes: u64,
     /// Log growth that triggers a snapshot, in bytes.
@@ -72,10 +72,10 @@ impl ReplicationSettings {
         Duration::from_millis(self.election_max_ms)
     }
 
-    /// Returns [`Self::propose_deadline_ms`] as a duration.
+    /// Returns [`Self::propose_timeout_ms`] as a duration.
     #[must_use]
-    pub const fn propose_deadline(&self) -> Duration {
-        Duration::from_millis(self.propose_deadline_ms)
+    pub const fn propose_timeout(&self) -> Duration {
+        Duration::from_millis(self.propose_timeout_ms)
     }
 
     /// Returns [`Self::snapshot_interval_ms`] as a duration.

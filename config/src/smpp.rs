@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use zeroize::{Zeroize, Zeroizing};
 
-use crate::check::{Checked, number};
+use crate::check::{CheckedValues, number};
 use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
@@ -22,8 +22,8 @@ pub(crate) const KEYS: &[Key] = &[
     Key { path: "smpp.alphabet", kind: Kind::OneOf(&["gsm", "ucs2"]) },
     number("smpp.window", 1, 1_000, "PDUs"),
     number("smpp.validity_s", 0, 2_592_000, "s"),
-    number("smpp.answer_deadline_ms", 10, 300_000, "ms"),
-    number("smpp.connect_deadline_ms", 10, 60_000, "ms"),
+    number("smpp.response_timeout_ms", 10, 300_000, "ms"),
+    number("smpp.connect_timeout_ms", 10, 60_000, "ms"),
     number("smpp.enquire_link_ms", 100, 3_600_000, "ms"),
     number("smpp.reconnect_min_ms", 1, 60_000, "ms"),
     number("smpp.reconnect_max_ms", 1, 3_600_000, "ms"),
@@ -67,9 +67,9 @@ pub struct SmppSettings {
     /// Validity period of a message, in s; 0 for the SMSC's default.
     pub validity_s: u64,
     /// Response timeout, in ms.
-    pub answer_deadline_ms: u64,
+    pub response_timeout_ms: u64,
     /// Timeout for connecting, and again for binding, in ms.
-    pub connect_deadline_ms: u64,
+    pub connect_timeout_ms: u64,
     /// Idle time after which `enquire_link` is sent, in ms.
     pub enquire_link_ms: u64,
     /// Initial reconnect backoff, in ms; it doubles with each attempt.
@@ -111,7 +111,7 @@ impl SmppSettings {
     }
 }
 
-pub(crate) fn check(checked: &mut Checked) {
+pub(crate) fn check(checked: &mut CheckedValues) {
     let speaks = checked.text("smpp.address").is_some_and(|address| !address.is_empty());
     if speaks && checked.text("outbox.sms_url").is_some_and(|url| !url.is_empty()) {
         let other = checked.shown("outbox.sms_url");

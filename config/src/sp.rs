@@ -3,12 +3,12 @@
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
-use crate::check::{Checked, number};
+use crate::check::{CheckedValues, number};
 use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
-    Key { path: "sp.notice_key", kind: Kind::LongKeyOrEmpty },
-    Key { path: "sp.notice_algorithm", kind: Kind::OneOf(&["ed25519", "sm2-sm3"]) },
+    Key { path: "sp.webhook_key", kind: Kind::LongKeyOrEmpty },
+    Key { path: "sp.webhook_algorithm", kind: Kind::OneOf(&["ed25519", "sm2-sm3"]) },
     Key { path: "sp.published_key", kind: Kind::LongKeyOrEmpty },
     Key { path: "sp.target_scheme", kind: Kind::OneOf(&["http", "https"]) },
     number("sp.requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
@@ -21,9 +21,9 @@ pub(crate) const KEYS: &[Key] = &[
 pub struct SpSettings {
     /// Private key that signs webhooks (RFC 9421): 32 bytes as 64 hex digits, the same on all nodes of a province;
     /// empty for unsigned webhooks. `GET /v1/keys` returns the public key.
-    pub notice_key: String,
+    pub webhook_key: String,
     /// Signature algorithm of webhooks: "ed25519" or "sm2-sm3".
-    pub notice_algorithm: String,
+    pub webhook_algorithm: String,
     /// A second key whose public key is published but which signs nothing; may be empty.
     pub published_key: String,
     /// Scheme that SPs sign in `@target-uri`.
@@ -41,14 +41,14 @@ impl SpSettings {
     /// # Panics
     /// If the settings were built by hand with an invalid value. Loaded settings are always valid.
     #[must_use]
-    pub fn notice_key_bytes(&self) -> Option<Zeroizing<Vec<u8>>> {
-        bytes(&self.notice_key)
+    pub fn webhook_key_bytes(&self) -> Option<Zeroizing<Vec<u8>>> {
+        bytes(&self.webhook_key)
     }
 
     /// Returns the second published key, if it is set.
     ///
     /// # Panics
-    /// As [`SpSettings::notice_key_bytes`].
+    /// As [`SpSettings::webhook_key_bytes`].
     #[must_use]
     pub fn published_key_bytes(&self) -> Option<Zeroizing<Vec<u8>>> {
         bytes(&self.published_key)
@@ -64,8 +64,8 @@ impl std::fmt::Debug for SpSettings {
     /// Omits the keys.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("SpSettings")
-            .field("notice_key", &!self.notice_key.is_empty())
-            .field("notice_algorithm", &self.notice_algorithm)
+            .field("webhook_key", &!self.webhook_key.is_empty())
+            .field("webhook_algorithm", &self.webhook_algorithm)
             .field("target_scheme", &self.target_scheme)
             .field("requests_per_second", &self.requests_per_second)
             .field("nonces_max", &self.nonces_max)
@@ -75,16 +75,16 @@ impl std::fmt::Debug for SpSettings {
 
 impl Drop for SpSettings {
     fn drop(&mut self) {
-        zeroize::Zeroize::zeroize(&mut self.notice_key);
+        zeroize::Zeroize::zeroize(&mut self.webhook_key);
         zeroize::Zeroize::zeroize(&mut self.published_key);
     }
 }
 
 /// Checks that a second key is published only beside a signing key, for which SPs would otherwise mistake it.
-pub(crate) fn check(checked: &mut Checked) {
+pub(crate) fn check(checked: &mut CheckedValues) {
     let has_other = checked.text("sp.published_key").is_some_and(|key| !key.is_empty());
-    if has_other && checked.text("sp.notice_key") == Some("") {
+    if has_other && checked.text("sp.webhook_key") == Some("") {
         // The key itself is never shown.
-        checked.add("sp.notice_algorithm", "sp.published_key needs sp.notice_key, which signs".to_owned());
+        checked.add("sp.webhook_algorithm", "sp.published_key needs sp.webhook_key, which signs".to_owned());
     }
 }

@@ -4,10 +4,10 @@ use std::path::Path;
 
 use serde::Deserialize;
 
-use crate::check::Checked;
+use crate::check::CheckedValues;
 use crate::key::{Key, Kind};
 
-pub(crate) const KEYS: &[Key] = &[Key { path: "tls.dir", kind: Kind::FolderOrEmpty }];
+pub(crate) const KEYS: &[Key] = &[Key { path: "tls.dir", kind: Kind::DirectoryOrEmpty }];
 
 /// Section `[tls]`.
 #[derive(Debug, Clone, Deserialize)]
@@ -25,7 +25,7 @@ impl TlsSettings {
 }
 
 /// Checks that `peer_urls` use `https` if `tls.dir` is set, and `http` otherwise.
-pub(crate) fn check(checked: &mut Checked) {
+pub(crate) fn check(checked: &mut CheckedValues) {
     let (wrong, expected) = match checked.text("tls.dir") {
         Some("") => ("https://", format!("can have no https with {}", checked.shown("tls.dir"))),
         Some(_) => ("http://", format!("must be https with {}", checked.shown("tls.dir"))),

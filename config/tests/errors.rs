@@ -1,31 +1,31 @@
-//! One case per configuration error, with the exact message. `outside_errors.rs` covers the settings of external
+//! One case per configuration error, with the exact message. `external_errors.rs` covers the settings of external
 //! systems.
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
 use mpss_config::Settings;
 
-use crate::good::{GOOD, told};
+use crate::valid::{VALID, message};
 
 const PEPPER: &str = "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff";
 
-const SEAL_KEY: (&str, &str) = ("MPSS__SEAL__KEYS__1", PEPPER);
+const ENCRYPTION_KEY: (&str, &str) = ("MPSS__PASSWORD_ENCRYPTION__KEYS__1", PEPPER);
 
 /// Checks the error for one invalid value, in the file and in the environment.
 #[track_caller]
 fn wrong(section: &str, key: &str, value: &str, expected: &str) {
-    let from_file = told(&format!("[{section}]\n{key} = {value}\n"), &[]);
+    let from_file = message(&format!("[{section}]\n{key} = {value}\n"), &[]);
     assert_eq!(from_file, [format!("{section}.{key} = {value} (file x.toml, line 9): {expected}")]);
 }
 
 /// Checks the error for one invalid environment variable.
 #[track_caller]
 fn wrong_variable(name: &str, value: &str, expected: &str) {
-    assert_eq!(told("", &[(name, value)]), [expected]);
+    assert_eq!(message("", &[(name, value)]), [expected]);
 }
 
 #[test]
 fn base_file_is_valid() {
-    assert!(Settings::parse(GOOD, "file x.toml", []).is_ok());
+    assert!(Settings::parse(VALID, "file x.toml", []).is_ok());
 }
 
 #[test]
@@ -53,7 +53,7 @@ fn number_out_of_range_reports_range_and_unit() {
         ("replication", "batch_commands_max", "0", "must be a whole number from 1 to 65536 commands"),
         ("replication", "entries_in_flight_max", "257", "must be a whole number from 1 to 256 entries"),
         ("replication", "queue_commands_max", "0", "must be a whole number from 1 to 1048576 commands"),
-        ("replication", "propose_deadline_ms", "49", "must be a whole number from 50 to 600000 ms"),
+        ("replication", "propose_timeout_ms", "49", "must be a whole number from 50 to 600000 ms"),
         ("replication", "segment_bytes", "1", "must be a whole number from 65536 to 4294967296 bytes"),
         ("replication", "snapshot_log_bytes", "1", "must be a whole number from 65536 to 1099511627776 bytes"),
         ("replication", "snapshot_interval_ms", "999", "must be a whole number from 1000 to 604800000 ms"),
@@ -61,25 +61,25 @@ fn number_out_of_range_reports_range_and_unit() {
         ("door", "connections_max", "0", "must be a whole number from 1 to 1000000 connections"),
         ("door", "requests_in_flight_max", "0", "must be a whole number from 1 to 1000000 requests"),
         ("door", "body_bytes_max", "16777217", "must be a whole number from 1024 to 16777216 bytes"),
-        ("door", "header_deadline_ms", "9", "must be a whole number from 10 to 60000 ms"),
-        ("door", "request_deadline_ms", "99", "must be a whole number from 100 to 600000 ms"),
+        ("door", "header_timeout_ms", "9", "must be a whole number from 10 to 60000 ms"),
+        ("door", "request_timeout_ms", "99", "must be a whole number from 100 to 600000 ms"),
         (
             "door",
             "subscriber_requests_per_second",
             "1000001",
             "must be a whole number from 0 to 1000000 requests per second (0 for no limit)",
         ),
-        ("dispatch", "try_deadline_ms", "9", "must be a whole number from 10 to 60000 ms"),
-        ("dispatch", "payment_deadline_ms", "300001", "must be a whole number from 10 to 300000 ms"),
-        ("dispatch", "pause_min_ms", "0", "must be a whole number from 1 to 60000 ms"),
-        ("dispatch", "pause_max_ms", "300001", "must be a whole number from 1 to 300000 ms"),
+        ("dispatch", "attempt_timeout_ms", "9", "must be a whole number from 10 to 60000 ms"),
+        ("dispatch", "payment_timeout_ms", "300001", "must be a whole number from 10 to 300000 ms"),
+        ("dispatch", "backoff_min_ms", "0", "must be a whole number from 1 to 60000 ms"),
+        ("dispatch", "backoff_max_ms", "300001", "must be a whole number from 1 to 300000 ms"),
         ("dispatch", "circuit_failures", "0", "must be a whole number from 1 to 10000 failures"),
         ("dispatch", "circuit_open_ms", "0", "must be a whole number from 1 to 300000 ms"),
         ("outbox", "sms_batch_max", "0", "must be a whole number from 1 to 10000 texts"),
-        ("outbox", "notice_batch_max", "10001", "must be a whole number from 1 to 10000 notices"),
-        ("outbox", "request_deadline_ms", "9", "must be a whole number from 10 to 300000 ms"),
-        ("outbox", "pause_min_ms", "0", "must be a whole number from 1 to 60000 ms"),
-        ("outbox", "pause_max_ms", "3600001", "must be a whole number from 1 to 3600000 ms"),
+        ("outbox", "webhook_batch_max", "10001", "must be a whole number from 1 to 10000 notices"),
+        ("outbox", "request_timeout_ms", "9", "must be a whole number from 10 to 300000 ms"),
+        ("outbox", "backoff_min_ms", "0", "must be a whole number from 1 to 60000 ms"),
+        ("outbox", "backoff_max_ms", "3600001", "must be a whole number from 1 to 3600000 ms"),
         ("number_plan", "epoch", "0", "must be a whole number from 1 to 1000000000"),
     ] {
         wrong(section, key, value, expected);
@@ -103,7 +103,7 @@ fn wrong_type_is_reported_by_key() {
     let expected = "must be a whole number from 5 to 10000 ms";
     for (value, shown) in [("1.5", "\"1.5\""), ("99999999999999999999", "\"99999999999999999999\"")] {
         assert_eq!(
-            told(&format!("[replication]\nheartbeat_ms = {value}\n"), &[]),
+            message(&format!("[replication]\nheartbeat_ms = {value}\n"), &[]),
             [format!("replication.heartbeat_ms = {shown} (file x.toml, line 9): {expected}")]
         );
     }
@@ -131,7 +131,7 @@ fn invalid_node_identity_is_rejected() {
             &format!("node.province = {value:?} (environment variable MPSS__NODE__PROVINCE): {province}"),
         );
     }
-    let text = GOOD.replace("\"44\"", "44");
+    let text = VALID.replace("\"44\"", "44");
     let error = Settings::parse(&text, "file x.toml", []).unwrap_err();
     assert_eq!(error.problems()[0].to_string(), format!("node.province = 44 (file x.toml, line 2): {province}"));
     for value in ["0", "1000001"] {
@@ -158,26 +158,26 @@ fn invalid_listen_address_is_rejected() {
         wrong("listen", "public", value, expected);
     }
     assert_eq!(
-        told("[listen]\nraft = \"127.0.0.1:8080\"\n", &[]),
+        message("[listen]\nraft = \"127.0.0.1:8080\"\n", &[]),
         ["listen.raft = \"127.0.0.1:8080\" (file x.toml, line 9): must differ from listen.public = \
           \"127.0.0.1:8080\" (default)"]
     );
     assert_eq!(
-        told("", &[("MPSS__LISTEN__PEER", "127.0.0.1:8080")]),
+        message("", &[("MPSS__LISTEN__PEER", "127.0.0.1:8080")]),
         [
             "listen.peer = \"127.0.0.1:8080\" (environment variable MPSS__LISTEN__PEER): must differ from listen.public = \
           \"127.0.0.1:8080\" (default)"
         ]
     );
     let free = "[listen]\npublic = \"127.0.0.1:0\"\npeer = \"127.0.0.1:0\"\nraft = \"127.0.0.1:0\"\n";
-    assert!(Settings::parse(&format!("{GOOD}{free}"), "x", []).is_ok(), "free ports never collide");
+    assert!(Settings::parse(&format!("{VALID}{free}"), "x", []).is_ok(), "free ports never collide");
 }
 
-const FOUNDERS: &str = "\
-[founders.1]
+const INITIAL_MEMBERS: &str = "\
+[initial_members.1]
 raft_address = \"10.44.0.1:8082\"
 public_url = \"http://10.44.0.1:8080\"
-[founders.2]
+[initial_members.2]
 raft_address = \"10.44.0.2:8082\"
 public_url = \"http://10.44.0.2:8080\"
 ";
@@ -185,51 +185,59 @@ public_url = \"http://10.44.0.2:8080\"
 #[test]
 fn invalid_initial_members_are_rejected() {
     assert_eq!(
-        told(FOUNDERS, &[("MPSS__NODE__NUMBER", "3")]),
+        message(INITIAL_MEMBERS, &[("MPSS__NODE__NUMBER", "3")]),
         [
             "node.number = 3 (environment variable MPSS__NODE__NUMBER): must be one of the initial members (1, 2); a replica \
           that joins an existing group must not list initial members"
         ]
     );
     assert_eq!(
-        told(&FOUNDERS.replace("10.44.0.2:8082", "10.44.0.1:8082"), &[]),
-        ["founders.2.raft_address = \"10.44.0.1:8082\" (file x.toml, line 12): must differ from \
-          founders.1.raft_address = \"10.44.0.1:8082\" (file x.toml, line 9)"]
+        message(&INITIAL_MEMBERS.replace("10.44.0.2:8082", "10.44.0.1:8082"), &[]),
+        ["initial_members.2.raft_address = \"10.44.0.1:8082\" (file x.toml, line 12): must differ from \
+          initial_members.1.raft_address = \"10.44.0.1:8082\" (file x.toml, line 9)"]
     );
     assert_eq!(
-        told(&FOUNDERS.replace("http://10.44.0.2:8080", "http://10.44.0.1:8080"), &[]),
-        ["founders.2.public_url = \"http://10.44.0.1:8080\" (file x.toml, line 13): must differ from \
-          founders.1.public_url = \"http://10.44.0.1:8080\" (file x.toml, line 10)"]
+        message(&INITIAL_MEMBERS.replace("http://10.44.0.2:8080", "http://10.44.0.1:8080"), &[]),
+        ["initial_members.2.public_url = \"http://10.44.0.1:8080\" (file x.toml, line 13): must differ from \
+          initial_members.1.public_url = \"http://10.44.0.1:8080\" (file x.toml, line 10)"]
     );
     assert_eq!(
-        told(&FOUNDERS.replace("raft_address = \"10.44.0.2:8082\"\n", ""), &[]),
-        ["founders.2.raft_address is not set: must be a host and a port such as \"10.44.0.1:8082\"; set it in the \
-          settings file or as MPSS__FOUNDERS__2__RAFT_ADDRESS"]
+        message(&INITIAL_MEMBERS.replace("raft_address = \"10.44.0.2:8082\"\n", ""), &[]),
+        [
+            "initial_members.2.raft_address is not set: must be a host and a port such as \"10.44.0.1:8082\"; set it in the \
+          settings file or as MPSS__INITIAL_MEMBERS__2__RAFT_ADDRESS"
+        ]
     );
     assert_eq!(
-        told(&FOUNDERS.replace("\"10.44.0.2:8082\"", "\"10.44.0.2\""), &[]),
-        ["founders.2.raft_address = \"10.44.0.2\" (file x.toml, line 12): must be a host and a port such as \
+        message(&INITIAL_MEMBERS.replace("\"10.44.0.2:8082\"", "\"10.44.0.2\""), &[]),
+        ["initial_members.2.raft_address = \"10.44.0.2\" (file x.toml, line 12): must be a host and a port such as \
           \"10.44.0.1:8082\""]
     );
     assert_eq!(
-        told(&FOUNDERS.replace("http://10.44.0.2", "https://10.44.0.2"), &[]),
-        ["founders.2.public_url = \"https://10.44.0.2:8080\" (file x.toml, line 13): must be a URL of the form \
-          \"http://host:port\""]
+        message(&INITIAL_MEMBERS.replace("http://10.44.0.2", "https://10.44.0.2"), &[]),
+        [
+            "initial_members.2.public_url = \"https://10.44.0.2:8080\" (file x.toml, line 13): must be a URL of the form \
+          \"http://host:port\""
+        ]
     );
     for name in ["two", "0", "02", "1000001"] {
-        let text = FOUNDERS.replace("founders.2", &format!("founders.{name}"));
+        let text = INITIAL_MEMBERS.replace("initial_members.2", &format!("initial_members.{name}"));
         assert_eq!(
-            told(&text, &[]),
-            [format!("founders.{name} (file x.toml, line 11): a replica is named by its number, from 1 to 1000000")]
+            message(&text, &[]),
+            [format!(
+                "initial_members.{name} (file x.toml, line 11): a replica is named by its number, from 1 to 1000000"
+            )]
         );
     }
     let ten: String = (1..=10)
-        .map(|n| format!("[founders.{n}]\nraft_address = \"h{n}:1\"\npublic_url = \"http://h{n}:2\"\n"))
+        .map(|n| format!("[initial_members.{n}]\nraft_address = \"h{n}:1\"\npublic_url = \"http://h{n}:2\"\n"))
         .collect();
     assert_eq!(
-        told(&ten, &[]),
-        ["founders.10.raft_address = \"h10:1\" (file x.toml, line 36): exceeds the limit: a group starts with 9 \
-          replicas at most"]
+        message(&ten, &[]),
+        [
+            "initial_members.10.raft_address = \"h10:1\" (file x.toml, line 36): exceeds the limit: a group starts with 9 \
+          replicas at most"
+        ]
     );
 }
 
@@ -239,17 +247,17 @@ fn invalid_peer_urls_are_rejected() {
     let with = |urls: &str| format!("[provinces.51]\npeer_urls = {urls}\n");
     for value in ["[]", "[\"http://h\"]", "[\"http://h:1\", \"h:2\"]", "\"http://h:1\"", "[1]"] {
         assert_eq!(
-            told(&with(value), &[]),
+            message(&with(value), &[]),
             [format!("provinces.51.peer_urls = {value} (file x.toml, line 9): {urls}")]
         );
     }
     let many = format!("[{}]", vec!["\"http://h:1\""; 17].join(", "));
     assert_eq!(
-        told(&with(&many), &[]),
+        message(&with(&many), &[]),
         [format!("provinces.51.peer_urls = {}… (file x.toml, line 9): {urls}", &many[..80])]
     );
     assert_eq!(
-        told("[provinces.51]\n", &[]),
+        message("[provinces.51]\n", &[]),
         [format!(
             "provinces.51.peer_urls is not set: {urls}; set it in the settings file or as MPSS__PROVINCES__51__PEER_URLS"
         )]
@@ -260,10 +268,10 @@ fn invalid_peer_urls_are_rejected() {
         ("sichuan", "a province is a two-digit GB/T 2260 code such as 44, or 00 for the national platform"),
     ] {
         let text = with("[\"http://h:1\"]").replace("provinces.51", &format!("provinces.{name}"));
-        assert_eq!(told(&text, &[]), [format!("provinces.{name} (file x.toml, line 8): {expected}")]);
+        assert_eq!(message(&text, &[]), [format!("provinces.{name} (file x.toml, line 8): {expected}")]);
     }
     assert_eq!(
-        told(&with("[\"http://h:1\"]"), &[("MPSS__PROVINCES__51__PEER_URLS", "http://h:1,,")]),
+        message(&with("[\"http://h:1\"]"), &[("MPSS__PROVINCES__51__PEER_URLS", "http://h:1,,")]),
         [format!(
             "provinces.51.peer_urls = \"http://h:1,,\" (environment variable MPSS__PROVINCES__51__PEER_URLS): {urls}"
         )]
@@ -274,17 +282,20 @@ fn invalid_peer_urls_are_rejected() {
 fn peppers_are_refused_without_being_shown() {
     let expected = "must be 32 bytes as 64 hex digits";
     for value in [&PEPPER[..63], "secret", "", &PEPPER.replace('0', "g"), &format!("{PEPPER} ")] {
-        let told = told("", &[("MPSS__PASSWORD__PEPPERS__2", value)]);
-        assert_eq!(told, [format!("password.peppers.2 (environment variable MPSS__PASSWORD__PEPPERS__2): {expected}")]);
+        let reported = message("", &[("MPSS__PASSWORD__PEPPERS__2", value)]);
+        assert_eq!(
+            reported,
+            [format!("password.peppers.2 (environment variable MPSS__PASSWORD__PEPPERS__2): {expected}")]
+        );
     }
     assert_eq!(
-        told("2 = 1234\n", &[]),
+        message("2 = 1234\n", &[]),
         [format!("password.peppers.2 (file x.toml, line 8): {expected}")],
         "the file's last section goes on"
     );
     for name in ["0", "65536", "new", "01"] {
         assert_eq!(
-            told(&format!("{name} = \"{PEPPER}\"\n"), &[]),
+            message(&format!("{name} = \"{PEPPER}\"\n"), &[]),
             [format!(
                 "password.peppers.{name} (file x.toml, line 8): a pepper is named by its version, from 1 to 65535"
             )]
@@ -304,10 +315,10 @@ fn keys_are_refused_without_being_shown() {
     let expected = "must be 32 bytes as 64 hex digits, or empty";
     for (path, variable) in [("vault.key", "MPSS__VAULT__KEY"), ("tickets.key", "MPSS__TICKETS__KEY")] {
         for value in [&PEPPER[..63], "secret", &PEPPER.replace('0', "g")] {
-            let told = told("", &[(variable, value)]);
-            assert_eq!(told, [format!("{path} (environment variable {variable}): {expected}")]);
+            let reported = message("", &[(variable, value)]);
+            assert_eq!(reported, [format!("{path} (environment variable {variable}): {expected}")]);
         }
-        let settings = Settings::parse(GOOD, "file x.toml", [(variable.to_owned(), PEPPER.to_owned())]).unwrap();
+        let settings = Settings::parse(VALID, "file x.toml", [(variable.to_owned(), PEPPER.to_owned())]).unwrap();
         let keys = [&settings.vault, &settings.tickets].map(|section| section.key_bytes().map(|key| key.len()));
         assert_eq!(keys, [path == "vault.key", path == "tickets.key"].map(|given| given.then_some(32)));
         assert!(!format!("{settings:?}").contains(&PEPPER[..16]));
@@ -321,7 +332,7 @@ fn invalid_strings_are_rejected() {
     wrong("telemetry", "format", "\"xml\"", "must be \"text\" or \"json\"");
     let long = "x".repeat(4_097);
     assert_eq!(
-        told(&format!("[number_plan]\nfile = \"{long}\"\n"), &[]),
+        message(&format!("[number_plan]\nfile = \"{long}\"\n"), &[]),
         [format!("number_plan.file = \"{}… (file x.toml, line 9): must be a string", &long[..79])]
     );
 }
@@ -356,34 +367,34 @@ fn conflicting_values_are_rejected() {
         ),
         (
             "[replication]\npropose_deadline_ms = 15000\n",
-            "replication.propose_deadline_ms = 15000 (file x.toml, line 9): must be less than \
-             door.request_deadline_ms = 15000 (default)",
+            "replication.propose_timeout_ms = 15000 (file x.toml, line 9): must be less than \
+             http.request_timeout_ms = 15000 (default)",
         ),
         (
-            "[door]\nheader_deadline_ms = 15001\n",
-            "door.header_deadline_ms = 15001 (file x.toml, line 9): must be at most door.request_deadline_ms = 15000 \
+            "[http]\nheader_deadline_ms = 15001\n",
+            "http.header_timeout_ms = 15001 (file x.toml, line 9): must be at most http.request_timeout_ms = 15000 \
              (default)",
         ),
         (
             "[dispatch]\ntry_deadline_ms = 4001\n",
-            "dispatch.try_deadline_ms = 4001 (file x.toml, line 9): must be at most dispatch.payment_deadline_ms = \
+            "dispatch.attempt_timeout_ms = 4001 (file x.toml, line 9): must be at most dispatch.payment_timeout_ms = \
              4000 (default)",
         ),
         (
             "[dispatch]\npayment_deadline_ms = 15000\n",
-            "dispatch.payment_deadline_ms = 15000 (file x.toml, line 9): must be less than door.request_deadline_ms = \
+            "dispatch.payment_timeout_ms = 15000 (file x.toml, line 9): must be less than http.request_timeout_ms = \
              15000 (default)",
         ),
         (
             "[dispatch]\npause_max_ms = 49\n",
-            "dispatch.pause_min_ms = 50 (default): must be at most dispatch.pause_max_ms = 49 (file x.toml, line 9)",
+            "dispatch.backoff_min_ms = 50 (default): must be at most dispatch.backoff_max_ms = 49 (file x.toml, line 9)",
         ),
         (
             "[outbox]\npause_min_ms = 5001\n",
-            "outbox.pause_min_ms = 5001 (file x.toml, line 9): must be at most outbox.pause_max_ms = 5000 (default)",
+            "outbox.backoff_min_ms = 5001 (file x.toml, line 9): must be at most outbox.backoff_max_ms = 5000 (default)",
         ),
     ] {
-        assert_eq!(told(text, &[]), [expected]);
+        assert_eq!(message(text, &[]), [expected]);
     }
 }
 
@@ -406,7 +417,7 @@ fn unknown_settings_are_rejected() {
             "provinces.51.weight (file x.toml, line 10): there is no such setting",
         ),
     ] {
-        assert_eq!(told(text, &[SEAL_KEY]), [expected]);
+        assert_eq!(message(text, &[ENCRYPTION_KEY]), [expected]);
     }
     wrong_variable(
         "MPSS__NODE__PROVINZ",
@@ -421,20 +432,20 @@ fn unknown_settings_are_rejected() {
     );
     wrong_variable("MPSS__", "5", " (environment variable MPSS__): there is no such setting");
     // A value under an unknown name may be a misspelt secret.
-    assert!(!told("", &[("MPSS__PASSWORD__PEPPER", PEPPER)])[0].contains(&PEPPER[..8]));
+    assert!(!message("", &[("MPSS__PASSWORD__PEPPER", PEPPER)])[0].contains(&PEPPER[..8]));
 }
 
 #[test]
 fn all_errors_are_reported_at_once() {
     let text =
-        "[replication]\nheartbeat_ms = 0\nelection_min_ms = 900\n[door]\nbodies = 1\n[telemetry]\nformat = \"x\"\n";
+        "[replication]\nheartbeat_ms = 0\nelection_min_ms = 900\n[http]\nbodies = 1\n[telemetry]\nformat = \"x\"\n";
     assert_eq!(
-        told(text, &[("MPSS__NODE__NUMBER", "0"), ("MPSS__OUTBOX__PAUSE_MAX_MS", "99")]),
+        message(text, &[("MPSS__NODE__NUMBER", "0"), ("MPSS__OUTBOX__BACKOFF_MAX_MS", "99")]),
         [
             "door.bodies (file x.toml, line 12): there is no such setting",
             "node.number = \"0\" (environment variable MPSS__NODE__NUMBER): must be a whole number from 1 to 1000000",
-            "outbox.pause_min_ms = 100 (default): must be at most outbox.pause_max_ms = 99 (environment variable \
-             MPSS__OUTBOX__PAUSE_MAX_MS)",
+            "outbox.backoff_min_ms = 100 (default): must be at most outbox.backoff_max_ms = 99 (environment variable \
+             MPSS__OUTBOX__BACKOFF_MAX_MS)",
             "replication.election_min_ms = 900 (file x.toml, line 10): must be less than replication.election_max_ms = \
              400 (default)",
             "replication.heartbeat_ms = 0 (file x.toml, line 9): must be a whole number from 5 to 10000 ms",
@@ -446,25 +457,28 @@ fn all_errors_are_reported_at_once() {
 #[test]
 fn peer_url_scheme_must_match_tls() {
     let mixed = "[provinces.51]\npeer_urls = [\"http://h:1\", \"https://h:2\"]\n";
-    for (environment, why) in [
-        (&[SEAL_KEY][..], "can have no https with tls.dir = \"\" (default)"),
+    for (environment, reason) in [
+        (&[ENCRYPTION_KEY][..], "can have no https with tls.dir = \"\" (default)"),
         (
-            &[SEAL_KEY, ("MPSS__TLS__DIR", "tls")],
+            &[ENCRYPTION_KEY, ("MPSS__TLS__DIR", "tls")],
             "must be https with tls.dir = \"tls\" (environment variable MPSS__TLS__DIR)",
         ),
     ] {
-        let told = told(mixed, environment);
-        assert!(told.len() == 1 && told[0].starts_with("provinces.51.peer_urls") && told[0].ends_with(why), "{told:?}");
+        let reported = message(mixed, environment);
+        assert!(
+            reported.len() == 1 && reported[0].starts_with("provinces.51.peer_urls") && reported[0].ends_with(reason),
+            "{reported:?}"
+        );
     }
 }
 
 #[test]
 fn node_with_other_provinces_requires_an_encryption_key() {
     assert_eq!(
-        told("[provinces.51]\npeer_urls = [\"http://h:1\"]\n", &[]),
+        message("[provinces.51]\npeer_urls = [\"http://h:1\"]\n", &[]),
         [
-            "seal.keys is not set: other provinces encrypt payment passwords to this key, 32 bytes as 64 hex digits; set it as \
-          MPSS__SEAL__KEYS__1 or in a settings file that its owner alone can read"
+            "password_encryption.keys is not set: other provinces encrypt payment passwords to this key, 32 bytes as 64 hex digits; set it as \
+          MPSS__PASSWORD_ENCRYPTION__KEYS__1 or in a settings file that its owner alone can read"
         ]
     );
 }
@@ -478,7 +492,7 @@ fn keys_that_would_allow_plaintext_are_unknown() {
         ("provinces.51.public_urls", "http://h:1"),
     ] {
         let (section, name) = key.rsplit_once('.').unwrap();
-        let errors = told(&format!("[{section}]\n{name} = \"{value}\"\n"), &[]);
+        let errors = message(&format!("[{section}]\n{name} = \"{value}\"\n"), &[]);
         let expected = format!("{key} (file x.toml, line 9): there is no such setting");
         assert!(errors.iter().any(|error| error.starts_with(&expected)), "{errors:?}");
     }

@@ -9,7 +9,7 @@ use mpss_domain::ProvinceId;
 const PEPPER: (&str, &str) =
     ("MPSS__PASSWORD__PEPPERS__1", "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff");
 
-const SEAL_KEY: (&str, &str) = ("MPSS__SEAL__KEYS__1", PEPPER.1);
+const ENCRYPTION_KEY: (&str, &str) = ("MPSS__PASSWORD_ENCRYPTION__KEYS__1", PEPPER.1);
 
 const SMALLEST: &str = "[node]\nprovince = \"44\"\nnumber = 1\ndata_dir = \"/tmp/x\"\n";
 
@@ -23,13 +23,13 @@ fn example() -> PathBuf {
 
 #[test]
 fn the_example_loads() {
-    let settings = Settings::load(Some(&example()), environment(&[PEPPER, SEAL_KEY])).unwrap();
+    let settings = Settings::load(Some(&example()), environment(&[PEPPER, ENCRYPTION_KEY])).unwrap();
     assert_eq!(settings.node.province_id(), ProvinceId::new(44).unwrap());
     assert_eq!(settings.node.data_dir, Path::new("/var/lib/mpss"));
     assert_eq!(settings.listen.raft, "10.44.0.1:8082".parse().unwrap());
-    let founders = settings.founders_by_number();
-    assert_eq!(founders.keys().copied().collect::<Vec<_>>(), [1, 2, 3]);
-    assert_eq!(founders[&2].raft_address, "10.44.0.2:8082");
+    let initial_members = settings.initial_members_by_number();
+    assert_eq!(initial_members.keys().copied().collect::<Vec<_>>(), [1, 2, 3]);
+    assert_eq!(initial_members[&2].raft_address, "10.44.0.2:8082");
     let others = settings.other_provinces();
     assert_eq!(others.keys().map(|province| province.code()).collect::<Vec<_>>(), [0, 11, 51]);
     assert_eq!(others[&ProvinceId::NATIONAL].peer_urls[2], "https://10.0.0.3:8081");
@@ -42,24 +42,27 @@ fn defaults_have_the_documented_values() {
     let replication = &settings.replication;
     assert_eq!((replication.heartbeat_ms, replication.election_min_ms, replication.election_max_ms), (80, 200, 400));
     assert_eq!((replication.batch_commands_max, replication.entries_in_flight_max), (1_024, 4));
-    assert_eq!((replication.queue_commands_max, replication.propose_deadline_ms), (16_384, 5_000));
+    assert_eq!((replication.queue_commands_max, replication.propose_timeout_ms), (16_384, 5_000));
     assert_eq!((replication.segment_bytes, replication.snapshot_log_bytes), (64 << 20, 256 << 20));
     assert_eq!((replication.snapshot_interval_ms, replication.digest_interval_entries), (3_600_000, 1_000));
     assert_eq!(replication.state_version_max, mpss_domain::StateVersion::CURRENT.0);
-    let door = &settings.door;
-    assert_eq!((door.connections_max, door.requests_in_flight_max, door.body_bytes_max), (4_096, 2_048, 65_536));
-    assert_eq!((door.header_deadline_ms, door.request_deadline_ms), (5_000, 15_000));
-    assert_eq!(door.subscriber_requests_per_second, 20);
+    let listener = &settings.http;
+    assert_eq!(
+        (listener.connections_max, listener.requests_in_flight_max, listener.body_bytes_max),
+        (4_096, 2_048, 65_536)
+    );
+    assert_eq!((listener.header_timeout_ms, listener.request_timeout_ms), (5_000, 15_000));
+    assert_eq!(listener.subscriber_requests_per_second, 20);
     let dispatch = &settings.dispatch;
-    assert_eq!((dispatch.try_deadline_ms, dispatch.payment_deadline_ms), (2_000, 4_000));
-    assert_eq!((dispatch.pause_min_ms, dispatch.pause_max_ms), (50, 2_000));
+    assert_eq!((dispatch.attempt_timeout_ms, dispatch.payment_timeout_ms), (2_000, 4_000));
+    assert_eq!((dispatch.backoff_min_ms, dispatch.backoff_max_ms), (50, 2_000));
     assert_eq!((dispatch.circuit_failures, dispatch.circuit_open_ms), (5, 2_000));
     let outbox = &settings.outbox;
-    assert_eq!((outbox.sms_batch_max, outbox.notice_batch_max, outbox.request_deadline_ms), (256, 64, 5_000));
-    assert_eq!((outbox.pause_min_ms, outbox.pause_max_ms), (100, 5_000));
+    assert_eq!((outbox.sms_batch_max, outbox.webhook_batch_max, outbox.request_timeout_ms), (256, 64, 5_000));
+    assert_eq!((outbox.backoff_min_ms, outbox.backoff_max_ms), (100, 5_000));
     assert!(settings.vault.key_bytes().is_none(), "no cards are sold from stock");
     assert!(settings.tickets.key_bytes().is_none(), "no tickets are given out");
-    assert!(settings.founders.is_empty() && settings.provinces.is_empty() && outbox.sms_url.is_empty());
+    assert!(settings.initial_members.is_empty() && settings.provinces.is_empty() && outbox.sms_url.is_empty());
     assert_eq!((settings.number_plan.file.as_str(), settings.number_plan.epoch), ("", 1));
     assert_eq!((settings.telemetry.log.as_str(), settings.telemetry.format.as_str()), ("info,openraft=error", "text"));
     assert_eq!(settings.replication.heartbeat().as_millis(), 80);
@@ -104,7 +107,7 @@ fn environment_overrides_numbers_lists_and_sections() {
         Some(&example()),
         environment(&[
             PEPPER,
-            SEAL_KEY,
+            ENCRYPTION_KEY,
             ("MPSS__PASSWORD__PEPPERS__10", &"ab".repeat(32)),
             ("MPSS__REPLICATION__HEARTBEAT_MS", "50"),
             ("MPSS__TELEMETRY__FORMAT", "text"),
@@ -138,7 +141,7 @@ fn initial_members_are_optional() {
 
 #[test]
 fn secrets_are_never_printed() {
-    let settings = Settings::load(Some(&example()), environment(&[PEPPER, SEAL_KEY])).unwrap();
+    let settings = Settings::load(Some(&example()), environment(&[PEPPER, ENCRYPTION_KEY])).unwrap();
     assert!(!format!("{settings:?}").contains(&PEPPER.1[..8]));
 }
 
@@ -146,8 +149,8 @@ fn secrets_are_never_printed() {
 #[test]
 fn file_with_secret_must_be_private() {
     use std::os::unix::fs::PermissionsExt;
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("secret.toml");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("secret.toml");
     std::fs::write(&path, format!("{SMALLEST}[password.peppers]\n1 = \"{}\"\n", PEPPER.1)).unwrap();
     for mode in [0o644, 0o640, 0o604, 0o620] {
         std::fs::set_permissions(&path, std::fs::Permissions::from_mode(mode)).unwrap();
@@ -193,8 +196,8 @@ fn missing_or_malformed_file_is_named() {
 
 #[test]
 fn oversized_or_binary_file_is_rejected() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("large.toml");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("large.toml");
     std::fs::write(&path, "#".repeat(1_048_577)).unwrap();
     let error = Settings::load(Some(&path), []).unwrap_err();
     assert!(matches!(&error, SettingsError::Unreadable { source, .. }

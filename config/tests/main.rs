@@ -3,7 +3,7 @@
 //! All files of this directory form one test program, which is faster to build than several.
 
 mod errors;
-mod good;
+mod external_errors;
 mod loading;
 mod mangled;
-mod outside_errors;
+mod valid;

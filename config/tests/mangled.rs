@@ -24,7 +24,9 @@ impl Draw {
 fn whole_file() -> String {
     let example = include_str!("../examples/guangdong-1.toml");
     let replication = include_str!("../defaults/replication.toml");
-    format!("{example}\n{replication}\n[password.peppers]\n1 = \"{PEPPER}\"\n[seal.keys]\n1 = \"{PEPPER}\"\n")
+    format!(
+        "{example}\n{replication}\n[password.peppers]\n1 = \"{PEPPER}\"\n[password_encryption.keys]\n1 = \"{PEPPER}\"\n"
+    )
 }
 
 const PIECES: [&str; 24] = [
@@ -46,7 +48,7 @@ const PIECES: [&str; 24] = [
     "1e9",
     "inf",
     "true",
-    "founders",
+    "initial_members",
     "1979-05-27",
     "password",
     "44",
@@ -97,7 +99,7 @@ fn mangle_files(cases: u64) {
             Ok(settings) => {
                 taken += 1;
                 // Accepted settings must be usable.
-                let _ = (settings.node.province_id(), settings.other_provinces(), settings.founders_by_number());
+                let _ = (settings.node.province_id(), settings.other_provinces(), settings.initial_members_by_number());
                 assert!(!settings.password.pepper_keys().is_empty());
             }
             Err(error) => {

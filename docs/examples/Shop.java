@@ -1,6 +1,6 @@
 // The same shop in Java 17, with nothing but the JDK: it signs and checks HTTP Message Signatures (RFC 9421) by hand.
 //
-//     mpss sandbox --notice-url http://127.0.0.1:8000/notices --ready-file ready.json
+//     mpss sandbox --webhook-url http://127.0.0.1:8000/webhooks --ready-file ready.json
 //     java Shop.java ready.json
 //
 // The JDK has no JSON; `text` is enough for this example, and no substitute for your library.
@@ -31,7 +31,7 @@ class Shop {
     public static void main(String[] arguments) throws Exception {
         String ready = Files.readString(Path.of(arguments[0]));
         node = all(ready, "url").get(0);
-        webhookUrl = text(ready, "notice_url");
+        webhookUrl = text(ready, "webhook_url");
         keyId = text(ready, "key_id");
         secret = HexFormat.of().parseHex(text(ready, "secret"));
         List<String> names = all(ready.substring(ready.indexOf("platform_keys")), "key_id"), keys = all(ready, "public_key");
@@ -101,7 +101,7 @@ class Shop {
             String webhooks = new String(body, "UTF-8");
             List<String> kinds = all(webhooks, "kind"), orders = all(webhooks, "order_id");
             json = IntStream.range(0, orders.size()).mapToObj(i -> process(kinds.get(i), orders.get(i)))
-                .collect(Collectors.joining(",", "{\"answers\":[", "]}"));
+                .collect(Collectors.joining(",", "{\"results\":[", "]}"));
         } catch (Exception refused) {
             status = 401;
             json = "{}";

@@ -14,10 +14,10 @@ import sys
 
 Cdr = collections.namedtuple(
     "Cdr",
-    "tag number type day done_at asked_at msisdn other_msisdn account source amount_fen tax_fen order payment event sp product quantity "
-    "application scope serving location channel billing call peer_reference outside_number reason",
+    "tag number type day done_at requested_at msisdn other_msisdn account source amount_fen tax_fen order payment event sp product quantity "
+    "application scope serving location channel billing call peer_reference external_id reason",
 )
-CdrFile = collections.namedtuple("CdrFile", "name province number day first last reason records taken_fen given_fen sha256")
+CdrFile = collections.namedtuple("CdrFile", "name province number day first last reason records debited_fen credited_fen sha256")
 # Record types that debit the subscriber, credit the subscriber, or move no money (80, a free order).
 DEBITS, CREDITS, FREE = {"10", "50", "70", "90"}, {"20", "21", "30", "40", "51", "60", "91"}, {"80"}
 
@@ -85,7 +85,7 @@ def main(paths):
                 follows(previous, file)
         except (OSError, ValueError) as reason:
             sys.exit(f"{path}: {reason}")
-        print(f"{file.name} {len(file.records)} records, debited {file.taken_fen} fen, credited {file.given_fen} fen, SHA-256 {file.sha256}")
+        print(f"{file.name} {len(file.records)} records, debited {file.debited_fen} fen, credited {file.credited_fen} fen, SHA-256 {file.sha256}")
         previous = file
 
 

@@ -1,7 +1,7 @@
 """A shop that sells through MPSS: it delivers orders on webhooks, and requests charges, refunds, reversals and events.
 
     pip install http-message-signatures
-    mpss sandbox --notice-url http://127.0.0.1:8000/notices --ready-file ready.json
+    mpss sandbox --webhook-url http://127.0.0.1:8000/webhooks --ready-file ready.json
     python3 shop.py ready.json
 """
 
@@ -11,7 +11,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 from http_message_signatures import HTTPMessageSigner, HTTPMessageVerifier, algorithms
 
 ready = json.load(open(sys.argv[1]))  # a node's URL, the shop's webhook URL and key, and the platform's public keys
-address, key = urllib.parse.urlsplit(ready["notice_url"]), ready["key"]
+address, key = urllib.parse.urlsplit(ready["webhook_url"]), ready["key"]
 own_key = types.SimpleNamespace(resolve_private_key=lambda _: bytes.fromhex(key["secret"]))
 platform = {entry["key_id"]: bytes.fromhex(entry["public_key"]) for entry in ready["platform_keys"]}
 platform_keys = types.SimpleNamespace(resolve_public_key=lambda name: Ed25519PublicKey.from_public_bytes(platform[name]))
@@ -82,8 +82,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             threading.Thread(target=run_task, args=[json.loads(body)]).start()
         else:
             try:
-                verify_webhook(types.SimpleNamespace(method="POST", url=ready["notice_url"], headers=self.headers), body)
-                result = {"answers": [process(webhook) for webhook in json.loads(body)["notices"]]}
+                verify_webhook(types.SimpleNamespace(method="POST", url=ready["webhook_url"], headers=self.headers), body)
+                result = {"results": [process(webhook) for webhook in json.loads(body)["webhooks"]]}
             except Exception as error:
                 status, result = 401, {"error": str(error)}
         self.send_response(status)

@@ -14,8 +14,8 @@ use std::time::{Duration, Instant};
 use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::{
-    AccountId, AccountKind, AccountSelector, Batch, Channel, Command, LogTime, Money, Msisdn, OrderId, Outcome,
-    PasswordVerdict, PasswordVerifier, ProductId, ProvinceId, Request, Scope, State, Verb,
+    AccountId, AccountKind, AccountSelector, Batch, Channel, Command, CommandEnvelope, LogTime, Money, Msisdn, OrderId,
+    Outcome, PasswordCheck, PasswordVerifier, ProductId, ProvinceId, Request, Scope, State,
 };
 
 /// The allocator that the node uses.
@@ -32,13 +32,13 @@ struct Machine {
 }
 
 impl Machine {
-    fn apply(&mut self, verbs: Vec<Verb>, keyed: bool) -> Vec<Outcome> {
-        let commands = verbs
+    fn apply(&mut self, pending: Vec<Command>, keyed: bool) -> Vec<Outcome> {
+        let commands = pending
             .into_iter()
-            .map(|verb| {
+            .map(|command| {
                 // Keys are as well distributed as hashes, but deterministic.
                 self.keys = self.keys.wrapping_mul(0x2360_ED05_1FC6_5DA4_4385_DF64_9FCC_F645).wrapping_add(1);
-                Command::new(keyed.then_some(Request { key: self.keys, content: 1 }), verb)
+                CommandEnvelope::new(keyed.then_some(Request { key: self.keys, content: 1 }), command)
             })
             .collect();
         let batch = Batch { at: self.now, commands };
@@ -70,13 +70,13 @@ fn main() {
     let (mut spent, mut worst) = (Duration::ZERO, Duration::ZERO);
     let mut buyer = 0_usize;
     while taken.len() < orders {
-        let verbs: Vec<_> = (0..BATCH)
+        let pending: Vec<_> = (0..BATCH)
             .map(|_| {
                 buyer = (buyer + 7_919_993) % ids.len();
                 purchase(Msisdn::new(18_900_000_000 + buyer as u64).expect("valid"), province, product)
             })
             .collect();
-        let commands = verbs;
+        let commands = pending;
         machine.now = machine.now.plus_ms(1);
         let (outcomes, took) = timed(&mut machine, commands);
         (spent, worst) = (spent + took, worst.max(took));
@@ -95,14 +95,14 @@ fn main() {
     let clone = Instant::now();
     let snapshot = machine.state.clone();
     println!("clone      {:>8.0} us", clone.elapsed().as_nanos() as f64 / 1_000.0);
-    let verbs = (0..64 * BATCH).map(|_| {
+    let pending = (0..64 * BATCH).map(|_| {
         buyer = (buyer + 7_919_993) % ids.len();
         purchase(Msisdn::new(18_900_000_000 + buyer as u64).expect("valid"), province, product)
     });
-    let verbs: Vec<_> = verbs.collect();
+    let pending: Vec<_> = pending.collect();
     let (mut copying, mut worst) = (Duration::ZERO, Duration::ZERO);
-    for verbs in verbs.chunks(BATCH) {
-        let (_, took) = timed(&mut machine, verbs.to_vec());
+    for pending in pending.chunks(BATCH) {
+        let (_, took) = timed(&mut machine, pending.to_vec());
         (copying, worst) = (copying + took, worst.max(took));
     }
     println!("purchase   {:>8.0} ns each right after a clone, worst batch {worst:?}", per(copying, 64 * BATCH));
@@ -119,9 +119,9 @@ fn main() {
     machine.state.check_all().expect("the invariants hold");
 }
 
-fn timed(machine: &mut Machine, verbs: Vec<Verb>) -> (Vec<Outcome>, Duration) {
+fn timed(machine: &mut Machine, commands: Vec<Command>) -> (Vec<Outcome>, Duration) {
     let start = processor_time();
-    let outcomes = machine.apply(verbs, true);
+    let outcomes = machine.apply(commands, true);
     (outcomes, processor_time() - start)
 }
 
@@ -132,15 +132,17 @@ fn processor_time() -> Duration {
 }
 
 fn deliver(machine: &mut Machine, orders: &[OrderId]) -> Duration {
-    let answers = orders.iter().map(|order| (*order, true)).collect();
+    let responses = orders.iter().map(|order| (*order, true)).collect();
     let start = processor_time();
-    machine.apply(vec![Verb::RecordDeliveries(command::RecordDeliveries { answers })], false);
+    machine.apply(vec![Command::RecordDeliveries(command::RecordDeliveries { responses })], false);
     processor_time() - start
 }
 
 fn sell_something(machine: &mut Machine) -> ProductId {
-    let admit =
-        Verb::AdmitSp(command::AdmitSp { name: "彩票中心".into(), notice_url: "http://sp.example/notice".into() });
+    let admit = Command::AdmitSp(command::AdmitSp {
+        name: "彩票中心".into(),
+        webhook_url: "http://sp.example/notice".into(),
+    });
     let Outcome::Sp(sp) = machine.apply(vec![admit], false).remove(0) else { panic!("admitted") };
     let terms = Terms {
         sp,
@@ -150,10 +152,10 @@ fn sell_something(machine: &mut Machine) -> ProductId {
         price: Money::fen(1),
         delivery_deadline_ms: 3_600_000,
     };
-    let upload = Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
+    let upload = Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
     let Outcome::Product(product) = machine.apply(vec![upload], false).remove(0) else { panic!("uploaded") };
-    let review = Verb::ReviewProduct(command::ReviewProduct { product, rejected: None });
-    machine.apply(vec![review, Verb::PublishProduct(command::PublishProduct { product })], false);
+    let review = Command::ReviewProduct(command::ReviewProduct { product, rejected: None });
+    machine.apply(vec![review, Command::PublishProduct(command::PublishProduct { product })], false);
     product
 }
 
@@ -163,13 +165,13 @@ fn open_accounts(machine: &mut Machine, accounts: usize) -> Vec<AccountId> {
     for numbers in numbers.chunks(BATCH) {
         machine.now = machine.now.plus_ms(1);
         let open = |&msisdn: &Msisdn| {
-            Verb::OpenAccount(command::OpenAccount {
+            Command::OpenAccount(command::OpenAccount {
                 msisdn,
                 kind: AccountKind::StoredValue,
                 tier: Tier::Basic,
                 language: Language::Chinese,
                 verifier: PasswordVerifier { pepper: 1, salt: [7; 16], tag: [9; 32] },
-                verdict: PasswordVerdict { verifier_version: 0, matches: false },
+                password_check: PasswordCheck { verifier_version: 0, matches: false },
                 per_payment_limit: None,
                 daily_limit: None,
                 funding: None,
@@ -183,18 +185,19 @@ fn open_accounts(machine: &mut Machine, accounts: usize) -> Vec<AccountId> {
                 other => panic!("{other:?}"),
             })
             .collect();
-        let top_up = |&account: &AccountId| Verb::TopUpCash(command::TopUpCash { account, amount: Money::yuan(100) });
+        let top_up =
+            |&account: &AccountId| Command::TopUpCash(command::TopUpCash { account, amount: Money::yuan(100) });
         machine.apply(accounts.iter().map(top_up).collect(), false);
         // Acknowledge the SMS effects, as the outbox would.
         let effects = machine.state.effects_from(mpss_domain::EffectId(0)).map(|row| row.id).collect();
-        machine.apply(vec![Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects })], false);
+        machine.apply(vec![Command::AcknowledgeEffects(command::AcknowledgeEffects { effects })], false);
         ids.extend(accounts);
     }
     ids
 }
 
-fn purchase(msisdn: Msisdn, province: ProvinceId, product: ProductId) -> Verb {
-    Verb::PlaceOrder(command::Purchase {
+fn purchase(msisdn: Msisdn, province: ProvinceId, product: ProductId) -> Command {
+    Command::PlaceOrder(command::Purchase {
         msisdn,
         home: province,
         epoch: 1,
@@ -203,7 +206,7 @@ fn purchase(msisdn: Msisdn, province: ProvinceId, product: ProductId) -> Verb {
         quantity: 1,
         account: AccountSelector::Kind(AccountKind::StoredValue),
         channel: Channel::App,
-        verdict: Some(PasswordVerdict { verifier_version: 1, matches: true }),
+        password_check: Some(PasswordCheck { verifier_version: 1, matches: true }),
         kind: command::PurchaseKind::Plain,
     })
 }

@@ -1,7 +1,7 @@
 //! The business rules of MPSS: a deterministic, replicated state machine for payments.
 //!
 //! One state machine owns a province's subscribers, accounts, orders, payments and ledger. [`State::apply`] takes a
-//! timestamped [`Batch`] of [`Command`]s with its log index and returns one [`Reply`] per command. Messages for
+//! timestamped [`Batch`] of [`CommandEnvelope`]s with its log index and returns one [`Reply`] per command. Messages for
 //! external systems are queued in the state as outbox rows ([`Effect`]).
 //!
 //! ```text
@@ -23,8 +23,6 @@ pub mod audit;
 pub mod base;
 pub mod cold;
 pub mod directory;
-#[cfg(test)]
-mod frozen;
 pub mod fulfilment;
 pub mod ledger;
 pub mod machine;
@@ -36,31 +34,33 @@ pub mod sms;
 pub mod sps;
 pub mod staff;
 pub mod state;
+#[cfg(test)]
+mod wire_format;
 
-pub use accounts::password::{PasswordVerdict, PasswordVerifier};
+pub use accounts::password::{PasswordCheck, PasswordVerifier};
 pub use accounts::transfer::{Transfer, TransferStatus};
 pub use accounts::{Account, AccountKind, AccountSelector, AccountStatus, Subscriber};
 pub use base::ids::{
-    AccountId, ActId, AdjustmentId, AnyId, AwardId, BindingId, BindingRequestId, CallId, CustomerCode, DifferenceId,
-    EffectId, GoodsReference, LayoutName, Msisdn, OrderId, PaymentId, PayoutFileId, ProductId, ProvinceId, RailName,
-    RecordPosition, RefundId, ReversalId, RunId, SettlementId, SpApplicationId, SpId, TopUpId, TransferId, UppNumber,
-    half_width, without_grouping,
+    AccountId, AdjustmentId, AnyId, ApprovalId, AwardId, BindingId, BindingRequestId, CallId, CustomerCode,
+    DifferenceId, EffectId, LayoutName, Msisdn, OrderId, PaymentId, PayoutFileId, ProductId, ProductReference,
+    ProvinceId, RailName, RecordPosition, RefundId, ReversalId, RunId, SettlementId, SpApplicationId, SpId, TopUpId,
+    TransferId, UppNumber, half_width, without_grouping,
 };
 pub use base::money::Money;
-pub use base::refusal::{HiddenBecause, Refusal};
+pub use base::refusal::{HiddenReason, Refusal};
 pub use base::time::{BusinessDay, LogTime};
 pub use base::version::{StateVersion, VersionRange};
 pub use ledger::{LedgerAccount, TrialBalance};
-pub use machine::batch::{Batch, Command, Origin};
-pub use machine::command::{self, Verb};
+pub use machine::batch::{Batch, CommandEnvelope, Origin};
+pub use machine::command::{self, Command};
 pub use number_plan::visibility::Scope;
 pub use number_plan::{NumberPlan, Operator};
 pub use orders::payment::{Payment, PaymentStatus};
 pub use orders::{Channel, Order, OrderStatus, Purchase, PurchaseKind};
-pub use sms::templates::SmsText;
+pub use sms::templates::SmsContent;
 pub use state::effect::{Effect, EffectRow};
 pub use state::entry::BATCH_COMMANDS_MAX;
 pub use state::journal::JournalRecord;
-pub use state::outcome::{Applied, Outcome, Reply};
+pub use state::outcome::{ApplyResult, Outcome, Reply};
 pub use state::requests::Request;
 pub use state::{RowCounts, State};

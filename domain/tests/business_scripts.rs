@@ -3,56 +3,56 @@
 
 use std::collections::BTreeSet;
 
-use mpss_domain::{Batch, Command, Refusal, State};
+use mpss_domain::{Batch, CommandEnvelope, Refusal, State};
 
 use crate::script;
 
 /// Refusals that this crate's rules cannot produce yet, each with its intended source.
-const NOT_YET: [(&str, &str); 3] = [
+const NOT_COVERED: [(&str, &str); 3] = [
     ("account_pending", "the binding of bank accounts, which wait for a confirmation"),
     ("price_changed", "APIs that pass the price that the buyer saw"),
     ("top_up_not_found", "the endpoint that reads a top-up; no command refers to one"),
 ];
 
-fn run_all() -> Vec<(String, script::Played)> {
+fn run_all() -> Vec<(String, script::ScriptRun)> {
     let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/scripts");
     let mut files: Vec<_> =
         std::fs::read_dir(dir).expect("the scripts").map(|file| file.expect("a file").path()).collect();
     files.sort();
     assert!(files.len() >= 10, "the scripts are missing: {files:?}");
-    let play = |file: &std::path::PathBuf| {
+    let run_one = |file: &std::path::PathBuf| {
         let name = file.file_name().expect("named").to_string_lossy().into_owned();
         let text = std::fs::read_to_string(file).expect("a script");
-        std::panic::catch_unwind(|| script::play(&name, &text)).ok().map(|played| (name, played))
+        std::panic::catch_unwind(|| script::run_script(&name, &text)).ok().map(|run| (name, run))
     };
     // Every script runs before the test fails, so that one run shows all differences.
-    let played: Vec<_> = files.iter().map(play).collect();
-    played.into_iter().collect::<Option<_>>().expect("a script has failed; see above")
+    let run: Vec<_> = files.iter().map(run_one).collect();
+    run.into_iter().collect::<Option<_>>().expect("a script has failed; see above")
 }
 
 #[test]
 fn scripts_pass_and_cover_every_refusal() {
-    let seen: BTreeSet<_> = run_all().into_iter().flat_map(|(_, played)| played.refused).collect();
+    let seen: BTreeSet<_> = run_all().into_iter().flat_map(|(_, run)| run.refused).collect();
     let all: BTreeSet<_> = Refusal::TABLE.iter().map(|(_, code)| *code).collect();
-    let not_yet: BTreeSet<_> = NOT_YET.iter().map(|(code, _)| *code).collect();
-    let missing: Vec<_> = all.difference(&seen).filter(|code| !not_yet.contains(*code)).collect();
+    let not_covered: BTreeSet<_> = NOT_COVERED.iter().map(|(code, _)| *code).collect();
+    let missing: Vec<_> = all.difference(&seen).filter(|code| !not_covered.contains(*code)).collect();
     assert!(missing.is_empty(), "no script produces {missing:?}");
-    let shown: Vec<_> = not_yet.intersection(&seen).collect();
+    let shown: Vec<_> = not_covered.intersection(&seen).collect();
     assert!(shown.is_empty(), "{shown:?} are now produced by a script: remove them from the list");
 }
 
 /// K9 is excluded, because scripts leave external calls open.
 #[test]
 fn every_script_passes_the_day_checks() {
-    for (name, played) in run_all() {
-        for (province, log) in played.logs {
+    for (name, run) in run_all() {
+        for (province, log) in run.logs {
             let (mut state, mut journal) = (State::new(province), Vec::new());
             let Some(at) = log.last().map(|last| last.at.plus_ms(86_400_000)) else { continue };
             for batch in log.into_iter().chain([Batch { at, commands: Vec::new() }]) {
                 journal.extend(state.apply(state.index() + 1, &batch).journal);
             }
             let rendered = script::accounting::rendered(&state, &journal);
-            state.apply(state.index() + 1, &Batch { at, commands: vec![Command::internal(rendered)] });
+            state.apply(state.index() + 1, &Batch { at, commands: vec![CommandEnvelope::internal(rendered)] });
             for day in state.days().filter(|day| day.cut.entries.0 <= day.cut.entries.1) {
                 let checks = script::accounting::checked(&state, &journal, day.cut.day).map(|day| day.report.checks);
                 let failed: Vec<_> =
@@ -77,13 +77,13 @@ fn eviction_from_any_entry_changes_no_response() {
 /// Replays each script with and without eviction, enabled at `starts` evenly spaced entries, and compares responses and records.
 fn replay_with_eviction(starts: usize) {
     let mut recalled = 0;
-    for (name, played) in run_all() {
-        for (province, log) in played.logs {
+    for (name, run) in run_all() {
+        for (province, log) in run.logs {
             for begin in (0..log.len()).step_by(log.len() / starts + 1) {
                 let mut twins = script::cold_twin::Twins::new(province);
                 for (index, batch) in log.iter().enumerate() {
                     if index == begin {
-                        twins.part(batch.at);
+                        twins.enable_eviction(batch.at);
                     }
                     twins
                         .apply(batch)
@@ -99,5 +99,5 @@ fn replay_with_eviction(starts: usize) {
 #[test]
 #[should_panic(expected = "expected ok")]
 fn script_with_wrong_expectation_fails() {
-    script::play("inline", "open a msisdn=18900000001\ntop-up a amount=0.00 -> ok");
+    script::run_script("inline", "open a msisdn=18900000001\ntop-up a amount=0.00 -> ok");
 }

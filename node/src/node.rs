@@ -5,7 +5,7 @@
 //!  shutdown   listeners close ─▶ requests in flight finish ─▶ leadership transfer ─▶ actors ─▶ replica
 //! ```
 //!
-//! A node performs all I/O through [`Seams`] and [`Outside`], so the simulator runs the same node as production.
+//! A node performs all I/O through [`Env`] and [`ExternalSystems`], so the simulator runs the same node as production.
 //! [`Node::wait_fatal`] reports a fatal error; the owner then stops the process, or only that node if several share
 //! one.
 
@@ -17,31 +17,31 @@ use mpss_cluster::Role;
 use mpss_config::Settings;
 use mpss_core::actors::tasks::Task;
 use mpss_core::context::{Context, StartupError, context};
+use mpss_core::external::ExternalSystems;
 use mpss_core::home::Home;
-use mpss_core::outside::Outside;
 use mpss_core::serving::Serving;
 use mpss_core::staff::built_in;
 use mpss_core::supervision::Tree;
 use mpss_routing::PlanFileError;
-use mpss_runtime::Seams;
+use mpss_runtime::Env;
 use tokio::sync::watch;
 
 mod development_link;
 mod directory;
-mod doors;
+mod external_clients;
 mod gauges;
 mod listeners;
-mod parts;
 mod plan;
+mod servers;
 mod signing_link;
 mod tls;
 
-pub use doors::Services;
 pub use listeners::Listeners;
+pub use servers::Services;
 pub use tls::NodeTls;
 
 /// Time that a stopping leader waits for its successor.
-const HANDOVER_DEADLINE: Duration = Duration::from_secs(2);
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// An error that prevents a node from starting.
 #[derive(Debug, thiserror::Error)]
@@ -98,7 +98,7 @@ pub enum NodeError {
 /// A running node.
 pub struct Node {
     context: Context,
-    doors: doors::Doors,
+    servers: servers::Servers,
     actors: Tree,
     _gauges: Task,
     _directory: Option<Task>,
@@ -111,17 +111,13 @@ impl Node {
     ///
     /// # Errors
     /// A [`NodeError`] if a configured file is invalid or a component cannot start.
-    pub fn start(
-        settings: Settings,
-        seams: Seams,
-        listeners: Listeners,
-    ) -> BoxFuture<'static, Result<Self, NodeError>> {
+    pub fn start(settings: Settings, env: Env, listeners: Listeners) -> BoxFuture<'static, Result<Self, NodeError>> {
         // Boxed, so that other crates do not compile the body again (`docs/BUILDING.md`, rule 1).
         Box::pin(async move {
-            let (outside, peers) = parts::outside(&settings, &seams, &listeners.tls)?;
+            let (external, peers) = external_clients::external_systems(&settings, &env, &listeners.tls)?;
             let tls = settings.nation.has_directory().then(|| listeners.tls.clone());
-            let node = Self::start_with(settings, seams, listeners, outside).await?;
-            Ok(Self { _directory: tls.map(|tls| directory::keep(&node.context, peers, tls)), ..node })
+            let node = Self::start_with(settings, env, listeners, external).await?;
+            Ok(Self { _directory: tls.map(|tls| directory::start(&node.context, peers, tls)), ..node })
         })
     }
 
@@ -131,13 +127,13 @@ impl Node {
     /// As for [`Node::start`].
     pub async fn start_with(
         settings: Settings,
-        seams: Seams,
+        env: Env,
         listeners: Listeners,
-        outside: Outside,
+        external: ExternalSystems,
     ) -> Result<Self, NodeError> {
         // Boxed, to keep the caller's future small.
-        let (mut node, services) = Box::pin(Self::start_inside(settings, seams, outside)).await?;
-        node.doors = doors::Doors::open(&node.context, services, listeners);
+        let (mut node, services) = Box::pin(Self::start_without_sockets(settings, env, external)).await?;
+        node.servers = servers::Servers::open(&node.context, services, listeners);
         Ok(node)
     }
 
@@ -145,29 +141,32 @@ impl Node {
     ///
     /// # Errors
     /// As for [`Node::start`].
-    pub async fn start_inside(
+    pub async fn start_without_sockets(
         settings: Settings,
-        seams: Seams,
-        outside: Outside,
+        env: Env,
+        external: ExternalSystems,
     ) -> Result<(Self, Services), NodeError> {
-        let number_plan = plan::plan_to_found_with(&settings).await?;
+        let number_plan = plan::initial_plan(&settings).await?;
         let (fatal_sender, fatal) = watch::channel(None);
-        let hook = Arc::new(move |why: String| {
-            tracing::error!(%why, "fatal error");
+        let hook = Arc::new(move |reason: String| {
+            tracing::error!(%reason, "fatal error");
             // Keep only the first error.
-            fatal_sender.send_if_modified(|known| known.is_none() && known.replace(why.clone()).is_none());
+            fatal_sender.send_if_modified(|known| known.is_none() && known.replace(reason.clone()).is_none());
         });
-        let context = context(settings, seams, &outside, hook.clone()).await?;
+        let context = context(settings, env, &external, hook.clone()).await?;
         let home = Home::new(context.clone());
         let serving = Serving::new(context.clone(), home.clone());
-        plan::keep_founded(&context, number_plan);
+        plan::start_installing(&context, number_plan);
         if context.settings.auth.is_development() {
-            context.seams.spawner.spawn("built-in users", Box::pin(built_in::provision(context.clone())));
+            context.env.spawner.spawn("built-in users", Box::pin(built_in::provision(context.clone())));
         }
-        let actors = Tree::start(&context, &outside, hook).await?;
+        let actors = Tree::start(&context, &external, hook).await?;
         let services = Services::new(&context, home, serving);
-        let gauges = gauges::keep(&context);
-        Ok((Self { context, doors: doors::Doors::none(), actors, _gauges: gauges, _directory: None, fatal }, services))
+        let gauges = gauges::start(&context);
+        Ok((
+            Self { context, servers: servers::Servers::none(), actors, _gauges: gauges, _directory: None, fatal },
+            services,
+        ))
     }
 
     /// Returns the context that the node's components share.
@@ -180,7 +179,7 @@ impl Node {
     pub async fn wait_fatal(&self) -> String {
         let mut fatal = self.fatal.clone();
         match fatal.wait_for(Option::is_some).await {
-            Ok(why) => why.clone().expect("waited for"),
+            Ok(reason) => reason.clone().expect("waited for"),
             // The hook lives as long as the replica does.
             Err(_) => "the replica is gone".into(),
         }
@@ -194,15 +193,15 @@ impl Node {
 
     /// Shuts down gracefully: stops accepting requests, completes those in flight, and transfers leadership.
     pub async fn shutdown(self) {
-        self.doors.close().await;
-        hand_leadership_over(&self.context).await;
+        self.servers.close().await;
+        transfer_leadership(&self.context).await;
         self.actors.stop().await;
         self.context.replica.shutdown().await;
     }
 
     /// Stops the node immediately, like a crash. Its remaining tasks end with its spawner.
     pub fn kill(self) {
-        self.doors.slam();
+        self.servers.abort();
         self.actors.kill();
     }
 }
@@ -217,7 +216,7 @@ impl std::fmt::Debug for Node {
 }
 
 /// Transfers leadership to the most up-to-date voter, so that the group need not wait for an election timeout.
-async fn hand_leadership_over(context: &Context) {
+async fn transfer_leadership(context: &Context) {
     let mut changes = context.replica.watch();
     let status = changes.borrow_and_update().clone();
     let others = status.voters.keys().filter(|voter| **voter != status.node);
@@ -229,10 +228,10 @@ async fn hand_leadership_over(context: &Context) {
         tracing::warn!(%error, successor, "leadership transfer failed; the other nodes will hold an election");
         return;
     }
-    let over = context.seams.clock.sleep(HANDOVER_DEADLINE);
+    let timeout = context.env.clock.sleep(HANDOVER_TIMEOUT);
     tokio::select! {
         biased;
         _ = changes.wait_for(|status| status.role != Role::Leader) => {}
-        () = over => tracing::warn!(successor, "the successor did not take over in time"),
+        () = timeout => tracing::warn!(successor, "the successor did not take over in time"),
     }
 }

@@ -20,7 +20,7 @@ use parking_lot::Mutex;
 use tracing_subscriber::EnvFilter;
 
 /// Bucket limits of duration histograms, in seconds: from one fast write to the longest request.
-const DURATION_BOUNDS_SECONDS: [f64; 16] =
+const DURATION_BUCKETS_SECONDS: [f64; 16] =
     [0.000_5, 0.001, 0.002, 0.003, 0.005, 0.007_5, 0.01, 0.015, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0];
 
 /// Maximum number of nodes with metrics in one process.
@@ -95,7 +95,7 @@ impl NodeMetrics {
         let recorder = PrometheusBuilder::new()
             .add_global_label("province", province)
             .add_global_label("node", node.to_string())
-            .set_buckets_for_metric(Matcher::Suffix("_seconds".into()), &DURATION_BOUNDS_SECONDS)
+            .set_buckets_for_metric(Matcher::Suffix("_seconds".into()), &DURATION_BUCKETS_SECONDS)
             .expect("the bucket list is not empty")
             .build_recorder();
         describe(&recorder);
@@ -125,13 +125,13 @@ impl NodeMetrics {
 /// usage.
 #[must_use]
 pub fn metrics_text(status: &ReplicaStatus, contact: &Contact) -> String {
-    let Some(here) = here() else { return String::new() };
+    let Some(here) = current_node() else { return String::new() };
     record_replica(&here.recorder, status, contact);
     record_process(&here.recorder);
     here.text()
 }
 
-fn here() -> Option<Arc<NodeMetrics>> {
+fn current_node() -> Option<Arc<NodeMetrics>> {
     // A thread that is exiting has lost its thread-local, so its last metrics are not attributed to its node.
     let of_thread = OF_THREAD.try_with(|slot| slot.borrow().clone()).ok().flatten();
     of_thread.or_else(|| OF_PROCESS.get().cloned())
@@ -142,38 +142,38 @@ struct ByThread;
 
 impl Recorder for ByThread {
     fn describe_counter(&self, name: KeyName, unit: Option<Unit>, text: SharedString) {
-        if let Some(here) = here() {
+        if let Some(here) = current_node() {
             here.recorder.describe_counter(name, unit, text);
         }
     }
 
     fn describe_gauge(&self, name: KeyName, unit: Option<Unit>, text: SharedString) {
-        if let Some(here) = here() {
+        if let Some(here) = current_node() {
             here.recorder.describe_gauge(name, unit, text);
         }
     }
 
     fn describe_histogram(&self, name: KeyName, unit: Option<Unit>, text: SharedString) {
-        if let Some(here) = here() {
+        if let Some(here) = current_node() {
             here.recorder.describe_histogram(name, unit, text);
         }
     }
 
     fn register_counter(&self, key: &Key, metadata: &Metadata<'_>) -> Counter {
-        here().map_or_else(Counter::noop, |here| here.recorder.register_counter(key, metadata))
+        current_node().map_or_else(Counter::noop, |here| here.recorder.register_counter(key, metadata))
     }
 
     fn register_gauge(&self, key: &Key, metadata: &Metadata<'_>) -> Gauge {
-        here().map_or_else(Gauge::noop, |here| here.recorder.register_gauge(key, metadata))
+        current_node().map_or_else(Gauge::noop, |here| here.recorder.register_gauge(key, metadata))
     }
 
     fn register_histogram(&self, key: &Key, metadata: &Metadata<'_>) -> Histogram {
-        here().map_or_else(Histogram::noop, |here| here.recorder.register_histogram(key, metadata))
+        current_node().map_or_else(Histogram::noop, |here| here.recorder.register_histogram(key, metadata))
     }
 }
 
 /// HELP of the gauges that are set on each scrape.
-const LOOKED_UP: &[(&str, &str)] = &[
+const SCRAPED_GAUGES: &[(&str, &str)] = &[
     ("mpss_replica_leader", "1 when this replica leads its province and is in contact with a quorum, else 0"),
     (
         "mpss_replica_reachable",
@@ -195,43 +195,46 @@ const LOOKED_UP: &[(&str, &str)] = &[
 
 /// HELP of the gauges that other components set.
 const GAUGES: &[(&str, &str)] = &[
-    ("mpss_tls_certificate_end_seconds", "Unix time at which the node's certificate or its CA expires; 0 for none"),
+    (
+        "mpss_tls_certificate_expiry_timestamp_seconds",
+        "Unix time at which the node's certificate or its CA expires; 0 for none",
+    ),
     ("mpss_other_key_requests_total", "Requests signed with a key version other than the active one"),
     ("mpss_tls_revocation_list", "Number of the active revocation list; 0 for none"),
     ("mpss_tls_files_unusable", "1 while a file below tls.dir cannot be used and the previous ones remain active"),
     ("mpss_accounting_alarm", "Active accounting alarms, by code; GET /v1/accounting/alarms lists them"),
     ("mpss_audit_not_witnessed", "At the leader: witnesses that have not cosigned the last checkpoint"),
     ("mpss_rows", "Rows of the state, by table"),
-    ("mpss_history_missing_entries", "Log entries whose journal this node is still copying from the others"),
+    ("mpss_journal_missing_entries", "Log entries whose journal this node is still copying from the others"),
     ("mpss_state_version", "The active state version, which selects the rules for applying the log"),
     ("mpss_state_version_newest", "The newest state version this node executes"),
     ("mpss_outbox_rows", "Effects that are committed and not yet acknowledged, by kind"),
     ("mpss_open_orders", "Orders that are not final"),
-    ("mpss_orders_being_driven", "Effects of orders and transfers that the leader is executing"),
-    ("mpss_sps_being_told", "SPs with webhooks in flight"),
+    ("mpss_effects_in_flight", "Effects of orders and transfers that the leader is executing"),
+    ("mpss_webhook_targets_active", "SPs with webhooks in flight"),
     ("mpss_circuit_open", "1 while calls to a province are blocked because it is unreachable, by peer"),
-    ("mpss_bank_line_open", "1 while this node is signed on to the bank"),
-    ("mpss_smpp_line_open", "1 while this node is bound to the SMSC"),
+    ("mpss_bank_connected", "1 while this node is signed on to the bank"),
+    ("mpss_smpp_connected", "1 while this node is bound to the SMSC"),
 ];
 
 /// HELP of the counters.
 const COUNTERS: &[(&str, &str)] = &[
-    ("mpss_audit_histories_refused_total", "Checkpoints of another province that contradict its earlier ones"),
+    ("mpss_audit_logs_diverged_total", "Checkpoints of another province that contradict its earlier ones"),
     ("mpss_callers_refused_total", "Requests of staff and channels that access control rejected"),
-    ("mpss_person_recoveries_total", "Staff user recoveries requested by nodes"),
+    ("mpss_user_recoveries_total", "Staff user recoveries requested by nodes"),
     ("mpss_http_requests_total", "HTTP requests, by method, route and status"),
     ("mpss_purchases_total", "Purchases requested at this node, by route (local, roaming, national) and result"),
-    ("mpss_driver_steps_total", "Steps of the effect worker, by result"),
-    ("mpss_notices_total", "Webhooks to SPs, by result"),
+    ("mpss_effect_steps_total", "Steps of the effect worker, by result"),
+    ("mpss_webhooks_total", "Webhooks to SPs, by result"),
     ("mpss_calls_total", "Calls to external systems that hold subscribers' money, by rail, operation and result"),
     ("mpss_bank_unusable_total", "Bank messages that were unreadable, had a wrong MAC, or requested a transaction"),
     ("mpss_bank_network_total", "Network messages that the bank sent, by code"),
     ("mpss_sms_total", "SMS submitted to the SMSC (parts, over SMPP), by result"),
     ("mpss_isag_faults_total", "SOAP faults returned to the ISAG, by code"),
     ("mpss_sms_receipts_total", "Recorded SMS delivery receipts"),
-    ("mpss_sms_words_total", "Inbound SMS, by result"),
+    ("mpss_sms_inbound_total", "Inbound SMS, by result"),
     ("mpss_ivr_steps_total", "IVR call steps, by next action"),
-    ("mpss_smpp_lines_ended_total", "SMPP connections that were lost or could not be established"),
+    ("mpss_smpp_disconnects_total", "SMPP connections that were lost or could not be established"),
     ("mpss_tls_refused_total", "Connections and messages refused for their certificate, by listener and reason"),
     ("mpss_smpp_unusable_total", "Invalid PDUs from the SMSC"),
     ("mpss_actor_restarts_total", "Actor restarts after a failure, by actor"),
@@ -247,7 +250,7 @@ const HISTOGRAMS: &[(&str, &str)] = &[
 const CPU_SECONDS: (&str, &str) = ("process_cpu_seconds_total", "User and system time the process has used");
 
 fn describe(recorder: &PrometheusRecorder) {
-    for (name, help) in LOOKED_UP.iter().chain(GAUGES) {
+    for (name, help) in SCRAPED_GAUGES.iter().chain(GAUGES) {
         recorder.describe_gauge(KeyName::from_const_str(name), None, SharedString::const_str(help));
     }
     for (name, help) in COUNTERS {
@@ -271,7 +274,7 @@ fn set_key(recorder: &PrometheusRecorder, key: &Key, value: u64) {
 }
 
 fn record_replica(recorder: &PrometheusRecorder, status: &ReplicaStatus, contact: &Contact) {
-    set(recorder, "mpss_replica_leader", u64::from(status.role == Role::Leader && contact.is_led));
+    set(recorder, "mpss_replica_leader", u64::from(status.role == Role::Leader && contact.has_leader));
     set(recorder, "mpss_replica_term", status.term);
     set(recorder, "mpss_replica_log_last_index", status.last_log);
     set(recorder, "mpss_replica_log_first_index", status.first_log);
@@ -289,7 +292,7 @@ fn record_replica(recorder: &PrometheusRecorder, status: &ReplicaStatus, contact
     recorder.register_gauge(&Key::from_static_name("mpss_clock_ahead_seconds"), &METADATA).set(ahead);
     for node in contact.replicas.keys() {
         let key = Key::from_parts("mpss_replica_reachable", vec![metrics::Label::new("replica", node.to_string())]);
-        set_key(recorder, &key, u64::from(contact.hears(*node) == Some(true)));
+        set_key(recorder, &key, u64::from(contact.is_connected(*node) == Some(true)));
     }
 }
 
@@ -377,9 +380,9 @@ mod tests {
     }
 
     fn led() -> Contact {
-        let patience = Duration::from_secs(2);
+        let timeout = Duration::from_secs(2);
         let replicas = BTreeMap::from([(2, Duration::from_millis(40)), (3, Duration::from_secs(9))]);
-        Contact { is_led: true, replicas, patience, clock_ahead_ms: -1_500 }
+        Contact { has_leader: true, replicas, timeout, clock_ahead_ms: -1_500 }
     }
 
     #[test]

@@ -5,34 +5,34 @@
 use std::net::TcpListener;
 use std::sync::Arc;
 
-use mpss_core::seams::real_seams_over;
+use mpss_core::env::real_env_over;
 use mpss_node::node::{Listeners, Node};
 use mpss_runtime::real::{TcpTransport, TokioSpawner};
 use mpss_test_province::{eventually, settings};
 
-async fn start(folder: &std::path::Path) -> (Node, String, Arc<TokioSpawner>) {
+async fn start(dir: &std::path::Path) -> (Node, String, Arc<TokioSpawner>) {
     let transport = Arc::new(TcpTransport::bind("127.0.0.1:0").await.unwrap());
-    let settings = settings(folder, transport.local_addr());
+    let settings = settings(dir, transport.local_addr());
     let spawner = Arc::new(TokioSpawner::new());
     // The previous node's directory lock is released when its last thread exits.
-    let mut seams = None;
+    let mut env = None;
     eventually("the directory is unlocked", || {
-        seams = real_seams_over(folder, transport.clone(), spawner.clone()).ok();
-        seams.is_some()
+        env = real_env_over(dir, transport.clone(), spawner.clone()).ok();
+        env.is_some()
     })
     .await;
-    let seams = seams.unwrap();
+    let env = env.unwrap();
     let bind = || TcpListener::bind("127.0.0.1:0").unwrap();
     let listeners =
-        Listeners { public: bind(), peer: bind(), portal: None, proved: Vec::new(), tls: Default::default() };
+        Listeners { public: bind(), peer: bind(), portal: None, restricted: Vec::new(), tls: Default::default() };
     let url = format!("http://{}", listeners.public.local_addr().unwrap());
-    (Node::start(settings, seams, listeners).await.unwrap(), url, spawner)
+    (Node::start(settings, env, listeners).await.unwrap(), url, spawner)
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn node_installs_the_national_number_plan_serves_and_stops() {
-    let folder = tempfile::tempdir().unwrap();
-    let (node, url, spawner) = start(folder.path()).await;
+    let dir = tempfile::tempdir().unwrap();
+    let (node, url, spawner) = start(dir.path()).await;
     let replica = node.context().replica.clone();
     eventually("a number plan is active", || replica.read(|state| state.plan().epoch) == 1).await;
     assert!(replica.read(|state| state.plan().ranges.len()) > 1_000, "the real one");
@@ -45,7 +45,7 @@ async fn node_installs_the_national_number_plan_serves_and_stops() {
     assert!(after.is_err(), "the listener is closed: {after:?}");
     drop((replica, spawner));
 
-    let (node, _, spawner) = start(folder.path()).await;
+    let (node, _, spawner) = start(dir.path()).await;
     let replica = node.context().replica.clone();
     eventually("the plan is active after the restart", || replica.read(|state| state.plan().epoch) == 1).await;
     node.kill();

@@ -11,15 +11,15 @@ use mpss_domain::ProvinceId;
 use mpss_runtime::real::TokioClock;
 use mpss_runtime::{BoxFuture, Clock};
 
-use crate::answer::is_not_done;
-use crate::peer::{PeerCall, PeerDoor, PeerError, PeerReply, PeerTransport};
+use crate::peer::{PeerApi, PeerCall, PeerError, PeerReply, PeerTransport};
+use crate::response::is_not_done;
 use crate::wire::{FORWARDED_PATH, FORWARDED_REQUEST_HEADER};
 
 /// Maximum size of a response body, in bytes. A forwarded request can return a page of a statement or catalogue.
 pub const REPLY_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// Connect timeout for one node. It is short so that the province's other nodes can be tried within one attempt.
-pub const CONNECT_DEADLINE: Duration = Duration::from_millis(500);
+pub const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Idle timeout of a pooled connection. It is shorter than a node's header read timeout, so that the server does not
 /// close a connection just as a request is written.
@@ -34,7 +34,7 @@ pub type ProvinceUrls = Vec<String>;
 /// Transport for one HTTP request to one node: sockets in production, an in-memory network in the simulator.
 pub trait NodeLink: Send + Sync + 'static {
     /// Sends `call` to the node at `url` (`http://host:port`) and waits at most `deadline`.
-    fn ask<'a>(
+    fn send<'a>(
         &'a self,
         url: &'a str,
         call: &'a PeerCall,
@@ -42,14 +42,14 @@ pub trait NodeLink: Send + Sync + 'static {
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>>;
 
     /// Sends `call` to a node of `province`. An authenticating link sends nothing to a server of another province.
-    fn ask_province<'a>(
+    fn send_to_province<'a>(
         &'a self,
         _province: ProvinceId,
         url: &'a str,
         call: &'a PeerCall,
         deadline: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
-        self.ask(url, call, deadline)
+        self.send(url, call, deadline)
     }
 }
 
@@ -109,14 +109,14 @@ impl HttpPeers {
     async fn call_with_failover(
         &self,
         province: ProvinceId,
-        api: PeerDoor,
+        api: PeerApi,
         mut call: PeerCall,
         deadline: Duration,
     ) -> Result<PeerReply, PeerError> {
         let deadline = self.clock.monotonic() + deadline;
         let provinces = self.provinces.load_full();
         let nodes = provinces.get(&province).ok_or(PeerError::NotConnected(province))?;
-        if api == PeerDoor::Public {
+        if api == PeerApi::Public {
             call.headers.push((FORWARDED_REQUEST_HEADER.to_owned(), format!("{} {}", call.method, call.path)));
             (call.method, call.path) = ("POST".to_owned(), FORWARDED_PATH.to_owned());
         }
@@ -131,7 +131,7 @@ impl HttpPeers {
             if left.is_zero() {
                 break;
             }
-            match self.link.ask_province(province, &nodes.urls[node], &call, left).await {
+            match self.link.send_to_province(province, &nodes.urls[node], &call, left).await {
                 // The node has no leader, is shutting down or is overloaded; another node may succeed.
                 Ok(reply) if reply.status == 503 && is_not_done(&reply) => not_done = Some(reply),
                 Ok(reply) => {
@@ -183,7 +183,7 @@ pub fn client_builder() -> reqwest::ClientBuilder {
         .referer(false)
         // Retries are left to the dispatcher, which knows when they are safe.
         .retry(reqwest::retry::never())
-        .connect_timeout(CONNECT_DEADLINE)
+        .connect_timeout(CONNECT_TIMEOUT)
         .pool_idle_timeout(IDLE_MAX)
         .pool_max_idle_per_host(IDLE_CONNECTIONS_MAX)
 }
@@ -225,7 +225,7 @@ impl Sockets {
 }
 
 impl NodeLink for Sockets {
-    fn ask<'a>(
+    fn send<'a>(
         &'a self,
         url: &'a str,
         call: &'a PeerCall,
@@ -265,7 +265,7 @@ impl PeerTransport for HttpPeers {
     fn call(
         &self,
         province: ProvinceId,
-        api: PeerDoor,
+        api: PeerApi,
         call: PeerCall,
         deadline: Duration,
     ) -> BoxFuture<'_, Result<PeerReply, PeerError>> {

@@ -7,7 +7,6 @@
 //! Routing decisions are pure. Only [`dispatch`] and [`http`] use the network, and only through [`PeerTransport`], so
 //! that the simulator can replace it.
 
-mod answer;
 mod circuit;
 pub mod dispatch;
 mod forward;
@@ -16,15 +15,16 @@ pub mod national_plan;
 pub mod notes;
 pub mod peer;
 pub mod plan_file;
+mod response;
 pub mod route;
 pub mod subscribers;
 pub mod wire;
 
-pub use answer::{CodeOwner, Paid};
 pub use dispatch::{Dispatch, DispatchOptions};
 pub use http::HttpPeers;
 pub use national_plan::{NATIONAL_PLAN_EPOCH, national_plan};
 pub use peer::{PeerCall, PeerError, PeerReply, PeerTransport};
 pub use plan_file::{PlanFileError, parse_plan, parse_plan_bytes, parse_portability_bytes};
+pub use response::{CodeOwner, Paid};
 pub use route::{Route, route};
 pub use subscribers::{Subscribers, subscribers_of};

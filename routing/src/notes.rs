@@ -6,28 +6,28 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_domain::accounting::cdrs::Goods;
-use mpss_domain::accounting::noted::{ClearingDays, Note};
+use mpss_domain::accounting::cdrs::ProductDetails;
+use mpss_domain::accounting::notes::{ClearingDays, Note};
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::products::Application;
-use mpss_domain::{AwardId, BusinessDay, Channel, Command, Money, Origin, ProvinceId, Verb};
+use mpss_domain::{AwardId, BusinessDay, Channel, Command, CommandEnvelope, Money, Origin, ProvinceId};
 use mpss_runtime::BoxFuture;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::dispatch::Dispatch;
-use crate::peer::{PeerCall, PeerDoor, PeerError, PeerReply, PeerTransport};
+use crate::peer::{PeerApi, PeerCall, PeerError, PeerReply, PeerTransport};
 use crate::wire;
 
 /// Header that describes the purchased product: `SP;product;quantity;application;channel`.
-pub const GOODS_HEADER: &str = "mpss-goods";
+pub const PRODUCT_HEADER: &str = "mpss-product";
 /// Header with the tax withheld from a prize, in fen.
 pub const TAX_HEADER: &str = "mpss-tax-fen";
 
 const CHANNELS: [Channel; 7] =
     [Channel::Web, Channel::Wap, Channel::Sms, Channel::Ivr, Channel::App, Channel::Pos, Channel::Isag];
 
-/// Response fields in addition to those of [`wire::PeerAnswer`]. Days are formatted as `2026-11-23`.
+/// Response fields in addition to those of [`wire::PeerResponse`]. Days are formatted as `2026-11-23`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NamedDays {
     /// Day of the clearing entry for the requested event. For a payment, status query or capture, that event is the
@@ -39,13 +39,13 @@ pub struct NamedDays {
     pub purchase_day: Option<String>,
 }
 
-/// Parses the [`GOODS_HEADER`] received with `pay`. Returns `None` if it is malformed.
+/// Parses the [`PRODUCT_HEADER`] received with `pay`. Returns `None` if it is malformed.
 #[must_use]
-pub fn goods_note(header: &str, pay: &PayRequest) -> Option<Note> {
+pub fn product_note(header: &str, pay: &PayRequest) -> Option<Note> {
     let mut fields = header.split(';').map(str::trim);
     let (sp, product, quantity) = (fields.next()?, fields.next()?, fields.next()?);
     let (application, channel) = (fields.next()?, fields.next()?);
-    let goods = Goods {
+    let products = ProductDetails {
         sp: sp.parse().ok()?,
         product: product.parse().ok()?,
         quantity: quantity.parse().ok()?,
@@ -54,7 +54,7 @@ pub fn goods_note(header: &str, pay: &PayRequest) -> Option<Note> {
         scope: pay.scope,
         location: pay.location,
     };
-    Some(Note::Goods(pay.payment, goods))
+    Some(Note::Product(pay.payment, products))
 }
 
 /// Parses the [`TAX_HEADER`] received with `award`. Returns `None` if it is malformed.
@@ -83,23 +83,23 @@ impl Dispatch {
 impl Exchange {
     /// Returns the dispatcher through which to send the requests.
     #[must_use]
-    pub const fn ask(&self) -> &Dispatch {
+    pub const fn request(&self) -> &Dispatch {
         &self.dispatch
     }
 
     /// Wraps `command`, which records the last response, with that response's clearing days.
     #[must_use]
-    pub fn dated(&self, command: Verb) -> Command {
+    pub fn dated(&self, command: Command) -> CommandEnvelope {
         let named = self.link.days.lock().clone();
         let day = |text: Option<String>| text?.parse::<BusinessDay>().ok();
         let days = match command {
-            Verb::RecordPayment(_) | Verb::RecordHold(_) | Verb::RecordCapture(_) => {
+            Command::RecordPayment(_) | Command::RecordHold(_) | Command::RecordCapture(_) => {
                 ClearingDays { purchase: day(named.clearing_day), event: None }
             }
             _ => ClearingDays { purchase: day(named.purchase_day), event: day(named.clearing_day) },
         };
         let note = (days != ClearingDays::default()).then(|| Box::new(Note::Days(days)));
-        Command { request: None, origin: Origin::Province { note, evidence: None }, verb: command }
+        CommandEnvelope { request: None, origin: Origin::Province { note, evidence: None }, command }
     }
 }
 
@@ -113,7 +113,7 @@ impl PeerTransport for NotingLink {
     fn call(
         &self,
         province: ProvinceId,
-        api: PeerDoor,
+        api: PeerApi,
         mut call: PeerCall,
         deadline: Duration,
     ) -> BoxFuture<'_, Result<PeerReply, PeerError>> {
@@ -128,8 +128,8 @@ impl PeerTransport for NotingLink {
 
 fn header(note: Note) -> Option<(String, String)> {
     match note {
-        Note::Goods(_, Goods { sp, product, quantity, application, channel, .. }) => Some((
-            GOODS_HEADER.to_owned(),
+        Note::Product(_, ProductDetails { sp, product, quantity, application, channel, .. }) => Some((
+            PRODUCT_HEADER.to_owned(),
             format!("{sp};{product};{quantity};{};{}", application.name(), channel.name()),
         )),
         Note::Tax(_, tax) => Some((TAX_HEADER.to_owned(), tax.as_fen().to_string())),

@@ -88,7 +88,7 @@ impl PeerError {
 
 /// The API of the other province to call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum PeerDoor {
+pub enum PeerApi {
     /// The public API (`/v1/…`), for forwarded requests. They travel inside `POST /peer/v1/forwarded`.
     Public,
     /// The inter-province API (`/peer/v1/…`).
@@ -101,7 +101,7 @@ pub trait PeerTransport: Send + Sync + 'static {
     fn call(
         &self,
         province: ProvinceId,
-        api: PeerDoor,
+        api: PeerApi,
         call: PeerCall,
         deadline: Duration,
     ) -> BoxFuture<'_, Result<PeerReply, PeerError>>;

@@ -12,7 +12,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use mpss_domain::number_plan::{NumberRange, Ported};
+use mpss_domain::number_plan::{NumberRange, Porting};
 use mpss_domain::{LogTime, Msisdn, NumberPlan, Operator, ProvinceId};
 
 /// Maximum file size in bytes. The national table is under 1 MiB; a portability file of this size holds about 1.5
@@ -108,7 +108,7 @@ pub fn parse_plan_bytes(bytes: &[u8], epoch: u64) -> Result<NumberPlan, PlanFile
 ///
 /// # Errors
 /// The first invalid line, with the reason.
-pub fn parse_portability(text: &str, plan: &NumberPlan) -> Result<BTreeMap<Msisdn, Ported>, PlanFileError> {
+pub fn parse_portability(text: &str, plan: &NumberPlan) -> Result<BTreeMap<Msisdn, Porting>, PlanFileError> {
     let mut ported = BTreeMap::new();
     let mut lines = BTreeMap::new();
     for line in Lines::after_header(PlanFile::Portability, text, PORTABILITY_HEADER)? {
@@ -127,7 +127,7 @@ pub fn parse_portability(text: &str, plan: &NumberPlan) -> Result<BTreeMap<Msisd
         }
         let operator = operator_of(line, operator)?;
         let from = timestamp(line, "from", from)?;
-        ported.insert(number, Ported { operator, from, before: None });
+        ported.insert(number, Porting { operator, from, before: None });
     }
     Ok(ported)
 }
@@ -136,7 +136,7 @@ pub fn parse_portability(text: &str, plan: &NumberPlan) -> Result<BTreeMap<Msisd
 ///
 /// # Errors
 /// Same as [`parse_portability`]; also the first line that is not UTF-8.
-pub fn parse_portability_bytes(bytes: &[u8], plan: &NumberPlan) -> Result<BTreeMap<Msisdn, Ported>, PlanFileError> {
+pub fn parse_portability_bytes(bytes: &[u8], plan: &NumberPlan) -> Result<BTreeMap<Msisdn, Porting>, PlanFileError> {
     parse_portability(text_of(PlanFile::Portability, bytes)?, plan)
 }
 
@@ -153,7 +153,7 @@ pub fn render_plan(plan: &NumberPlan) -> String {
 
 /// Writes overrides as a file that [`parse_portability`] reads back into the same overrides.
 #[must_use]
-pub fn render_portability(ported: &BTreeMap<Msisdn, Ported>) -> String {
+pub fn render_portability(ported: &BTreeMap<Msisdn, Porting>) -> String {
     let mut text = format!("{PORTABILITY_HEADER}\n");
     for (number, ported) in ported {
         text.push_str(&format!("{number},{},{}\n", operator_name(ported.operator), ported.from));

@@ -4,16 +4,16 @@
 //! | request | message | response |
 //! |---|---|---|
 //! | `POST /peer/v1/payments` | [`PaymentMessage`] | `done`, `held` or `refused` |
-//! | `GET /peer/v1/payments/{id}` | none | `fate` |
+//! | `GET /peer/v1/payments/{id}` | none | `status` |
 //! | `POST /peer/v1/payments/{id}/capture` | [`CaptureMessage`] | `done` or `refused` |
 //! | `POST /peer/v1/payments/{id}/reversal` | [`ReversalMessage`] | `done` or `refused` |
 //! | `POST /peer/v1/payments/{id}/refunds` | [`RefundMessage`] | `done` or `refused` |
 //! | `POST /peer/v1/transfers` | [`TransferMessage`] | `done` or `refused` |
 //! | `POST /peer/v1/awards` | [`AwardMessage`] | `done` or `refused` |
 //! | `POST /peer/v1/payment-codes` | [`CodeMessage`] | `code_of` or `refused` |
-//! | `GET /peer/v1/seal-key` | none | `seal_key` |
+//! | `GET /peer/v1/encryption-key` | none | `encryption_key` |
 //!
-//! A refusal is a normal response: 200 with a [`PeerAnswer`]. Any other status carries a problem document
+//! A refusal is a normal response: 200 with a [`PeerResponse`]. Any other status carries a problem document
 //! (`application/problem+json`): 429 and 503 mean that the request had no effect and may be retried after
 //! `Retry-After`, 504 that the outcome is unknown, and other 4xx that the message is invalid.
 //!
@@ -21,12 +21,12 @@
 
 use std::fmt;
 
-use mpss_domain::{HiddenBecause, LogTime, Refusal};
+use mpss_domain::{HiddenReason, LogTime, Refusal};
 use serde::{Deserialize, Serialize};
 
-mod sealed;
+mod encrypted;
 
-pub use sealed::{SealKeyMessage, SealedPasswordMessage};
+pub use encrypted::{EncryptedPasswordMessage, EncryptionKeyMessage};
 
 /// Header that names the province that forwarded a request. A request with it is not forwarded again.
 pub const FORWARDED_HEADER: &str = "mpss-forwarded";
@@ -79,7 +79,7 @@ pub struct PaymentMessage {
     pub title: String,
     /// The payment password, encrypted to the home province's key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub sealed_password: Option<SealedPasswordMessage>,
+    pub encrypted_password: Option<EncryptedPasswordMessage>,
     /// The one-time payment code, instead of a password. A bill may have neither.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub payment_code: Option<String>,
@@ -129,7 +129,7 @@ impl fmt::Debug for PaymentMessage {
 /// `GET /peer/v1/payments/{id}`: the status of a payment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum PaymentFate {
+pub enum RemotePaymentStatus {
     /// The amount was debited.
     Captured,
     /// The payment was declined.
@@ -155,7 +155,7 @@ pub struct CaptureMessage {
 
 /// Response body of the inter-province API.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PeerAnswer {
+pub struct PeerResponse {
     /// The result.
     pub result: PeerResult,
     /// Position in the responding province's log.
@@ -177,9 +177,9 @@ pub enum PeerResult {
         detail: Option<String>,
     },
     /// The status of a payment.
-    Fate {
+    Status {
         /// The payment's status.
-        fate: PaymentFate,
+        status: RemotePaymentStatus,
         /// Number of the refusal, if the payment was declined.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         refusal: Option<u16>,
@@ -192,7 +192,7 @@ pub enum PeerResult {
     /// The account behind a payment code.
     CodeOf(CodeOwnerMessage),
     /// The public key that payment passwords are encrypted to.
-    SealKey(SealKeyMessage),
+    EncryptionKey(EncryptionKeyMessage),
 }
 
 /// The account behind a payment code.
@@ -239,14 +239,14 @@ impl PeerResult {
         Self::Refused { number, detail }
     }
 
-    /// Creates a `Fate` result, with the refusal if the payment was declined.
+    /// Creates a `Status` result, with the refusal if the payment was declined.
     #[must_use]
-    pub fn fate(fate: PaymentFate, declined: Option<Refusal>) -> Self {
+    pub fn status(fate: RemotePaymentStatus, declined: Option<Refusal>) -> Self {
         let (refusal, detail) = match declined.map(refusal_to_wire) {
             Some((number, detail)) => (Some(number), detail),
             None => (None, None),
         };
-        Self::Fate { fate, refusal, detail }
+        Self::Status { status: fate, refusal, detail }
     }
 }
 
@@ -274,18 +274,18 @@ pub fn refusal_from_wire(number: u16, detail: Option<&str>) -> Option<Refusal> {
             return detail?.parse().ok().map(|at| with_time(LogTime(at)));
         }
     }
-    if number == Refusal::NotVisible(HiddenBecause::NotVisitingNow).number() {
+    if number == Refusal::NotVisible(HiddenReason::NotVisiting).number() {
         let name = detail?;
         return HIDDEN_BECAUSE.into_iter().find(|because| because.name() == name).map(Refusal::NotVisible);
     }
     if detail.is_some() {
         return None;
     }
-    Refusal::plain(number)
+    Refusal::from_number(number)
 }
 
-const HIDDEN_BECAUSE: [HiddenBecause; 3] =
-    [HiddenBecause::NotItsSubscriber, HiddenBecause::RoamingIsForVisitors, HiddenBecause::NotVisitingNow];
+const HIDDEN_BECAUSE: [HiddenReason; 3] =
+    [HiddenReason::NotHomeSubscriber, HiddenReason::VisitorsOnly, HiddenReason::NotVisiting];
 
 /// `POST /peer/v1/payments/{id}/reversal`: reverses a payment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -418,7 +418,7 @@ mod tests {
                 all.extend(TIMES.map(|ms| Refusal::PaymentCodesLocked(LogTime(ms))));
             } else if *number == Refusal::RechargeLocked(LogTime(0)).number() {
                 all.extend(TIMES.map(|ms| Refusal::RechargeLocked(LogTime(ms))));
-            } else if *number == Refusal::NotVisible(HiddenBecause::NotVisitingNow).number() {
+            } else if *number == Refusal::NotVisible(HiddenReason::NotVisiting).number() {
                 all.extend(HIDDEN_BECAUSE.map(Refusal::NotVisible));
             } else {
                 all.push(refusal_from_wire(*number, None).unwrap_or_else(|| panic!("{number} is not read back")));
@@ -435,9 +435,11 @@ mod tests {
             let (number, detail) = refusal_to_wire(refusal);
             assert_eq!(refusal_from_wire(number, detail.as_deref()), Some(refusal));
             assert_eq!(Refusal::TABLE.iter().find(|row| row.0 == number).map(|row| row.1), Some(refusal.code()));
-            for result in [PeerResult::refused(refusal), PeerResult::fate(PaymentFate::Declined, Some(refusal))] {
-                let response = PeerAnswer { result, log_index: 7 };
-                assert_eq!(decode::<PeerAnswer>(&encode(&response)), Ok(response));
+            for result in
+                [PeerResult::refused(refusal), PeerResult::status(RemotePaymentStatus::Declined, Some(refusal))]
+            {
+                let response = PeerResponse { result, log_index: 7 };
+                assert_eq!(decode::<PeerResponse>(&encode(&response)), Ok(response));
             }
         }
     }
@@ -467,7 +469,7 @@ mod tests {
             account_kind: Some("virtual".into()),
             amount_fen: 1_230,
             title: "彩票".into(),
-            sealed_password: Some(SealedPasswordMessage {
+            encrypted_password: Some(EncryptedPasswordMessage {
                 key_version: 2,
                 encapsulated: "ab".into(),
                 ciphertext: "cd".into(),
@@ -476,29 +478,29 @@ mod tests {
             bill: None,
             confirmation: None,
         };
-        let text = r#"{"payment_id":"P20260101120000000-44-00001","order_id":"O20260101120000000-44-00001","serving":"44","msisdn":"18912345678","epoch":3,"scope":"roaming","location":"44","account_kind":"virtual","amount_fen":1230,"title":"彩票","sealed_password":{"key_version":2,"encapsulated":"ab","ciphertext":"cd"}}"#;
+        let text = r#"{"payment_id":"P20260101120000000-44-00001","order_id":"O20260101120000000-44-00001","serving":"44","msisdn":"18912345678","epoch":3,"scope":"roaming","location":"44","account_kind":"virtual","amount_fen":1230,"title":"彩票","encrypted_password":{"key_version":2,"encapsulated":"ab","ciphertext":"cd"}}"#;
         assert_eq!(encode(&payment), text);
         assert_eq!(decode::<PaymentMessage>(text.as_bytes()).as_ref(), Ok(&payment));
         let by_code = PaymentMessage {
             account_id: Some("A20260101120000000-51-00001".into()),
             account_kind: None,
-            sealed_password: None,
+            encrypted_password: None,
             payment_code: Some("515101234567890124".into()),
             ..payment.clone()
         };
         let bill = PaymentMessage {
-            sealed_password: None,
+            encrypted_password: None,
             bill: Some(BillMessage { customer: Some("00112233445566778899aabbccddeeff".into()) }),
             ..payment
         };
         let of_bill = r#""bill":{"customer":"00112233445566778899aabbccddeeff"}"#;
         let of_bill =
-            text.replace(r#""sealed_password":{"key_version":2,"encapsulated":"ab","ciphertext":"cd"}"#, of_bill);
+            text.replace(r#""encrypted_password":{"key_version":2,"encapsulated":"ab","ciphertext":"cd"}"#, of_bill);
         assert_eq!(encode(&bill), of_bill);
         assert_eq!(decode::<PaymentMessage>(of_bill.as_bytes()), Ok(bill));
         let text = text.replace(r#""account_kind":"virtual""#, r#""account_id":"A20260101120000000-51-00001""#);
         let text = text.replace(
-            r#""sealed_password":{"key_version":2,"encapsulated":"ab","ciphertext":"cd"}"#,
+            r#""encrypted_password":{"key_version":2,"encapsulated":"ab","ciphertext":"cd"}"#,
             r#""payment_code":"515101234567890124""#,
         );
         assert_eq!(encode(&by_code), text);
@@ -516,8 +518,8 @@ mod tests {
                 r#"{"result":{"kind":"refused","number":4002,"detail":"5"},"log_index":9}"#,
             ),
             (
-                PeerResult::fate(PaymentFate::Captured, None),
-                r#"{"result":{"kind":"fate","fate":"captured"},"log_index":9}"#,
+                PeerResult::status(RemotePaymentStatus::Captured, None),
+                r#"{"result":{"kind":"status","status":"captured"},"log_index":9}"#,
             ),
             (
                 PeerResult::CodeOf(CodeOwnerMessage {
@@ -527,9 +529,9 @@ mod tests {
                 r#"{"result":{"kind":"code_of","msisdn":"18912345678","account_id":"A20260101120000000-51-00001"},"log_index":9}"#,
             ),
         ] {
-            let response = PeerAnswer { result: response, log_index: 9 };
+            let response = PeerResponse { result: response, log_index: 9 };
             assert_eq!(encode(&response), text);
-            assert_eq!(decode::<PeerAnswer>(text.as_bytes()), Ok(response));
+            assert_eq!(decode::<PeerResponse>(text.as_bytes()), Ok(response));
         }
     }
 
@@ -547,7 +549,7 @@ mod tests {
             account_kind: None,
             amount_fen: 1,
             title: "t".into(),
-            sealed_password: Some(SealedPasswordMessage {
+            encrypted_password: Some(EncryptedPasswordMessage {
                 key_version: 2,
                 encapsulated: "ab".into(),
                 ciphertext: "908172".into(),
@@ -571,8 +573,8 @@ mod tests {
         let secret = br#"{"payment_password":"908172","extra":1}"#;
         let error = decode::<PaymentMessage>(secret).expect_err("not a payment");
         assert!(!error.to_string().contains("908172"), "{error}");
-        assert_eq!(decode::<PeerAnswer>(&vec![b' '; MESSAGE_BYTES_MAX + 1]), Err(WireError::TooLarge(65_537)));
-        assert!(decode::<PeerAnswer>(b"").is_err());
+        assert_eq!(decode::<PeerResponse>(&vec![b' '; MESSAGE_BYTES_MAX + 1]), Err(WireError::TooLarge(65_537)));
+        assert!(decode::<PeerResponse>(b"").is_err());
         assert!(decode::<ReversalMessage>(br#"{"reversal_id":"","order_id":"","serving":"","more":0}"#).is_err());
     }
 }

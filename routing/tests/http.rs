@@ -10,7 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use mpss_domain::ProvinceId;
 use mpss_routing::http::{HttpPeers, REPLY_BYTES_MAX};
-use mpss_routing::peer::{PeerDoor, PeerTransport};
+use mpss_routing::peer::{PeerApi, PeerTransport};
 use mpss_routing::{PeerCall, PeerError, PeerReply};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
@@ -159,7 +159,7 @@ fn call() -> PeerCall {
 }
 
 async fn send(peers: &HttpPeers, deadline: Duration) -> Result<PeerReply, PeerError> {
-    peers.call(province(), PeerDoor::Peer, call(), deadline).await
+    peers.call(province(), PeerApi::Peer, call(), deadline).await
 }
 
 async fn body(peers: &HttpPeers) -> String {
@@ -185,7 +185,7 @@ async fn request_and_response_are_unchanged() {
 #[tokio::test]
 async fn public_api_call_is_wrapped_in_a_forwarded_request() {
     let node = Node::start(ok_with("a")).await;
-    peers(&[node.url()]).call(province(), PeerDoor::Public, call_to("/v1/orders?x=1"), DEADLINE).await.unwrap();
+    peers(&[node.url()]).call(province(), PeerApi::Public, call_to("/v1/orders?x=1"), DEADLINE).await.unwrap();
     let request = node.requests().remove(0);
     assert!(request.starts_with("POST /peer/v1/forwarded HTTP/1.1\r\n"), "{request}");
     assert!(request.contains("\r\nmpss-forwarded-request: GET /v1/orders?x=1\r\n"), "{request}");
@@ -332,15 +332,15 @@ async fn path_cannot_redirect_to_another_host() {
         ("G T", "/".to_owned()),
     ] {
         let call = PeerCall { method: method.into(), path, headers: vec![], body: Bytes::new() };
-        let reply = peers.call(province(), PeerDoor::Peer, call, DEADLINE).await;
+        let reply = peers.call(province(), PeerApi::Peer, call, DEADLINE).await;
         assert_eq!(reply, Err(PeerError::Unreachable(province())));
     }
     let call = PeerCall { method: "GET".into(), path: "//evil.example/".into(), headers: vec![], body: Bytes::new() };
-    let reply = peers.call(province(), PeerDoor::Peer, call, DEADLINE).await.unwrap();
+    let reply = peers.call(province(), PeerApi::Peer, call, DEADLINE).await.unwrap();
     assert_eq!(reply.body.as_ref(), b"trapped", "treated as a path");
     let bad_header = PeerCall { headers: vec![("a\r\nb".into(), "c".into())], ..call_to("/") };
     assert_eq!(
-        peers.call(province(), PeerDoor::Peer, bad_header, DEADLINE).await,
+        peers.call(province(), PeerApi::Peer, bad_header, DEADLINE).await,
         Err(PeerError::Unreachable(province()))
     );
     assert!(elsewhere.requests().is_empty());

@@ -146,7 +146,7 @@ fn small_province_yields_each_number_once() {
                 1410000,1410003,54,china-telecom\n1890000,1890001,54,china-telecom\n1890002,1890002,54,china-mobile\n";
     let mut plan = parse_plan(text, 1).expect("valid");
     let ported_number = Msisdn::new(13_300_010_000).expect("valid");
-    let ported = mpss_domain::number_plan::Ported { operator: Operator::ChinaMobile, from: NOW, before: None };
+    let ported = mpss_domain::number_plan::Porting { operator: Operator::ChinaMobile, from: NOW, before: None };
     plan.ported.insert(ported_number, ported);
     let tibet = ProvinceId::new(54).expect("Tibet");
     let all: BTreeSet<Msisdn> = subscribers_of(&plan, tibet).collect();

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use mpss_domain::{HiddenBecause, LogTime, Msisdn, NumberPlan, ProvinceId, Refusal, Scope};
+use mpss_domain::{HiddenReason, LogTime, Msisdn, NumberPlan, ProvinceId, Refusal, Scope};
 use mpss_routing::{Route, national_plan, route, subscribers_of};
 
 const NOW: LogTime = LogTime(1_795_437_296_789);
@@ -34,7 +34,7 @@ fn local_product_is_sold_to_own_subscribers_anywhere() {
                     assert_eq!(found, Ok(Route::Local { epoch: 1 }), "{home} in {location}");
                 } else {
                     hidden += 1;
-                    assert_eq!(found, Err(Refusal::NotVisible(HiddenBecause::NotItsSubscriber)));
+                    assert_eq!(found, Err(Refusal::NotVisible(HiddenReason::NotHomeSubscriber)));
                 }
             }
         }
@@ -52,10 +52,10 @@ fn roaming_product_is_sold_only_to_current_visitors() {
                 let found = route(&plan, NOW, msisdn, serving, Scope::Roaming, location);
                 if serving == home {
                     own += 1;
-                    assert_eq!(found, Err(Refusal::NotVisible(HiddenBecause::RoamingIsForVisitors)));
+                    assert_eq!(found, Err(Refusal::NotVisible(HiddenReason::VisitorsOnly)));
                 } else if location != serving {
                     elsewhere += 1;
-                    assert_eq!(found, Err(Refusal::NotVisible(HiddenBecause::NotVisitingNow)));
+                    assert_eq!(found, Err(Refusal::NotVisible(HiddenReason::NotVisiting)));
                 } else {
                     sold += 1;
                     assert_eq!(found, Ok(Route::Roaming { home, epoch: 1 }));

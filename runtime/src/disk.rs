@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use crate::BoxFuture;
 
-/// Type-erased storage that replaces a library's own files on a simulated disk; returned by [`Disk::stand_in`].
-pub type StandIn = Arc<std::sync::OnceLock<Box<dyn std::any::Any + Send + Sync>>>;
+/// Type-erased storage that replaces a library's own files on a simulated disk; returned by [`Disk::store_substitute`].
+pub type StoreSubstitute = Arc<std::sync::OnceLock<Box<dyn std::any::Any + Send + Sync>>>;
 
 /// A directory of a node. File names must not contain path separators.
 pub trait Disk: Send + Sync + 'static {
@@ -39,18 +39,18 @@ pub trait Disk: Send + Sync + 'static {
     fn free_bytes(&self) -> BoxFuture<'_, io::Result<u64>>;
 
     /// Opens a subdirectory, creating it if necessary.
-    fn folder<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Arc<dyn Disk>>>;
+    fn subdir<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Arc<dyn Disk>>>;
 
     /// Opens any directory, creating it if necessary; a relative `path` starts at this directory. It is not locked,
     /// because other processes exchange files there.
-    fn folder_at<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, io::Result<Arc<dyn Disk>>>;
+    fn dir_at<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, io::Result<Arc<dyn Disk>>>;
 
     /// Returns the directory's path, for libraries that open files themselves (sled), or `None` in the simulator.
     fn path(&self) -> Option<std::path::PathBuf>;
 
     /// Returns storage that survives simulated restarts and replaces such a library's files if there is no
     /// [`Disk::path`].
-    fn stand_in(&self) -> Option<StandIn> {
+    fn store_substitute(&self) -> Option<StoreSubstitute> {
         None
     }
 }

@@ -1,11 +1,12 @@
 //! Abstractions over all sources of nondeterminism: clock, randomness, tasks, disk and network. The rest of MPSS uses
-//! them only through these traits, injected as one [`Seams`] value, so that the simulator can control them. The
+//! them only through these traits, injected as one [`Env`] value, so that the simulator can control them. The
 //! production implementations are in [`real`].
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run in the simulator"))]
 
 pub mod clock;
 pub mod disk;
+pub mod env;
 pub mod memory;
 pub mod movable_clock;
 #[cfg(feature = "mutants")]
@@ -13,17 +14,16 @@ pub mod mutant;
 pub mod node_name;
 pub mod random;
 pub mod real;
-pub mod seams;
 pub mod spawn;
 pub mod testing;
 pub mod transport;
 
 pub use clock::Clock;
 pub use disk::{Disk, DiskFile};
+pub use env::Env;
 pub use movable_clock::MovableClock;
 pub use node_name::NodeName;
 pub use random::Random;
-pub use seams::Seams;
 pub use spawn::{Spawner, TaskHandle};
 pub use transport::{CallError, Handler, Transport};
 

@@ -6,18 +6,18 @@ use std::sync::OnceLock;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mutant {
     /// Frames between replicas are accepted even if their checksum is wrong.
-    ChangedMessageTaken,
+    CorruptMessageAccepted,
 }
 
 impl Mutant {
     /// All mutants.
-    pub const ALL: [Self; 1] = [Self::ChangedMessageTaken];
+    pub const ALL: [Self; 1] = [Self::CorruptMessageAccepted];
 
     /// Returns the mutant's command-line name.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
-            Self::ChangedMessageTaken => "changed-message-taken",
+            Self::CorruptMessageAccepted => "corrupt-message-accepted",
         }
     }
 

@@ -14,7 +14,7 @@ pub struct Record {
     /// Version of the JSON format ([`FORMAT`]).
     pub format: u32,
     /// Version of the binary.
-    pub program: String,
+    pub version: String,
     /// Name of the scenario.
     pub scenario: String,
     /// Seed of the run.
@@ -30,7 +30,7 @@ pub struct Record {
     /// Duration of the run in virtual time.
     pub virtual_ms: u64,
     /// Start time of the workload.
-    pub open_ms: u64,
+    pub workload_start_ms: u64,
     /// Time at which all faults were healed.
     pub healed_ms: u64,
     /// Duration of the run in real time, in ms.
@@ -38,7 +38,7 @@ pub struct Record {
     /// The provinces, the national platform first.
     pub provinces: Vec<Province>,
     /// Overall result of the run.
-    pub verdict: Verdict,
+    pub result: RunResult,
     /// Property violations; empty if the run passed.
     pub violations: Vec<Violation>,
     /// All client operations, in order of completion.
@@ -50,12 +50,12 @@ pub struct Record {
     pub faults: Vec<FaultSpan>,
     /// Leadership history of each province.
     pub leaders: Vec<Leadership>,
-    /// Message traces of selected orders; [`OrderStory::why`] gives the reason for each selection.
+    /// Message traces of selected orders; [`OrderStory::reason`] gives the reason for each selection.
     pub stories: Vec<OrderStory>,
     /// Event counters by name: crashes, lost messages, leader changes, reversals, …
     pub counts: BTreeMap<String, u64>,
     /// Number of times this run reached each coverage item that a sweep must reach.
-    pub seen: BTreeMap<String, u64>,
+    pub coverage: BTreeMap<String, u64>,
     /// Human-readable event log.
     pub lines: Vec<Line>,
 }
@@ -76,7 +76,7 @@ pub struct Province {
 /// Overall result of a run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Verdict {
+pub enum RunResult {
     /// All properties held.
     #[default]
     Passed,
@@ -98,7 +98,7 @@ pub struct Violation {
     /// Time of detection.
     pub at_ms: u64,
     /// Related event log lines, oldest first.
-    pub around: Vec<Line>,
+    pub context: Vec<Line>,
 }
 
 /// One client operation, including all its attempts.
@@ -109,18 +109,18 @@ pub struct Operation {
     /// Duration until the response arrived or the client gave up.
     pub took_ms: u64,
     /// The client: a subscriber's number, or `operator`.
-    pub who: String,
-    /// Kind of operation: `local`, `roaming`, `national`, `transfer`, `top_up`, `limits`, `password`, `freeze`, `thaw`,
+    pub client: String,
+    /// Kind of operation: `local`, `roaming`, `national`, `transfer`, `top_up`, `limits`, `password`, `freeze`, `unfreeze`,
     /// `reversal`, `refund`, `balance`, `statement`, `bad_input`, …
     pub flow: String,
     /// Province to which the request was sent.
-    pub asked: String,
+    pub province: String,
     /// Outcome: `done`, `refused` or `unknown`.
-    pub result: Ending,
+    pub result: RequestOutcome,
     /// Error code, if the request was refused.
     pub code: String,
     /// Number of attempts.
-    pub tries: u32,
+    pub attempts: u32,
     /// Id of the related order; empty if there is none.
     pub order: String,
 }
@@ -128,7 +128,7 @@ pub struct Operation {
 /// Outcome of a request.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Ending {
+pub enum RequestOutcome {
     /// The client received a success response.
     Done,
     /// The client received a refusal.
@@ -176,7 +176,7 @@ pub struct OrderStory {
     /// Final status of the order.
     pub status: String,
     /// Reason for selecting this order, such as `the slowest roaming purchase`.
-    pub why: String,
+    pub reason: String,
     /// Messages about the order.
     pub hops: Vec<Hop>,
     /// State changes of the order and its payment, from all provinces.
@@ -190,7 +190,7 @@ pub struct Hop {
     pub at_ms: u64,
     /// Arrival time; `None` if the message was lost.
     pub arrived_ms: Option<u64>,
-    /// Sender: `street` (the clients), a machine such as `44-1`, `SP accepts-44` or `SMSC`.
+    /// Sender: `clients` (the clients), a machine such as `44-1`, `SP accepts-44` or `SMSC`.
     pub from: String,
     /// Receiver, named like the sender.
     pub to: String,

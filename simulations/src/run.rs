@@ -10,23 +10,24 @@ use mpss_runtime::Clock;
 
 use crate::country::{Country, CountryPlan, number_plan};
 use crate::faults::{Faults, Supervisor};
-use crate::oracle::{AtRest, all_properties, quiet};
-use crate::people::{
-    ApiSession, FinanceDesk, Flow, Goods, Habits, Rules, Scene, first_batch, live, load_cards, move_in, set_out,
-};
-use crate::record::{FORMAT, Leadership, Province, Record, Verdict, Violation};
-use crate::scenario::{FaultKind, Scenario, Strike, Target, strikes};
+use crate::oracle::{FinalState, all_properties, is_idle};
+use crate::record::{FORMAT, Leadership, Province, Record, RunResult, Violation};
+use crate::scenario::{FaultKind, Injection, Scenario, Target, injections};
 use crate::steps;
 use crate::stories;
+use crate::workload::{
+    ApiSession, FinanceWorkload, Fixtures, Flow, FlowWeights, SimProduct, WorkloadOptions, create_product,
+    create_subscribers, first_batch, load_cards, run_subscriber,
+};
 use crate::world::SeededRandom;
 use crate::world::clock::BEGIN_MS;
 
 /// Interval between checks for due faults and dead processes.
-const LOOK: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Liveness limit: the time within which everything must complete once faults stop.
-pub const QUIET_MAX: Duration = Duration::from_secs(600);
+pub const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 /// Timeout for all provinces to become ready at the start.
-const READY_MAX: Duration = Duration::from_secs(60);
+const READY_TIMEOUT: Duration = Duration::from_secs(60);
 /// Stands in place of a clause when the simulator has failed, not the product.
 const SIMULATOR: &str = "the simulator";
 
@@ -51,25 +52,25 @@ pub struct RunPlan {
 pub fn run(plan: &RunPlan) -> Record {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
     let runtime = runtime.expect("a runtime without sockets");
-    let record = runtime.block_on(play(plan));
+    let record = runtime.block_on(execute(plan));
     // Pending tasks will never be polled again.
     runtime.shutdown_background();
     record
 }
 
 /// A run in progress.
-struct Play {
+struct Runner {
     country: Country,
     session: ApiSession,
     supervisor: Supervisor,
     leaders: Vec<Leadership>,
-    open_ms: u64,
+    workload_start_ms: u64,
     healed_ms: u64,
 }
 
-async fn play(plan: &RunPlan) -> Record {
+async fn execute(plan: &RunPlan) -> Record {
     let random = SeededRandom::new(plan.seed);
-    let strikes = strikes(&plan.scenario, &random.named("faults"));
+    let strikes = injections(&plan.scenario, &random.named("faults"));
     let upgraded: BTreeSet<_> = strikes.iter().filter_map(upgraded).collect();
     let country_plan = CountryPlan {
         provinces: plan.scenario.provinces(),
@@ -83,41 +84,44 @@ async fn play(plan: &RunPlan) -> Record {
     let country = Country::new(country_plan, random, all_properties);
     let session = ApiSession::new(&country);
     let supervisor = Supervisor::new(&session);
-    let mut play = Play { country, session, supervisor, leaders: Vec::new(), open_ms: 0, healed_ms: 0 };
+    let mut runner = Runner { country, session, supervisor, leaders: Vec::new(), workload_start_ms: 0, healed_ms: 0 };
     let mut faults = None;
-    let set = play.set_scene(&plan.scenario).await;
+    let set = runner.set_up(&plan.scenario).await;
     match set {
-        Ok(scene) => faults = Some(play.live(plan, scene, strikes).await),
+        Ok(fixtures) => faults = Some(runner.run_workload(plan, fixtures, strikes).await),
         // No fault has been injected yet, but a failed setup must not count as a pass.
-        Err(why) => play.country.oracles().object("setup succeeds", "product §2, §3", why),
+        Err(reason) => runner.country.oracles().report_violation("setup succeeds", "product §2, §3", reason),
     }
-    play.record(plan, faults.as_ref())
+    runner.record(plan, faults.as_ref())
 }
 
-impl Play {
+impl Runner {
     /// Starts all machines, waits until each province has a leader and a number plan, and creates products and
     /// subscribers.
-    async fn set_scene(&mut self, scenario: &Scenario) -> Result<Arc<Scene>, String> {
+    async fn set_up(&mut self, scenario: &Scenario) -> Result<Arc<Fixtures>, String> {
         let mut starting = tokio::task::JoinSet::new();
         for name in self.country.names() {
             let country = self.country.clone();
-            starting.spawn(async move { country.start(&name).await.map_err(|why| format!("{name}: {why:?}")) });
+            starting.spawn(async move { country.start(&name).await.map_err(|reason| format!("{name}: {reason:?}")) });
         }
         while let Some(started) = starting.join_next().await {
             started.map_err(|error| error.to_string())??;
         }
-        let until = self.country.clock().monotonic() + READY_MAX;
+        let until = self.country.clock().monotonic() + READY_TIMEOUT;
         while !self.is_ready() {
             if self.country.clock().monotonic() > until {
-                return Err(format!("not every province has a leader and a number plan within {READY_MAX:?}"));
+                return Err(format!("not every province has a leader and a number plan within {READY_TIMEOUT:?}"));
             }
-            self.country.clock().sleep(LOOK).await;
+            self.country.clock().sleep(POLL_INTERVAL).await;
         }
         let mut setting = tokio::task::JoinSet::new();
         for province in self.country.plan().provinces.clone() {
-            let (session, people, habits) = (self.session.clone(), scenario.workload.people, scenario.workload.habits);
-            let desk = (!scenario.midnights_ms().is_empty()).then(|| FinanceDesk::new(&session, province));
-            setting.spawn(async move { (province, set_province(&session, province, people, &habits, desk).await) });
+            let (session, subscribers, weights) =
+                (self.session.clone(), scenario.workload.subscribers, scenario.workload.weights);
+            let staff = (!scenario.midnights_ms().is_empty()).then(|| FinanceWorkload::new(&session, province));
+            setting.spawn(async move {
+                (province, set_up_province(&session, province, subscribers, &weights, staff).await)
+            });
         }
         let mut parts = BTreeMap::new();
         while !setting.is_empty() {
@@ -127,16 +131,20 @@ impl Play {
                     let (province, part) = set.map_err(|error| error.to_string())?;
                     parts.insert(province, part?);
                 }
-                () = self.country.clock().sleep(LOOK) => self.look(),
+                () = self.country.clock().sleep(POLL_INTERVAL) => self.poll(),
             }
         }
-        let mut scene = Scene::default();
+        let mut fixtures = Fixtures::default();
         for part in parts.into_values() {
-            scene.goods.extend(part.goods);
-            scene.people.extend(part.people);
+            fixtures.products.extend(part.products);
+            fixtures.subscribers.extend(part.subscribers);
         }
-        self.country.trace().tell(format!("{} people, {} products", scene.people.len(), scene.goods.len()));
-        Ok(Arc::new(scene))
+        self.country.trace().log(format!(
+            "{} people, {} products",
+            fixtures.subscribers.len(),
+            fixtures.products.len()
+        ));
+        Ok(Arc::new(fixtures))
     }
 
     fn is_ready(&self) -> bool {
@@ -148,95 +156,97 @@ impl Play {
     }
 
     /// Runs the workload while injecting faults, then heals and waits until idle.
-    async fn live(&mut self, plan: &RunPlan, scene: Arc<Scene>, strikes: Vec<Strike>) -> Faults {
+    async fn run_workload(&mut self, plan: &RunPlan, fixtures: Arc<Fixtures>, injections: Vec<Injection>) -> Faults {
         let clock = self.country.clock().clone();
         let workload = &plan.scenario.workload;
         let begin = clock.monotonic();
         let until = begin + Duration::from_secs(workload.seconds);
-        self.open_ms = clock.elapsed_ms();
-        let rules = Rules {
-            habits: workload.habits,
+        self.workload_start_ms = clock.elapsed_ms();
+        let rules = WorkloadOptions {
+            weights: workload.weights,
             pause_ms: (workload.pause_ms[0], workload.pause_ms[1]),
             twice: workload.twice_ppm,
             hot: workload.hot_sp_ppm,
             only: workload.only.clone().map(Arc::new),
         };
-        let mut lives = tokio::task::JoinSet::new();
+        let mut workloads = tokio::task::JoinSet::new();
         let calendar = self.country.calendar().clone();
         let midnights = calendar.midnights(&plan.scenario.midnights_ms());
         let random = self.country.random().named("calendar");
-        lives.spawn(calendar.pass_days(midnights.clone(), plan.scenario.calendar.apart_ms, random));
+        workloads.spawn(calendar.pass_days(midnights.clone(), plan.scenario.calendar.skew_ms, random));
         for province in self.country.plan().provinces.iter().filter(|_| !plan.scenario.midnights_ms().is_empty()) {
-            lives.spawn(FinanceDesk::new(&self.session, *province).work(midnights.clone()));
+            workloads.spawn(FinanceWorkload::new(&self.session, *province).work(midnights.clone()));
         }
-        for person in &scene.people {
-            let (session, scene, rules) = (self.session.clone(), scene.clone(), rules.clone());
-            lives.spawn(live(session, person.clone(), scene, rules, until));
+        for subscriber in &fixtures.subscribers {
+            let (session, fixtures, rules) = (self.session.clone(), fixtures.clone(), rules.clone());
+            workloads.spawn(run_subscriber(session, subscriber.clone(), fixtures, rules, until));
         }
-        for goods in scene.goods.iter().filter(|goods| goods.application == Application::CardSale) {
-            lives.spawn(load_cards(self.session.clone(), goods.clone(), rules.clone(), until));
+        for product in fixtures.products.iter().filter(|product| product.application == Application::CardSale) {
+            workloads.spawn(load_cards(self.session.clone(), product.clone(), rules.clone(), until));
         }
         if !plan.scenario.steps.is_empty() {
-            lives.spawn(steps::play(self.session.clone(), plan.scenario.steps.clone()));
+            workloads.spawn(steps::run(self.session.clone(), plan.scenario.steps.clone()));
         }
-        let mut faults = Faults::new(&self.session, self.supervisor.clone(), &scene.people);
-        let mut coming = strikes.into_iter().enumerate().peekable();
+        let mut faults = Faults::new(&self.session, self.supervisor.clone(), &fixtures.subscribers);
+        let mut coming = injections.into_iter().enumerate().peekable();
         while clock.monotonic() < until && !self.country.oracles().is_violated() {
-            let next = coming.peek().map(|(_, strike)| begin + Duration::from_millis(strike.at_ms));
-            let wake = next.unwrap_or(until).min(clock.monotonic() + LOOK).max(clock.monotonic());
+            let next = coming.peek().map(|(_, injection)| begin + Duration::from_millis(injection.at_ms));
+            let wake = next.unwrap_or(until).min(clock.monotonic() + POLL_INTERVAL).max(clock.monotonic());
             clock.sleep_until(wake).await;
-            while let Some((number, strike)) =
-                coming.next_if(|(_, strike)| begin + Duration::from_millis(strike.at_ms) <= clock.monotonic())
+            while let Some((number, injection)) =
+                coming.next_if(|(_, injection)| begin + Duration::from_millis(injection.at_ms) <= clock.monotonic())
             {
-                faults.strike(number, strike);
+                faults.inject(number, injection);
             }
-            self.look();
+            self.poll();
         }
         {
-            let ending = faults.end_all();
+            let ending = faults.heal_all();
             tokio::pin!(ending);
             loop {
                 tokio::select! {
                     biased;
                     () = &mut ending => break,
-                    () = clock.sleep(LOOK) => self.look(),
+                    () = clock.sleep(POLL_INTERVAL) => self.poll(),
                 }
             }
         }
         self.healed_ms = clock.elapsed_ms();
-        while !lives.is_empty() && !self.country.oracles().is_violated() {
+        while !workloads.is_empty() && !self.country.oracles().is_violated() {
             tokio::select! {
                 biased;
-                Some(lived) = lives.join_next() => if let Err(error) = lived {
-                    self.country.oracles().object("the workload completes", SIMULATOR, error.to_string());
+                Some(lived) = workloads.join_next() => if let Err(error) = lived {
+                    self.country.oracles().report_violation("the workload completes", SIMULATOR, error.to_string());
                 },
-                () = clock.sleep(LOOK) => self.look(),
+                () = clock.sleep(POLL_INTERVAL) => self.poll(),
             }
         }
-        self.wait_until_quiet().await;
+        self.wait_until_idle().await;
         faults
     }
 
-    async fn wait_until_quiet(&mut self) {
+    async fn wait_until_idle(&mut self) {
         let clock = self.country.clock().clone();
-        let until = clock.monotonic() + QUIET_MAX;
+        let until = clock.monotonic() + IDLE_TIMEOUT;
         while clock.monotonic() < until && !self.country.oracles().is_violated() {
-            self.look();
-            if self.supervisor.is_content() && quiet(&self.country) {
-                self.country.trace().tell("the system is idle");
+            self.poll();
+            if self.supervisor.is_healthy() && is_idle(&self.country) {
+                self.country.trace().log("the system is idle");
                 self.country.tally().add("milliseconds until idle", clock.elapsed_ms() - self.healed_ms);
                 break;
             }
-            clock.sleep(LOOK).await;
+            clock.sleep(POLL_INTERVAL).await;
         }
         if !self.country.oracles().is_violated() {
-            self.session.look(|told| self.country.oracles().judge(&AtRest { country: &self.country, told }));
+            self.session.read_log(|reported| {
+                self.country.oracles().check_final(&FinalState { country: &self.country, client_log: reported })
+            });
         }
     }
 
     /// Restarts dead processes and records leader changes.
-    fn look(&mut self) {
-        self.supervisor.look();
+    fn poll(&mut self) {
+        self.supervisor.poll();
         for province in &self.country.plan().provinces {
             let machine = self.country.leader(*province).unwrap_or_default();
             let code = province.to_string();
@@ -256,17 +266,17 @@ impl Play {
 
     fn record(self, plan: &RunPlan, faults: Option<&Faults>) -> Record {
         let country = &self.country;
-        let passed = country.network().passed();
+        let passed = country.network().stats();
         let tally = country.tally();
         for (name, times) in [
             ("messages delivered", passed.delivered),
             ("messages lost", passed.lost),
             ("messages cut off", passed.cut),
-            ("messages duplicated", passed.doubled),
+            ("messages duplicated", passed.duplicated),
             ("messages out of order", passed.reordered),
-            ("messages corrupted", passed.turned),
+            ("messages corrupted", passed.corrupted),
             ("messages delayed", passed.delayed),
-            ("SMS", country.smsc().model.totals().texts),
+            ("SMS", country.smsc().model.totals().accepted),
             ("SMS resent over HTTP", country.smsc().model.totals().repetitions),
             ("webhooks to SPs", country.sps().model.webhook_counts().0),
             ("webhooks resent", country.sps().model.webhook_counts().1),
@@ -281,12 +291,12 @@ impl Play {
             name_zh: province.name_zh().to_owned(),
             machines: country.names_of(*province),
         };
-        let operations = self.session.look(|told| told.operations.clone());
-        let turns = self.session.look(|told| told.turns.iter().cloned().collect());
+        let operations = self.session.read_log(|reported| reported.operations.clone());
+        let turns = self.session.read_log(|reported| reported.turns.iter().cloned().collect());
         let stories = if plan.recorded { stories::choose(country, &self.session, &self.leaders) } else { Vec::new() };
         Record {
             format: FORMAT,
-            program: env!("CARGO_PKG_VERSION").to_owned(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
             scenario: plan.scenario.name.clone(),
             seed: plan.seed,
             command: String::new(),
@@ -294,11 +304,11 @@ impl Play {
             events,
             began_at_ms: BEGIN_MS,
             virtual_ms: country.clock().elapsed_ms(),
-            open_ms: self.open_ms,
+            workload_start_ms: self.workload_start_ms,
             healed_ms: self.healed_ms,
             real_ms: 0,
             provinces: country.plan().provinces.iter().map(province).collect(),
-            verdict: verdict(&violations),
+            result: result_of(&violations),
             violations,
             operations,
             turns,
@@ -306,41 +316,41 @@ impl Play {
             leaders: self.leaders,
             stories,
             counts: tally.counts(),
-            seen: tally.seen(),
+            coverage: tally.coverage(),
             lines: if plan.recorded { country.trace().lines() } else { Vec::new() },
         }
     }
 }
 
 /// A run in which only the simulator has failed is inconclusive.
-fn verdict(violations: &[Violation]) -> Verdict {
+fn result_of(violations: &[Violation]) -> RunResult {
     if violations.is_empty() {
-        Verdict::Passed
+        RunResult::Passed
     } else if violations.iter().all(|violation| violation.clause == SIMULATOR) {
-        Verdict::Inconclusive
+        RunResult::Inconclusive
     } else {
-        Verdict::Violated
+        RunResult::Violated
     }
 }
 
 /// Returns the province that a fault upgrades, if it is a rolling upgrade.
-fn upgraded(strike: &Strike) -> Option<ProvinceId> {
-    match (strike.kind, &strike.target) {
+fn upgraded(injection: &Injection) -> Option<ProvinceId> {
+    match (injection.kind, &injection.target) {
         (FaultKind::RollingUpgrade, Target::Province(province)) => Some(*province),
         _ => None,
     }
 }
 
 /// Creates the products and subscribers of a province.
-async fn set_province(
+async fn set_up_province(
     session: &ApiSession,
     province: ProvinceId,
-    people: usize,
-    habits: &Habits,
-    desk: Option<FinanceDesk>,
-) -> Result<Scene, String> {
-    let mut scene = Scene::default();
-    let goods: &[(&str, &'static str)] = if province.is_national() {
+    subscribers: usize,
+    weights: &FlowWeights,
+    staff: Option<FinanceWorkload>,
+) -> Result<Fixtures, String> {
+    let mut fixtures = Fixtures::default();
+    let product: &[(&str, &'static str)] = if province.is_national() {
         &[("accepts-national", "national"), ("slow-national", "national"), ("refuses-national", "national")]
     } else {
         &[
@@ -352,50 +362,51 @@ async fn set_province(
             ("silent-roaming", "roaming"),
         ]
     };
-    for (name, scope) in goods {
-        scene.goods.push(set_out(session, province, name, scope, Application::Lottery).await?);
+    for (name, scope) in product {
+        fixtures.products.push(create_product(session, province, name, scope, Application::Lottery).await?);
     }
     let scopes: &[&'static str] = if province.is_national() { &["national"] } else { &["local", "roaming"] };
     // Products exist only for flows with a weight, so that other scenarios are unaffected.
-    for scope in scopes.iter().filter(|_| habits.share(Flow::Cards) > 0) {
-        let goods = set_out(session, province, &format!("accepts-cards-{scope}"), scope, Application::CardSale).await?;
-        first_batch(session, &goods).await?;
-        scene.goods.push(goods);
+    for scope in scopes.iter().filter(|_| weights.weight(Flow::Cards) > 0) {
+        let product =
+            create_product(session, province, &format!("accepts-cards-{scope}"), scope, Application::CardSale).await?;
+        first_batch(session, &product).await?;
+        fixtures.products.push(product);
     }
-    for scope in scopes.iter().filter(|_| habits.share(Flow::Tickets) > 0) {
-        for way in ["accepts", "slow"] {
-            let name = format!("{way}-tickets-{scope}");
-            scene.goods.push(set_out(session, province, &name, scope, Application::Ticketing).await?);
+    for scope in scopes.iter().filter(|_| weights.weight(Flow::Tickets) > 0) {
+        for resolution in ["accepts", "slow"] {
+            let name = format!("{resolution}-tickets-{scope}");
+            fixtures.products.push(create_product(session, province, &name, scope, Application::Ticketing).await?);
         }
     }
-    for scope in scopes.iter().filter(|_| habits.share(Flow::Bills) > 0) {
-        for way in ["accepts", "slow", "refuses"] {
-            let name = format!("{way}-bills-{scope}");
-            scene.goods.push(set_out(session, province, &name, scope, Application::BillPayment).await?);
+    for scope in scopes.iter().filter(|_| weights.weight(Flow::Bills) > 0) {
+        for resolution in ["accepts", "slow", "refuses"] {
+            let name = format!("{resolution}-bills-{scope}");
+            fixtures.products.push(create_product(session, province, &name, scope, Application::BillPayment).await?);
         }
     }
-    for scope in scopes.iter().filter(|_| habits.share(Flow::Shopping) > 0) {
-        for way in ["accepts", "slow", "refuses"] {
-            let name = format!("{way}-shopping-{scope}");
-            scene.goods.push(set_out(session, province, &name, scope, Application::Shopping).await?);
+    for scope in scopes.iter().filter(|_| weights.weight(Flow::Shopping) > 0) {
+        for resolution in ["accepts", "slow", "refuses"] {
+            let name = format!("{resolution}-shopping-{scope}");
+            fixtures.products.push(create_product(session, province, &name, scope, Application::Shopping).await?);
         }
     }
-    for scope in scopes.iter().filter(|_| habits.share(Flow::Codes) > 0) {
-        for way in ["accepts", "slow", "refuses"] {
-            let name = format!("{way}-machines-{scope}");
-            scene.goods.push(set_out(session, province, &name, scope, Application::PayPerUse).await?);
+    for scope in scopes.iter().filter(|_| weights.weight(Flow::Codes) > 0) {
+        for resolution in ["accepts", "slow", "refuses"] {
+            let name = format!("{resolution}-machines-{scope}");
+            fixtures.products.push(create_product(session, province, &name, scope, Application::PayPerUse).await?);
         }
     }
-    for scope in scopes.iter().filter(|_| habits.share(Flow::Bets) > 0) {
+    for scope in scopes.iter().filter(|_| weights.weight(Flow::Bets) > 0) {
         let lottery =
-            set_out(session, province, &format!("accepts-draws-{scope}"), scope, Application::Lottery).await?;
-        scene.goods.push(Goods { draws: true, ..lottery });
+            create_product(session, province, &format!("accepts-draws-{scope}"), scope, Application::Lottery).await?;
+        fixtures.products.push(SimProduct { draws: true, ..lottery });
     }
-    if let Some(desk) = desk {
-        desk.agree_terms().await?;
+    if let Some(staff) = staff {
+        staff.agree_terms().await?;
     }
     if !province.is_national() {
-        scene.people = move_in(session, &number_plan(), province, people).await?;
+        fixtures.subscribers = create_subscribers(session, &number_plan(), province, subscribers).await?;
     }
-    Ok(scene)
+    Ok(fixtures)
 }

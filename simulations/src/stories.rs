@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use mpss_domain::{OrderId, Scope, State};
 
 use crate::country::Country;
-use crate::people::ApiSession;
-use crate::record::{Ending, Leadership, Operation, OrderStory, Step};
+use crate::record::{Leadership, Operation, OrderStory, RequestOutcome, Step};
+use crate::workload::ApiSession;
 use crate::world::clock::BEGIN_MS;
 
 /// Maximum number of stories per run.
@@ -51,21 +51,22 @@ fn payment_step(state: &State, order: OrderId) -> Option<Step> {
 
 /// Selects notable orders and builds a story for each.
 pub(crate) fn choose(country: &Country, session: &ApiSession, leaders: &[Leadership]) -> Vec<OrderStory> {
-    let (operations, keys) = session.look(|observed| {
+    let (operations, keys) = session.read_log(|observed| {
         let keys: BTreeMap<String, String> =
             observed.orders.iter().map(|(order, acknowledged)| (acknowledged.key.clone(), order.clone())).collect();
         (observed.operations.clone(), keys)
     });
-    let bought = operations.iter().filter(|operation| operation.result == Ending::Done && !operation.order.is_empty());
+    let bought =
+        operations.iter().filter(|operation| operation.result == RequestOutcome::Done && !operation.order.is_empty());
     let bought: Vec<&Operation> =
         bought.filter(|operation| matches!(operation.flow.as_str(), "local" | "roaming" | "national")).collect();
     let mut chosen: Vec<(String, String)> = Vec::new();
     let mut selected = BTreeSet::new();
-    let mut choose = |why: &str, operation: Option<&&Operation>| {
+    let mut choose = |reason: &str, operation: Option<&&Operation>| {
         if let Some(operation) = operation
             && selected.insert(operation.order.clone())
         {
-            chosen.push((operation.order.clone(), why.to_owned()));
+            chosen.push((operation.order.clone(), reason.to_owned()));
         }
     };
     let slowest = |flow: &str| {
@@ -84,14 +85,15 @@ pub(crate) fn choose(country: &Country, session: &ApiSession, leaders: &[Leaders
         });
         choose(&format!("the leader of {} failed during the purchase", change.province), in_flight);
     }
-    let reversed = operations.iter().find(|operation| operation.flow == "reversal" && operation.result == Ending::Done);
+    let reversed =
+        operations.iter().find(|operation| operation.flow == "reversal" && operation.result == RequestOutcome::Done);
     let reversed = reversed.and_then(|reversal| bought.iter().find(|operation| operation.order == reversal.order));
     choose("reversed at the buyer's request", reversed);
-    let usual = bought.iter().find(|operation| operation.flow == "roaming" && operation.tries == 1);
+    let usual = bought.iter().find(|operation| operation.flow == "roaming" && operation.attempts == 1);
     choose("a typical roaming purchase", usual);
     chosen.truncate(STORIES_MAX);
-    let mut hops_by_order = country.exchanges().ways(&keys);
-    let build_story = |(order, why): (String, String)| {
+    let mut hops_by_order = country.exchanges().hops_by_order(&keys);
+    let build_story = |(order, reason): (String, String)| {
         let id: OrderId = order.parse().ok()?;
         let states = country.plan().provinces.iter().filter_map(|province| country.leader(*province));
         let states: Vec<String> = states.collect();
@@ -102,7 +104,7 @@ pub(crate) fn choose(country: &Country, session: &ApiSession, leaders: &[Leaders
         steps.sort_by_key(|step| step.at_ms);
         let mut hops = hops_by_order.remove(&order).unwrap_or_default();
         hops.truncate(HOPS_MAX);
-        Some(OrderStory { order, flow: found.flow.to_owned(), status: found.status, why, hops, steps })
+        Some(OrderStory { order, flow: found.flow.to_owned(), status: found.status, reason, hops, steps })
     };
     chosen.into_iter().filter_map(build_story).collect()
 }

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 
 /// Coverage items that every sweep must reach at least once. They are rare situations in which bugs hide; a sweep that
 /// misses one proves nothing about it.
-pub const MUST_BE_SEEN: &[&str] = &[
+pub const REQUIRED_COVERAGE: &[&str] = &[
     "leader died with unsynced tail",
     "whole province down",
     "torn tail marked a log as suspect",
@@ -45,7 +45,7 @@ pub const MUST_BE_SEEN: &[&str] = &[
 #[derive(Debug, Clone, Default)]
 pub struct Tally {
     counts: Arc<Mutex<BTreeMap<String, u64>>>,
-    seen: Arc<Mutex<BTreeMap<&'static str, u64>>>,
+    coverage: Arc<Mutex<BTreeMap<&'static str, u64>>>,
 }
 
 impl Tally {
@@ -53,7 +53,7 @@ impl Tally {
     #[must_use]
     pub fn new() -> Self {
         let tally = Self::default();
-        tally.seen.lock().extend(MUST_BE_SEEN.iter().map(|name| (*name, 0)));
+        tally.coverage.lock().extend(REQUIRED_COVERAGE.iter().map(|name| (*name, 0)));
         tally
     }
 
@@ -76,9 +76,9 @@ impl Tally {
     /// Records one occurrence of the coverage item `name`.
     ///
     /// # Panics
-    /// If `name` is not in [`MUST_BE_SEEN`], because a sweep would not detect that it was missed.
-    pub fn see(&self, name: &str) {
-        let mut seen = self.seen.lock();
+    /// If `name` is not in [`REQUIRED_COVERAGE`], because a sweep would not detect that it was missed.
+    pub fn cover(&self, name: &str) {
+        let mut seen = self.coverage.lock();
         *seen.get_mut(name).unwrap_or_else(|| panic!("{name:?} is not a required coverage item")) += 1;
     }
 
@@ -88,9 +88,9 @@ impl Tally {
         self.counts.lock().clone()
     }
 
-    /// Returns the number of occurrences of each item of [`MUST_BE_SEEN`].
+    /// Returns the number of occurrences of each item of [`REQUIRED_COVERAGE`].
     #[must_use]
-    pub fn seen(&self) -> BTreeMap<String, u64> {
-        self.seen.lock().iter().map(|(name, times)| ((*name).to_owned(), *times)).collect()
+    pub fn coverage(&self) -> BTreeMap<String, u64> {
+        self.coverage.lock().iter().map(|(name, times)| ((*name).to_owned(), *times)).collect()
     }
 }

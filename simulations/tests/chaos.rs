@@ -21,9 +21,9 @@ fn invalid_option_is_named_and_exits_2() {
         (&["--mpss", "/bin/sh", "--data-dir", "/"], "--data-dir /: must be an empty folder"),
     ] {
         let output = chaos(arguments);
-        let told = String::from_utf8_lossy(&output.stderr).into_owned();
-        assert_eq!(output.status.code(), Some(2), "{arguments:?}: {told}");
-        assert!(told.contains(named), "{told}");
+        let reported = String::from_utf8_lossy(&output.stderr).into_owned();
+        assert_eq!(output.status.code(), Some(2), "{arguments:?}: {reported}");
+        assert!(reported.contains(named), "{reported}");
     }
 }
 
@@ -31,8 +31,8 @@ fn invalid_option_is_named_and_exits_2() {
 fn help_lists_all_faults_and_exit_codes() {
     let output = chaos(&["--help"]);
     // The help text is wrapped to the terminal's width.
-    let told = String::from_utf8_lossy(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" ");
+    let reported = String::from_utf8_lossy(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" ");
     for words in ["kill", "stop", "cut", "delay", "disk-full", "sync-error", "Exit code 0", "--mpss", "--json"] {
-        assert!(told.contains(words), "{words}: {told}");
+        assert!(reported.contains(words), "{words}: {reported}");
     }
 }

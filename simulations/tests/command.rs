@@ -18,14 +18,14 @@ fn run_without_faults_completes_every_request() {
 
 #[test]
 fn run_writes_record_and_report() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = |name: &str| folder.path().join(name).display().to_string();
+    let dir = tempfile::tempdir().expect("a folder");
+    let file = |name: &str| dir.path().join(name).display().to_string();
     let (record, page) = (file("run.json"), file("run.html"));
     passes(&["run", "leader-deaths", "--seconds", "20", "--seed", "3", "--record", &record, "--html", &page]);
     let page = std::fs::read_to_string(page).expect("the page was written");
     assert!(page.contains("<svg") && page.contains("leader-deaths"));
-    let told = passes(&["explain", &record]);
-    assert!(told.contains("crash"), "{told}");
+    let reported = passes(&["explain", &record]);
+    assert!(reported.contains("crash"), "{reported}");
     let record: serde_json::Value =
         serde_json::from_str(&std::fs::read_to_string(record).expect("the record was written")).expect("JSON");
     assert!(record["stories"].as_array().is_some_and(|stories| !stories.is_empty()));
@@ -46,8 +46,8 @@ fn run_writes_record_and_report() {
         &html,
     ]);
     assert!(std::fs::read_to_string(html).expect("the page was written").contains("calm"));
-    let told = passes(&["explain", &file("run.json"), "--order", order]);
-    assert!(told.contains(order), "{told}");
+    let reported = passes(&["explain", &file("run.json"), "--order", order]);
+    assert!(reported.contains(order), "{reported}");
 }
 
 #[test]
@@ -59,8 +59,8 @@ fn sweep_without_required_coverage_exits_2() {
 
 #[test]
 fn scenario_is_read_from_a_file() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = folder.path().join("mine.toml").display().to_string();
+    let dir = tempfile::tempdir().expect("a folder");
+    let file = dir.path().join("mine.toml").display().to_string();
     std::fs::write(&file, "name = \"mine\"\n[topology]\nprovinces = [\"31\"]\n[workload]\nseconds = 5\n")
         .expect("written");
     let report = passes(&["run", &file]);
@@ -108,8 +108,8 @@ fn invalid_option_is_named_and_exits_2() {
     ] {
         let output = simulate(&arguments);
         assert_eq!(output.status.code(), Some(2), "{arguments:?}");
-        let told = String::from_utf8_lossy(&output.stderr).into_owned();
-        assert!(told.contains(named), "{told}");
+        let reported = String::from_utf8_lossy(&output.stderr).into_owned();
+        assert!(reported.contains(named), "{reported}");
     }
 }
 
@@ -117,11 +117,12 @@ fn invalid_option_is_named_and_exits_2() {
 fn failed_step_names_its_line() {
     let report = passes(&["run", "first-steps"]);
     assert_eq!(count(&report, "steps as expected"), 31, "{report}");
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = folder.path().join("mine.toml");
+    let dir = tempfile::tempdir().expect("a folder");
+    let path = dir.path().join("mine.toml");
     let run = |steps: &str| {
-        let text =
-            format!("name = \"mine\"\nsteps = '''\n{steps}'''\n[workload]\npeople = 0\n[faults]\nusual = false\n");
+        let text = format!(
+            "name = \"mine\"\nsteps = '''\n{steps}'''\n[workload]\nsubscribers = 0\n[faults]\ndefaults = false\n"
+        );
         std::fs::write(&path, text).expect("written");
         let output = simulate(&["run", path.to_str().expect("a plain path")]);
         (
@@ -129,14 +130,14 @@ fn failed_step_names_its_line() {
             format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr)),
         )
     };
-    let (code, told) = run("open alice in=44\ntop-up alice amount=5.00\naccount alice balance=6.00 within=2s\n");
+    let (code, reported) = run("open alice in=44\ntop-up alice amount=5.00\naccount alice balance=6.00 within=2s\n");
     assert!(
-        code == Some(1) && told.contains("line 3: account alice") && told.contains("balance is 5.00, not 6.00"),
-        "{told}"
+        code == Some(1) && reported.contains("line 3: account alice") && reported.contains("balance is 5.00, not 6.00"),
+        "{reported}"
     );
-    let smaller = folder.path().join("smaller.toml").display().to_string();
+    let smaller = dir.path().join("smaller.toml").display().to_string();
     let shrunk = passes(&["shrink", &path.display().to_string(), "--seed", "1", "--runs", "12", "--to", &smaller]);
     assert!(shrunk.contains("0 subscribers each"), "{shrunk}");
-    let (code, told) = run("open alice in=44\nbuy alice\n");
-    assert!(code == Some(2) && told.contains("steps, line 2: buy is none of: open, top-up"), "{told}");
+    let (code, reported) = run("open alice in=44\nbuy alice\n");
+    assert!(code == Some(2) && reported.contains("steps, line 2: buy is none of: open, top-up"), "{reported}");
 }

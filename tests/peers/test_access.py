@@ -30,15 +30,15 @@ from support.secure_demo import PASSWORD, Demo, ListenerClient, PageClient, acce
 
 SETTINGS = {
     "audit.checkpoint_ms": 1_000,
-    "door.channel_certificate": "optional",
-    "door.person_requests_per_second": 1_000,
-    "door.token_requests_per_second": 1_000,
+    "http.channel_certificate": "optional",
+    "http.user_requests_per_second": 1_000,
+    "http.token_requests_per_second": 1_000,
     "operator.oidc.client_id": "mpss",
     "operator.oidc.client_secret": "secret",
 }
 APPROVE = {"approved": True}
 UNAUTHENTICATED, FORBIDDEN, NO_ROUTE = (401, "credential_needed"), (403, "not_permitted"), (404, "unknown_route")
-ID_PREFIXES = {"accounts": "A", "orders": "O", "products": "G", "sps": "S", "awards": "W", "acts": "M", "sp-applications": "L"}
+ID_PREFIXES = {"accounts": "A", "orders": "O", "products": "G", "sps": "S", "awards": "W", "approvals": "M", "sp-applications": "L"}
 
 
 @pytest.fixture(scope="module")
@@ -105,13 +105,13 @@ def test_unauthenticated_requests_are_refused_at_every_listener(sale):
     top_up = lambda channel, **more: code_of(demo.public.request(next(iter(attacks)), demo.tokens[channel], cash | more))
     expect("cash top-up by a channel that is not an agent", top_up("app"), FORBIDDEN)
     expect("cash top-up in another agent's name", top_up("counter", agent_id="app"), (400, "unknown_field"))
-    expect("cash top-up above the agent's limit", top_up("counter", amount="5000.00"), (422, "agent_ceiling_exceeded"))
+    expect("cash top-up above the agent's limit", top_up("counter", amount="5000.00"), (422, "agent_limit_exceeded"))
     code = lambda password: (f"POST /v1/accounts/{account}/payment-codes", None, {"amount": "1.00", "payment_password": password})
     replays = [demo.public.request(*code(password), {"idempotency-key": "1"}).status for password in (PASSWORD, "918273", PASSWORD)]
     expect("a payment code, replayed with a wrong and the right password", replays, [201, 422, 201])
     retired = demo.listener("operator", certificate=demo.stolen_certificate("44"))
     retired.tls.set_alpn_protocols(["mpss-node"])
-    expect("a recovery as another node", code_of(retired.request("POST /v1/people/an/recovery")), FORBIDDEN)
+    expect("a recovery as another node", code_of(retired.request("POST /v1/users/an/recovery")), FORBIDDEN)
     expect("the balance", demo.public.request_ok(f"GET /v1/accounts/{account}", sale.owner[2])["balance"], balance)
 
 
@@ -150,7 +150,7 @@ def test_partners_authenticate_over_tls(sale):
     listener.request_ok(f"GET {path}", headers={"signature-input": f"s={terms}", "signature": f"s=:{signature}:"})
     wsdl = "GET /isag/services/AmountCharging?wsdl"
     expect("the ISAG's WSDL", (f"{listener.url}/isag" in listener.request_ok(wsdl), demo.public.request(wsdl).status), (True, 404))
-    key, now = bytes.fromhex(tomllib.loads((demo.data / "00-1.toml").read_text())["upp"]["door_key"]), time.time_ns() // 10**6
+    key, now = bytes.fromhex(tomllib.loads((demo.data / "00-1.toml").read_text())["upp"]["inbound_key"]), time.time_ns() // 10**6
     payer = {"msisdn": sale.other[0], "account_kind": "virtual", "payment_password": PASSWORD}
     body = json.dumps(payer | {"order_number": "U1", "amount_fen": 100, "title": "tea"})
     signature = hmac.digest(key, f"{now}\nPOST\n/v1/upp/payments\n{body}".encode(), "sha256").hex()
@@ -198,9 +198,9 @@ def test_channel_certificate_counts_as_its_token_until_revoked(sale):
         return demo.listener("public", certificate="wap.pem")
 
     demo.request_as("wei", "PUT /v1/channels/wap", {"days": 1}, "an")
-    listeners = listener("person"), listener("channel")
+    listeners = listener("user"), listener("channel")
     expect("a user certificate with the channel's name, and the channel certificate", [listener.request("POST /v1/accounts", None, opening).status for listener in listeners], [401, 201])
-    demo.request_as("wei", "POST /v1/tokens/wap/end")
+    demo.request_as("wei", "POST /v1/tokens/wap/revoke")
     expect("after revocation", listeners[1].request("POST /v1/accounts", None, opening).status, 401)
 
 
@@ -216,7 +216,7 @@ class Staff:
 
     def refund(self):
         order = self.demo.buy(self.buyer, self.product)
-        return order, self.demo.request_as("mei", f"POST /v1/orders/{order}/refunds", {"amount": "60.00", "reason": "重复扣款"})["act_id"]
+        return order, self.demo.request_as("mei", f"POST /v1/orders/{order}/refunds", {"amount": "60.00", "reason": "重复扣款"})["approval_id"]
 
     def refunded(self, order):
         return self.demo.public.request_ok(f"GET /v1/orders/{order}", self.buyer[2])["refunded"]
@@ -235,61 +235,61 @@ def staff(demo, oidc, screenshots):
 
 def test_refund_needs_a_second_user_and_is_paid_once(staff):
     demo, (order, approval) = staff.demo, staff.refund()
-    decision, via_oidc = f"POST /v1/acts/{approval}/decision", PageClient(demo.operator)
+    decision, via_oidc = f"POST /v1/approvals/{approval}/decision", PageClient(demo.operator)
     staff.oidc.sign_in(via_oidc, "mei@example.com")
     for pages in (staff.pages_of("mei"), via_oidc):
-        response = pages.go(f"/operator/waiting/{approval}", decision="approve")
+        response = pages.go(f"/operator/approvals/{approval}", decision="approve")
         expect("approval by the maker", (response.status, 'role="alert" data-code="decided_by_maker"' in response.body), (422, True))
     token = demo.request_as("mei", "PUT /v1/tokens/mine", {"roles": ["service_1"], "days": 1})["secret"]
     expect("approval with the maker's token", code_of(demo.operator.request(decision, token, APPROVE)), (422, "decided_by_maker"))
-    postings = demo.request_as("chen", f"GET /v1/acts/{approval}")["postings"]
+    postings = demo.request_as("chen", f"GET /v1/approvals/{approval}")["postings"]
     expect("postings", sorted(posting["amount"] for posting in postings), ["-60.00", "60.00"])
-    assign_role = lambda role: demo.request_as("an", "PUT /v1/people/chen", {"roles": [role], "company_account": "chen@example.com"}, "bao")
+    assign_role = lambda role: demo.request_as("an", "PUT /v1/users/chen", {"roles": [role], "company_account": "chen@example.com"}, "bao")
     assign_role("reviewer")
     expect("approval after the checker lost the role", code_of(demo.operator.request(decision, demo.session("chen"), APPROVE)), (403, "not_permitted"))
     assign_role("service_2")
     expect("refunded so far", staff.refunded(order), "0.00")
     with ThreadPoolExecutor(100) as threads:
         approve = lambda turn: code_of(demo.listener("operator", node=turn % 3).request(decision, demo.session("chen"), APPROVE))
-        expect("100 approvals", collections.Counter(threads.map(approve, range(100))), {(200, None): 1, (422, "act_decided"): 99})
+        expect("100 approvals", collections.Counter(threads.map(approve, range(100))), {(200, None): 1, (422, "approval_decided"): 99})
     expect("refunded", staff.refunded(order), "60.00")
     lines = map(json.loads, demo.request_as("shen", f"GET /v1/audit?msisdn={staff.buyer[0]}")["lines"])
-    found = [(line["outcome"], line["who"], line["second"]) for line in lines if line["act"] == "order.refund"]
-    expect("audit records", found, [("asked", "mei", None), ("done", "mei", "chen")])
+    found = [(line["outcome"], line["who"], line["checker"]) for line in lines if line["action"] == "order.refund"]
+    expect("audit records", found, [("requested", "mei", None), ("done", "mei", "chen")])
     approvals = demo.request_as("mei", f"GET /v1/orders/{order}")["approvals"]
-    expect("maker and checker in the order", [(one["who"], one["second"]) for one in approvals], [("mei", "chen")])
+    expect("maker and checker in the order", [(one["maker"], one["checker"]) for one in approvals], [("mei", "chen")])
     smsc = ListenerClient(tomllib.loads((demo.data / "44-1.toml").read_text())["outbox"]["sms_url"], "", None)
     until("an SMS names maker and checker", TIMEOUT, lambda: f"{order}的退款已由客服mei受理，并经chen复核" in str(smsc.request_ok(f"GET /simulator/sms/{staff.buyer[0]}")))
-    stricter = {"version": 1, "finance_from": "900.00", "asked_lapses": 3_600_000}
-    demo.request_as("wei", "PUT /v1/act-policy", stricter, "cai")
-    expect("the policy", demo.request_as("cai", "GET /v1/act-policy"), stricter)
+    stricter = {"version": 1, "finance_from": "900.00", "approval_ttl_ms": 3_600_000}
+    demo.request_as("wei", "PUT /v1/approval-policy", stricter, "cai")
+    expect("the policy", demo.request_as("cai", "GET /v1/approval-policy"), stricter)
 
 
 def test_roles_see_their_own_pages_and_changes_await_approval(staff):
     demo, order = staff.demo, staff.demo.buy(staff.buyer, staff.product)
     seller, reviewer = staff.pages_of("zhu"), staff.pages_of("hua")
-    paths = ["/desk", "/desk/applications", "/sp", f"/sp/orders/{order}", "/sp/keys"]
+    paths = ["/review", "/review/applications", "/sp", f"/sp/orders/{order}", "/sp/keys"]
     expect("the reviewer's pages", [reviewer.go(path).status for path in paths], [200, 200, 404, 404, 404])
     expect("the SP's pages", [seller.go(path).status for path in paths], [404, 404, 200, 200, 200])
     key = "26b40b8f93fff3d897112f7ebc582b232dbd72517d082fe83cfb30ddce43d1bb"
     expect("a new key", "awaits_approval" in seller.go("/sp/keys", key_id="a", algorithm="ed25519", public_key=key).body, True)
-    demo.request_as("hua", "POST /v1/sps", {"name": "another", "notice_url": "http://127.0.0.1:1/"}, "lin")
+    demo.request_as("hua", "POST /v1/sps", {"name": "another", "webhook_url": "http://127.0.0.1:1/"}, "lin")
     other = demo.request_as("hua", "GET /v1/sps")["sps"][-1]["sp_id"]
     expect("another SP's keys", demo.operator.request(f"GET /v1/sps/{other}/keys", demo.session("zhu")).status, 404)
     funds = {"amount": "1.00", "direction": "in", "by": "jin"}
     expect("a request in another user's name", code_of(demo.operator.request(f"POST /v1/sps/{other}/prize-pool", demo.session("cai"), funds))[1], "unknown_field")
     change = ("POST /v1/cluster/members", demo.session("wei"), {"change": "change_voters", "voters": [1, 2, 3]}, {"idempotency-key": "v"})
-    approval = demo.operator.request_ok(*change)["act_id"]
+    approval = demo.operator.request_ok(*change)["approval_id"]
     expect("a membership change, repeated before approval", demo.operator.request(*change).status, 202)
-    demo.request_as("yun", f"POST /v1/acts/{approval}/decision", APPROVE)
+    demo.request_as("yun", f"POST /v1/approvals/{approval}/decision", APPROVE)
     expect("after its approval", [demo.listener("operator", node=node).request(*change).status for node in range(3)], [200] * 3)
 
 
 @pytest.mark.parametrize(("width", "language"), [(240, "zh-CN"), pytest.param(1440, "en", marks=pytest.mark.full)])
 def test_user_enrols_by_qr_code_signs_in_and_approves(request, staff, width, language):
     demo, name, password, (order, approval) = staff.demo, f"new-{width}", "correct horse battery", staff.refund()
-    added = demo.request_as("an", f"POST /v1/people/{name}", {"roles": ["service_2"]}, "bao")
-    makers, approvers = (demo.request_as(officer, f"GET /v1/acts/{added['act_id']}")["approver_code"] for officer in ("an", "bao"))
+    added = demo.request_as("an", f"POST /v1/users/{name}", {"roles": ["service_2"]}, "bao")
+    makers, approvers = (demo.request_as(officer, f"GET /v1/approvals/{added['approval_id']}")["approver_code"] for officer in ("an", "bao"))
     link, maker = added["secret"], PageClient(demo.operator)
     maker.go(link)
     alone = maker.go("/operator/enrol", name=name, password=password, password_again=password, code=one_time_code(maker.hidden["totp"], 1))
@@ -315,7 +315,7 @@ def test_user_enrols_by_qr_code_signs_in_and_approves(request, staff, width, lan
     browser.screenshot("approved")
     expect("refunded", staff.refunded(order), "60.00")
     copied = {"cookie": "; ".join(f"{cookie['name']}={cookie['value']}" for cookie in browser.driver.get_cookies())}
-    at_nodes = lambda: [demo.listener("operator", node=node).request("GET /operator/waiting", headers=copied).status for node in range(3)]
+    at_nodes = lambda: [demo.listener("operator", node=node).request("GET /operator/approvals", headers=copied).status for node in range(3)]
     expect("the copied cookie", at_nodes(), [200] * 3)
     browser.press("header button")
     expect("after signing out", at_nodes(), [401] * 3)
@@ -337,10 +337,10 @@ def test_oidc_sign_in_refuses_unknown_accounts_and_forged_tokens(staff):
 def test_every_operation_follows_the_permission_table_for_every_caller(sale):
     """Changes are sent with a body that is not JSON, so a permitted request is recognizable and still has no effect."""
     demo = sale.demo
-    permissions = {entry["permission"]: entry for entry in json.loads(cli(demo.binary, "acts --json")[1])}
+    permissions = {entry["permission"]: entry for entry in json.loads(cli(demo.binary, "permissions --json")[1])}
     paths = demo.public.request_ok("GET /openapi.json")["paths"]
     operations = [(method.upper(), path, operation) for path, item in paths.items() for method, operation in item.items()]
-    homes = {user["roles"][0]: (name, province) for province in ("00", "44") for name, user in demo.ready["people"][province].items()}
+    homes = {user["roles"][0]: (name, province) for province in ("00", "44") for name, user in demo.ready["users"][province].items()}
     # Each caller: its kinds in the permission table, its credential, the listener for that credential, and its province.
     callers = [({role}, demo.session(*home), "operator", home[1]) for role, home in homes.items()]
     callers += [({"auditor", "token"}, demo.tokens["nightly"], "operator", "44"), (set(), None, None, "44")]
@@ -348,12 +348,12 @@ def test_every_operation_follows_the_permission_table_for_every_caller(sale):
     callers += [({"channel"}, demo.tokens["app"], "public", "44"), ({"channel", "agent"}, demo.tokens["counter"], "public", "44")]
 
     def expected_results(kinds, is_authenticated, rules):
-        if any("nobody" in rule["others"] for rule in rules):
+        if any("anonymous" in rule["others"] for rule in rules):
             return {"admitted"} if is_authenticated or not kinds else {"admitted", 401}
         if not is_authenticated:
             return {401}
         # A decision by a token passes the HTTP layer, and the state machine refuses it.
-        rules = [rule for rule in rules if "token" not in kinds or not rule["needs_user"] or rule["permission"] == "act.decide"]
+        rules = [rule for rule in rules if "token" not in kinds or not rule["needs_user"] or rule["permission"] == "approval.decide"]
         return {"admitted"} if any(kinds & {*rule["initiators"], *rule["others"]} for rule in rules) else {403}
 
     def cells(caller):
@@ -364,13 +364,13 @@ def test_every_operation_follows_the_permission_table_for_every_caller(sale):
         for method, path, operation in operations:
             row = ID_PREFIXES.get((path + "/").split("/")[2], "x") + f"20260101120000000-{province}-00001"
             line = f"{method} " + re.sub(r"\{\w+\}", row, path.replace("{msisdn}", sale.owner[0]))
-            line += f"?msisdn={sale.owner[0]}" if path == "/v1/texts" else ""
+            line += f"?msisdn={sale.owner[0]}" if path == "/v1/sms" else ""
             for name, listener in listeners.items():
                 status, code = code_of(listener.request(line, token, None if method == "GET" else "?"))
                 # The start page redirects a browser to the sign-in page.
                 got = "no route" if code == "unknown_route" else {401: 401, 303: 401, 403: 403, 500: 500}.get(status, "admitted")
-                rules = [permissions[permission] for permission in operation["x-mpss-act"]]
-                is_right = got in (expected_results(kinds, name == own_listener, rules) if name in operation["x-mpss-door"] else {"no route"})
+                rules = [permissions[permission] for permission in operation["x-mpss-permission"]]
+                is_right = got in (expected_results(kinds, name == own_listener, rules) if name in operation["x-mpss-listener"] else {"no route"})
                 yield None if is_right else f"{kinds} {line} at {name}: {status} {code}"
 
     with ThreadPoolExecutor(len(callers)) as threads:
@@ -386,10 +386,10 @@ def test_tokens_are_restricted_revoked_and_rate_limited(sale):
     expect("from another network", at_nodes(make("10.44.9.0/24")), [401] * 3)
     token = make("127.0.0.0/8")
     expect("from the allowed network", at_nodes(token), [200] * 3)
-    demo.request_as("wei", "POST /v1/tokens/books/end")
+    demo.request_as("wei", "POST /v1/tokens/books/revoke")
     expect("after revocation", at_nodes(token), [401] * 3)
     session = demo.session("jin")
-    demo.request_as("wei", "POST /v1/people/jin/suspend")
+    demo.request_as("wei", "POST /v1/users/jin/suspend")
     expect("a suspended user", at_nodes(session), [401] * 3)
     with ThreadPoolExecutor(20) as threads:
         headers = {"content-type": "application/json", "idempotency-key": "k"}
@@ -409,7 +409,7 @@ def test_clearing_command_finds_the_provinces_in_agreement(demo):
 # --- The audit log ------------------------------------------------------------------------------------------
 
 
-RECORD_KINDS = {("subscriber.look", "looked"), ("policy.set", "refused"), ("person.sign_in", "refused"), ("person.role", "done")}
+RECORD_KINDS = {("subscriber.read", "read"), ("policy.set", "refused"), ("user.sign_in", "refused"), ("user.role", "done")}
 
 
 def root_of(lines):
@@ -447,7 +447,7 @@ class Audit:
             expect("mpss audit export", self.mpss(f"audit export {self.directory}")[::2], (0, ""))
             # An export ends at the newest checkpoint, which may be older than the newest records.
             self.lines = (self.directory / "lines.jsonl").read_bytes().splitlines()
-            kinds = {(record["act"], record["outcome"]) for record in map(json.loads, self.lines)}
+            kinds = {(record["action"], record["outcome"]) for record in map(json.loads, self.lines)}
             return RECORD_KINDS <= kinds and len(self.lines) > 50 and self.verify()[0] == 0
 
         until(f"a checkpoint that all witnesses have cosigned covers {RECORD_KINDS}", TIMEOUT, cosigned)
@@ -460,7 +460,7 @@ def audit(demo, sale):
         demo.request_as("mei", f"GET /v1/subscribers/{sale.owner[0]}")
     demo.operator.request("PUT /v1/policy", demo.session("mei"), demo.request_as("cai", "GET /v1/policy"))
     demo.operator.request("POST /v1/staff-sessions", None, {"name": "lin", "password": "wrong", "code": "000000"})
-    demo.request_as("an", "PUT /v1/people/chen", {"roles": ["service_2"], "company_account": "chen@example.com"}, "bao")
+    demo.request_as("an", "PUT /v1/users/chen", {"roles": ["service_2"], "company_account": "chen@example.com"}, "bao")
     audit = Audit(demo)
     audit.export()
     return audit
@@ -471,7 +471,7 @@ def test_audit_export_is_canonical_masked_and_complete(audit):
     canonical = [json.dumps(line, sort_keys=True, separators=(",", ":"), ensure_ascii=False).encode() for line in read]
     expect("canonical lines", canonical == audit.lines, True)
     expect("records with an unmasked phone number", [line for line in audit.lines if b'"1892200' in line], [])
-    seen = {(line["act"], line["outcome"]) for line in read}
+    seen = {(line["action"], line["outcome"]) for line in read}
     expect("missing kinds of record", RECORD_KINDS - seen, set())
     code, output, _ = audit.mpss(f"audit export part --from {read[40]['at']} --to {read[50]['at']}")
     expect(f"a partial export: {output}", (code, "(n 1 to" in output), (0, False))
@@ -491,13 +491,13 @@ def test_witness_refuses_a_diverging_audit_log(audit):
         return witness.request("POST /peer/v1/audit-checkpoints", None, {"checkpoint": note, "after": after, "leaves": leaves})
 
     other = [b"{}"] + audit.lines[1:]
-    expect("one line changed", code_of(submit(other, len(other))), (422, "another_history"))
+    expect("one line changed", code_of(submit(other, len(other))), (422, "audit_log_diverged"))
     longer = other + [b"{}"] * 200
     # The real log grows meanwhile, so the witness's current size is queried first.
     until("a longer diverging log is refused", TIMEOUT, lambda: submit(longer, submit(longer, len(longer)).body["size"]).status == 422)
     demo.request_as("an", "POST /v1/witnessed/44/restart", None, "bao", "11")
     metrics = demo.listener("metrics", "00").request_ok("GET /metrics").splitlines()
-    assert any(line.startswith("mpss_audit_histories_refused_total{") for line in metrics)
+    assert any(line.startswith("mpss_audit_logs_diverged_total{") for line in metrics)
 
 
 def test_audit_export_verifies_with_the_nodes_stopped(audit):

@@ -83,7 +83,7 @@ class Subscriber:
 
     def sp_record(self, order):
         status, record = self.province.request_once(self.province.sp, "GET", f"/simulator/sps/{SP}/orders/{order}")
-        return record if status == 200 and record else {"delivered": 0, "deliver_notices": 0}
+        return record if status == 200 and record else {"delivered": 0, "deliver_webhooks": 0}
 
     def order(self, order):
         return self.province.request_ok("GET", f"/v1/orders/{order}")
@@ -146,7 +146,7 @@ def expect_reversal(original, reversal, within=AFTER_TIMEOUT):
 def purchase_is_debited_once(buyer):
     """(a) A real-time purchase."""
     order = buyer.order_of(buyer.buy())
-    buyer.wait_for_order(order, "delivered", [("take", "approved")])
+    buyer.wait_for_order(order, "delivered", [("debit", "approved")])
     expect("messages", buyer.kinds(), ["0200", "0210"])
     request = buyer.messages("0200")[0].fields
     expected = {"2": buyer.card, "3": "000000", "4": f"{PRICE:012}", "18": CATEGORY, "25": "08", "32": ACQUIRER}
@@ -170,7 +170,7 @@ def slow_approval_is_delivered(buyer):
     expect("the order before the bank responds", response[1]["status"], "paying")
     buyer.wait_for("0200")
     buyer.bank.release(buyer.card)
-    buyer.wait_for_order(order, "delivered", [("take", "approved")])
+    buyer.wait_for_order(order, "delivered", [("debit", "approved")])
     expect("messages", buyer.kinds(), ["0200", "0210"])
     buyer.expect_card(PRICE)
     return PRICE
@@ -183,7 +183,7 @@ def unanswered_purchase_is_reversed(buyer):
     request = buyer.wait_for("0200")
     buyer.expect_card(PRICE)
     expect_reversal(request, buyer.wait_for("0420"))
-    buyer.wait_for_order(order, "reversed", [("take", "superseded"), ("undo", "approved")])
+    buyer.wait_for_order(order, "reversed", [("debit", "superseded"), ("undo", "approved")])
     return expect_reversed(buyer, order, ["0200", "0420", "0430"])
 
 
@@ -192,7 +192,7 @@ def lost_purchase_is_reversed(buyer):
     buyer.bank.inject(buyer.card, "0200", LOST)
     order = buyer.order_of(buyer.buy())
     expect_reversal(buyer.wait_for("0200"), buyer.wait_for("0420"))
-    buyer.wait_for_order(order, "reversed", [("take", "superseded"), ("undo", "approved")])
+    buyer.wait_for_order(order, "reversed", [("debit", "superseded"), ("undo", "approved")])
     expect("the bank's response code", buyer.wait_for("0430").fields["39"], "25")
     return expect_reversed(buyer, order, ["0200", "0420", "0430"])
 
@@ -202,7 +202,7 @@ def approval_of_another_amount_is_reversed(buyer):
     buyer.bank.inject(buyer.card, "0200", OTHER_AMOUNT)
     order = buyer.order_of(buyer.buy())
     expect_reversal(buyer.wait_for("0200"), buyer.wait_for("0420"), BEFORE_TIMEOUT)
-    buyer.wait_for_order(order, "reversed", [("take", "superseded"), ("undo", "approved")])
+    buyer.wait_for_order(order, "reversed", [("debit", "superseded"), ("undo", "approved")])
     return expect_reversed(buyer, order, ["0200", "0210", "0420", "0430"])
 
 
@@ -211,7 +211,7 @@ def approval_after_reversal_is_ignored(buyer):
     buyer.bank.inject(buyer.card, "0200", LATE)
     order = buyer.order_of(buyer.buy())
     expect_reversal(buyer.wait_for("0200"), buyer.wait_for("0420"))
-    buyer.wait_for_order(order, "reversed", [("take", "superseded"), ("undo", "approved")])
+    buyer.wait_for_order(order, "reversed", [("debit", "superseded"), ("undo", "approved")])
     buyer.wait_for("0210", 2)
     expect("the late responses", [one.fields["39"] for one in buyer.messages("0210")], ["00", "00"])
     kinds = ["0200", "0420", "0210", "0430", "0210"]
@@ -226,7 +226,7 @@ def cancellation_while_waiting_is_reversed(buyer):
     buyer.province.request_ok("POST", f"/v1/orders/{order}/reversal", {"reason": "cancelled by the test"})
     buyer.wait_for("0430")
     expect_reversal(buyer.wait_for("0200"), buyer.wait_for("0420"), BEFORE_TIMEOUT)
-    buyer.wait_for_order(order, "reversed", [("take", "superseded"), ("undo", "approved")])
+    buyer.wait_for_order(order, "reversed", [("debit", "superseded"), ("undo", "approved")])
     buyer.bank.release(buyer.card)
     buyer.wait_for("0210")
     return expect_reversed(buyer, order, ["0200", "0420", "0430", "0210"])
@@ -238,10 +238,10 @@ def duplicate_responses_debit_once(buyer):
     buyer.bank.inject(buyer.card, "0420", TWICE)
     order = buyer.order_of(buyer.buy())
     buyer.wait_for("0430", 2)
-    buyer.wait_for_order(order, "reversed", [("take", "superseded"), ("undo", "approved")])
+    buyer.wait_for_order(order, "reversed", [("debit", "superseded"), ("undo", "approved")])
     connection = buyer.messages("0430")[1].connection
     again = buyer.order_of(buyer.buy())
-    buyer.wait_for_order(again, "delivered", [("take", "approved")])
+    buyer.wait_for_order(again, "delivered", [("debit", "approved")])
     expect("the connection of the next purchase", buyer.messages("0200")[1].connection, connection)
     expect("messages", buyer.kinds(), ["0200", "0420", "0430", "0430", "0200", "0210", "0210"])
     buyer.expect_card(PRICE)
@@ -256,7 +256,7 @@ def late_reversal_response_ends_retries(buyer):
     order = buyer.order_of(buyer.buy())
     expect_reversal(buyer.wait_for("0200"), buyer.wait_for("0420"))
     buyer.wait_for("0430")
-    buyer.wait_for_order(order, "reversed", [("take", "superseded"), ("undo", "approved")])
+    buyer.wait_for_order(order, "reversed", [("debit", "superseded"), ("undo", "approved")])
     return expect_reversed(buyer, order, ["0200", "0420", "0430"])
 
 
@@ -279,7 +279,7 @@ def repeated_reversal(buyer, fault):
     until("the order is reversed before the bank confirms", TIMEOUT, lambda: buyer.order(order)["status"] == "reversed")
     second = buyer.wait_for("0421")
     expect_same_fields(first, second)
-    buyer.wait_for_order(order, "reversed", [("take", "superseded"), ("undo", "approved")])
+    buyer.wait_for_order(order, "reversed", [("debit", "superseded"), ("undo", "approved")])
     return expect_reversed(buyer, order, ["0200", "0420", "0421", "0430"])
 
 
@@ -289,7 +289,7 @@ def expect_reversed(buyer, order, kinds):
     expect("messages", buyer.kinds(), kinds)
     buyer.expect_card(0)
     expect("the order", buyer.order(order)["status"], "reversed")
-    expect("delivery webhooks to the SP", buyer.sp_record(order)["deliver_notices"], 0)
+    expect("delivery webhooks to the SP", buyer.sp_record(order)["deliver_webhooks"], 0)
     expect("the statement", buyer.statement(), [])
     return 0
 
@@ -345,9 +345,9 @@ def void_after_day_cut_becomes_refund(buyer):
     bank, province = buyer.bank, buyer.province
     today, yesterday = [buyer.order_of(buyer.buy()) for _ in range(2)]
     for order in (today, yesterday):
-        buyer.wait_for_order(order, "delivered", [("take", "approved")])
+        buyer.wait_for_order(order, "delivered", [("debit", "approved")])
     province.request_ok("POST", f"/v1/orders/{today}/reversal", {"reason": "cancelled by the test"})
-    buyer.wait_for_order(today, "reversed", [("take", "approved"), ("void", "approved")])
+    buyer.wait_for_order(today, "reversed", [("debit", "approved"), ("void", "approved")])
     buyer.expect_card(PRICE)
 
     expect_network_responses(bank, bank.broadcast("201"))
@@ -356,12 +356,12 @@ def void_after_day_cut_becomes_refund(buyer):
     expect_network_responses(bank, bank.broadcast("301"))
 
     new = buyer.order_of(buyer.buy())
-    buyer.wait_for_order(new, "delivered", [("take", "approved")])
+    buyer.wait_for_order(new, "delivered", [("debit", "approved")])
     expect("the settlement date", buyer.messages("0210")[-1].fields["15"], f"{FIRST_DAY + 1}")
     buyer.expect_card(2 * PRICE)
     # A payment of the previous day cannot be voided, so it is refunded.
     province.request_ok("POST", f"/v1/orders/{yesterday}/reversal", {"reason": "cancelled by the test"})
-    buyer.wait_for_order(yesterday, "reversed", [("take", "approved"), ("void", "declined"), ("refund", "approved")])
+    buyer.wait_for_order(yesterday, "reversed", [("debit", "approved"), ("void", "declined"), ("refund", "approved")])
     expect("the void of yesterday's payment", buyer.messages("0210")[-1].fields["39"], "12")
     refund = buyer.messages("0220")[0].fields
     expect("the refund", (refund["3"], int(refund["4"])), ("200000", PRICE))
@@ -389,7 +389,7 @@ def broken_connection_is_reversed_on_the_next(buyer):
     order = buyer.order_of(buyer.buy())
     request, reversal = buyer.wait_for("0200"), buyer.wait_for("0420")
     expect_reversal(request, reversal, BEFORE_TIMEOUT)
-    buyer.wait_for_order(order, "reversed", [("take", "superseded"), ("undo", "approved")])
+    buyer.wait_for_order(order, "reversed", [("debit", "superseded"), ("undo", "approved")])
     signed_on = [one.connection for one in buyer.bank.network_messages("001") if one.kind == "0820"]
     expect("connections that signed on", (len(signed_on), signed_on[-1]), (4, reversal.connection))
     return expect_reversed(buyer, order, ["0200", "0420", "0430"])
@@ -418,8 +418,8 @@ LAST = (broken_connection_is_reversed_on_the_next, "real_time")
 
 def create_products(province):
     """Creates an SP and two published products, of which the SP refuses to deliver one."""
-    url = f"http://{province.sp}/sps/{SP}/notices"
-    sp = province.request_ok("POST", "/v1/sps", {"name": SP, "notice_url": url})["sp_id"]
+    url = f"http://{province.sp}/sps/{SP}/webhooks"
+    sp = province.request_ok("POST", "/v1/sps", {"name": SP, "webhook_url": url})["sp_id"]
     products = {}
     for title in ("usual", "refused"):
         body = {"sp_id": sp, "title": title, "application": "card_sale", "scope": "local", "price": yuan(PRICE)}
@@ -541,8 +541,8 @@ def province(mpss, workdir, bank, wire_format):
         "rails.bank_merchant_category": CATEGORY,
         "rails.bank_length": wire_format[0],
         "rails.bank_coding": wire_format[1],
-        "rails.bank_door_key": BANK_KEY.hex(),
-        "rails.bank_line_test_ms": ECHO_INTERVAL_MS,
+        "rails.bank_inbound_key": BANK_KEY.hex(),
+        "rails.bank_echo_interval_ms": ECHO_INTERVAL_MS,
     }
     with Cluster(mpss, workdir, settings) as province:
         until("three connections are signed on", TIMEOUT, lambda: bank.signed_on_count() == 3)

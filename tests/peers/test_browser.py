@@ -36,7 +36,7 @@ class Site:
         self.sp = nation.request_ok(
             "POST",
             "/v1/sps",
-            {"name": "珠江彩票", "notice_url": f"{nation.urls['simulators']['sp']}/sps/browser/notices"},
+            {"name": "珠江彩票", "webhook_url": f"{nation.urls['simulators']['sp']}/sps/browser/webhooks"},
         )["sp_id"]
         self.lottery = self.product("双色球 <b>", "lottery", "local")
         self.roaming = self.product("羊城一日游", "ticketing", "roaming")
@@ -68,14 +68,14 @@ class Site:
         browser.wait_for_text(msisdn)
 
     def buy(self, browser, product, **fields):
-        browser.open(f"{self.portal}/goods/{product}")
-        form = f"form[action='/goods/{product}/buy']"
+        browser.open(f"{self.portal}/products/{product}")
+        form = f"form[action='/products/{product}/buy']"
         browser.fill(form, payment_password=PASSWORD, **fields)
         browser.press(f"{form} button")
 
     def sms_texts(self, msisdn):
         with urllib.request.urlopen(f"{self.sms}/simulator/sms/{msisdn}", timeout=TIMEOUT) as response:
-            return [text["text"] for text in json.load(response)["texts"]]
+            return [text["text"] for text in json.load(response)["sms"]]
 
     def wait_for_status(self, browser, order, status):
         def has_status():
@@ -127,7 +127,7 @@ def test_subscriber_buys_freezes_and_unfreezes(site, width, height, language):
         browser.wait_for_text("双色球")
         browser.screenshot("handset")
         browser.origins.discard(site.sms)
-        browser.open(f"{site.portal}/texts")
+        browser.open(f"{site.portal}/sms")
         browser.screenshot("sms")
         browser.open(f"{site.portal}/accounts/{account}")
         browser.wait_for_text("-¥2.00")
@@ -143,7 +143,7 @@ def test_subscriber_buys_freezes_and_unfreezes(site, width, height, language):
         browser.fill(freeze, payment_password=PASSWORD)
         browser.press(f"{freeze} button")
         browser.open(f"{site.portal}/accounts")
-        browser.one(f"form[action='/accounts/{account}/thaw']")
+        browser.one(f"form[action='/accounts/{account}/unfreeze']")
         browser.screenshot("frozen")
         site.buy(browser, site.lottery)
         browser.expect_refusal("account_frozen")
@@ -151,7 +151,7 @@ def test_subscriber_buys_freezes_and_unfreezes(site, width, height, language):
         balance = site.nation.request_ok("GET", f"/v1/accounts/{account}")["balance"]
         expect("the balance after the refusal", balance, "98.00")
         browser.open(f"{site.portal}/accounts")
-        unfreeze = f"form[action='/accounts/{account}/thaw']"
+        unfreeze = f"form[action='/accounts/{account}/unfreeze']"
         browser.expand(unfreeze)
         browser.fill(unfreeze, payment_password=PASSWORD)
         browser.press(f"{unfreeze} button")
@@ -191,12 +191,12 @@ def test_new_subscriber_receives_money_pays_a_bill_and_shows_a_code(site, width,
         site.sign_in(browser, msisdn)
         browser.open(f"{site.portal}/")
         browser.wait_for_text("¥60.00")
-        browser.open(f"{site.portal}/goods/{site.bills}")
+        browser.open(f"{site.portal}/products/{site.bills}")
         browser.fill("form[method=get]", bill=f"E-{width}")
         browser.press("form[method=get] button")
         browser.screenshot("bill")
         due = browser.one("input[name=bill_amount]").get_attribute("value")
-        form = f"form[action='/goods/{site.bills}/buy']"
+        form = f"form[action='/products/{site.bills}/buy']"
         browser.fill(form, payment_password=PASSWORD)
         browser.press(f"{form} button")
         site.wait_for_status(browser, browser.driver.current_url.split("/orders/")[-1], "delivered")
@@ -219,22 +219,22 @@ def test_product_is_uploaded_approved_bought_refunded_and_suspended(site, width,
         seller = site.browser(stack, width, height, language)
         site.sign_in_staff(seller, "zhu")
         seller.open(f"{site.staff}/sp/upload")
-        seller.fill("form[action='/sp/goods']", title=title, price="3.00")
-        seller.choose("form[action='/sp/goods'] [name=application]", "ticketing")
-        seller.press("form[action='/sp/goods'] button")
+        seller.fill("form[action='/sp/products']", title=title, price="3.00")
+        seller.choose("form[action='/sp/products'] [name=application]", "ticketing")
+        seller.press("form[action='/sp/products'] button")
         seller.open(f"{site.staff}/sp")
         seller.wait_for_text(title)
         seller.screenshot("sp-products")
         reviewer = site.browser(stack, width, height, language)
         site.sign_in_staff(reviewer, "lin")
-        reviewer.open(f"{site.staff}/desk")
+        reviewer.open(f"{site.staff}/review")
         reviewer.screenshot("review")
         product = site.product_in_review(title)
-        reviewer.press(f"form[action='/desk/goods/{product}/review'] button[value=approve]")
-        reviewer.open(f"{site.staff}/desk?list=approved&q={width}")
-        reviewer.press(f"form[action='/desk/goods/{product}/publish'] button")
-        reviewer.open(f"{site.staff}/desk?list=published")
-        reviewer.one(f"form[action='/desk/goods/{product}/withdraw']")
+        reviewer.press(f"form[action='/review/products/{product}/review'] button[value=approve]")
+        reviewer.open(f"{site.staff}/review?list=approved&q={width}")
+        reviewer.press(f"form[action='/review/products/{product}/publish'] button")
+        reviewer.open(f"{site.staff}/review?list=published")
+        reviewer.one(f"form[action='/review/products/{product}/withdraw']")
         buyer = site.browser(stack, width, height, language)
         site.sign_in(buyer, msisdn)
         site.buy(buyer, product)
@@ -251,7 +251,7 @@ def test_product_is_uploaded_approved_bought_refunded_and_suspended(site, width,
         seller.fill(refund, amount="1.00", reason="half a day")
         seller.press(f"{refund} button")
         # A ticket cannot be refunded in part.
-        seller.expect_refusal("whole_pieces_only")
+        seller.expect_refusal("whole_units_only")
         seller.fill(refund, amount="3.00", reason="it rained")
         seller.screenshot("sp-refund")
         seller.press(f"{refund} button")
@@ -260,21 +260,21 @@ def test_product_is_uploaded_approved_bought_refunded_and_suspended(site, width,
         seller.open(f"{site.staff}/sp/settlement")
         seller.screenshot("settlement")
         seller.open(f"{site.staff}/sp/keys")
-        seller.open(f"{site.staff}/desk")
-        if seller.find("form[action^='/desk']"):
+        seller.open(f"{site.staff}/review")
+        if seller.find("form[action^='/review']"):
             raise CheckFailed("the review console is shown to an SP")
-        reviewer.open(f"{site.staff}/desk/applications")
-        reviewer.open(f"{site.staff}/desk/sps")
+        reviewer.open(f"{site.staff}/review/applications")
+        reviewer.open(f"{site.staff}/review/sps")
         reviewer.screenshot("sps")
         sp = site.nation.request_ok("GET", f"/v1/products/{product}")["sp_id"]
-        suspend = f"form[action='/desk/sps/{sp}/suspend']"
+        suspend = f"form[action='/review/sps/{sp}/suspend']"
         reviewer.expand(suspend)
         reviewer.press(f"{suspend} button")
         buyer.open(f"{site.portal}/")
         if title in buyer.text():
             raise CheckFailed("the products of a suspended SP are still shown")
-        reviewer.open(f"{site.staff}/desk/sps")
-        reviewer.press(f"form[action='/desk/sps/{sp}/resume'] button")
+        reviewer.open(f"{site.staff}/review/sps")
+        reviewer.press(f"form[action='/review/sps/{sp}/resume'] button")
         reviewer.expect_refusal("awaits_approval")
         for browser, origin in ((seller, site.staff), (reviewer, site.staff), (buyer, site.portal)):
             expect("the requested origins", browser.origins, {origin})
@@ -292,7 +292,7 @@ def test_roaming_subscriber_buys_with_number_and_password(site):
         browser.wait_for_text("羊城一日游")
         browser.screenshot("visitor")
         browser.follow("羊城一日游")
-        form = f"form[action='/goods/{site.roaming}/buy']"
+        form = f"form[action='/products/{site.roaming}/buy']"
         browser.fill(form, payment_password=PASSWORD)
         browser.press(f"{form} button")
         until(
@@ -312,7 +312,7 @@ def test_maker_writes_off_a_difference_and_checker_approves(site):
         maker, checker = site.browser(stack, 240, 320, "zh"), site.browser(stack, 1440, 900, "en")
         site.sign_in_staff(maker, "cai")
         site.sign_in_staff(checker, "jin")
-        checker.open(f"{site.staff}/operator/waiting")
+        checker.open(f"{site.staff}/operator/approvals")
         checker.press("button[value=approve]")
 
         day = site.nation.request_ok("GET", f"/v1/agreements/{party}")["valid_from"]
@@ -339,7 +339,7 @@ def test_maker_writes_off_a_difference_and_checker_approves(site):
         maker.screenshot("finance-difference")
         maker.press("form.sheet button")
         maker.wait_for_text("须由他人复核")
-        checker.open(f"{site.staff}/operator/waiting")
+        checker.open(f"{site.staff}/operator/approvals")
         checker.wait_for_text("¥5.66")
         checker.press("button[value=approve]")
         checker.wait_for_text("Nothing is awaiting approval")

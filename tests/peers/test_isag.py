@@ -79,7 +79,7 @@ class SoapWebhookEndpoint:
 
         self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
-        self.url = f"http://127.0.0.1:{self.server.server_address[1]}/isag/notices"
+        self.url = f"http://127.0.0.1:{self.server.server_address[1]}/isag/webhooks"
 
     def messages(self):
         with self.lock:
@@ -159,7 +159,7 @@ class Subscriber:
 
     def sms_texts(self):
         status, inbox = self.province.request_once(self.province.sms, "GET", f"/simulator/sms/{self.msisdn}")
-        return [text["text"] for text in inbox["texts"]] if status == 200 else []
+        return [text["text"] for text in inbox["sms"]] if status == 200 else []
 
     def code(self):
         """Returns the next unused confirmation code from the subscriber's SMS, or None."""
@@ -201,20 +201,20 @@ def endpoint():
 
 @pytest.fixture(scope="module")
 def settings():
-    return {"vault.key": "6b" * 32, "isag.text_requests_per_second": 0}
+    return {"vault.key": "6b" * 32, "isag.sms_requests_per_second": 0}
 
 
 @pytest.fixture(scope="module")
 def province(mpss, workdir, settings):
-    with Cluster(mpss, workdir, lambda _, number: settings | ({"isag.patience_ms": SHORT_TIMEOUT_MS} if number == 2 else {})) as province:
+    with Cluster(mpss, workdir, lambda _, number: settings | ({"isag.confirm_timeout_ms": SHORT_TIMEOUT_MS} if number == 2 else {})) as province:
         yield province
 
 
 @pytest.fixture(scope="module")
 def shop(province, settings, endpoint):
     """Admits two SPs, publishes a product, and restarts the nodes with the SPs' ISAG numbers."""
-    url = f"http://{province.sp}/sps/{SP}/notices"
-    sp_id, other = (province.request_ok("POST", "/v1/sps", {"name": name, "notice_url": url})["sp_id"] for name in (SP, "other"))
+    url = f"http://{province.sp}/sps/{SP}/webhooks"
+    sp_id, other = (province.request_ok("POST", "/v1/sps", {"name": name, "webhook_url": url})["sp_id"] for name in (SP, "other"))
     for sp, secret in ((sp_id, SECRET), (other, "other-secret")):
         key = {"key_id": "isag-1", "algorithm": "isag-md5", "secret": secret}
         province.request_ok("POST", f"/v1/sps/{sp}/keys", key)
@@ -226,8 +226,8 @@ def shop(province, settings, endpoint):
         province.request_ok("POST", f"/v1/products/{product}/review", review)
         province.request_ok("POST", f"/v1/products/{product}/publish", {})
         products[title] = product
-    settings |= {f"isag_sps.{NUMBER}.sp_id": sp_id, f"isag_sps.{NUMBER}.notice_url": endpoint.url}
-    settings |= {f"isag_sps.{OTHER_NUMBER}.sp_id": other, f"isag_sps.{OTHER_NUMBER}.notice_url": ""}
+    settings |= {f"isag_sps.{NUMBER}.sp_id": sp_id, f"isag_sps.{NUMBER}.webhook_url": endpoint.url}
+    settings |= {f"isag_sps.{OTHER_NUMBER}.sp_id": other, f"isag_sps.{OTHER_NUMBER}.webhook_url": ""}
     for number in MEMBERS:
         assert province.processes[number].terminate() == 0
         province.start(number)
@@ -533,7 +533,7 @@ def test_sp_simulator_delivers_repeated_webhook_once(shop):
         results = [(one.orderIdentifier, one.result) for one in response]
         expect("the response", results, [(webhook["orderIdentifier"], "accepted")])
     status, seen = shop.province.request_once(shop.province.sp, "GET", f"/simulator/sps/zeep/orders/{webhook['orderIdentifier']}")
-    expect("webhooks received and deliveries made", (status, seen["deliver_notices"], seen["delivered"]), (200, 2, 1))
+    expect("webhooks received and deliveries made", (status, seen["deliver_webhooks"], seen["delivered"]), (200, 2, 1))
 
 
 def test_ledger_owes_the_sp_what_it_earned(shop):
@@ -556,7 +556,7 @@ def test_secret_is_rotated_without_restart(shop):
     key = {"key_id": "isag-2", "algorithm": "isag-md5", "secret": "next-secret"}
     shop.province.request_ok("POST", f"/v1/sps/{shop.other}/keys", key)
     until("both secrets are valid", TIMEOUT, lambda: (fault_for("other-secret"), fault_for("next-secret")) == (authenticated, authenticated))
-    shop.province.request_ok("POST", f"/v1/sps/{shop.other}/keys/end", {"key_id": "isag-1"})
+    shop.province.request_ok("POST", f"/v1/sps/{shop.other}/keys/revoke", {"key_id": "isag-1"})
     until("the first secret is revoked", TIMEOUT, lambda: (fault_for("other-secret"), fault_for("next-secret")) == (unknown, authenticated))
 
 

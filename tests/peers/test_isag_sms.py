@@ -24,12 +24,12 @@ def cluster(mpss, workdir):
         def settings(cluster, number):
             return {
                 "smpp.receipt_overdue_ms": 12_000,
-                "isag_texts.url": f"http://127.0.0.1:{gateway.ports['sms']}/SendSms",
-                "isag_texts.sp_number": NUMBER,
-                "isag_texts.secret": SECRET,
-                "isag_texts.source": SOURCE,
-                "isag_texts.notify_url": f"http://{cluster.address(number)}/isag/services/SmsNotification",
-                "isag_texts.answer_deadline_ms": 1_500,
+                "isag_sms.url": f"http://127.0.0.1:{gateway.ports['sms']}/SendSms",
+                "isag_sms.sp_number": NUMBER,
+                "isag_sms.secret": SECRET,
+                "isag_sms.source": SOURCE,
+                "isag_sms.notify_url": f"http://{cluster.address(number)}/isag/services/SmsNotification",
+                "isag_sms.response_timeout_ms": 1_500,
             }
 
         with SmsCluster(mpss, workdir, gateway, settings) as cluster:
@@ -96,9 +96,9 @@ def test_isag_injected_every_fault_and_received_valid_requests(cluster, gateway_
 def test_every_sms_in_the_audit_arrives_exactly_once(cluster, subscribers, failing, gateway_state):
     listed = {}
     for one in subscribers:
-        for sms in cluster.audit(one.msisdn)["texts"]:
+        for sms in cluster.audit(one.msisdn)["sms"]:
             expected = "failed" if one.msisdn in failing else "delivered"
-            expect(f"SMS {sms['text_id']}", sms["status"], expected)
+            expect(f"SMS {sms['sms_id']}", sms["status"], expected)
             if expected == "failed":
                 expect("the reason", sms["reason"], failing[one.msisdn]["reason"])
                 continue

@@ -25,7 +25,7 @@ def test_documented_commands_set_up_and_change_a_nation(request, mpss):
         return output[0]
 
     def start(node, **more):
-        node.start(mpss, {"MPSS__NATION__DIRECTORY_MS": "500", "MPSS__DOOR__CHANNEL_CERTIFICATE": "optional"} | more)
+        node.start(mpss, {"MPSS__NATION__DIRECTORY_MS": "500", "MPSS__HTTP__CHANNEL_CERTIFICATE": "optional"} | more)
         request.addfinalizer(node.kill)
 
     def stop(*codes):
@@ -39,7 +39,7 @@ def test_documented_commands_set_up_and_change_a_nation(request, mpss):
     run(f"ca init --nation 中国电信 {ROOT_OPTIONS}")
     for code in CODES:
         run(f"init {code} --province {code} --port {port} --nodes {','.join(hosts[code])} --national {hosts['00'][0]}")
-        Path(f"{code}.request").write_text(Path(f"{code}/tls/{code}.request").read_text())
+        Path(f"{code}.csr").write_text(Path(f"{code}/tls/{code}.csr").read_text())
     root = run(f"ca sign {' '.join(code + '.request' for code in CODES)} {ROOT_OPTIONS}").split()[-1]
     for code in CODES:
         for node, host in zip(nodes[code], hosts[code]):
@@ -50,7 +50,7 @@ def test_documented_commands_set_up_and_change_a_nation(request, mpss):
     for code in CODES:
         for host in hosts[code]:
             until(f"{host} is ready", TIMEOUT, ListenerClient(f"https://{host}:{port}", code, f"{code}/tls/{code}.pem").is_ready)
-        expect("joined on one machine", "3 of 3 nodes" in run(f"join nation {code}.answer --root {root} --config {nodes[code][0].config}"), True)
+        expect("joined on one machine", "3 of 3 nodes" in run(f"join nation {code}.chain.pem --root {root} --config {nodes[code][0].config}"), True)
     wait_for_check_output("12 of 12 routes work")
 
     at_11 = ListenerClient(f"https://{hosts['11'][0]}:{port}", "11", "root/root.pem")
@@ -60,7 +60,7 @@ def test_documented_commands_set_up_and_change_a_nation(request, mpss):
     run("ca channel app --config 44/node-1.toml")
     channel = ListenerClient(f"https://{hosts['44'][1]}:{port}", "44", "root/root.pem", "app.pem")
     fingerprint = re.search(r"SHA-256 (\w+)", run(rotate))[1]
-    run(f"ca sign {files}/44.request {ROOT_OPTIONS}")
+    run(f"ca sign {files}/44.csr {ROOT_OPTIONS}")
     run(re.search("mpss (ca revoke .*)", run(rotate))[1] + f" {ROOT_OPTIONS}")
     shutil.copy("root/revoked.crl", files)
     until("a channel certificate of the old CA works while both CAs are valid", TIMEOUT, channel.is_ready)
@@ -69,7 +69,7 @@ def test_documented_commands_set_up_and_change_a_nation(request, mpss):
     expect("the CA of another machine", fingerprint in run(f"ca show --node https://{hosts['44'][2]}:{port + 5} --config 44/node-1.toml"), True)
 
     new = Node("11", 4, f"{network}.100")
-    join = f"join group --like 11/node-1.toml --host {new.host} --replace 3 --data-dir new --config 11/node-4.toml"
+    join = f"join group --template 11/node-1.toml --host {new.host} --replace 3 --data-dir new --config 11/node-4.toml"
     nodes["11"][2].process.kill()
     with ThreadPoolExecutor(1) as pool:
         joining = pool.submit(run, join)

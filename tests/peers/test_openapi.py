@@ -21,7 +21,7 @@ from support.nation import PASSWORD, SERVING, Nation
 SHARES = 4
 SEED = 1
 # Operations that affect the others run last: first policies and the number plan, then cluster membership.
-RULES = "^/v1/(.*policy|number-plan.*|sps/[^/]*/(suspend|resume)|sms/words)$"
+RULES = "^/v1/(.*policy|number-plan.*|sps/[^/]*/(suspend|resume)|sms/inbound)$"
 CLUSTER = "^/v1/cluster/.*$"
 CHECKS = [
     "no_server_error",
@@ -57,7 +57,7 @@ def prepare(nation):
     sp = nation.request_ok(
         "POST",
         "/v1/sps",
-        {"name": "Open Data", "notice_url": f"{nation.urls['simulators']['sp']}/sps/openapi/notices"},
+        {"name": "Open Data", "webhook_url": f"{nation.urls['simulators']['sp']}/sps/openapi/webhooks"},
     )
     record_ids(sp["sp_id"])
     secret = secrets.token_hex(32)
@@ -113,8 +113,8 @@ def prepare(nation):
         "password": PASSWORD,
         "sp_key_id": key_id,
         "sp_secret": secret,
-        "bank_key": nation.settings("rails", "bank_door_key"),
-        "upp_key": nation.settings("upp", "door_key"),
+        "bank_key": nation.settings("rails", "bank_inbound_key"),
+        "upp_key": nation.settings("upp", "inbound_key"),
         "provinces": ["00", *nation.urls["provinces"]],
     }
 

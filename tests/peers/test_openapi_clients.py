@@ -27,7 +27,7 @@ if (placed.status !== 201 || refused.status !== 422) throw new Error(JSON.string
 api.defaults.headers = { authorization: "Bearer dev-sp" };
 let order = placed.data;
 while (order.status !== "delivered") {
-  const seen = await api.showOrder(order.order_id, { prefer: "wait=10" });
+  const seen = await api.getOrder(order.order_id, { prefer: "wait=10" });
   if (seen.status !== 200) throw new Error(JSON.stringify(seen));
   order = seen.data;
 }
@@ -80,7 +80,7 @@ def test_python_client_buys_and_refunds(shop, monkeypatch):
     monkeypatch.syspath_prepend(shop.directory)
     part = lambda name: importlib.import_module(f"generated.{name}")
     client, models = part("client").Client(base_url=shop.url), part("models")
-    place, show, refund = (part(f"api.orders.{name}") for name in ("place_order", "show_order", "refund_order"))
+    place, show, refund = (part(f"api.orders.{name}") for name in ("place_order", "get_order", "refund_order"))
     msisdn, account = shop.buyer()
     order = models.PlaceOrder(
         msisdn=msisdn,

@@ -37,8 +37,8 @@ def test_documented_commands_set_up_users_and_authentication(request, mpss):
 
     def approved(line, maker):
         secret, pending = run(line, maker)
-        listeners[1].request_ok(f"POST /v1/acts/{pending.split()[0]}/decision", bao["MPSS_TOKEN"], {"approved": True})
-        return secret, listeners[1].request_ok(f"GET /v1/acts/{pending.split()[0]}", bao["MPSS_TOKEN"])["approver_code"]
+        listeners[1].request_ok(f"POST /v1/approvals/{pending.split()[0]}/decision", bao["MPSS_TOKEN"], {"approved": True})
+        return secret, listeners[1].request_ok(f"GET /v1/approvals/{pending.split()[0]}", bao["MPSS_TOKEN"])["approver_code"]
 
     run(f"init 44 --province 44 --port {port} --nodes {','.join(hosts)}")
     own = "req -x509 -newkey rsa:2048 -nodes -keyout server.key -out server.crt -subj /CN=pay -addext subjectAltName=DNS:pay.example.com"
@@ -51,10 +51,10 @@ def test_documented_commands_set_up_users_and_authentication(request, mpss):
         start(node)
     until("three nodes", TIMEOUT, lambda: all(listener.is_ready() for listener in listeners))
 
-    an, bao = (enrol(name, run(f"person first {name} --config {nodes[0].config}")[0]) for name in ("an", "bao"))
-    run(f"person first eve --config {nodes[0].config}", code=1)
-    wei = enrol("wei", *approved("person add wei --role operator", an))
-    channel, monitor = approved("token channel app", wei)[0], run("token make prometheus --role operator", wei)[0]
+    an, bao = (enrol(name, run(f"user first {name} --config {nodes[0].config}")[0]) for name in ("an", "bao"))
+    run(f"user first eve --config {nodes[0].config}", code=1)
+    wei = enrol("wei", *approved("user add wei --role operator", an))
+    channel, monitor = approved("token channel app", wei)[0], run("token create prometheus --role operator", wei)[0]
 
     expect("plain HTTP", accepts_plain_http(f"http://{hosts[0]}:{port}"), False)
     public, metrics = ListenerClient(f"https://{hosts[0]}:{port}", "", "server.crt"), ListenerClient(f"http://{hosts[0]}:{port + 6}", "44", CA)
@@ -62,13 +62,13 @@ def test_documented_commands_set_up_users_and_authentication(request, mpss):
     public.request_ok("POST /v1/accounts", channel, {"msisdn": "18922000001", "kind": "virtual", "payment_password": "739164"})
     metrics.request_ok("GET /metrics")
     run("status " + " ".join(f"--url {listener.url}" for listener in listeners), {"MPSS_TOKEN": monitor})
-    expect("the lists", ["prometheus" in run("token list", an)[0], "wei" in run("person list", an)[0]], [True, True])
-    expect("one node", "second_node_needed" in run(f"person recover an --config {nodes[0].config}", code=1)[1], True)
-    recovered = enrol("an", run(f"person recover an --config {nodes[1].config}")[0])
-    run("person list", an, code=1)
+    expect("the lists", ["prometheus" in run("token list", an)[0], "wei" in run("user list", an)[0]], [True, True])
+    expect("one node", "second_node_needed" in run(f"user recover an --config {nodes[0].config}", code=1)[1], True)
+    recovered = enrol("an", run(f"user recover an --config {nodes[1].config}")[0])
+    run("user list", an, code=1)
 
     processes.run("openssl", *"req -newkey rsa:2048 -nodes -keyout card.key -out card.csr -subj /CN=bao".split())
-    run(f"ca person wei --request card.csr --config {nodes[0].config}")
+    run(f"ca user wei --request card.csr --config {nodes[0].config}")
     Path("card.pem").write_text(Path("wei.pem").read_text() + Path("card.key").read_text())
     nodes[2].process.terminate()
     start(nodes[2], "required")
@@ -76,5 +76,5 @@ def test_documented_commands_set_up_users_and_authentication(request, mpss):
     expect("without a certificate", listeners[2].is_ready(), False)
     for name, password, code in (("wei", PASSWORD, 0), ("wei", "a wrong one", 1), ("bao", PASSWORD, 1)):
         run(f"login {listeners[2].url} --province 44 --name {name}", {"MPSS_CERTIFICATE": "card.pem"}, f"{password}\n\n", code)
-    auditor = enrol("shen", *approved("person add shen --role auditor", recovered))["MPSS_TOKEN"]
-    expect("node starts in the audit log", any('"act":"node.start"' in line for line in listeners[0].request_ok("GET /v1/audit", auditor)["lines"]), True)
+    auditor = enrol("shen", *approved("user add shen --role auditor", recovered))["MPSS_TOKEN"]
+    expect("node starts in the audit log", any('"action":"node.start"' in line for line in listeners[0].request_ok("GET /v1/audit", auditor)["lines"]), True)

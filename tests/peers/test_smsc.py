@@ -37,7 +37,7 @@ def cluster(mpss, workdir, subscriber_count):
             "smpp.password": SECRET,
             "smpp.source": SOURCE,
             "smpp.source_extension_digits": 1,
-            "smpp.answer_deadline_ms": 1_500,
+            "smpp.response_timeout_ms": 1_500,
             "smpp.enquire_link_ms": 1_000,
             "smpp.reconnect_min_ms": 100,
             "smpp.reconnect_max_ms": 1_000,
@@ -112,9 +112,9 @@ def test_every_sms_in_the_audit_arrives_exactly_once(cluster, subscribers, faili
     listed, arrived = {}, {}
     sent = {message["id"] for messages in gateway_state["handsets"].values() for message in messages}
     for one in subscribers:
-        for sms in cluster.audit(one.msisdn)["texts"]:
+        for sms in cluster.audit(one.msisdn)["sms"]:
             expected = "failed" if one.msisdn in failing else "delivered"
-            expect(f"SMS {sms['text_id']}", sms["status"], expected)
+            expect(f"SMS {sms['sms_id']}", sms["status"], expected)
             if expected == "failed":
                 expect("the reason", sms["reason"], failing[one.msisdn]["reason"])
             for message in sms["messages"]:

@@ -19,13 +19,13 @@ from support.conformance import ALL_CASES, FORGERY_CASES, SUITE_TIMEOUT, OPTIONA
 from support.processes import Sandbox
 from support.signatures import COVERED, Message, KeyResolver, algorithms
 
-WEBHOOK_PATH, DRIVER_PATH = "/notices", "/driver"
+WEBHOOK_PATH, DRIVER_PATH = "/webhooks", "/driver"
 # The components and parameters that every platform signature must have, and its maximum age.
 COVERED_BY_PLATFORM, PARAMETERS = COVERED[:4], {"created", "keyid", "alg", "nonce"}
 AGE_MAX = datetime.timedelta(minutes=5)
 # The members of a webhook. Only `RejectsUnknownMembers` checks them.
 KNOWN_MEMBERS = set(
-    "notice_id event_number kind order_id sp_id product_id title application quantity amount bill_number draw_id "
+    "webhook_id event_number kind order_id sp_id product_id title application quantity amount bill_number draw_id "
     "recipient serving_province msisdn_masked deliver_by".split()
 )
 # Statuses after which the request is retried.
@@ -73,11 +73,11 @@ class Sp:
                 self.refused.append(repr(error))
                 return 401, {}
             try:
-                results = [self.process(webhook) for webhook in json.loads(body)["notices"]]
+                results = [self.process(webhook) for webhook in json.loads(body)["webhooks"]]
             except (ValueError, KeyError, TypeError) as error:
                 self.refused.append(repr(error))
                 return 400, {}
-        return 200, {"answers": results}
+        return 200, {"results": results}
 
     def verify_signature(self, target, headers, body):
         """Raises unless the platform signed this request recently, for this URL, with a new nonce."""
@@ -330,7 +330,7 @@ FLAWED = [
     flawed(TrustsOneKey, ["webhook-next-key"], "webhook-accepted webhook-resent request-charge"),
     flawed(RejectsUnknownMembers, ["webhook-unknown-members"], "webhook-accepted webhook-several webhook-cancel"),
     # The suite waits for this flaw until its timeout.
-    flawed(IgnoresEvents, ["request-events"], "webhook-accepted request-charge", timeout=15, result="not_shown"),
+    flawed(IgnoresEvents, ["request-events"], "webhook-accepted request-charge", timeout=15, result="not_observed"),
 ]
 
 
@@ -346,7 +346,7 @@ def run_conformance(binary, sandbox, server, expected, directory):
     """Runs `mpss sp-conformance` against the SP behind `server`."""
     json_path, html_path = (os.path.join(directory, f"{expected.sp.__name__}.{kind}") for kind in ("json", "html"))
     command = [binary, "sp-conformance", "--sandbox", sandbox.ready["url"], "--driver", server.url + DRIVER_PATH]
-    command += ["--json", json_path, "--html", html_path, "--patience-s", str(expected.timeout)]
+    command += ["--json", json_path, "--html", html_path, "--timeout-s", str(expected.timeout)]
     if expected is not CORRECT:
         command += ["--only", ",".join(expected.only)]
     done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=SUITE_TIMEOUT)
@@ -365,16 +365,16 @@ def check_report(expected, report):
     expect("cases that are not in the report", missing, set())
     levels = {name: report.cases[name]["level"] for name in expected.only}
     expect("levels", levels, {name: "should" if name in OPTIONAL_CASES else "must" for name in expected.only})
-    not_passed = {name for name in expected.only if report.cases[name]["verdict"] != "passed"}
+    not_passed = {name for name in expected.only if report.cases[name]["result"] != "passed"}
     if unexpected := (not_passed ^ expected.not_passed) - expected.either:
         details = "".join(
-            f"\n  {name}: {case['verdict']}, {case['seen']}"
+            f"\n  {name}: {case['result']}, {case['evidence']}"
             for name, case in report.cases.items()
             if name in unexpected
         )
         raise CheckFailed(f"unexpected results (exit code {report.code}):{details}")
     if expected.result:
-        results = {name: report.cases[name]["verdict"] for name in expected.not_passed}
+        results = {name: report.cases[name]["result"] for name in expected.not_passed}
         expect("results of the cases not passed", results, dict.fromkeys(expected.not_passed, expected.result))
     expect("the exit code", report.code, 1 if not_passed - OPTIONAL_CASES else 0)
 

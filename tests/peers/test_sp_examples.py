@@ -24,7 +24,7 @@ def test_example_shop_passes_every_case(mpss, workdir, example):
     host = f"{reserve_network()}.1"
     url = f"http://{host}:{FIRST_PORT}"
     with (
-        Sandbox(mpss, workdir, f"{url}/notices") as sandbox,
+        Sandbox(mpss, workdir, f"{url}/webhooks") as sandbox,
         Process([INTERPRETERS[example], EXAMPLES / example, sandbox.ready_file], sandbox.directory / "shop.log") as shop,
     ):
         shop.wait_for(f"{example} listens", lambda: accepts_connections((host, FIRST_PORT)))

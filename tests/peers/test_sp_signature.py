@@ -29,7 +29,7 @@ class Partner:
 
     def __init__(self, province, name, webhook_url):
         self.province = province
-        self.id = province.request_ok("POST", "/v1/sps", {"name": name, "notice_url": webhook_url})["sp_id"]
+        self.id = province.request_ok("POST", "/v1/sps", {"name": name, "webhook_url": webhook_url})["sp_id"]
         self.requests = (f"{name}-{number}" for number in itertools.count(1))
 
     def set_key(self, name, key, **times):
@@ -40,7 +40,7 @@ class Partner:
         return key
 
     def revoke_key(self, name):
-        self.province.request_ok("POST", f"/v1/sps/{self.id}/keys/end", {"key_id": name})
+        self.province.request_ok("POST", f"/v1/sps/{self.id}/keys/revoke", {"key_id": name})
 
     def signed(self, key, method, node, path, body=None, request_id=None, **options):
         """Returns a signed message and its body."""
@@ -121,7 +121,7 @@ class WebhookEndpoint:
     """Verifies webhooks with http-message-signatures and accepts them. Returns 503 while `is_down` is set."""
 
     def __init__(self):
-        self.url = json_server(lambda url, headers, body: self.handle(url, dict(headers), body)) + "/sps/peer/notices"
+        self.url = json_server(lambda url, headers, body: self.handle(url, dict(headers), body)) + "/sps/peer/webhooks"
         self.keys, self.lock = None, threading.Lock()
         self.webhooks, self.errors, self.nonces = [], [], []
         self.is_down = False
@@ -149,9 +149,9 @@ class WebhookEndpoint:
             except Exception as error:
                 self.errors.append(repr(error))
                 return 401, {}
-            webhooks = json.loads(body)["notices"]
+            webhooks = json.loads(body)["webhooks"]
             self.webhooks += webhooks
-            return 200, {"answers": [{"order_id": one["order_id"], "result": "accepted"} for one in webhooks]}
+            return 200, {"results": [{"order_id": one["order_id"], "result": "accepted"} for one in webhooks]}
 
     def trust_keys(self, published):
         """Trusts the platform's published keys."""
@@ -211,7 +211,7 @@ class Shop:
 
 @pytest.fixture(scope="module", params=["ed25519", pytest.param("sm2-sm3", marks=pytest.mark.full)], ids="{}-webhooks".format)
 def shop(request, mpss, workdir):
-    settings = {"vault.key": "6b" * 32, "sp.notice_key": "7c" * 32, "sp.published_key": "8d" * 32, "sp.notice_algorithm": request.param}
+    settings = {"vault.key": "6b" * 32, "sp.webhook_key": "7c" * 32, "sp.published_key": "8d" * 32, "sp.webhook_algorithm": request.param}
     with Cluster(mpss, workdir, settings) as province:
         yield Shop(province)
 
@@ -255,7 +255,7 @@ def test_tampered_requests_are_refused_with_their_codes(shop):
     body = {"amount": "0.10", "reason": "tampered"}
     revoked = shop.sp.set_key("ended", Key("ed25519"))
     shop.sp.revoke_key("ended")
-    later = shop.sp.set_key("later", Key("ed25519"), good_from="2199-01-01T00:00:00+08:00")
+    later = shop.sp.set_key("later", Key("ed25519"), valid_from="2199-01-01T00:00:00+08:00")
 
     def sign(key=shop.key, **options):
         return shop.sp.signed(key, "POST", node, path, body, **options)
@@ -351,8 +351,8 @@ def test_tampered_requests_are_refused_with_their_codes(shop):
         ("an unknown key", lambda: sent(*sign(key_id=f"{shop.sp.id}/nobody")), "unknown_key"),
         ("a changed alg parameter", other_alg, "algorithm_mismatch"),
         ("another algorithm", lambda: sent(*sign(shop.keys["hmac-sha256"], key_id=shop.key.id)), "algorithm_mismatch"),
-        ("a revoked key", lambda: sent(*sign(revoked)), "key_not_good"),
-        ("a key that is not valid yet", lambda: sent(*sign(later)), "key_not_good"),
+        ("a revoked key", lambda: sent(*sign(revoked)), "key_not_valid"),
+        ("a key that is not valid yet", lambda: sent(*sign(later)), "key_not_valid"),
     ]
     failures = []
     for title, case, code in cases:

@@ -60,10 +60,10 @@ def certificate(name, ca=None, days=(-1, 1), alias=None):
     new += f" -addext subjectAltName={alias or f'DNS:{name}.mpss.internal'}"
     openssl(f"{new} -out {stem}.csr")
     start, end = (time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + day * 86_400)) for day in days)
-    by = f"-cert {ca}.answer -keyfile {ca}.key" if ca else f"-selfsign -keyfile {stem}.key"
+    by = f"-cert {ca}.chain.pem -keyfile {ca}.key" if ca else f"-selfsign -keyfile {stem}.key"
     openssl(f"ca -config ca.cnf -batch -notext -rand_serial {by} -startdate {start} -enddate {end} -in {stem}.csr -out {stem}.pem")
     with open(f"{stem}.pem", "a") as file:
-        file.write((openssl(f"x509 -in {ca}.answer") if ca else "") + Path(f"{stem}.key").read_text())
+        file.write((openssl(f"x509 -in {ca}.chain.pem") if ca else "") + Path(f"{stem}.key").read_text())
     return f"{stem}.pem"
 
 
@@ -116,7 +116,7 @@ class TlsFixture:
     def __init__(self, nation):
         self.nation, self.node = nation, nation.nodes["44"][0]
         self.delivered, self.buyers, self.products = set(), {}, {}
-        self.harmless = {"raft": frame(2), "peer": b"GET /peer/v1/seal-key HTTP/1.1\r\nhost: x\r\n\r\n"}
+        self.harmless = {"raft": frame(2), "peer": b"GET /peer/v1/encryption-key HTTP/1.1\r\nhost: x\r\n\r\n"}
 
     def set_up(self):
         # The shop serves HTTPS with a certificate that the nodes trust through SSL_CERT_FILE.
@@ -124,7 +124,7 @@ class TlsFixture:
         self.environment = {"SSL_CERT_FILE": shop}
         self.nation.start(self.environment)
         self.nation.join()
-        sp = self.node.request_ok("/v1/sps", {"name": "Tea", "notice_url": json_server(self.deliver, shop) + "/notices"})["sp_id"]
+        sp = self.node.request_ok("/v1/sps", {"name": "Tea", "webhook_url": json_server(self.deliver, shop) + "/webhooks"})["sp_id"]
         self.sp = sp
         for code, scope in (("44", "local"), ("51", "roaming")):
             terms = {"sp_id": sp, "title": scope, "application": "pay_per_use", "scope": scope, "price": "0.01"}
@@ -140,9 +140,9 @@ class TlsFixture:
         self.attack = {"raft": frame(2, to_disk=7), "peer": post("/peer/v1/transfers", transfer)}
 
     def deliver(self, _url, _headers, body):
-        webhooks = json.loads(body)["notices"]
+        webhooks = json.loads(body)["webhooks"]
         self.delivered.update(webhook["order_id"] for webhook in webhooks)
-        return 200, {"answers": [{"order_id": webhook["order_id"], "result": "accepted"} for webhook in webhooks]}
+        return 200, {"results": [{"order_id": webhook["order_id"], "result": "accepted"} for webhook in webhooks]}
 
     def check_valid_certificates(self):
         for listener, presented in (("raft", certificate("n2.44", CA_44)), ("peer", certificate("n1.51", CA_51))):
@@ -152,7 +152,7 @@ class TlsFixture:
 
     def expect_refused(self, listener, presented, reason, request=None):
         def count():
-            return self.node.metric("mpss_tls_refused_total", door=listener, reason=reason)
+            return self.node.metric("mpss_tls_refused_total", listener=listener, reason=reason)
 
         before = count()
         with connect(self.node, listener, presented) as connection:
@@ -189,7 +189,7 @@ class TlsFixture:
     def replace_ca(self):
         shutil.copytree("44/tls", "old")
         self.rotate()
-        self.nation.mpss(f"ca sign 44/tls/next/44.request --yes {ROOT_OPTIONS}")
+        self.nation.mpss(f"ca sign 44/tls/next/44.csr --yes {ROOT_OPTIONS}")
         self.revocation = re.search("mpss (ca revoke .*)", self.rotate())[1]
 
     def rotate(self):
@@ -240,8 +240,8 @@ def test_documented_commands_set_up_a_nation(tls):
 def test_openssl_reads_the_ca_files_and_enforces_name_constraints(tls):
     openssl("pkey -in root/root.key -passin file:passphrase -noout")
     openssl("pkey -in root/root.key -passin pass:wrong -noout", codes=(1,))
-    openssl(f"verify -x509_strict -CAfile root/root.pem -CRLfile root/revoked.crl -crl_check {CA_44}.answer")
-    output = openssl(f"verify -CAfile root/root.pem -untrusted {CA_44}.answer {certificate('n1.51', CA_44)}", codes=(2,))
+    openssl(f"verify -x509_strict -CAfile root/root.pem -CRLfile root/revoked.crl -crl_check {CA_44}.chain.pem")
+    output = openssl(f"verify -CAfile root/root.pem -untrusted {CA_44}.chain.pem {certificate('n1.51', CA_44)}", codes=(2,))
     assert "permitted subtree violation" in output
 
 
@@ -254,7 +254,7 @@ def test_client_without_certificate_is_refused(tls):
         with socket.create_connection((tls.node.host, port), TIMEOUT) as plaintext:
             expect(f"more than an alert at {listener}", send_and_receive(plaintext, tls.attack[listener])[7:], b"")
     # The alert may come before, while or after the request is sent.
-    url = f"https://{tls.node.host}:{tls.node.ports['peer']}/peer/v1/seal-key"
+    url = f"https://{tls.node.host}:{tls.node.ports['peer']}/peer/v1/encryption-key"
     run("curl", "-ksS", "--noproxy", "*", url, codes=(35, 55, 56))
 
 
@@ -299,16 +299,16 @@ def test_operator_mistakes_are_refused_with_a_reason(request, tls):
     here = f"--config {tls.node.config}"
     cases = [
         (f"ca init --nation Again {ROOT_OPTIONS}", 2, "a root is never overwritten"),
-        ("ca sign post/44.request --yes --dir root --passphrase-file guess", 2, "root.key: the passphrase is wrong"),
-        (f"ca sign post/44.request {ROOT_OPTIONS}", 1, "0 of 1 signed"),
-        (f"ca sign post/44.request --yes --days 9999 {ROOT_OPTIONS}", 2, "would outlive the root"),
-        (f"ca sign stolen/44.request --yes {ROOT_OPTIONS}", 2, "its key was revoked"),
+        ("ca sign post/44.csr --yes --dir root --passphrase-file guess", 2, "root.key: the passphrase is wrong"),
+        (f"ca sign post/44.csr {ROOT_OPTIONS}", 1, "0 of 1 signed"),
+        (f"ca sign post/44.csr --yes --days 9999 {ROOT_OPTIONS}", 2, "would outlive the root"),
+        (f"ca sign stolen/44.csr --yes {ROOT_OPTIONS}", 2, "its key was revoked"),
         (f"ca show {certificate('n1.44', CA_44, days=(0, 13))}", 1, "is valid only until"),
         (f"ca crl import other-root/revoked.crl {here}", 2, "is not signed by 中国电信"),
-        (f"join nation post/51.answer {here}", 2, "and this is province 44"),
-        (f"join nation post/44.answer --root {'0' * 32} {here}", 2, "does not match --root"),
-        (f"join nation foreign/44.answer --key foreign/44.key {here}", 2, "its root differs"),
-        (f"join nation stolen/44.answer --key stolen/44.key {here}", 2, "its CA is revoked"),
+        (f"join nation post/51.chain.pem {here}", 2, "and this is province 44"),
+        (f"join nation post/44.chain.pem --root {'0' * 32} {here}", 2, "does not match --root"),
+        (f"join nation foreign/44.chain.pem --key foreign/44.key {here}", 2, "its root differs"),
+        (f"join nation stolen/44.chain.pem --key stolen/44.key {here}", 2, "its CA is revoked"),
     ]
     for line, code, message in cases:
         output = tls.nation.mpss(line, codes=(code,))
@@ -406,11 +406,11 @@ def test_key_rotation_keeps_old_values_valid_until_the_old_key_is_removed(tls):
 
     expect_keys_output("set vault.keys.2")
     both = {f"{name}__KEYS__2": NEW for name in NAMES} | {"UPP__DOOR_KEY": OLD_UPP}
-    held = both | {f"{name}__GIVE_OUT": "1" for name in NAMES}
+    held = both | {f"{name}__ACTIVE_VERSION": "1" for name in NAMES}
     restart(nodes[:1], held)
     expect_keys_output("missing or different on node 2, 3", 1)
     restart(nodes[1:], held)
-    expect_keys_output("set vault.give_out = 0 at node 1, 2, 3", 1)
+    expect_keys_output("set vault.active_version = 0 at node 1, 2, 3", 1)
     restart(nodes, both)
     expect("version 1 beside version 2", old_values_accepted(), [True] * 3)
     expect_keys_output("2 values, 2 re-encrypted")
@@ -430,5 +430,5 @@ def test_revoked_province_is_refused_as_a_server(tls):
     caller.reload()
     before = tls.balance("51")
     threading.Thread(target=caller.request, args=("/v1/orders", tls.order("51"), "cut-off"), daemon=True).start()
-    until("the caller counts the refusal", TIMEOUT, lambda: caller.metric("mpss_tls_refused_total", door="peer", reason="revoked"))
+    until("the caller counts the refusal", TIMEOUT, lambda: caller.metric("mpss_tls_refused_total", listener="peer", reason="revoked"))
     expect("the visitor's balance", tls.balance("51"), before)

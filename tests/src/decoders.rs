@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use mpss_routing::{plan_file, wire};
 
-use crate::seeded::Seeded;
+use crate::seeded::SeededRng;
 
 /// A fuzz target.
 #[derive(Debug, Clone, Copy)]
@@ -14,25 +14,25 @@ pub struct Decoder {
     /// Name of the target and of its seed directory.
     pub name: &'static str,
     /// Returns `true` if the input was decoded. Panics if a decoded value does not survive a round trip.
-    pub understands: fn(&[u8]) -> bool,
+    pub decode: fn(&[u8]) -> bool,
 }
 
 /// All fuzz targets.
 pub const ALL: &[Decoder] = &[
-    Decoder { name: "number_plan", understands: number_plan },
-    Decoder { name: "portability", understands: portability },
-    Decoder { name: "peer_messages", understands: peer_messages },
-    Decoder { name: "settings", understands: settings },
-    Decoder { name: "log_batch", understands: log_batch },
-    Decoder { name: "log_segment", understands: log_segment },
-    Decoder { name: "replica_request", understands: mpss_cluster::fuzz::request },
-    Decoder { name: "replica_answer", understands: mpss_cluster::fuzz::answer },
-    Decoder { name: "iso8583", understands: mpss_gateways::bank::iso8583::fuzz::understands },
-    Decoder { name: "message_signature", understands: mpss_secrets::message_signature::fuzz::understands },
-    Decoder { name: "isag_message", understands: mpss_channels::isag::fuzz::understands },
-    Decoder { name: "smpp", understands: mpss_gateways::smpp::fuzz::understands },
-    Decoder { name: "sms_words", understands: mpss_core::sms::is_command },
-    Decoder { name: "snapshot_head", understands: mpss_cluster::fuzz::snapshot_head },
+    Decoder { name: "number_plan", decode: number_plan },
+    Decoder { name: "portability", decode: portability },
+    Decoder { name: "peer_messages", decode: peer_messages },
+    Decoder { name: "settings", decode: settings },
+    Decoder { name: "log_batch", decode: log_batch },
+    Decoder { name: "log_segment", decode: log_segment },
+    Decoder { name: "replica_request", decode: mpss_cluster::fuzz::request },
+    Decoder { name: "replica_answer", decode: mpss_cluster::fuzz::answer },
+    Decoder { name: "iso8583", decode: mpss_gateways::bank::iso8583::fuzz::decodes },
+    Decoder { name: "message_signature", decode: mpss_secrets::message_signature::fuzz::decodes },
+    Decoder { name: "isag_message", decode: mpss_channels::isag::fuzz::accepts },
+    Decoder { name: "smpp", decode: mpss_gateways::smpp::fuzz::decodes },
+    Decoder { name: "sms_words", decode: mpss_core::sms::is_command },
+    Decoder { name: "snapshot_head", decode: mpss_cluster::fuzz::snapshot_head },
 ];
 
 /// Returns the decoder with this name.
@@ -43,7 +43,7 @@ pub fn by_name(name: &str) -> Option<&'static Decoder> {
 
 /// Returns the seed directory of a decoder.
 #[must_use]
-pub fn seed_folder(name: &str) -> PathBuf {
+pub fn seed_dir(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("seeds").join(name)
 }
 
@@ -53,8 +53,8 @@ pub fn seed_folder(name: &str) -> PathBuf {
 /// Panics if they cannot be read.
 #[must_use]
 pub fn seeds(name: &str) -> Vec<(String, Vec<u8>)> {
-    let folder = seed_folder(name);
-    let entries = std::fs::read_dir(&folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display()));
+    let dir = seed_dir(name);
+    let entries = std::fs::read_dir(&dir).unwrap_or_else(|error| panic!("{}: {error}", dir.display()));
     let mut seeds: Vec<_> = entries
         .map(|entry| {
             let path = entry.expect("a readable directory").path();
@@ -68,8 +68,8 @@ pub fn seeds(name: &str) -> Vec<(String, Vec<u8>)> {
 
 /// Returns `bytes` with a few random mutations: flipped bits, and changed, removed, repeated or inserted bytes.
 #[must_use]
-pub fn damaged(bytes: &[u8], seeded: &mut Seeded) -> Vec<u8> {
-    const TELLING: &[&[u8]] = &[
+pub fn mutate(bytes: &[u8], seeded: &mut SeededRng) -> Vec<u8> {
+    const INTERESTING: &[&[u8]] = &[
         b"\0",
         b"\xff\xff\xff\xff",
         b"-1",
@@ -84,19 +84,19 @@ pub fn damaged(bytes: &[u8], seeded: &mut Seeded) -> Vec<u8> {
     ];
     let mut bytes = bytes.to_vec();
     for _ in 0..=seeded.below(4) {
-        let place = seeded.index(bytes.len() + 1);
+        let position = seeded.index(bytes.len() + 1);
         match seeded.below(7) {
-            0 if place < bytes.len() => bytes[place] ^= 1 << seeded.below(8),
-            1 if place < bytes.len() => bytes[place] = seeded.bits().to_le_bytes()[0],
-            2 => bytes.truncate(place),
-            3 => drop(bytes.drain(place..(place + seeded.index(9)).min(bytes.len()))),
-            4 => drop(bytes.splice(place..place, seeded.pick(TELLING).iter().copied())),
+            0 if position < bytes.len() => bytes[position] ^= 1 << seeded.below(8),
+            1 if position < bytes.len() => bytes[position] = seeded.bits().to_le_bytes()[0],
+            2 => bytes.truncate(position),
+            3 => drop(bytes.drain(position..(position + seeded.index(9)).min(bytes.len()))),
+            4 => drop(bytes.splice(position..position, seeded.pick(INTERESTING).iter().copied())),
             5 => {
-                let piece = bytes[place..(place + seeded.index(33)).min(bytes.len())].to_vec();
+                let piece = bytes[position..(position + seeded.index(33)).min(bytes.len())].to_vec();
                 let other = seeded.index(bytes.len() + 1);
                 drop(bytes.splice(other..other, piece));
             }
-            _ => drop(bytes.splice(place..place, seeded.bytes(8))),
+            _ => drop(bytes.splice(position..position, seeded.bytes(8))),
         }
     }
     bytes
@@ -118,7 +118,7 @@ fn portability(bytes: &[u8]) -> bool {
 }
 
 fn peer_messages(bytes: &[u8]) -> bool {
-    fn survives<T>(bytes: &[u8]) -> bool
+    fn round_trips<T>(bytes: &[u8]) -> bool
     where
         T: serde::Serialize + serde::de::DeserializeOwned + PartialEq + std::fmt::Debug,
     {
@@ -131,13 +131,13 @@ fn peer_messages(bytes: &[u8]) -> bool {
         true
     }
     let understood = [
-        survives::<wire::PaymentMessage>(bytes),
-        survives::<wire::ReversalMessage>(bytes),
-        survives::<wire::RefundMessage>(bytes),
-        survives::<wire::TransferMessage>(bytes),
-        survives::<wire::PeerAnswer>(bytes),
+        round_trips::<wire::PaymentMessage>(bytes),
+        round_trips::<wire::ReversalMessage>(bytes),
+        round_trips::<wire::RefundMessage>(bytes),
+        round_trips::<wire::TransferMessage>(bytes),
+        round_trips::<wire::PeerResponse>(bytes),
     ];
-    if let Ok(wire::PeerAnswer { result: wire::PeerResult::Refused { number, detail }, .. }) = wire::decode(bytes)
+    if let Ok(wire::PeerResponse { result: wire::PeerResult::Refused { number, detail }, .. }) = wire::decode(bytes)
         && let Some(refusal) = wire::refusal_from_wire(number, detail.as_deref())
     {
         let (number, detail) = wire::refusal_to_wire(refusal);
@@ -164,7 +164,7 @@ fn settings(bytes: &[u8]) -> bool {
             for pepper in settings.password.peppers.values() {
                 assert!(!shown.contains(pepper.as_str()), "a pepper is shown");
             }
-            drop((settings.founders_by_number(), settings.other_provinces(), settings.password.pepper_keys()));
+            drop((settings.initial_members_by_number(), settings.other_provinces(), settings.password.pepper_keys()));
             true
         }
         Err(error) => {

@@ -7,8 +7,8 @@ use std::time::Duration;
 use futures::FutureExt;
 
 use crate::binary;
-use crate::country::{Country, NATIONAL, Plan, production_plan};
-use crate::trade::{Record, Trade};
+use crate::harness::{Harness, Record};
+use crate::test_cluster::{NATIONAL, Plan, TestCluster, production_plan};
 
 /// Timeout for an event that must happen. It detects a hang and says nothing about speed.
 pub const TIMEOUT: Duration = Duration::from_secs(120);
@@ -25,8 +25,8 @@ pub const LOST_PAYMENT_TIMEOUT_MS: u64 = 10_000;
 pub fn plan(provinces: &[&str], replicas: u64) -> Plan {
     production_plan(binary::mpss(), provinces, replicas)
         .replicas(NATIONAL, 1)
-        .set("door.header_deadline_ms = 15000")
-        .set("replication.propose_deadline_ms = 12000")
+        .set("http.header_timeout_ms = 15000")
+        .set("replication.propose_timeout_ms = 12000")
         .set("replication.heartbeat_ms = 400")
         .set("replication.election_min_ms = 1500")
         .set("replication.election_max_ms = 2500")
@@ -40,27 +40,27 @@ pub fn plan(provinces: &[&str], replicas: u64) -> Plan {
 ///
 /// # Panics
 /// When the country does not start or `test` panics. The end of each node's log is printed and all files are kept.
-pub fn with_country(plan: Plan, test: impl AsyncFnOnce(Trade<'_>)) {
+pub fn with_cluster(plan: Plan, test: impl AsyncFnOnce(Harness<'_>)) {
     let directory = TestDir::create();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
-    let country = Country::create(Some(directory.path()), plan);
+    let cluster = TestCluster::create(Some(directory.path()), plan);
     let record = Record::default();
     let run = Box::pin(async {
-        country.start_with(&|_, node| node.addresses()).await;
-        let trade = Trade::new(&country, &record);
-        prepare(trade).await;
-        test(trade).await;
+        cluster.start_with(&|_, node| node.addresses()).await;
+        let harness = Harness::new(&cluster, &record);
+        prepare(harness).await;
+        test(harness).await;
     });
     if let Err(panic) = runtime.block_on(AssertUnwindSafe(run).catch_unwind()) {
-        eprintln!("{}", country.logs());
+        eprintln!("{}", cluster.logs());
         std::panic::resume_unwind(panic);
     }
 }
 
 /// Waits until each leader has raised the state version as far as it can, then sets [`PAYMENT_TIMEOUT_MS`].
-pub async fn prepare(trade: Trade<'_>) {
-    for province in trade.country.provinces() {
-        trade.set_payment_timeout(&province, PAYMENT_TIMEOUT_MS).await;
+pub async fn prepare(harness: Harness<'_>) {
+    for province in harness.cluster.provinces() {
+        harness.set_payment_timeout(&province, PAYMENT_TIMEOUT_MS).await;
     }
 }
 

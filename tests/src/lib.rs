@@ -18,5 +18,5 @@ pub mod rail_table;
 pub mod rolling;
 
 pub use mpss_simulations::processes::{
-    books, clock, country, deliveries, number_table, outside, patience, ports, process, reaper, seeded, trade,
+    clock, deliveries, external, harness, number_table, poll, ports, process, reaper, reconcile, seeded, test_cluster,
 };

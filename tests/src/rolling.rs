@@ -6,14 +6,14 @@ use std::time::Duration;
 use mpss_api_types::{Client, Request, Response};
 
 use crate::fixture::TIMEOUT;
-use crate::seeded::Seeded;
-use crate::trade::{Errand, Goods, Kind, Trade, purchase};
-use crate::{number_table, patience};
+use crate::harness::{Harness, Job, Kind, NewProduct, purchase};
+use crate::seeded::SeededRng;
+use crate::{number_table, poll};
 
 /// Concurrent buyers.
 const BUYERS: usize = 8;
 /// Minimum interval between a buyer's purchases, to stay below the rate limit.
-const PACE: Duration = Duration::from_millis(60);
+const INTERVAL: Duration = Duration::from_millis(60);
 
 /// A product and its buyers, all in Guangdong.
 #[derive(Debug)]
@@ -25,48 +25,48 @@ pub struct Shop {
 }
 
 /// Creates an SP, a product and buyers for one scenario.
-pub async fn open_shop(trade: Trade<'_>, name: &str, title: &str) -> Shop {
-    let sp = trade.admit_sp("44", name).await;
-    let product = trade.publish("44", &Goods::new(&sp, title, "local", 100)).await;
-    let buyers = number_table::subscribers_of("44", BUYERS, &mut Seeded::new(5).fork(name));
+pub async fn open_shop(harness: Harness<'_>, name: &str, title: &str) -> Shop {
+    let sp = harness.admit_sp("44", name).await;
+    let product = harness.publish("44", &NewProduct::new(&sp, title, "local", 100)).await;
+    let buyers = number_table::subscribers_of("44", BUYERS, &mut SeededRng::new(5).fork(name));
     for buyer in &buyers {
-        trade.open_with("44", buyer, 400_000).await;
+        harness.open_with("44", buyer, 400_000).await;
     }
     Shop { product, buyers }
 }
 
 /// Waits until `more` additional purchases are acknowledged.
-pub async fn bought(trade: Trade<'_>, more: usize) {
-    let from = trade.record.rows().orders.len();
-    patience::until("purchases continue", TIMEOUT, async || {
-        let is = trade.record.rows().orders.len() - from;
+pub async fn wait_for_purchases(harness: Harness<'_>, more: usize) {
+    let from = harness.record.rows().orders.len();
+    poll::until("purchases continue", TIMEOUT, async || {
+        let is = harness.record.rows().orders.len() - from;
         if is >= more { Ok(()) } else { Err(format!("{is} of {more}")) }
     })
     .await;
 }
 
 /// Buys until `stop` is set, retrying each purchase once at another node, and returns the failures.
-pub async fn buy_with_one_retry(trade: Trade<'_>, shop: &Shop, name: &str, stop: &AtomicBool) -> Vec<String> {
-    let urls = trade.country.urls("44");
-    let clients: Vec<_> = shop.buyers.iter().map(|_| trade.country.client().clone()).collect();
+pub async fn buy_with_one_retry(harness: Harness<'_>, shop: &Shop, name: &str, stop: &AtomicBool) -> Vec<String> {
+    let urls = harness.cluster.urls("44");
+    let clients: Vec<_> = shop.buyers.iter().map(|_| harness.cluster.client().clone()).collect();
     let buying = shop.buyers.iter().zip(&clients).enumerate().map(|(number, (buyer, client))| {
         let mut urls = urls.clone();
         async move {
             let mut failed = Vec::new();
-            let mut pace = patience::pace(PACE);
+            let mut pace = poll::ticker(INTERVAL);
             for turn in 0_u64.. {
                 if stop.load(Ordering::Relaxed) {
                     return failed;
                 }
                 urls.rotate_left(1 + number % 2);
-                let ask = purchase(&format!("{name}-{buyer}-{turn}"), buyer, &shop.product, None);
+                let request = purchase(&format!("{name}-{buyer}-{turn}"), buyer, &shop.product, None);
                 let kind = Kind::Purchase { sp_accepts: true };
-                match try_twice(client, &urls, &ask).await {
-                    Ok(answer) if answer.is_success() => trade.record.note("44", &kind, &answer),
-                    Ok(answer) => failed.push(format!("{} {}", answer.status, answer.body)),
+                match send_with_one_retry(client, &urls, &request).await {
+                    Ok(response) if response.is_success() => harness.record.add("44", &kind, &response),
+                    Ok(response) => failed.push(format!("{} {}", response.status, response.body)),
                     Err(error) => {
                         failed.push(error);
-                        trade.record.rows().unknown.push(("44".into(), Errand { ask, kind }));
+                        harness.record.rows().unknown.push(("44".into(), Job { request, kind }));
                     }
                 }
                 pace.tick().await;
@@ -78,12 +78,12 @@ pub async fn buy_with_one_retry(trade: Trade<'_>, shop: &Shop, name: &str, stop:
 }
 
 /// Sends a request, and retries once at another node after a transport error or a retryable response.
-async fn try_twice(client: &Client, urls: &[String], ask: &Request) -> Result<Response, String> {
+async fn send_with_one_retry(client: &Client, urls: &[String], request: &Request) -> Result<Response, String> {
     let mut failures = Vec::new();
     for url in urls.iter().take(2) {
-        match client.send_once(url, ask).await {
-            Ok(answer) if !answer.is_retryable() => return Ok(answer),
-            Ok(answer) => failures.push(format!("{url}: {} {}", answer.status, answer.body)),
+        match client.send_once(url, request).await {
+            Ok(response) if !response.is_retryable() => return Ok(response),
+            Ok(response) => failures.push(format!("{url}: {} {}", response.status, response.body)),
             Err(error) => failures.push(format!("{url}: {error}")),
         }
     }

@@ -15,16 +15,16 @@ use bytes::{Buf, Bytes};
 use mpss_runtime::{Disk, DiskFile};
 
 use crate::codec;
+use crate::framed_file;
 use crate::log::record::{self, Header, Kind, Record};
-use crate::sealed_file;
-use crate::stored::{HistoryPart, MembershipRow};
+use crate::stored::{JournalPart, MembershipRow};
 use crate::types::{RaftEntry, RaftPayload};
 
 pub(super) const IDENTITY: &str = "backup";
 /// Temporary name of a file that is being written.
 pub(super) const UNFINISHED: &str = "unfinished";
 const LOG: &str = "log-";
-const HISTORY: &str = "history-";
+const JOURNAL: &str = "journal-";
 /// Read chunk size, in bytes.
 const READ_BYTES: usize = 4 << 20;
 /// Maximum record size, in bytes.
@@ -39,12 +39,12 @@ pub(super) fn log_first(name: &str) -> Option<u64> {
     u64::from_str_radix(name.strip_prefix(LOG)?, 16).ok()
 }
 
-pub(super) fn history_name(after: u64, upto: u64) -> String {
-    format!("{HISTORY}{after:016x}-{upto:016x}")
+pub(super) fn journal_name(after: u64, upto: u64) -> String {
+    format!("{JOURNAL}{after:016x}-{upto:016x}")
 }
 
-pub(super) fn history_range(name: &str) -> Option<(u64, u64)> {
-    let (after, upto) = name.strip_prefix(HISTORY)?.split_once('-')?;
+pub(super) fn journal_range(name: &str) -> Option<(u64, u64)> {
+    let (after, upto) = name.strip_prefix(JOURNAL)?.split_once('-')?;
     Some((u64::from_str_radix(after, 16).ok()?, u64::from_str_radix(upto, 16).ok()?))
 }
 
@@ -169,11 +169,11 @@ impl LogReader {
 }
 
 /// Sequential reader of the parts of a journal file.
-pub(super) struct HistoryReader {
+pub(super) struct JournalReader {
     bytes: Bytes,
 }
 
-impl HistoryReader {
+impl JournalReader {
     pub(super) async fn open(disk: &Arc<dyn Disk>, name: &str) -> io::Result<Self> {
         let file = disk.open(name).await?;
         let mut bytes = vec![0; usize::try_from(file.len().await?).expect("a part of the history fits into memory")];
@@ -182,12 +182,12 @@ impl HistoryReader {
     }
 
     /// Returns the next part, or a description of the corruption if it cannot be decoded.
-    pub(super) fn next(&mut self) -> Result<Option<HistoryPart>, String> {
+    pub(super) fn next(&mut self) -> Result<Option<JournalPart>, String> {
         if self.bytes.is_empty() {
             return Ok(None);
         }
-        let part = sealed_file::unseal(&self.bytes)?;
-        self.bytes.advance(sealed_file::sealed_bytes(&self.bytes)?);
+        let part = framed_file::unframe(&self.bytes)?;
+        self.bytes.advance(framed_file::framed_bytes(&self.bytes)?);
         Ok(Some(part))
     }
 }

@@ -7,24 +7,24 @@
 //!  data directory of a stopped replica ────────┘
 //! ```
 
+pub(crate) mod blobs;
 pub(crate) mod files;
-pub(crate) mod keeper;
-pub(crate) mod papers;
-mod reached;
+mod position;
 pub(crate) mod replay;
 pub(crate) mod restore;
 pub(crate) mod source;
+pub(crate) mod writer;
 
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_domain::LogTime;
-use mpss_runtime::{BoxFuture, Disk, Seams};
+use mpss_runtime::{BoxFuture, Disk, Env};
 
 use crate::options::ReplicaOptions;
 
-pub use reached::Reached;
+pub use position::BackupPosition;
 
 /// Location and retention of a replica's backup.
 #[derive(Clone)]
@@ -34,7 +34,7 @@ pub struct BackupOptions {
     /// Interval between snapshot copies. The log is copied every second.
     pub snapshot_interval: Duration,
     /// Number of snapshots to keep. A point before the oldest snapshot cannot be restored.
-    pub snapshots_kept: usize,
+    pub snapshots_retained: usize,
 }
 
 /// A recovery target.
@@ -73,7 +73,7 @@ pub enum BackupError {
     NotEmpty,
     /// The source is unsuitable for the request; the message gives the reason.
     #[error("{0}")]
-    Unfit(String),
+    Incompatible(String),
 }
 
 impl BackupError {
@@ -91,8 +91,8 @@ impl BackupError {
 pub fn verify<'a>(
     from: &'a Arc<dyn Disk>,
     to: Point,
-    on_progress: &'a mut (dyn FnMut(Reached) + Send),
-) -> BoxFuture<'a, Result<Reached, BackupError>> {
+    on_progress: &'a mut (dyn FnMut(BackupPosition) + Send),
+) -> BoxFuture<'a, Result<BackupPosition, BackupError>> {
     Box::pin(async move {
         let source = source::Source::open(from).await?;
         let mut first = None;
@@ -102,13 +102,13 @@ pub fn verify<'a>(
         };
         let replayed = replay::replay(&source, to, &mut note, on_progress).await?;
         let in_snapshot = first.map_or(replayed.last.index, |first: u64| first.saturating_sub(1));
-        source.verify_history(replayed.state.cold_since(), in_snapshot).await?;
-        papers::verify(from).await?;
-        Ok(Reached::by(&replayed.state, replayed.last.index))
+        source.verify_journal(replayed.state.cold_since(), in_snapshot).await?;
+        blobs::verify(from).await?;
+        Ok(BackupPosition::by(&replayed.state, replayed.last.index))
     })
 }
 
-/// Restores `from` up to `to` into the empty directory of `seams`, as replica `options.node` of a new group with the
+/// Restores `from` up to `to` into the empty directory of `env`, as replica `options.node` of a new group with the
 /// initial members `options.founders`. Every initial member must be restored to the same point.
 ///
 /// # Errors
@@ -118,8 +118,8 @@ pub fn restore<'a>(
     from: &'a Arc<dyn Disk>,
     to: Point,
     options: &'a ReplicaOptions,
-    seams: &'a Seams,
-    on_progress: &'a mut (dyn FnMut(Reached) + Send),
-) -> BoxFuture<'a, Result<Reached, BackupError>> {
-    Box::pin(restore::restore(from, to, options, seams, on_progress))
+    env: &'a Env,
+    on_progress: &'a mut (dyn FnMut(BackupPosition) + Send),
+) -> BoxFuture<'a, Result<BackupPosition, BackupError>> {
+    Box::pin(restore::restore(from, to, options, env, on_progress))
 }

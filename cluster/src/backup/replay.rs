@@ -4,12 +4,12 @@ use std::panic::AssertUnwindSafe;
 
 use mpss_domain::{JournalRecord, State, StateVersion};
 
-use super::Reached;
+use super::BackupPosition;
 use super::source::{self, Source};
 use super::{BackupError, Point};
-use crate::executes::SupportedVersions;
 use crate::snapshot::file;
 use crate::stored::LogIdRow;
+use crate::supported_versions::SupportedVersions;
 
 /// Number of entries between progress reports.
 const PROGRESS_ENTRIES: u64 = 10_000;
@@ -27,7 +27,7 @@ pub(super) async fn replay(
     source: &Source,
     to: Point,
     on_journal: &mut OnJournal<'_>,
-    on_progress: &mut (dyn FnMut(Reached) + Send),
+    on_progress: &mut (dyn FnMut(BackupPosition) + Send),
 ) -> Result<ReplayResult, BackupError> {
     let ReplayResult { mut state, mut last } = load_base(source, to).await?;
     let mut entries = source.entries(if last.term == 0 { 0 } else { last.index + 1 }).await?;
@@ -44,7 +44,7 @@ pub(super) async fn replay(
             if let Some(version) = batch.raises_to().filter(|version| *version > StateVersion::NEWEST) {
                 let what = SupportedVersions::everything()
                     .unsupported_message(&format!("the log requires {version}"), version);
-                return Err(BackupError::Unfit(what));
+                return Err(BackupError::Incompatible(what));
             }
             let applied = std::panic::catch_unwind(AssertUnwindSafe(|| state.apply(index, &batch)));
             let applied = applied.map_err(|_| corrupt_state(format!("entry {index} breaks an invariant")))?;
@@ -56,7 +56,7 @@ pub(super) async fn replay(
         last = entry.id;
         on_journal(index, journal)?;
         if index > 0 && index.is_multiple_of(PROGRESS_ENTRIES) {
-            on_progress(Reached::by(&state, index));
+            on_progress(BackupPosition::by(&state, index));
         }
     }
     state.check_all().map_err(corrupt_state)?;
@@ -87,9 +87,9 @@ async fn load_base(source: &Source, to: Point) -> Result<ReplayResult, BackupErr
             state: State::new(source.identity.province),
             last: LogIdRow { term: 0, node: 0, index: 0 },
         }),
-        Ok(None) => Err(BackupError::Unfit("the directory is empty".to_owned())),
-        Err(_) => {
-            Err(BackupError::Unfit("the backup does not reach back that far: its oldest snapshot is newer".to_owned()))
-        }
+        Ok(None) => Err(BackupError::Incompatible("the directory is empty".to_owned())),
+        Err(_) => Err(BackupError::Incompatible(
+            "the backup does not reach back that far: its oldest snapshot is newer".to_owned(),
+        )),
     }
 }

@@ -7,13 +7,13 @@
 use std::sync::Arc;
 
 use mpss_domain::JournalRecord;
-use mpss_runtime::{Disk, Seams};
+use mpss_runtime::{Disk, Env};
 
 use super::replay::replay;
 use super::source::Source;
-use super::{BackupError, Point, Reached};
-use crate::history::{History, opening};
+use super::{BackupError, BackupPosition, Point};
 use crate::identity;
+use crate::journal::{JournalStore, opening};
 use crate::log::vote_file::VoteFile;
 use crate::network::disks;
 use crate::options::ReplicaOptions;
@@ -31,23 +31,23 @@ pub(super) async fn restore(
     from: &Arc<dyn Disk>,
     to: Point,
     options: &ReplicaOptions,
-    seams: &Seams,
-    on_progress: &mut (dyn FnMut(Reached) + Send),
-) -> Result<Reached, BackupError> {
+    env: &Env,
+    on_progress: &mut (dyn FnMut(BackupPosition) + Send),
+) -> Result<BackupPosition, BackupError> {
     let io = || BackupError::io("writing the new data directory");
     let start =
         |error: crate::StartError| BackupError::io("writing the new data directory")(std::io::Error::other(error));
     let source = Source::open(from).await?;
     if source.identity.province != options.province {
         let what = format!("it is of province {}", source.identity.province.code());
-        return Err(BackupError::Unfit(what));
+        return Err(BackupError::Incompatible(what));
     }
-    if !options.founders.contains_key(&options.node) {
-        return Err(BackupError::Unfit(format!("replica {} is not one of the initial members", options.node)));
+    if !options.initial_members.contains_key(&options.node) {
+        return Err(BackupError::Incompatible(format!("replica {} is not one of the initial members", options.node)));
     }
-    let snapshots = seams.disk.folder("snapshots").await.map_err(io())?;
-    let log = seams.disk.folder("log").await.map_err(io())?;
-    for disk in [&seams.disk, &snapshots, &log] {
+    let snapshots = env.disk.subdir("snapshots").await.map_err(io())?;
+    let log = env.disk.subdir("log").await.map_err(io())?;
+    for disk in [&env.disk, &snapshots, &log] {
         if !disk.list().await.map_err(io())?.is_empty() {
             return Err(BackupError::NotEmpty);
         }
@@ -55,24 +55,24 @@ pub(super) async fn restore(
     // A directory with a log but no identity is rejected at startup, so the identity is written last.
     let (votes, _) = VoteFile::open(&log).await.map_err(start)?;
 
-    let history = opening::open(seams).await.map_err(start)?;
-    let mut feed = Feed { history: &history, pending: Vec::new() };
+    let journal_store = opening::open(env).await.map_err(start)?;
+    let mut feed = Feed { journal_store: &journal_store, pending: Vec::new() };
     let replayed = replay(&source, to, &mut |index, journal| feed.take(index, journal), on_progress).await?;
     feed.write()?;
     let (mut state, reached) = (replayed.state, replayed.last.index);
-    source.history(reached, seams, &history).await?;
-    super::papers::restore(from, &seams.disk).await?;
-    let position = Reached::by(&state, reached);
-    state.begin_again();
+    source.journal_store(reached, env, &journal_store).await?;
+    super::blobs::restore(from, &env.disk).await?;
+    let position = BackupPosition::by(&state, reached);
+    state.prepare_restore();
 
-    let first = *options.founders.keys().next().expect("this replica is one");
+    let first = *options.initial_members.keys().next().expect("this replica is one");
     let last = LogIdRow { term: replayed.last.term + 1, node: first, index: reached + SKIPPED_ENTRIES };
-    history.fill(reached, last.index, Vec::new()).and_then(|()| history.flush()).map_err(history_failed)?;
+    journal_store.fill(reached, last.index, Vec::new()).and_then(|()| journal_store.flush()).map_err(journal_failed)?;
     let membership = StoredMembershipRow {
         log_id: Some(last),
         membership: MembershipRow {
-            voters: vec![options.founders.keys().copied().collect()],
-            members: options.founders.clone(),
+            voters: vec![options.initial_members.keys().copied().collect()],
+            members: options.initial_members.clone(),
         },
     };
     let head = SnapshotHead {
@@ -88,18 +88,18 @@ pub(super) async fn restore(
     snapshots.rename(&written.name, &store::name(Some(last))).await.map_err(io())?;
     snapshots.sync_dir().await.map_err(io())?;
     votes.write(VoteRow { term: last.term, node: last.node, committed: false }).await.map_err(io())?;
-    disks::write_restored_group(&seams.disk, options, &position).await.map_err(io())?;
-    identity::create(&seams.disk, &seams.random, options).await.map_err(io())?;
+    disks::write_restored_group(&env.disk, options, &position).await.map_err(io())?;
+    identity::create(&env.disk, &env.random, options).await.map_err(io())?;
     Ok(position)
 }
 
-fn history_failed(error: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> BackupError {
+fn journal_failed(error: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> BackupError {
     BackupError::io("writing the history")(std::io::Error::other(error))
 }
 
 /// Writes the journal of replayed entries.
 struct Feed<'a> {
-    history: &'a History,
+    journal_store: &'a JournalStore,
     pending: Vec<(u64, Vec<JournalRecord>)>,
 }
 
@@ -110,7 +110,7 @@ impl Feed<'_> {
     }
 
     fn write(&mut self) -> Result<(), BackupError> {
-        self.history.record(&self.pending).map_err(history_failed)?;
+        self.journal_store.record(&self.pending).map_err(journal_failed)?;
         self.pending.clear();
         Ok(())
     }

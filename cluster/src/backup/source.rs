@@ -7,20 +7,20 @@ use bytes::Bytes;
 use mpss_runtime::Disk;
 
 use super::BackupError;
-use super::files::{self, HistoryReader, LogReader};
+use super::files::{self, JournalReader, LogReader};
 use crate::codec;
-use crate::history::History;
-use crate::history::opening;
-use crate::history::row::{Row, RowKey};
+use crate::framed_file;
+use crate::journal::JournalStore;
+use crate::journal::opening;
+use crate::journal::row::{Row, RowKey};
 use crate::log::record::{Kind, Record};
 use crate::log::recovery;
-use crate::sealed_file;
 use crate::snapshot::store;
-use crate::stored::{HistoryPart, Identity, LogIdRow};
+use crate::stored::{Identity, JournalPart, LogIdRow};
 use crate::types::{RaftEntry, RaftPayload};
 
 /// Target size of the journal rows copied in one step, in bytes.
-const HISTORY_BYTES: usize = 1 << 20;
+const JOURNAL_BYTES: usize = 1 << 20;
 
 /// An opened backup or data directory.
 pub(super) struct Source {
@@ -36,15 +36,17 @@ pub(super) struct Source {
 impl Source {
     pub(super) async fn open(disk: &Arc<dyn Disk>) -> Result<Self, BackupError> {
         let io = || BackupError::io("reading the folder");
-        let read = async |name| sealed_file::read::<Identity>(disk, name).await.map_err(damaged(name));
+        let read = async |name| framed_file::read::<Identity>(disk, name).await.map_err(damaged(name));
         let (identity, is_backup) = match (read(files::IDENTITY).await?, read("identity").await?) {
             (Some(backup), _) => (backup, true),
             (None, Some(replica)) => (replica, false),
             (None, None) => {
-                return Err(BackupError::Unfit("the directory is neither a backup nor a data directory".to_owned()));
+                return Err(BackupError::Incompatible(
+                    "the directory is neither a backup nor a data directory".to_owned(),
+                ));
             }
         };
-        let snapshots_disk = if is_backup { disk.clone() } else { disk.folder("snapshots").await.map_err(io())? };
+        let snapshots_disk = if is_backup { disk.clone() } else { disk.subdir("snapshots").await.map_err(io())? };
         let names = snapshots_disk.list().await.map_err(io())?;
         let mut snapshots: Vec<_> =
             names.into_iter().filter_map(|name| store::parse_name(&name).map(|last| (name, last))).collect();
@@ -61,78 +63,78 @@ impl Source {
             while logs.get(1).is_some_and(|second| *second <= first) {
                 logs.pop_front();
             }
-            return Ok(Entries { next: first, from: From::Files { disk: self.disk.clone(), logs, open: None } });
+            return Ok(Entries { next: first, from: EntrySource::Files { disk: self.disk.clone(), logs, open: None } });
         }
-        let log = self.disk.folder("log").await.map_err(io())?;
+        let log = self.disk.subdir("log").await.map_err(io())?;
         let recovered = recovery::recover(&log).await.map_err(damaged("the log"))?;
         // Includes entries not known to be committed: the leader may have acknowledged them, and none was refused.
         let entries = recovered.memory.range(first.., u64::MAX).into();
-        Ok(Entries { next: first, from: From::Memory(entries) })
+        Ok(Entries { next: first, from: EntrySource::Memory(entries) })
     }
 
-    /// Copies the journal records of all entries up to `upto` into `history`.
-    pub(super) async fn history(
+    /// Copies the journal records of all entries up to `upto` into `journal`.
+    pub(super) async fn journal_store(
         &self,
         upto: u64,
-        seams: &mpss_runtime::Seams,
-        history: &History,
+        env: &mpss_runtime::Env,
+        journal: &JournalStore,
     ) -> Result<(), BackupError> {
         let failed = |error| BackupError::io("writing the history")(std::io::Error::other(error));
         if !self.is_backup {
             if self.disk.path().is_none() {
                 return Ok(());
             }
-            let source_seams = mpss_runtime::Seams { disk: self.disk.clone(), ..seams.clone() };
-            let source_history = opening::open(&source_seams).await.map_err(damaged("the history"))?;
+            let source_env = mpss_runtime::Env { disk: self.disk.clone(), ..env.clone() };
+            let source_journal = opening::open(&source_env).await.map_err(damaged("the history"))?;
             let mut after = 0;
             loop {
-                let (from, to, rows) = source_history.part(after, upto, HISTORY_BYTES).map_err(failed)?;
+                let (from, to, rows) = source_journal.part(after, upto, JOURNAL_BYTES).map_err(failed)?;
                 if from >= to {
                     return Ok(());
                 }
-                history.fill(from, to, rows).map_err(failed)?;
+                journal.fill(from, to, rows).map_err(failed)?;
                 after = to;
             }
         }
-        self.each_history_part(upto, |part| {
+        self.each_journal_part(upto, |part| {
             let (after, to, rows) = part.into_rows();
-            history.fill(after, to, rows).map_err(failed)
+            journal.fill(after, to, rows).map_err(failed)
         })
         .await
     }
 
     /// Checks that a backup's journal is readable up to entry `upto` and has no gap from entry `needed_from` on.
-    pub(super) async fn verify_history(&self, needed_from: Option<u64>, upto: u64) -> Result<(), BackupError> {
+    pub(super) async fn verify_journal(&self, needed_from: Option<u64>, upto: u64) -> Result<(), BackupError> {
         if !self.is_backup {
             return Ok(());
         }
         let mut ranges = Vec::new();
-        self.each_history_part(upto, |part| {
+        self.each_journal_part(upto, |part| {
             ranges.push((part.after, part.upto));
             Ok(())
         })
         .await?;
         let holes = needed_from.map(|first| files::holes(ranges, first.saturating_sub(1), upto)).unwrap_or_default();
         holes.first().map_or(Ok(()), |(after, upto)| {
-            Err(BackupError::Unfit(format!(
+            Err(BackupError::Incompatible(format!(
                 "it lacks the journal of entries {} to {upto}: orders evicted in that range could not be read or refunded. \
-                 A replica copies it with the first snapshot after its mpss_history_missing_entries is 0",
+                 A replica copies it with the first snapshot after its mpss_journal_missing_entries is 0",
                 after + 1
             )))
         })
     }
 
-    async fn each_history_part(
+    async fn each_journal_part(
         &self,
         upto: u64,
-        mut take: impl FnMut(HistoryPart) -> Result<(), BackupError>,
+        mut take: impl FnMut(JournalPart) -> Result<(), BackupError>,
     ) -> Result<(), BackupError> {
         let io = || BackupError::io("reading the history");
         for name in self.disk.list().await.map_err(io())? {
-            if files::history_range(&name).is_none_or(|(after, _)| after >= upto) {
+            if files::journal_range(&name).is_none_or(|(after, _)| after >= upto) {
                 continue;
             }
-            let mut parts = HistoryReader::open(&self.disk, &name).await.map_err(io())?;
+            let mut parts = JournalReader::open(&self.disk, &name).await.map_err(io())?;
             while let Some(mut part) = parts.next().map_err(|what| BackupError::Damaged { file: name.clone(), what })? {
                 part.cut(upto);
                 if part.after < part.upto {
@@ -164,10 +166,10 @@ pub(super) struct SavedEntry {
 /// Gapless sequence of entries in log order.
 pub(super) struct Entries {
     next: u64,
-    from: From,
+    from: EntrySource,
 }
 
-enum From {
+enum EntrySource {
     Memory(VecDeque<RaftEntry>),
     Files { disk: Arc<dyn Disk>, logs: VecDeque<u64>, open: Option<LogReader> },
 }
@@ -175,14 +177,14 @@ enum From {
 impl Entries {
     pub(super) async fn next(&mut self) -> Result<Option<SavedEntry>, BackupError> {
         let found = match &mut self.from {
-            From::Memory(entries) => entries.pop_front().map(|entry| SavedEntry {
+            EntrySource::Memory(entries) => entries.pop_front().map(|entry| SavedEntry {
                 id: entry.log_id.into(),
                 commands: match entry.payload {
                     RaftPayload::Normal(payload) => Some(payload.0),
                     RaftPayload::Blank | RaftPayload::Membership(_) => None,
                 },
             }),
-            From::Files { disk, logs, open } => next_record(disk, logs, open, self.next).await?.map(|record| {
+            EntrySource::Files { disk, logs, open } => next_record(disk, logs, open, self.next).await?.map(|record| {
                 let header = record.header;
                 SavedEntry {
                     id: LogIdRow { term: header.term, node: header.node, index: header.index },
@@ -240,7 +242,7 @@ pub(super) fn commands(entry: &SavedEntry) -> Result<Option<mpss_domain::Batch>,
     })
 }
 
-impl HistoryPart {
+impl JournalPart {
     /// Drops the rows after entry `upto`.
     fn cut(&mut self, upto: u64) {
         self.upto = self.upto.min(upto);

@@ -8,13 +8,13 @@ use mpss_runtime::Disk;
 
 use super::segment;
 use crate::errors::StartError;
-use crate::sealed_file;
+use crate::framed_file;
 
 const FILE: &str = "newest";
 
 /// Durably records `epoch` as that of the newest segment.
 pub(crate) async fn note(disk: &Arc<dyn Disk>, epoch: u64) -> io::Result<()> {
-    sealed_file::write(disk, FILE, &epoch).await
+    framed_file::write(disk, FILE, &epoch).await
 }
 
 /// Checks that the recorded newest segment exists. `last` is the highest epoch found, or zero.
@@ -22,7 +22,7 @@ pub(crate) async fn note(disk: &Arc<dyn Disk>, epoch: u64) -> io::Result<()> {
 /// # Errors
 /// [`StartError::Damaged`] if the segment is missing.
 pub(crate) async fn check(disk: &Arc<dyn Disk>, last: u64) -> Result<(), StartError> {
-    match sealed_file::read::<u64>(disk, FILE).await? {
+    match framed_file::read::<u64>(disk, FILE).await? {
         Some(recorded) if recorded > last => Err(StartError::Damaged {
             file: segment::segment_name(recorded),
             offset: 0,

@@ -18,7 +18,7 @@ use super::record::{self, ALIGNMENT, HEADER_BYTES, Kind, Record};
 use super::segment;
 use crate::codec;
 use crate::errors::StartError;
-use crate::stored::{DoubtMark, MembershipRow, SegmentStart};
+use crate::stored::{MembershipRow, SegmentStart, SuspectMark};
 use crate::types::{Payload, RaftEntry, RaftLogId, RaftPayload, log_id};
 
 /// Summary of a segment on disk.
@@ -39,7 +39,7 @@ pub(crate) struct RecoveredLog {
     pub(crate) offset: Option<u64>,
     pub(crate) next_sequence: u64,
     /// Set if the last batch is torn or corrupt.
-    pub(crate) torn: Option<DoubtMark>,
+    pub(crate) torn: Option<SuspectMark>,
     pub(crate) spares: Vec<u64>,
 }
 
@@ -235,7 +235,7 @@ impl Replay {
         // The committed id may be ahead of the entries that survived a torn write.
         self.memory.committed = self.memory.committed.min(self.memory.last_log_id());
         let is_partial = end.records.last().is_some_and(|last| last.header.left > 0);
-        let torn = (!end.clean || is_partial || !later.is_empty()).then(|| DoubtMark {
+        let torn = (!end.clean || is_partial || !later.is_empty()).then(|| SuspectMark {
             segment: segment::segment_name(epoch),
             offset: end.offset as u64,
             last_log_id: self.memory.last_log_id().map(Into::into),

@@ -17,11 +17,11 @@ use super::recovery::{self, SegmentRow};
 use super::segment::Active;
 use super::vote_file::VoteFile;
 use super::writer::{self, Item, Position, Spares, Writer};
-use super::{doubt_mark, newest_segment, segment};
+use super::{newest_segment, segment, suspect_mark};
 use crate::errors::StartError;
 use crate::fatal::Fatal;
 use crate::raft_runtime::NodeScope;
-use crate::stored::{DoubtMark, SegmentStart, VoteRow};
+use crate::stored::{SegmentStart, SuspectMark, VoteRow};
 use crate::types::{RaftEntry, RaftLogId, RaftMembership, RaftVote, Types};
 
 /// Capacity of the writer's queue, in items.
@@ -40,7 +40,7 @@ pub(crate) struct LogStore {
 /// A recovered log whose writer has not started yet.
 pub(crate) struct Opened {
     pub(crate) store: LogStore,
-    pub(crate) suspect_log: Option<DoubtMark>,
+    pub(crate) suspect_log: Option<SuspectMark>,
     writer: Writer,
     queue: mpsc::Receiver<Item>,
     spare_requests: mpsc::Receiver<()>,
@@ -56,7 +56,7 @@ impl LogStore {
         let (votes, vote) = VoteFile::open(&disk).await?;
         let mut recovered = recovery::recover(&disk).await?;
         newest_segment::check(&disk, recovered.segments.last().map_or(0, |row| row.epoch)).await?;
-        let mut suspect_log = doubt_mark::read(&disk).await?;
+        let mut suspect_log = suspect_mark::read(&disk).await?;
         if let Some(torn) = recovered.torn.take()
             && vote.is_some()
             && suspect_log.is_none()
@@ -64,7 +64,7 @@ impl LogStore {
         {
             // A replica that never voted never acknowledged an entry, so its torn tail is harmless.
             tracing::warn!(segment = torn.segment, offset = torn.offset, "the last batch of the log is bad");
-            doubt_mark::set(&disk, &torn).await.map_err(io)?;
+            suspect_mark::set(&disk, &torn).await.map_err(io)?;
             suspect_log = Some(torn);
         }
         recovered.memory.vote = vote.map(Into::into);

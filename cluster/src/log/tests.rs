@@ -16,14 +16,14 @@ use super::recovery;
 use super::segment;
 use super::store::LogStore;
 use crate::errors::StartError;
-use crate::executes::SupportedVersions;
 use crate::fatal::Fatal;
-use crate::history::History;
-use crate::history::feeder;
-use crate::history::memory_store::MemoryStore;
+use crate::journal::JournalStore;
+use crate::journal::feeder;
+use crate::journal::memory_store::MemoryStore;
 use crate::machine::{Machine, Parts, Shared};
 use crate::raft_runtime::NodeScope;
 use crate::snapshot::store::SnapshotStore;
+use crate::supported_versions::SupportedVersions;
 use crate::types::{Payload, RaftEntry, RaftLogId, RaftPayload, RaftVote, Types, log_id};
 
 const SEGMENT_BYTES: u64 = 16 << 10;
@@ -49,7 +49,7 @@ async fn open_on(disk: Arc<dyn Disk>) -> Result<RunningLog, StartError> {
 
 async fn open(device: &Device) -> Result<RunningLog, StartError> {
     let root = device.open();
-    open_on(root.folder("log").await.unwrap()).await
+    open_on(root.subdir("log").await.unwrap()).await
 }
 
 fn entry(term: u64, index: u64, bytes: usize) -> RaftEntry {
@@ -353,7 +353,7 @@ async fn missing_segment_is_corruption() {
         assert!(names.len() >= 3);
         // A hole is reported at the end of the preceding segment, a missing newest segment under its own name.
         let (missing, named) = if is_newest { (names.len() - 1, names.len() - 1) } else { (1, 0) };
-        let log = device.open().folder("log").await.unwrap();
+        let log = device.open().subdir("log").await.unwrap();
         log.remove(&names[missing]).await.unwrap();
         log.sync_dir().await.unwrap();
         let error = open(&device).await.map(|_| ()).expect_err("records are missing");
@@ -480,23 +480,23 @@ impl openraft::testing::log::StoreBuilder<Types, LogStore, Machine, Guard> for B
         let spawner = Arc::new(TokioSpawner::new());
         let scope = NodeScope::new(spawner.clone() as Arc<dyn Spawner>, Arc::new(OsRandom));
         let fatal = Fatal::new(Arc::new(|_| {}));
-        let opened = LogStore::open(root.folder("log").await.unwrap(), SEGMENT_BYTES, fatal.clone()).await.unwrap();
+        let opened = LogStore::open(root.subdir("log").await.unwrap(), SEGMENT_BYTES, fatal.clone()).await.unwrap();
         let log = opened.start(&scope);
-        let executes = SupportedVersions::everything();
-        let snapshots_disk = root.folder("snapshots").await.unwrap();
-        let (snapshots, _) = SnapshotStore::open(snapshots_disk, province, executes).await.unwrap();
-        let history = History::open(Box::new(MemoryStore::default())).unwrap();
-        let (feed, feeder) = feeder::channel(history);
+        let supported_versions = SupportedVersions::everything();
+        let snapshots_disk = root.subdir("snapshots").await.unwrap();
+        let (snapshots, _) = SnapshotStore::open(snapshots_disk, province, supported_versions).await.unwrap();
+        let journal_store = JournalStore::open(Box::new(MemoryStore::default())).unwrap();
+        let (feed, feeder) = feeder::channel(journal_store);
         let clock = Arc::new(mpss_runtime::real::TokioClock::new());
         scope.spawn_service_dedicated("feeder", feeder.run(clock, fatal.clone()));
         let machine = Machine::new(Parts {
             shared: Shared::new(mpss_domain::State::new(province)),
             snapshots: Arc::new(snapshots),
-            history: feed,
+            journal_store: feed,
             scope,
             fatal,
             province,
-            executes,
+            supported_versions,
             observer: None,
         });
         Ok((Guard { _dir: dir, _spawner: spawner }, log, machine))

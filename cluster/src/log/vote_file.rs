@@ -8,7 +8,7 @@ use std::sync::Arc;
 use mpss_runtime::{Disk, DiskFile};
 
 use crate::errors::StartError;
-use crate::sealed_file;
+use crate::framed_file;
 use crate::stored::VoteRow;
 
 pub(crate) const FILE: &str = "vote";
@@ -54,7 +54,7 @@ impl VoteFile {
                 continue;
             }
             copies += 1;
-            match sealed_file::unseal(&bytes) {
+            match framed_file::unframe(&bytes) {
                 Ok(vote) => valid.push(vote),
                 Err(_) => invalid += 1,
             }
@@ -76,7 +76,7 @@ impl VoteFile {
 
     /// Writes and syncs both copies of the vote.
     pub(crate) async fn write(&self, vote: VoteRow) -> io::Result<()> {
-        let mut bytes = sealed_file::seal(&vote);
+        let mut bytes = framed_file::frame(&vote);
         bytes.resize(usize::try_from(COPY_BYTES).expect("small"), 0);
         for copy in 0..COPIES {
             self.file.write_at(copy * COPY_BYTES, &bytes).await?;

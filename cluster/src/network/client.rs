@@ -20,7 +20,8 @@ use openraft::{AnyError, OptionalSend, RPCTypes, RaftNetworkFactory, RaftNetwork
 
 use super::link::{Link, LinkError};
 use super::wire::{
-    self, AppendAnswer, ChunkAnswer, ChunkHead, Kind, TransferAnswer, TransferAsked, VoteAnswer, VoteAsked,
+    self, AppendResponse, ChunkHead, ChunkResponse, Kind, LeaderTransferRequest, LeaderTransferResponse,
+    VoteRequestMessage, VoteResponseMessage,
 };
 use crate::Member;
 use crate::codec;
@@ -38,8 +39,8 @@ const RESTARTS_MAX: u32 = 3;
 pub(crate) struct Clients {
     pub(crate) link: Arc<Link>,
     /// Timeout of an append with entries. Longer than that of a heartbeat, because the receiver has to sync.
-    pub(crate) append_deadline: Duration,
-    pub(crate) chunk_deadline: Duration,
+    pub(crate) append_timeout: Duration,
+    pub(crate) chunk_timeout: Duration,
     pub(crate) transfers: Arc<AtomicU64>,
 }
 
@@ -51,8 +52,8 @@ impl RaftNetworkFactory<Types> for Clients {
             link: self.link.clone(),
             target,
             member: node.clone(),
-            append_deadline: self.append_deadline,
-            chunk_deadline: self.chunk_deadline,
+            append_timeout: self.append_timeout,
+            chunk_timeout: self.chunk_timeout,
             transfers: self.transfers.clone(),
         }
     }
@@ -63,8 +64,8 @@ pub(crate) struct Client {
     link: Arc<Link>,
     target: u64,
     member: Member,
-    append_deadline: Duration,
-    chunk_deadline: Duration,
+    append_timeout: Duration,
+    chunk_timeout: Duration,
     transfers: Arc<AtomicU64>,
 }
 
@@ -79,7 +80,7 @@ impl Client {
         rpc: &AppendEntriesRequest<Types>,
         option: &RPCOption,
     ) -> BoxFuture<'static, Result<AppendEntriesResponse<Types>, RPCError<Types>>> {
-        let deadline = if rpc.entries.is_empty() { option.soft_ttl() } else { self.append_deadline };
+        let deadline = if rpc.entries.is_empty() { option.soft_ttl() } else { self.append_timeout };
         if self.link.appends_paused.load(Ordering::Relaxed) {
             let error =
                 self.error(LinkError::Unreachable("no majority responds".into()), RPCTypes::AppendEntries, deadline);
@@ -92,14 +93,14 @@ impl Client {
             rpc.leader_commit.map(Into::into),
             &rpc.entries,
         );
-        let pending = self.link.send::<AppendAnswer>(self.target, &self.member, request, deadline);
+        let pending = self.link.send::<AppendResponse>(self.target, &self.member, request, deadline);
         let (from, target) = (self.link.node, self.target);
         Box::pin(async move {
             match pending.await {
-                Ok(AppendAnswer::Success) => Ok(AppendEntriesResponse::Success),
-                Ok(AppendAnswer::Partial(last)) => Ok(AppendEntriesResponse::PartialSuccess(last.map(Into::into))),
-                Ok(AppendAnswer::Conflict) => Ok(AppendEntriesResponse::Conflict),
-                Ok(AppendAnswer::HigherVote(vote)) => Ok(AppendEntriesResponse::HigherVote(vote.into())),
+                Ok(AppendResponse::Success) => Ok(AppendEntriesResponse::Success),
+                Ok(AppendResponse::Partial(last)) => Ok(AppendEntriesResponse::PartialSuccess(last.map(Into::into))),
+                Ok(AppendResponse::Conflict) => Ok(AppendEntriesResponse::Conflict),
+                Ok(AppendResponse::HigherVote(vote)) => Ok(AppendEntriesResponse::HigherVote(vote.into())),
                 Err(error) => Err(rpc_error(error, from, target, RPCTypes::AppendEntries, deadline)),
             }
         })
@@ -111,17 +112,17 @@ impl Client {
         rpc: VoteRequest<Types>,
         option: &RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        let request = VoteAsked {
+        let request = VoteRequestMessage {
             vote: (&rpc.vote).into(),
             last: rpc.last_log_id.map(Into::into),
             transfer: rpc.leadership_transfer,
         };
         let deadline = option.soft_ttl();
-        if !self.link.starts.wait_confirmed_by(self.target, deadline).await {
+        if !self.link.incarnations.wait_confirmed_by(self.target, deadline).await {
             let error = LinkError::Unreachable("it has not confirmed this incarnation yet".into());
             return Err(self.error(error, RPCTypes::Vote, deadline));
         }
-        let response: VoteAnswer = self
+        let response: VoteResponseMessage = self
             .link
             .call(self.target, &self.member, kind, &request, deadline)
             .await
@@ -159,14 +160,14 @@ impl Client {
             request.put_slice(&bytes);
             let response = self
                 .link
-                .send::<ChunkAnswer>(self.target, &self.member, request.freeze(), self.chunk_deadline)
+                .send::<ChunkResponse>(self.target, &self.member, request.freeze(), self.chunk_timeout)
                 .await
-                .map_err(|error| self.error(error, RPCTypes::InstallSnapshot, self.chunk_deadline))?;
+                .map_err(|error| self.error(error, RPCTypes::InstallSnapshot, self.chunk_timeout))?;
             offset += length;
             match response {
-                ChunkAnswer::Continue if offset < file_bytes => {}
-                ChunkAnswer::Continue | ChunkAnswer::Restart => return Ok(None),
-                ChunkAnswer::Installed(vote) | ChunkAnswer::HigherVote(vote) => return Ok(Some(vote.into())),
+                ChunkResponse::Continue if offset < file_bytes => {}
+                ChunkResponse::Continue | ChunkResponse::Restart => return Ok(None),
+                ChunkResponse::Installed(vote) | ChunkResponse::HigherVote(vote) => return Ok(Some(vote.into())),
             }
         }
     }
@@ -251,24 +252,24 @@ impl RaftNetworkV2<Types> for Client {
         req: TransferLeaderRequest<Types>,
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<Types>, RPCError<Types>> {
-        let request = TransferAsked {
+        let request = LeaderTransferRequest {
             from: req.from_leader().into(),
             to: *req.to_node_id(),
             last: req.last_log_id().copied().map(Into::into),
         };
         let deadline = option.soft_ttl();
-        let response: TransferAnswer = self
+        let response: LeaderTransferResponse = self
             .link
             .call(self.target, &self.member, Kind::TransferLeader, &request, deadline)
             .await
             .map_err(|error| self.error(error, RPCTypes::TransferLeader, deadline))?;
         Ok(match response {
-            TransferAnswer::Accepted => Ok(()),
-            TransferAnswer::VoteChanged(actual) => Err(openraft::raft::TransferLeaderError::VoteChanged {
+            LeaderTransferResponse::Accepted => Ok(()),
+            LeaderTransferResponse::VoteChanged(actual) => Err(openraft::raft::TransferLeaderError::VoteChanged {
                 expected: *req.from_leader(),
                 actual: actual.into(),
             }),
-            TransferAnswer::NotFlushed(actual) => Err(openraft::raft::TransferLeaderError::LogNotFlushed {
+            LeaderTransferResponse::NotFlushed(actual) => Err(openraft::raft::TransferLeaderError::LogNotFlushed {
                 expected: req.last_log_id().copied(),
                 actual: actual.map(Into::into),
             }),

@@ -12,11 +12,11 @@ use parking_lot::RwLock;
 use tokio::sync::mpsc;
 
 use crate::Member;
-use crate::backup::Reached;
+use crate::backup::BackupPosition;
 use crate::codec;
 use crate::errors::StartError;
+use crate::framed_file;
 use crate::options::ReplicaOptions;
-use crate::sealed_file;
 use crate::stored::KnownDisks;
 
 const FILE: &str = "disks";
@@ -33,11 +33,11 @@ pub(crate) struct Disks {
 
 /// Derives the group id from the initial members, or returns 0 if there are none. The id exposes a stray replica of an
 /// earlier group at the same address.
-pub(crate) fn derive_group_id(province: ProvinceId, founders: &BTreeMap<u64, Member>) -> u64 {
-    if founders.is_empty() {
+pub(crate) fn derive_group_id(province: ProvinceId, initial_members: &BTreeMap<u64, Member>) -> u64 {
+    if initial_members.is_empty() {
         return 0;
     }
-    let bytes = codec::encode(&(province, founders));
+    let bytes = codec::encode(&(province, initial_members));
     xxhash_rust::xxh3::xxh3_64(&bytes).max(1)
 }
 
@@ -46,22 +46,22 @@ pub(crate) fn derive_group_id(province: ProvinceId, founders: &BTreeMap<u64, Mem
 pub(crate) async fn write_restored_group(
     disk: &Arc<dyn Disk>,
     options: &ReplicaOptions,
-    restored: &Reached,
+    restored: &BackupPosition,
 ) -> io::Result<()> {
-    let bytes = codec::encode(&(options.province, &options.founders, restored.entry, restored.digest));
+    let bytes = codec::encode(&(options.province, &options.initial_members, restored.entry, restored.digest));
     let known = KnownDisks { group: xxhash_rust::xxh3::xxh3_64(&bytes).max(1), disks: BTreeMap::new() };
-    sealed_file::write(disk, FILE, &known).await
+    framed_file::write(disk, FILE, &known).await
 }
 
 impl Disks {
     pub(crate) async fn open(disk: &Arc<dyn Disk>, founded: u64) -> Result<(Self, mpsc::Receiver<()>), StartError> {
-        let stored: Option<KnownDisks> = sealed_file::read(disk, FILE).await?;
+        let stored: Option<KnownDisks> = framed_file::read(disk, FILE).await?;
         let known = match stored {
             Some(known) => known,
             None => {
                 // The initial members of the first start determine the id, regardless of later configuration.
                 let first = KnownDisks { group: founded, disks: BTreeMap::new() };
-                sealed_file::write(disk, FILE, &first)
+                framed_file::write(disk, FILE, &first)
                     .await
                     .map_err(|source| StartError::Io { what: "noting the group".to_owned(), source })?;
                 first
@@ -114,7 +114,7 @@ impl Disks {
     pub(crate) async fn keep(self: Arc<Self>, disk: Arc<dyn Disk>, mut changes: mpsc::Receiver<()>) {
         while changes.recv().await.is_some() {
             let known = KnownDisks { group: self.group(), disks: self.known.read().clone() };
-            if let Err(error) = sealed_file::write(&disk, FILE, &known).await {
+            if let Err(error) = framed_file::write(&disk, FILE, &known).await {
                 // The id is learned again on the next contact; until then only a wiped replica could go undetected.
                 tracing::warn!(%error, "the disk ids of other replicas could not be saved");
             }

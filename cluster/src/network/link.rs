@@ -15,7 +15,7 @@ use super::wire::{self, Envelope, Kind, Refusal};
 use crate::Member;
 use crate::codec;
 use crate::fatal::Fatal;
-use crate::starts::Incarnations;
+use crate::incarnations::Incarnations;
 
 /// This replica's side of its connections to other replicas.
 pub(crate) struct Link {
@@ -24,7 +24,7 @@ pub(crate) struct Link {
     pub(crate) node: u64,
     pub(crate) disk: u64,
     pub(crate) disks: Arc<Disks>,
-    pub(crate) starts: Arc<Incarnations>,
+    pub(crate) incarnations: Arc<Incarnations>,
     pub(crate) fatal: Fatal,
     /// `true` while this replica, as a leader without a quorum, sends no appends so that another can be elected.
     pub(crate) appends_paused: AtomicBool,

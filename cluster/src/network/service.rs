@@ -17,19 +17,20 @@ use tokio::sync::watch;
 
 use super::link::Link;
 use super::wire::{
-    self, AppendAnswer, ChunkAnswer, ChunkHead, ClockAnswer, DigestAnswer, DigestAsked, DoubtAnswer, DoubtAsked,
-    Envelope, HistoryAnswer, HistoryAsked, Kind, LogEndAnswer, ProposeAnswer, ProposeRefusal, ReadIndexAnswer, Refusal,
-    StartAnswer, StartAsked, StartHereAnswer, TransferAnswer, TransferAsked, VersionsAsked, VoteAnswer, VoteAsked,
+    self, AppendResponse, ChunkHead, ChunkResponse, ClockResponse, CurrentIncarnationResponse, DigestRequest,
+    DigestResponse, Envelope, IncarnationRequest, IncarnationResponse, JournalRequest, JournalResponse, Kind,
+    LeaderTransferRequest, LeaderTransferResponse, LogEndResponse, ProposeRefusal, ProposeResponse, ReadIndexResponse,
+    Refusal, SuspectLogRequest, SuspectLogResponse, VersionsRequest, VoteRequestMessage, VoteResponseMessage,
 };
+use crate::blobs::BlobStore;
 use crate::codec::{self, CodecError};
 use crate::contact::{LeaderContact, quorum_silent};
 use crate::errors::ProposeError;
 use crate::group_clock::GroupClock;
-use crate::history::History;
+use crate::journal::JournalStore;
 use crate::log::store::LogStore;
 use crate::machine::Raft;
 use crate::machine::{self, Shared};
-use crate::papers::Papers;
 use crate::proposer::Queue;
 use crate::raft_runtime::NodeScope;
 use crate::replica_status::ReplicaStatus;
@@ -40,7 +41,7 @@ use crate::types::{RaftLogId, RaftVote};
 use crate::versions::PeerVersions;
 
 /// Target size of the journal rows in one response, in bytes.
-const HISTORY_BYTES_MAX: usize = 1 << 20;
+const JOURNAL_BYTES_MAX: usize = 1 << 20;
 
 /// Time to wait for an entry to be applied before reporting its digest as unavailable.
 const DIGEST_TIMEOUT: Duration = Duration::from_millis(200);
@@ -53,8 +54,8 @@ pub(crate) struct Service {
     pub(crate) gate: Arc<Gate>,
     pub(crate) receiver: Arc<Receiver>,
     pub(crate) queue: Arc<Queue>,
-    pub(crate) history: History,
-    pub(crate) papers: Papers,
+    pub(crate) journal_store: JournalStore,
+    pub(crate) blobs: BlobStore,
     pub(crate) log: LogStore,
     pub(crate) peer_versions: Arc<PeerVersions>,
     pub(crate) clock: Arc<GroupClock>,
@@ -98,9 +99,9 @@ impl Handler for RpcHandler {
         // Authenticate the sender before trusting the envelope: a wrong disk id in it stops this replica.
         let claimed = NodeName { province: service.link.province.code(), number: envelope.from };
         #[cfg(feature = "mutants")]
-        let from = from.filter(|_| !crate::mutant::Mutant::ClaimedReplicaBelieved.is_planted());
+        let from = from.filter(|_| !crate::mutant::Mutant::ClaimedReplicaTrusted.is_planted());
         if let Some(authenticated) = from.filter(|authenticated| *authenticated != claimed) {
-            metrics::counter!("mpss_tls_refused_total", "door" => "raft", "reason" => "other_replica").increment(1);
+            metrics::counter!("mpss_tls_refused_total", "listener" => "raft", "reason" => "other_replica").increment(1);
             tracing::warn!(proved = %authenticated, %claimed, "a node claims another node's identity; closing its connection");
             return None;
         }
@@ -147,13 +148,14 @@ impl Service {
                 envelope.kind,
                 Kind::Propose
                     | Kind::ReadIndex
-                    | Kind::HistoryPart
-                    | Kind::HistoryGaps
-                    | Kind::PaperHold
-                    | Kind::PaperPart
+                    | Kind::JournalPart
+                    | Kind::JournalGaps
+                    | Kind::BlobHold
+                    | Kind::BlobPart
             );
             if is_other_disk || is_for_members || self.is_led_by_member() {
-                metrics::counter!("mpss_tls_refused_total", "door" => "raft", "reason" => "not_in_group").increment(1);
+                metrics::counter!("mpss_tls_refused_total", "listener" => "raft", "reason" => "not_in_group")
+                    .increment(1);
                 return Err(Refusal::NotInGroup);
             }
             // Do not record its disk id: that would lock out a replica that is later given this node id.
@@ -183,7 +185,7 @@ impl Service {
     /// Returns `true` if `node` is not a member. Always `false` while this replica waits to be added to a group.
     fn is_non_member(&self, node: u64) -> bool {
         #[cfg(feature = "mutants")]
-        if crate::mutant::Mutant::OutsiderServed.is_planted() {
+        if crate::mutant::Mutant::NonMemberServed.is_planted() {
             return false;
         }
         let status = self.status.borrow();
@@ -204,14 +206,15 @@ impl Service {
     fn begin(self: &Arc<Self>, envelope: &Envelope, body: Bytes) -> Result<ResponseFuture, CodecError> {
         let this = self.clone();
         let from = envelope.from;
-        if matches!(envelope.kind, Kind::Append | Kind::SnapshotChunk) && !self.link.starts.is_confirmed_by(from) {
-            return Ok(self.refuse(&Refusal::InDoubt));
+        if matches!(envelope.kind, Kind::Append | Kind::SnapshotChunk) && !self.link.incarnations.is_confirmed_by(from)
+        {
+            return Ok(self.refuse(&Refusal::SuspectLog));
         }
         Ok(match envelope.kind {
             Kind::Append => {
                 let (head, entries) = wire::decode_append(body)?;
                 if !self.gate.admits_leader(head.vote) {
-                    return Ok(self.refuse(&Refusal::InDoubt));
+                    return Ok(self.refuse(&Refusal::SuspectLog));
                 }
                 self.leader_contact.now(self.clock.as_ref());
                 if !entries.is_empty() && self.installing.load(Ordering::SeqCst) > 0 {
@@ -237,19 +240,19 @@ impl Service {
                 })
             }
             Kind::Vote | Kind::PreVote => {
-                let query: VoteAsked = codec::decode_body(&body)?;
+                let query: VoteRequestMessage = codec::decode_body(&body)?;
                 let pre = envelope.kind == Kind::PreVote;
                 Box::pin(async move { this.reply(&this.vote(from, query, pre).await) })
             }
             Kind::SnapshotChunk => {
                 let (head, bytes) = wire::decode_chunk(body)?;
                 if !self.gate.admits_leader(head.vote) {
-                    return Ok(self.refuse(&Refusal::InDoubt));
+                    return Ok(self.refuse(&Refusal::SuspectLog));
                 }
                 Box::pin(async move { this.reply(&this.clone().chunk(head, bytes).await) })
             }
             Kind::TransferLeader => {
-                let query: TransferAsked = codec::decode_body(&body)?;
+                let query: LeaderTransferRequest = codec::decode_body(&body)?;
                 Box::pin(async move { this.reply(&this.transfer(from, query).await) })
             }
             Kind::Propose => {
@@ -257,69 +260,69 @@ impl Service {
                 Box::pin(async move { this.reply(&Ok(this.propose(deadline_ms, commands).await)) })
             }
             Kind::ReadIndex => Box::pin(async move { this.reply(&Ok(this.read_index().await)) }),
-            Kind::HistoryPart => {
-                let query: HistoryAsked = codec::decode_body(&body)?;
-                Box::pin(async move { this.reply(&this.clone().history_part(query).await) })
+            Kind::JournalPart => {
+                let query: JournalRequest = codec::decode_body(&body)?;
+                Box::pin(async move { this.reply(&this.clone().journal_part(query).await) })
             }
-            Kind::HistoryGaps => Box::pin(std::future::ready(self.reply(&Ok(self.history.missing_entries())))),
-            Kind::PaperHold => {
+            Kind::JournalGaps => Box::pin(std::future::ready(self.reply(&Ok(self.journal_store.missing_entries())))),
+            Kind::BlobHold => {
                 let query = codec::decode_body(&body)?;
-                Box::pin(async move { this.reply(&Ok(this.papers.hold(from, query).await)) })
+                Box::pin(async move { this.reply(&Ok(this.blobs.hold(from, query).await)) })
             }
-            Kind::PaperPart => {
+            Kind::BlobPart => {
                 let query = codec::decode_body(&body)?;
-                Box::pin(async move { this.reply(&Ok(this.papers.part(query).await)) })
+                Box::pin(async move { this.reply(&Ok(this.blobs.part(query).await)) })
             }
-            Kind::Doubt => {
-                let query: DoubtAsked = codec::decode_body(&body)?;
+            Kind::SuspectLog => {
+                let query: SuspectLogRequest = codec::decode_body(&body)?;
                 Box::pin(async move { this.reply(&Ok(this.suspect_log(from, query).await)) })
             }
             Kind::Versions => {
-                let response = self.peer_versions.handle_request(codec::decode_body::<VersionsAsked>(&body)?);
+                let response = self.peer_versions.handle_request(codec::decode_body::<VersionsRequest>(&body)?);
                 Box::pin(std::future::ready(self.reply(&Ok(response))))
             }
             Kind::Digest => {
-                let DigestAsked { index } = codec::decode_body(&body)?;
+                let DigestRequest { index } = codec::decode_body(&body)?;
                 Box::pin(async move { this.reply(&Ok(this.digest_after(index).await)) })
             }
-            Kind::Start => {
-                let query: StartAsked = codec::decode_body(&body)?;
+            Kind::Incarnation => {
+                let query: IncarnationRequest = codec::decode_body(&body)?;
                 Box::pin(async move { this.reply(&this.handle_incarnation(from, query).await) })
             }
-            Kind::StartHere => {
-                let response = StartHereAnswer { start: self.link.starts.current() };
+            Kind::CurrentIncarnation => {
+                let response = CurrentIncarnationResponse { incarnation: self.link.incarnations.current() };
                 Box::pin(std::future::ready(self.reply(&Ok(response))))
             }
             Kind::Clock => {
-                let response = ClockAnswer { wall_ms: self.clock.own_wall_ms() };
+                let response = ClockResponse { wall_ms: self.clock.own_wall_ms() };
                 Box::pin(std::future::ready(self.reply(&Ok(response))))
             }
             Kind::LogEnd => {
                 let last = self.log.last_log_id().map(Into::into);
-                Box::pin(std::future::ready(self.reply(&Ok(LogEndAnswer { last }))))
+                Box::pin(std::future::ready(self.reply(&Ok(LogEndResponse { last }))))
             }
         })
     }
 
     /// Returns the digest after entry `index`, waiting briefly for the entry to be applied.
-    async fn digest_after(&self, index: u64) -> DigestAnswer {
+    async fn digest_after(&self, index: u64) -> DigestResponse {
         let mut applied = self.shared.applied.subscribe();
         tokio::select! {
             biased;
             _ = applied.wait_for(|applied| *applied >= index) => {}
             () = self.clock.sleep(DIGEST_TIMEOUT) => {}
         }
-        DigestAnswer { digest: self.shared.state.read().digest_at(index) }
+        DigestResponse { digest: self.shared.state.read().digest_at(index) }
     }
 
     /// Handles the announcement of an incarnation. A new one must be running at the replica's registered address,
     /// because a copy of its data directory may have been started elsewhere.
-    async fn handle_incarnation(&self, from: u64, query: StartAsked) -> Result<StartAnswer, Refusal> {
+    async fn handle_incarnation(&self, from: u64, query: IncarnationRequest) -> Result<IncarnationResponse, Refusal> {
         #[cfg(feature = "mutants")]
-        if crate::mutant::Mutant::StartsNotCompared.is_planted() {
-            return Ok(StartAnswer::Known);
+        if crate::mutant::Mutant::IncarnationsNotCompared.is_planted() {
+            return Ok(IncarnationResponse::Known);
         }
-        let starts = self.link.starts.clone();
+        let starts = self.link.incarnations.clone();
         let (member, had) = {
             let status = self.status.borrow();
             // Uncommitted entries may legitimately be gone.
@@ -327,27 +330,36 @@ impl Service {
             (status.member(from).cloned(), had)
         };
         if let Some(member) = member
-            && !starts.knows(from, query.start).await
+            && !starts.knows(from, query.incarnation).await
         {
-            let here = self.link.call::<_, StartHereAnswer>(from, &member, Kind::StartHere, &(), self.rpc_timeout);
+            let here = self.link.call::<_, CurrentIncarnationResponse>(
+                from,
+                &member,
+                Kind::CurrentIncarnation,
+                &(),
+                self.rpc_timeout,
+            );
             match here.await {
-                Ok(here) if here.start == query.start => {}
-                Ok(_) => return Ok(StartAnswer::Elsewhere),
-                Err(_) => return Ok(StartAnswer::OutOfReach),
+                Ok(here) if here.incarnation == query.incarnation => {}
+                Ok(_) => return Ok(IncarnationResponse::Elsewhere),
+                Err(_) => return Ok(IncarnationResponse::Unreachable),
             }
         }
-        let result =
-            self.scope.on_dedicated("starts", async move { starts.handle_announcement(from, &query, had).await }).await;
+        let result = self
+            .scope
+            .on_dedicated("incarnations", async move { starts.handle_announcement(from, &query, had).await })
+            .await;
         result.ok_or(Refusal::Stopped)?.map_err(|error| {
             self.link.fatal.report(format!("recording the incarnation of replica {from} failed: {error}"));
             Refusal::Stopped
         })
     }
 
-    async fn vote(&self, from: u64, query: VoteAsked, pre: bool) -> Result<VoteAnswer, Refusal> {
-        if !self.link.starts.wait_confirmed_by(from, self.rpc_timeout).await || !self.gate.admits_candidate(query.last)
+    async fn vote(&self, from: u64, query: VoteRequestMessage, pre: bool) -> Result<VoteResponseMessage, Refusal> {
+        if !self.link.incarnations.wait_confirmed_by(from, self.rpc_timeout).await
+            || !self.gate.admits_candidate(query.last)
         {
-            return Err(Refusal::InDoubt);
+            return Err(Refusal::SuspectLog);
         }
         let rpc = VoteRequest {
             vote: query.vote.into(),
@@ -356,17 +368,17 @@ impl Service {
         };
         let response = if pre { self.raft.pre_vote(rpc).await } else { self.raft.vote(rpc).await };
         let response = response.map_err(|_| Refusal::Stopped)?;
-        Ok(VoteAnswer {
+        Ok(VoteResponseMessage {
             vote: (&response.vote).into(),
             granted: response.vote_granted,
             last: response.last_log_id.map(Into::into),
         })
     }
 
-    async fn chunk(self: Arc<Self>, head: ChunkHead, bytes: Bytes) -> Result<ChunkAnswer, Refusal> {
+    async fn chunk(self: Arc<Self>, head: ChunkHead, bytes: Bytes) -> Result<ChunkResponse, Refusal> {
         let vote = RaftVote::from(head.vote);
         if let Some(higher) = self.log.vote().filter(|own| *own > vote) {
-            return Ok(ChunkAnswer::HigherVote((&higher).into()));
+            return Ok(ChunkResponse::HigherVote((&higher).into()));
         }
         let place = ChunkPosition {
             vote: head.vote,
@@ -382,13 +394,13 @@ impl Service {
             Refusal::Stopped
         })?;
         match taken {
-            ChunkResult::Continue => Ok(ChunkAnswer::Continue),
-            ChunkResult::Restart => Ok(ChunkAnswer::Restart),
+            ChunkResult::Continue => Ok(ChunkResponse::Continue),
+            ChunkResult::Restart => Ok(ChunkResponse::Restart),
             ChunkResult::Complete(snapshot) => {
                 // If the vote has changed since this chunk arrived, nothing was installed for its sender.
                 match self.install(vote, snapshot).await? {
-                    higher if higher > vote => Ok(ChunkAnswer::HigherVote((&higher).into())),
-                    same => Ok(ChunkAnswer::Installed((&same).into())),
+                    higher if higher > vote => Ok(ChunkResponse::HigherVote((&higher).into())),
+                    same => Ok(ChunkResponse::Installed((&same).into())),
                 }
             }
         }
@@ -415,23 +427,25 @@ impl Service {
         }
     }
 
-    async fn transfer(&self, from: u64, query: TransferAsked) -> Result<TransferAnswer, Refusal> {
-        if !self.link.starts.wait_confirmed_by(from, self.rpc_timeout).await || self.gate.is_suspect() {
-            return Err(Refusal::InDoubt);
+    async fn transfer(&self, from: u64, query: LeaderTransferRequest) -> Result<LeaderTransferResponse, Refusal> {
+        if !self.link.incarnations.wait_confirmed_by(from, self.rpc_timeout).await || self.gate.is_suspect() {
+            return Err(Refusal::SuspectLog);
         }
         let rpc = TransferLeaderRequest::new(query.from.into(), query.to, query.last.map(Into::into));
         Ok(match self.raft.handle_transfer_leader(rpc).await.map_err(|_| Refusal::Stopped)? {
-            Ok(()) => TransferAnswer::Accepted,
-            Err(TransferLeaderError::VoteChanged { actual, .. }) => TransferAnswer::VoteChanged((&actual).into()),
+            Ok(()) => LeaderTransferResponse::Accepted,
+            Err(TransferLeaderError::VoteChanged { actual, .. }) => {
+                LeaderTransferResponse::VoteChanged((&actual).into())
+            }
             Err(TransferLeaderError::LogNotFlushed { actual, .. }) => {
-                TransferAnswer::NotFlushed(actual.map(Into::into))
+                LeaderTransferResponse::NotFlushed(actual.map(Into::into))
             }
         })
     }
 
-    async fn propose(&self, deadline_ms: u32, commands: Vec<Bytes>) -> ProposeAnswer {
+    async fn propose(&self, deadline_ms: u32, commands: Vec<Bytes>) -> ProposeResponse {
         if !self.raft.is_leader() {
-            return ProposeAnswer::NotLeader;
+            return ProposeResponse::NotLeader;
         }
         let deadline = self.clock.monotonic() + Duration::from_millis(u64::from(deadline_ms));
         let waiting: Vec<_> = commands
@@ -440,7 +454,7 @@ impl Service {
                 // Validate each command, so that none can invalidate the whole entry or stop a replica that cannot
                 // decode it. The forwarding replica may run a build that does not check.
                 let decoded = codec::decode_command(&command).map_err(|_| ProposeRefusal::Malformed)?;
-                if let Some(reply) = self.shared.refuse_if_too_new(&decoded.verb) {
+                if let Some(reply) = self.shared.refuse_if_too_new(&decoded.command) {
                     return Ok(Either::Left(ready(Ok(reply))));
                 }
                 self.queue.push(command, deadline, true).map(Either::Right).map_err(refusal)
@@ -452,47 +466,47 @@ impl Service {
                 Err(refused) => Err(refused),
             }
         });
-        ProposeAnswer::Results(join_all(results).await)
+        ProposeResponse::Results(join_all(results).await)
     }
 
-    async fn read_index(&self) -> ReadIndexAnswer {
+    async fn read_index(&self) -> ReadIndexResponse {
         match self.raft.get_read_linearizer(ReadPolicy::ReadIndex).await {
-            Ok(linearizer) => ReadIndexAnswer::Index(linearizer.read_log_id().index()),
-            Err(_) => ReadIndexAnswer::NotLeader,
+            Ok(linearizer) => ReadIndexResponse::Index(linearizer.read_log_id().index()),
+            Err(_) => ReadIndexResponse::NotLeader,
         }
     }
 
-    async fn history_part(self: Arc<Self>, query: HistoryAsked) -> Result<HistoryAnswer, Refusal> {
-        let history = self.history.clone();
-        let read = async move { history.part(query.after, query.upto, HISTORY_BYTES_MAX) };
+    async fn journal_part(self: Arc<Self>, query: JournalRequest) -> Result<JournalResponse, Refusal> {
+        let journal_store = self.journal_store.clone();
+        let read = async move { journal_store.part(query.after, query.upto, JOURNAL_BYTES_MAX) };
         let (after, upto, rows) =
-            self.scope.on_dedicated("history part", read).await.and_then(Result::ok).ok_or(Refusal::Stopped)?;
+            self.scope.on_dedicated("journal part", read).await.and_then(Result::ok).ok_or(Refusal::Stopped)?;
         let rows = rows.into_iter().map(|row| (row.key.number(), row.value.to_vec().into())).collect();
-        Ok(HistoryAnswer { after, upto, rows })
+        Ok(JournalResponse { after, upto, rows })
     }
 
     /// Allows a suspect replica's log to be shorter than it acknowledged, until it reports that it has recovered.
-    async fn suspect_log(&self, from: u64, query: DoubtAsked) -> DoubtAnswer {
-        let allowed = self.raft.trigger().allow_next_revert(&from, query == DoubtAsked::Begin).await;
+    async fn suspect_log(&self, from: u64, query: SuspectLogRequest) -> SuspectLogResponse {
+        let allowed = self.raft.trigger().allow_next_revert(&from, query == SuspectLogRequest::Begin).await;
         // Only a leader tracks the progress of other replicas.
         if !matches!(allowed, Ok(Ok(()))) {
-            return DoubtAnswer::NotLeader;
+            return SuspectLogResponse::NotLeader;
         }
         match self.log.vote() {
             Some(vote) if vote.committed && vote.leader_id.node_id == self.link.node => {
-                DoubtAnswer::Leads { vote: (&vote).into(), last: self.log.last_log_id().map(Into::into) }
+                SuspectLogResponse::Leads { vote: (&vote).into(), last: self.log.last_log_id().map(Into::into) }
             }
-            _ => DoubtAnswer::NotLeader,
+            _ => SuspectLogResponse::NotLeader,
         }
     }
 }
 
-fn append_response(response: AppendEntriesResponse<crate::types::Types>) -> AppendAnswer {
+fn append_response(response: AppendEntriesResponse<crate::types::Types>) -> AppendResponse {
     match response {
-        AppendEntriesResponse::Success => AppendAnswer::Success,
-        AppendEntriesResponse::PartialSuccess(last) => AppendAnswer::Partial(last.map(Into::into)),
-        AppendEntriesResponse::Conflict => AppendAnswer::Conflict,
-        AppendEntriesResponse::HigherVote(vote) => AppendAnswer::HigherVote((&vote).into()),
+        AppendEntriesResponse::Success => AppendResponse::Success,
+        AppendEntriesResponse::PartialSuccess(last) => AppendResponse::Partial(last.map(Into::into)),
+        AppendEntriesResponse::Conflict => AppendResponse::Conflict,
+        AppendEntriesResponse::HigherVote(vote) => AppendResponse::HigherVote((&vote).into()),
     }
 }
 

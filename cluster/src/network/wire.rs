@@ -12,8 +12,8 @@ use mpss_domain::{ProvinceId, Reply, VersionRange};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::blobs::messages::{HoldRequest, HoldResponse, PartRequest, PartResponse};
 use crate::codec::{self, CodecError, FORMAT_VERSION};
-use crate::papers::messages::{HoldAnswer, HoldAsked, PartAnswer, PartAsked};
 use crate::stored::{LogIdRow, MembershipRow, VoteRow};
 use crate::types::{Payload, RaftEntry, RaftPayload};
 
@@ -34,17 +34,17 @@ pub(crate) enum Kind {
     TransferLeader = 5,
     Propose = 6,
     ReadIndex = 7,
-    HistoryPart = 8,
-    Doubt = 9,
+    JournalPart = 8,
+    SuspectLog = 9,
     LogEnd = 10,
     Versions = 11,
     Clock = 12,
     Digest = 13,
-    Start = 14,
-    StartHere = 15,
-    PaperHold = 16,
-    PaperPart = 17,
-    HistoryGaps = 18,
+    Incarnation = 14,
+    CurrentIncarnation = 15,
+    BlobHold = 16,
+    BlobPart = 17,
+    JournalGaps = 18,
 }
 
 impl Kind {
@@ -56,17 +56,17 @@ impl Kind {
         Self::TransferLeader,
         Self::Propose,
         Self::ReadIndex,
-        Self::HistoryPart,
-        Self::Doubt,
+        Self::JournalPart,
+        Self::SuspectLog,
         Self::LogEnd,
         Self::Versions,
         Self::Clock,
         Self::Digest,
-        Self::Start,
-        Self::StartHere,
-        Self::PaperHold,
-        Self::PaperPart,
-        Self::HistoryGaps,
+        Self::Incarnation,
+        Self::CurrentIncarnation,
+        Self::BlobHold,
+        Self::BlobPart,
+        Self::JournalGaps,
     ];
 }
 
@@ -102,7 +102,7 @@ pub(crate) enum Refusal {
     OtherDisk { node: u64 },
     /// The receiver's log or incarnation is not confirmed yet.
     #[error("this replica's log has to be confirmed first")]
-    InDoubt,
+    SuspectLog,
     /// The replica has stopped.
     #[error("this replica has stopped")]
     Stopped,
@@ -141,7 +141,7 @@ pub(crate) enum EntryKind {
 
 /// Response to AppendEntries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum AppendAnswer {
+pub(crate) enum AppendResponse {
     Success,
     Partial(Option<LogIdRow>),
     Conflict,
@@ -150,7 +150,7 @@ pub(crate) enum AppendAnswer {
 
 /// A vote or pre-vote request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct VoteAsked {
+pub(crate) struct VoteRequestMessage {
     pub(crate) vote: VoteRow,
     pub(crate) last: Option<LogIdRow>,
     pub(crate) transfer: bool,
@@ -158,7 +158,7 @@ pub(crate) struct VoteAsked {
 
 /// Response to a vote or pre-vote request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct VoteAnswer {
+pub(crate) struct VoteResponseMessage {
     pub(crate) vote: VoteRow,
     pub(crate) granted: bool,
     pub(crate) last: Option<LogIdRow>,
@@ -176,7 +176,7 @@ pub(crate) struct ChunkHead {
 
 /// Response to a snapshot chunk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum ChunkAnswer {
+pub(crate) enum ChunkResponse {
     Continue,
     Restart,
     Installed(VoteRow),
@@ -185,7 +185,7 @@ pub(crate) enum ChunkAnswer {
 
 /// A request for leadership transfer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct TransferAsked {
+pub(crate) struct LeaderTransferRequest {
     pub(crate) from: VoteRow,
     pub(crate) to: u64,
     pub(crate) last: Option<LogIdRow>,
@@ -193,7 +193,7 @@ pub(crate) struct TransferAsked {
 
 /// Response to a request for leadership transfer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum TransferAnswer {
+pub(crate) enum LeaderTransferResponse {
     Accepted,
     VoteChanged(VoteRow),
     NotFlushed(Option<LogIdRow>),
@@ -201,7 +201,7 @@ pub(crate) enum TransferAnswer {
 
 /// Response to forwarded commands.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum ProposeAnswer {
+pub(crate) enum ProposeResponse {
     /// The receiver is not the leader; no command was applied.
     NotLeader,
     /// One result per command, in order.
@@ -223,21 +223,21 @@ pub(crate) enum ProposeRefusal {
 
 /// Response to ReadIndex: the log index that must be applied before a linearizable read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum ReadIndexAnswer {
+pub(crate) enum ReadIndexResponse {
     Index(u64),
     NotLeader,
 }
 
 /// A request for the journal rows of the entries in `(after, upto]`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct HistoryAsked {
+pub(crate) struct JournalRequest {
     pub(crate) after: u64,
     pub(crate) upto: u64,
 }
 
 /// The part of the requested journal range that the replica has.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct HistoryAnswer {
+pub(crate) struct JournalResponse {
     pub(crate) after: u64,
     pub(crate) upto: u64,
     pub(crate) rows: Vec<(u64, serde_bytes::ByteBuf)>,
@@ -245,7 +245,7 @@ pub(crate) struct HistoryAnswer {
 
 /// Notifies the leader that the sender's log is suspect, or no longer is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum DoubtAsked {
+pub(crate) enum SuspectLogRequest {
     /// The sender's log may have lost acknowledged entries.
     Begin,
     /// The sender's log is complete again.
@@ -254,7 +254,7 @@ pub(crate) enum DoubtAsked {
 
 /// The leader's response to a suspect replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum DoubtAnswer {
+pub(crate) enum SuspectLogResponse {
     /// The leader's vote and the id of its last entry.
     Leads {
         vote: VoteRow,
@@ -265,48 +265,48 @@ pub(crate) enum DoubtAnswer {
 
 /// Last log position of a replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct LogEndAnswer {
+pub(crate) struct LogEndResponse {
     pub(crate) last: Option<LogIdRow>,
 }
 
 /// A request for the receiver's state versions, with those of all replicas known to the leader. A build without this
 /// request responds with [`Refusal::Malformed`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct VersionsAsked {
+pub(crate) struct VersionsRequest {
     pub(crate) known: BTreeMap<u64, VersionRange>,
 }
 
 /// State versions that a replica can execute.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct VersionsAnswer {
-    pub(crate) executes: VersionRange,
+pub(crate) struct VersionsResponse {
+    pub(crate) supported_versions: VersionRange,
 }
 
 /// The wall clock of a replica's machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct ClockAnswer {
+pub(crate) struct ClockResponse {
     /// Time in ms since the Unix epoch.
     pub(crate) wall_ms: u64,
 }
 
 /// The leader's request for a state digest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct DigestAsked {
+pub(crate) struct DigestRequest {
     /// Index of the entry after which digests are compared.
     pub(crate) index: u64,
 }
 
 /// The running digest of a replica's state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct DigestAnswer {
+pub(crate) struct DigestResponse {
     /// `None` if the replica has not applied that entry yet or no longer has its digest.
     pub(crate) digest: Option<u128>,
 }
 
 /// Announcement of a replica's incarnation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct StartAsked {
-    pub(crate) start: u64,
+pub(crate) struct IncarnationRequest {
+    pub(crate) incarnation: u64,
     /// Earlier incarnation ids, oldest first.
     pub(crate) before: Vec<u64>,
     /// Index of the sender's last log entry; `None` if it is not meaningful.
@@ -317,11 +317,11 @@ pub(crate) struct StartAsked {
 
 /// Response to the announcement of an incarnation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum StartAnswer {
+pub(crate) enum IncarnationResponse {
     /// The incarnation is accepted as the successor of the known one.
     Known,
     /// The sender is not yet reachable at its registered address.
-    OutOfReach,
+    Unreachable,
     /// A different incarnation is running at the sender's registered address.
     Elsewhere,
     /// The known incarnation is not among the sender's earlier ones.
@@ -332,8 +332,8 @@ pub(crate) enum StartAnswer {
 
 /// The incarnation that is running at an address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct StartHereAnswer {
-    pub(crate) start: u64,
+pub(crate) struct CurrentIncarnationResponse {
+    pub(crate) incarnation: u64,
 }
 
 /// Encodes `envelope` into a buffer with capacity for the body.
@@ -548,35 +548,35 @@ pub fn fuzz_request(bytes: &[u8]) -> bool {
     let Ok(envelope) = take_envelope(&mut bytes) else { return false };
     match envelope.kind {
         Kind::Append => decode_append(bytes).is_ok(),
-        Kind::Vote | Kind::PreVote => codec::decode_body::<VoteAsked>(&bytes).is_ok(),
+        Kind::Vote | Kind::PreVote => codec::decode_body::<VoteRequestMessage>(&bytes).is_ok(),
         Kind::SnapshotChunk => decode_chunk(bytes).is_ok(),
-        Kind::TransferLeader => codec::decode_body::<TransferAsked>(&bytes).is_ok(),
+        Kind::TransferLeader => codec::decode_body::<LeaderTransferRequest>(&bytes).is_ok(),
         Kind::Propose => decode_propose(bytes).is_ok(),
-        Kind::ReadIndex | Kind::LogEnd | Kind::Clock | Kind::StartHere | Kind::HistoryGaps => bytes.is_empty(),
-        Kind::HistoryPart => codec::decode_body::<HistoryAsked>(&bytes).is_ok(),
-        Kind::Doubt => codec::decode_body::<DoubtAsked>(&bytes).is_ok(),
-        Kind::Versions => codec::decode_body::<VersionsAsked>(&bytes).is_ok(),
-        Kind::Digest => codec::decode_body::<DigestAsked>(&bytes).is_ok(),
-        Kind::PaperHold => codec::decode_body::<HoldAsked>(&bytes).is_ok(),
-        Kind::PaperPart => codec::decode_body::<PartAsked>(&bytes).is_ok(),
-        Kind::Start => codec::decode_body::<StartAsked>(&bytes).is_ok(),
+        Kind::ReadIndex | Kind::LogEnd | Kind::Clock | Kind::CurrentIncarnation | Kind::JournalGaps => bytes.is_empty(),
+        Kind::JournalPart => codec::decode_body::<JournalRequest>(&bytes).is_ok(),
+        Kind::SuspectLog => codec::decode_body::<SuspectLogRequest>(&bytes).is_ok(),
+        Kind::Versions => codec::decode_body::<VersionsRequest>(&bytes).is_ok(),
+        Kind::Digest => codec::decode_body::<DigestRequest>(&bytes).is_ok(),
+        Kind::BlobHold => codec::decode_body::<HoldRequest>(&bytes).is_ok(),
+        Kind::BlobPart => codec::decode_body::<PartRequest>(&bytes).is_ok(),
+        Kind::Incarnation => codec::decode_body::<IncarnationRequest>(&bytes).is_ok(),
     }
 }
 
 /// Returns `true` if `bytes` are a well-formed response. For fuzzing: no input may cause a panic.
 #[must_use]
-pub fn fuzz_answer(bytes: &[u8]) -> bool {
-    decode_response::<AppendAnswer>(bytes).is_ok()
-        | decode_response::<VoteAnswer>(bytes).is_ok()
-        | decode_response::<ProposeAnswer>(bytes).is_ok()
-        | decode_response::<HistoryAnswer>(bytes).is_ok()
-        | decode_response::<DoubtAnswer>(bytes).is_ok()
-        | decode_response::<VersionsAnswer>(bytes).is_ok()
-        | decode_response::<ClockAnswer>(bytes).is_ok()
-        | decode_response::<DigestAnswer>(bytes).is_ok()
-        | decode_response::<StartAnswer>(bytes).is_ok()
-        | decode_response::<HoldAnswer>(bytes).is_ok()
-        | decode_response::<PartAnswer>(bytes).is_ok()
+pub fn fuzz_response(bytes: &[u8]) -> bool {
+    decode_response::<AppendResponse>(bytes).is_ok()
+        | decode_response::<VoteResponseMessage>(bytes).is_ok()
+        | decode_response::<ProposeResponse>(bytes).is_ok()
+        | decode_response::<JournalResponse>(bytes).is_ok()
+        | decode_response::<SuspectLogResponse>(bytes).is_ok()
+        | decode_response::<VersionsResponse>(bytes).is_ok()
+        | decode_response::<ClockResponse>(bytes).is_ok()
+        | decode_response::<DigestResponse>(bytes).is_ok()
+        | decode_response::<IncarnationResponse>(bytes).is_ok()
+        | decode_response::<HoldResponse>(bytes).is_ok()
+        | decode_response::<PartResponse>(bytes).is_ok()
 }
 
 #[cfg(test)]

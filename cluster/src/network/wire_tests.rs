@@ -68,17 +68,17 @@ fn chunk_with_bad_checksum_or_offset_is_rejected() {
 
 #[test]
 fn response_round_trips_disk_id_and_refusal() {
-    let bytes = encode_response(9, Ok(&ReadIndexAnswer::Index(4)));
-    assert_eq!(decode_response(&bytes), Ok((9, Ok(ReadIndexAnswer::Index(4)))));
-    let bytes = encode_response::<()>(9, Err(&Refusal::InDoubt));
-    assert_eq!(decode_response::<ReadIndexAnswer>(&bytes), Ok((9, Err(Refusal::InDoubt))));
+    let bytes = encode_response(9, Ok(&ReadIndexResponse::Index(4)));
+    assert_eq!(decode_response(&bytes), Ok((9, Ok(ReadIndexResponse::Index(4)))));
+    let bytes = encode_response::<()>(9, Err(&Refusal::SuspectLog));
+    assert_eq!(decode_response::<ReadIndexResponse>(&bytes), Ok((9, Err(Refusal::SuspectLog))));
 }
 
 proptest! {
     #[test]
     fn random_message_never_panics(bytes in proptest::collection::vec(any::<u8>(), 0..400), kind in 1_u8..18) {
         let _ = fuzz_request(&bytes);
-        let _ = fuzz_answer(&bytes);
+        let _ = fuzz_response(&bytes);
         // Use a valid envelope to reach the body decoders.
         let mut request = begin_request(&envelope(Kind::Append), bytes.len()).to_vec();
         request[1] = kind;

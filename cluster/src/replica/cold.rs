@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use mpss_domain::cold::{ColdJournal, Name};
-use mpss_domain::{Command, Outcome, Reply, Request, State};
+use mpss_domain::cold::{ColdJournal, ColdRef};
+use mpss_domain::{CommandEnvelope, Outcome, Reply, Request, State};
 use mpss_runtime::Clock;
 
 use super::Replica;
@@ -21,7 +21,7 @@ impl Replica {
     ///
     /// # Errors
     /// [`ReadError::Unavailable`] if this replica's journal store still lacks them at the timeout.
-    pub async fn read_about<R>(&self, names: &[Name], query: impl FnOnce(&State) -> R) -> Result<R, ReadError> {
+    pub async fn read_with_cold<R>(&self, names: &[ColdRef], query: impl FnOnce(&State) -> R) -> Result<R, ReadError> {
         let state = {
             let state = self.inner.shared.state.read();
             if !names.iter().any(|name| state.may_be_cold(*name)) {
@@ -32,44 +32,44 @@ impl Replica {
         Ok(query(&*self.with_cold_rows(&state, names.to_vec()).await?))
     }
 
-    /// Combines [`Self::read_at`] and [`Self::read_about`]. A replica that is catching up may be so far past `index`
+    /// Combines [`Self::read_at`] and [`Self::read_with_cold`]. A replica that is catching up may be so far past `index`
     /// that the row has been evicted again.
     ///
     /// # Errors
     /// As for those two methods.
-    pub async fn read_at_about<R>(
+    pub async fn read_at_with_cold<R>(
         &self,
         index: u64,
-        name: impl Into<Name>,
+        name: impl Into<ColdRef>,
         query: impl FnOnce(&State) -> R,
     ) -> Result<R, ReadError> {
         let names = [name.into()];
         self.read_at(index, |_| ()).await?;
-        self.read_about(&names, query).await
+        self.read_with_cold(&names, query).await
     }
 
-    /// Combines [`Self::read_linearizable`] and [`Self::read_about`].
+    /// Combines [`Self::read_linearizable`] and [`Self::read_with_cold`].
     ///
     /// # Errors
     /// As for those two methods.
-    pub async fn read_linearizable_about<R>(
+    pub async fn read_linearizable_with_cold<R>(
         &self,
-        name: impl Into<Name>,
+        name: impl Into<ColdRef>,
         query: impl FnOnce(&State) -> R,
     ) -> Result<R, ReadError> {
         let names = [name.into()];
         self.read_linearizable(|_| ()).await?;
-        self.read_about(&names, query).await
+        self.read_with_cold(&names, query).await
     }
 
     /// Returns a copy of `state`, which must be this replica's, with the evicted rows of `names` loaded.
     ///
     /// # Errors
-    /// As for [`Self::read_about`].
+    /// As for [`Self::read_with_cold`].
     pub fn with_cold_rows<'a>(
         &'a self,
         state: &'a State,
-        names: Vec<Name>,
+        names: Vec<ColdRef>,
     ) -> BoxFuture<'a, Result<Box<State>, ReadError>> {
         let read = move |state: State, journal: &dyn ColdJournal| state.with_cold_rows(&names, journal).map(Box::new);
         Box::pin(self.inner.cold.read(state, self.deadline(), read))
@@ -80,9 +80,9 @@ impl Replica {
     ///
     /// # Errors
     /// [`ReadError`] if there is no leader, the recall fails, or the replica has stopped.
-    pub fn recall_answer(&self, request: Option<Request>) -> BoxFuture<'_, Result<(), ReadError>> {
+    pub fn recall_response(&self, request: Option<Request>) -> BoxFuture<'_, Result<(), ReadError>> {
         Box::pin(async move {
-            let (name, deadline) = (request.map(|request| Name::Request(request.key)), self.deadline());
+            let (name, deadline) = (request.map(|request| ColdRef::Request(request.key)), self.deadline());
             let cold = |state: &State| {
                 name.filter(|name| state.may_be_cold(*name)).map(|name| (name, Box::new(state.clone())))
             };
@@ -108,9 +108,9 @@ impl Replica {
         if status.role != Role::Leader || self.read(State::cold_until).is_none() {
             return Ok(());
         }
-        let mut missing = BTreeMap::from([(status.node, inner.history.missing_entries())]);
+        let mut missing = BTreeMap::from([(status.node, inner.journal_store.missing_entries())]);
         for (node, member) in status.others() {
-            let pending = inner.link.call(node, &member, Kind::HistoryGaps, &(), inner.options.election_max);
+            let pending = inner.link.call(node, &member, Kind::JournalGaps, &(), inner.options.election_max);
             missing.extend(pending.await.map(|entries: u64| (node, entries)));
         }
         let leaving = missing.iter().filter(|(node, _)| status.voters.contains_key(node) && !voters.contains(node));
@@ -122,14 +122,14 @@ impl Replica {
         }
         Err(MembershipError::Refused(format!(
             "replicas {behind:?} are still copying the journal that replica {leaves} has: wait until \
-             mpss_history_missing_entries is 0 on them"
+             mpss_journal_missing_entries is 0 on them"
         )))
     }
 
     /// Waits until this replica has the rows that `reply` refers to. A replayed reply carries the original index, so
     /// reading at that index would not wait for the entry that recalled the rows.
     pub(crate) async fn wait_for_reply_rows(&self, reply: Reply) -> Result<Reply, ProposeError> {
-        if reply.replayed && self.read(|state| state.names_old_rows(&reply.outcome)) {
+        if reply.replayed && self.read(|state| state.refers_to_old_rows(&reply.outcome)) {
             self.read_linearizable(|_| ()).await.map_err(|_| ProposeError::Unknown)?;
         }
         Ok(reply)
@@ -139,7 +139,7 @@ impl Replica {
     /// the deadline.
     pub(crate) fn propose_recalling(
         &self,
-        command: Command,
+        command: CommandEnvelope,
         deadline: Duration,
     ) -> BoxFuture<'_, Result<Reply, ProposeError>> {
         Box::pin(async move {

@@ -20,7 +20,7 @@ impl Replica {
     #[must_use]
     pub fn contact(&self) -> Contact {
         let inner = &self.inner;
-        let patience = (inner.options.election_max * CONTACT_TIMEOUT_ELECTIONS).max(CONTACT_TIMEOUT_MIN);
+        let timeout = (inner.options.election_max * CONTACT_TIMEOUT_ELECTIONS).max(CONTACT_TIMEOUT_MIN);
         let clock_ahead_ms = inner.clock.ahead_ms();
         let (role, has_leader, is_alone) = {
             let status = inner.status.borrow();
@@ -28,8 +28,8 @@ impl Replica {
         };
         if role != Role::Leader {
             let silent = inner.leader_contact.silent(inner.clock.as_ref());
-            let is_led = role != Role::Stopped && has_leader && silent.is_some_and(|silent| silent <= patience);
-            return Contact { is_led, replicas: BTreeMap::new(), patience, clock_ahead_ms };
+            let is_led = role != Role::Stopped && has_leader && silent.is_some_and(|silent| silent <= timeout);
+            return Contact { has_leader: is_led, replicas: BTreeMap::new(), timeout, clock_ahead_ms };
         }
         // A newly elected leader has not received any acknowledgement yet.
         let has_led = inner.leader_contact.has_led(inner.clock.as_ref());
@@ -38,9 +38,9 @@ impl Replica {
         let seen = metrics.borrow_watched();
         let replicas = seen.heartbeat.iter().flatten().filter(|(node, _)| **node != inner.options.node);
         Contact {
-            is_led: is_alone || quorum <= patience,
+            has_leader: is_alone || quorum <= timeout,
             replicas: replicas.map(|(node, at)| (*node, at.as_ref().map_or(has_led, |at| silent_since(at)))).collect(),
-            patience,
+            timeout,
             clock_ahead_ms,
         }
     }

@@ -97,7 +97,7 @@ impl Replica {
                 Err(_) => break None,
             }
         };
-        versions::refusal_reason(node, offered, active).map_or(Ok(()), |why| Err(MembershipError::Refused(why)))
+        versions::refusal_reason(node, offered, active).map_or(Ok(()), |reason| Err(MembershipError::Refused(reason)))
     }
 
     /// Replaces the set of voters. Each must already be a voter or a learner. Leader only.
@@ -157,7 +157,7 @@ impl Replica {
             Output = Result<openraft::raft::ClientWriteResponse<Types>, RaftError<Types, ClientWriteError<Types>>>,
         >,
     ) -> Result<u64, MembershipError> {
-        let deadline = self.inner.clock.sleep(self.inner.options.propose_deadline * 2);
+        let deadline = self.inner.clock.sleep(self.inner.options.propose_timeout * 2);
         let changed = tokio::select! {
             biased;
             changed = change => changed,
@@ -198,7 +198,7 @@ impl Replica {
                 return Ok(());
             }
             inner.raft.trigger().transfer_leader(to).await.map_err(|_| MembershipError::Unknown)?;
-            let deadline = inner.clock.monotonic() + inner.options.propose_deadline;
+            let deadline = inner.clock.monotonic() + inner.options.propose_timeout;
             loop {
                 if status.borrow_and_update().leader == Some(to) {
                     return Ok(());

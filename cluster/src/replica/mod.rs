@@ -5,21 +5,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use mpss_domain::{Command, Outcome, Reply, State, Verb, VersionRange};
-use mpss_runtime::{Clock, Seams};
+use mpss_domain::{Command, CommandEnvelope, Outcome, Reply, State, VersionRange};
+use mpss_runtime::{Clock, Env};
 use openraft::ReadPolicy;
 use openraft::errors::RaftError;
 use tokio::sync::watch;
 
 use crate::apply_observer::ApplyObserver;
 use crate::backup::BackupOptions;
+use crate::blobs::BlobStore;
 use crate::codec;
 use crate::errors::{ProposeError, ReadError, StartError};
-use crate::history::streams::StreamPart;
-use crate::history::{History, HistoryError};
-use crate::network::wire::{Kind, ReadIndexAnswer};
+use crate::journal::streams::StreamPart;
+use crate::journal::{JournalError, JournalStore};
+use crate::network::wire::{Kind, ReadIndexResponse};
 use crate::options::ReplicaOptions;
-use crate::papers::Papers;
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::replica_tasks::ReplicaTasks;
 use crate::versions::Versions;
@@ -51,10 +51,10 @@ impl Replica {
     /// [`StartError`] if the data directory is unreadable, corrupt or another replica's, or the options are invalid.
     pub fn start(
         options: ReplicaOptions,
-        seams: Seams,
+        env: Env,
         fatal: Arc<dyn Fn(String) + Send + Sync>,
     ) -> BoxFuture<'static, Result<Self, StartError>> {
-        Box::pin(async move { Ok(Self { inner: ReplicaTasks::start(options, seams, fatal, None).await? }) })
+        Box::pin(async move { Ok(Self { inner: ReplicaTasks::start(options, env, fatal, None).await? }) })
     }
 
     /// Like [`Self::start`], but reports every applied entry to `observer`.
@@ -63,36 +63,36 @@ impl Replica {
     /// As for [`Self::start`].
     pub fn start_observed(
         options: ReplicaOptions,
-        seams: Seams,
+        env: Env,
         fatal: Arc<dyn Fn(String) + Send + Sync>,
         observer: Arc<dyn ApplyObserver>,
     ) -> BoxFuture<'static, Result<Self, StartError>> {
-        Box::pin(async move { Ok(Self { inner: ReplicaTasks::start(options, seams, fatal, Some(observer)).await? }) })
+        Box::pin(async move { Ok(Self { inner: ReplicaTasks::start(options, env, fatal, Some(observer)).await? }) })
     }
 
     /// Proposes a command and waits for its reply. A follower forwards the command to the leader. Concurrent commands
     /// share one log entry. Evicted rows that the command refers to are recalled first.
     ///
-    /// A command of a state version that is not active yet is refused as [`mpss_domain::Refusal::NotYet`] without
+    /// A command of a state version that is not active yet is refused as [`mpss_domain::Refusal::UpgradeInProgress`] without
     /// entering the log, because an older binary would have to stop at such an entry.
     ///
     /// # Errors
     /// [`ProposeError`]. The command may have been applied only after [`ProposeError::Unknown`].
-    pub fn propose(&self, command: Command) -> BoxFuture<'_, Result<Reply, ProposeError>> {
+    pub fn propose(&self, command: CommandEnvelope) -> BoxFuture<'_, Result<Reply, ProposeError>> {
         Box::pin(async move {
-            if self.inner.shared.refuse_if_too_new(&command.verb).is_some() {
+            if self.inner.shared.refuse_if_too_new(&command.command).is_some() {
                 // This replica may lag, and the command may be a retry of one that was applied.
                 self.linearized().await?;
-                if let Some(refusal) = self.inner.shared.refuse_if_too_new(&command.verb) {
+                if let Some(refusal) = self.inner.shared.refuse_if_too_new(&command.command) {
                     return Ok(refusal);
                 }
             }
-            let is_cold = self.read(|state| state.names_cold_rows(&command.verb));
+            let is_cold = self.read(|state| state.refers_to_cold_rows(&command.command));
             let deadline = self.deadline();
             if !is_cold {
                 let reply = self.inner.queue.push(codec::encode_command(&command).into(), deadline, false)?.await?;
                 // A caller that submits its own proofs gets their outcome without a retry.
-                if reply.outcome != Outcome::NotInMemory || matches!(command.verb, Verb::Recall(_)) {
+                if reply.outcome != Outcome::NotInMemory || matches!(command.command, Command::Recall(_)) {
                     return self.wait_for_reply_rows(reply).await;
                 }
                 self.reached(reply.index).await?;
@@ -103,7 +103,7 @@ impl Replica {
 
     /// Returns the deadline of an operation that starts now, in monotonic time.
     pub(crate) fn deadline(&self) -> Duration {
-        self.inner.clock.monotonic() + self.inner.options.propose_deadline
+        self.inner.clock.monotonic() + self.inner.options.propose_timeout
     }
 
     /// Reads this replica's local state, which may be stale on a follower.
@@ -181,10 +181,10 @@ impl Replica {
                 }
             }
             (_, Some((node, member))) if node != inner.options.node => {
-                let pending = inner.link.call::<_, ReadIndexAnswer>(node, &member, Kind::ReadIndex, &(), left);
+                let pending = inner.link.call::<_, ReadIndexResponse>(node, &member, Kind::ReadIndex, &(), left);
                 match pending.await {
-                    Ok(ReadIndexAnswer::Index(index)) => Ok(Some(index)),
-                    Ok(ReadIndexAnswer::NotLeader) | Err(_) => Ok(None),
+                    Ok(ReadIndexResponse::Index(index)) => Ok(Some(index)),
+                    Ok(ReadIndexResponse::NotLeader) | Err(_) => Ok(None),
                 }
             }
             _ => Ok(None),
@@ -258,24 +258,25 @@ impl Replica {
 
     /// Returns this replica's journal store.
     #[must_use]
-    pub fn history(&self) -> &History {
-        &self.inner.history
+    pub fn journal_store(&self) -> &JournalStore {
+        &self.inner.journal_store
     }
 
-    /// Runs [`History::stream_part`] on a dedicated thread.
+    /// Runs [`JournalBackend::stream_part`] on a dedicated thread.
     ///
     /// # Errors
-    /// As for [`History::stream_part`]; also [`HistoryError::Store`] if the replica has stopped.
-    pub async fn read_stream(&self, stream: u64, from: u64, limit: usize) -> Result<StreamPart, HistoryError> {
-        let history = self.history().clone();
-        let read = self.inner.scope.on_dedicated("stream", async move { history.stream_part(stream, from, limit) });
-        read.await.ok_or_else(|| HistoryError::Store(Box::new(ReadError::Stopped)))?
+    /// As for [`JournalBackend::stream_part`]; also [`JournalError::Store`] if the replica has stopped.
+    pub async fn read_stream(&self, stream: u64, from: u64, limit: usize) -> Result<StreamPart, JournalError> {
+        let journal_store = self.journal_store().clone();
+        let read =
+            self.inner.scope.on_dedicated("stream", async move { journal_store.stream_part(stream, from, limit) });
+        read.await.ok_or_else(|| JournalError::Store(Box::new(ReadError::Stopped)))?
     }
 
     /// Returns the blob store, for files that are too large for the log.
     #[must_use]
-    pub fn papers(&self) -> &Papers {
-        &self.inner.papers
+    pub fn blobs(&self) -> &BlobStore {
+        &self.inner.blobs
     }
 
     /// Returns the locally active state version and the known version range of each replica.
@@ -287,7 +288,7 @@ impl Replica {
     /// Returns a receiver that is notified when other replicas report their state versions. [`Replica::versions`]
     /// returns the full picture.
     #[must_use]
-    pub fn versions_heard(&self) -> watch::Receiver<BTreeMap<u64, VersionRange>> {
+    pub fn versions_reported(&self) -> watch::Receiver<BTreeMap<u64, VersionRange>> {
         self.inner.peer_versions.watch()
     }
 
@@ -328,14 +329,14 @@ impl Replica {
 
     /// Returns the disk id of the data directory: a random number drawn on first use, independent of the node id.
     #[must_use]
-    pub fn folder(&self) -> u64 {
+    pub fn subdir(&self) -> u64 {
         self.inner.link.disk
     }
 
     /// Starts a continuous backup that lags about a second behind the applied entries, and returns a receiver of the
     /// last log index in it. Errors are logged and retried.
-    pub fn keep_backup(&self, options: BackupOptions) -> watch::Receiver<u64> {
-        self.inner.keep_backup(options)
+    pub fn start_backup(&self, options: BackupOptions) -> watch::Receiver<u64> {
+        self.inner.start_backup(options)
     }
 
     /// Shuts down gracefully: rejects new proposals, completes the accepted ones and closes all files.

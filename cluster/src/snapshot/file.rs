@@ -12,8 +12,8 @@ use xxhash_rust::xxh3::Xxh3;
 use super::head::{self, corrupt};
 use crate::bulk_file::BulkFile;
 use crate::codec;
-use crate::executes::SupportedVersions;
 use crate::stored::SnapshotHead;
+use crate::supported_versions::SupportedVersions;
 
 /// Size of the header area before the first chunk, in bytes.
 pub(crate) const HEAD_BYTES: u64 = 64 << 10;
@@ -77,7 +77,7 @@ pub(crate) async fn write(
         state_digest: state.digest(),
         ..head
     };
-    let mut sealed = crate::sealed_file::seal(&head);
+    let mut sealed = crate::framed_file::frame(&head);
     if sealed.len() as u64 > HEAD_BYTES {
         return Err(corrupt("the head of the snapshot is too large"));
     }
@@ -156,7 +156,11 @@ impl Write for ChunkWriter {
 }
 
 /// Reads the header of the file `name`, and checks its state version and the file length.
-pub(crate) async fn open(disk: &Arc<dyn Disk>, name: &str, executes: SupportedVersions) -> io::Result<SnapshotFile> {
+pub(crate) async fn open(
+    disk: &Arc<dyn Disk>,
+    name: &str,
+    supported_versions: SupportedVersions,
+) -> io::Result<SnapshotFile> {
     let file = disk.open(name).await?;
     let length = file.len().await?;
     if length < HEAD_BYTES {
@@ -164,7 +168,7 @@ pub(crate) async fn open(disk: &Arc<dyn Disk>, name: &str, executes: SupportedVe
     }
     let mut bytes = vec![0; usize::try_from(HEAD_BYTES).expect("small")];
     file.read_at(0, &mut bytes).await?;
-    let head = head::unseal(&bytes, executes)?;
+    let head = head::unframe(&bytes, supported_versions)?;
     if length != file_bytes(head.content_bytes) {
         return Err(corrupt(format!("{length} bytes long instead of {}", file_bytes(head.content_bytes))));
     }
@@ -176,7 +180,7 @@ pub(crate) async fn copy(
     disk: &Arc<dyn Disk>,
     name: &str,
     from: &SnapshotFile,
-    executes: SupportedVersions,
+    supported_versions: SupportedVersions,
 ) -> io::Result<SnapshotFile> {
     let file = BulkFile::of(disk.open(name).await?);
     file.set_len(0).await?;
@@ -191,7 +195,7 @@ pub(crate) async fn copy(
         offset += step;
     }
     file.sync().await?;
-    open(disk, name, executes).await
+    open(disk, name, supported_versions).await
 }
 
 /// Source of the content: the file itself if its disk completes reads synchronously, otherwise a copy in memory.
@@ -331,8 +335,8 @@ pub(crate) async fn load(disk: &Arc<dyn Disk>, snapshot: &SnapshotFile) -> io::R
 
 #[cfg(feature = "mutants")]
 fn apply_mutant(mut state: State) -> State {
-    if crate::mutant::Mutant::SnapshotForgetsRequests.is_planted() {
-        state.forget_requests();
+    if crate::mutant::Mutant::SnapshotOmitsRequests.is_planted() {
+        state.discard_replies();
     }
     state
 }

@@ -11,9 +11,9 @@ use mpss_domain::number_plan::NumberRange;
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::{
-    AccountKind, AccountSelector, Batch, Channel, Command, LogTime, Money, Msisdn, NumberPlan, Operator, OrderId,
-    Outcome, PasswordVerdict, PasswordVerifier, PaymentId, ProvinceId, Request, Scope, State, StateVersion, TransferId,
-    Verb,
+    AccountKind, AccountSelector, Batch, Channel, Command, CommandEnvelope, LogTime, Money, Msisdn, NumberPlan,
+    Operator, OrderId, Outcome, PasswordCheck, PasswordVerifier, PaymentId, ProvinceId, Request, Scope, State,
+    StateVersion, TransferId,
 };
 use mpss_runtime::Disk;
 use mpss_runtime::memory::Device;
@@ -22,13 +22,13 @@ use super::file::HEAD_BYTES;
 use super::receiver::{ChunkPosition, Receiver};
 use super::store::SnapshotStore;
 use crate::errors::StartError;
-use crate::executes::SupportedVersions;
 use crate::stored::{LogIdRow, MembershipRow, SnapshotHead, StoredMembershipRow, VoteRow};
-use crate::{codec, sealed_file};
+use crate::supported_versions::SupportedVersions;
+use crate::{codec, framed_file};
 
 /// 2026-11-23 10:00 China time.
 const MORNING: u64 = 1_795_399_200_000;
-const RIGHT: PasswordVerdict = PasswordVerdict { verifier_version: 1, matches: true };
+const RIGHT: PasswordCheck = PasswordCheck { verifier_version: 1, matches: true };
 const STORED_VALUE: AccountSelector = AccountSelector::Kind(AccountKind::StoredValue);
 
 /// The golden snapshot, without the zero padding after its header.
@@ -41,8 +41,9 @@ fn province(code: u8) -> ProvinceId {
 /// Returns a state with a row in every table.
 fn sample_state() -> State {
     let mut state = State::new(province(44));
-    let mut apply = |minute: u64, request: Option<Request>, verb: Verb| {
-        let batch = Batch { at: LogTime(MORNING + minute * 60_000), commands: vec![Command::new(request, verb)] };
+    let mut apply = |minute: u64, request: Option<Request>, command: Command| {
+        let batch =
+            Batch { at: LogTime(MORNING + minute * 60_000), commands: vec![CommandEnvelope::new(request, command)] };
         state.apply(state.index() + 1, &batch).replies.remove(0).outcome
     };
     let msisdn = |n: u64| Msisdn::new(18_900_000_000 + n).unwrap();
@@ -50,15 +51,15 @@ fn sample_state() -> State {
         |first, last, code| NumberRange { first, last, province: province(code), operator: Operator::ChinaTelecom };
     let ranges = vec![range(1_890_000, 1_890_099, 44), range(1_890_100, 1_890_199, 51)];
     let plan = NumberPlan { epoch: 1, ranges, ported: std::collections::BTreeMap::new() };
-    apply(0, None, Verb::InstallNumberPlan(Box::new(plan)));
+    apply(0, None, Command::InstallNumberPlan(Box::new(plan)));
     let opening = |n| {
-        Verb::OpenAccount(command::OpenAccount {
+        Command::OpenAccount(command::OpenAccount {
             msisdn: msisdn(n),
             kind: AccountKind::StoredValue,
             tier: Tier::Basic,
             language: Language::Chinese,
             verifier: PasswordVerifier { pepper: 1, salt: [7; 16], tag: [9; 32] },
-            verdict: RIGHT,
+            password_check: RIGHT,
             per_payment_limit: None,
             daily_limit: Some(Money::yuan(1_000)),
             funding: None,
@@ -71,20 +72,20 @@ fn sample_state() -> State {
         };
         accounts.push(view.account.id);
     }
-    apply(2, None, Verb::TopUpCash(command::TopUpCash { account: accounts[0], amount: Money::yuan(100) }));
+    apply(2, None, Command::TopUpCash(command::TopUpCash { account: accounts[0], amount: Money::yuan(100) }));
     apply(
         2,
         None,
-        Verb::FreezeAccount(command::FreezeAccount {
+        Command::FreezeAccount(command::FreezeAccount {
             account: accounts[1],
-            verdict: RIGHT,
+            password_check: RIGHT,
             until: Some(LogTime(MORNING + (1 << 32))),
         }),
     );
     let Outcome::Sp(sp) = apply(
         3,
         None,
-        Verb::AdmitSp(command::AdmitSp { name: "彩票".to_owned(), notice_url: "http://sp.example/".to_owned() }),
+        Command::AdmitSp(command::AdmitSp { name: "彩票".to_owned(), webhook_url: "http://sp.example/".to_owned() }),
     ) else {
         panic!("admitted")
     };
@@ -97,13 +98,13 @@ fn sample_state() -> State {
         delivery_deadline_ms: 90_000,
     };
     let Outcome::Product(product) =
-        apply(4, None, Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms }))
+        apply(4, None, Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms }))
     else {
         panic!("uploaded")
     };
-    apply(5, None, Verb::ReviewProduct(command::ReviewProduct { product, rejected: None }));
-    apply(5, None, Verb::PublishProduct(command::PublishProduct { product }));
-    let buying = Verb::PlaceOrder(command::Purchase {
+    apply(5, None, Command::ReviewProduct(command::ReviewProduct { product, rejected: None }));
+    apply(5, None, Command::PublishProduct(command::PublishProduct { product }));
+    let buying = Command::PlaceOrder(command::Purchase {
         msisdn: msisdn(1),
         home: province(44),
         epoch: 1,
@@ -112,12 +113,12 @@ fn sample_state() -> State {
         quantity: 3,
         account: STORED_VALUE,
         channel: Channel::App,
-        verdict: Some(RIGHT),
+        password_check: Some(RIGHT),
         kind: command::PurchaseKind::Plain,
     });
     let Outcome::Order(order) = apply(6, Some(Request { key: 7, content: 7 }), buying.clone()) else { panic!("taken") };
-    apply(6, None, Verb::RecordDeliveries(command::RecordDeliveries { answers: vec![(order, true)] }));
-    apply(6, None, Verb::RefundOrder(command::RefundOrder { order, amount: Money::yuan(1), note: String::new() }));
+    apply(6, None, Command::RecordDeliveries(command::RecordDeliveries { responses: vec![(order, true)] }));
+    apply(6, None, Command::RefundOrder(command::RefundOrder { order, amount: Money::yuan(1), note: String::new() }));
     apply(7, Some(Request { key: 8, content: 8 }), buying);
     let at = LogTime(MORNING);
     let pay = PayRequest {
@@ -131,21 +132,21 @@ fn sample_state() -> State {
         account: STORED_VALUE,
         amount: Money::yuan(4),
         title: "票".to_owned(),
-        verdict: RIGHT,
+        password_check: RIGHT,
         kind: command::PaymentKind::Plain,
     };
-    apply(8, None, Verb::Pay(Box::new(pay)));
-    let transfer = Verb::Transfer(command::TransferOrder {
+    apply(8, None, Command::Pay(Box::new(pay)));
+    let transfer = Command::Transfer(command::TransferOrder {
         payer: msisdn(1),
         payee: msisdn(1_000_001),
         payee_home: province(51),
         epoch: 1,
         amount: Money::yuan(5),
-        verdict: RIGHT,
+        password_check: RIGHT,
     });
     assert!(matches!(apply(9, None, transfer), Outcome::Transfer(_)), "one is on its way");
     let credit = |serial, payee| {
-        Verb::CreditTransfer(command::CreditTransfer {
+        Command::CreditTransfer(command::CreditTransfer {
             transfer: TransferId::issue(at, province(51), serial),
             payer: msisdn(1_000_001),
             payee: msisdn(payee),
@@ -155,7 +156,7 @@ fn sample_state() -> State {
     };
     assert!(matches!(apply(10, None, credit(1, 1)), Outcome::Credited(_)), "one arrived");
     assert!(matches!(apply(10, None, credit(2, 9)), Outcome::Refused(_)), "one was refused");
-    apply(11, None, Verb::Tick);
+    apply(11, None, Command::Tick);
     state.check_all().unwrap();
     state
 }
@@ -215,7 +216,7 @@ async fn device_with(bytes: &[u8]) -> Device {
 }
 
 async fn snapshot_dir(device: &Device) -> Arc<dyn Disk> {
-    device.open().folder("snapshots").await.unwrap()
+    device.open().subdir("snapshots").await.unwrap()
 }
 
 /// Writes `state` as a snapshot and returns the file's name and bytes.
@@ -263,13 +264,15 @@ async fn snapshot_bytes_equal_the_golden_file() {
 #[tokio::test]
 async fn snapshot_keeps_version_and_older_binary_rejects_it() {
     let mut state = sample_state();
-    let raise = Verb::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST });
-    let batch = Batch { at: state.now(), commands: vec![Command::internal(raise)] };
+    let raise = Command::RaiseVersion(command::RaiseVersion { to: StateVersion::NEWEST });
+    let batch = Batch { at: state.now(), commands: vec![CommandEnvelope::internal(raise)] };
     state.apply(state.index() + 1, &batch);
     let (name, bytes) = written(&state).await;
-    let read = async |executes| {
+    let read = async |supported_versions| {
         let device = device_with(&bytes).await;
-        SnapshotStore::open(snapshot_dir(&device).await, province(44), executes).await.map(|(_, state)| state.unwrap())
+        SnapshotStore::open(snapshot_dir(&device).await, province(44), supported_versions)
+            .await
+            .map(|(_, state)| state.unwrap())
     };
     let same = read(SupportedVersions::everything()).await.unwrap();
     assert_eq!((same.version(), same.digest()), (StateVersion::NEWEST, state.digest()));
@@ -288,7 +291,7 @@ async fn snapshot_of_newer_version_is_not_treated_as_corrupt() {
     let mut body = vec![codec::FORMAT_VERSION];
     codec::encode_onto(&next, &mut body);
     body.extend_from_slice(b"whatever a later program writes");
-    let mut file = sealed_file::seal_bytes(&body);
+    let mut file = framed_file::frame_bytes(&body);
     file.resize(usize::try_from(HEAD_BYTES).unwrap() + 100, 7);
     let device = device_with(&file).await;
     let opened = SnapshotStore::open(snapshot_dir(&device).await, province(44), SupportedVersions::everything()).await;

@@ -6,9 +6,9 @@ use std::io;
 use mpss_domain::StateVersion;
 
 use crate::codec;
-use crate::executes::SupportedVersions;
-use crate::sealed_file;
+use crate::framed_file;
 use crate::stored::SnapshotHead;
+use crate::supported_versions::SupportedVersions;
 
 /// Error for a snapshot of a state version that this replica does not execute.
 #[derive(Debug, thiserror::Error)]
@@ -28,20 +28,20 @@ pub(super) fn corrupt(what: impl Into<String>) -> io::Error {
 ///
 /// # Errors
 /// Fails if the header is corrupt or of an unsupported version; [`is_other_version`] distinguishes the two.
-pub(crate) fn unseal(bytes: &[u8], executes: SupportedVersions) -> io::Result<SnapshotHead> {
-    let body = sealed_file::unseal_bytes(bytes).map_err(corrupt)?;
+pub(crate) fn unframe(bytes: &[u8], supported_versions: SupportedVersions) -> io::Result<SnapshotHead> {
+    let body = framed_file::unframe_bytes(bytes).map_err(corrupt)?;
     let malformed = |error: codec::CodecError| corrupt(error.to_string());
     let ((format, version), _) = codec::decode_part::<(u8, StateVersion)>(body).map_err(malformed)?;
-    if format == codec::FORMAT_VERSION && !executes.range.contains(version) {
+    if format == codec::FORMAT_VERSION && !supported_versions.range.contains(version) {
         let unsupported_message =
-            executes.unsupported_message(&format!("the snapshot is of version {version}"), version);
+            supported_versions.unsupported_message(&format!("the snapshot is of version {version}"), version);
         return Err(io::Error::new(io::ErrorKind::InvalidData, OtherVersion(unsupported_message)));
     }
     let head: SnapshotHead = codec::decode(body).map_err(malformed)?;
     if head.membership.to_raft().is_none() {
         return Err(corrupt("a voter is not a member"));
     }
-    let used = sealed_file::seal(&head).len();
+    let used = framed_file::frame(&head).len();
     if bytes[used..].iter().any(|byte| *byte != 0) {
         return Err(corrupt("trailing bytes after the head"));
     }
@@ -51,5 +51,5 @@ pub(crate) fn unseal(bytes: &[u8], executes: SupportedVersions) -> io::Result<Sn
 /// Returns `true` if `bytes` are a valid snapshot header. For fuzzing: no input may cause a panic.
 #[must_use]
 pub fn fuzz_head(bytes: &[u8]) -> bool {
-    unseal(bytes, SupportedVersions::everything()).is_ok()
+    unframe(bytes, SupportedVersions::everything()).is_ok()
 }

@@ -83,7 +83,7 @@ impl Receiver {
         let name = current.take().expect("it is the current one").name;
         // A corrupt file is requested again and never loaded.
         let checked = async {
-            let snapshot = file::open(&self.store.disk, &name, self.store.executes).await?;
+            let snapshot = file::open(&self.store.disk, &name, self.store.supported_versions).await?;
             file::verify(&self.store.disk, &snapshot).await?;
             Ok::<_, io::Error>(snapshot)
         };

@@ -13,8 +13,8 @@ use parking_lot::Mutex;
 use super::file::{self, SnapshotFile};
 use super::head;
 use crate::errors::StartError;
-use crate::executes::SupportedVersions;
 use crate::stored::{LogIdRow, SnapshotHead};
+use crate::supported_versions::SupportedVersions;
 
 const PREFIX: &str = "snapshot-";
 /// Name of a snapshot that is being built from the local state.
@@ -29,7 +29,7 @@ pub(crate) const RECEIVING: &str = "receiving-";
 /// The snapshot directory.
 pub(crate) struct SnapshotStore {
     pub(crate) disk: Arc<dyn Disk>,
-    pub(crate) executes: SupportedVersions,
+    pub(crate) supported_versions: SupportedVersions,
     current: Mutex<Option<SnapshotFile>>,
     spare: Mutex<Option<SnapshotFile>>,
     /// Serializes writing and publishing.
@@ -50,10 +50,10 @@ pub(crate) fn parse_name(name: &str) -> Option<LogIdRow> {
 }
 
 impl SnapshotStore {
-    fn new(disk: Arc<dyn Disk>, executes: SupportedVersions, current: Option<SnapshotFile>) -> Self {
+    fn new(disk: Arc<dyn Disk>, supported_versions: SupportedVersions, current: Option<SnapshotFile>) -> Self {
         Self {
             disk,
-            executes,
+            supported_versions,
             current: Mutex::new(current),
             spare: Mutex::default(),
             writing: tokio::sync::Mutex::default(),
@@ -68,7 +68,7 @@ impl SnapshotStore {
     pub(crate) async fn open(
         disk: Arc<dyn Disk>,
         province: ProvinceId,
-        executes: SupportedVersions,
+        supported_versions: SupportedVersions,
     ) -> Result<(Self, Option<State>), StartError> {
         let io = |source| StartError::Io { what: "opening the snapshots".to_owned(), source };
         let mut names = disk.list().await.map_err(io)?;
@@ -77,7 +77,7 @@ impl SnapshotStore {
         }
         names.retain(|name| name.starts_with(PREFIX));
         let Some(newest) = names.pop() else {
-            return Ok((Self::new(disk, executes, None), None));
+            return Ok((Self::new(disk, supported_versions, None), None));
         };
         let damaged = |error: io::Error| {
             if head::is_other_version(&error) {
@@ -85,7 +85,7 @@ impl SnapshotStore {
             }
             StartError::Damaged { file: newest.clone(), offset: 0, what: error.to_string() }
         };
-        let snapshot = file::open(&disk, &newest, executes).await.map_err(damaged)?;
+        let snapshot = file::open(&disk, &newest, supported_versions).await.map_err(damaged)?;
         if snapshot.head.province != province {
             return Err(StartError::Foreign(format!("{newest} is of another province")));
         }
@@ -95,7 +95,7 @@ impl SnapshotStore {
             disk.remove(&older).await.map_err(io)?;
         }
         disk.sync_dir().await.map_err(io)?;
-        Ok((Self::new(disk, executes, Some(snapshot)), Some(state)))
+        Ok((Self::new(disk, supported_versions, Some(snapshot)), Some(state)))
     }
 
     /// Returns the current snapshot.
@@ -124,7 +124,7 @@ impl SnapshotStore {
         let staged = if Arc::ptr_eq(&received.disk, &self.disk) {
             received
         } else {
-            file::copy(&self.disk, RECEIVING, &received, self.executes).await?
+            file::copy(&self.disk, RECEIVING, &received, self.supported_versions).await?
         };
         self.publish(staged).await
     }

@@ -4,7 +4,7 @@
 use mpss_domain::command;
 use std::sync::Arc;
 
-use mpss_domain::{Batch, Command, LogTime, ProvinceId, State, StateVersion, Verb};
+use mpss_domain::{Batch, Command, CommandEnvelope, LogTime, ProvinceId, State, StateVersion};
 use mpss_runtime::Disk;
 use mpss_runtime::memory::{Crash, Device};
 use mpss_runtime::real::FileDisk;
@@ -14,15 +14,16 @@ use super::receiver::{ChunkPosition, ChunkResult, Receiver};
 use super::store::SnapshotStore;
 use crate::bulk_file::SYNC_BYTES;
 use crate::errors::StartError;
-use crate::executes::SupportedVersions;
 use crate::stored::{LogIdRow, SnapshotHead, StoredMembershipRow, VoteRow};
+use crate::supported_versions::SupportedVersions;
 use crate::types::StoredMembership;
 
 fn state(sps: u64) -> State {
     let mut state = State::new(ProvinceId::NATIONAL);
     for index in 1..=sps {
-        let verb = Verb::AdmitSp(command::AdmitSp { name: format!("sp {index}"), notice_url: "x".repeat(2_000) });
-        state.apply(index, &Batch { at: LogTime(index), commands: vec![Command::internal(verb)] });
+        let command =
+            Command::AdmitSp(command::AdmitSp { name: format!("sp {index}"), webhook_url: "x".repeat(2_000) });
+        state.apply(index, &Batch { at: LogTime(index), commands: vec![CommandEnvelope::internal(command)] });
     }
     state
 }
@@ -41,7 +42,7 @@ fn head(index: u64) -> SnapshotHead {
 
 async fn open(device: &Device) -> Result<(SnapshotStore, Option<State>), StartError> {
     SnapshotStore::open(
-        device.open().folder("snapshots").await.unwrap(),
+        device.open().subdir("snapshots").await.unwrap(),
         ProvinceId::NATIONAL,
         SupportedVersions::everything(),
     )

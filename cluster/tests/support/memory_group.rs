@@ -9,7 +9,7 @@ use mpss_domain::StateVersion;
 use mpss_runtime::memory::{Crash, Device};
 use mpss_runtime::real::TokioSpawner;
 use mpss_runtime::testing::{SingleThreadSpawner, TestRandom, VirtualClock};
-use mpss_runtime::{NodeName, Random, Seams};
+use mpss_runtime::{Env, NodeName, Random};
 use parking_lot::Mutex;
 
 use super::memory_network::MemoryNetwork;
@@ -18,7 +18,7 @@ use super::{Node, keep, leader_of, member, province, quick};
 pub struct MemoryGroup {
     pub network: MemoryNetwork,
     pub devices: BTreeMap<u64, Device>,
-    pub founders: BTreeMap<u64, Member>,
+    pub initial_members: BTreeMap<u64, Member>,
     pub nodes: BTreeMap<u64, Node>,
     pub tune: fn(&mut ReplicaOptions),
     /// Maximum state version by node id. Other replicas use the value from `tune`.
@@ -44,11 +44,11 @@ impl MemoryGroup {
 
     /// Starts a group in which the replicas in `held` execute only the first state version.
     pub async fn start_held(count: u64, held: &[u64], tune: fn(&mut ReplicaOptions)) -> Self {
-        let founders = (1..=count).map(|node| (node, member(&address(node)))).collect();
+        let initial_members = (1..=count).map(|node| (node, member(&address(node)))).collect();
         let mut group = Self {
             network: MemoryNetwork::default(),
             devices: BTreeMap::new(),
-            founders,
+            initial_members,
             nodes: BTreeMap::new(),
             tune,
             state_version_max: held.iter().map(|node| (*node, StateVersion::FIRST)).collect(),
@@ -75,29 +75,30 @@ impl MemoryGroup {
     }
 
     /// Returns the environment of one machine, and the spawner that can abort its tasks.
-    pub fn machine(&self, node: u64, device: &Device, address: &str) -> (Seams, Arc<TokioSpawner>) {
+    pub fn machine(&self, node: u64, device: &Device, address: &str) -> (Env, Arc<TokioSpawner>) {
         let spawner = Arc::new(TokioSpawner::new());
-        let seams = Seams {
+        let env = Env {
             clock: Arc::new(self.clock.ahead_by(self.ahead_ms.get(&node).copied().unwrap_or_default())),
             random: self.random.fork(address),
             spawner: Arc::new(SingleThreadSpawner(spawner.clone())),
             disk: device.open(),
             transport: self.network.transport(NodeName { province: province().code(), number: node }, address),
         };
-        (seams, spawner)
+        (env, spawner)
     }
 
     /// Starts a replica on the given device and address.
     pub async fn start_on(&self, node: u64, device: &Device, address: &str) -> Result<Node, StartError> {
-        let (seams, spawner) = self.machine(node, device, address);
+        let (env, spawner) = self.machine(node, device, address);
         let fatal = Arc::new(Mutex::new(None));
-        let founders = if self.founders.contains_key(&node) { self.founders.clone() } else { BTreeMap::new() };
-        let mut options = ReplicaOptions::new(node, province(), founders);
+        let initial_members =
+            if self.initial_members.contains_key(&node) { self.initial_members.clone() } else { BTreeMap::new() };
+        let mut options = ReplicaOptions::new(node, province(), initial_members);
         (self.tune)(&mut options);
         if let Some(max) = self.state_version_max.get(&node) {
             options.state_version_max = *max;
         }
-        let replica = Replica::start(options, seams, keep(&fatal)).await?;
+        let replica = Replica::start(options, env, keep(&fatal)).await?;
         Ok(Node { replica, spawner, fatal })
     }
 

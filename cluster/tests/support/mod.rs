@@ -12,10 +12,10 @@ use std::time::Duration;
 
 use mpss_cluster::{Member, Replica, ReplicaOptions, ReplicaStatus, Role};
 use mpss_domain::accounts::{Language, Tier};
-use mpss_domain::{AccountKind, Command, Msisdn, PasswordVerdict, PasswordVerifier, ProvinceId, Reply, Verb};
+use mpss_domain::{AccountKind, Command, CommandEnvelope, Msisdn, PasswordCheck, PasswordVerifier, ProvinceId, Reply};
 use mpss_runtime::real::{FileDisk, TcpTransport, TokioSpawner};
 use mpss_runtime::testing::{ReservedPort, SingleThreadSpawner, TestRandom, VirtualClock, advance_in_steps};
-use mpss_runtime::{BoxFuture, Random, Seams};
+use mpss_runtime::{BoxFuture, Env, Random};
 use parking_lot::Mutex;
 
 /// Timeout of every wait in these tests.
@@ -47,8 +47,8 @@ impl Node {
 
 /// A group over TCP, each replica in a directory of its own. Tests need `start_paused = true`.
 pub struct TcpGroup {
-    pub folder: tempfile::TempDir,
-    pub founders: BTreeMap<u64, Member>,
+    pub dir: tempfile::TempDir,
+    pub initial_members: BTreeMap<u64, Member>,
     pub nodes: BTreeMap<u64, Node>,
     pub tune: fn(&mut ReplicaOptions),
     /// Futures that complete when each node's last listener has closed.
@@ -75,16 +75,16 @@ impl TcpGroup {
         advance_in_steps();
         let ports: Vec<_> = (0..count).map(|_| ReservedPort::new().expect("a free port")).collect();
         let mut transports = BTreeMap::new();
-        let mut founders = BTreeMap::new();
+        let mut initial_members = BTreeMap::new();
         for (node, port) in (1..).zip(&ports) {
             let transport = TcpTransport::bind(&port.address().to_string()).await.expect("binds");
-            founders.insert(node, member(&transport.local_addr().to_string()));
+            initial_members.insert(node, member(&transport.local_addr().to_string()));
             transports.insert(node, transport);
         }
-        let folder = tempfile::tempdir().expect("a temporary directory");
+        let dir = tempfile::tempdir().expect("a temporary directory");
         let mut group = Self {
-            folder,
-            founders: founders.clone(),
+            dir,
+            initial_members: initial_members.clone(),
             nodes: BTreeMap::new(),
             tune,
             closed: BTreeMap::new(),
@@ -93,35 +93,35 @@ impl TcpGroup {
             _ports: ports,
         };
         for (node, transport) in transports {
-            group.start_node(node, Arc::new(transport), founders.clone()).await.expect("starts");
+            group.start_node(node, Arc::new(transport), initial_members.clone()).await.expect("starts");
         }
         group
     }
 
     pub fn path(&self, node: u64) -> std::path::PathBuf {
-        self.folder.path().join(format!("node-{node}"))
+        self.dir.path().join(format!("node-{node}"))
     }
 
     pub async fn start_node(
         &mut self,
         node: u64,
         transport: Arc<TcpTransport>,
-        founders: BTreeMap<u64, Member>,
+        initial_members: BTreeMap<u64, Member>,
     ) -> Result<(), mpss_cluster::StartError> {
         let disk = open_disk(&self.path(node)).await;
         let closed = transport.clone();
         let spawner = Arc::new(TokioSpawner::new());
         let fatal = Arc::new(Mutex::new(None));
-        let mut options = ReplicaOptions::new(node, province(), founders);
+        let mut options = ReplicaOptions::new(node, province(), initial_members);
         (self.tune)(&mut options);
-        let seams = Seams {
+        let env = Env {
             clock: Arc::new(self.clock.clone()),
             random: self.random.fork("node"),
             spawner: Arc::new(SingleThreadSpawner(spawner.clone())),
             disk: Arc::new(disk),
             transport,
         };
-        let replica = Replica::start(options, seams, keep(&fatal)).await?;
+        let replica = Replica::start(options, env, keep(&fatal)).await?;
         self.closed.insert(node, Box::pin(closed.closed()));
         self.nodes.insert(node, Node { replica, spawner, fatal });
         Ok(())
@@ -129,11 +129,11 @@ impl TcpGroup {
 
     /// Restarts a node with its previous address and directory.
     pub async fn restart(&mut self, node: u64) -> Result<(), mpss_cluster::StartError> {
-        let address = self.founders[&node].raft_address.clone();
+        let address = self.initial_members[&node].raft_address.clone();
         let closed = self.closed.remove(&node).expect("it has run");
         within("the address", closed).await;
         let transport = TcpTransport::bind(&address).await.expect("the address is free");
-        self.start_node(node, Arc::new(transport), self.founders.clone()).await
+        self.start_node(node, Arc::new(transport), self.initial_members.clone()).await
     }
 
     /// Kills a node.
@@ -232,35 +232,35 @@ pub async fn until(replica: &Replica, what: &str, wanted: impl Fn(&ReplicaStatus
     .await
 }
 
-pub fn tick() -> Command {
-    Command::internal(Verb::Tick)
+pub fn tick() -> CommandEnvelope {
+    CommandEnvelope::internal(Command::Tick)
 }
 
 /// Returns a command that admits an SP, which can then be found in the state.
-pub fn admit(name: &str) -> Command {
-    Command::internal(Verb::AdmitSp(command::AdmitSp {
+pub fn admit(name: &str) -> CommandEnvelope {
+    CommandEnvelope::internal(Command::AdmitSp(command::AdmitSp {
         name: name.to_owned(),
-        notice_url: format!("http://sp.example/{name}"),
+        webhook_url: format!("http://sp.example/{name}"),
     }))
 }
 
 /// Returns a command that produces a journal record.
-pub fn open_account(number: u64) -> Command {
+pub fn open_account(number: u64) -> CommandEnvelope {
     let msisdn = Msisdn::new(18_900_000_000 + number).expect("a mobile number");
-    Command::internal(Verb::OpenAccount(command::OpenAccount {
+    CommandEnvelope::internal(Command::OpenAccount(command::OpenAccount {
         msisdn,
         kind: AccountKind::StoredValue,
         tier: Tier::Basic,
         language: Language::Chinese,
         verifier: PasswordVerifier { pepper: 1, salt: [1; 16], tag: [2; 32] },
-        verdict: PasswordVerdict { verifier_version: 0, matches: false },
+        password_check: PasswordCheck { verifier_version: 0, matches: false },
         per_payment_limit: None,
         daily_limit: None,
         funding: None,
     }))
 }
 
-pub async fn propose(replica: &Replica, command: Command) -> Reply {
+pub async fn propose(replica: &Replica, command: CommandEnvelope) -> Reply {
     within("a reply", async {
         loop {
             match replica.propose(command.clone()).await {

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use crate::accounting::clearing::ClearingRows;
 use crate::accounting::counterparty::Counterparty;
-use crate::accounting::lines::LineRows;
 use crate::accounting::settlement::SettlementStatus;
 use crate::base::ids::{RailName, SpId};
 use crate::base::money::Money;
@@ -17,26 +17,26 @@ use crate::state::State;
 
 /// A ledger figure and the figure that it must equal.
 #[derive(Debug)]
-pub(crate) struct Compared {
+pub(crate) struct Comparison {
     pub(crate) what: String,
     pub(crate) books: i128,
     pub(crate) other: i128,
     pub(crate) holds: bool,
 }
 
-impl Compared {
+impl Comparison {
     pub(crate) fn of(what: impl ToString, books: i128, other: i128) -> Self {
         let holds = books == other;
         Self { what: if holds { String::new() } else { what.to_string() }, books, other, holds }
     }
 
-    /// Like [`Compared::of`], but contributes zero to the check's total if the figures are equal.
+    /// Like [`Comparison::of`], but contributes zero to the check's total if the figures are equal.
     pub(crate) fn unless_equal(what: impl ToString, books: i128, other: i128) -> Self {
         if books == other { Self::of("", 0, 0) } else { Self::of(what, books, other) }
     }
 }
 
-impl fmt::Display for Compared {
+impl fmt::Display for Comparison {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {} in the ledger, {} in the records", self.what, self.books, self.other)
     }
@@ -51,23 +51,23 @@ impl Credits {
         *self.0.entry(account).or_default() += i128::from(amount.as_fen());
     }
 
-    /// Compares with the ledger, for every account that has a row or is `wanted`.
-    fn against(mut self, books: &Books, wanted: impl Fn(LedgerAccount) -> bool) -> Vec<Compared> {
+    /// Compares with the ledger, for every account that has a row or is `requested_kind`.
+    fn against(mut self, books: &Books, requested_kind: impl Fn(LedgerAccount) -> bool) -> Vec<Comparison> {
         books
             .balances()
-            .filter(|(account, _)| wanted(*account))
+            .filter(|(account, _)| requested_kind(*account))
             .for_each(|(account, _)| self.add(account, Money::ZERO));
-        self.0.into_iter().map(|(account, rows)| Compared::of(account, -books.balance(account), rows)).collect()
+        self.0.into_iter().map(|(account, rows)| Comparison::of(account, -books.balance(account), rows)).collect()
     }
 }
 
 /// K4: the balance of each settled counterparty equals its pending, unsettled, carried and returned amounts, less the
 /// awaited amount.
-pub(crate) fn parties(books: &Books, lines: &LineRows) -> Vec<Compared> {
+pub(crate) fn parties(books: &Books, lines: &ClearingRows) -> Vec<Comparison> {
     let mut credits = Credits::default();
     for (key, party) in lines.parties.iter().filter(|(_, party)| party.counterparty.is_settled()) {
         let (mut owed, mut pre_freeze) =
-            (party.pending + party.carried + party.returned - party.awaited, party.carried_pre_freeze);
+            (party.pending + party.carried + party.returned - party.expected, party.carried_pre_freeze);
         for (_, sums) in lines.unsettled.iter_from((*key, BusinessDay(0))).take_while(|((of, _), _)| of == key) {
             owed += sums.owed_to(&party.counterparty);
             pre_freeze += sums.pre_freeze;
@@ -82,12 +82,12 @@ pub(crate) fn parties(books: &Books, lines: &LineRows) -> Vec<Compared> {
     let sps: i128 =
         books.balances().filter(|(account, _)| matches!(account, SpPayable(_))).map(|(_, balance)| -balance).sum();
     all.retain(|one| !one.holds);
-    all.push(Compared::of("", sps, sps));
+    all.push(Comparison::of("", sps, sps));
     all
 }
 
 /// K5: inter-province balances equal the clearing entries not yet netted plus the amounts in flight.
-pub(crate) fn provinces(books: &Books, lines: &LineRows) -> Vec<Compared> {
+pub(crate) fn provinces(books: &Books, lines: &ClearingRows) -> Vec<Comparison> {
     let mut credits = Credits::default();
     for ((peer, _), sums) in lines.pairs.iter() {
         credits.add(LedgerAccount::DueTo(*peer), sums.due_to);
@@ -99,16 +99,16 @@ pub(crate) fn provinces(books: &Books, lines: &LineRows) -> Vec<Compared> {
     credits.against(books, |account| matches!(account, LedgerAccount::DueTo(_) | LedgerAccount::DueFrom(_)))
 }
 
-/// K6: `suspense` equals its items, and `payouts_under_way` equals the outstanding payouts.
-pub(crate) fn items(books: &Books, items: Money, under_way: Money) -> Vec<Compared> {
+/// K6: `suspense` equals its items, and `payouts_in_flight` equals the outstanding payouts.
+pub(crate) fn items(books: &Books, items: Money, in_flight: Money) -> Vec<Comparison> {
     let mut credits = Credits::default();
     credits.add(LedgerAccount::Suspense, items);
-    credits.add(LedgerAccount::PayoutsUnderWay, under_way);
+    credits.add(LedgerAccount::PayoutsInFlight, in_flight);
     credits.against(books, |_| false)
 }
 
 /// K7: reserves, prize pools, awards and withheld tax equal their rows.
-pub(crate) fn pools(state: &State) -> Vec<Compared> {
+pub(crate) fn pools(state: &State) -> Vec<Comparison> {
     use LedgerAccount::*;
     let mut credits = Credits::default();
     for party in state.parties() {
@@ -125,7 +125,7 @@ pub(crate) fn pools(state: &State) -> Vec<Compared> {
         .prizes()
         .filter(|prize| prize.status == PrizeStatus::Waiting)
         .for_each(|prize| credits.add(AwardsWaiting, prize.amount));
-    credits.add(TaxPayable, state.accounting.lines.tax_withheld);
+    credits.add(TaxPayable, state.accounting.clearing.tax_withheld);
     credits
         .against(&state.books, |account| matches!(account, SpReserve(_) | PrizePool(_) | AwardsPending | AwardsWaiting))
 }
@@ -153,7 +153,7 @@ pub(crate) fn check_accounting(state: &State) -> Result<(), String> {
     let by_orders = pending_by_orders(state);
     let pending = state.sps().map(|sp| {
         let kept = state.party(&Counterparty::Sp(sp.id)).map_or(0, |party| party.pending.as_fen());
-        Compared::of(
+        Comparison::of(
             format_args!("pending of {}", sp.id),
             kept.into(),
             by_orders.get(&sp.id).map_or(0, |sum| sum.as_fen()).into(),
@@ -170,14 +170,14 @@ pub(crate) fn check_accounting(state: &State) -> Result<(), String> {
             }
         )
     };
-    let under_way = state.settlements().filter(paying).map(|row| row.payout).sum();
-    let wallets = Compared::of("wallets against all records", books.wallets_hold(), rows.cdrs.wallets);
+    let in_flight = state.settlements().filter(paying).map(|row| row.payout).sum();
+    let wallets = Comparison::of("wallets against all records", books.wallets_total(), rows.cdrs.wallets);
     let compared = [
-        parties(books, &rows.lines),
-        provinces(books, &rows.lines),
-        items(books, rows.balancing.items, rows.settlements.under_way),
-        items(books, all_items, under_way),
-        items(books, open_items, under_way),
+        parties(books, &rows.clearing),
+        provinces(books, &rows.clearing),
+        items(books, rows.balancing.items, rows.settlements.in_flight),
+        items(books, all_items, in_flight),
+        items(books, open_items, in_flight),
         pools(state),
     ];
     compared

@@ -3,11 +3,11 @@
 
 use crate::accounting::cdrs::write as cdrs;
 use crate::accounting::cdrs::{Cdr, CdrKind, Source};
+use crate::accounting::clearing::{ClearingEntry, ClearingKind, Detail, provinces, write};
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::fees::accrue;
-use crate::accounting::lines::{ClearingLine, Detail, LineKind, provinces, write};
-use crate::accounting::noted::Note;
-use crate::accounting::settlement::awaited;
+use crate::accounting::notes::Note;
+use crate::accounting::settlement::expected;
 use crate::accounts::transfer::Transfer;
 use crate::base::ids::{
     AccountId, AnyId, AwardId, CallId, IssuedId, Msisdn, PaymentId, ProvinceId, RailName, SpId, TopUpId, TransferId,
@@ -26,34 +26,35 @@ pub(crate) fn with_note(state: &mut State, note: Note, run: impl FnOnce(&mut Sta
     let is_known = |state: &State, id| state.payment(id).is_some() || state.confirmation(id).is_some();
     // Only the message that creates a payment or a prize may describe it.
     let notes = match note {
-        Note::Goods(id, goods) if !is_known(state, id) => (Some((id, goods)), None),
+        Note::Product(id, product_details) if !is_known(state, id) => (Some((id, product_details)), None),
         Note::Tax(id, tax) if state.prize(id).is_none() && tax.check_request().is_ok() => (None, Some((id, tax))),
         Note::Days(days) => {
             state.entry.notes.days = days;
             (None, None)
         }
-        Note::Goods(..) | Note::Tax(..) => (None, None),
+        Note::Product(..) | Note::Tax(..) => (None, None),
     };
-    (state.entry.notes.goods, state.entry.notes.tax) = notes;
+    (state.entry.notes.product_details, state.entry.notes.tax) = notes;
     let outcome = run(state);
     if !matches!(outcome, Outcome::Refused(_)) {
         state.entry.digest.feed(&notes);
-        notes.0.map(|(id, goods)| state.accounting.cdrs.goods.insert(id, goods));
+        notes.0.map(|(id, product_details)| state.accounting.cdrs.product_details.insert(id, product_details));
         notes.1.map(|(id, tax)| state.accounting.cdrs.taxes.insert(id, tax));
     }
     outcome
 }
 
 /// Saves the product details of `order` for this command's CDRs, while the order is removed from its table.
-pub(crate) fn note_goods(state: &mut State, order: &Order) {
-    state.entry.notes.goods = state.goods_of(order).map(|goods| (order.payment, goods));
+pub(crate) fn note_product_details(state: &mut State, order: &Order) {
+    state.entry.notes.product_details =
+        state.product_details_of(order).map(|product_details| (order.payment, product_details));
 }
 
 /// The effect of a payment on the account of its creditor.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Owed {
+pub(crate) enum PayableChange {
     /// Posted and captured in one step.
-    Taken,
+    Debited,
     /// Posted while a rail only holds the money.
     Held,
     /// A held amount is captured, less `rest`.
@@ -67,35 +68,45 @@ pub(crate) enum Owed {
 }
 
 /// Home province: records that a payment moved `amount` on the account `against`.
-pub(crate) fn payment_moved(state: &mut State, id: PaymentId, against: LedgerAccount, how: Owed, amount: Money) {
+pub(crate) fn payment_moved(
+    state: &mut State,
+    id: PaymentId,
+    against: LedgerAccount,
+    how: PayableChange,
+    amount: Money,
+) {
     let payment = AnyId::of(id);
     match against {
         LedgerAccount::SpPayable(sp) => {
             write::party_mut(state, &Counterparty::Sp(sp)).pending += match how {
-                Owed::Taken | Owed::Held => amount,
-                Owed::Captured { rest } => -rest,
-                Owed::Released | Owed::Reversed(_) | Owed::Refunded(_) => -amount,
+                PayableChange::Debited | PayableChange::Held => amount,
+                PayableChange::Captured { rest } => -rest,
+                PayableChange::Released | PayableChange::Reversed(_) | PayableChange::Refunded(_) => -amount,
             };
         }
         LedgerAccount::DueTo(peer) => {
-            provinces::land(state, payment);
+            provinces::clear_in_flight(state, payment);
             match how {
-                Owed::Taken | Owed::Captured { .. } => {
-                    provinces::asked(state, peer, LineKind::Purchase, payment, amount)
+                PayableChange::Debited | PayableChange::Captured { .. } => {
+                    provinces::record_inbound(state, peer, ClearingKind::Purchase, payment, amount)
                 }
-                Owed::Held => provinces::take_off(state, payment, against, amount),
-                Owed::Released => {}
-                Owed::Reversed(reversal) => provinces::asked(state, peer, LineKind::Reversal, reversal, amount),
-                Owed::Refunded(refund) => provinces::asked(state, peer, LineKind::Refund, refund, amount),
+                PayableChange::Held => provinces::mark_in_flight(state, payment, against, amount),
+                PayableChange::Released => {}
+                PayableChange::Reversed(reversal) => {
+                    provinces::record_inbound(state, peer, ClearingKind::Reversal, reversal, amount)
+                }
+                PayableChange::Refunded(refund) => {
+                    provinces::record_inbound(state, peer, ClearingKind::Refund, refund, amount)
+                }
             }
         }
         // A held payment is also reported to the UPP as `paid`, and the UPP always captures the full amount.
         _ => {
             let kind = match how {
-                Owed::Taken | Owed::Held => LineKind::Payment,
-                Owed::Captured { .. } => return,
-                Owed::Released | Owed::Reversed(_) => LineKind::Reversal,
-                Owed::Refunded(_) => LineKind::Refund,
+                PayableChange::Debited | PayableChange::Held => ClearingKind::Payment,
+                PayableChange::Captured { .. } => return,
+                PayableChange::Released | PayableChange::Reversed(_) => ClearingKind::Reversal,
+                PayableChange::Refunded(_) => ClearingKind::Refund,
             };
             let number = state
                 .entry
@@ -106,17 +117,23 @@ pub(crate) fn payment_moved(state: &mut State, id: PaymentId, against: LedgerAcc
             let theirs = number.map(|number| number.to_string()).unwrap_or_default();
             write::write(
                 state,
-                ClearingLine { theirs, ..write::plain(state, Counterparty::Upp, kind, Some(payment), amount) },
+                ClearingEntry { theirs, ..write::plain(state, Counterparty::Upp, kind, Some(payment), amount) },
             );
         }
     }
 }
 
 /// Home province: records the debit, reversal or refund of a stored-value payment.
-pub(crate) fn wallet_payment(state: &mut State, id: PaymentId, against: LedgerAccount, how: Owed, amount: Money) {
+pub(crate) fn wallet_payment(
+    state: &mut State,
+    id: PaymentId,
+    against: LedgerAccount,
+    how: PayableChange,
+    amount: Money,
+) {
     let (kind, event) = match how {
-        Owed::Reversed(reversal) => (CdrKind::Reversal, Some(reversal)),
-        Owed::Refunded(refund) => (CdrKind::Refund, Some(refund)),
+        PayableChange::Reversed(reversal) => (CdrKind::Reversal, Some(reversal)),
+        PayableChange::Refunded(refund) => (CdrKind::Refund, Some(refund)),
         _ => (CdrKind::Charge, None),
     };
     cdrs::charge(state, |state| {
@@ -129,13 +146,13 @@ pub(crate) fn wallet_payment(state: &mut State, id: PaymentId, against: LedgerAc
 
 /// Returns the kind of clearing entry for a successful call of `step`, or `None` if the step has no entry.
 #[must_use]
-pub(crate) const fn kind_of(step: CallStep) -> Option<LineKind> {
+pub(crate) const fn kind_of(step: CallStep) -> Option<ClearingKind> {
     match step {
-        CallStep::Take => Some(LineKind::Take),
-        CallStep::Capture => Some(LineKind::Capture),
-        CallStep::Void => Some(LineKind::Void),
-        CallStep::Refund => Some(LineKind::Refund),
-        CallStep::Credit => Some(LineKind::Credit),
+        CallStep::Debit => Some(ClearingKind::Debit),
+        CallStep::Capture => Some(ClearingKind::Capture),
+        CallStep::Void => Some(ClearingKind::Void),
+        CallStep::Refund => Some(ClearingKind::Refund),
+        CallStep::Credit => Some(ClearingKind::Credit),
         CallStep::Hold | CallStep::Release | CallStep::Undo => None,
     }
 }
@@ -148,16 +165,16 @@ pub(crate) fn call_approved(state: &mut State, id: CallId, their_day: Option<Bus
     let original = call.original.as_ref().map(|original| (original.call, original.keys.serial));
     let detail = Detail::Call { rail: call.rail, serial: call.keys.serial, original, their_day };
     let plain = write::plain(state, Counterparty::of_rail(call.rail), kind, Some(AnyId::of(call.id)), call.amount);
-    write::write(state, ClearingLine { theirs: call.reference.clone(), detail, ..plain });
+    write::write(state, ClearingEntry { theirs: call.reference.clone(), detail, ..plain });
 }
 
 /// Builds the CDR of a payment or prize call that moved money on an external account. `subject` is the call's purpose.
 pub(crate) fn record_of_call(state: &State, call: &Call, subject: Subject) -> Cdr {
-    let plain = |kind| cdrs::plain(state, kind, call.msisdn, call.amount).outside_by(state, call);
+    let plain = |kind| cdrs::plain(state, kind, call.msisdn, call.amount).via_external(state, call);
     let (kind, id, event) = match subject {
-        Subject::Payment(id) if matches!(call.step, CallStep::Take | CallStep::Capture) => (CdrKind::Charge, id, None),
+        Subject::Payment(id) if matches!(call.step, CallStep::Debit | CallStep::Capture) => (CdrKind::Charge, id, None),
         Subject::Payment(id) => (CdrKind::Reversal, id, state.payment(id).and_then(|row| row.reversal).map(AnyId::of)),
-        Subject::Rest(id) => (CdrKind::Reversal, id, None),
+        Subject::Remainder(id) => (CdrKind::Reversal, id, None),
         Subject::Refund(id, refund) => (CdrKind::Refund, id, Some(AnyId::of(refund))),
         Subject::Award(id) => return plain(CdrKind::Prize).for_prize(state, id),
         other => unreachable!("{other:?} moves stored value, or no subscriber's money"),
@@ -174,19 +191,19 @@ pub(crate) fn call_charged(state: &mut State, call: &Call) {
 pub(crate) fn order_moved(state: &mut State, order: &Order, event: OrderEvent) {
     #[cfg(feature = "mutants")]
     let event = match event {
-        OrderEvent::Paid if state.is_mutant(crate::base::mutant::Mutant::SaleLineBeforeDelivery) => {
+        OrderEvent::Paid if state.is_mutant(crate::base::mutant::Mutant::SaleClearedBeforeDelivery) => {
             OrderEvent::Delivered
         }
-        OrderEvent::Delivered if state.is_mutant(crate::base::mutant::Mutant::SaleLineBeforeDelivery) => {
+        OrderEvent::Delivered if state.is_mutant(crate::base::mutant::Mutant::SaleClearedBeforeDelivery) => {
             OrderEvent::Paid
         }
         other => other,
     };
     match event {
         OrderEvent::Delivered => accrue::sold(state, order),
-        OrderEvent::Refunded(id, amount) => accrue::given_back(state, order, LineKind::Refund, AnyId::of(id), amount),
+        OrderEvent::Refunded(id, amount) => accrue::returned(state, order, ClearingKind::Refund, AnyId::of(id), amount),
         OrderEvent::Reversed if order.was_delivered() => {
-            accrue::given_back(state, order, LineKind::Reversal, AnyId::of(order.id), order.amount);
+            accrue::returned(state, order, ClearingKind::Reversal, AnyId::of(order.id), order.amount);
         }
         _ => {}
     }
@@ -199,48 +216,48 @@ pub(crate) fn order_booked(state: &mut State, order: &Order) {
         return;
     }
     if state.orders.holds.get(&order.id).is_some() {
-        provinces::take_off(state, AnyId::of(order.payment), LedgerAccount::DueFrom(order.home), order.amount);
+        provinces::mark_in_flight(state, AnyId::of(order.payment), LedgerAccount::DueFrom(order.home), order.amount);
     } else {
-        purchase_answered(state, order);
+        on_purchase_response(state, order);
     }
 }
 
-fn purchase_answered(state: &mut State, order: &Order) {
+fn on_purchase_response(state: &mut State, order: &Order) {
     let day = state.entry.notes.days.purchase;
-    provinces::answered(state, order.home, LineKind::Purchase, AnyId::of(order.payment), order.amount, day);
+    provinces::record_outbound(state, order.home, ClearingKind::Purchase, AnyId::of(order.payment), order.amount, day);
 }
 
 /// Serving province: records the response to a capture. For an order being reversed, nothing may have been captured.
-pub(crate) fn capture_answered(state: &mut State, order: &Order) {
-    let is_taken = state.entry.notes.days.purchase.is_some() || order.status != OrderStatus::Reversing;
-    if is_taken && provinces::land(state, AnyId::of(order.payment)) {
-        purchase_answered(state, order);
+pub(crate) fn on_capture_response(state: &mut State, order: &Order) {
+    let is_in_use = state.entry.notes.days.purchase.is_some() || order.status != OrderStatus::Reversing;
+    if is_in_use && provinces::clear_in_flight(state, AnyId::of(order.payment)) {
+        on_purchase_response(state, order);
     }
 }
 
 /// Serving province: records a refund that the home province has completed.
-pub(crate) fn refund_answered(state: &mut State, order: &Order, refund: AnyId, amount: Money) {
+pub(crate) fn on_refund_response(state: &mut State, order: &Order, refund: AnyId, amount: Money) {
     write::party_mut(state, &Counterparty::Sp(order.sp)).pending -= amount;
-    capture_answered(state, order);
-    provinces::answered(state, order.home, LineKind::Refund, refund, amount, state.entry.notes.days.event);
+    on_capture_response(state, order);
+    provinces::record_outbound(state, order.home, ClearingKind::Refund, refund, amount, state.entry.notes.days.event);
 }
 
 /// Serving province: records an acknowledged reversal. `order.booked` still has its value from before the reversal.
-pub(crate) fn reversal_answered(state: &mut State, order: &Order) {
+pub(crate) fn on_reversal_response(state: &mut State, order: &Order) {
     if order.booked {
         write::party_mut(state, &Counterparty::Sp(order.sp)).pending -= order.amount;
     }
     let day = state.entry.notes.days.event;
-    if provinces::land(state, AnyId::of(order.payment)) || !order.booked {
+    if provinces::clear_in_flight(state, AnyId::of(order.payment)) || !order.booked {
         // The response to the debit may have been lost. The home province then has both entries, possibly on different
         // days.
         if day.is_none() {
             return;
         }
-        purchase_answered(state, order);
+        on_purchase_response(state, order);
     }
     let (reversal, _) = order.reversal().expect("a reversed order has a reversal request");
-    provinces::answered(state, order.home, LineKind::Reversal, AnyId::of(reversal), order.amount, day);
+    provinces::record_outbound(state, order.home, ClearingKind::Reversal, AnyId::of(reversal), order.amount, day);
 }
 
 fn transfer_record(
@@ -263,7 +280,7 @@ pub(crate) fn transfer_sent(state: &mut State, transfer: &Transfer) {
     let &Transfer { id, payer, payee, payee_home, amount, .. } = transfer;
     transfer_record(state, CdrKind::TransferOut, id, (payer, payee), amount, "");
     if payee_home != state.province {
-        provinces::take_off(state, AnyId::of(id), LedgerAccount::DueTo(payee_home), amount);
+        provinces::mark_in_flight(state, AnyId::of(id), LedgerAccount::DueTo(payee_home), amount);
     }
 }
 
@@ -271,19 +288,19 @@ pub(crate) fn transfer_sent(state: &mut State, transfer: &Transfer) {
 pub(crate) fn transfer_credited(state: &mut State, id: TransferId, (payer, payee): (Msisdn, Msisdn), amount: Money) {
     transfer_record(state, CdrKind::TransferIn, id, (payee, payer), amount, "");
     if let Some(peer) = id.province().filter(|peer| *peer != state.province) {
-        provinces::asked(state, peer, LineKind::Transfer, AnyId::of(id), amount);
+        provinces::record_inbound(state, peer, ClearingKind::Transfer, AnyId::of(id), amount);
     }
 }
 
 /// Records the response of the payee's province. After a refusal, the payer has already been repaid.
-pub(crate) fn transfer_answered(state: &mut State, transfer: &Transfer, result: Result<(), Refusal>) {
+pub(crate) fn on_transfer_response(state: &mut State, transfer: &Transfer, result: Result<(), Refusal>) {
     let &Transfer { id, payer, payee, payee_home, amount, .. } = transfer;
-    provinces::land(state, AnyId::of(id));
+    provinces::clear_in_flight(state, AnyId::of(id));
     match result {
-        Ok(()) => provinces::answered(
+        Ok(()) => provinces::record_outbound(
             state,
             payee_home,
-            LineKind::Transfer,
+            ClearingKind::Transfer,
             AnyId::of(id),
             amount,
             state.entry.notes.days.event,
@@ -295,7 +312,7 @@ pub(crate) fn transfer_answered(state: &mut State, transfer: &Transfer, result: 
 /// Home province: records that a prize is owed to its winner.
 pub(crate) fn prize_accepted(state: &mut State, id: AwardId, serving: ProvinceId, amount: Money) {
     if serving != state.province {
-        provinces::asked(state, serving, LineKind::Prize, AnyId::of(id), amount);
+        provinces::record_inbound(state, serving, ClearingKind::Prize, AnyId::of(id), amount);
     }
 }
 
@@ -311,36 +328,36 @@ pub(crate) fn award_accepted(state: &mut State, id: AwardId) {
     let theirs = award.reference.clone();
     write::write(
         state,
-        ClearingLine { theirs, ..write::plain(state, Counterparty::Sp(sp), LineKind::Prize, Some(ours), prize) },
+        ClearingEntry { theirs, ..write::plain(state, Counterparty::Sp(sp), ClearingKind::Prize, Some(ours), prize) },
     );
-    state.accounting.lines.tax_withheld += tax;
+    state.accounting.clearing.tax_withheld += tax;
     if home != state.province {
-        provinces::answered(state, home, LineKind::Prize, ours, prize - tax, state.entry.notes.days.event);
+        provinces::record_outbound(state, home, ClearingKind::Prize, ours, prize - tax, state.entry.notes.days.event);
     }
 }
 
 /// Records the funding of an SP's prize pool through the custody account; a negative `amount` is a withdrawal.
 pub(crate) fn pool_funded(state: &mut State, sp: SpId, amount: Money) {
-    let kind = if amount.is_positive() { LineKind::PoolIn } else { LineKind::PoolOut };
+    let kind = if amount.is_positive() { ClearingKind::PoolIn } else { ClearingKind::PoolOut };
     write::write(state, write::plain(state, Counterparty::Sp(sp), kind, None, amount.abs()));
-    awaited::expect(state, Counterparty::Sp(sp), amount, None);
+    expected::expect(state, Counterparty::Sp(sp), amount, None);
 }
 
 /// Records a cash top-up at an agent.
-pub(crate) fn cash_taken(state: &mut State, id: TopUpId, msisdn: Msisdn, amount: Money, agent: &str) {
+pub(crate) fn cash_received(state: &mut State, id: TopUpId, msisdn: Msisdn, amount: Money, agent: &str) {
     let record = cdrs::plain(state, CdrKind::TopUp, msisdn, amount).about(id);
-    cash(state, Cdr { reason: agent.to_owned(), ..record }, LineKind::CashIn, AnyId::of(id), agent);
+    cash(state, Cdr { reason: agent.to_owned(), ..record }, ClearingKind::CashIn, AnyId::of(id), agent);
 }
 
 /// Records that an agent paid out the balance of a closed account.
 pub(crate) fn cash_paid(state: &mut State, account: AccountId, msisdn: Msisdn, amount: Money, agent: &str) {
-    cash(state, cdrs::plain(state, CdrKind::PayOut, msisdn, amount), LineKind::CashOut, AnyId::of(account), agent);
+    cash(state, cdrs::plain(state, CdrKind::PayOut, msisdn, amount), ClearingKind::CashOut, AnyId::of(account), agent);
 }
 
-fn cash(state: &mut State, record: Cdr, kind: LineKind, id: AnyId, agent: &str) {
-    let line = write::plain(state, Counterparty::agent(agent), kind, Some(id), record.amount);
+fn cash(state: &mut State, record: Cdr, kind: ClearingKind, id: AnyId, agent: &str) {
+    let entry = write::plain(state, Counterparty::agent(agent), kind, Some(id), record.amount);
     cdrs::charge(state, |_| Cdr { source: Source::Agent, ..record });
-    write::write(state, line);
+    write::write(state, entry);
 }
 
 /// Records a top-up pushed by the bank under its own `reference`.
@@ -348,15 +365,15 @@ pub(crate) fn top_up_pushed(state: &mut State, id: TopUpId, msisdn: Msisdn, amou
     let rail = RailName::BankRealTime;
     cdrs::charge(state, |state| Cdr {
         source: Source::Rail(rail),
-        outside: reference.to_owned(),
+        external_id: reference.to_owned(),
         ..cdrs::plain(state, CdrKind::TopUp, msisdn, amount).about(id)
     });
     let detail = Detail::Call { rail, serial: 0, original: None, their_day: None };
-    let plain = write::plain(state, Counterparty::Bank, LineKind::Push, Some(AnyId::of(id)), amount);
-    write::write(state, ClearingLine { theirs: reference.to_owned(), detail, ..plain });
+    let plain = write::plain(state, Counterparty::Bank, ClearingKind::Push, Some(AnyId::of(id)), amount);
+    write::write(state, ClearingEntry { theirs: reference.to_owned(), detail, ..plain });
 }
 
 /// Records a top-up by recharge card or bank card, whose call succeeded or is in doubt.
 pub(crate) fn top_up_credited(state: &mut State, id: TopUpId, call: &Call) {
-    cdrs::charge(state, |state| cdrs::plain(state, CdrKind::TopUp, call.msisdn, call.amount).about(id).through(call));
+    cdrs::charge(state, |state| cdrs::plain(state, CdrKind::TopUp, call.msisdn, call.amount).about(id).via_call(call));
 }

@@ -16,23 +16,23 @@ pub mod alarms;
 pub mod balancing;
 pub mod cdrs;
 pub(crate) mod check;
+pub mod clearing;
 pub mod counterparty;
 pub mod days;
 pub(crate) mod events;
 pub mod fees;
-pub(crate) mod forget;
-pub mod lines;
-pub mod noted;
+mod named_enum;
+pub mod notes;
 pub(crate) mod posting;
 pub mod reconciliation;
+pub(crate) mod retention;
 pub mod settlement;
 pub mod terms;
-mod words;
 
 use serde::{Deserialize, Serialize};
 
 pub use self::counterparty::{Counterparty, PartyKey};
-use self::words::words;
+use self::named_enum::named_enum;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::ledger::books::Books;
 
@@ -52,7 +52,7 @@ pub const fn certificate_stream(day: BusinessDay) -> u64 {
 pub(crate) struct AccountingRows {
     pub(crate) terms: terms::TermsRows,
     pub(crate) cdrs: cdrs::CdrRows,
-    pub(crate) lines: lines::LineRows,
+    pub(crate) clearing: clearing::ClearingRows,
     pub(crate) fees: fees::FeeRows,
     pub(crate) runs: reconciliation::RunRows,
     pub(crate) balancing: balancing::BalancingRows,
@@ -64,7 +64,7 @@ pub(crate) struct AccountingRows {
     pub(crate) raised: Vec<Alarm>,
 }
 
-words! {
+named_enum! {
     /// The cause of an alarm (accounting 8.2).
     AlarmCode {
         /// A counterparty's file is overdue.

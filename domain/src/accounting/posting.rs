@@ -1,8 +1,8 @@
 //! Ledger postings made by accounting itself. They are also totalled separately, so that trade invariants remain
 //! checkable.
 
+use crate::accounting::clearing::write;
 use crate::accounting::counterparty::Counterparty;
-use crate::accounting::lines::write;
 use crate::accounts::movement;
 use crate::base::ids::RailName;
 use crate::base::money::Money;

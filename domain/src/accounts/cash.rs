@@ -34,7 +34,7 @@ pub(crate) enum CashFlow {
 
 impl CashFlow {
     /// Updates the cash share of an account whose balance, including holds, went from `before` to `after`.
-    pub(crate) fn keep(self, state: &mut State, account: AccountId, before: Money, after: Money) {
+    pub(crate) fn apply(self, state: &mut State, account: AccountId, before: Money, after: Money) {
         match self {
             Self::Unchanged => track_spending(state, account, before, after),
             Self::Cash(amount) => {

@@ -9,8 +9,8 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
-use crate::sms::templates::SmsText;
-use crate::staff::Act;
+use crate::sms::templates::SmsContent;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::journal::{PostingReason, TopUpSource};
@@ -30,7 +30,7 @@ pub struct TopUpCash {
 impl StaffCommand for TopUpCash {
     fn case(&self, state: &State) -> Case {
         let customer = state.account(self.account).map(|account| account.msisdn);
-        Case::new(Act::CashTopUp, self.account).customer(customer).amount(self.amount)
+        Case::new(Permission::CashTopUp, self.account).customer(customer).amount(self.amount)
     }
 }
 
@@ -48,11 +48,11 @@ pub(crate) fn top_up_cash(
     if account.kind != AccountKind::StoredValue {
         return Err(Refusal::AccountKindUnsupported);
     }
-    rails::calls::check_kept_here(state, id)?;
+    rails::calls::check_held_locally(state, id)?;
     let msisdn = account.msisdn;
     home_check::check_home_is_here(state, msisdn)?;
-    if !movement::fits_under_ceiling(state, id, amount) {
-        return Err(Refusal::BalanceCeilingExceeded);
+    if !movement::fits_balance_limit(state, id, amount) {
+        return Err(Refusal::BalanceLimitExceeded);
     }
 
     // All checks have passed; nothing below may fail.
@@ -71,7 +71,7 @@ pub(crate) fn top_up_cash(
     );
     let agent = state.entry.actor_name();
     movement::record_source(state, top_up, TopUpSource::Agent(agent.clone()));
-    accounting::cash_taken(state, top_up, msisdn, amount, &agent);
-    sms::tell::tell(state, msisdn, SmsText::ToppedUp { amount, balance });
+    accounting::cash_received(state, top_up, msisdn, amount, &agent);
+    sms::notify::notify(state, msisdn, SmsContent::ToppedUp { amount, balance });
     Ok(Outcome::ToppedUp { top_up, account: id, amount, balance })
 }

@@ -2,13 +2,13 @@
 
 use crate::accounts::movement;
 use crate::accounts::open_account::check_limits;
-use crate::accounts::password::{PasswordVerdict, PasswordVerifier};
+use crate::accounts::password::{PasswordCheck, PasswordVerifier};
 use crate::accounts::{open_account, password_check};
 use crate::base::ids::AccountId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::sms;
-use crate::sms::templates::SmsText;
+use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::journal::AccountChange;
 use crate::state::outcome::Outcome;
@@ -20,7 +20,7 @@ pub struct ChangeAccount {
     /// The account to change.
     pub account: AccountId,
     /// Result of checking the current payment password.
-    pub verdict: PasswordVerdict,
+    pub password_check: PasswordCheck,
     /// Verifier of the new password; `None` keeps the current one.
     pub verifier: Option<PasswordVerifier>,
     /// New per-payment limit, in fen; `None` keeps the current one.
@@ -35,17 +35,17 @@ pub struct ChangeAccount {
 /// Checks in this order: account, password, status, limits.
 pub(crate) fn change_account(
     state: &mut State,
-    &ChangeAccount { account: id, verdict, ref verifier, per_payment_limit: per_payment, daily_limit: daily }: &ChangeAccount,
+    &ChangeAccount { account: id, password_check, ref verifier, per_payment_limit: per_payment, daily_limit: daily }: &ChangeAccount,
 ) -> Result<Outcome, Refusal> {
     let verifier = verifier.as_ref();
-    let msisdn = password_check::owner_of(state, id, verdict)?;
+    let msisdn = password_check::owner_of(state, id, password_check)?;
     let account = state.account(id).expect("the account was looked up above");
     account.check_active()?;
     let kind = account.kind;
     let limits = (per_payment.unwrap_or(account.per_payment_limit), daily.unwrap_or(account.daily_limit));
     let tier = state.subscriber(msisdn).expect("an account belongs to a subscriber").tier;
     if per_payment.is_some() || daily.is_some() {
-        check_limits(limits, state.policy.ceilings(kind, tier))?;
+        check_limits(limits, state.policy.limits(kind, tier))?;
     }
 
     // All checks have passed; nothing below may fail.
@@ -59,6 +59,6 @@ pub(crate) fn change_account(
     (account.per_payment_limit, account.daily_limit) = limits;
     let password = verifier.is_some();
     movement::record_change(state, id, AccountChange::Changed { password, limits });
-    sms::tell::tell(state, msisdn, SmsText::AccountChanged { kind, password, limits });
+    sms::notify::notify(state, msisdn, SmsContent::AccountChanged { kind, password, limits });
     Ok(open_account::view_of(state, id, Money::ZERO))
 }

@@ -9,14 +9,14 @@
 
 use crate::accounting::events as accounting;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
-use crate::accounts::password::PasswordVerdict;
+use crate::accounts::password::PasswordCheck;
 use crate::accounts::{AccountKind, AccountSelector, AccountStatus};
 use crate::accounts::{movement, open_account, password_check};
 use crate::base::ids::{AccountId, Msisdn};
 use crate::base::refusal::Refusal;
 use crate::ledger::LedgerAccount;
 use crate::sms;
-use crate::sms::templates::SmsText;
+use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::journal::{AccountChange, PostingReason};
 use crate::state::outcome::Outcome;
@@ -28,7 +28,7 @@ pub struct CloseAccount {
     /// The account to close.
     pub account: AccountId,
     /// Result of checking the current payment password.
-    pub verdict: PasswordVerdict,
+    pub password_check: PasswordCheck,
     /// The agent who pays out the balance in cash. If `None`, the balance must be zero.
     pub pay_out_agent: Option<String>,
 }
@@ -40,10 +40,10 @@ pub struct CloseAccount {
 /// orders, balance, [`Refusal::BalanceNotCash`].
 pub(crate) fn close_account(
     state: &mut State,
-    &CloseAccount { account: id, verdict, ref pay_out_agent }: &CloseAccount,
+    &CloseAccount { account: id, password_check, ref pay_out_agent }: &CloseAccount,
 ) -> Result<Outcome, Refusal> {
     let pay_out_agent = pay_out_agent.as_deref();
-    let msisdn = password_check::owner_of(state, id, verdict)?;
+    let msisdn = password_check::owner_of(state, id, password_check)?;
     let account = state.account(id).expect("the account was looked up above");
     let (kind, balance, cash) = (account.kind, account.available, state.payable_in_cash(account));
     let closed_before = account.status == AccountStatus::Closed;
@@ -86,7 +86,7 @@ pub(crate) fn close_account(
         state.accounts.by_id.get_mut(&id).expect("the account was looked up above").status = AccountStatus::Closed;
         movement::record_change(state, id, AccountChange::Closed);
     }
-    sms::tell::tell(state, msisdn, SmsText::AccountClosed { kind, paid_out: cash });
+    sms::notify::notify(state, msisdn, SmsContent::AccountClosed { kind, paid_out: cash });
     Ok(open_account::view_of(state, id, cash))
 }
 

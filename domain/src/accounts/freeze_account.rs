@@ -1,7 +1,7 @@
 //! 账户冻结: freezing and unfreezing an account (product §2, source §6.1.3). Unrelated to holds on an amount.
 
 use crate::accounts::AccountStatus;
-use crate::accounts::password::PasswordVerdict;
+use crate::accounts::password::PasswordCheck;
 use crate::accounts::{movement, open_account, password_check};
 use crate::base::ids::AccountId;
 use crate::base::money::Money;
@@ -9,7 +9,7 @@ use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::fulfilment::lottery::awards;
 use crate::sms;
-use crate::sms::templates::SmsText;
+use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::journal::AccountChange;
 use crate::state::outcome::Outcome;
@@ -22,7 +22,7 @@ pub struct FreezeAccount {
     /// The account to freeze.
     pub account: AccountId,
     /// Result of checking the current payment password.
-    pub verdict: PasswordVerdict,
+    pub password_check: PasswordCheck,
     /// Log time at which the account is unfrozen automatically, if any.
     pub until: Option<LogTime>,
 }
@@ -33,9 +33,9 @@ pub struct FreezeAccount {
 /// Checks in this order: account, password, status, date.
 pub(crate) fn freeze_account(
     state: &mut State,
-    &FreezeAccount { account: id, verdict, until }: &FreezeAccount,
+    &FreezeAccount { account: id, password_check, until }: &FreezeAccount,
 ) -> Result<Outcome, Refusal> {
-    password_check::owner_of(state, id, verdict)?;
+    password_check::owner_of(state, id, password_check)?;
     freeze(state, id, until)
 }
 
@@ -50,30 +50,30 @@ pub(crate) fn freeze(state: &mut State, id: AccountId, until: Option<LogTime>) -
         return Err(Refusal::AlreadyFrozen);
     }
     account.check_active()?;
-    check_thaw_date(state, until)?;
+    check_unfreeze_date(state, until)?;
 
     // All checks have passed; nothing below may fail.
     let account = state.accounts.by_id.get_mut(&id).expect("the account was looked up above");
     account.status = AccountStatus::Frozen { until };
     let kind = account.kind;
     if let Some(until) = until {
-        state.timers.insert(Timer::new(until, TimerKind::Thaw(id)), ());
+        state.timers.insert(Timer::new(until, TimerKind::Unfreeze(id)), ());
     }
     movement::record_change(state, id, AccountChange::Frozen { until });
     #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::FreezeNotTold) {
+    if state.is_mutant(crate::base::mutant::Mutant::FreezeNotNotified) {
         return Ok(open_account::view_of(state, id, Money::ZERO));
     }
-    sms::tell::tell(state, msisdn, SmsText::AccountFrozen { kind, until });
+    sms::notify::notify(state, msisdn, SmsContent::AccountFrozen { kind, until });
     Ok(open_account::view_of(state, id, Money::ZERO))
 }
 
 /// Checks that the unfreeze date, if any, is in the future.
 ///
 /// # Errors
-/// [`Refusal::ThawDateInPast`].
-pub(crate) fn check_thaw_date(state: &State, until: Option<LogTime>) -> Result<(), Refusal> {
-    if until.is_some_and(|until| until <= state.now) { Err(Refusal::ThawDateInPast) } else { Ok(()) }
+/// [`Refusal::UnfreezeDateInPast`].
+pub(crate) fn check_unfreeze_date(state: &State, until: Option<LogTime>) -> Result<(), Refusal> {
+    if until.is_some_and(|until| until <= state.now) { Err(Refusal::UnfreezeDateInPast) } else { Ok(()) }
 }
 
 /// 解冻: unfreezes an account at the subscriber's request. Runs in the home province.
@@ -82,23 +82,23 @@ pub struct UnfreezeAccount {
     /// The frozen account.
     pub account: AccountId,
     /// Result of checking the current payment password.
-    pub verdict: PasswordVerdict,
+    pub password_check: PasswordCheck,
 }
 
 /// Unfreezes an account.
 ///
 /// # Errors
-/// Checks in this order: account, password, [`Refusal::AccountNotFrozen`], [`Refusal::FrozenByOffice`].
+/// Checks in this order: account, password, [`Refusal::AccountNotFrozen`], [`Refusal::FrozenByBackOffice`].
 pub(crate) fn unfreeze_account(
     state: &mut State,
-    &UnfreezeAccount { account: id, verdict }: &UnfreezeAccount,
+    &UnfreezeAccount { account: id, password_check }: &UnfreezeAccount,
 ) -> Result<Outcome, Refusal> {
-    password_check::owner_of(state, id, verdict)?;
+    password_check::owner_of(state, id, password_check)?;
     if !matches!(state.account(id).expect("the account was looked up above").status, AccountStatus::Frozen { .. }) {
         return Err(Refusal::AccountNotFrozen);
     }
-    if state.accounts.office_freezes.get(&id).is_some() {
-        return Err(Refusal::FrozenByOffice);
+    if state.accounts.back_office_freezes.get(&id).is_some() {
+        return Err(Refusal::FrozenByBackOffice);
     }
 
     // All checks have passed; nothing below may fail.
@@ -108,21 +108,21 @@ pub(crate) fn unfreeze_account(
 
 /// Unfreezes a frozen account and cancels its unfreeze timer.
 pub(crate) fn unfreeze(state: &mut State, id: AccountId) {
-    lay_aside(state, id);
+    clear_freeze(state, id);
     reactivate(state, id);
 }
 
 /// Clears a freeze and its timer without a journal record or an SMS; the caller records what follows.
-pub(crate) fn lay_aside(state: &mut State, id: AccountId) {
+pub(crate) fn clear_freeze(state: &mut State, id: AccountId) {
     let account = state.accounts.by_id.get_mut(&id).expect("a frozen account exists");
     let before = std::mem::replace(&mut account.status, AccountStatus::Active);
     if let AccountStatus::Frozen { until: Some(until) } = before {
-        state.timers.remove(&Timer::new(until, TimerKind::Thaw(id)));
+        state.timers.remove(&Timer::new(until, TimerKind::Unfreeze(id)));
     }
 }
 
 /// Unfreezes an account whose unfreeze date has come.
-pub(crate) fn thaw_due(state: &mut State, timer: Timer, id: AccountId) {
+pub(crate) fn unfreeze_due(state: &mut State, timer: Timer, id: AccountId) {
     let row = state.account(id).expect("accounts are never removed");
     assert!(
         row.status == AccountStatus::Frozen { until: Some(timer.due) },
@@ -130,7 +130,7 @@ pub(crate) fn thaw_due(state: &mut State, timer: Timer, id: AccountId) {
     );
     state.timers.remove(&timer);
     #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::ThawForgotten) {
+    if state.is_mutant(crate::base::mutant::Mutant::UnfreezeSkipped) {
         return;
     }
     reactivate(state, id);
@@ -141,8 +141,8 @@ fn reactivate(state: &mut State, id: AccountId) {
     let account = state.accounts.by_id.get_mut(&id).expect("a frozen account exists");
     let (msisdn, kind) = (account.msisdn, account.kind);
     account.status = AccountStatus::Active;
-    state.accounts.office_freezes.remove(&id);
-    movement::record_change(state, id, AccountChange::Thawed);
-    sms::tell::tell(state, msisdn, SmsText::AccountThawed { kind });
+    state.accounts.back_office_freezes.remove(&id);
+    movement::record_change(state, id, AccountChange::Unfrozen);
+    sms::notify::notify(state, msisdn, SmsContent::AccountUnfrozen { kind });
     awards::credit::wake_prizes(state, msisdn);
 }

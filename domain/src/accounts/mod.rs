@@ -1,12 +1,12 @@
 //! Subscribers and their accounts: communication, stored value, bank (product §2, source §4.4, §5.1).
 
+pub(crate) mod back_office_freeze;
 pub(crate) mod cash;
 pub(crate) mod cash_top_up;
 pub(crate) mod change_account;
 pub(crate) mod close_account;
 pub(crate) mod freeze_account;
 pub(crate) mod movement;
-pub(crate) mod office_freeze;
 pub(crate) mod open_account;
 pub mod password;
 pub(crate) mod password_check;
@@ -43,7 +43,7 @@ pub(crate) struct AccountRows {
     /// Cash that was spent from a stored-value account and not refunded, in fen.
     pub(crate) cash_spent: Table<AccountId, Money, 64>,
     /// Accounts frozen by the bank or customer service, with the name of the party that froze each.
-    pub(crate) office_freezes: Table<AccountId, String, 32>,
+    pub(crate) back_office_freezes: Table<AccountId, String, 32>,
 }
 
 /// The three kinds of account. All support the same operations: reserve, capture, release, reverse, credit and query.
@@ -195,18 +195,18 @@ impl Account {
         &self,
         amount: Money,
         today: BusinessDay,
-        ceilings: &Ceilings,
+        limits: &Limits,
         is_local: bool,
     ) -> Result<(), Refusal> {
         self.check_active()?;
-        if amount > self.per_payment_limit.min(ceilings.per_payment) {
+        if amount > self.per_payment_limit.min(limits.per_payment) {
             return Err(Refusal::PerPaymentLimitExceeded);
         }
         #[cfg(feature = "mutants")]
-        if crate::base::mutant::Mutant::LimitOutsideApply.is_planted() {
+        if crate::base::mutant::Mutant::LimitOutsideApply.is_enabled() {
             return if amount > self.available { Err(Refusal::InsufficientFunds) } else { Ok(()) };
         }
-        if self.used_on(today) + amount > self.daily_limit.min(ceilings.daily) {
+        if self.used_on(today) + amount > self.daily_limit.min(limits.daily) {
             return Err(Refusal::DailyLimitExceeded);
         }
         self.check_funds(amount, is_local)
@@ -225,7 +225,7 @@ impl Account {
         self.used = self.used_on(today) + amount;
         self.used_day = today;
         #[cfg(feature = "mutants")]
-        if crate::base::mutant::Mutant::LimitOutsideApply.is_planted() {
+        if crate::base::mutant::Mutant::LimitOutsideApply.is_enabled() {
             return;
         }
         assert!(self.used <= self.daily_limit, "broken invariant: daily usage exceeds the daily limit");
@@ -260,7 +260,7 @@ pub enum AccountSelector {
 
 /// Maximum limits for one account kind and real-name tier.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Ceilings {
+pub struct Limits {
     /// Maximum and default per-payment limit, in fen.
     pub per_payment: Money,
     /// Maximum and default daily limit, in fen.

@@ -17,20 +17,20 @@ use crate::state::journal::{AccountChange, JournalBody, PostingReason, Statement
 
 /// The daily limit that a debit counts against.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Counts {
+pub(crate) enum LimitScope {
     /// The account's daily limit.
-    Today,
+    Daily,
     /// A separate limit, such as that of bills.
-    Apart,
+    Separate,
 }
 
 /// The kind of movement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Step {
     /// Debit. The caller has checked status, limits and funds.
-    Debit(Counts),
+    Debit(LimitScope),
     /// Pre-authorisation hold. The caller has made the same checks as for a debit.
-    Hold(Counts),
+    Hold(LimitScope),
     /// Capture of held money.
     CaptureHeld,
     /// Release of a hold, with the day whose limit it counted against; `None` for a separate limit.
@@ -100,7 +100,7 @@ fn step(account: &mut Account, movement: &Movement, today: BusinessDay) -> Money
     }
     let change = rail.query().total() - before;
     match movement.step {
-        Step::Debit(Counts::Today) | Step::Hold(Counts::Today) => account.count_use(amount, today),
+        Step::Debit(LimitScope::Daily) | Step::Hold(LimitScope::Daily) => account.count_use(amount, today),
         // A reversal restores the daily limit; a refund is a new transaction and does not.
         Step::Reverse(Some(day)) | Step::ReleaseHeld(Some(day)) if day == today && account.used_day == today => {
             assert!(account.used >= amount, "broken invariant: daily usage is less than the reversed amount");
@@ -181,7 +181,7 @@ pub(crate) fn move_money_at(state: &mut State, account: Slot, movement: Movement
     account.last_record = Some(state.entry.record(account.last_record, body));
     let balance = account.available;
     let after = balance + account.held;
-    cash.keep(state, id, after - change, after);
+    cash.apply(state, id, after - change, after);
     balance
 }
 
@@ -202,7 +202,7 @@ pub(crate) fn credit_from_wallet(
     let statement = StatementLine { account: id, amount, balance, counterparty: Some(payer), sp: None, province: None };
     let body = JournalBody::Posted { reason, postings: Vec::new(), statement: Some(statement) };
     account.last_record = Some(state.entry.record(account.last_record, body));
-    CashFlow::OtherMoney.keep(state, id, before, before + amount);
+    CashFlow::OtherMoney.apply(state, id, before, before + amount);
     balance
 }
 
@@ -238,13 +238,13 @@ pub(crate) fn record_change(state: &mut State, id: AccountId, change: AccountCha
 
 /// Returns `true` if crediting `amount` keeps a stored-value account within its maximum balance, counting pending
 /// top-ups by recharge card and bank card. Only new money is checked; returned money is always credited.
-pub(crate) fn fits_under_ceiling(state: &State, id: AccountId, amount: Money) -> bool {
+pub(crate) fn fits_balance_limit(state: &State, id: AccountId, amount: Money) -> bool {
     let account = state.account(id).expect("the rule has looked up the account");
     let tier = state.subscriber(account.msisdn).expect("an account belongs to a subscriber").tier;
     account.available
         + account.held
-        + recharge::queries::coming_by_card(state, id)
-        + bank_top_up::queries::coming_from_bank(state, id)
+        + recharge::queries::pending_by_card(state, id)
+        + bank_top_up::queries::pending_from_bank(state, id)
         + amount
-        <= state.policy.ceilings(account.kind, tier).balance
+        <= state.policy.limits(account.kind, tier).balance
 }

@@ -1,9 +1,9 @@
 //! 开户, account opening (product §2, source §5.1).
 
 use crate::accounts::movement;
-use crate::accounts::password::{Credential, PasswordVerdict, PasswordVerifier};
+use crate::accounts::password::{Credential, PasswordCheck, PasswordVerifier};
 use crate::accounts::{
-    Account, AccountKind, AccountStatus, Ceilings, Language, Subscriber, Tier, password_check, real_name,
+    Account, AccountKind, AccountStatus, Language, Limits, Subscriber, Tier, password_check, real_name,
 };
 use crate::base::ids::{AccountId, CustomerCode, Msisdn};
 use crate::base::money::Money;
@@ -13,7 +13,7 @@ use crate::fulfilment::lottery::awards;
 use crate::number_plan::home_check;
 use crate::rails::funding::{FundingSource, Link};
 use crate::sms;
-use crate::sms::templates::SmsText;
+use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::journal::AccountChange;
 use crate::state::outcome::{AccountView, Outcome};
@@ -33,7 +33,7 @@ pub struct OpenAccount {
     /// Verifier of the new payment password; used when the subscriber has none yet.
     pub verifier: PasswordVerifier,
     /// Result of checking the payment password; used when the subscriber has one.
-    pub verdict: PasswordVerdict,
+    pub password_check: PasswordCheck,
     /// Per-payment limit, in fen; `None` for the maximum.
     pub per_payment_limit: Option<Money>,
     /// Daily limit, in fen; `None` for the maximum.
@@ -45,13 +45,13 @@ pub struct OpenAccount {
 /// Checks a per-payment and a daily limit against the policy's maximums.
 ///
 /// # Errors
-/// [`Refusal::InvalidLimit`], then [`Refusal::LimitAboveCeiling`].
-pub(crate) fn check_limits((per_payment, daily): (Money, Money), ceilings: &Ceilings) -> Result<(), Refusal> {
+/// [`Refusal::InvalidLimit`], then [`Refusal::LimitAboveMaximum`].
+pub(crate) fn check_limits((per_payment, daily): (Money, Money), limits: &Limits) -> Result<(), Refusal> {
     if !per_payment.is_positive() || per_payment > daily {
         return Err(Refusal::InvalidLimit);
     }
-    if per_payment > ceilings.per_payment || daily > ceilings.daily {
-        return Err(Refusal::LimitAboveCeiling);
+    if per_payment > limits.per_payment || daily > limits.daily {
+        return Err(Refusal::LimitAboveMaximum);
     }
     Ok(())
 }
@@ -69,7 +69,7 @@ pub(crate) fn open_account(state: &mut State, opening: &OpenAccount) -> Result<O
     }
     let id = open(state, opening)?;
     if let Some(funding) = opening.funding.clone() {
-        state.rails.links.insert(id, Link { means: funding, open_calls: 0 });
+        state.rails.links.insert(id, Link { source: funding, open_calls: 0 });
     }
     Ok(view_of(state, id, Money::ZERO))
 }
@@ -90,13 +90,13 @@ fn open(state: &mut State, opening: &OpenAccount) -> Result<AccountId, Refusal> 
             used = (closed.used, closed.used_day);
         }
         let newest = accounts.into_iter().flatten().max().expect("a subscriber has had an account");
-        password_check::check_password(state, subscriber, newest, opening.verdict)?;
+        password_check::check_password(state, subscriber, newest, opening.password_check)?;
     }
     let tier = real_name::tier_at_opening(state.accounts.subscribers.get(&msisdn), tier);
-    let ceilings = state.policy.ceilings(kind, tier);
-    let daily = opening.daily_limit.unwrap_or(ceilings.daily);
-    let per_payment = opening.per_payment_limit.unwrap_or(ceilings.per_payment.min(daily));
-    check_limits((per_payment, daily), ceilings)?;
+    let limits = state.policy.limits(kind, tier);
+    let daily = opening.daily_limit.unwrap_or(limits.daily);
+    let per_payment = opening.per_payment_limit.unwrap_or(limits.per_payment.min(daily));
+    check_limits((per_payment, daily), limits)?;
 
     // All checks have passed; nothing below may fail.
     let id: AccountId = state.ids.issue(state.now, state.province);
@@ -123,7 +123,7 @@ fn open(state: &mut State, opening: &OpenAccount) -> Result<AccountId, Refusal> 
     };
     state.accounts.by_id.insert(id, account);
     movement::record_change(state, id, AccountChange::Opened);
-    sms::tell::tell(state, msisdn, SmsText::AccountOpened { kind, limits: (per_payment, daily) });
+    sms::notify::notify(state, msisdn, SmsContent::AccountOpened { kind, limits: (per_payment, daily) });
     awards::credit::wake_prizes(state, msisdn);
     Ok(id)
 }

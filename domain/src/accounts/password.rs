@@ -26,7 +26,7 @@ impl std::fmt::Debug for PasswordVerifier {
 /// The result of the proposer's comparison of a password with the subscriber's verifier. It is proposed even if the
 /// password is wrong: only `apply` counts failures and locks, so parallel guesses gain nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PasswordVerdict {
+pub struct PasswordCheck {
     /// The version of the verifier that was compared; 0 if the proposer found no subscriber.
     pub verifier_version: u32,
     /// Whether the password matched that verifier.

@@ -2,14 +2,14 @@
 //! parallel requests cannot bypass the attempt limit.
 
 use crate::accounts::movement;
-use crate::accounts::password::{Credential, PasswordVerdict};
+use crate::accounts::password::{Credential, PasswordCheck};
 use crate::base::ids::{AccountId, Msisdn};
 use crate::base::refusal::Refusal;
 use crate::base::table::Slot;
 use crate::base::time::LogTime;
 use crate::number_plan::home_check;
 use crate::sms;
-use crate::sms::templates::SmsText;
+use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::journal::AccountChange;
 use crate::state::outcome::Outcome;
@@ -38,16 +38,16 @@ pub(crate) fn check_password(
     state: &mut State,
     subscriber: Slot,
     account: AccountId,
-    verdict: PasswordVerdict,
+    password_check: PasswordCheck,
 ) -> Result<(), Refusal> {
     let credential = &state.accounts.subscribers.at(subscriber).credential;
     if credential.locked_until > state.now {
         return Err(Refusal::PasswordLocked(credential.locked_until));
     }
-    if credential.version != verdict.verifier_version {
+    if credential.version != password_check.verifier_version {
         return Err(Refusal::PasswordChanged);
     }
-    if verdict.matches {
+    if password_check.matches {
         // Success does not reset the count; otherwise an attacker would get four guesses after each payment.
         return Ok(());
     }
@@ -55,7 +55,7 @@ pub(crate) fn check_password(
     let credential = &mut state.accounts.subscribers.at_mut(subscriber).credential;
     if let Some(until) = count_failure(credential, state.now, max) {
         movement::record_change(state, account, AccountChange::PasswordLocked { until });
-        sms::tell::tell_at(state, subscriber, SmsText::PasswordLocked { until });
+        sms::notify::notify_at(state, subscriber, SmsContent::PasswordLocked { until });
     }
     Err(Refusal::WrongPassword)
 }
@@ -66,7 +66,7 @@ pub struct CheckPassword {
     /// The subscriber's number.
     pub msisdn: Msisdn,
     /// Result of the proposer's password verification.
-    pub verdict: PasswordVerdict,
+    pub password_check: PasswordCheck,
 }
 
 /// Applies a password verification for a sign-in. A correct password changes nothing.
@@ -74,15 +74,15 @@ pub struct CheckPassword {
 /// # Errors
 /// In this order: those of [`home_check::check_home_is_here`]; [`Refusal::AccountNotFound`] if the number never had an
 /// account; those of [`check_password`].
-pub(crate) fn check_password_alone(
+pub(crate) fn check_sign_in_password(
     state: &mut State,
-    &CheckPassword { msisdn, verdict }: &CheckPassword,
+    &CheckPassword { msisdn, password_check }: &CheckPassword,
 ) -> Result<Outcome, Refusal> {
     home_check::check_home_is_here(state, msisdn)?;
     let subscriber = state.accounts.subscribers.find(&msisdn).ok_or(Refusal::AccountNotFound)?;
     let accounts = state.accounts.subscribers.at(subscriber).accounts;
     let newest = accounts.into_iter().flatten().max().expect("a subscriber has had an account");
-    check_password(state, subscriber, newest, verdict)?;
+    check_password(state, subscriber, newest, password_check)?;
     Ok(Outcome::Done)
 }
 
@@ -90,9 +90,13 @@ pub(crate) fn check_password_alone(
 ///
 /// # Errors
 /// [`Refusal::AccountNotFound`], then those of [`check_password`].
-pub(crate) fn owner_of(state: &mut State, account: AccountId, verdict: PasswordVerdict) -> Result<Msisdn, Refusal> {
+pub(crate) fn owner_of(
+    state: &mut State,
+    account: AccountId,
+    password_check: PasswordCheck,
+) -> Result<Msisdn, Refusal> {
     let msisdn = state.account(account).ok_or(Refusal::AccountNotFound)?.msisdn;
     let subscriber = state.accounts.subscribers.find(&msisdn).expect("an account belongs to a subscriber");
-    check_password(state, subscriber, account, verdict)?;
+    check_password(state, subscriber, account, password_check)?;
     Ok(msisdn)
 }

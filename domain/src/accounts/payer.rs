@@ -4,7 +4,7 @@
 //! purchase, whichever province serves it, and to transfers and UPP orders.
 
 use crate::accounts::movement::OpenOrders;
-use crate::accounts::password::PasswordVerdict;
+use crate::accounts::password::PasswordCheck;
 use crate::accounts::{AccountKind, AccountSelector, password_check};
 use crate::base::ids::{AccountId, Msisdn, OrderId, PaymentId, ProvinceId, RailName};
 use crate::base::money::Money;
@@ -19,9 +19,9 @@ use crate::state::State;
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Authorization {
     /// By the payment password; the account's limits apply.
-    Password(PasswordVerdict),
+    Password(PasswordCheck),
     /// A customer's bill, with or without the password; the limits for bills apply.
-    Bill(Option<BillCustomer>, Option<PasswordVerdict>),
+    Bill(Option<BillCustomer>, Option<PasswordCheck>),
     /// By purchase confirmation (二次确认); the account's limits apply.
     Consent,
     /// By a one-time payment code; the account's limits apply.
@@ -86,9 +86,9 @@ pub(crate) fn check_payer(
         return Err(Refusal::AccountNotFound);
     }
     let rail = match row.kind {
-        AccountKind::StoredValue => state.link(id).map(|link| link.means.rail()),
+        AccountKind::StoredValue => state.link(id).map(|link| link.source.rail()),
         AccountKind::Communication | AccountKind::Bank => {
-            Some(state.link(id).ok_or(Refusal::AccountKindUnsupported)?.means.rail())
+            Some(state.link(id).ok_or(Refusal::AccountKindUnsupported)?.source.rail())
         }
     };
     let limit = row.per_payment_limit;
@@ -100,8 +100,8 @@ pub(crate) fn check_payer(
                 return Err(Refusal::PasswordLocked(locked_until));
             }
         }
-        Authorization::Password(verdict) | Authorization::Bill(_, Some(verdict)) => {
-            password_check::check_password(state, subscriber, id, verdict)?;
+        Authorization::Password(password_check) | Authorization::Bill(_, Some(password_check)) => {
+            password_check::check_password(state, subscriber, id, password_check)?;
         }
         Authorization::Bill(customer, None) => {
             allowance::check_without_password(
@@ -117,14 +117,17 @@ pub(crate) fn check_payer(
     let (today, is_local) = (state.now.business_day(), rail.is_none());
     let bill = match authorization {
         Authorization::Password(_) | Authorization::Consent | Authorization::Code(..) => {
-            row.check_debit(amount, today, state.policy.ceilings(row.kind, owner.tier), is_local)?;
+            row.check_debit(amount, today, state.policy.limits(row.kind, owner.tier), is_local)?;
             None
         }
-        Authorization::Bill(customer, verdict) => {
+        Authorization::Bill(customer, password_check) => {
             row.check_active()?;
-            allowance::check_bill_ceilings(state, owner, row.kind, amount)?;
+            allowance::check_bill_limits(state, owner, row.kind, amount)?;
             row.check_funds(amount, is_local)?;
-            Some(BillPayer { customer, verifier_version: verdict.map(|verdict| verdict.verifier_version) })
+            Some(BillPayer {
+                customer,
+                verifier_version: password_check.map(|password_check| password_check.verifier_version),
+            })
         }
     };
     Ok(Payer { id, account, subscriber, rail, bill, _checked: () })

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounts::{AccountKind, Ceilings, Tier};
+use crate::accounts::{AccountKind, Limits, Tier};
 use crate::base::money::Money;
 
 /// Upper limit for sums over many requests, far from 64-bit overflow: 10 billion yuan.
@@ -14,7 +14,7 @@ pub struct Policy {
     /// Increases with each new policy.
     pub version: u32,
     /// Maximum limits by account kind (communication, stored value, bank) and tier (anonymous, basic, full).
-    pub ceilings: [[Ceilings; 3]; 3],
+    pub limits: [[Limits; 3]; 3],
     /// Number of wrong passwords in one business day that locks the password.
     pub password_failures_max: u8,
     /// Time after a payment during which it can be reversed, in ms. Afterwards it can only be refunded.
@@ -26,48 +26,48 @@ pub struct Policy {
     /// Time without a payment result after which the leader's effect worker takes over the order, in ms.
     pub payment_takeover_ms: u64,
     /// Time without a payment result after which the order is reversed, in ms.
-    pub payment_bound_ms: u64,
+    pub payment_timeout_ms: u64,
 }
 
 impl Policy {
     /// Returns the maximum limits for an account kind and tier.
     #[must_use]
-    pub fn ceilings(&self, kind: AccountKind, tier: Tier) -> &Ceilings {
-        &self.ceilings[kind as usize][tier as usize]
+    pub fn limits(&self, kind: AccountKind, tier: Tier) -> &Limits {
+        &self.limits[kind as usize][tier as usize]
     }
 
     /// Returns `true` if the policy is consistent: amounts are in range, no per-payment limit exceeds its daily limit,
     /// the time windows nest, and the password lockout is enabled.
     #[must_use]
     pub fn is_consistent(&self) -> bool {
-        let ceilings = self.ceilings.iter().flatten().all(|ceilings| {
-            ceilings.per_payment.is_positive()
-                && ceilings.per_payment <= ceilings.daily
-                && ceilings.per_payment <= Money::REQUEST_MAX
-                && ceilings.daily <= AMOUNT_SUM_MAX
-                && !ceilings.balance.is_negative()
-                && ceilings.balance <= AMOUNT_SUM_MAX
+        let limits = self.limits.iter().flatten().all(|limits| {
+            limits.per_payment.is_positive()
+                && limits.per_payment <= limits.daily
+                && limits.per_payment <= Money::REQUEST_MAX
+                && limits.daily <= AMOUNT_SUM_MAX
+                && !limits.balance.is_negative()
+                && limits.balance <= AMOUNT_SUM_MAX
         });
-        ceilings
+        limits
             && self.password_failures_max > 0
             && self.duplicate_window_ms > 0
             && self.reversal_window_ms <= self.retention_ms
             && self.duplicate_window_ms <= self.retention_ms
-            && self.payment_takeover_ms <= self.payment_bound_ms
-            && self.payment_bound_ms <= self.reversal_window_ms
+            && self.payment_takeover_ms <= self.payment_timeout_ms
+            && self.payment_timeout_ms <= self.reversal_window_ms
     }
 }
 
 impl Default for Policy {
     fn default() -> Self {
-        let row = |per_payment, daily, balance| Ceilings {
+        let row = |per_payment, daily, balance| Limits {
             per_payment: Money::yuan(per_payment),
             daily: Money::yuan(daily),
             balance: Money::yuan(balance),
         };
         Self {
             version: 1,
-            ceilings: [
+            limits: [
                 [row(50, 100, 0), row(200, 500, 0), row(500, 1_000, 0)],
                 [row(200, 1_000, 1_000), row(1_000, 5_000, 10_000), row(5_000, 20_000, 100_000)],
                 [row(1_000, 2_000, 0), row(5_000, 20_000, 0), row(50_000, 200_000, 0)],
@@ -77,7 +77,7 @@ impl Default for Policy {
             duplicate_window_ms: 72 * 3_600_000,
             retention_ms: 90 * 86_400_000,
             payment_takeover_ms: 5_000,
-            payment_bound_ms: 30_000,
+            payment_timeout_ms: 30_000,
         }
     }
 }

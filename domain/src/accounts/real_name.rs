@@ -6,7 +6,7 @@ use crate::base::ids::{AccountId, Msisdn};
 use crate::base::refusal::Refusal;
 use crate::fulfilment::lottery::awards;
 use crate::number_plan::home_check;
-use crate::staff::Act;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::journal::AccountChange;
@@ -30,7 +30,10 @@ pub struct RecordTier {
 impl StaffCommand for RecordTier {
     fn case(&self, state: &State) -> Case {
         let current = state.subscriber(self.msisdn).map(|row| row.tier.name());
-        Case::new(Act::SubscriberTier, "tier").customer(Some(self.msisdn)).before(current).after(self.tier.name())
+        Case::new(Permission::SubscriberTier, "tier")
+            .customer(Some(self.msisdn))
+            .before(current)
+            .after(self.tier.name())
     }
 }
 

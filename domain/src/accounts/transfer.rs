@@ -55,7 +55,7 @@ pub struct Transfer {
     /// Log time and log index at which it became final; `None` while it is open.
     pub final_at: Option<(LogTime, u64)>,
     /// The effect whose response is pending; 0 if none.
-    pub waits_for: EffectId,
+    pub pending_effect: EffectId,
 }
 
 /// A transfer from another province, as stored in the payee's home province.

@@ -9,8 +9,8 @@
 
 use crate::accounting::events as accounting;
 use crate::accounts::movement;
-use crate::accounts::movement::{Counts, Movement, OpenOrders, Step};
-use crate::accounts::password::PasswordVerdict;
+use crate::accounts::movement::{LimitScope, Movement, OpenOrders, Step};
+use crate::accounts::password::PasswordCheck;
 use crate::accounts::payer::Authorization;
 use crate::accounts::transfer::{IncomingTransfer, Transfer, TransferStatus};
 use crate::accounts::{Account, AccountKind, AccountSelector, AccountStatus, payer};
@@ -19,7 +19,7 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
-use crate::sms::templates::SmsText;
+use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::PostingReason;
@@ -41,7 +41,7 @@ pub struct TransferOrder {
     /// Amount in fen.
     pub amount: Money,
     /// Result of checking the payer's payment password.
-    pub verdict: PasswordVerdict,
+    pub password_check: PasswordCheck,
 }
 
 /// Credits a transfer from another province. Runs in the payee's home province.
@@ -83,11 +83,11 @@ pub(crate) fn transfer_money(state: &mut State, command: &TransferOrder) -> Resu
         state,
         command.payer,
         stored_value,
-        Authorization::Password(command.verdict),
+        Authorization::Password(command.password_check),
         command.amount,
     )?
     .id;
-    rails::calls::check_kept_here(state, payer)?;
+    rails::calls::check_held_locally(state, payer)?;
     let local_payee = if command.payee_home == state.province {
         Some(check_payee(state, command.payee, command.amount)?)
     } else {
@@ -107,7 +107,7 @@ pub(crate) fn transfer_money(state: &mut State, command: &TransferOrder) -> Resu
         at: state.now,
         index: state.index,
         final_at: None,
-        waits_for: EffectId(0),
+        pending_effect: EffectId(0),
     };
     match local_payee {
         Some(payee) => {
@@ -115,7 +115,7 @@ pub(crate) fn transfer_money(state: &mut State, command: &TransferOrder) -> Resu
             transfer.status = TransferStatus::Completed;
             transfer.final_at = Some((state.now, state.index));
         }
-        None => transfer.waits_for = send_transfer(state, &transfer),
+        None => transfer.pending_effect = send_transfer(state, &transfer),
     }
     state.accounts.transfers.insert(id, transfer);
     Ok(Outcome::Transfer(id))
@@ -128,7 +128,7 @@ fn send_transfer(state: &mut State, transfer: &Transfer) -> EffectId {
         state,
         transfer.payer_account,
         Movement {
-            step: Step::Debit(Counts::Today),
+            step: Step::Debit(LimitScope::Daily),
             amount,
             reason: PostingReason::Transfer(id),
             against: LedgerAccount::DueTo(payee_home),
@@ -137,7 +137,7 @@ fn send_transfer(state: &mut State, transfer: &Transfer) -> EffectId {
         },
     );
     accounting::transfer_sent(state, transfer);
-    sms::tell::tell(state, transfer.payer, SmsText::TransferSent { transfer: id, payee, amount, balance });
+    sms::notify::notify(state, transfer.payer, SmsContent::TransferSent { transfer: id, payee, amount, balance });
     state.add_effect(Effect::CreditTransfer { transfer: id, payee_home })
 }
 
@@ -148,7 +148,7 @@ fn transfer_locally(state: &mut State, transfer: &Transfer, payee_account: Accou
         state,
         transfer.payer_account,
         Movement {
-            step: Step::Debit(Counts::Today),
+            step: Step::Debit(LimitScope::Daily),
             amount,
             reason: PostingReason::Transfer(id),
             against: LedgerAccount::Wallet(payee_account),
@@ -159,24 +159,24 @@ fn transfer_locally(state: &mut State, transfer: &Transfer, payee_account: Accou
     let balance = movement::credit_from_wallet(state, payee_account, amount, PostingReason::Transfer(id), payer);
     accounting::transfer_sent(state, transfer);
     accounting::transfer_credited(state, id, (payer, payee), amount);
-    sms::tell::tell(state, payer, SmsText::TransferSent { transfer: id, payee, amount, balance: sent });
-    sms::tell::tell(state, payee, SmsText::TransferReceived { transfer: id, payer, amount, balance });
+    sms::notify::notify(state, payer, SmsContent::TransferSent { transfer: id, payee, amount, balance: sent });
+    sms::notify::notify(state, payee, SmsContent::TransferReceived { transfer: id, payer, amount, balance });
 }
 
 /// Checks that the payee may be credited with `amount` and returns the account.
 ///
 /// # Errors
 /// In this order: [`Refusal::PayeeNotFound`] (also if the account is closed), [`Refusal::PayeeNotActive`],
-/// [`Refusal::AccountKindUnsupported`] for an account held at the UPP, [`Refusal::PayeeCeilingExceeded`].
+/// [`Refusal::AccountKindUnsupported`] for an account held at the UPP, [`Refusal::PayeeLimitExceeded`].
 fn check_payee(state: &State, payee: Msisdn, amount: Money) -> Result<AccountId, Refusal> {
     let account = state
         .select_account(payee, AccountSelector::Kind(AccountKind::StoredValue))
         .filter(|account| account.status != AccountStatus::Closed)
         .ok_or(Refusal::PayeeNotFound)?;
     account.check_active().map_err(|_| Refusal::PayeeNotActive)?;
-    rails::calls::check_kept_here(state, account.id)?;
-    if !movement::fits_under_ceiling(state, account.id, amount) {
-        return Err(Refusal::PayeeCeilingExceeded);
+    rails::calls::check_held_locally(state, account.id)?;
+    if !movement::fits_balance_limit(state, account.id, amount) {
+        return Err(Refusal::PayeeLimitExceeded);
     }
     Ok(account.id)
 }
@@ -199,7 +199,7 @@ pub(crate) fn credit_transfer(state: &mut State, command: &CreditTransfer) -> Re
         }
         return known.result.map(Outcome::Credited);
     }
-    if state.can_be_forgotten(command.transfer.issued_at()) {
+    if state.may_be_pruned(command.transfer.issued_at()) {
         return Err(Refusal::RequestTooOld);
     }
     let result = check_credit(state, command);
@@ -218,7 +218,7 @@ pub(crate) fn credit_transfer(state: &mut State, command: &CreditTransfer) -> Re
             },
         );
         accounting::transfer_credited(state, transfer, (payer, payee), amount);
-        sms::tell::tell(state, payee, SmsText::TransferReceived { transfer, payer, amount, balance });
+        sms::notify::notify(state, payee, SmsContent::TransferReceived { transfer, payer, amount, balance });
     }
     let row = IncomingTransfer {
         id: command.transfer,
@@ -267,7 +267,7 @@ pub(crate) fn record_transfer_credit(
     if transfer.status != TransferStatus::Crediting {
         return Ok(Outcome::Transfer(id));
     }
-    state.end_effect(transfer.waits_for);
+    state.remove_effect(transfer.pending_effect);
     match result {
         Ok(()) => {
             let account = state.accounts.by_id.get_mut(&transfer.payer_account).expect("accounts are never removed");
@@ -277,11 +277,11 @@ pub(crate) fn record_transfer_credit(
         Err(_) if state.is_mutant(crate::base::mutant::Mutant::HoldNeverReleased) => {}
         Err(_) => return_transfer(state, &transfer),
     }
-    accounting::transfer_answered(state, &transfer, result);
+    accounting::on_transfer_response(state, &transfer, result);
     let row = state.accounts.transfers.get_mut(&id).expect("just found");
     row.status = result.map_or_else(TransferStatus::Returned, |()| TransferStatus::Completed);
     row.final_at = Some((state.now, state.index));
-    row.waits_for = EffectId(0);
+    row.pending_effect = EffectId(0);
     Ok(Outcome::Transfer(id))
 }
 
@@ -300,5 +300,5 @@ fn return_transfer(state: &mut State, transfer: &Transfer) {
             open_orders: OpenOrders::OneLess,
         },
     );
-    sms::tell::tell(state, transfer.payer, SmsText::TransferReturned { transfer: id, amount, balance });
+    sms::notify::notify(state, transfer.payer, SmsContent::TransferReturned { transfer: id, amount, balance });
 }

@@ -7,8 +7,8 @@ use crate::base::ids::{Msisdn, OrderId, PaymentId, ProvinceId};
 use crate::base::money::Money;
 use crate::base::table::Table;
 
-pub(crate) mod line;
-pub mod notes;
+pub mod events;
+pub(crate) mod record;
 pub mod signatures;
 pub mod tree;
 pub mod witness;
@@ -16,7 +16,7 @@ pub mod witness;
 use tree::Tree;
 
 /// The journal stream of audit records. The value collides with no SP id.
-pub const LINES: u64 = u64::MAX - 1;
+pub const RECORDS: u64 = u64::MAX - 1;
 /// The journal stream of checkpoints.
 pub const CHECKPOINTS: u64 = u64::MAX - 2;
 /// The `who` of an unauthenticated caller. It is not a valid staff user name.

@@ -18,7 +18,11 @@ pub struct DebitEvidence {
 }
 
 /// Runs the command and, if it creates the payment, journals the request's signature.
-pub(crate) fn keep(state: &mut State, evidence: &DebitEvidence, run: impl FnOnce(&mut State) -> Outcome) -> Outcome {
+pub(crate) fn with_evidence(
+    state: &mut State,
+    evidence: &DebitEvidence,
+    run: impl FnOnce(&mut State) -> Outcome,
+) -> Outcome {
     let is_new =
         state.payment(evidence.debit.payment).is_none() && state.confirmation(evidence.debit.payment).is_none();
     let outcome = run(state);

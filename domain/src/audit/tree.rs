@@ -15,8 +15,8 @@ pub struct Tree {
 
 /// Returns the hash of a leaf.
 #[must_use]
-pub fn leaf(line: &[u8]) -> Hash {
-    Sha256::new().chain_update([0]).chain_update(line).finalize().into()
+pub fn leaf(record: &[u8]) -> Hash {
+    Sha256::new().chain_update([0]).chain_update(record).finalize().into()
 }
 
 fn node(left: &Hash, right: &Hash) -> Hash {

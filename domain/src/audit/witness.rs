@@ -8,7 +8,7 @@ use crate::audit::Checkpoint;
 use crate::audit::tree::{Hash, Tree};
 use crate::base::ids::ProvinceId;
 use crate::base::refusal::Refusal;
-use crate::staff::Act;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::journal::JournalBody;
@@ -43,7 +43,7 @@ pub(crate) fn witness_tree(state: &mut State, command: &WitnessTree) -> Result<O
         command.leaves.iter().for_each(|leaf| tree.push(*leaf));
     }
     if tree.size() >= command.head.0 && (tree.size(), tree.root()) != command.head {
-        return Err(Refusal::AnotherHistory);
+        return Err(Refusal::AuditLogDiverged);
     }
     state.entry.digest.feed(&(command.province, &tree));
     state.audit.witnessed.insert(command.province, tree);
@@ -53,20 +53,20 @@ pub(crate) fn witness_tree(state: &mut State, command: &WitnessTree) -> Result<O
 /// Command that resets the witnessed tree of a province restored from a backup. Its audit record keeps the last tree
 /// head.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct WitnessAnew {
+pub struct ResetWitness {
     /// The restored province.
     pub province: ProvinceId,
 }
 
-impl StaffCommand for WitnessAnew {
+impl StaffCommand for ResetWitness {
     fn case(&self, state: &State) -> Case {
         let tree = state.witnessed_tree(self.province);
-        Case::new(Act::WitnessAnew, self.province)
+        Case::new(Permission::ResetWitness, self.province)
             .before(json!({ "lines": tree.size(), "root": hex::encode(tree.root()) }))
     }
 }
 
-pub(crate) fn witness_anew(state: &mut State, command: &WitnessAnew) -> Outcome {
+pub(crate) fn reset_witness(state: &mut State, command: &ResetWitness) -> Outcome {
     state.audit.witnessed.remove(&command.province);
     Outcome::Done
 }

@@ -150,7 +150,7 @@ impl Msisdn {
     }
 
     /// Placeholder for calls that involve no subscriber.
-    pub(crate) const NOBODY: Self = Self(0);
+    pub(crate) const PLACEHOLDER: Self = Self(0);
 
     /// Returns the 11 digits as an integer.
     #[must_use]
@@ -188,7 +188,7 @@ impl Msisdn {
     /// Parses a number leniently: accepts spaces, dashes, dots, brackets, full-width digits, invisible formatting
     /// characters and `00` for `+`. Returns `None` if it is not a subscriber number.
     #[must_use]
-    pub fn as_written(text: &str) -> Option<Self> {
+    pub fn parse_lenient(text: &str) -> Option<Self> {
         let bare = without_grouping(text);
         bare.strip_prefix("00").unwrap_or(&bare).parse().ok()
     }
@@ -416,7 +416,7 @@ fn parse_issued(letter: char, text: &str) -> Option<u64> {
 }
 
 /// Defines externally assigned names: up to 32 printable ASCII characters without spaces.
-macro_rules! given_names {
+macro_rules! external_ids {
     ($($(#[$doc:meta])* $name:ident $what:literal;)*) => {$(
         $(#[$doc])*
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -449,7 +449,7 @@ macro_rules! given_names {
     )*};
 }
 
-given_names! {
+external_ids! {
     /// The name of a staff user, a token or a channel.
     StaffName "a name has 1 to 32 visible ASCII characters";
     /// Batch id; issued by the SP.
@@ -459,7 +459,7 @@ given_names! {
     /// Draw number (期次); issued by the SP.
     DrawId "a draw id has 1 to 32 printable ASCII characters without spaces";
     /// An SP's own reference for a product that it uploads.
-    GoodsReference "a reference has 1 to 32 printable ASCII characters without spaces";
+    ProductReference "a reference has 1 to 32 printable ASCII characters without spaces";
     /// Tracking number of a parcel; issued by the carrier.
     TrackingNumber "a tracking number has 1 to 32 printable ASCII characters without spaces";
     /// Number of an order, a reversal or a refund; issued by the UPP.
@@ -517,7 +517,7 @@ issued_ids! {
     /// An SP's application for admission; issued by the province that received it.
     SpApplicationId 'L' "an SP application id looks like L20260101120000000-44-00001";
     /// An approval request (maker-checker).
-    ActId 'M' "an approval id looks like M20260101120000000-44-00001";
+    ApprovalId 'M' "an approval id looks like M20260101120000000-44-00001";
     /// A binding of a bank card to a number; issued by the number's home province.
     BindingId 'B' "a binding id looks like B20260101120000000-44-00001";
     /// A call to an external system; issued by the home province.
@@ -565,7 +565,7 @@ impl RecordPosition {
 
     /// Returns the offset within the entry.
     #[must_use]
-    pub const fn place(self) -> u16 {
+    pub const fn offset(self) -> u16 {
         (self.0 & 0xffff) as u16
     }
 

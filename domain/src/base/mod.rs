@@ -3,13 +3,13 @@
 pub mod digest;
 mod digits;
 pub mod encoding;
+pub mod encrypted;
 pub(crate) mod id_source;
 pub mod ids;
 pub mod money;
 #[cfg(feature = "mutants")]
 pub mod mutant;
 pub mod refusal;
-pub mod sealed;
 pub mod table;
 pub mod time;
 pub mod version;

@@ -45,34 +45,34 @@ macro_rules! refusals {
 
             /// Returns the Chinese message for the subscriber.
             #[must_use]
-            pub const fn text_zh(self) -> &'static str {
+            pub const fn message_zh(self) -> &'static str {
                 match self { $(refusals!(@pat $name $(($data))?) => $zh,)* }
             }
 
             /// Returns the English message for the caller.
             #[must_use]
-            pub const fn text_en(self) -> &'static str {
+            pub const fn message_en(self) -> &'static str {
                 match self { $(refusals!(@pat $name $(($data))?) => $en,)* }
             }
 
             /// Returns the refusal with this number, or `None` if there is none or it carries data.
             #[must_use]
-            pub fn plain(number: u16) -> Option<Self> {
-                match number { $($number => refusals!(@plain $name $(($data))?),)* _ => None }
+            pub fn from_number(number: u16) -> Option<Self> {
+                match number { $($number => refusals!(@from_number $name $(($data))?),)* _ => None }
             }
 
             /// The number and code of every refusal, ascending by number.
             pub const TABLE: &'static [(u16, &'static str)] = &[$(($number, $code),)*];
 
             /// The description of every refusal, ascending by number.
-            pub const LIST: &'static [RefusalText] =
-                &[$(RefusalText { number: $number, code: $code, retryable: refusals!(@retry $kind), zh: $zh, en: $en },)*];
+            pub const LIST: &'static [RefusalInfo] =
+                &[$(RefusalInfo { number: $number, code: $code, retryable: refusals!(@retry $kind), zh: $zh, en: $en },)*];
         }
     };
     (@pat $name:ident ($data:ty)) => { Self::$name(_) };
     (@pat $name:ident) => { Self::$name };
-    (@plain $name:ident ($data:ty)) => { None };
-    (@plain $name:ident) => { Some(Self::$name) };
+    (@from_number $name:ident ($data:ty)) => { None };
+    (@from_number $name:ident) => { Some(Self::$name) };
     (@retry retry) => { true };
     (@retry $other:ident) => { false };
     (@missing missing) => { true };
@@ -81,7 +81,7 @@ macro_rules! refusals {
 
 /// The description of a refusal, for documentation and error messages.
 #[derive(Debug, Clone, Copy)]
-pub struct RefusalText {
+pub struct RefusalInfo {
     /// The stable number.
     pub number: u16,
     /// The stable code.
@@ -125,7 +125,7 @@ refusals! {
     OpenOrdersRemain = 3007 "open_orders_remain" retry "尚有未完成的订单"
         "Orders that use the account are still open.";
     /// The requested limit exceeds the maximum for the account's kind and tier.
-    LimitAboveCeiling = 3008 "limit_above_ceiling" never "限额超过上限"
+    LimitAboveMaximum = 3008 "limit_above_maximum" never "限额超过上限"
         "The limit exceeds the maximum for the account's kind and tier.";
     /// The amount exceeds the account's per-payment limit.
     PerPaymentLimitExceeded = 3009 "per_payment_limit_exceeded" never "超过单笔限额"
@@ -136,12 +136,12 @@ refusals! {
     /// The available balance is smaller than the amount.
     InsufficientFunds = 3011 "insufficient_funds" retry "余额不足" "The available balance is too low.";
     /// The balance would exceed the maximum for the account's kind and tier.
-    BalanceCeilingExceeded = 3012 "balance_ceiling_exceeded" retry "超过余额上限"
+    BalanceLimitExceeded = 3012 "balance_limit_exceeded" retry "超过余额上限"
         "The balance would exceed its limit.";
     /// The account is not frozen.
     AccountNotFrozen = 3013 "account_not_frozen" never "账户未冻结" "The account is not frozen.";
     /// The unfreeze date is in the past.
-    ThawDateInPast = 3014 "thaw_date_in_past" never "解冻日期已过" "The unfreeze date is in the past.";
+    UnfreezeDateInPast = 3014 "unfreeze_date_in_past" never "解冻日期已过" "The unfreeze date is in the past.";
     /// Accounts of this kind cannot be used for this operation.
     AccountKindUnsupported = 3015 "account_kind_unsupported" never "不支持该账户类型"
         "This kind of account cannot be used here.";
@@ -169,7 +169,7 @@ refusals! {
     /// The product is not on sale.
     ProductNotPublished = 5004 "product_not_published" never "商品未上架" "The product is not on sale.";
     /// The product's scope excludes this subscriber at the current location.
-    NotVisible(HiddenBecause) = 5005 "not_visible" never "您当前无法购买该商品"
+    NotVisible(HiddenReason) = 5005 "not_visible" never "您当前无法购买该商品"
         "The product is not available to this subscriber here and now.";
     /// The product is out of stock.
     OutOfStock = 5006 "out_of_stock" retry "商品已售罄" "The product is out of stock.";
@@ -177,7 +177,7 @@ refusals! {
     WrongProductStatus = 5008 "wrong_product_status" never "商品状态不允许该操作"
         "The product's status does not allow this step.";
     /// National products are uploaded at the national platform, all others at a province.
-    WrongPlaceForScope = 5009 "wrong_place_for_scope" never "商品范围与平台不符"
+    WrongPlatformForScope = 5009 "wrong_platform_for_scope" never "商品范围与平台不符"
         "A national product is uploaded at the national platform, any other at a province.";
     /// The SP exists already or is not suspended.
     WrongSpStatus = 5010 "wrong_sp_status" never "商户状态不允许该操作" "The SP's status does not allow this step.";
@@ -219,7 +219,7 @@ refusals! {
     PayeeNotActive = 7003 "payee_not_active" retry "收款账户不可用"
         "The payee's account cannot take part in transactions now.";
     /// The payee's balance would exceed its maximum.
-    PayeeCeilingExceeded = 7004 "payee_ceiling_exceeded" retry "收款账户超过余额上限"
+    PayeeLimitExceeded = 7004 "payee_limit_exceeded" retry "收款账户超过余额上限"
         "The payee's balance would exceed its limit.";
     /// There is no such transfer.
     TransferNotFound = 7005 "transfer_not_found" missing "转账不存在" "There is no such transfer.";
@@ -234,12 +234,12 @@ refusals! {
     // The log and snapshots encode a refusal by its position: add new ones at the end.
 
     /// The command needs a state version that is not active yet, or the log entry is full.
-    NotYet = 10001 "not_yet" retry "系统升级中，请稍后重试" "An upgrade is in progress; try again later.";
+    UpgradeInProgress = 10001 "upgrade_in_progress" retry "系统升级中，请稍后重试" "An upgrade is in progress; try again later.";
     /// The bank, ISMP or UPP is unreachable; no request was sent.
     RailUnavailable = 10002 "rail_unavailable" retry "支付渠道暂不可用，请稍后重试"
         "The system that holds the account's money (bank, ISMP or UPP) is unreachable; no request was sent.";
     /// The bank, ISMP or UPP declined without a reason.
-    DeclinedOutside = 10003 "declined_outside" never "支付渠道拒绝交易"
+    DeclinedByProvider = 10003 "declined_by_provider" never "支付渠道拒绝交易"
         "The system that holds the account's money (bank, ISMP or UPP) declined.";
     /// The card is expired, lost or not permitted for this transaction.
     CardUnusable = 10004 "card_unusable" never "银行卡不可用" "The card cannot be used.";
@@ -280,10 +280,10 @@ refusals! {
     /// Only the buyer of an order may see its cards.
     NotTheBuyer = 10204 "not_the_buyer" never "不是该订单的购买人" "Only the buyer of an order may see its cards.";
     /// The cards were revealed to the buyer, so the order cannot be reversed or refunded.
-    CardShown = 10205 "card_shown" never "卡密已查看，不能撤销或退款"
+    CardRevealed = 10205 "card_revealed" never "卡密已查看，不能撤销或退款"
         "The cards were revealed to the buyer; the order can be neither reversed nor refunded.";
     /// Cards, tickets and bills can only be refunded in whole units.
-    WholePiecesOnly = 10206 "whole_pieces_only" never "只能按整张退款"
+    WholeUnitsOnly = 10206 "whole_units_only" never "只能按整张退款"
         "Cards, tickets and bills can only be refunded in full.";
 
     /// There is no such ticket.
@@ -310,7 +310,7 @@ refusals! {
     RechargeLocked(LogTime) = 10406 "recharge_locked" retry "充值卡密码多次输入错误，充值卡充值已锁定"
         "Too many wrong PINs of recharge cards today.";
     /// The account has the maximum number of recharge card top-ups in progress.
-    RechargesUnderWay = 10407 "recharges_under_way" retry "充值卡充值处理中，请稍后再试"
+    TooManyRecharges = 10407 "too_many_recharges" retry "充值卡充值处理中，请稍后再试"
         "Too many recharge cards are being checked for this account.";
     /// There is no such top-up by recharge card or bank card.
     TopUpNotFound = 10408 "top_up_not_found" missing "充值记录不存在"
@@ -344,7 +344,7 @@ refusals! {
     RecipientNeeded = 10551 "recipient_needed" never "请填写收货人、电话和地址"
         "The recipient's name, phone number and address are required.";
     /// The order or product involves no shipping.
-    NotShippedGoods = 10552 "not_shipped_goods" never "该商品无需寄送" "This product is not shipped.";
+    ProductNotShippable = 10552 "product_not_shippable" never "该商品无需寄送" "This product is not shipped.";
     /// The order has not been shipped yet.
     NotShipped = 10553 "not_shipped" retry "商品尚未发货" "The order has not been shipped yet.";
     /// The order was shipped, so it can be refunded but not reversed.
@@ -359,16 +359,16 @@ refusals! {
     DrawInPast = 10573 "draw_in_past" never "截止时间已过" "A draw must close in the future.";
 
     /// The binding was refused, has expired or was revoked.
-    BindingEnded = 10601 "binding_ended" never "银行卡绑定已结束"
+    BindingNotActive = 10601 "binding_not_active" never "银行卡绑定已结束"
         "The binding was refused, has expired or was removed.";
     /// There is no binding request with this id and number.
-    BindingRequestNotFound = 10611 "wish_not_found" missing "绑卡申请不存在"
+    BindingRequestNotFound = 10611 "binding_request_not_found" missing "绑卡申请不存在"
         "There is no card-binding request with this id and number.";
     /// The bank has not yet responded to an earlier binding request.
-    BindingRequestWaits = 10612 "wish_waits" retry "绑卡申请处理中，请等待银行答复"
+    BindingRequestPending = 10612 "binding_request_pending" retry "绑卡申请处理中，请等待银行答复"
         "The bank has not responded to the card-binding request yet.";
     /// The binding request was already decided or has expired.
-    BindingRequestOver = 10613 "wish_over" never "绑卡申请已结束"
+    BindingRequestInvalidStatus = 10613 "binding_request_invalid_status" never "绑卡申请已结束"
         "The card-binding request was already decided, or has expired.";
 
     /// The payment code is unknown; the attempt was counted.
@@ -407,18 +407,18 @@ refusals! {
     /// The SP has no such key.
     SpKeyNotFound = 10705 "sp_key_not_found" missing "密钥不存在" "The SP has no such key.";
     /// The key has expired or was revoked.
-    SpKeyEnded = 10706 "sp_key_ended" never "密钥已失效" "The key has expired or was revoked.";
+    SpKeyRevoked = 10706 "sp_key_revoked" never "密钥已失效" "The key has expired or was revoked.";
     /// The number has exceeded the rate limit for inbound SMS.
-    TooManyWords = 10741 "too_many_words" retry "短信指令过于频繁，请稍后再试"
+    SmsRateLimited = 10741 "sms_rate_limited" retry "短信指令过于频繁，请稍后再试"
         "Too many different messages came from this number in a short time.";
     /// The SP has uploaded another product under this reference.
-    GoodsReferenceUsed = 10761 "goods_reference_used" never "商户商品编号已被使用"
+    ProductReferenceUsed = 10761 "product_reference_used" never "商户商品编号已被使用"
         "The SP has uploaded another product under this reference.";
     /// The price exceeds the limit of the SP's risk grade.
     PriceAboveGrade = 10762 "price_above_grade" never "价格超过商户风险等级上限"
         "The price exceeds the limit of the SP's risk grade.";
     /// The changes to national products do not continue from the last change applied here.
-    GoodsChangesOutOfOrder = 10763 "goods_changes_out_of_order" never "全国商品变更不连续"
+    ProductChangesOutOfOrder = 10763 "product_changes_out_of_order" never "全国商品变更不连续"
         "The changes to national products do not continue from the last imported change.";
     /// The business licence is missing, or a kind of document is given twice.
     DocumentsIncomplete = 10764 "documents_incomplete" never "商户资质材料不完整"
@@ -432,7 +432,7 @@ refusals! {
     SpApplicationNotFound = 10767 "sp_application_not_found" missing "商户入驻申请不存在"
         "There is no such SP application.";
     /// The application's status does not allow this step.
-    SpApplicationOver = 10768 "sp_application_over" never "商户入驻申请状态不允许该操作"
+    SpApplicationInvalidStatus = 10768 "sp_application_invalid_status" never "商户入驻申请状态不允许该操作"
         "The status of the SP application does not allow this step.";
 
     /// No purchase is awaiting this subscriber's confirmation.
@@ -457,7 +457,7 @@ refusals! {
     DrawCancelled = 10803 "draw_cancelled" never "本期已取消" "The draw was cancelled.";
 
     /// The bank or customer service has frozen the account; the payment password does not unfreeze it.
-    FrozenByOffice = 10811 "frozen_by_office" never "账户由银行或客服冻结，请联系银行或客服解冻"
+    FrozenByBackOffice = 10811 "frozen_by_back_office" never "账户由银行或客服冻结，请联系银行或客服解冻"
         "The account was frozen by the bank or customer service; only they can unfreeze it.";
     /// The SP has more orders than it can deliver in time; nothing was debited.
     SpBusy = 10813 "sp_busy" retry "商户繁忙，请稍后再试"
@@ -468,17 +468,17 @@ refusals! {
     /// The checker is the same user as the maker, even if the credentials differ.
     DecidedByMaker = 11002 "decided_by_maker" never "发起人不能复核自己的操作" "The maker of a request cannot be its checker.";
     /// The approval request does not exist or is more than a week old.
-    ActNotFound = 11003 "act_not_found" missing "复核事项不存在" "There is no such approval request.";
+    ApprovalNotFound = 11003 "approval_not_found" missing "复核事项不存在" "There is no such approval request.";
     /// The approval request was already approved or rejected.
-    ActDecided = 11004 "act_decided" never "该事项已复核" "The approval request was already decided.";
+    ApprovalDecided = 11004 "approval_decided" never "该事项已复核" "The approval request was already decided.";
     /// The approval request was not decided within a day and has expired.
-    ActLapsed = 11005 "act_lapsed" never "该事项已过期，请重新发起" "The approval request has expired; submit it again.";
+    ApprovalExpired = 11005 "approval_expired" never "该事项已过期，请重新发起" "The approval request has expired; submit it again.";
     /// The maker was suspended or has lost the required role.
-    MakerLostRight = 11006 "maker_lost_right" never "发起人已无此权限" "The maker no longer has the required permission.";
+    MakerLostPermission = 11006 "maker_lost_permission" never "发起人已无此权限" "The maker no longer has the required permission.";
     /// Conflict of interest: the operation concerns the caller's own number or permissions.
-    OwnAffair = 11007 "own_affair" never "涉及本人的事项须回避" "Staff cannot change or approve anything that concerns their own number or permissions.";
+    ConflictOfInterest = 11007 "conflict_of_interest" never "涉及本人的事项须回避" "Staff cannot change or approve anything that concerns their own number or permissions.";
     /// No staff user of this province has this name.
-    PersonNotFound = 11008 "person_not_found" missing "人员不存在" "There is no such staff user.";
+    UserNotFound = 11008 "user_not_found" missing "人员不存在" "There is no such staff user.";
     /// The token or channel does not exist or was revoked.
     TokenNotFound = 11009 "token_not_found" missing "令牌不存在" "There is no such token or channel.";
     /// A staff user or token already has this name.
@@ -492,11 +492,11 @@ refusals! {
     /// The first step of a user recovery was recorded; it must be repeated on a second node.
     SecondNodeNeeded = 11014 "second_node_needed" never "请在10分钟内于另一节点再次执行" "Recorded. Repeat the request on another node within ten minutes.";
     /// The user already has 200 pending approval requests or 32 tokens.
-    TooManyOfOnePerson = 11015 "too_many_of_one_person" retry "本人的待复核事项或令牌过多" "This user has too many pending approval requests or tokens.";
+    UserQuotaExceeded = 11015 "user_quota_exceeded" retry "本人的待复核事项或令牌过多" "This user has too many pending approval requests or tokens.";
     /// The agent's cash top-up limit for the business day would be exceeded.
-    AgentCeilingExceeded = 11016 "agent_ceiling_exceeded" retry "超过代理点当日现金充值限额" "The agent's daily cash limit would be exceeded.";
+    AgentLimitExceeded = 11016 "agent_limit_exceeded" retry "超过代理点当日现金充值限额" "The agent's daily cash limit would be exceeded.";
     /// The province's audit log does not extend the one that the witness has recorded.
-    AnotherHistory = 11017 "another_history" never "审计日志与已见证的记录不一致" "The audit log does not extend the one witnessed here.";
+    AuditLogDiverged = 11017 "audit_log_diverged" never "审计日志与已见证的记录不一致" "The audit log does not extend the one witnessed here.";
 
     /// No agreement with the counterparty or its class applies on that day.
     NoAgreement = 11101 "no_agreement" never "未签订对账协议"
@@ -508,7 +508,7 @@ refusals! {
     FileIncomplete = 11103 "file_incomplete" never "对账文件不完整"
         "The file is incomplete or does not match its layout.";
     /// The file is for another day or counterparty, or the counterparty has no files.
-    FileNotThisOne = 11104 "file_not_this_one" never "对账文件日期或对方不符"
+    FileMismatch = 11104 "file_mismatch" never "对账文件日期或对方不符"
         "The file is for another day or counterparty.";
     /// The layout is neither built in nor defined through the API.
     LayoutUnknown = 11105 "layout_unknown" never "文件格式未定义"
@@ -520,13 +520,13 @@ refusals! {
     DifferenceNotFound = 11107 "difference_not_found" missing "差错不存在"
         "There is no such difference.";
     /// The difference is already resolved, awaits approval, or was changed by a corrected file.
-    DifferenceOver = 11108 "difference_over" never "差错已处理"
+    DifferenceInvalidStatus = 11108 "difference_invalid_status" never "差错已处理"
         "The difference is already resolved, awaits approval, or was changed by a corrected file.";
     /// The difference's class, amount or call status rules out this resolution.
-    WayNotPossible = 11109 "way_not_possible" never "该差错不能这样处理"
+    ResolutionNotAllowed = 11109 "resolution_not_allowed" never "该差错不能这样处理"
         "This resolution is not allowed for this difference.";
     /// The adjustment is not pending (for a decision) or not posted (for a reversal).
-    AdjustmentOver = 11110 "adjustment_over" never "调账状态不允许该操作"
+    AdjustmentInvalidStatus = 11110 "adjustment_invalid_status" never "调账状态不允许该操作"
         "The adjustment's status does not allow this.";
     /// The adjustment was already paid out by a refund call or a settlement.
     AdjustmentPaidOut = 11111 "adjustment_paid_out" never "款项已出，不能撤销调账"
@@ -538,7 +538,7 @@ refusals! {
     PlanInPast = 11113 "plan_in_past" never "费率不得追溯生效"
         "A fee plan cannot take effect before tomorrow.";
     /// The fee plan is inconsistent, for example with two rules for one product or shares that do not add up.
-    PlanUnsound = 11114 "plan_unsound" never "费率规则自相矛盾"
+    FeePlanInvalid = 11114 "fee_plan_invalid" never "费率规则自相矛盾"
         "The rules or shares of the fee plan are inconsistent.";
     /// The period overlaps an existing settlement.
     PeriodSettled = 11115 "period_settled" never "该周期已结算"
@@ -547,7 +547,7 @@ refusals! {
     NothingToSettle = 11116 "nothing_to_settle" retry "没有可结算的金额"
         "There is nothing to settle or to pay.";
     /// The settlement's status does not allow this step.
-    SettlementOver = 11117 "settlement_over" never "结算单状态不允许该操作"
+    SettlementInvalidStatus = 11117 "settlement_invalid_status" never "结算单状态不允许该操作"
         "The settlement's status does not allow this.";
     /// The CDR file does not exist or is not closed yet.
     CdrFileNotFound = 11118 "cdr_file_not_found" missing "话单文件不存在"
@@ -562,7 +562,7 @@ refusals! {
     SettlementNotFound = 11121 "settlement_not_found" missing "结算单或出款文件不存在"
         "There is no such settlement or payout file.";
     /// A value of the agreement, policy or layout is out of range. The API's validation names the field.
-    TermsUnsound = 11122 "terms_unsound" never "协议或策略的取值超出范围"
+    TermsInvalid = 11122 "terms_invalid" never "协议或策略的取值超出范围"
         "A value of the agreement, policy or layout is out of range.";
     /// Days must be netted and certified in order.
     DayOutOfOrder = 11123 "day_out_of_order" retry "须按日期顺序轧账"
@@ -580,29 +580,29 @@ impl Refusal {
     /// by the request. Such a refusal is not stored under the request id, so the request can be proposed again.
     #[must_use]
     pub const fn is_transient(self) -> bool {
-        matches!(self, Self::PasswordChanged | Self::NotHome | Self::NotYet | Self::SpBusy)
+        matches!(self, Self::PasswordChanged | Self::NotHome | Self::UpgradeInProgress | Self::SpBusy)
     }
 }
 
 /// The reason why a product is hidden from a subscriber.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum HiddenBecause {
+pub enum HiddenReason {
     /// A local product of a province other than the subscriber's home.
-    NotItsSubscriber,
+    NotHomeSubscriber,
     /// A roaming product of the subscriber's own home province.
-    RoamingIsForVisitors,
+    VisitorsOnly,
     /// A roaming product of a province that the subscriber is not currently visiting.
-    NotVisitingNow,
+    NotVisiting,
 }
 
-impl HiddenBecause {
+impl HiddenReason {
     /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
-            Self::NotItsSubscriber => "not_its_subscriber",
-            Self::RoamingIsForVisitors => "roaming_is_for_visitors",
-            Self::NotVisitingNow => "not_visiting_now",
+            Self::NotHomeSubscriber => "not_home_subscriber",
+            Self::VisitorsOnly => "visitors_only",
+            Self::NotVisiting => "not_visiting",
         }
     }
 
@@ -610,18 +610,16 @@ impl HiddenBecause {
     #[must_use]
     pub const fn explain(self) -> &'static str {
         match self {
-            Self::NotItsSubscriber => "a local product is sold to subscribers of its own province only",
-            Self::RoamingIsForVisitors => {
-                "a roaming product is for visitors; the province's own subscribers do not see it"
-            }
-            Self::NotVisitingNow => "a roaming product is sold to visitors who are in its province now",
+            Self::NotHomeSubscriber => "a local product is sold to subscribers of its own province only",
+            Self::VisitorsOnly => "a roaming product is for visitors; the province's own subscribers do not see it",
+            Self::NotVisiting => "a roaming product is sold to visitors who are in its province now",
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Refusal, RefusalText};
+    use super::{Refusal, RefusalInfo};
 
     #[test]
     fn refusal_numbers_and_codes_are_unique() {
@@ -637,7 +635,7 @@ mod tests {
     #[test]
     fn every_refusal_has_its_own_message() {
         let mut seen = std::collections::BTreeSet::new();
-        for RefusalText { code, zh: chinese, en: english, .. } in Refusal::LIST {
+        for RefusalInfo { code, zh: chinese, en: english, .. } in Refusal::LIST {
             assert!(!chinese.is_empty() && seen.insert(english), "{code} has no message of its own");
         }
     }

@@ -80,7 +80,7 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
     #[must_use]
     pub fn find(&self, key: &K) -> Option<Slot> {
         // Most tables that a purchase consults belong to other kinds of product or account, and are empty.
-        if self.is_empty() { None } else { self.place(key).ok() }
+        if self.is_empty() { None } else { self.find_slot(key).ok() }
     }
 
     /// Returns the row at a slot obtained from [`Table::find`].
@@ -127,8 +127,8 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
 
     /// Returns a mutable reference to the row with `key`, inserting `new()` first if there is none.
     pub(crate) fn get_or_insert_with(&mut self, key: K, new: impl FnOnce() -> V) -> &mut V {
-        let slot = self.place(&key).unwrap_or_else(|place| {
-            self.insert_at(place, key, new());
+        let slot = self.find_slot(&key).unwrap_or_else(|position| {
+            self.insert_at(position, key, new());
             self.find(&key).expect("just inserted")
         });
         self.at_mut(slot)
@@ -136,7 +136,7 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
 
     /// Inserts a row and returns the row it replaces, if any.
     pub fn insert(&mut self, key: K, row: V) -> Option<V> {
-        match self.place(&key) {
+        match self.find_slot(&key) {
             Ok(slot) => Some(std::mem::replace(self.at_mut(slot), row)),
             Err(slot) => {
                 self.insert_at(slot, key, row);
@@ -149,7 +149,7 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
     ///
     /// # Errors
     /// If there is no such row, the slot to pass to [`Table::insert_at`].
-    pub(crate) fn place(&self, key: &K) -> Result<Slot, Slot> {
+    pub(crate) fn find_slot(&self, key: &K) -> Result<Slot, Slot> {
         if self.branches.is_empty() {
             return Err(Slot { branch: 0, leaf: 0, row: 0 });
         }
@@ -162,7 +162,7 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
         if keys[row] == *key { Ok(slot) } else { Err(slot) }
     }
 
-    /// Inserts a new row at the vacant slot that [`Table::place`] returned for its key.
+    /// Inserts a new row at the vacant slot that [`Table::find_slot`] returned for its key.
     pub(crate) fn insert_at(&mut self, slot: Slot, key: K, row: V) {
         self.rows += 1;
         let (at_branch, at_leaf, at) = (slot.branch as usize, slot.leaf as usize, slot.row as usize);
@@ -230,7 +230,7 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
 
     /// Iterates over the rows from `key` on, in key order.
     pub fn iter_from(&self, key: K) -> impl Iterator<Item = (&K, &V)> {
-        let (Ok(slot) | Err(slot)) = self.place(&key);
+        let (Ok(slot) | Err(slot)) = self.find_slot(&key);
         Iter {
             branches: &self.branches,
             branch: slot.branch as usize,

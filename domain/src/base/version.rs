@@ -5,7 +5,7 @@
 //! ```
 //!
 //! The active version is part of the state. A log starts at [`StateVersion::FIRST`], and only
-//! [`crate::Verb::RaiseVersion`] changes the version. A binary implements every version in [`VersionRange::THIS_PROGRAM`],
+//! [`crate::Command::RaiseVersion`] changes the version. A binary implements every version in [`VersionRange::SUPPORTED`],
 //! so replicas of two releases can run in one group: the newer one applies the old rules up to the entry that raises.
 //!
 //! A state version belongs to a release, not to a feature. Changes between two releases share one new version.
@@ -25,7 +25,7 @@ impl StateVersion {
     pub const OLDEST: Self = Self::FIRST;
     /// The version of this release, and the default of `replication.state_version_max`.
     pub const CURRENT: Self = Self(1);
-    /// A stand-in for the next release's version, for tests of rolling upgrades. It adds only [`crate::Verb::NoOp`].
+    /// A stand-in for the next release's version, for tests of rolling upgrades. It adds only [`crate::Command::NoOp`].
     pub const TEST: Self = Self(Self::CURRENT.0 + 1);
     /// The newest version that this binary implements: [`Self::TEST`] with the feature `test-version`, else [`Self::CURRENT`].
     pub const NEWEST: Self = if cfg!(feature = "test-version") { Self::TEST } else { Self::CURRENT };
@@ -48,7 +48,7 @@ pub struct VersionRange {
 
 impl VersionRange {
     /// The versions that this binary supports.
-    pub const THIS_PROGRAM: Self = Self { oldest: StateVersion::OLDEST, newest: StateVersion::NEWEST };
+    pub const SUPPORTED: Self = Self { oldest: StateVersion::OLDEST, newest: StateVersion::NEWEST };
 
     /// Returns `true` if `version` is in the range.
     #[must_use]

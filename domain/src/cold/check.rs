@@ -15,12 +15,12 @@ pub(crate) fn check_cold(state: &State) -> Result<(), String> {
     if let Some(payment) = theirs.find(|payment| is_cold(state, payment.id.bits())) {
         return Err(format!("{} is in memory but classified as evicted", payment.id));
     }
-    if cold.kept.len() != cold.reviews.len()
-        || cold.kept.iter().any(|(key, due)| cold.reviews.get(&(*due, *key)).is_none())
+    if cold.resident.len() != cold.reviews.len()
+        || cold.resident.iter().any(|(key, due)| cold.reviews.get(&(*due, *key)).is_none())
     {
         return Err("a resident key has no review time".to_owned());
     }
-    if cold.answers.is_consistent() {
+    if cold.replies.is_consistent() {
         Ok(())
     } else {
         Err("a reply in memory is not indexed by its request id".to_owned())

@@ -25,9 +25,9 @@ pub(super) fn key_of_payment(state: &State, id: PaymentId) -> u64 {
 }
 
 /// Returns the payment's key and the call's serial for a payment's call that is in memory or was just evicted.
-pub(super) fn signpost(state: &State, id: CallId) -> Option<(u64, u64)> {
+pub(super) fn call_pointer(state: &State, id: CallId) -> Option<(u64, u64)> {
     let in_memory = |call: &Call| Some((key_of_payment(state, call.subject.payment()?), call.keys.serial));
-    state.call(id).and_then(in_memory).or_else(|| state.cold.signposts.get(&id.bits()).copied())
+    state.call(id).and_then(in_memory).or_else(|| state.cold.call_pointers.get(&id.bits()).copied())
 }
 
 /// A filter on ids by issue time.
@@ -93,7 +93,7 @@ fn key_of(state: &State, id: AnyId) -> Option<u64> {
     let Some(id) = id.as_id::<CallId>().filter(|_| is_ours) else {
         return id.as_id::<OrderId>().filter(|_| is_ours).map(IssuedId::bits);
     };
-    match (signpost(state, id), state.call(id).map(|call| call.subject)) {
+    match (call_pointer(state, id), state.call(id).map(|call| call.subject)) {
         (Some((key, _)), _) => Some(key),
         (None, Some(Subject::Award(award))) => key_of(state, AnyId::of(state.prize(award)?.order)),
         (None, Some(_)) => None,
@@ -103,16 +103,16 @@ fn key_of(state: &State, id: AnyId) -> Option<u64> {
 }
 
 /// Returns `true` if `key` is past retention, so that its rows can no longer be recalled.
-pub(super) fn is_forgotten(state: &State, key: u64) -> bool {
-    time_of(key) < state.retention.forgotten_before
+pub(super) fn is_pruned(state: &State, key: u64) -> bool {
+    time_of(key) < state.retention.pruned_before
 }
 
 /// Returns `true` if the journal may hold rows of `key` that are not in memory.
 pub(crate) fn is_cold(state: &State, key: u64) -> bool {
     let cold = &state.cold;
-    key <= cold.orders.passed
-        && !is_forgotten(state, key)
-        && cold.kept.get(&key).is_none()
+    key <= cold.orders.last_key
+        && !is_pruned(state, key)
+        && cold.resident.get(&key).is_none()
         && cold.late.get(&key) != Some(&None)
 }
 

@@ -7,28 +7,28 @@
 //!      └── Recall: the row with its proof ◀──────────┘ read by the proposer
 //! ```
 //!
-//! Rules never encounter an evicted row: `gate` first finds the ids in the command, which gets
+//! Rules never encounter an evicted row: `residency` first finds the ids in the command, which gets
 //! [`crate::Outcome::NotInMemory`] until each is in memory or proved not to exist. So `apply` reads only its input and
 //! its state, and never mistakes an evicted row for a nonexistent one.
 
-pub(crate) mod answers;
 pub(crate) mod check;
-pub(crate) mod gate;
+pub(crate) mod evict;
 pub(crate) mod keys;
-pub(crate) mod leave;
 pub(crate) mod pins;
 mod prove;
 mod queries;
 pub(crate) mod recall;
+pub(crate) mod replies;
+pub(crate) mod residency;
 pub(crate) mod rows;
-mod shelf;
+mod store;
 
 use serde::{Deserialize, Serialize};
 
 pub use self::prove::{ColdJournal, NotOnDisk};
 pub use self::recall::{Proof, Recall};
-pub use self::shelf::{Block, ColdRecord, Digest, ShelfName};
-use crate::base::ids::{ActId, AnyId, BillNumber, DifferenceId, EffectId, IssuedId, OrderId, SpId};
+pub use self::store::{Block, ColdRecord, ColdStoreKind, Digest};
+use crate::base::ids::{AnyId, ApprovalId, BillNumber, DifferenceId, EffectId, IssuedId, OrderId, SpId};
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
@@ -63,7 +63,7 @@ impl ColdPolicy {
 
 /// A reference to rows that may have been evicted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Name {
+pub enum ColdRef {
     /// An order, a payment or a call; rows of other ids are never evicted.
     Id(AnyId),
     /// The call with this serial.
@@ -72,7 +72,7 @@ pub enum Name {
     Request(u128),
 }
 
-impl<I: IssuedId> From<I> for Name {
+impl<I: IssuedId> From<I> for ColdRef {
     fn from(id: I) -> Self {
         Self::Id(AnyId::of(id))
     }
@@ -84,7 +84,7 @@ pub(crate) enum Pin {
     /// A notification whose content is read from the order when it is sent.
     Effect(EffectId),
     /// An approval request, whose command runs when it is approved.
-    Act(ActId),
+    Approval(ApprovalId),
     /// A difference that may be refunded through the payment's call.
     Difference(DifferenceId),
 }
@@ -104,36 +104,36 @@ pub(crate) struct ColdRows {
     pub(crate) policy: Option<ColdPolicy>,
     /// Index of the log entry that set the first policy.
     since: u64,
-    orders: shelf::Shelf,
+    orders: store::ColdStore,
     /// Keys whose block lacks their newest rows: the digest of their late record, or `None` while they are in memory.
     late: Table<u64, Option<Digest>, 64>,
     /// Keys whose rows are all in memory or proved not to exist, each with the time of its next review.
-    kept: Table<u64, LogTime, 64>,
-    /// `kept`, ordered by review time.
+    resident: Table<u64, LogTime, 64>,
+    /// `resident`, ordered by review time.
     reviews: Table<(LogTime, u64), (), 128>,
     /// The payment's key and the serial of each call evicted with its payment, until a block holds this pointer.
-    signposts: Table<u64, (u64, u64), 64>,
+    call_pointers: Table<u64, (u64, u64), 64>,
     pins: Table<u64, Vec<Pin>, 32>,
     /// Evicted orders that paid a bill, which stays marked as paid.
     pub(crate) paid_bills: Table<OrderId, (SpId, BillNumber), 64>,
     /// Totals of evicted orders for the last [`rows::SALES_DAYS`] days.
     sales: Table<(BusinessDay, SpId), Sales, 64>,
-    pub(crate) answers: answers::Answers,
+    pub(crate) replies: replies::Replies,
 }
 
 impl ColdRows {
     /// Keeps `key` in memory until its next review at `until`.
-    fn keep(&mut self, key: u64, until: LogTime) {
-        if let Some(before) = self.kept.insert(key, until) {
+    fn keep_resident(&mut self, key: u64, until: LogTime) {
+        if let Some(before) = self.resident.insert(key, until) {
             self.reviews.remove(&(before, key));
         }
         self.reviews.insert((until, key), ());
     }
 
-    fn shelf(&self, name: ShelfName) -> &shelf::Shelf {
+    fn store(&self, name: ColdStoreKind) -> &store::ColdStore {
         match name {
-            ShelfName::Orders => &self.orders,
-            ShelfName::Answers => &self.answers.shelf,
+            ColdStoreKind::Orders => &self.orders,
+            ColdStoreKind::Replies => &self.replies.store,
         }
     }
 }
@@ -148,5 +148,5 @@ pub struct ColdCounts {
     /// Fingerprints of request ids whose reply was evicted.
     pub requests: usize,
     /// Replies in the eviction queue; excludes replies stored before the first policy.
-    pub hot_answers: usize,
+    pub hot_replies: usize,
 }

@@ -11,7 +11,7 @@ use crate::state::effect::Effect;
 fn exists(state: &State, pin: Pin) -> bool {
     match pin {
         Pin::Effect(id) => state.effect(id).is_some(),
-        Pin::Act(id) => state.asked_act(id).is_some(),
+        Pin::Approval(id) => state.approval_request(id).is_some(),
         Pin::Difference(id) => state.difference(id).is_some(),
     }
 }
@@ -38,9 +38,9 @@ pub(super) fn holds(state: &State, key: u64) -> bool {
 /// Creates the pins for rows that existed before the first policy was set.
 pub(super) fn begin(state: &mut State) {
     let before = state.clone();
-    for row in before.effects_from(EffectId(0)).filter(|row| matches!(row.effect, Effect::CancelNotice { .. })) {
+    for row in before.effects_from(EffectId(0)).filter(|row| matches!(row.effect, Effect::CancelWebhook { .. })) {
         pin(state, &row.effect, Pin::Effect(row.id));
     }
-    before.asked_acts().for_each(|row| pin(state, &row.verb(), Pin::Act(row.id)));
+    before.approval_requests().for_each(|row| pin(state, &row.command(), Pin::Approval(row.id)));
     before.differences_after(None).for_each(|row| pin_difference(state, row));
 }

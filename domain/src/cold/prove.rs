@@ -1,13 +1,13 @@
 //! Reads evicted rows outside `apply`, to build proofs for a command or to serve a query. Both load the rows into a
 //! copy of the state, which verifies them as every replica would.
 
-use super::gate::{self, Missing};
 use super::keys::is_past_retention;
-use super::recall::{Proof, take_in};
-use super::shelf::SERIALS;
-use super::{Block, ColdRecord, Name, ShelfName, rows};
+use super::recall::{Proof, load_proof};
+use super::residency::{self, MissingRow};
+use super::store::SERIALS;
+use super::{Block, ColdRecord, ColdRef, ColdStoreKind, rows};
 use crate::base::ids::{IssuedId, OrderId, PaymentId};
-use crate::machine::batch::Command;
+use crate::machine::batch::CommandEnvelope;
 use crate::state::State;
 
 /// Read access to the evicted rows in a replica's journal.
@@ -41,8 +41,8 @@ fn newest_late(state: &State, journal: &dyn ColdJournal, key: u64) -> Result<Opt
     Ok(newest)
 }
 
-fn block_of(journal: &dyn ColdJournal, shelf: ShelfName, key: u64) -> Result<Option<Block>, NotOnDisk> {
-    Ok(match journal.first_from(shelf.blocks(), key)? {
+fn block_of(journal: &dyn ColdJournal, store: ColdStoreKind, key: u64) -> Result<Option<Block>, NotOnDisk> {
+    Ok(match journal.first_from(store.blocks(), key)? {
         Some(ColdRecord::Block(_, block)) => Some(block),
         _ => None,
     })
@@ -55,15 +55,15 @@ fn row_in(block: &Block, key: u64) -> Vec<u8> {
 fn proof(
     state: &State,
     journal: &dyn ColdJournal,
-    Missing { shelf, key, request }: Missing,
+    MissingRow { store, key, request }: MissingRow,
 ) -> Result<Proof, NotOnDisk> {
-    let bare = Proof { shelf, key, request, row: Vec::new(), block: Vec::new(), page: Vec::new() };
-    if shelf == ShelfName::Orders && state.cold.late.get(&key).is_some() {
+    let bare = Proof { store, key, request, row: Vec::new(), block: Vec::new(), page: Vec::new() };
+    if store == ColdStoreKind::Orders && state.cold.late.get(&key).is_some() {
         return Ok(Proof { row: newest_late(state, journal, key)?.ok_or(NotOnDisk)?, ..bare });
     }
-    let block = block_of(journal, shelf, key)?.ok_or(NotOnDisk)?;
+    let block = block_of(journal, store, key)?.ok_or(NotOnDisk)?;
     let page =
-        match state.cold.shelf(shelf).is_paged(key).then(|| journal.first_from(shelf.pages(), key)).transpose()? {
+        match state.cold.store(store).is_paged(key).then(|| journal.first_from(store.pages(), key)).transpose()? {
             Some(Some(ColdRecord::Page(_, blocks))) => blocks,
             Some(_) => return Err(NotOnDisk),
             None => Vec::new(),
@@ -75,7 +75,7 @@ fn proof(
 fn load_missing(
     state: &mut State,
     journal: &dyn ColdJournal,
-    missing: impl Fn(&State) -> Vec<Missing>,
+    missing: impl Fn(&State) -> Vec<MissingRow>,
 ) -> Result<Vec<Proof>, NotOnDisk> {
     let mut proofs = Vec::new();
     loop {
@@ -87,7 +87,7 @@ fn load_missing(
         }
         for one in round {
             let proof = proof(state, journal, one)?;
-            if !take_in(state, &proof) {
+            if !load_proof(state, &proof) {
                 return Err(NotOnDisk);
             }
             proofs.push(proof);
@@ -97,39 +97,39 @@ fn load_missing(
 
 impl State {
     /// Returns the proofs that a [`super::Recall`] must carry before `command` can run. Blocks on disk reads and
-    /// consumes `self`, so call it on a clone.
+    /// consumes `residency`, so call it on a clone.
     ///
     /// # Errors
     /// [`NotOnDisk`] if a row cannot be read or verified.
-    pub fn proofs_for(self, command: &Command, journal: &dyn ColdJournal) -> Result<Vec<Proof>, NotOnDisk> {
+    pub fn proofs_for(self, command: &CommandEnvelope, journal: &dyn ColdJournal) -> Result<Vec<Proof>, NotOnDisk> {
         let mut state = self;
-        load_missing(&mut state, journal, |state| gate::missing_for(state, command))
+        load_missing(&mut state, journal, |state| residency::missing_for(state, command))
     }
 
     /// Like [`State::proofs_for`], but for a single `name`.
     ///
     /// # Errors
     /// [`NotOnDisk`] if a row cannot be read or verified.
-    pub fn proofs_of(self, name: Name, journal: &dyn ColdJournal) -> Result<Vec<Proof>, NotOnDisk> {
+    pub fn proofs_of(self, name: ColdRef, journal: &dyn ColdJournal) -> Result<Vec<Proof>, NotOnDisk> {
         let mut state = self;
-        load_missing(&mut state, journal, |state| gate::missing(state, name))
+        load_missing(&mut state, journal, |state| residency::missing(state, name))
     }
 
     /// Returns this state with all rows of `names` loaded, including orders past retention. Blocks on disk reads.
     ///
     /// # Errors
     /// [`NotOnDisk`] if a row cannot be read or verified.
-    pub fn with_cold_rows(self, names: &[Name], journal: &dyn ColdJournal) -> Result<Self, NotOnDisk> {
+    pub fn with_cold_rows(self, names: &[ColdRef], journal: &dyn ColdJournal) -> Result<Self, NotOnDisk> {
         let mut state = self;
         for &name in names {
             let name = match name {
-                Name::Serial(serial) if state.may_be_cold(name) => {
+                ColdRef::Serial(serial) if state.may_be_cold(name) => {
                     payment_of_serial(&state, serial, journal)?.unwrap_or(name)
                 }
                 name => name,
             };
-            load_missing(&mut state, journal, |state| gate::missing(state, name))?;
-            if let Name::Id(id) = name
+            load_missing(&mut state, journal, |state| residency::missing(state, name))?;
+            if let ColdRef::Id(id) = name
                 && let Some(order) =
                     id.as_id().filter(|id| is_past_retention(&state, *id) && state.order(*id).is_none())
             {
@@ -140,9 +140,9 @@ impl State {
     }
 }
 
-fn payment_of_serial(state: &State, serial: u64, journal: &dyn ColdJournal) -> Result<Option<Name>, NotOnDisk> {
-    let mut signposts = state.cold.signposts.iter().map(|(_, signpost)| *signpost);
-    let mut key = signposts.find(|(_, of)| *of == serial).map(|(key, _)| key);
+fn payment_of_serial(state: &State, serial: u64, journal: &dyn ColdJournal) -> Result<Option<ColdRef>, NotOnDisk> {
+    let mut pointers = state.cold.call_pointers.iter().map(|(_, pointer)| *pointer);
+    let mut key = pointers.find(|(_, of)| *of == serial).map(|(key, _)| key);
     if key.is_none() {
         if !journal.is_whole(state.cold.since, state.index) {
             return Err(NotOnDisk);
@@ -163,8 +163,8 @@ fn load_pruned(state: &mut State, order: OrderId, journal: &dyn ColdJournal) -> 
     let key = order.bits();
     let row = match newest_late(state, journal, key)? {
         Some(row) => row,
-        None => block_of(journal, ShelfName::Orders, key)?.map(|block| row_in(&block, key)).unwrap_or_default(),
+        None => block_of(journal, ColdStoreKind::Orders, key)?.map(|block| row_in(&block, key)).unwrap_or_default(),
     };
-    rows::put_back(state, key, &row);
+    rows::restore(state, key, &row);
     Ok(())
 }

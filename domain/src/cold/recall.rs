@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::keys::is_cold;
-use super::{Digest, ShelfName, rows};
+use super::{ColdStoreKind, Digest, rows};
 #[cfg(feature = "mutants")]
 use crate::base::mutant::Mutant;
 use crate::state::State;
@@ -25,10 +25,10 @@ impl Recall {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Proof {
     /// The store that holds the row.
-    pub shelf: ShelfName,
+    pub store: ColdStoreKind,
     /// The row's key in that store.
     pub key: u64,
-    /// For [`ShelfName::Answers`], the request id to look up.
+    /// For [`ColdStoreKind::Replies`], the request id to look up.
     pub request: u128,
     /// The encoded row; empty if there is none.
     #[serde(with = "serde_bytes")]
@@ -41,16 +41,16 @@ pub struct Proof {
 
 /// Applies all valid proofs. Returns [`Outcome::NotInMemory`] if any proof is invalid.
 pub(crate) fn recall(state: &mut State, Recall { proofs }: &Recall) -> Outcome {
-    let refused = proofs.iter().filter(|proof| !take_in(state, proof)).count();
+    let refused = proofs.iter().filter(|proof| !load_proof(state, proof)).count();
     if refused == 0 { Outcome::Done } else { Outcome::NotInMemory }
 }
 
 /// Verifies `proof` and loads its row. Returns `false` if the proof is needed but invalid.
-pub(super) fn take_in(state: &mut State, proof: &Proof) -> bool {
-    let (&Proof { shelf, key, request, ref row, .. }, Some(policy)) = (proof, state.cold.policy) else { return false };
-    let is_needed = match shelf {
-        ShelfName::Orders => is_cold(state, key),
-        ShelfName::Answers => state.cold.answers.rows_with(request).any(|number| number == key),
+pub(super) fn load_proof(state: &mut State, proof: &Proof) -> bool {
+    let (&Proof { store, key, request, ref row, .. }, Some(policy)) = (proof, state.cold.policy) else { return false };
+    let is_needed = match store {
+        ColdStoreKind::Orders => is_cold(state, key),
+        ColdStoreKind::Replies => state.cold.replies.rows_with(request).any(|number| number == key),
     };
     if !is_needed {
         return true;
@@ -58,27 +58,27 @@ pub(super) fn take_in(state: &mut State, proof: &Proof) -> bool {
     if !is_valid(state, proof) {
         return false;
     }
-    state.entry.digest.feed(&(shelf, key, request));
-    if shelf == ShelfName::Answers {
-        state.cold.answers.take_back(key, request, row, (state.now, state.policy.duplicate_window_ms));
+    state.entry.digest.feed(&(store, key, request));
+    if store == ColdStoreKind::Replies {
+        state.cold.replies.restore(key, request, row, (state.now, state.policy.duplicate_window_ms));
         return true;
     }
-    if rows::put_back(state, key, row) {
+    if rows::restore(state, key, row) {
         state.cold.late.insert(key, None);
     }
-    state.cold.keep(key, state.now.plus_ms(policy.stay_ms()));
+    state.cold.keep_resident(key, state.now.plus_ms(policy.stay_ms()));
     true
 }
 
-fn is_valid(state: &State, Proof { shelf, key, row, block, page, .. }: &Proof) -> bool {
-    let late = state.cold.late.get(key).copied().flatten().filter(|_| *shelf == ShelfName::Orders);
+fn is_valid(state: &State, Proof { store, key, row, block, page, .. }: &Proof) -> bool {
+    let late = state.cold.late.get(key).copied().flatten().filter(|_| *store == ColdStoreKind::Orders);
     if late == Some(Digest::of(row)) {
         return true;
     }
-    let (is_newest, is_its_block) = (late.is_none(), state.cold.shelf(*shelf).proves(*key, page, block));
+    let (is_newest, is_its_block) = (late.is_none(), state.cold.store(*store).proves(*key, page, block));
     #[cfg(feature = "mutants")]
     let (is_newest, is_its_block) = (
-        is_newest || state.is_mutant(Mutant::OlderRowTakenBack),
+        is_newest || state.is_mutant(Mutant::StaleRowRecalled),
         is_its_block || late.is_none() && state.is_mutant(Mutant::ProofOfAnyPage),
     );
     let listed = block.iter().find(|(of, _)| of == key).map(|(_, digest)| *digest);

@@ -5,10 +5,10 @@ use serde::{Deserialize, Serialize};
 
 use super::keys::time_of;
 use super::{Sales, pins};
-use crate::accounting::cdrs::Goods;
-use crate::accounting::fees::Priced;
+use crate::accounting::cdrs::ProductDetails;
+use crate::accounting::fees::AppliedFee;
 use crate::base::encoding;
-use crate::base::ids::{ActId, EffectId, IssuedId, OrderId, PaymentId};
+use crate::base::ids::{ApprovalId, EffectId, IssuedId, OrderId, PaymentId};
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
@@ -23,7 +23,7 @@ use crate::rails::call::{Call, Phase};
 use crate::rails::funding::RailPayment;
 use crate::staff::Approval;
 use crate::state::State;
-use crate::state::requests::FirstAnswer;
+use crate::state::requests::StoredReply;
 
 /// Number of days for which the totals of evicted orders are kept.
 pub(super) const SALES_DAYS: u32 = 31;
@@ -57,34 +57,34 @@ impl Row {
     }
 }
 
-macro_rules! pieces {
+macro_rules! evicted_rows {
     ($($name:ident($row:ty) by $id:ident in $($table:ident).+ $(, $stays:ident)?;)*) => {
         /// One evicted table row. Variants are encoded by position: add new ones at the end.
         #[derive(Debug, Serialize, Deserialize)]
-        pub(crate) enum Piece {
+        pub(crate) enum EvictedRow {
             /// A pointer stored under a call's id: the key of its payment, and the call's serial.
-            Signpost(u64, u64),
+            CallPointer(u64, u64),
             Call(Call),
-            NamedDay(u64, BusinessDay),
-            Answer(u128, FirstAnswer),
-            Approval(ActId, Approval),
+            ResponseDay(u64, BusinessDay),
+            Reply(u128, StoredReply),
+            Approval(ApprovalId, Approval),
             $($name($row),)*
         }
 
-        fn gather_by_id(state: &mut State, ids: Ids, how: Row, to: &mut impl FnMut(Piece)) {
-            $(if let Some(row) = pieces!(@how how $($stays)?).of(&mut state.$($table).+, &ids.$id) {
-                to(Piece::$name(row));
+        fn gather_by_id(state: &mut State, ids: Ids, how: Row, to: &mut impl FnMut(EvictedRow)) {
+            $(if let Some(row) = evicted_rows!(@how how $($stays)?).of(&mut state.$($table).+, &ids.$id) {
+                to(EvictedRow::$name(row));
             })*
         }
 
-        fn put(state: &mut State, ids: Ids, piece: Piece) {
+        fn put(state: &mut State, ids: Ids, piece: EvictedRow) {
             match piece {
-                Piece::Signpost(key, serial) => drop(state.cold.signposts.insert(ids.order.bits(), (key, serial))),
-                Piece::Call(call) => drop(state.rails.calls.insert(call.id, call)),
-                Piece::NamedDay(bits, day) => drop(state.accounting.lines.named_days.insert(bits, day)),
-                Piece::Answer(key, answer) => drop(state.requests.by_order.insert((ids.order, key), answer)),
-                Piece::Approval(act, row) => drop(state.staff.approvals.insert((ids.order, act), row)),
-                $(Piece::$name(row) => drop(state.$($table).+.insert(ids.$id, row)),)*
+                EvictedRow::CallPointer(key, serial) => drop(state.cold.call_pointers.insert(ids.order.bits(), (key, serial))),
+                EvictedRow::Call(call) => drop(state.rails.calls.insert(call.id, call)),
+                EvictedRow::ResponseDay(bits, day) => drop(state.accounting.clearing.response_days.insert(bits, day)),
+                EvictedRow::Reply(key, answer) => drop(state.requests.by_order.insert((ids.order, key), answer)),
+                EvictedRow::Approval(act, row) => drop(state.staff.approvals.insert((ids.order, act), row)),
+                $(EvictedRow::$name(row) => drop(state.$($table).+.insert(ids.$id, row)),)*
             }
         }
     };
@@ -93,14 +93,14 @@ macro_rules! pieces {
 }
 
 // Every table with a row per order or payment. Rows marked `stays` also remain in memory, because a rule scans them.
-pieces! {
+evicted_rows! {
     Order(Order) by order in orders.by_id;
     Payment(Payment) by payment in orders.payments;
     RailPayment(RailPayment) by payment in rails.payments;
     Hold(EffectId) by order in orders.holds;
     Reservation(()) by order in orders.reservations;
-    Priced(Priced) by order in accounting.fees.priced;
-    Goods(Goods) by payment in accounting.cdrs.goods;
+    AppliedFee(AppliedFee) by order in accounting.fees.applied;
+    ProductDetails(ProductDetails) by payment in accounting.cdrs.product_details;
     Tickets(Vec<Ticket>) by order in tickets.issued;
     Shipment(Shipment) by order in shipping.rows;
     BillPayment(BillPayment) by payment in bills.allowances.payments;
@@ -108,7 +108,7 @@ pieces! {
     Draw(Draw) by order in lottery.draws.of_order, stays;
 }
 
-pub(super) fn append(piece: &Piece, to: &mut Vec<u8>) {
+pub(super) fn append(piece: &EvictedRow, to: &mut Vec<u8>) {
     encoding::encode_onto(piece, to);
 }
 
@@ -120,10 +120,10 @@ pub(super) fn write(state: &mut State, key: u64, how: Row, passed: u64, to: &mut
     gather_by_id(state, ids, how, &mut |piece| {
         append(&piece, to);
         match piece {
-            Piece::Order(order) => sales = Some((order.sp, sales_of(&order))),
-            Piece::RailPayment(row) => calls = row.calls,
-            Piece::Bill(row) => bill = Some(row.number),
-            Piece::Payment(row) if row.id.bits() == key => {
+            EvictedRow::Order(order) => sales = Some((order.sp, sales_of(&order))),
+            EvictedRow::RailPayment(row) => calls = row.calls,
+            EvictedRow::Bill(row) => bill = Some(row.number),
+            EvictedRow::Payment(row) if row.id.bits() == key => {
                 let refunds = row.refunds.iter().map(|(id, _)| id.bits());
                 events.extend(refunds.chain(row.reversal.map(IssuedId::bits)).chain([key]));
             }
@@ -133,20 +133,20 @@ pub(super) fn write(state: &mut State, key: u64, how: Row, passed: u64, to: &mut
     for id in calls {
         let Some(call) = how.of(&mut state.rails.calls, &id) else { continue };
         if how == Row::Leaves && id.bits() > passed {
-            state.cold.signposts.insert(id.bits(), (key, call.keys.serial));
+            state.cold.call_pointers.insert(id.bits(), (key, call.keys.serial));
         }
-        append(&Piece::Call(call), to);
+        append(&EvictedRow::Call(call), to);
     }
     for bits in events {
-        if let Some(day) = how.of(&mut state.accounting.lines.named_days, &bits) {
-            append(&Piece::NamedDay(bits, day), to);
+        if let Some(day) = how.of(&mut state.accounting.clearing.response_days, &bits) {
+            append(&EvictedRow::ResponseDay(bits, day), to);
         }
     }
-    for (request, answer) in of_order(&mut state.requests.by_order, (ids.order, 0), how) {
-        append(&Piece::Answer(request, answer), to);
+    for (request, response) in of_order(&mut state.requests.by_order, (ids.order, 0), how) {
+        append(&EvictedRow::Reply(request, response), to);
     }
-    for (act, row) in of_order(&mut state.staff.approvals, (ids.order, ActId::from_bits(0)), how) {
-        append(&Piece::Approval(act, row), to);
+    for (approval, row) in of_order(&mut state.staff.approvals, (ids.order, ApprovalId::from_bits(0)), how) {
+        append(&EvictedRow::Approval(approval, row), to);
     }
     if how == Row::Leaves {
         state.cold.pins.remove(&key);
@@ -177,14 +177,14 @@ fn of_order<K: Ord + Copy, V: Clone, const LEAF: usize>(
 ///
 /// # Panics
 /// If `bytes` was not written by `write`, which the digest check rules out.
-pub(super) fn put_back(state: &mut State, key: u64, mut bytes: &[u8]) -> bool {
+pub(super) fn restore(state: &mut State, key: u64, mut bytes: &[u8]) -> bool {
     let (ids, mut has_rows) = (Ids::of(state, key), false);
     state.cold.paid_bills.remove(&ids.order);
     while !bytes.is_empty() {
         let (piece, read) = encoding::decode_prefix(bytes).expect("the encoding of evicted rows is stable");
         bytes = &bytes[read..];
-        has_rows |= !matches!(piece, Piece::Signpost(..));
-        if let Piece::Order(order) = &piece
+        has_rows |= !matches!(piece, EvictedRow::CallPointer(..));
+        if let EvictedRow::Order(order) = &piece
             && let Some(sum) = state.cold.sales.get_mut(&(time_of(key).business_day(), order.sp))
         {
             (sum.orders, sum.sold) = (sum.orders.saturating_sub(1), sum.sold - sales_of(order).sold);
@@ -201,17 +201,17 @@ pub(super) fn sales_of(order: &Order) -> Sales {
 
 /// The eviction status of the rows of a key.
 #[derive(Debug, PartialEq)]
-pub(super) enum Standing {
+pub(super) enum EvictionStatus {
     /// No rows are in memory.
-    Nothing,
+    Absent,
     /// The rows can still change without a command that refers to them.
     InUse,
     /// The rows are final and can be evicted.
-    Over,
+    Final,
 }
 
 /// Returns the eviction status of `key`. Rows that changed after `since` count as in use.
-pub(super) fn standing(state: &State, key: u64, since: LogTime) -> Standing {
+pub(super) fn eviction_status(state: &State, key: u64, since: LogTime) -> EvictionStatus {
     let ids = Ids::of(state, key);
     let is_ours = ids.payment.bits() != key;
     let (order, payment) = (is_ours.then(|| state.order(ids.order)).flatten(), state.payment(ids.payment));
@@ -219,12 +219,12 @@ pub(super) fn standing(state: &State, key: u64, since: LogTime) -> Standing {
         (Some(order), _) if order.payment != ids.payment || !order_is_final(state, order, since) => false,
         (Some(_), None) => true,
         // A UPP payment, which is looked up by the UPP's own numbers, or a payment whose order was pruned.
-        (None, _) if is_ours => return Standing::Nothing,
+        (None, _) if is_ours => return EvictionStatus::Absent,
         (_, Some(payment)) => payment_is_final(state, payment, since),
         (None, None) if state.confirmation(ids.payment).is_some() => false,
-        (None, None) => return Standing::Nothing,
+        (None, None) => return EvictionStatus::Absent,
     };
-    if is_final && !pins::holds(state, key) { Standing::Over } else { Standing::InUse }
+    if is_final && !pins::holds(state, key) { EvictionStatus::Final } else { EvictionStatus::InUse }
 }
 
 fn order_is_final(state: &State, order: &Order, since: LogTime) -> bool {
@@ -236,7 +236,7 @@ fn order_is_final(state: &State, order: &Order, since: LogTime) -> bool {
         && order.timeline.last().is_some_and(|last| last.at <= since)
         && !order.refund_pending.is_positive()
         && state.orders.holds.get(&order.id).is_none_or(|effect| *effect == EffectId(0))
-        && state.pin_cards.dealt.get(&order.id).is_none()
+        && state.pin_cards.assigned.get(&order.id).is_none()
         && !tickets::issue::has_tickets_to_check(state, order)
         // The journal is immutable, so wait until the recipient's address is erased on receipt.
         && state.shipment_of(order.id).is_none_or(|row| row.to.is_none())

@@ -21,12 +21,12 @@ pub struct Directory {
     /// The peer API URL of each node, by province and node number.
     pub provinces: BTreeMap<ProvinceId, BTreeMap<u64, String>>,
     /// The newest known revocation list; each node verifies it against its own root certificate.
-    pub revoked: Revoked,
+    pub revoked: RevocationList,
 }
 
 /// A certificate revocation list.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub struct Revoked {
+pub struct RevocationList {
     /// Sequence number; increases with each list.
     pub number: u64,
     /// The list in PEM format; empty if there is none.
@@ -39,7 +39,7 @@ pub enum DirectoryChange {
     /// At the national platform: a node's announcement, with the province and node number from its certificate.
     Announced(ProvinceId, u64, Announcement),
     /// At the national platform: a revocation list loaded by one of its nodes.
-    Revoked(Revoked),
+    Revoked(RevocationList),
     /// In a province: a copy of the national platform's directory. Provinces missing from the copy are kept, because
     /// the platform may have been restored from a backup.
     Copied(Directory),
@@ -109,7 +109,7 @@ mod tests {
 
     #[test]
     fn node_is_removed_by_member_list_but_not_by_empty_copy() {
-        let list = DirectoryChange::Revoked(Revoked { number: 2, pem: "list".to_owned() });
+        let list = DirectoryChange::Revoked(RevocationList { number: 2, pem: "list".to_owned() });
         let changes = [
             announced(1, "https://a:1", None),
             announced(2, "https://[::1]:1", None),

@@ -33,7 +33,7 @@ pub(crate) struct Books {
     others: Table<LedgerAccount, Turnover, 64>,
     all: Turnover,
     /// The sum of the balances in the account rows, in fen. Tracked independently of the postings, as a cross-check.
-    wallets_hold: i128,
+    wallets_total: i128,
 }
 
 impl Books {
@@ -63,7 +63,7 @@ impl Books {
 
     /// Records that the balance in an account row changed by `by`.
     pub(crate) fn wallet_changed(&mut self, by: Money) {
-        self.wallets_hold += i128::from(by.as_fen());
+        self.wallets_total += i128::from(by.as_fen());
     }
 
     /// Checks that debits equal credits and that the wallets match the ledger.
@@ -73,16 +73,16 @@ impl Books {
     pub(crate) fn check(&self) {
         assert!(self.all.debit == self.all.credit, "broken invariant: debits and credits differ: {:?}", self.all);
         assert!(
-            self.wallets.credit - self.wallets.debit == self.wallets_hold,
+            self.wallets.credit - self.wallets.debit == self.wallets_total,
             "broken invariant: wallets hold {} fen and the ledger has {:?}",
-            self.wallets_hold,
+            self.wallets_total,
             self.wallets
         );
     }
 
     /// Returns the sum of all wallet balances, in fen.
-    pub(crate) fn wallets_hold(&self) -> i128 {
-        self.wallets_hold
+    pub(crate) fn wallets_total(&self) -> i128 {
+        self.wallets_total
     }
 
     /// Returns the total turnover of all accounts.

@@ -47,7 +47,7 @@ pub enum LedgerAccount {
     /// 风险准备金: an SP's money that is withheld to cover refunds.
     SpReserve(SpId),
     /// 在途出款: payouts that are approved and not paid yet.
-    PayoutsUnderWay,
+    PayoutsInFlight,
     /// 核销损益: differences that were written off.
     WrittenOff,
 }
@@ -74,7 +74,7 @@ impl std::fmt::Display for LedgerAccount {
             Self::FeeIncome => f.write_str("fee_income"),
             Self::ChannelFees => f.write_str("channel_fees"),
             Self::SpReserve(sp) => write!(f, "sp_reserve:{sp}"),
-            Self::PayoutsUnderWay => f.write_str("payouts_under_way"),
+            Self::PayoutsInFlight => f.write_str("payouts_in_flight"),
             Self::WrittenOff => f.write_str("written_off"),
         }
     }
@@ -86,7 +86,7 @@ pub struct TrialBalanceLine {
     /// The account's name: `wallets`, `sp_payable:S…`, `due_to:51`, `due_from:51`, `agent_cash`,
     /// `rail_held:…`, `rail_clearing:…`, `rail_returning:…`, `suspense`, `prize_pool:S…`,
     /// `settlement_account`, `awards_pending`, `awards_waiting`, `tax_payable`, `due_to:upp`,
-    /// `fee_income`, `channel_fees`, `sp_reserve:S…`, `payouts_under_way`, `written_off`.
+    /// `fee_income`, `channel_fees`, `sp_reserve:S…`, `payouts_in_flight`, `written_off`.
     pub name: String,
     /// Cumulative debit turnover, in fen.
     pub debit: i128,

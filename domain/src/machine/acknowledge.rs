@@ -26,11 +26,13 @@ pub(crate) fn acknowledge_effects(
             continue;
         }
         match row.effect {
-            Effect::Sms { .. } => sms::parts::text_acknowledged(state, id),
-            Effect::AskBank { binding_request } => binding_request::ask::binding_request_told(state, binding_request),
+            Effect::Sms { .. } => sms::parts::sms_acknowledged(state, id),
+            Effect::RequestBinding { binding_request } => {
+                binding_request::commands::acknowledge_binding_request(state, binding_request)
+            }
             _ => {}
         }
-        state.end_effect(id);
+        state.remove_effect(id);
     }
     Outcome::Done
 }

@@ -2,11 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::noted::Note;
+use crate::accounting::notes::Note;
 use crate::audit::signatures::DebitEvidence;
 use crate::base::time::LogTime;
 use crate::base::version::StateVersion;
-use crate::machine::command::{RaiseVersion, Verb};
+use crate::machine::command::{Command, RaiseVersion};
 use crate::staff::{Actor, Name};
 use crate::state::requests::Request;
 
@@ -17,19 +17,19 @@ pub struct Batch {
     /// time.
     pub at: LogTime,
     /// The commands, in the order they are applied.
-    pub commands: Vec<Command>,
+    pub commands: Vec<CommandEnvelope>,
 }
 
 /// A command in the log, with its idempotency key and origin.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Command {
+pub struct CommandEnvelope {
     /// The caller's idempotency key. `None` for commands that are idempotent through an id in their arguments, such as
     /// a payment id or an effect id.
     pub request: Option<Request>,
     /// The authenticated source of the command.
     pub origin: Origin,
     /// The operation and its arguments.
-    pub verb: Verb,
+    pub command: Command,
 }
 
 /// The source of a command, as the proposing node has authenticated it.
@@ -55,35 +55,35 @@ pub enum Origin {
     Named(Box<Name>),
 }
 
-impl Command {
+impl CommandEnvelope {
     /// Creates a command with [`Origin::Local`] and an optional idempotency key.
     #[must_use]
-    pub const fn new(request: Option<Request>, verb: Verb) -> Self {
-        Self { request, origin: Origin::Local, verb }
+    pub const fn new(request: Option<Request>, command: Command) -> Self {
+        Self { request, origin: Origin::Local, command }
     }
 
     /// Creates a local command without an idempotency key.
     #[must_use]
-    pub const fn internal(verb: Verb) -> Self {
-        Self::new(None, verb)
+    pub const fn internal(command: Command) -> Self {
+        Self::new(None, command)
     }
 
     /// Creates a command with [`Origin::Staff`], without a reason or an idempotency key.
     #[must_use]
-    pub fn staff(actor: Actor, verb: Verb) -> Self {
-        Self { request: None, origin: Origin::Staff { actor: Box::new(actor), reason: String::new() }, verb }
+    pub fn staff(actor: Actor, command: Command) -> Self {
+        Self { request: None, origin: Origin::Staff { actor: Box::new(actor), reason: String::new() }, command }
     }
 
     /// Creates a command with [`Origin::Named`], without an idempotency key.
     #[must_use]
-    pub fn named(name: Name, verb: Verb) -> Self {
-        Self { request: None, origin: Origin::Named(Box::new(name)), verb }
+    pub fn named(name: Name, command: Command) -> Self {
+        Self { request: None, origin: Origin::Named(Box::new(name)), command }
     }
 }
 
-impl From<Verb> for Command {
-    fn from(verb: Verb) -> Self {
-        Self::internal(verb)
+impl From<Command> for CommandEnvelope {
+    fn from(command: Command) -> Self {
+        Self::internal(command)
     }
 }
 
@@ -91,8 +91,8 @@ impl Batch {
     /// Returns the highest state version that a command of this entry activates, if any.
     #[must_use]
     pub fn raises_to(&self) -> Option<StateVersion> {
-        let raises = self.commands.iter().filter_map(|command| match command.verb {
-            Verb::RaiseVersion(RaiseVersion { to }) => Some(to),
+        let raises = self.commands.iter().filter_map(|command| match command.command {
+            Command::RaiseVersion(RaiseVersion { to }) => Some(to),
             _ => None,
         });
         raises.max()

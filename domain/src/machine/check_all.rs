@@ -9,7 +9,7 @@ use crate::base::ids::{AccountId, EffectId, RailName};
 use crate::base::money::Money;
 use crate::fulfilment::lottery::awards::{AwardStatus, PrizeStatus};
 use crate::ledger::LedgerAccount;
-use crate::machine::capabilities::{CAPABILITIES, OpenOrders};
+use crate::machine::hooks::{MODULE_HOOKS, OpenOrders};
 use crate::orders::OrderStatus;
 use crate::orders::payment::PaymentStatus;
 use crate::rails::call::{CallStep, Phase, Subject};
@@ -35,7 +35,7 @@ impl State {
         check_transfers(self, &mut open)?;
         check_calls(self)?;
         check_awards(self)?;
-        for capability in CAPABILITIES {
+        for capability in MODULE_HOOKS {
             (capability.check)(self, &mut open)?;
         }
         check_accounts(self, &open)
@@ -54,8 +54,8 @@ fn check_books(state: &State) -> Result<(), String> {
         .iter()
         .map(|(_, account)| i128::from(account.available.as_fen()) + i128::from(account.held.as_fen()))
         .sum();
-    ensure(hold == state.books.wallets_hold(), || {
-        format!("wallets hold {hold} fen, the ledger has {}", state.books.wallets_hold())
+    ensure(hold == state.books.wallets_total(), || {
+        format!("wallets hold {hold} fen, the ledger has {}", state.books.wallets_total())
     })?;
     // Trade alone never makes an SP a debtor, because refunds and reversals cannot exceed sales.
     for (id, _) in state.sps.by_id.iter() {
@@ -74,27 +74,27 @@ fn check_orders(state: &State, open: &mut OpenOrders) -> Result<(), String> {
         let here = order.home == state.province;
         let waits = match order.status {
             OrderStatus::Delivering => Some(TimerKind::DeliveryDeadline(*id)),
-            OrderStatus::Paying => Some(TimerKind::PaymentBound(*id)),
-            OrderStatus::AwaitingConfirmation if !here => Some(TimerKind::PaymentBound(*id)),
-            OrderStatus::Reserved => Some(TimerKind::ReservationLapses(*id)),
+            OrderStatus::Paying => Some(TimerKind::PaymentTimeout(*id)),
+            OrderStatus::AwaitingConfirmation if !here => Some(TimerKind::PaymentTimeout(*id)),
+            OrderStatus::Reserved => Some(TimerKind::ReservationExpiry(*id)),
             _ => None,
         };
         if let Some(kind) = waits {
-            ensure(state.timers.get(&Timer::new(order.waits_until, kind)).is_some(), || {
+            ensure(state.timers.get(&Timer::new(order.wait_deadline, kind)).is_some(), || {
                 format!("{id} is {:?} and has no timer", order.status)
             })?;
         }
-        let effect = state.outbox.effects.get(&order.waits_for).map(|row| &row.effect);
+        let effect = state.outbox.effects.get(&order.pending_effect).map(|row| &row.effect);
         let effect_matches = match (order.status, effect) {
-            (OrderStatus::Delivering, Some(Effect::DeliveryNotice { order, .. }))
+            (OrderStatus::Delivering, Some(Effect::DeliveryWebhook { order, .. }))
             | (OrderStatus::Paying, Some(Effect::ResolvePayment { order, .. }))
-            | (OrderStatus::AwaitingConfirmation, Some(Effect::AskConfirmation { order, .. }))
+            | (OrderStatus::AwaitingConfirmation, Some(Effect::RequestConfirmation { order, .. }))
             | (OrderStatus::Reversing, Some(Effect::ReversePayment { order, .. })) => order == id,
             // A payment from an external account is driven by its calls, not by an effect of the order.
             (OrderStatus::Paying, None) => here && state.rail_payment(order.payment).is_some(),
             (OrderStatus::AwaitingConfirmation, None) => here && state.confirmation(order.payment).is_some(),
-            (OrderStatus::Reserved, None) => order.waits_for == EffectId(0),
-            (status, None) => status.is_final() && order.waits_for == EffectId(0),
+            (OrderStatus::Reserved, None) => order.pending_effect == EffectId(0),
+            (status, None) => status.is_final() && order.pending_effect == EffectId(0),
             _ => false,
         };
         ensure(effect_matches, || format!("{id} is {:?} and waits for {effect:?}", order.status))?;
@@ -162,7 +162,7 @@ fn check_payments(state: &State) -> Result<(), String> {
 fn check_transfers(state: &State, open: &mut OpenOrders) -> Result<(), String> {
     for (id, transfer) in state.accounts.transfers.iter() {
         let crediting = transfer.status == TransferStatus::Crediting;
-        let effect = state.outbox.effects.get(&transfer.waits_for).map(|row| &row.effect);
+        let effect = state.outbox.effects.get(&transfer.pending_effect).map(|row| &row.effect);
         let forwarded = matches!(effect, Some(Effect::CreditTransfer { transfer, .. }) if transfer == id);
         ensure(crediting == forwarded && crediting == transfer.final_at.is_none(), || {
             format!("{id} is {:?} and waits for {effect:?}", transfer.status)
@@ -179,11 +179,11 @@ fn check_calls(state: &State) -> Result<(), String> {
     let mut add = |account, amount: Money| *expected.entry(account).or_default() += i128::from(amount.as_fen());
     for call in state.calls() {
         let id = call.id;
-        let waits = state.outbox.effects.get(&call.waits_for).map(|row| &row.effect);
+        let waits = state.outbox.effects.get(&call.pending_effect).map(|row| &row.effect);
         let forwarded = matches!(waits, Some(Effect::Call { call, .. }) if *call == id);
         let moves = !call.phase.is_final() && call.phase != Phase::Queued && call.rail != RailName::Custody;
         ensure(moves == forwarded, || format!("{id} is {:?} and waits for {waits:?}", call.phase))?;
-        ensure(call.asked <= call.rail.profile().asks_max, || format!("{id} was queried {} times", call.asked))?;
+        ensure(call.queries <= call.rail.profile().queries_max, || format!("{id} was queried {} times", call.queries))?;
         if !call.phase.is_final() {
             *open.entry(call.account).or_default() += 1;
         }
@@ -208,9 +208,9 @@ fn check_calls(state: &State) -> Result<(), String> {
         if payment.status == PaymentStatus::Reserved && rail_payment.rail.profile().holds {
             add(LedgerAccount::RailHeld(rail_payment.rail), payment.amount);
         }
-        let asked = state.calls_of(*id).any(|call| call.step.is_asked() && !call.phase.is_final());
-        ensure(asked == (payment.status == PaymentStatus::Pending), || {
-            format!("{id} is {:?} and has a pending effect: {asked}", payment.status)
+        let requested = state.calls_of(*id).any(|call| call.step.is_authorization() && !call.phase.is_final());
+        ensure(requested == (payment.status == PaymentStatus::Pending), || {
+            format!("{id} is {:?} and has a pending effect: {requested}", payment.status)
         })?;
         // A queued call starts when the previous call finishes.
         let queued = state.calls_of(*id).any(|call| call.phase == Phase::Queued);
@@ -218,7 +218,7 @@ fn check_calls(state: &State) -> Result<(), String> {
         ensure(moving <= 1 && (!queued || moving == 1), || format!("{id} has {moving} calls in flight"))?;
     }
     for (id, binding) in state.rails.bindings.iter() {
-        let timer = state.timers.get(&Timer::new(binding.until, TimerKind::BindingLapses(*id))).is_some();
+        let timer = state.timers.get(&Timer::new(binding.until, TimerKind::BindingExpiry(*id))).is_some();
         let waits = binding.status == BindingStatus::Waiting;
         ensure(timer == waits, || format!("{id} is {:?} and its timer is set: {timer}", binding.status))?;
     }
@@ -248,19 +248,19 @@ fn check_awards(state: &State) -> Result<(), String> {
     let mut pending = 0;
     for award in state.awards() {
         let id = award.id;
-        let effect = state.outbox.effects.get(&award.waits_for).map(|row| &row.effect);
+        let effect = state.outbox.effects.get(&award.pending_effect).map(|row| &row.effect);
         let forwarded = matches!(effect, Some(Effect::CreditAward { award, .. }) if *award == id);
         let crediting = award.status == AwardStatus::Crediting;
         ensure(crediting == forwarded, || format!("{id} is {:?} and waits for {effect:?}", award.status))?;
         ensure(award.status.is_final() == award.final_at.is_some(), || format!("{id} has no deadline"))?;
         let of_bet = state.award_of(award.order).map(|award| award.id);
-        ensure(award.status.stands() == (of_bet == Some(id)), || {
+        ensure(award.status.is_in_effect() == (of_bet == Some(id)), || {
             format!("{id} is {:?} and its bet has {of_bet:?}", award.status)
         })?;
-        if award.status.stands() && !award.status.is_final() {
+        if award.status.is_in_effect() && !award.status.is_final() {
             pending += fen(award.prize);
         }
-        if award.status.stands()
+        if award.status.is_in_effect()
             && let Some(order) = state.order(award.order)
         {
             let untouched = order.status == OrderStatus::Delivered && !order.refund_pending.is_positive();
@@ -306,7 +306,7 @@ fn check_accounts(state: &State, open: &OpenOrders) -> Result<(), String> {
         })?;
         ensure(state.accounts.subscribers.get(&account.msisdn).is_some(), || format!("{id} belongs to no subscriber"))?;
         if let AccountStatus::Frozen { until: Some(until) } = account.status {
-            ensure(state.timers.get(&Timer::new(until, TimerKind::Thaw(*id))).is_some(), || {
+            ensure(state.timers.get(&Timer::new(until, TimerKind::Unfreeze(*id))).is_some(), || {
                 format!("{id} has no unfreeze timer")
             })?;
         }

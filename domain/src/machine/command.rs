@@ -22,34 +22,34 @@ pub use crate::accounting::days::Netting;
 pub use crate::accounting::days::close::{CertifyDay, PostPositions, RecordDayCheck};
 pub use crate::accounting::days::repair::RepairClearing;
 pub use crate::accounting::fees::FeePlan;
+pub use crate::accounting::reconciliation::import::ImportFile;
 pub use crate::accounting::reconciliation::record::RecordMatch;
-pub use crate::accounting::reconciliation::take::TakeFile;
 pub use crate::accounting::settlement::instruct::{InstructPayouts, RecordPayoutFile, SetPayoutAccount};
 pub use crate::accounting::settlement::settle::Settle;
 pub use crate::accounting::settlement::statement::RecordPayout;
 pub use crate::accounting::terms::set::SetLayout;
 pub use crate::accounting::terms::{AccountingPolicy, Agreement};
+pub use crate::accounts::back_office_freeze::{FreezeByBackOffice, UnfreezeByBackOffice};
 pub use crate::accounts::cash_top_up::TopUpCash;
 pub use crate::accounts::change_account::ChangeAccount;
 pub use crate::accounts::close_account::CloseAccount;
 pub use crate::accounts::freeze_account::{FreezeAccount, UnfreezeAccount};
-pub use crate::accounts::office_freeze::{FreezeByOffice, UnfreezeByOffice};
 pub use crate::accounts::open_account::OpenAccount;
 pub use crate::accounts::password_check::CheckPassword;
 pub use crate::accounts::policy::Policy;
 pub use crate::accounts::real_name::RecordTier;
 pub use crate::accounts::transfer_money::{CreditTransfer, RecordTransferCredit, TransferOrder};
 pub use crate::audit::Checkpoint;
-pub use crate::audit::notes::NoteActs;
-pub use crate::audit::witness::{WitnessAnew, WitnessTree};
+pub use crate::audit::events::RecordAuditEvents;
+pub use crate::audit::witness::{ResetWitness, WitnessTree};
 use crate::base::refusal::Refusal;
 use crate::base::version::StateVersion;
 pub use crate::cold::{ColdPolicy, Recall};
 pub use crate::directory::DirectoryChange;
 pub use crate::fulfilment::bills::BillPolicy;
 pub use crate::fulfilment::lottery::awards::AwardPolicy;
-pub use crate::fulfilment::lottery::awards::ask::{AskAward, FundPool, RecordAward};
 pub use crate::fulfilment::lottery::awards::credit::CreditAward;
+pub use crate::fulfilment::lottery::awards::request::{FundPool, RecordAward, RequestAward};
 pub use crate::fulfilment::lottery::cancellation::CancelDraw;
 pub use crate::fulfilment::lottery::draws::SetDraw;
 pub use crate::fulfilment::payment_codes::IssueCode;
@@ -61,46 +61,46 @@ pub use crate::fulfilment::tickets::admit::CheckTicket;
 pub use crate::machine::acknowledge::AcknowledgeEffects;
 pub use crate::machine::compare_digest::CompareDigest;
 pub use crate::machine::raise_version::RaiseVersion;
-pub use crate::machine::reseal::Reseal;
+pub use crate::machine::reencrypt::Reencrypt;
 pub use crate::number_plan::NumberPlan;
 pub use crate::number_plan::install::PortNumber;
-pub use crate::orders::confirmation::answer::Confirm;
+pub use crate::orders::confirmation::reply::Confirm;
 pub use crate::orders::delivery::RecordDeliveries;
 pub use crate::orders::pay::{CapturePayment, RefundPayment, ReversePayment};
 pub use crate::orders::pay_request::{PayRequest, PaymentKind};
 pub use crate::orders::record_payment::{RecordCapture, RecordHold, RecordPayment};
 pub use crate::orders::refund::{RecordRefund, RefundOrder};
 pub use crate::orders::reservation::ChargeReservation;
-pub use crate::orders::reversal::{GiveUpPayment, RecordReversal, ReverseOrder};
+pub use crate::orders::reversal::{AbandonPayment, RecordReversal, ReverseOrder};
 pub use crate::orders::{Purchase, PurchaseKind};
-pub use crate::products::national_goods::TakeGoods;
+pub use crate::products::national_products::ImportNationalProducts;
 pub use crate::products::product_review::{
     DeleteProduct, PublishProduct, ReviewProduct, UploadProduct, UploadTarget, WithdrawProduct,
 };
 pub use crate::rails::bank_top_up::TopUpByBank;
 pub use crate::rails::binding::{BindCard, ConfirmBinding, PushTopUp, UnbindCard};
-pub use crate::rails::binding_request::ask::RefuseBindingRequest;
-pub use crate::rails::binding_request::{AskBinding, BindRequestedCard};
+pub use crate::rails::binding_request::commands::RefuseBindingRequest;
+pub use crate::rails::binding_request::{BindRequestedCard, RequestBinding};
 pub use crate::rails::card_change::ChangeCard;
 pub use crate::rails::engine::{BeginCalls, RecordCalls};
-pub use crate::rails::recharge::ask::TopUpByCard;
+pub use crate::rails::recharge::request::TopUpByCard;
 pub use crate::rails::upp::PayUpp;
-pub use crate::rails::upp::ask::{ConfirmUpp, RefundUpp, ReverseUpp};
-pub use crate::sms::SendText;
-pub use crate::sms::inbound::{RecordInboundSms, ReplyBySms, SmsOrder};
-pub use crate::sms::record::RecordTexts;
+pub use crate::rails::upp::commands::{ConfirmUpp, RefundUpp, ReverseUpp};
+pub use crate::sms::SendSms;
+pub use crate::sms::inbound::{RecordInboundSms, ReplyBySms, SmsCommandKind};
+pub use crate::sms::record::RecordSmsResults;
 pub use crate::sps::admission::AdmissionPolicy;
-pub use crate::sps::admission::ask::{AskAdmission, DecideAdmission};
 pub use crate::sps::admission::documents::RenewDocument;
+pub use crate::sps::admission::review::{DecideAdmission, RequestAdmission};
 pub use crate::sps::admit::{AdmitSp, SetSpSuspended};
 pub use crate::sps::keys::SetSpKey;
-pub use crate::sps::keys::set::EndSpKey;
+pub use crate::sps::keys::set::RevokeSpKey;
 use crate::staff::case::{Case, StaffCommand};
-pub use crate::staff::people::{ChangePerson, RecoverPerson};
+pub use crate::staff::requests::{DecideApproval, PermitGroupChange};
 pub use crate::staff::sign_in::{Enrol, SignIn};
-pub use crate::staff::tokens::EndToken;
-pub use crate::staff::waiting::{DecideAct, PermitGroupChange};
-pub use crate::staff::{ActPolicy, MakeToken};
+pub use crate::staff::tokens::RevokeToken;
+pub use crate::staff::users::{ChangeUser, RecoverUser};
+pub use crate::staff::{ApprovalPolicy, CreateToken};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::{
@@ -129,11 +129,11 @@ macro_rules! commands {
     ($($kind:ident $name:ident $(($args:ty))? $(since $version:ident)? => $rule:path;)*) => {
         /// Every command of the state machine. Each variant is described by the struct that it holds.
         #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-        pub enum Verb {
+        pub enum Command {
             $(#[doc = concat!("Decided by `", stringify!($rule), "`.")] $name $(($args))?,)*
         }
 
-        impl Verb {
+        impl Command {
             /// Returns the state version that introduced this command. Binaries without that version cannot decode it.
             #[must_use]
             pub const fn since(&self) -> StateVersion {
@@ -188,7 +188,7 @@ commands! {
     staff WithdrawProduct(WithdrawProduct) => products::product_review::withdraw_product;
     plain PlaceOrder(Purchase) => orders::purchase::place_order;
     plain RecordPayment(RecordPayment) => orders::record_payment::record;
-    plain GiveUpPayment(GiveUpPayment) => orders::reversal::give_up_payment;
+    plain AbandonPayment(AbandonPayment) => orders::reversal::abandon_payment;
     staff RecordDeliveries(RecordDeliveries) => orders::delivery::record_deliveries;
     staff ReverseOrder(ReverseOrder) => orders::reversal::reverse_order;
     staff RefundOrder(RefundOrder) => orders::refund::refund_order;
@@ -212,76 +212,76 @@ commands! {
     plain RecordHold(RecordHold) => orders::record_payment::record_hold;
     plain CapturePayment(CapturePayment) => orders::pay::capture_payment;
     plain RecordCapture(RecordCapture) => orders::record_payment::record_capture;
-    plain BindCard(BindCard) => rails::binding::ask_for_binding;
+    plain BindCard(BindCard) => rails::binding::start_binding;
     plain ConfirmBinding(ConfirmBinding) => rails::binding::confirm_binding;
     plain UnbindCard(UnbindCard) => rails::binding::unbind_card;
     plain PushTopUp(PushTopUp) => rails::binding::push_top_up;
-    plain FreezeByOffice(FreezeByOffice) => accounts::office_freeze::freeze_by_office;
-    staff FundPool(FundPool) => fulfilment::lottery::awards::ask::fund_pool;
-    staff AskAward(AskAward) => fulfilment::lottery::awards::ask::ask_award;
+    plain FreezeByBackOffice(FreezeByBackOffice) => accounts::back_office_freeze::freeze_by_back_office;
+    staff FundPool(FundPool) => fulfilment::lottery::awards::request::fund_pool;
+    staff RequestAward(RequestAward) => fulfilment::lottery::awards::request::request_award;
     plain CreditAward(CreditAward) => fulfilment::lottery::awards::credit::credit_award;
-    plain RecordAward(RecordAward) => fulfilment::lottery::awards::ask::record_award;
+    plain RecordAward(RecordAward) => fulfilment::lottery::awards::request::record_award;
     staff SetAwardPolicy(Box<AwardPolicy>) => fulfilment::lottery::awards::policy::set_award_policy;
     staff LoadCards(LoadCards) => fulfilment::pin_cards::load::load_cards;
     plain RevealCards(RevealCards) => fulfilment::pin_cards::reveal::reveal_cards;
     plain CheckTicket(CheckTicket) => fulfilment::tickets::admit::check_ticket;
-    plain TopUpByCard(TopUpByCard) => rails::recharge::ask::top_up_by_card;
+    plain TopUpByCard(TopUpByCard) => rails::recharge::request::top_up_by_card;
     staff RecordShipment(RecordShipment) => fulfilment::shipping::steps::record_shipment;
     plain RecordReceipt(RecordReceipt) => fulfilment::shipping::steps::record_receipt;
     staff SetDraw(SetDraw) => fulfilment::lottery::draws::set_draw;
-    plain PayUpp(Box<PayUpp>) => rails::upp::ask::pay_upp;
-    plain ReverseUpp(ReverseUpp) => rails::upp::ask::reverse_upp;
-    plain RefundUpp(RefundUpp) => rails::upp::ask::refund_upp;
-    plain ConfirmUpp(ConfirmUpp) => rails::upp::ask::confirm_upp;
+    plain PayUpp(Box<PayUpp>) => rails::upp::commands::pay_upp;
+    plain ReverseUpp(ReverseUpp) => rails::upp::commands::reverse_upp;
+    plain RefundUpp(RefundUpp) => rails::upp::commands::refund_upp;
+    plain ConfirmUpp(ConfirmUpp) => rails::upp::commands::confirm_upp;
     plain ChangeCard(ChangeCard) => rails::card_change::change_card;
-    plain AskBinding(Box<AskBinding>) => rails::binding_request::ask::ask_binding;
-    plain BindRequestedCard(Box<BindRequestedCard>) => rails::binding_request::ask::bind_requested_card;
-    plain RefuseBindingRequest(RefuseBindingRequest) => rails::binding_request::ask::refuse_binding_request;
+    plain RequestBinding(Box<RequestBinding>) => rails::binding_request::commands::request_binding;
+    plain BindRequestedCard(Box<BindRequestedCard>) => rails::binding_request::commands::bind_requested_card;
+    plain RefuseBindingRequest(RefuseBindingRequest) => rails::binding_request::commands::refuse_binding_request;
     plain IssueCode(Box<IssueCode>) => fulfilment::payment_codes::issue::issue_code;
-    plain CountGuess(CountGuess) => fulfilment::payment_codes::present::guessed;
+    plain CountGuess(CountGuess) => fulfilment::payment_codes::present::record_guess;
     staff SetBillPolicy(Box<BillPolicy>) => fulfilment::bills::allowance::set_bill_policy;
-    plain TopUpByBank(Box<TopUpByBank>) => rails::bank_top_up::ask::top_up_by_bank;
-    plain Confirm(Confirm) => orders::confirmation::answer::confirm;
+    plain TopUpByBank(Box<TopUpByBank>) => rails::bank_top_up::request::top_up_by_bank;
+    plain Confirm(Confirm) => orders::confirmation::reply::confirm;
     plain ChargeReservation(ChargeReservation) => orders::reservation::charge_reservation;
     staff SetSpKey(Box<SetSpKey>) => sps::keys::set::set_sp_key;
-    staff EndSpKey(EndSpKey) => sps::keys::set::end_sp_key;
-    plain RecordTexts(RecordTexts) => sms::record::record_texts;
+    staff RevokeSpKey(RevokeSpKey) => sps::keys::set::revoke_sp_key;
+    plain RecordSmsResults(RecordSmsResults) => sms::record::record_sms_results;
     plain RecordInboundSms(RecordInboundSms) => sms::inbound::record_inbound_sms;
-    plain ReplyBySms(ReplyBySms) => sms::inbound::answer_words;
+    plain ReplyBySms(ReplyBySms) => sms::inbound::reply_by_sms;
     staff DeleteProduct(DeleteProduct) => products::product_review::delete_product;
-    plain TakeNationalGoods(Box<TakeGoods>) => products::national_goods::copies::take_national_goods;
-    staff AskAdmission(Box<AskAdmission>) => sps::admission::ask::ask_admission;
-    staff DecideAdmission(DecideAdmission) => sps::admission::ask::decide_admission;
+    plain ImportNationalProducts(Box<ImportNationalProducts>) => products::national_products::copies::import_national_products;
+    staff RequestAdmission(Box<RequestAdmission>) => sps::admission::review::request_admission;
+    staff DecideAdmission(DecideAdmission) => sps::admission::review::decide_admission;
     staff RenewDocument(RenewDocument) => sps::admission::documents::renew_document;
     staff SetAdmissionPolicy(Box<AdmissionPolicy>) => sps::admission::grade::set_admission_policy;
-    plain CheckPassword(CheckPassword) => accounts::password_check::check_password_alone;
-    plain SendText(Box<SendText>) => sms::from_sp::send_text;
+    plain CheckPassword(CheckPassword) => accounts::password_check::check_sign_in_password;
+    plain SendSms(Box<SendSms>) => sms::from_sp::send_sms;
     staff CancelDraw(CancelDraw) => fulfilment::lottery::cancellation::cancel_draw;
     staff RecordTier(RecordTier) => accounts::real_name::record_tier;
-    plain UnfreezeByOffice(UnfreezeByOffice) => accounts::office_freeze::unfreeze_by_office;
-    plain DecideAct(Box<DecideAct>) => refuse_without_staff;
-    staff PermitGroupChange(PermitGroupChange) => staff::waiting::permit;
-    staff ChangePerson(Box<ChangePerson>) => staff::people::change_person;
-    plain RecoverPerson(Box<RecoverPerson>) => staff::people::recover_person;
+    plain UnfreezeByBackOffice(UnfreezeByBackOffice) => accounts::back_office_freeze::unfreeze_by_back_office;
+    plain DecideApproval(Box<DecideApproval>) => refuse_without_staff;
+    staff PermitGroupChange(PermitGroupChange) => staff::requests::permit;
+    staff ChangeUser(Box<ChangeUser>) => staff::users::change_user;
+    plain RecoverUser(Box<RecoverUser>) => staff::users::recover_user;
     plain Enrol(Box<Enrol>) => staff::sign_in::enrol;
     plain SignIn(Box<SignIn>) => staff::sign_in::sign_in;
-    staff MakeToken(Box<MakeToken>) => staff::tokens::make_token;
-    staff EndToken(EndToken) => staff::tokens::end_token;
-    plain NoteActs(NoteActs) => audit::notes::note_acts;
+    staff CreateToken(Box<CreateToken>) => staff::tokens::create_token;
+    staff RevokeToken(RevokeToken) => staff::tokens::revoke_token;
+    plain RecordAuditEvents(RecordAuditEvents) => audit::events::record_audit_events;
     plain RecordCheckpoint(Checkpoint) => audit::witness::record_checkpoint;
     plain WitnessTree(Box<WitnessTree>) => audit::witness::witness_tree;
     plain ChangeDirectory(Box<DirectoryChange>) => directory::change::change_directory;
-    staff SetActPolicy(ActPolicy) => staff::waiting::set_act_policy;
-    staff WitnessAnew(WitnessAnew) => audit::witness::witness_anew;
-    plain Reseal(Reseal) => machine::reseal::reseal;
+    staff SetApprovalPolicy(ApprovalPolicy) => staff::requests::set_approval_policy;
+    staff ResetWitness(ResetWitness) => audit::witness::reset_witness;
+    plain Reencrypt(Reencrypt) => machine::reencrypt::reencrypt;
     staff SetAccountingPolicy(Box<AccountingPolicy>) => accounting::terms::set::set_policy;
     staff SetAgreement(Box<Agreement>) => accounting::terms::set::set_agreement;
     staff SetLayout(Box<SetLayout>) => accounting::terms::set::set_layout;
     staff SetFeePlan(Box<FeePlan>) => accounting::fees::accrue::set_fee_plan;
-    staff CloseCdrFile(CloseCdrFile) => accounting::cdrs::files::close_by_hand;
+    staff CloseCdrFile(CloseCdrFile) => accounting::cdrs::files::close_manually;
     plain RecordCdrFiles(RecordCdrFiles) => accounting::cdrs::files::record_files;
     staff RecordCdrReceipt(Box<RecordCdrReceipt>) => accounting::cdrs::receipt::record_receipt;
-    staff TakeFile(Box<TakeFile>) => accounting::reconciliation::take::take_file;
+    staff ImportFile(Box<ImportFile>) => accounting::reconciliation::import::import_file;
     plain RecordMatch(Box<RecordMatch>) => accounting::reconciliation::record::record_match;
     staff Adjust(Adjust) => accounting::balancing::adjust::adjust;
     staff ReverseAdjustment(ReverseAdjustment) => accounting::balancing::adjust::reverse_adjustment;
@@ -295,12 +295,12 @@ commands! {
     plain RecordNetting(Box<Netting>) => accounting::days::close::record_netting;
     plain PostPositions(Box<PostPositions>) => accounting::days::close::post_positions;
     plain CertifyDay(Box<CertifyDay>) => accounting::days::close::certify_day;
-    plain SetColdPolicy(ColdPolicy) => cold::leave::set_policy;
+    plain SetColdPolicy(ColdPolicy) => cold::evict::set_policy;
     plain Recall(Recall) => cold::recall::recall;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 
 /// Refuses a decision without a staff origin. `staff::approval` applies all others.
-const fn refuse_without_staff(_: &mut State, _: &DecideAct) -> Result<Outcome, Refusal> {
+const fn refuse_without_staff(_: &mut State, _: &DecideApproval) -> Result<Outcome, Refusal> {
     Err(Refusal::NotPermitted)
 }

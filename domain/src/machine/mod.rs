@@ -3,32 +3,32 @@
 
 pub(crate) mod acknowledge;
 pub mod batch;
-pub(crate) mod capabilities;
 pub(crate) mod check_all;
 pub mod command;
 pub mod compare_digest;
-pub(crate) mod forget;
+pub(crate) mod hooks;
 mod prefetch;
+pub(crate) mod prune;
 pub(crate) mod raise_version;
-pub mod reseal;
+pub mod reencrypt;
 pub(crate) mod tick;
 
 use crate::accounting::balancing::suspense;
 use crate::accounting::days::cut;
 use crate::accounting::events;
-use crate::accounting::noted::CommandNotes;
+use crate::accounting::notes::CommandNotes;
 use crate::audit::signatures;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::base::version::StateVersion;
-use crate::cold::{gate, leave};
-use crate::machine::batch::{Batch, Command, Origin};
-use crate::machine::command::{RefundOrder, RevealCards, ReverseOrder, Verb};
+use crate::cold::{evict, residency};
+use crate::machine::batch::{Batch, CommandEnvelope, Origin};
+use crate::machine::command::{Command, RefundOrder, RevealCards, ReverseOrder};
 use crate::staff::approval;
 use crate::state::State;
 use crate::state::entry::BATCH_COMMANDS_MAX;
-use crate::state::outcome::{Applied, Outcome, Reply};
-use crate::state::requests::Known;
+use crate::state::outcome::{ApplyResult, Outcome, Reply};
+use crate::state::requests::RequestLookup;
 
 /// The latest supported log time. Ids store milliseconds since 2020 in 41 bits.
 const LOG_TIME_MAX: LogTime = LogTime(1_577_836_800_000 + (1 << 41) - 86_400_000);
@@ -40,7 +40,7 @@ impl State {
     /// - If a money invariant is violated after a command: the replica must stop.
     /// - If `index` is not above the last applied index, or the batch has more than [`BATCH_COMMANDS_MAX`] commands.
     /// - If the batch raises the state version above [`StateVersion::NEWEST`]; check [`Batch::raises_to`] first.
-    pub fn apply(&mut self, index: u64, batch: &Batch) -> Applied {
+    pub fn apply(&mut self, index: u64, batch: &Batch) -> ApplyResult {
         assert!(index > self.index, "log entry {index} comes after {}", self.index);
         assert!(batch.commands.len() <= BATCH_COMMANDS_MAX, "a log entry holds {} commands", batch.commands.len());
         if let Some(to) = batch.raises_to() {
@@ -67,8 +67,8 @@ impl State {
 
         let mut replies = Vec::with_capacity(batch.commands.len());
         // A purchase, the most common command, writes six records. Each delivery of a `RecordDeliveries` writes three.
-        let records = |command: &Command| match &command.verb {
-            Verb::RecordDeliveries(deliveries) => 3 * deliveries.answers.len(),
+        let records = |command: &CommandEnvelope| match &command.command {
+            Command::RecordDeliveries(deliveries) => 3 * deliveries.responses.len(),
             _ => 6,
         };
         self.entry.journal.reserve(batch.commands.iter().map(records).sum());
@@ -89,41 +89,41 @@ impl State {
             self.entry.digest.end_command();
             replies.push(reply);
         }
-        leave::end_entry(
+        evict::end_entry(
             self,
             batch.commands.len(),
-            batch.commands.iter().any(|command| matches!(command.verb, Verb::Tick)),
+            batch.commands.iter().any(|command| matches!(command.command, Command::Tick)),
         );
         finish_entry(self, replies)
     }
 }
 
 /// Executes `command`, or replays the stored reply if its request id is known.
-fn reply_to(state: &mut State, command: &Command) -> Reply {
+fn reply_to(state: &mut State, command: &CommandEnvelope) -> Reply {
     let not_in_memory = Reply { outcome: Outcome::NotInMemory, index: state.index, replayed: false };
-    if !gate::admits(state, &command.verb) {
+    if !residency::is_resident(state, &command.command) {
         return not_in_memory;
     }
     let Some(request) = command.request else {
         return Reply { outcome: execute(state, command), index: state.index, replayed: false };
     };
-    let order = match command.verb {
-        Verb::ReverseOrder(ReverseOrder { order, .. })
-        | Verb::RefundOrder(RefundOrder { order, .. })
-        | Verb::RevealCards(RevealCards { order, .. }) => Some(order),
+    let order = match command.command {
+        Command::ReverseOrder(ReverseOrder { order, .. })
+        | Command::RefundOrder(RefundOrder { order, .. })
+        | Command::RevealCards(RevealCards { order, .. }) => Some(order),
         _ => None,
     };
     let slot = match state.look_up(request, order) {
-        Known::Nothing(slot) => slot,
+        RequestLookup::New(slot) => slot,
         #[cfg(feature = "mutants")]
-        Known::Same(_) if state.mutant == Some(crate::base::mutant::Mutant::DoubleDebitOnRetry) => {
+        RequestLookup::Duplicate(_) if state.mutant == Some(crate::base::mutant::Mutant::DoubleDebitOnRetry) => {
             return Reply { outcome: execute(state, command), index: state.index, replayed: false };
         }
         // The caller will read the rows that the stored outcome refers to, so they must be in memory.
-        Known::Same(first) if !gate::admits(state, &first.outcome) => return not_in_memory,
-        Known::Cold => return not_in_memory,
-        Known::Same(first) => return Reply { outcome: first.outcome, index: first.index, replayed: true },
-        Known::OtherContent => {
+        RequestLookup::Duplicate(first) if !residency::is_resident(state, &first.outcome) => return not_in_memory,
+        RequestLookup::Cold => return not_in_memory,
+        RequestLookup::Duplicate(first) => return Reply { outcome: first.outcome, index: first.index, replayed: true },
+        RequestLookup::OtherContent => {
             let outcome = Outcome::Refused(Refusal::DuplicateRequest);
             return Reply { outcome, index: state.index, replayed: false };
         }
@@ -132,21 +132,21 @@ fn reply_to(state: &mut State, command: &Command) -> Reply {
     if !matches!(outcome, Outcome::Refused(refusal) if refusal.is_transient()) {
         // Replies stored under an order are pruned with it, so the order must exist.
         let kept = order.filter(|id| state.order(*id).is_some());
-        state.remember(&slot, request, kept, outcome.clone());
+        state.store_reply(&slot, request, kept, outcome.clone());
     }
     Reply { outcome, index: state.index, replayed: false }
 }
 
-fn execute(state: &mut State, Command { origin, verb, .. }: &Command) -> Outcome {
+fn execute(state: &mut State, CommandEnvelope { origin, command, .. }: &CommandEnvelope) -> Outcome {
     // This refusal is transient, so the caller may retry.
-    if verb.since() > state.version || state.entry.is_full() {
-        return Outcome::Refused(Refusal::NotYet);
+    if command.since() > state.version || state.entry.is_full() {
+        return Outcome::Refused(Refusal::UpgradeInProgress);
     }
-    let run = |state: &mut State| verb.decide(state).unwrap_or_else(Outcome::Refused);
+    let run = |state: &mut State| command.decide(state).unwrap_or_else(Outcome::Refused);
     match origin {
         Origin::Local => run(state),
         Origin::Staff { actor, reason } => {
-            approval::execute(state, **actor, reason, verb).unwrap_or_else(Outcome::Refused)
+            approval::execute(state, **actor, reason, command).unwrap_or_else(Outcome::Refused)
         }
         Origin::Named(name) => {
             state.entry.actor = Some(**name);
@@ -158,7 +158,7 @@ fn execute(state: &mut State, Command { origin, verb, .. }: &Command) -> Outcome
                 None => run(state),
             };
             match evidence {
-                Some(evidence) => signatures::keep(state, evidence, run),
+                Some(evidence) => signatures::with_evidence(state, evidence, run),
                 None => run(state),
             }
         }
@@ -166,12 +166,12 @@ fn execute(state: &mut State, Command { origin, verb, .. }: &Command) -> Outcome
 }
 
 /// Updates the running digest and returns the results of the entry.
-fn finish_entry(state: &mut State, replies: Vec<Reply>) -> Applied {
+fn finish_entry(state: &mut State, replies: Vec<Reply>) -> ApplyResult {
     let journal = std::mem::take(&mut state.entry.journal);
     state.entry.digest.feed(&(state.index, state.now, state.version));
     state.digest = state.entry.digest.chain(state.digest);
     state.digests.push(state.index, state.digest);
-    Applied {
+    ApplyResult {
         replies,
         journal,
         effects_added: std::mem::take(&mut state.entry.effects_added),

@@ -8,8 +8,8 @@ use std::hint::black_box;
 use crate::accounts::AccountSelector;
 use crate::base::ids::OrderId;
 use crate::base::table::LANES;
-use crate::machine::batch::Command;
-use crate::machine::command::Verb;
+use crate::machine::batch::CommandEnvelope;
+use crate::machine::command::Command;
 use crate::state::State;
 
 /// Number of commands prefetched at once; small enough that their rows are still cached when they are applied.
@@ -19,28 +19,28 @@ const SEARCHES_MIN: usize = 4;
 /// Minimum table size for prefetching; smaller tables stay in the cache anyway.
 const ROWS_MIN: usize = 2_048;
 
-pub(super) fn rows_of(state: &State, commands: &[Command]) {
+pub(super) fn rows_of(state: &State, commands: &[CommandEnvelope]) {
     if commands.len() >= SEARCHES_MIN {
         if state.accounts.subscribers.len() >= ROWS_MIN {
             buyers(state, commands);
         }
-        if state.cold.answers.len() >= ROWS_MIN {
+        if state.cold.replies.len() >= ROWS_MIN {
             let requests: Vec<u128> = commands.iter().filter_map(|command| Some(command.request?.key)).collect();
-            state.cold.answers.prefetch(&requests);
+            state.cold.replies.prefetch(&requests);
         }
     }
     if state.orders.by_id.len() >= ROWS_MIN {
-        let answers = commands.iter().flat_map(|command| match &command.verb {
-            Verb::RecordDeliveries(deliveries) => deliveries.answers.as_slice(),
+        let responses = commands.iter().flat_map(|command| match &command.command {
+            Command::RecordDeliveries(deliveries) => deliveries.responses.as_slice(),
             _ => &[],
         });
-        delivered(state, &answers.map(|(order, _)| *order).collect::<Vec<_>>());
+        delivered(state, &responses.map(|(order, _)| *order).collect::<Vec<_>>());
     }
 }
 
-fn buyers(state: &State, commands: &[Command]) {
-    let purchases = commands.iter().filter_map(|command| match &command.verb {
-        Verb::PlaceOrder(purchase) => Some((purchase.msisdn, purchase.account)),
+fn buyers(state: &State, commands: &[CommandEnvelope]) {
+    let purchases = commands.iter().filter_map(|command| match &command.command {
+        Command::PlaceOrder(purchase) => Some((purchase.msisdn, purchase.account)),
         _ => None,
     });
     let (numbers, selectors): (Vec<_>, Vec<_>) = purchases.unzip();
@@ -68,10 +68,10 @@ fn delivered(state: &State, orders: &[OrderId]) {
     if orders.len() < SEARCHES_MIN {
         return;
     }
-    let notices = state.orders.by_id.get_many(orders).into_iter().flatten().map(|order| {
+    let webhooks = state.orders.by_id.get_many(orders).into_iter().flatten().map(|order| {
         black_box((order.status, order.timeline.last().map(|entry| entry.index)));
-        order.waits_for
+        order.pending_effect
     });
-    let notices: Vec<_> = notices.collect();
-    black_box((state.outbox.effects.get_many(&notices), state.sps.events.notices.get_many(&notices)));
+    let webhooks: Vec<_> = webhooks.collect();
+    black_box((state.outbox.effects.get_many(&webhooks), state.sps.events.webhooks.get_many(&webhooks)));
 }

@@ -2,9 +2,9 @@
 
 use crate::accounting::days::cut;
 use crate::base::time::LogTime;
-use crate::cold::leave;
-use crate::machine::capabilities::fire;
-use crate::machine::forget;
+use crate::cold::evict;
+use crate::machine::hooks::fire;
+use crate::machine::prune;
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
@@ -12,18 +12,18 @@ use crate::state::outcome::Outcome;
 const TIMERS_PER_TICK_MAX: usize = 1_024;
 
 impl State {
-    /// Returns the earliest log time at which a [`crate::Verb::Tick`] has work.
+    /// Returns the earliest log time at which a [`crate::Command::Tick`] has work.
     #[must_use]
     pub fn next_timer(&self) -> Option<LogTime> {
         let first = self.timers.first().map(|(timer, ())| timer.due);
-        [first, forget::prune_due(self)].into_iter().flatten().min()
+        [first, prune::prune_due(self)].into_iter().flatten().min()
     }
 
     /// Returns the earliest log time at which an idle province needs a log entry: for a timer, the day cut, closing a
     /// CDR file, or evicting rows.
     #[must_use]
     pub fn next_tick(&self) -> Option<LogTime> {
-        [self.next_timer(), cut::next_due(self), leave::next_due(self)].into_iter().flatten().min()
+        [self.next_timer(), cut::next_due(self), evict::next_due(self)].into_iter().flatten().min()
     }
 }
 
@@ -36,6 +36,6 @@ pub(crate) fn tick(state: &mut State) -> Outcome {
         }
         fire(state, timer);
     }
-    forget::prune(state);
+    prune::prune(state);
     Outcome::Done
 }

@@ -10,8 +10,8 @@ use crate::accounts::policy::Policy;
 use crate::base::ids::Msisdn;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
-use crate::number_plan::{NumberPlan, Operator, Ported, previous_home};
-use crate::staff::Act;
+use crate::number_plan::{NumberPlan, Operator, Porting, previous_home};
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -48,7 +48,7 @@ pub struct PortNumber {
 
 impl StaffCommand for PortNumber {
     fn case(&self, _: &State) -> Case {
-        Case::new(Act::NumberPort, "number-plan")
+        Case::new(Permission::NumberPort, "number-plan")
             .customer(Some(self.msisdn))
             .after(json!({ "from": self.from.to_string(), "operator": self.operator }))
     }
@@ -72,7 +72,7 @@ pub(crate) fn port_number(
         .ported
         .get(&msisdn)
         .and_then(|known| if known.from <= state.now { Some(known.operator) } else { known.before });
-    Arc::make_mut(&mut state.number_plan.active).ported.insert(msisdn, Ported { operator, from, before });
+    Arc::make_mut(&mut state.number_plan.active).ported.insert(msisdn, Porting { operator, from, before });
     Ok(Outcome::Done)
 }
 
@@ -90,13 +90,13 @@ pub(crate) fn set_policy(state: &mut State, policy: &Policy) -> Result<Outcome, 
 
 impl StaffCommand for Policy {
     fn case(&self, state: &State) -> Case {
-        Case::new(Act::PolicySet, "policy").before(state.policy()).after(self)
+        Case::new(Permission::PolicySet, "policy").before(state.policy()).after(self)
     }
 }
 
 impl StaffCommand for NumberPlan {
     fn case(&self, state: &State) -> Case {
-        Case::new(Act::PlanInstall, "number-plan")
+        Case::new(Permission::PlanInstall, "number-plan")
             .before(plan_difference(state.plan(), self))
             .after(plan_difference(self, state.plan()))
     }

@@ -70,7 +70,7 @@ pub struct NumberRange {
 
 /// The porting of a number to another operator. Its home province does not change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Ported {
+pub struct Porting {
     /// The new operator.
     pub operator: Operator,
     /// Log time from which that operator serves it.
@@ -81,7 +81,7 @@ pub struct Ported {
 
 /// Home province and operator of a number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Belonging {
+pub struct NumberInfo {
     /// Home province.
     pub home: ProvinceId,
     /// Operator.
@@ -98,13 +98,13 @@ pub struct NumberPlan {
     /// Number ranges, ascending, without overlaps.
     pub ranges: Vec<NumberRange>,
     /// Ported numbers; they override the operator of their range.
-    pub ported: BTreeMap<Msisdn, Ported>,
+    pub ported: BTreeMap<Msisdn, Porting>,
 }
 
 impl NumberPlan {
     /// Returns the home province and operator of a number at `at`, or `None` if no range contains it.
     #[must_use]
-    pub fn lookup(&self, msisdn: Msisdn, at: LogTime) -> Option<Belonging> {
+    pub fn lookup(&self, msisdn: Msisdn, at: LogTime) -> Option<NumberInfo> {
         let prefix = msisdn.prefix();
         let after = self.ranges.partition_point(|range| range.first <= prefix);
         let range = self.ranges[..after].last().filter(|range| prefix <= range.last)?;
@@ -113,7 +113,7 @@ impl NumberPlan {
             Some(ported) => ported.before.unwrap_or(range.operator),
             None => range.operator,
         };
-        Some(Belonging { home: range.province, operator, epoch: self.epoch })
+        Some(NumberInfo { home: range.province, operator, epoch: self.epoch })
     }
 
     /// Returns the home province of one of our subscribers.
@@ -121,7 +121,7 @@ impl NumberPlan {
     /// # Errors
     /// [`Refusal::UnknownNumber`] if no range contains the number, [`Refusal::ForeignOperator`] if another operator
     /// serves it.
-    pub fn home_of(&self, msisdn: Msisdn, at: LogTime) -> Result<Belonging, Refusal> {
+    pub fn home_of(&self, msisdn: Msisdn, at: LogTime) -> Result<NumberInfo, Refusal> {
         let belonging = self.lookup(msisdn, at).ok_or(Refusal::UnknownNumber)?;
         if belonging.operator == Operator::ChinaTelecom { Ok(belonging) } else { Err(Refusal::ForeignOperator) }
     }

@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::base::ids::ProvinceId;
-use crate::base::refusal::HiddenBecause;
+use crate::base::refusal::HiddenReason;
 
 /// The subscribers to whom a product is sold.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -34,20 +34,15 @@ impl Scope {
 ///
 /// # Errors
 /// The reason why the product is hidden.
-pub fn visible(
-    scope: Scope,
-    province: ProvinceId,
-    home: ProvinceId,
-    location: ProvinceId,
-) -> Result<(), HiddenBecause> {
+pub fn visible(scope: Scope, province: ProvinceId, home: ProvinceId, location: ProvinceId) -> Result<(), HiddenReason> {
     match scope {
         Scope::National => Ok(()),
         Scope::Local if home == province => Ok(()),
-        Scope::Local => Err(HiddenBecause::NotItsSubscriber),
+        Scope::Local => Err(HiddenReason::NotHomeSubscriber),
         #[cfg(feature = "mutants")]
-        Scope::Roaming if home == province && crate::base::mutant::Mutant::RoamingSoldToLocals.is_planted() => Ok(()),
-        Scope::Roaming if home == province => Err(HiddenBecause::RoamingIsForVisitors),
+        Scope::Roaming if home == province && crate::base::mutant::Mutant::RoamingSoldToLocals.is_enabled() => Ok(()),
+        Scope::Roaming if home == province => Err(HiddenReason::VisitorsOnly),
         Scope::Roaming if location == province => Ok(()),
-        Scope::Roaming => Err(HiddenBecause::NotVisitingNow),
+        Scope::Roaming => Err(HiddenReason::NotVisiting),
     }
 }

@@ -1,9 +1,9 @@
 //! Debits the payer of an order, from local stored value or through a rail. Every purchase is paid through this module.
 
 use crate::accounting::events as accounting;
-use crate::accounting::events::Owed;
+use crate::accounting::events::PayableChange;
 use crate::accounts::movement;
-use crate::accounts::movement::{Counts, Movement, OpenOrders, Step};
+use crate::accounts::movement::{LimitScope, Movement, OpenOrders, Step};
 use crate::accounts::payer::{Debit, Payer};
 use crate::fulfilment::bills;
 use crate::ledger::LedgerAccount;
@@ -12,7 +12,7 @@ use crate::orders::progress;
 use crate::orders::{Order, OrderEvent};
 use crate::products::ProductRef;
 use crate::rails::payment_calls;
-use crate::sms::templates::SmsText;
+use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::journal::PostingReason;
 use crate::state::timer::{Timer, TimerKind};
@@ -35,11 +35,11 @@ pub(crate) fn pay_here(state: &mut State, order: &mut Order, payer: Payer, reser
         hold: reserve,
     };
     if is_external {
-        orders::progress::order_event(state, order, OrderEvent::PaymentAsked);
-        order.waits_until = state.now.plus_ms(state.policy.payment_bound_ms);
-        state.timers.insert(Timer::new(order.waits_until, TimerKind::PaymentBound(order.id)), ());
+        orders::progress::order_event(state, order, OrderEvent::PaymentRequested);
+        order.wait_deadline = state.now.plus_ms(state.policy.payment_timeout_ms);
+        state.timers.insert(Timer::new(order.wait_deadline, TimerKind::PaymentTimeout(order.id)), ());
     }
-    accounting::note_goods(state, order);
+    accounting::note_product_details(state, order);
     debit(state, details);
     match (is_external, reserve) {
         (true, _) => {}
@@ -60,11 +60,11 @@ pub(crate) fn title_of(state: &State, product: ProductRef) -> String {
 /// Debits stored value, stores the payment and notifies the subscriber; for an external account, starts a rail call.
 pub(crate) fn debit(state: &mut State, debit: Debit) {
     if let Some(rail) = debit.payer.rail {
-        payment_calls::ask_rail(state, rail, debit);
+        payment_calls::authorize_on_rail(state, rail, debit);
         return;
     }
     let Debit { order, amount, hold, .. } = debit;
-    let counts = if debit.payer.bill.is_some() { Counts::Apart } else { Counts::Today };
+    let counts = if debit.payer.bill.is_some() { LimitScope::Separate } else { LimitScope::Daily };
     let balance = movement::move_money_at(
         state,
         debit.payer.account,
@@ -89,9 +89,13 @@ pub(crate) fn debit(state: &mut State, debit: Debit) {
     state.orders.payments.insert(debit.payment, payment);
     bills::count::count_if_bill(state, &debit);
     if hold {
-        payment_calls::bound_hold(state, debit.payment);
+        payment_calls::set_hold_timeout(state, debit.payment);
     } else {
-        accounting::wallet_payment(state, debit.payment, debit.against, Owed::Taken, amount);
+        accounting::wallet_payment(state, debit.payment, debit.against, PayableChange::Debited, amount);
     }
-    sms::tell::tell_at(state, debit.payer.subscriber, SmsText::Debited { order, title: debit.title, amount, balance });
+    sms::notify::notify_at(
+        state,
+        debit.payer.subscriber,
+        SmsContent::Debited { order, title: debit.title, amount, balance },
+    );
 }

@@ -4,7 +4,7 @@
 use crate::base::ids::OrderId;
 use crate::orders;
 use crate::orders::{OrderEvent, OrderStatus, ReversalReason, reversal};
-use crate::staff::Act;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -13,37 +13,37 @@ use serde_json::json;
 
 #[cfg(feature = "mutants")]
 #[expect(clippy::disallowed_types, reason = "this is the mutant's bug")]
-fn in_map_order(answers: &[(OrderId, bool)]) -> Vec<(OrderId, bool)> {
-    answers.iter().copied().collect::<std::collections::HashMap<_, _>>().into_iter().collect()
+fn in_map_order(responses: &[(OrderId, bool)]) -> Vec<(OrderId, bool)> {
+    responses.iter().copied().collect::<std::collections::HashMap<_, _>>().into_iter().collect()
 }
 
 /// Records responses of SPs to delivery requests. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecordDeliveries {
     /// Each order, with `true` if the SP accepted it.
-    pub answers: Vec<(OrderId, bool)>,
+    pub responses: Vec<(OrderId, bool)>,
 }
 
 impl StaffCommand for RecordDeliveries {
     fn case(&self, state: &State) -> Case {
-        match self.answers[..] {
+        match self.responses[..] {
             [(order, delivered)] => {
-                Case::of_order(state, Act::OrderSettleDelivery, order).after(json!({ "delivered": delivered }))
+                Case::of_order(state, Permission::OrderSettleDelivery, order).after(json!({ "delivered": delivered }))
             }
             // Staff record one delivery at a time; no role has this permission.
-            _ => Case::new(Act::PartnerCall, "deliveries"),
+            _ => Case::new(Permission::PartnerCall, "deliveries"),
         }
     }
 }
 
 /// Marks accepted orders as delivered and reverses refused ones. Idempotent; orders that are unknown or await no
 /// response are skipped. If the entry fills up, the remaining orders keep their delivery effects, which are retried.
-pub(crate) fn record_deliveries(state: &mut State, RecordDeliveries { answers }: &RecordDeliveries) -> Outcome {
+pub(crate) fn record_deliveries(state: &mut State, RecordDeliveries { responses }: &RecordDeliveries) -> Outcome {
     #[cfg(feature = "mutants")]
-    let shuffled = state.is_mutant(crate::base::mutant::Mutant::DigestByMapOrder).then(|| in_map_order(answers));
+    let shuffled = state.is_mutant(crate::base::mutant::Mutant::DigestByMapOrder).then(|| in_map_order(responses));
     #[cfg(feature = "mutants")]
-    let answers = shuffled.as_deref().unwrap_or(answers);
-    for &(id, accepted) in answers {
+    let responses = shuffled.as_deref().unwrap_or(responses);
+    for &(id, accepted) in responses {
         if !state.entry.has_room() {
             break;
         }

@@ -17,7 +17,7 @@ pub(crate) mod reversal;
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::AccountSelector;
-use crate::accounts::password::PasswordVerdict;
+use crate::accounts::password::PasswordCheck;
 use crate::base::ids::{EffectId, Msisdn, OrderId, PaymentId, ProductId, ProvinceId, RefundId, ReversalId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -155,26 +155,26 @@ impl OrderStatus {
         use OrderEvent as E;
         Some(match (self, event) {
             (Self::Created, E::Created) => Self::Created,
-            (Self::Created, E::ConfirmationAsked) => Self::AwaitingConfirmation,
-            (Self::Created | Self::AwaitingConfirmation, E::PaymentAsked) => Self::Paying,
+            (Self::Created, E::ConfirmationRequested) => Self::AwaitingConfirmation,
+            (Self::Created | Self::AwaitingConfirmation, E::PaymentRequested) => Self::Paying,
             (Self::AwaitingConfirmation | Self::Paying, E::Reserved) | (Self::Reserved, E::Charged(_)) => {
                 Self::Reserved
             }
             (Self::Created | Self::AwaitingConfirmation | Self::Paying | Self::Reserved, E::Paid) => Self::Paid,
             (Self::AwaitingConfirmation, E::Declined(Refusal::ConfirmationExpired)) => Self::Expired,
             (Self::AwaitingConfirmation | Self::Paying, E::Declined(_)) => Self::Declined,
-            (Self::Paid, E::DeliveryAsked) => Self::Delivering,
+            (Self::Paid, E::DeliveryRequested) => Self::Delivering,
             (Self::Delivering, E::Delivered) => Self::Delivered,
             (
                 Self::AwaitingConfirmation | Self::Paying | Self::Reserved | Self::Delivering | Self::Delivered,
-                E::ReversalAsked(..),
+                E::ReversalRequested(..),
             ) => Self::Reversing,
             (Self::Reversing, E::Reversed) => Self::Reversed,
             (
                 Self::Delivered | Self::PartlyRefunded,
-                E::RefundAsked(..)
+                E::RefundRequested(..)
                 | E::RefundDeclined(..)
-                | E::CardsShown
+                | E::CardsRevealed
                 | E::TicketChecked(_)
                 | E::Shipped
                 | E::Received,
@@ -206,11 +206,11 @@ pub enum ReversalReason {
     /// The payment result was still unknown at the timeout.
     PaymentUnknown,
     /// The SP requested it.
-    SpAsked,
+    SpRequested,
     /// Customer service, the subscriber or an operator requested it.
     Requested,
     /// The SP did not charge the reservation in time.
-    ReservationLapsed,
+    ReservationExpired,
     /// The SP cancelled the draw of the bet.
     DrawCancelled,
 }
@@ -223,9 +223,9 @@ impl ReversalReason {
             Self::SpRefused => "sp_refused",
             Self::DeliveryTimedOut => "delivery_timed_out",
             Self::PaymentUnknown => "payment_unknown",
-            Self::SpAsked => "sp_asked",
+            Self::SpRequested => "sp_requested",
             Self::Requested => "requested",
-            Self::ReservationLapsed => "reservation_lapsed",
+            Self::ReservationExpired => "reservation_expired",
             Self::DrawCancelled => "draw_cancelled",
         }
     }
@@ -237,21 +237,21 @@ pub enum OrderEvent {
     /// Created by the serving province.
     Created,
     /// The debit was requested.
-    PaymentAsked,
+    PaymentRequested,
     /// Debited in the home province.
     Paid,
     /// Not debited, for this reason.
     Declined(Refusal),
     /// Delivery was requested from the SP.
-    DeliveryAsked,
+    DeliveryRequested,
     /// The SP accepted.
     Delivered,
     /// A reversal was requested.
-    ReversalAsked(ReversalId, ReversalReason),
+    ReversalRequested(ReversalId, ReversalReason),
     /// Reversed: the money was returned or never debited.
     Reversed,
     /// A refund was requested; its amount, in fen, is no longer refundable.
-    RefundAsked(RefundId, Money),
+    RefundRequested(RefundId, Money),
     /// A refund of this amount, in fen, was completed.
     Refunded(RefundId, Money),
     /// The home province refused a refund.
@@ -261,7 +261,7 @@ pub enum OrderEvent {
     /// The home province reported a debit after the reversal had begun. Changes nothing.
     LatePayment,
     /// The order's cards were revealed to the buyer for the first time.
-    CardsShown,
+    CardsRevealed,
     /// The order's ticket with this index was accepted at a gate.
     TicketChecked(u32),
     /// The SP has shipped the order.
@@ -269,7 +269,7 @@ pub enum OrderEvent {
     /// The buyer has received the shipment.
     Received,
     /// A purchase confirmation was requested from the subscriber.
-    ConfirmationAsked,
+    ConfirmationRequested,
     /// The money is held for the SP.
     Reserved,
     /// This many units of the reservation were charged.
@@ -282,23 +282,23 @@ impl OrderEvent {
     pub const fn name(self) -> &'static str {
         match self {
             Self::Created => "created",
-            Self::PaymentAsked => "payment_asked",
+            Self::PaymentRequested => "payment_requested",
             Self::Paid => "paid",
             Self::Declined(_) => "declined",
-            Self::DeliveryAsked => "delivery_asked",
+            Self::DeliveryRequested => "delivery_requested",
             Self::Delivered => "delivered",
-            Self::ReversalAsked(..) => "reversal_asked",
+            Self::ReversalRequested(..) => "reversal_requested",
             Self::Reversed => "reversed",
-            Self::RefundAsked(..) => "refund_asked",
+            Self::RefundRequested(..) => "refund_requested",
             Self::Refunded(..) => "refunded",
             Self::RefundDeclined(..) => "refund_declined",
             Self::LateAcceptance => "late_acceptance",
             Self::LatePayment => "late_payment",
-            Self::CardsShown => "cards_shown",
+            Self::CardsRevealed => "cards_revealed",
             Self::TicketChecked(_) => "ticket_checked",
             Self::Shipped => "shipped",
             Self::Received => "received",
-            Self::ConfirmationAsked => "confirmation_asked",
+            Self::ConfirmationRequested => "confirmation_requested",
             Self::Reserved => "reserved",
             Self::Charged(_) => "charged",
         }
@@ -356,9 +356,9 @@ pub struct Order {
     /// Log time by which the SP must respond to the delivery request; zero if none was made.
     pub deliver_by: LogTime,
     /// The effect whose response is pending (delivery, payment or reversal); 0 if none.
-    pub waits_for: EffectId,
+    pub pending_effect: EffectId,
     /// Log time at which the current wait times out; zero if there is no timeout.
-    pub waits_until: LogTime,
+    pub wait_deadline: LogTime,
     /// All events, oldest first.
     pub timeline: Vec<TimelineEntry>,
 }
@@ -394,7 +394,7 @@ impl Order {
     ///
     /// # Panics
     /// If the transition is not allowed; the rule must check the status first.
-    pub(crate) fn happen(&mut self, at: LogTime, index: u64, event: OrderEvent) {
+    pub(crate) fn apply_event(&mut self, at: LogTime, index: u64, event: OrderEvent) {
         let mut now = OrderAsOf {
             status: self.status,
             refunded: self.refunded,
@@ -420,15 +420,15 @@ impl Order {
 
     /// Returns the log time at which the order's cards were first revealed to the buyer.
     #[must_use]
-    pub fn shown_at(&self) -> Option<LogTime> {
-        self.timeline.iter().find(|entry| entry.event == OrderEvent::CardsShown).map(|entry| entry.at)
+    pub fn revealed_at(&self) -> Option<LogTime> {
+        self.timeline.iter().find(|entry| entry.event == OrderEvent::CardsRevealed).map(|entry| entry.at)
     }
 
     /// Returns the id and reason of the order's reversal, if one was requested.
     #[must_use]
     pub fn reversal(&self) -> Option<(ReversalId, ReversalReason)> {
         self.timeline.iter().find_map(|entry| match entry.event {
-            OrderEvent::ReversalAsked(id, reason) => Some((id, reason)),
+            OrderEvent::ReversalRequested(id, reason) => Some((id, reason)),
             _ => None,
         })
     }
@@ -443,14 +443,14 @@ impl Order {
 impl OrderAsOf<'_> {
     fn apply_event(&mut self, amount: Money, timeline: &[TimelineEntry], event: &OrderEvent) {
         match *event {
-            OrderEvent::RefundAsked(_, requested) => self.refund_pending += requested,
+            OrderEvent::RefundRequested(_, requested) => self.refund_pending += requested,
             OrderEvent::Refunded(_, refunded) => {
                 self.refund_pending -= refunded;
                 self.refunded += refunded;
             }
             OrderEvent::RefundDeclined(declined, _) => {
                 let requested = timeline.iter().find_map(|entry| match entry.event {
-                    OrderEvent::RefundAsked(refund, requested) if refund == declined => Some(requested),
+                    OrderEvent::RefundRequested(refund, requested) if refund == declined => Some(requested),
                     _ => None,
                 });
                 self.refund_pending -= requested.expect("a declined refund was requested");
@@ -466,7 +466,7 @@ impl OrderAsOf<'_> {
     }
 }
 
-/// The arguments of [`crate::Verb::PlaceOrder`].
+/// The arguments of [`crate::Command::PlaceOrder`].
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Purchase {
     /// The buyer's number.
@@ -486,7 +486,7 @@ pub struct Purchase {
     /// Sales channel.
     pub channel: Channel,
     /// Result of checking the password; `None` when another province is home and checks it.
-    pub verdict: Option<PasswordVerdict>,
+    pub password_check: Option<PasswordCheck>,
     /// The kind of purchase, with the data that only this kind has.
     pub kind: PurchaseKind,
 }
@@ -530,7 +530,7 @@ impl Purchase {
     ///
     /// # Errors
     /// [`Refusal::PasswordChanged`] if there is none because the proposer assumed another home province; it will retry.
-    fn password(&self) -> Result<PasswordVerdict, Refusal> {
-        self.verdict.ok_or(Refusal::PasswordChanged)
+    fn password(&self) -> Result<PasswordCheck, Refusal> {
+        self.password_check.ok_or(Refusal::PasswordChanged)
     }
 }

@@ -33,10 +33,10 @@ pub(crate) fn delivered(state: &mut State, order: &mut Order) {
         let (payment, amount) = (payment.id, order.amount);
         let account = state.accounts.by_id.get_mut(&account).expect("accounts are never removed");
         account.open_orders = account.open_orders.checked_sub(1).expect("every closed order was opened");
-        accounting::note_goods(state, order);
+        accounting::note_product_details(state, order);
         payment_calls::capture_held(state, payment, amount);
     } else {
-        have_captured(state, order);
+        request_capture(state, order);
     }
 }
 
@@ -44,7 +44,7 @@ pub(crate) fn delivered(state: &mut State, order: &mut Order) {
 /// the SP.
 pub(crate) fn order_paid(state: &mut State, order: &mut Order, delivery_deadline_ms: u32) {
     orders::progress::order_event(state, order, OrderEvent::Paid);
-    orders::progress::order_event(state, order, OrderEvent::DeliveryAsked);
+    orders::progress::order_event(state, order, OrderEvent::DeliveryRequested);
     if pin_cards::reservation::is_from_vault(state, order.id) {
         delivered(state, order);
         return;
@@ -56,19 +56,19 @@ pub(crate) fn order_paid(state: &mut State, order: &mut Order, delivery_deadline
     order.deliver_by = state.now.plus_ms(u64::from(delivery_deadline_ms)).min(closes_at);
     // If the bet was paid after the draw closed, the SP is not notified and the next tick reverses the order.
     let not_before = if closes_at == state.now { state.now.plus_ms(NEVER_SENT_MS) } else { state.now };
-    let notice = Effect::DeliveryNotice { sp: order.sp, order: order.id };
-    order.waits_for = state.add_effect_not_before(not_before, notice);
+    let webhook = Effect::DeliveryWebhook { sp: order.sp, order: order.id };
+    order.pending_effect = state.add_effect_not_before(not_before, webhook);
     if not_before == state.now {
-        let (event, before) = (OrderEvent::DeliveryAsked, OrderStatus::Paid);
-        events::notify::tell_sp(state, order.sp, SpEvent::Order { order: order.id, event, before });
-        events::notify::number_notice(state, order.waits_for, order.sp);
+        let (event, before) = (OrderEvent::DeliveryRequested, OrderStatus::Paid);
+        events::notify::publish_sp_event(state, order.sp, SpEvent::Order { order: order.id, event, before });
+        events::notify::link_webhook(state, order.pending_effect, order.sp);
     }
-    order.waits_until = order.deliver_by;
+    order.wait_deadline = order.deliver_by;
     state.timers.insert(Timer::new(order.deliver_by, TimerKind::DeliveryDeadline(order.id)), ());
 }
 
 /// Requests the home province to capture the order's hold, if there is one and no capture is pending.
-pub(crate) fn have_captured(state: &mut State, order: &Order) {
+pub(crate) fn request_capture(state: &mut State, order: &Order) {
     if state.orders.holds.get(&order.id).is_some_and(|effect| *effect == EffectId(0)) {
         let effect = state.add_effect(Effect::CapturePayment { order: order.id, home: order.home });
         state.orders.holds.insert(order.id, effect);
@@ -97,6 +97,6 @@ pub(crate) fn book_payment(state: &mut State, order: &mut Order) {
 /// Marks the order as reserved and starts its expiry timer.
 pub(crate) fn order_reserved(state: &mut State, order: &mut Order) {
     orders::progress::order_event(state, order, OrderEvent::Reserved);
-    order.waits_until = state.now.plus_ms(RESERVED_MS);
-    state.timers.insert(Timer::new(order.waits_until, TimerKind::ReservationLapses(order.id)), ());
+    order.wait_deadline = state.now.plus_ms(RESERVED_MS);
+    state.timers.insert(Timer::new(order.wait_deadline, TimerKind::ReservationExpiry(order.id)), ());
 }

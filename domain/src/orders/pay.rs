@@ -48,7 +48,7 @@ fn outcome_of(status: PaymentStatus, account: AccountId) -> Outcome {
 fn replay_confirmation(open: &Confirmation, request: &PayRequest) -> Result<Outcome, Refusal> {
     let same = (open.order, open.msisdn, open.amount) == (request.order, request.msisdn, request.amount);
     if same && open.account == request.account {
-        Ok(Outcome::ConfirmationAsked(open.payment))
+        Ok(Outcome::ConfirmationRequested(open.payment))
     } else {
         Err(Refusal::PaymentMismatch)
     }
@@ -120,18 +120,18 @@ fn try_pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> 
     home_check::check_home(state, request.msisdn, state.province, request.epoch)?;
     // National products are sold by the national platform, all others by their province.
     if (request.scope == Scope::National) != request.serving.is_national() {
-        return Err(Refusal::WrongPlaceForScope);
+        return Err(Refusal::WrongPlatformForScope);
     }
     visible(request.scope, request.serving, state.province, request.location).map_err(Refusal::NotVisible)?;
     let &PayRequest { payment, serving, msisdn, account, amount, .. } = request;
     let authorization = match request.kind {
-        PaymentKind::Plain | PaymentKind::Hold => Authorization::Password(request.verdict),
+        PaymentKind::Plain | PaymentKind::Hold => Authorization::Password(request.password_check),
         PaymentKind::Bill { customer, without_password } => {
-            Authorization::Bill(customer, (!without_password).then_some(request.verdict))
+            Authorization::Bill(customer, (!without_password).then_some(request.password_check))
         }
         PaymentKind::Code(code) => Authorization::Code(code, Presenter::Province(serving)),
         PaymentKind::Confirmed { ref merchant, confirmation: terms } => {
-            return confirmation::ask::ask_for_province(state, request, merchant, terms);
+            return confirmation::request::request_for_province(state, request, merchant, terms);
         }
     };
     let payer = payer::check_payer(state, msisdn, account, authorization, amount)?;
@@ -180,12 +180,12 @@ pub(crate) fn reverse_payment(state: &mut State, command: &ReversePayment) -> Re
         if row.order != command.order {
             return Err(Refusal::PaymentMismatch);
         }
-        confirmation::answer::recall_confirmation(state, command.payment, command.reversal);
+        confirmation::reply::cancel_confirmation(state, command.payment, command.reversal);
         return Ok(Outcome::Reversed);
     }
     let Some(slot) = state.orders.payments.find(&command.payment) else {
         // A payment this old may have been debited and pruned, so reporting it as reversed could be wrong.
-        if state.can_be_forgotten(command.payment.issued_at()) {
+        if state.may_be_pruned(command.payment.issued_at()) {
             return Err(Refusal::RequestTooOld);
         }
         let tombstone = progress::payment_decided(state, command.payment, serving, PaymentStatus::Reversed);
@@ -304,7 +304,7 @@ pub(crate) fn refund_payment(
         return Err(Refusal::RefundExceedsPaid);
     }
     let serving = payment.serving;
-    refund::give_back(state, id, refund, amount, LedgerAccount::DueTo(serving));
+    refund::refund_to_account(state, id, refund, amount, LedgerAccount::DueTo(serving));
     Ok(Outcome::Refunded)
 }
 

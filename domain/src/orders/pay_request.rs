@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::AccountSelector;
-use crate::accounts::password::PasswordVerdict;
+use crate::accounts::password::PasswordCheck;
 use crate::base::ids::{Msisdn, OrderId, PaymentId, ProvinceId};
 use crate::base::money::Money;
 use crate::fulfilment::bills::BillCustomer;
@@ -35,7 +35,7 @@ pub struct PayRequest {
     /// The product's title, for the SMS.
     pub title: String,
     /// Result of the password verification in the home province.
-    pub verdict: PasswordVerdict,
+    pub password_check: PasswordCheck,
     /// How the payment is authorised.
     pub kind: PaymentKind,
 }
@@ -47,16 +47,16 @@ pub enum PaymentKind {
     Plain,
     /// Authorised by the payment password and held, on any rail, until it is captured.
     Hold,
-    /// Authorised by a one-time payment code; the request's `verdict` is ignored.
+    /// Authorised by a one-time payment code; the request's `password_check` is ignored.
     Code(PaymentCode),
     /// A bill payment (缴费).
     Bill {
         /// The billed customer; `None` when the SP does not name one.
         customer: Option<BillCustomer>,
-        /// True when the payer gives no password; the request's `verdict` is then ignored.
+        /// True when the payer gives no password; the request's `password_check` is then ignored.
         without_password: bool,
     },
-    /// Authorised by the subscriber's confirmation by SMS; the request's `verdict` is ignored.
+    /// Authorised by the subscriber's confirmation by SMS; the request's `password_check` is ignored.
     Confirmed {
         /// The SP's name, for the SMS.
         merchant: String,

@@ -17,26 +17,26 @@ pub(crate) const TIMELINE_USUAL: usize = 4;
 /// Applies an event to an order, journals it and updates the dependent modules.
 pub(crate) fn order_event(state: &mut State, order: &mut Order, event: OrderEvent) {
     let before = order.status;
-    order.happen(state.now, state.index, event);
+    order.apply_event(state.now, state.index, event);
     state.entry.record(None, JournalBody::OrderMoved { order: order.id, event });
-    pin_cards::reservation::cards_follow(state, order, event);
-    tickets::issue::tickets_follow(state, order, event);
-    bills::queries::bill_follows(state, order, event);
-    shipping::follow::shipment_follows(state, order, event);
-    busy::line_follows(state, order, event, before);
-    events::notify::sp_follows(state, order, event, before);
+    pin_cards::reservation::update_cards(state, order, event);
+    tickets::issue::update_tickets(state, order, event);
+    bills::queries::update_bill(state, order, event);
+    shipping::order_hooks::update_shipment(state, order, event);
+    busy::update_queue(state, order, event, before);
+    events::notify::publish_order_event(state, order, event, before);
     accounting::order_moved(state, order, event);
 }
 
 /// Removes the effect and the timer that the order is waiting on.
 pub(crate) fn end_wait(state: &mut State, order: &mut Order) {
-    state.end_effect(std::mem::take(&mut order.waits_for));
+    state.remove_effect(std::mem::take(&mut order.pending_effect));
     let kind = match order.status {
-        OrderStatus::Paying | OrderStatus::AwaitingConfirmation => TimerKind::PaymentBound(order.id),
-        OrderStatus::Reserved => TimerKind::ReservationLapses(order.id),
+        OrderStatus::Paying | OrderStatus::AwaitingConfirmation => TimerKind::PaymentTimeout(order.id),
+        OrderStatus::Reserved => TimerKind::ReservationExpiry(order.id),
         _ => TimerKind::DeliveryDeadline(order.id),
     };
-    state.timers.remove(&Timer::new(std::mem::take(&mut order.waits_until), kind));
+    state.timers.remove(&Timer::new(std::mem::take(&mut order.wait_deadline), kind));
 }
 
 /// Runs `change` with mutable access to both an order and the rest of the state, and writes the order back.

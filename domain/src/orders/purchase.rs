@@ -18,7 +18,7 @@
 //! 5. the scope: [`Refusal::NotVisible`]
 //! 6. the vault's stock: [`Refusal::OutOfStock`]; the bill: [`Refusal::BillNeeded`], [`Refusal::NotForBills`],
 //!    [`Refusal::BillBeingPaid`], [`Refusal::BillPaid`]; the recipient: [`Refusal::RecipientNeeded`],
-//!    [`Refusal::NotShippedGoods`]; with a payment code, the product's kind: [`Refusal::NotPayPerUse`]; the SP's
+//!    [`Refusal::ProductNotShippable`]; with a payment code, the product's kind: [`Refusal::NotPayPerUse`]; the SP's
 //!    backlog: [`Refusal::SpBusy`]; the draw of a bet: [`Refusal::DrawClosed`]
 //!
 //! The home province then runs [`payer::check_payer`], for local and remote orders alike. With a payment code,
@@ -122,7 +122,7 @@ fn check_purchase(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> 
         return Err(Refusal::NotPayPerUse);
     }
     if !from_vault {
-        busy::check_line(state, terms.sp, terms.delivery_deadline_ms)?;
+        busy::check_queue(state, terms.sp, terms.delivery_deadline_ms)?;
     }
     Ok(Quote {
         product: ProductRef { id: product.id, version: product.versions.len() as u32 },
@@ -165,13 +165,13 @@ fn place_local_for_confirmation(
     quote: &Quote,
     terms: ConfirmationRequest,
 ) -> Result<Outcome, Refusal> {
-    confirmation::ask::check_askable(state, purchase.msisdn, purchase.account, quote.amount)?;
+    confirmation::request::check_confirmable(state, purchase.msisdn, purchase.account, quote.amount)?;
 
     // All checks have passed; nothing below may fail.
     let mut order = new_order(state, purchase, quote);
     let id = order.id;
     orders::progress::order_event(state, &mut order, OrderEvent::Created);
-    orders::progress::order_event(state, &mut order, OrderEvent::ConfirmationAsked);
+    orders::progress::order_event(state, &mut order, OrderEvent::ConfirmationRequested);
     let row = Confirmation {
         payment: order.payment,
         order: id,
@@ -182,13 +182,13 @@ fn place_local_for_confirmation(
         epoch: order.epoch,
         title: debit::title_of(state, order.product),
         code: terms.code,
-        wrong_codes: 0,
+        failed_codes: 0,
         until: state.now.plus_ms(CONFIRM_WITHIN_MS),
         reserve: terms.reserve,
     };
     let merchant = state.sp(order.sp).expect("the purchase checks have looked up the SP").name.clone();
     state.orders.by_id.insert(id, order);
-    confirmation::ask::ask_subscriber(state, row, &merchant);
+    confirmation::request::request_confirmation(state, row, &merchant);
     Ok(Outcome::Order(id))
 }
 
@@ -198,25 +198,25 @@ fn place_remote(state: &mut State, purchase: &Purchase, quote: &Quote) -> Result
     let id = order.id;
     orders::progress::order_event(state, &mut order, OrderEvent::Created);
     if let PurchaseKind::Confirmed(terms) = purchase.kind {
-        orders::progress::order_event(state, &mut order, OrderEvent::ConfirmationAsked);
-        order.waits_for = state.add_effect(Effect::AskConfirmation { order: id, home: order.home });
+        orders::progress::order_event(state, &mut order, OrderEvent::ConfirmationRequested);
+        order.pending_effect = state.add_effect(Effect::RequestConfirmation { order: id, home: order.home });
         // The home province reports its own expiry; this timeout covers a home province that never responds.
-        order.waits_until = state.now.plus_ms(CONFIRM_WITHIN_MS + state.policy.payment_bound_ms);
-        state.timers.insert(Timer::new(order.waits_until, TimerKind::PaymentBound(id)), ());
+        order.wait_deadline = state.now.plus_ms(CONFIRM_WITHIN_MS + state.policy.payment_timeout_ms);
+        state.timers.insert(Timer::new(order.wait_deadline, TimerKind::PaymentTimeout(id)), ());
         if terms.reserve {
             state.orders.reservations.insert(id, ());
         }
         state.orders.by_id.insert(id, order);
         return Ok(Outcome::Order(id));
     }
-    orders::progress::order_event(state, &mut order, OrderEvent::PaymentAsked);
+    orders::progress::order_event(state, &mut order, OrderEvent::PaymentRequested);
     // The request handler contacts the home province immediately. The effect worker takes over only if no response has
     // been recorded by the takeover time.
     let takeover = state.now.plus_ms(state.policy.payment_takeover_ms);
     let resolve = Effect::ResolvePayment { order: id, home: order.home };
-    order.waits_for = state.add_effect_not_before(takeover, resolve);
-    order.waits_until = state.now.plus_ms(state.policy.payment_bound_ms);
-    state.timers.insert(Timer::new(order.waits_until, TimerKind::PaymentBound(id)), ());
+    order.pending_effect = state.add_effect_not_before(takeover, resolve);
+    order.wait_deadline = state.now.plus_ms(state.policy.payment_timeout_ms);
+    state.timers.insert(Timer::new(order.wait_deadline, TimerKind::PaymentTimeout(id)), ());
     state.orders.by_id.insert(id, order);
     Ok(Outcome::Order(id))
 }
@@ -241,8 +241,8 @@ fn new_order(state: &mut State, purchase: &Purchase, quote: &Quote) -> Order {
         refund_pending: Money::ZERO,
         booked: false,
         deliver_by: LogTime(0),
-        waits_for: EffectId(0),
-        waits_until: LogTime(0),
+        pending_effect: EffectId(0),
+        wait_deadline: LogTime(0),
         timeline: Vec::with_capacity(TIMELINE_USUAL),
     };
     if quote.from_vault {
@@ -254,7 +254,7 @@ fn new_order(state: &mut State, purchase: &Purchase, quote: &Quote) -> Order {
     match &purchase.kind {
         PurchaseKind::Plain | PurchaseKind::Code(_) | PurchaseKind::Confirmed(_) => {}
         PurchaseKind::Bill { bill, .. } => bills::queries::hold_bill(state, &order, **bill),
-        PurchaseKind::Shipped(to) => shipping::follow::keep_recipient(state, &order, to),
+        PurchaseKind::Shipped(to) => shipping::order_hooks::create_shipment(state, &order, to),
     }
     order
 }

@@ -104,8 +104,8 @@ pub(crate) fn record_capture(
     state.order(id).ok_or(Refusal::OrderNotFound)?;
     if let Some(effect) = state.orders.holds.get(&id).copied().filter(|effect| *effect != EffectId(0)) {
         state.orders.holds.remove(&id);
-        state.end_effect(effect);
-        orders::progress::change_order(state, id, |state, order| accounting::capture_answered(state, order));
+        state.remove_effect(effect);
+        orders::progress::change_order(state, id, |state, order| accounting::on_capture_response(state, order));
     }
     Ok(Outcome::Order(id))
 }

@@ -2,7 +2,7 @@
 //! Refunds never total more than the payment.
 
 use crate::accounting::events as accounting;
-use crate::accounting::events::Owed;
+use crate::accounting::events::PayableChange;
 use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::base::ids::{AnyId, OrderId, PaymentId, RefundId};
@@ -15,12 +15,12 @@ use crate::ledger::LedgerAccount;
 use crate::orders::payment::PaymentStatus;
 use crate::orders::{OrderEvent, OrderStatus};
 use crate::rails::payment_calls;
-use crate::sms::templates::SmsText;
-use crate::staff::Act;
+use crate::sms::templates::SmsContent;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::effect::Effect;
-use crate::state::journal::{OrderedChange, PostingReason};
+use crate::state::journal::{ManualChange, PostingReason};
 use crate::state::outcome::Outcome;
 use crate::{orders, sms};
 use serde::{Deserialize, Serialize};
@@ -38,7 +38,7 @@ pub struct RefundOrder {
 
 impl StaffCommand for RefundOrder {
     fn case(&self, state: &State) -> Case {
-        Case::of_order(state, Act::OrderRefund, self.order).returning(self.amount, &self.note)
+        Case::of_order(state, Permission::OrderRefund, self.order).returning(self.amount, &self.note)
     }
 }
 
@@ -47,9 +47,9 @@ impl StaffCommand for RefundOrder {
 ///
 /// # Errors
 /// In this order: [`Refusal::AmountOutOfRange`], [`Refusal::OrderNotFound`], [`Refusal::AlreadyReversed`],
-/// [`Refusal::WrongOrderStatus`] (before delivery), [`Refusal::CardShown`], [`Refusal::DrawClosed`],
+/// [`Refusal::WrongOrderStatus`] (before delivery), [`Refusal::CardRevealed`], [`Refusal::DrawClosed`],
 /// [`Refusal::RequestTooOld`] (the payment is past retention), [`Refusal::RefundExceedsPaid`],
-/// [`Refusal::WholePiecesOnly`] (for vault cards, which return to stock, tickets and bills), [`Refusal::TicketUsed`]
+/// [`Refusal::WholeUnitsOnly`] (for vault cards, which return to stock, tickets and bills), [`Refusal::TicketUsed`]
 /// (too few unused tickets), [`Refusal::OrderAwarded`].
 pub(crate) fn refund_order(
     state: &mut State,
@@ -70,7 +70,7 @@ pub(crate) fn refund_order(
         | OrderStatus::Declined => return Err(Refusal::WrongOrderStatus),
         OrderStatus::Delivered | OrderStatus::PartlyRefunded | OrderStatus::Refunded => {}
     }
-    pin_cards::reveal::check_not_shown(state, order)?;
+    pin_cards::reveal::check_not_revealed(state, order)?;
     draws::check_not_at_stake(state, id)?;
     let paid_at = order.paid_at().expect("a delivered order was paid");
     if state.now.ms_since(paid_at) > state.policy.retention_ms {
@@ -81,13 +81,13 @@ pub(crate) fn refund_order(
     }
     let price = order.amount.as_fen() / i64::from(order.quantity);
     if pin_cards::reservation::is_from_vault(state, id) && amount.as_fen() % price != 0 {
-        return Err(Refusal::WholePiecesOnly);
+        return Err(Refusal::WholeUnitsOnly);
     }
     tickets::issue::check_tickets_to_refund(state, order, amount)?;
     bills::queries::check_bill_to_refund(state, order, amount)?;
-    awards::ask::check_not_awarded(state, id)?;
+    awards::request::check_not_awarded(state, id)?;
     let refund = begin_refund(state, id, amount);
-    state.entry.record_ordered(OrderedChange::Refund(id, refund), "", note);
+    state.entry.record_initiator(ManualChange::Refund(id, refund), "", note);
     Ok(Outcome::Refund(id, refund))
 }
 
@@ -95,9 +95,9 @@ pub(crate) fn refund_order(
 pub(crate) fn begin_refund(state: &mut State, id: OrderId, amount: Money) -> RefundId {
     let refund: RefundId = state.ids.issue(state.now, state.province);
     orders::progress::change_order(state, id, |state, order| {
-        orders::progress::order_event(state, order, OrderEvent::RefundAsked(refund, amount));
+        orders::progress::order_event(state, order, OrderEvent::RefundRequested(refund, amount));
         if order.home == state.province {
-            give_back(state, order.payment, refund, amount, LedgerAccount::SpPayable(order.sp));
+            refund_to_account(state, order.payment, refund, amount, LedgerAccount::SpPayable(order.sp));
             orders::progress::order_event(state, order, OrderEvent::Refunded(refund, amount));
         } else {
             let forward = Effect::RefundPayment { order: order.id, refund, amount, home: order.home };
@@ -129,18 +129,18 @@ pub(crate) fn record_refund(
 ) -> Result<Outcome, Refusal> {
     let order = state.order(id).ok_or(Refusal::OrderNotFound)?;
     let requested = order.timeline.iter().find_map(|entry| match entry.event {
-        OrderEvent::RefundAsked(known, amount) if known == refund => Some(amount),
+        OrderEvent::RefundRequested(known, amount) if known == refund => Some(amount),
         _ => None,
     });
     let amount = requested.ok_or(Refusal::WrongOrderStatus)?;
     // The effect exists only while the response is pending, so a duplicate changes nothing.
     if let Some(effect) = state.orders.refund_effects.remove(&refund) {
-        state.end_effect(effect);
+        state.remove_effect(effect);
         orders::progress::change_order(state, id, |state, order| match result {
             Ok(()) => {
                 let (sp, home) = (LedgerAccount::SpPayable(order.sp), LedgerAccount::DueFrom(order.home));
                 movement::post(state, PostingReason::Refund(id, refund), sp, home, amount);
-                accounting::refund_answered(state, order, AnyId::of(refund), amount);
+                accounting::on_refund_response(state, order, AnyId::of(refund), amount);
                 orders::progress::order_event(state, order, OrderEvent::Refunded(refund, amount));
             }
             Err(refusal) => orders::progress::order_event(state, order, OrderEvent::RefundDeclined(refund, refusal)),
@@ -151,7 +151,13 @@ pub(crate) fn record_refund(
 
 /// Refunds all or part of a payment to its account and notifies the subscriber. The account is credited regardless of
 /// its status. The daily limit is not restored, because a refund is a new transaction.
-pub(crate) fn give_back(state: &mut State, id: PaymentId, refund: RefundId, amount: Money, against: LedgerAccount) {
+pub(crate) fn refund_to_account(
+    state: &mut State,
+    id: PaymentId,
+    refund: RefundId,
+    amount: Money,
+    against: LedgerAccount,
+) {
     let payment = state.orders.payments.get_mut(&id).expect("the rule has looked up the payment");
     payment.refunded += amount;
     assert!(payment.refunded <= payment.amount, "broken invariant: more is refunded than was paid");
@@ -162,7 +168,7 @@ pub(crate) fn give_back(state: &mut State, id: PaymentId, refund: RefundId, amou
     let msisdn = payment.msisdn.expect("a captured payment has a payer");
     let account = payment.account.expect("a captured payment has an account");
     if state.rail_payment(id).is_some() {
-        payment_calls::refund_outside(state, id, refund, amount);
+        payment_calls::refund_external(state, id, refund, amount);
         return;
     }
     let balance = movement::move_money(
@@ -177,6 +183,6 @@ pub(crate) fn give_back(state: &mut State, id: PaymentId, refund: RefundId, amou
             open_orders: OpenOrders::Same,
         },
     );
-    accounting::wallet_payment(state, id, against, Owed::Refunded(AnyId::of(refund)), amount);
-    sms::tell::tell(state, msisdn, SmsText::Refunded { order, amount, balance });
+    accounting::wallet_payment(state, id, against, PayableChange::Refunded(AnyId::of(refund)), amount);
+    sms::notify::notify(state, msisdn, SmsContent::Refunded { order, amount, balance });
 }

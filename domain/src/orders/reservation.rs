@@ -41,7 +41,7 @@ pub struct ChargeReservation {
 /// # Errors
 /// In this order: [`Refusal::OrderNotFound`]; [`Refusal::AlreadyReversed`]; [`Refusal::WrongOrderStatus`];
 /// [`Refusal::SpSuspended`]; [`Refusal::AmountOutOfRange`] for zero units or more than are reserved;
-/// [`Refusal::WholePiecesOnly`] for a partial charge of vault cards.
+/// [`Refusal::WholeUnitsOnly`] for a partial charge of vault cards.
 pub(crate) fn charge_reservation(
     state: &mut State,
     &ChargeReservation { order: id, quantity }: &ChargeReservation,
@@ -60,7 +60,7 @@ pub(crate) fn charge_reservation(
     }
     let part = quantity < order.quantity;
     if part && pin_cards::reservation::is_from_vault(state, id) {
-        return Err(Refusal::WholePiecesOnly);
+        return Err(Refusal::WholeUnitsOnly);
     }
 
     // All checks have passed; nothing below may fail.
@@ -73,7 +73,7 @@ pub(crate) fn charge_reservation(
         orders::progress::order_event(state, order, OrderEvent::Charged(quantity));
         if order.home == state.province {
             if part {
-                accounting::note_goods(state, order);
+                accounting::note_product_details(state, order);
                 payment_calls::capture_held(state, order.payment, order.amount);
             }
             order.booked = true;
@@ -81,7 +81,7 @@ pub(crate) fn charge_reservation(
         } else {
             state.orders.holds.insert(id, EffectId(0));
             if part {
-                orders::paid::have_captured(state, order);
+                orders::paid::request_capture(state, order);
             }
             orders::paid::book_payment(state, order);
         }
@@ -90,6 +90,6 @@ pub(crate) fn charge_reservation(
 }
 
 /// Releases a reservation that the SP did not charge in time.
-pub(crate) fn reservation_lapses(state: &mut State, id: OrderId) {
-    reversal::begin_reversal(state, id, ReversalReason::ReservationLapsed);
+pub(crate) fn expire_reservation(state: &mut State, id: OrderId) {
+    reversal::begin_reversal(state, id, ReversalReason::ReservationExpired);
 }

@@ -8,7 +8,7 @@
 //! A reversal cannot be cancelled once it has begun. A late payment or a late acceptance only adds a timeline entry.
 
 use crate::accounting::events as accounting;
-use crate::accounting::events::Owed;
+use crate::accounting::events::PayableChange;
 use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::base::ids::{AnyId, OrderId, PaymentId, ReversalId};
@@ -20,14 +20,14 @@ use crate::fulfilment::{bills, pin_cards, shipping, tickets};
 use crate::ledger::LedgerAccount;
 use crate::orders::payment::PaymentStatus;
 use crate::orders::{Order, OrderEvent, OrderStatus, ReversalReason, confirmation};
-use crate::rails::{give_up, payment_calls};
-use crate::sms::templates::SmsText;
+use crate::rails::{abandon, payment_calls};
+use crate::sms::templates::SmsContent;
 use crate::sps::events;
-use crate::staff::Act;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::effect::Effect;
-use crate::state::journal::{OrderedChange, PostingReason};
+use crate::state::journal::{ManualChange, PostingReason};
 use crate::state::outcome::Outcome;
 use crate::{orders, sms};
 use serde::{Deserialize, Serialize};
@@ -46,7 +46,7 @@ pub struct ReverseOrder {
 impl StaffCommand for ReverseOrder {
     fn case(&self, state: &State) -> Case {
         let amount = state.order(self.order).map_or(Money::ZERO, |order| order.amount);
-        Case::of_order(state, Act::OrderReverse, self.order).returning(amount, &self.note)
+        Case::of_order(state, Permission::OrderReverse, self.order).returning(amount, &self.note)
     }
 }
 
@@ -54,7 +54,7 @@ impl StaffCommand for ReverseOrder {
 ///
 /// # Errors
 /// In this order: [`Refusal::OrderNotFound`], [`Refusal::AlreadyReversed`], [`Refusal::WrongOrderStatus`],
-/// [`Refusal::PartlyRefunded`] (also while a refund is in flight); for a delivered order [`Refusal::CardShown`],
+/// [`Refusal::PartlyRefunded`] (also while a refund is in flight); for a delivered order [`Refusal::CardRevealed`],
 /// [`Refusal::TicketUsed`], [`Refusal::AlreadyShipped`], [`Refusal::DrawClosed`] and [`Refusal::ReversalWindowClosed`];
 /// for an awarded bet [`Refusal::OrderAwarded`].
 pub(crate) fn reverse_order(
@@ -72,7 +72,7 @@ pub(crate) fn reverse_order(
         OrderStatus::PartlyRefunded | OrderStatus::Refunded => return Err(Refusal::PartlyRefunded),
         OrderStatus::Delivered if order.refund_pending.is_positive() => return Err(Refusal::PartlyRefunded),
         OrderStatus::Delivered => {
-            pin_cards::reveal::check_not_shown(state, order)?;
+            pin_cards::reveal::check_not_revealed(state, order)?;
             tickets::issue::check_no_ticket_used(state, id)?;
             shipping::steps::check_not_shipped(state, id)?;
             draws::check_not_at_stake(state, id)?;
@@ -83,15 +83,15 @@ pub(crate) fn reverse_order(
         }
         OrderStatus::AwaitingConfirmation | OrderStatus::Paying | OrderStatus::Reserved | OrderStatus::Delivering => {}
     }
-    awards::ask::check_not_awarded(state, id)?;
+    awards::request::check_not_awarded(state, id)?;
     begin_reversal(state, id, reason);
-    state.entry.record_ordered(OrderedChange::Reversal(id), "", note);
+    state.entry.record_initiator(ManualChange::Reversal(id), "", note);
     Ok(Outcome::Order(id))
 }
 
 /// Reverses an order whose payment result is still unknown at the timeout. Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct GiveUpPayment {
+pub struct AbandonPayment {
     /// The order whose payment is unknown.
     pub order: OrderId,
 }
@@ -100,9 +100,9 @@ pub struct GiveUpPayment {
 ///
 /// # Errors
 /// [`Refusal::OrderNotFound`].
-pub(crate) fn give_up_payment(
+pub(crate) fn abandon_payment(
     state: &mut State,
-    &GiveUpPayment { order: id }: &GiveUpPayment,
+    &AbandonPayment { order: id }: &AbandonPayment,
 ) -> Result<Outcome, Refusal> {
     let status = state.order(id).ok_or(Refusal::OrderNotFound)?.status;
     if matches!(status, OrderStatus::Paying | OrderStatus::AwaitingConfirmation) {
@@ -143,14 +143,14 @@ pub(crate) fn begin_reversal(state: &mut State, id: OrderId, reason: ReversalRea
         let sp_may_know = matches!(before, OrderStatus::Delivering | OrderStatus::Delivered)
             && !pin_cards::reservation::is_from_vault(state, order.id);
         orders::progress::end_wait(state, order);
-        orders::progress::order_event(state, order, OrderEvent::ReversalAsked(reversal, reason));
+        orders::progress::order_event(state, order, OrderEvent::ReversalRequested(reversal, reason));
         if sp_may_know && reason != ReversalReason::SpRefused {
-            let notice = state.add_effect(Effect::CancelNotice { sp: order.sp, order: order.id });
-            events::notify::number_notice(state, notice, order.sp);
-            pins::pin(state, &order.id, Pin::Effect(notice));
+            let webhook = state.add_effect(Effect::CancelWebhook { sp: order.sp, order: order.id });
+            events::notify::link_webhook(state, webhook, order.sp);
+            pins::pin(state, &order.id, Pin::Effect(webhook));
         }
         if order.home == state.province && before == OrderStatus::AwaitingConfirmation {
-            confirmation::answer::recall_confirmation(state, order.payment, reversal);
+            confirmation::reply::cancel_confirmation(state, order.payment, reversal);
             finish_reversal(state, order);
         } else if order.home == state.province {
             let open = if before == OrderStatus::Delivered { OpenOrders::Same } else { OpenOrders::OneLess };
@@ -159,7 +159,7 @@ pub(crate) fn begin_reversal(state: &mut State, id: OrderId, reason: ReversalRea
             order.booked = false;
             finish_reversal(state, order);
         } else {
-            order.waits_for = state.add_effect(Effect::ReversePayment { order: order.id, home: order.home });
+            order.pending_effect = state.add_effect(Effect::ReversePayment { order: order.id, home: order.home });
         }
     });
 }
@@ -183,7 +183,7 @@ fn overdue(state: &mut State, id: OrderId, waiting: &[OrderStatus], reason: Reve
 fn finish_reversal(state: &mut State, order: &mut Order) {
     orders::progress::end_wait(state, order);
     if order.home != state.province {
-        accounting::reversal_answered(state, order);
+        accounting::on_reversal_response(state, order);
     }
     if std::mem::take(&mut order.booked) {
         let (sp, home) = (LedgerAccount::SpPayable(order.sp), LedgerAccount::DueFrom(order.home));
@@ -202,7 +202,7 @@ pub(crate) fn undo_payment(
     open_orders: OpenOrders,
 ) {
     if state.rail_payment(id).is_some() {
-        give_up::undo_outside(state, id, reversal, open_orders);
+        abandon::reverse_external(state, id, reversal, open_orders);
         return;
     }
     let payment = state.orders.payments.get_mut(&id).expect("a payment is retained with its order");
@@ -231,6 +231,6 @@ pub(crate) fn undo_payment(
             open_orders,
         },
     );
-    accounting::wallet_payment(state, id, against, Owed::Reversed(AnyId::of(reversal)), amount);
-    sms::tell::tell(state, msisdn, SmsText::Reversed { order, amount, balance });
+    accounting::wallet_payment(state, id, against, PayableChange::Reversed(AnyId::of(reversal)), amount);
+    sms::notify::notify(state, msisdn, SmsContent::Reversed { order, amount, balance });
 }

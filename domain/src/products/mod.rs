@@ -1,12 +1,12 @@
 //! Products of SPs: applications, terms, versions (product §3, source §5.5).
 
-pub(crate) mod goods_reference;
-pub mod national_goods;
+pub mod national_products;
 pub(crate) mod product_review;
+pub(crate) mod reference;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::ids::{GoodsReference, ProductId, SpId};
+use crate::base::ids::{ProductId, ProductReference, SpId};
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
@@ -16,7 +16,7 @@ use crate::number_plan::visibility::Scope;
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct ProductRows {
     pub(crate) by_id: Table<ProductId, Product, 32>,
-    pub(crate) references: GoodsReferences,
+    pub(crate) references: ProductReferences,
 }
 
 /// The application a product belongs to (product §3).
@@ -172,6 +172,6 @@ pub struct ProductRef {
 
 /// Index of products by their SP's own reference. Entries are never removed.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct GoodsReferences {
-    pub(crate) rows: Table<(SpId, GoodsReference), ProductId, 64>,
+pub struct ProductReferences {
+    pub(crate) rows: Table<(SpId, ProductReference), ProductId, 64>,
 }

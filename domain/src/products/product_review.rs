@@ -5,15 +5,15 @@
 //! off sale meanwhile. As an exception, an approved or published product keeps its status if only the delivery deadline
 //! changes.
 
-use crate::base::ids::{GoodsReference, ProductId};
+use crate::base::ids::{ProductId, ProductReference};
 use crate::base::refusal::Refusal;
 use crate::number_plan::visibility::Scope;
-use crate::products::{Product, ProductStatus, Terms, national_goods};
+use crate::products::{Product, ProductStatus, Terms, national_products};
 use crate::sps::admission;
-use crate::staff::Act;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand, check_not_maker};
 use crate::state::State;
-use crate::state::journal::OrderedChange;
+use crate::state::journal::ManualChange;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -30,8 +30,8 @@ pub struct UploadProduct {
 impl StaffCommand for UploadProduct {
     fn case(&self, state: &State) -> Case {
         let case = match self.target {
-            UploadTarget::Existing(id) => Case::of_product(state, Act::ProductUpload, id),
-            UploadTarget::New | UploadTarget::Referenced(_) => Case::of_sp(Act::ProductUpload, self.terms.sp),
+            UploadTarget::Existing(id) => Case::of_product(state, Permission::ProductUpload, id),
+            UploadTarget::New | UploadTarget::Referenced(_) => Case::of_sp(Permission::ProductUpload, self.terms.sp),
         };
         Case { sp: case.sp.filter(|sp| *sp == self.terms.sp), ..case }
             .after(json!({ "price": self.terms.price.to_string(), "title": self.terms.title }))
@@ -44,7 +44,7 @@ pub enum UploadTarget {
     /// A new product.
     New,
     /// A new product under the SP's own reference, which makes the upload idempotent.
-    Referenced(GoodsReference),
+    Referenced(ProductReference),
     /// A new version of an existing product.
     Existing(ProductId),
 }
@@ -75,7 +75,7 @@ impl State {
     /// unused one.
     ///
     /// # Errors
-    /// [`Refusal::GoodsReferenceUsed`] if the reference was used with different terms.
+    /// [`Refusal::ProductReferenceUsed`] if the reference was used with different terms.
     pub fn uploaded_before(
         &self,
         UploadProduct { target, terms, .. }: &UploadProduct,
@@ -84,15 +84,19 @@ impl State {
         let Some(id) = self.product_by_reference(terms.sp, reference) else { return Ok(None) };
         // Compare with the first version, since the product may have changed after the upload.
         let first = self.product(id).and_then(|product| product.versions.first());
-        if first == Some(&terms.with_deadline()) { Ok(Some(id)) } else { Err(Refusal::GoodsReferenceUsed) }
+        if first == Some(&terms.with_deadline()) { Ok(Some(id)) } else { Err(Refusal::ProductReferenceUsed) }
     }
 }
 
 /// Uploads a product under the SP's own reference. Idempotent, even if the SP or the product has changed since.
 ///
 /// # Errors
-/// In this order: [`Refusal::GoodsReferenceUsed`]; then the errors of [`upload_product`].
-fn upload_referenced(state: &mut State, reference: GoodsReference, upload: &UploadProduct) -> Result<Outcome, Refusal> {
+/// In this order: [`Refusal::ProductReferenceUsed`]; then the errors of [`upload_product`].
+fn upload_referenced(
+    state: &mut State,
+    reference: ProductReference,
+    upload: &UploadProduct,
+) -> Result<Outcome, Refusal> {
     if let Some(known) = state.uploaded_before(upload)? {
         return Ok(Outcome::Product(known));
     }
@@ -107,7 +111,7 @@ fn upload_referenced(state: &mut State, reference: GoodsReference, upload: &Uplo
 /// Uploads a product, or a new version of a product of the same SP.
 ///
 /// # Errors
-/// In this order: SP unknown or suspended; [`Refusal::WrongPlaceForScope`]; invalid price;
+/// In this order: SP unknown or suspended; [`Refusal::WrongPlatformForScope`]; invalid price;
 /// [`Refusal::PriceAboveGrade`]; [`Refusal::ProductNotFound`].
 pub(crate) fn upload_product(state: &mut State, product: Option<ProductId>, terms: &Terms) -> Result<Outcome, Refusal> {
     if state.sp(terms.sp).ok_or(Refusal::SpNotFound)?.suspended {
@@ -115,7 +119,7 @@ pub(crate) fn upload_product(state: &mut State, product: Option<ProductId>, term
     }
     // National products are reviewed at the national platform, all others in their province.
     if (terms.scope == Scope::National) != state.province.is_national() {
-        return Err(Refusal::WrongPlaceForScope);
+        return Err(Refusal::WrongPlatformForScope);
     }
     terms.price.check_request()?;
     admission::grade::check_grade(state, terms.sp, terms.price)?;
@@ -159,7 +163,7 @@ pub(crate) fn upload_product(state: &mut State, product: Option<ProductId>, term
         }
     };
     if was_on_sale {
-        national_goods::changes::product_changed(state, id);
+        national_products::changes::product_changed(state, id);
     }
     Ok(Outcome::Product(id))
 }
@@ -169,7 +173,7 @@ fn change_deadline(state: &mut State, id: ProductId, terms: Terms) -> Outcome {
     product.versions.push(terms);
     let on_sale = product.status == ProductStatus::Published;
     if on_sale {
-        national_goods::changes::product_changed(state, id);
+        national_products::changes::product_changed(state, id);
     }
     Outcome::DeadlineChanged { product: id, on_sale }
 }
@@ -185,7 +189,7 @@ pub struct ReviewProduct {
 
 impl StaffCommand for ReviewProduct {
     fn case(&self, state: &State) -> Case {
-        Case::of_product(state, Act::ProductReview, self.product).after(json!({ "rejected": self.rejected }))
+        Case::of_product(state, Permission::ProductReview, self.product).after(json!({ "rejected": self.rejected }))
     }
 }
 
@@ -208,7 +212,7 @@ pub(crate) fn review_product(
         Some(reason) => ProductStatus::Rejected { reason: reason.to_owned() },
         None => ProductStatus::Approved,
     };
-    state.entry.record_ordered(OrderedChange::Review(id), &state.entry.actor_name(), rejected.unwrap_or_default());
+    state.entry.record_initiator(ManualChange::Review(id), &state.entry.actor_name(), rejected.unwrap_or_default());
     Ok(Outcome::Product(id))
 }
 
@@ -221,7 +225,7 @@ pub struct PublishProduct {
 
 impl StaffCommand for PublishProduct {
     fn case(&self, state: &State) -> Case {
-        Case::of_product(state, Act::ProductPublish, self.product)
+        Case::of_product(state, Permission::ProductPublish, self.product)
     }
 }
 
@@ -251,7 +255,7 @@ pub struct WithdrawProduct {
 
 impl StaffCommand for WithdrawProduct {
     fn case(&self, state: &State) -> Case {
-        Case::of_product(state, Act::ProductWithdraw, self.product)
+        Case::of_product(state, Permission::ProductWithdraw, self.product)
     }
 }
 
@@ -278,7 +282,7 @@ pub struct DeleteProduct {
 
 impl StaffCommand for DeleteProduct {
     fn case(&self, state: &State) -> Case {
-        Case::of_product(state, Act::ProductDelete, self.product)
+        Case::of_product(state, Permission::ProductDelete, self.product)
     }
 }
 
@@ -302,7 +306,7 @@ fn set_status(state: &mut State, id: ProductId, to: ProductStatus) -> Outcome {
     let changes = shown(&product.status) != shown(&to);
     product.status = to;
     if changes {
-        national_goods::changes::product_changed(state, id);
+        national_products::changes::product_changed(state, id);
     }
     Outcome::Product(id)
 }

@@ -7,13 +7,13 @@
 //! ```
 //!
 //! The bank can also unbind a card, replace it (`card_change.rs`), freeze the account bound to it
-//! (`accounts/office_freeze.rs`), and push money into the subscriber's stored-value account (划账充值).
+//! (`accounts/back_office_freeze.rs`), and push money into the subscriber's stored-value account (划账充值).
 
 use crate::accounting::events as accounting;
 use crate::accounts::Language;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::accounts::open_account::OpenAccount;
-use crate::accounts::password::{PasswordVerdict, PasswordVerifier};
+use crate::accounts::password::{PasswordCheck, PasswordVerifier};
 use crate::accounts::{AccountKind, AccountStatus, Tier, movement, open_account};
 use crate::base::ids::{BindingId, EffectId, Msisdn, RailName, TopUpId};
 use crate::base::money::Money;
@@ -21,7 +21,7 @@ use crate::base::refusal::Refusal;
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
 use crate::rails::funding::{Binding, BindingStatus, Card, FundingSource};
-use crate::sms::templates::SmsText;
+use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::{AccountChange, PostingReason, TopUpSource};
@@ -34,7 +34,7 @@ use serde::{Deserialize, Serialize};
 const CONFIRM_WITHIN_MS: u64 = 24 * 3_600_000;
 
 /// Number of wrong codes at which a binding is refused.
-const WRONG_CODES_MAX: u8 = 3;
+const CODE_FAILURES_MAX: u8 = 3;
 
 impl State {
     /// Returns the binding with this id.
@@ -63,7 +63,7 @@ pub struct BindCard {
 }
 
 /// Applies [`BindCard`].
-pub(crate) fn ask_for_binding(
+pub(crate) fn start_binding(
     state: &mut State,
     &BindCard { msisdn, ref card, code }: &BindCard,
 ) -> Result<Outcome, Refusal> {
@@ -80,7 +80,7 @@ pub(crate) fn bind_card(state: &mut State, msisdn: Msisdn, card: &Card, code: u3
         return Err(Refusal::AccountExists);
     }
     if let Some(waiting) = state.waiting_binding(msisdn).map(|binding| binding.id) {
-        end_binding(state, waiting, BindingStatus::Lapsed);
+        close_binding(state, waiting, BindingStatus::Expired);
     }
 
     // All checks have passed; nothing below may fail.
@@ -92,14 +92,14 @@ pub(crate) fn bind_card(state: &mut State, msisdn: Msisdn, card: &Card, code: u3
         card: card.clone(),
         status: BindingStatus::Waiting,
         code: code % 1_000_000,
-        wrong_codes: 0,
+        failed_codes: 0,
         until,
-        waits_for: EffectId(0),
+        pending_effect: EffectId(0),
     };
-    state.timers.insert(Timer::new(until, TimerKind::BindingLapses(id)), ());
+    state.timers.insert(Timer::new(until, TimerKind::BindingExpiry(id)), ());
     state.entry.digest.feed(&binding);
     state.rails.bindings.insert(id, binding);
-    ask_to_confirm(state, id);
+    send_binding_code(state, id);
     Ok(Outcome::Binding(id))
 }
 
@@ -110,10 +110,10 @@ pub(crate) fn has_bank_account(state: &State, msisdn: Msisdn) -> bool {
 }
 
 /// Sends the confirmation code to the subscriber by SMS.
-pub(crate) fn ask_to_confirm(state: &mut State, id: BindingId) {
+pub(crate) fn send_binding_code(state: &mut State, id: BindingId) {
     let binding = state.binding(id).expect("the caller has found the binding");
     let (to, last_four, code, until) = (binding.msisdn, binding.card.last_four.clone(), binding.code, binding.until);
-    sms::tell::tell_number(state, to, SmsText::ConfirmBinding { last_four, code, until });
+    sms::notify::notify_number(state, to, SmsContent::ConfirmBinding { last_four, code, until });
 }
 
 /// Command from a subscriber to confirm a binding with its code and open the bank account. Runs in the home province.
@@ -130,7 +130,7 @@ pub struct ConfirmBinding {
     /// Verifier of the new payment password; used when the subscriber has none yet.
     pub verifier: PasswordVerifier,
     /// Result of verifying the payment password; used when the subscriber has one.
-    pub verdict: PasswordVerdict,
+    pub password_check: PasswordCheck,
     /// Limit for one payment, in fen; `None` for the maximum that the policy allows.
     pub per_payment_limit: Option<Money>,
     /// Limit for one business day, in fen; `None` for the maximum that the policy allows.
@@ -147,29 +147,29 @@ pub(crate) fn confirm_binding(state: &mut State, command: &ConfirmBinding) -> Re
     let (id, code_matches) = (binding.id, binding.code == command.code);
     if !code_matches {
         let row = state.rails.bindings.get_mut(&id).expect("just found");
-        row.wrong_codes += 1;
-        let last = row.wrong_codes >= WRONG_CODES_MAX;
+        row.failed_codes += 1;
+        let last = row.failed_codes >= CODE_FAILURES_MAX;
         if last {
-            end_binding(state, id, BindingStatus::Refused);
+            close_binding(state, id, BindingStatus::Refused);
         }
         return Err(Refusal::WrongCode);
     }
-    let means = FundingSource::Card(Box::new(binding.card.clone()));
+    let source = FundingSource::Card(Box::new(binding.card.clone()));
     let opening = OpenAccount {
         msisdn: command.msisdn,
         kind: AccountKind::Bank,
         tier: command.tier,
         language: command.language,
         verifier: command.verifier.clone(),
-        verdict: command.verdict,
+        password_check: command.password_check,
         per_payment_limit: command.per_payment_limit,
         daily_limit: command.daily_limit,
-        funding: Some(means),
+        funding: Some(source),
     };
     let outcome = open_account::open_account(state, &opening)?;
     let Outcome::Account(view) = &outcome else { unreachable!("open_account returns an account") };
     let account = view.account.id;
-    end_binding(state, id, BindingStatus::Active(account));
+    close_binding(state, id, BindingStatus::Active(account));
     Ok(outcome)
 }
 
@@ -187,7 +187,7 @@ pub struct UnbindCard {
 pub(crate) fn unbind_card(state: &mut State, &UnbindCard { binding: id }: &UnbindCard) -> Result<Outcome, Refusal> {
     let status = state.binding(id).ok_or(Refusal::BindingNotFound)?.status;
     match status {
-        BindingStatus::Waiting => end_binding(state, id, BindingStatus::Ended),
+        BindingStatus::Waiting => close_binding(state, id, BindingStatus::Ended),
         BindingStatus::Active(account) => {
             let row = state.account(account).expect("an account is never removed");
             let open = row.open_orders > 0 || state.link(account).is_some_and(|link| link.open_calls > 0);
@@ -197,20 +197,20 @@ pub(crate) fn unbind_card(state: &mut State, &UnbindCard { binding: id }: &Unbin
             let (msisdn, before) = (row.msisdn, row.status);
             if before != AccountStatus::Closed {
                 if let AccountStatus::Frozen { until: Some(until) } = before {
-                    state.timers.remove(&Timer::new(until, TimerKind::Thaw(account)));
+                    state.timers.remove(&Timer::new(until, TimerKind::Unfreeze(account)));
                 }
                 state.accounts.by_id.get_mut(&account).expect("just found").status = AccountStatus::Closed;
-                state.accounts.office_freezes.remove(&account);
+                state.accounts.back_office_freezes.remove(&account);
                 movement::record_change(state, account, AccountChange::Closed);
-                sms::tell::tell(
+                sms::notify::notify(
                     state,
                     msisdn,
-                    SmsText::AccountClosed { kind: AccountKind::Bank, paid_out: Money::ZERO },
+                    SmsContent::AccountClosed { kind: AccountKind::Bank, paid_out: Money::ZERO },
                 );
             }
-            end_binding(state, id, BindingStatus::Ended);
+            close_binding(state, id, BindingStatus::Ended);
         }
-        BindingStatus::Refused | BindingStatus::Lapsed | BindingStatus::Ended => {}
+        BindingStatus::Refused | BindingStatus::Expired | BindingStatus::Ended => {}
     }
     Ok(Outcome::Binding(id))
 }
@@ -231,7 +231,7 @@ pub struct PushTopUp {
 ///
 /// # Errors
 /// In this order: invalid amount; number not homed here; account unknown, inactive or kept by the UPP;
-/// [`Refusal::BalanceCeilingExceeded`].
+/// [`Refusal::BalanceLimitExceeded`].
 pub(crate) fn push_top_up(
     state: &mut State,
     &PushTopUp { msisdn, amount, ref reference }: &PushTopUp,
@@ -243,9 +243,9 @@ pub(crate) fn push_top_up(
         .ok_or(Refusal::AccountNotFound)?;
     account.check_active()?;
     let id = account.id;
-    rails::calls::check_kept_here(state, id)?;
-    if !movement::fits_under_ceiling(state, id, amount) {
-        return Err(Refusal::BalanceCeilingExceeded);
+    rails::calls::check_held_locally(state, id)?;
+    if !movement::fits_balance_limit(state, id, amount) {
+        return Err(Refusal::BalanceLimitExceeded);
     }
 
     // All checks have passed; nothing below may fail.
@@ -263,26 +263,26 @@ pub(crate) fn push_top_up(
         },
     );
     accounting::top_up_pushed(state, top_up, msisdn, amount, reference);
-    sms::tell::tell(state, msisdn, SmsText::ToppedUp { amount, balance });
+    sms::notify::notify(state, msisdn, SmsContent::ToppedUp { amount, balance });
     movement::record_source(state, top_up, TopUpSource::Bank(reference.clone()));
     Ok(Outcome::ToppedUp { top_up, account: id, amount, balance })
 }
 
 /// Expires a binding that was not confirmed in time.
-pub(crate) fn binding_lapses(state: &mut State, id: BindingId) {
-    end_binding(state, id, BindingStatus::Lapsed);
+pub(crate) fn expire_binding(state: &mut State, id: BindingId) {
+    close_binding(state, id, BindingStatus::Expired);
 }
 
 /// Sets a binding's status, cancels its expiry timer, and notifies the bank.
-fn end_binding(state: &mut State, id: BindingId, status: BindingStatus) {
-    let effect = state.add_effect(Effect::TellBank { binding: id });
+fn close_binding(state: &mut State, id: BindingId, status: BindingStatus) {
+    let effect = state.add_effect(Effect::NotifyBank { binding: id });
     let row = state.rails.bindings.get_mut(&id).expect("the caller has found the binding");
-    let previous_effect = std::mem::replace(&mut row.waits_for, effect);
+    let previous_effect = std::mem::replace(&mut row.pending_effect, effect);
     row.status = status;
-    let timer = Timer::new(row.until, TimerKind::BindingLapses(id));
+    let timer = Timer::new(row.until, TimerKind::BindingExpiry(id));
     let row = row.clone();
     state.timers.remove(&timer);
     // An earlier notification that is still undelivered is now stale.
-    state.end_effect(previous_effect);
+    state.remove_effect(previous_effect);
     state.entry.digest.feed(&row);
 }

@@ -27,7 +27,7 @@ pub enum CallStep {
     /// Place a hold.
     Hold,
     /// Debit immediately.
-    Take,
+    Debit,
     /// Capture a hold, or a part of it.
     Capture,
     /// Release a hold.
@@ -48,7 +48,7 @@ impl CallStep {
     pub const fn name(self) -> &'static str {
         match self {
             Self::Hold => "hold",
-            Self::Take => "take",
+            Self::Debit => "debit",
             Self::Capture => "capture",
             Self::Release => "release",
             Self::Undo => "undo",
@@ -61,19 +61,19 @@ impl CallStep {
     /// Returns `true` for an authorization (a hold or a debit), which is reversed if its result stays unknown. All
     /// other steps must complete and are resent until the provider responds or the deadline passes.
     #[must_use]
-    pub const fn is_asked(self) -> bool {
-        matches!(self, Self::Hold | Self::Take)
+    pub const fn is_authorization(self) -> bool {
+        matches!(self, Self::Hold | Self::Debit)
     }
 
     /// Returns `true` if the step debits the subscriber.
     #[must_use]
-    pub const fn takes(self) -> bool {
-        matches!(self, Self::Take | Self::Capture)
+    pub const fn is_debit(self) -> bool {
+        matches!(self, Self::Debit | Self::Capture)
     }
 
     /// Returns `true` if the step cancels an authorization, including one that has not reached the provider yet.
     #[must_use]
-    pub const fn gives_up(self) -> bool {
+    pub const fn cancels_authorization(self) -> bool {
         matches!(self, Self::Release | Self::Undo)
     }
 }
@@ -86,7 +86,7 @@ pub enum Subject {
     /// A refund of a payment.
     Refund(PaymentId, RefundId),
     /// The part of a payment that was authorized but not captured.
-    Rest(PaymentId),
+    Remainder(PaymentId),
     /// A prize.
     Award(AwardId),
     /// A top-up by recharge card.
@@ -94,7 +94,7 @@ pub enum Subject {
     /// A top-up by bank card.
     BankTopUp(TopUpId),
     /// A refund made by a reconciliation adjustment.
-    GiveBack(DifferenceId),
+    AdjustmentRefund(DifferenceId),
     /// The payout of a settlement.
     Payout(SettlementId),
 }
@@ -104,7 +104,7 @@ impl Subject {
     #[must_use]
     pub const fn payment(self) -> Option<PaymentId> {
         match self {
-            Self::Payment(payment) | Self::Refund(payment, _) | Self::Rest(payment) => Some(payment),
+            Self::Payment(payment) | Self::Refund(payment, _) | Self::Remainder(payment) => Some(payment),
             _ => None,
         }
     }
@@ -112,7 +112,7 @@ impl Subject {
 
 /// Idempotency keys of a call at the provider; identical on every retry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Keys {
+pub struct CallKeys {
     /// Sequence number of the call within this province. Providers' shorter trace numbers are derived from it.
     pub serial: u64,
     /// Log time at which the call was created.
@@ -121,7 +121,7 @@ pub struct Keys {
 
 /// Reference to the earlier call that a call completes or reverses.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Original {
+pub struct OriginalCall {
     /// Id of the original call.
     pub call: CallId,
     /// Operation of the original call.
@@ -129,7 +129,7 @@ pub struct Original {
     /// Amount of the original call, in fen.
     pub amount: Money,
     /// Idempotency keys of the original call.
-    pub keys: Keys,
+    pub keys: CallKeys,
     /// The provider's reference for the original call; empty if there is none.
     pub reference: String,
 }
@@ -146,7 +146,7 @@ pub enum Phase {
     /// Sent without a response; it is queried or resent at `next_at`.
     Unknown,
     /// A query for its result is in flight.
-    Asking,
+    Querying,
     /// Approved by the provider. Final.
     Approved,
     /// Declined by the provider; it will never take effect. Final.
@@ -168,7 +168,7 @@ impl Phase {
             Self::Ready => "ready",
             Self::Sent => "sent",
             Self::Unknown => "unknown",
-            Self::Asking => "asking",
+            Self::Querying => "querying",
             Self::Approved => "approved",
             Self::Declined(_) => "declined",
             Self::NotDone => "not_done",
@@ -186,7 +186,7 @@ impl Phase {
     /// Returns `true` if the call was sent and its result is unknown.
     #[must_use]
     pub const fn may_have_happened(self) -> bool {
-        matches!(self, Self::Sent | Self::Unknown | Self::Asking | Self::Superseded | Self::Abandoned)
+        matches!(self, Self::Sent | Self::Unknown | Self::Querying | Self::Superseded | Self::Abandoned)
     }
 }
 
@@ -211,9 +211,9 @@ pub struct Call {
     /// Amount in fen; zero for a recharge card whose value is not known yet.
     pub amount: Money,
     /// Idempotency keys at the provider.
-    pub keys: Keys,
+    pub keys: CallKeys,
     /// The call that this one completes or reverses, if any.
-    pub original: Option<Original>,
+    pub original: Option<OriginalCall>,
     /// The reference in the provider's response; empty if there is none.
     pub reference: String,
     /// Current phase.
@@ -221,15 +221,15 @@ pub struct Call {
     /// Number of times the call was sent.
     pub sent: u16,
     /// Number of queries made for its result.
-    pub asked: u8,
+    pub queries: u8,
     /// Log time at which the call was first sent; zero until then.
     pub first_sent_at: LogTime,
     /// Log time of the next step; zero when none is planned.
     pub next_at: LogTime,
     /// Deadline, in log time, after which the call is not resent.
-    pub bound: LogTime,
+    pub deadline: LogTime,
     /// The effect that sends the call; 0 if none.
-    pub waits_for: EffectId,
+    pub pending_effect: EffectId,
     /// Log time of an approval that arrived after the call was superseded. It does not cancel the reversal.
     pub late_approval: Option<LogTime>,
 }
@@ -237,22 +237,22 @@ pub struct Call {
 impl Call {
     /// Returns the number of queries that may still be made for the call.
     #[must_use]
-    pub fn asks_left(&self) -> u8 {
+    pub fn queries_left(&self) -> u8 {
         let profile = self.rail.profile();
-        let queries = (0..profile.asks_max).filter(|number| profile.ask_after_ms(*number).is_some()).count();
-        u8::try_from(queries).unwrap_or(u8::MAX).saturating_sub(self.asked)
+        let queries = (0..profile.queries_max).filter(|number| profile.query_after_ms(*number).is_some()).count();
+        u8::try_from(queries).unwrap_or(u8::MAX).saturating_sub(self.queries)
     }
 
     /// Returns the first and last business day whose provider file can list the call. The last is the deadline's day,
     /// or `wait_files` days after the first if that is later.
     pub(crate) fn days_at_peer(&self, wait_files: u32) -> (BusinessDay, BusinessDay) {
         let first = self.first_sent_at.max(self.keys.at).business_day();
-        (first, BusinessDay(first.0 + wait_files).max(self.bound.business_day()))
+        (first, BusinessDay(first.0 + wait_files).max(self.deadline.business_day()))
     }
 
     /// Returns the reference that a follow-up call holds to this one.
-    pub(crate) fn as_original(&self) -> Original {
-        Original {
+    pub(crate) fn as_original(&self) -> OriginalCall {
+        OriginalCall {
             call: self.id,
             step: self.step,
             amount: self.amount,
@@ -264,7 +264,7 @@ impl Call {
 
 /// Result of a call, or of a query for its result.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Answer {
+pub enum CallResult {
     /// Approved by the provider.
     Approved {
         /// The provider's reference, such as a retrieval reference number or reservation id; may be empty.
@@ -275,11 +275,11 @@ pub enum Answer {
     /// The request certainly did not reach the provider.
     NotSent,
     /// No response; the result is unknown.
-    NoAnswer,
+    NoResponse,
     /// The provider has no record of the call, which may still be in transit.
-    NeverSeen,
+    NotFound,
     /// The recharge platform has put a hold on the card and reports its value.
-    Worth {
+    CardValue {
         /// The platform's reference; may be empty.
         reference: String,
         /// Value of the card, in fen.
@@ -294,7 +294,7 @@ pub enum Answer {
     },
 }
 
-impl Answer {
+impl CallResult {
     /// Returns the provider's reference and settlement date, if the response has a settlement date.
     #[must_use]
     pub fn settlement(&self) -> Option<(&str, BusinessDay)> {
@@ -307,9 +307,9 @@ impl Answer {
 
 /// The result of one call, with the call's id.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CallAnswer {
+pub struct CallReport {
     /// Id of the call.
     pub call: CallId,
     /// The result.
-    pub answer: Answer,
+    pub result: CallResult,
 }

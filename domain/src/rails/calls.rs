@@ -4,8 +4,8 @@ use crate::base::ids::{AccountId, CallId, EffectId, IssuedId, Msisdn, PaymentId,
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
-use crate::rails::Asking;
-use crate::rails::call::{Call, CallStep, Keys, Original, Phase, Subject};
+use crate::rails::QueryMode;
+use crate::rails::call::{Call, CallKeys, CallStep, OriginalCall, Phase, Subject};
 use crate::rails::funding::{Card, FundingSource, Link, RailPayment};
 use crate::state::State;
 use crate::state::effect::Effect;
@@ -34,13 +34,13 @@ macro_rules! subject_rows {
 
 // One entry per subject: its table, and the owner of the money that its calls move. `subjects.rs` handles the results.
 subject_rows! {
-    Subject::Payment(id) | Subject::Refund(id, _) | Subject::Rest(id)
+    Subject::Payment(id) | Subject::Refund(id, _) | Subject::Remainder(id)
         => rails.payments[id], |state, id| state.payment(id).and_then(|row| row.msisdn.zip(row.account));
     Subject::Award(id) => lottery.awards.prizes[id], |state, id| state.prize(id)?.being_paid();
     Subject::Recharge(id) => rails.recharges.rows[id], |state, id| state.recharge(id).map(|row| (row.msisdn, row.account));
     Subject::BankTopUp(id) => rails.bank_top_ups.rows[id], |state, id| state.bank_top_up(id).map(|row| (row.msisdn, row.bank));
-    Subject::GiveBack(id) => accounting.balancing.differences[id], |state, id| state.difference(id)?.case.as_ref().map(|case| (case.call.msisdn, case.call.account));
-    Subject::Payout(id) => accounting.settlements.rows[id], |_, _| Some((Msisdn::NOBODY, AccountId::from_bits(0)));
+    Subject::AdjustmentRefund(id) => accounting.balancing.differences[id], |state, id| state.difference(id)?.case.as_ref().map(|case| (case.call.msisdn, case.call.account));
+    Subject::Payout(id) => accounting.settlements.rows[id], |_, _| Some((Msisdn::PLACEHOLDER, AccountId::from_bits(0)));
 }
 
 impl State {
@@ -98,7 +98,7 @@ impl State {
 ///
 /// # Errors
 /// [`Refusal::AccountKindUnsupported`].
-pub(crate) fn check_kept_here(state: &State, account: AccountId) -> Result<(), Refusal> {
+pub(crate) fn check_held_locally(state: &State, account: AccountId) -> Result<(), Refusal> {
     if state.link(account).is_none() { Ok(()) } else { Err(Refusal::AccountKindUnsupported) }
 }
 
@@ -107,12 +107,12 @@ pub(crate) fn check_kept_here(state: &State, account: AccountId) -> Result<(), R
 pub(crate) fn card_of(state: &State, account: AccountId, call: &Call) -> Option<Box<Card>> {
     let gives = matches!(call.step, CallStep::Refund | CallStep::Credit);
     #[cfg(feature = "mutants")]
-    let gives = gives || state.is_mutant(crate::base::mutant::Mutant::ReplacedCardAsked);
+    let gives = gives || state.is_mutant(crate::base::mutant::Mutant::ReplacementCardUsed);
     let original = call.original.as_ref().filter(|_| !gives).and_then(|original| state.call(original.call));
     if let Some(original) = original {
         return original.card.clone();
     }
-    match &state.link(account)?.means {
+    match &state.link(account)?.source {
         FundingSource::Card(card) => Some(card.clone()),
         FundingSource::PhoneBill(_) | FundingSource::Upp => None,
     }
@@ -129,7 +129,7 @@ pub(crate) fn add_call(
     step: CallStep,
     subject: Subject,
     amount: Money,
-    original: Option<Original>,
+    original: Option<OriginalCall>,
 ) -> CallId {
     let (msisdn, account) = owner(state, subject);
     let id: CallId = state.ids.issue(state.now, state.province);
@@ -144,16 +144,16 @@ pub(crate) fn add_call(
         account,
         card: None,
         amount,
-        keys: Keys { serial: state.rails.last_serial, at: state.now },
+        keys: CallKeys { serial: state.rails.last_serial, at: state.now },
         original,
         reference: String::new(),
         phase: Phase::Queued,
         sent: 0,
-        asked: 0,
+        queries: 0,
         first_sent_at: LogTime(0),
         next_at: LogTime(0),
-        bound: state.now.plus_ms(rail.profile().bound_ms),
-        waits_for: EffectId(0),
+        deadline: state.now.plus_ms(rail.profile().give_up_ms),
+        pending_effect: EffectId(0),
         late_approval: None,
     };
     if !earlier_is_open {
@@ -179,14 +179,14 @@ fn make_ready(state: &mut State, call: &mut Call) {
     if let Some(original) = &mut call.original
         && let Some(row) = state.rails.calls.get(&original.call)
         // An adjustment's refund of an unanswered call keeps the reference from the provider's file.
-        && !(row.reference.is_empty() && matches!(call.subject, Subject::GiveBack(_)))
+        && !(row.reference.is_empty() && matches!(call.subject, Subject::AdjustmentRefund(_)))
     {
         row.reference.clone_into(&mut original.reference);
     }
     call.card = card_of(state, call.account, call);
     // Time spent in the queue does not count towards the deadline.
-    call.bound = state.now.plus_ms(call.rail.profile().bound_ms);
-    if call.rail.profile().asking == Asking::ByStatement {
+    call.deadline = state.now.plus_ms(call.rail.profile().give_up_ms);
+    if call.rail.profile().query_mode == QueryMode::ByStatement {
         (call.phase, call.sent, call.first_sent_at) = (Phase::Sent, 1, state.now);
     } else {
         wait_until(state, call, state.now);
@@ -195,9 +195,9 @@ fn make_ready(state: &mut State, call: &mut Call) {
 
 /// Schedules a call's next step at `at`, replacing its pending effect.
 pub(crate) fn wait_until(state: &mut State, call: &mut Call, at: LogTime) {
-    state.end_effect(std::mem::take(&mut call.waits_for));
+    state.remove_effect(std::mem::take(&mut call.pending_effect));
     call.next_at = at;
-    call.waits_for = state.add_effect_not_before(at, Effect::Call { call: call.id, rail: call.rail });
+    call.pending_effect = state.add_effect_not_before(at, Effect::Call { call: call.id, rail: call.rail });
 }
 
 fn record_call(state: &mut State, call: &Call) {
@@ -215,9 +215,9 @@ pub(crate) fn change_call<R>(state: &mut State, id: CallId, change: impl FnOnce(
 }
 
 /// Moves a call to the final `phase`. The caller reports the result to the subject (`subjects.rs`).
-pub(crate) fn end_call(state: &mut State, id: CallId, phase: Phase, reference: &str) {
+pub(crate) fn finish_call(state: &mut State, id: CallId, phase: Phase, reference: &str) {
     let (account, rail) = change_call(state, id, |state, call| {
-        state.end_effect(std::mem::take(&mut call.waits_for));
+        state.remove_effect(std::mem::take(&mut call.pending_effect));
         call.phase = phase;
         call.next_at = LogTime(0);
         if !reference.is_empty() {

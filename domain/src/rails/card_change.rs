@@ -13,7 +13,7 @@ use crate::base::refusal::Refusal;
 use crate::rails::binding;
 use crate::rails::funding::{BindingStatus, Card, FundingSource};
 use crate::sms;
-use crate::sms::templates::SmsText;
+use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::journal::AccountChange;
 use crate::state::outcome::Outcome;
@@ -33,15 +33,15 @@ pub struct ChangeCard {
 /// Replaces a binding's card. Does nothing if the card is unchanged.
 ///
 /// # Errors
-/// In this order: [`Refusal::BindingNotFound`]; [`Refusal::BindingEnded`].
+/// In this order: [`Refusal::BindingNotFound`]; [`Refusal::BindingNotActive`].
 pub(crate) fn change_card(
     state: &mut State,
     &ChangeCard { binding: id, ref card, code }: &ChangeCard,
 ) -> Result<Outcome, Refusal> {
     let binding = state.binding(id).ok_or(Refusal::BindingNotFound)?;
     let (status, msisdn) = (binding.status, binding.msisdn);
-    if matches!(status, BindingStatus::Refused | BindingStatus::Lapsed | BindingStatus::Ended) {
-        return Err(Refusal::BindingEnded);
+    if matches!(status, BindingStatus::Refused | BindingStatus::Expired | BindingStatus::Ended) {
+        return Err(Refusal::BindingNotActive);
     }
     if binding.card == *card {
         return Ok(Outcome::Binding(id));
@@ -58,13 +58,13 @@ pub(crate) fn change_card(
     match status {
         BindingStatus::Active(account) => {
             let link = state.rails.links.get_mut(&account).expect("an account on a card has a link");
-            link.means = FundingSource::Card(Box::new(card.clone()));
+            link.source = FundingSource::Card(Box::new(card.clone()));
             state.entry.digest.feed(link);
             movement::record_change(state, account, AccountChange::CardChanged);
-            sms::tell::tell(state, msisdn, SmsText::CardChanged { last_four: card.last_four.clone() });
+            sms::notify::notify(state, msisdn, SmsContent::CardChanged { last_four: card.last_four.clone() });
         }
         _ if same_last_four => {}
-        _ => binding::ask_to_confirm(state, id),
+        _ => binding::send_binding_code(state, id),
     }
     Ok(Outcome::Binding(id))
 }

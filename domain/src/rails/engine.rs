@@ -13,10 +13,10 @@
 use crate::accounting::events as accounting;
 use crate::base::ids::CallId;
 use crate::rails;
-use crate::rails::Asking;
-use crate::rails::call::{Answer, Call, CallAnswer, CallStep, Phase, Subject};
-use crate::rails::subjects::End;
-use crate::rails::{give_up, subjects};
+use crate::rails::QueryMode;
+use crate::rails::call::{Call, CallReport, CallResult, CallStep, Phase, Subject};
+use crate::rails::subjects::CallOutcome;
+use crate::rails::{abandon, subjects};
 use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
@@ -29,7 +29,7 @@ pub struct BeginCalls {
     pub calls: Vec<CallId>,
 }
 
-/// Applies [`crate::Verb::BeginCalls`]: marks due calls as sent or queried before transmission. A due call that is
+/// Applies [`crate::Command::BeginCalls`]: marks due calls as sent or queried before transmission. A due call that is
 /// already in flight is treated as timed out. Calls that are not due are skipped.
 pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCalls) -> Outcome {
     for &id in ids {
@@ -37,7 +37,7 @@ pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCa
             break;
         }
         let Some(call) = state.call(id) else { continue };
-        if call.rail.profile().asking == Asking::ByStatement
+        if call.rail.profile().query_mode == QueryMode::ByStatement
             || call.phase.is_final()
             || call.phase == Phase::Queued
             || call.next_at > state.now
@@ -46,11 +46,11 @@ pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCa
         }
         match call.phase {
             Phase::Ready => rails::calls::change_call(state, id, send),
-            Phase::Unknown if call.step.is_asked() => rails::calls::change_call(state, id, query),
+            Phase::Unknown if call.step.is_authorization() => rails::calls::change_call(state, id, query),
             // Do not resend after the deadline: reconciliation searches only the files up to that day.
-            Phase::Unknown if state.now > call.bound => unanswered(state, id),
+            Phase::Unknown if state.now > call.deadline => handle_no_response(state, id),
             Phase::Unknown => rails::calls::change_call(state, id, send),
-            _ => unanswered(state, id),
+            _ => handle_no_response(state, id),
         }
     }
     Outcome::Done
@@ -62,102 +62,106 @@ fn send(state: &mut State, call: &mut Call) {
     }
     call.sent = call.sent.saturating_add(1);
     call.phase = Phase::Sent;
-    rails::calls::wait_until(state, call, state.now.plus_ms(call.rail.profile().answer_ms));
+    rails::calls::wait_until(state, call, state.now.plus_ms(call.rail.profile().response_timeout_ms));
 }
 
 fn query(state: &mut State, call: &mut Call) {
-    call.asked = call.asked.saturating_add(1);
-    call.phase = Phase::Asking;
-    rails::calls::wait_until(state, call, state.now.plus_ms(call.rail.profile().answer_ms));
+    call.queries = call.queries.saturating_add(1);
+    call.phase = Phase::Querying;
+    rails::calls::wait_until(state, call, state.now.plus_ms(call.rail.profile().response_timeout_ms));
 }
 
 /// Command to record the results of calls to providers. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecordCalls {
     /// The result of each call.
-    pub answers: Vec<CallAnswer>,
+    pub results: Vec<CallReport>,
 }
 
-/// Applies [`crate::Verb::RecordCalls`]. Idempotent: a call's first final result stands.
-pub(crate) fn record_calls(state: &mut State, RecordCalls { answers }: &RecordCalls) -> Outcome {
-    for answer in answers {
+/// Applies [`crate::Command::RecordCalls`]. Idempotent: a call's first final result stands.
+pub(crate) fn record_calls(state: &mut State, RecordCalls { results }: &RecordCalls) -> Outcome {
+    for response in results {
         if !state.entry.has_room() {
             break;
         }
-        if state.call(answer.call).is_some() {
-            record_answer(state, answer.call, &answer.answer);
+        if state.call(response.call).is_some() {
+            record_result(state, response.call, &response.result);
         }
     }
     Outcome::Done
 }
 
 /// Advances a call according to the provider's response.
-pub(crate) fn record_answer(state: &mut State, id: CallId, answer: &Answer) {
+pub(crate) fn record_result(state: &mut State, id: CallId, response: &CallResult) {
     let phase = state.call(id).expect("the caller has found it").phase;
     let is_news = !phase.is_final() || phase == Phase::Superseded;
-    if let Some((reference, on)) = answer.settlement().filter(|_| is_news) {
+    if let Some((reference, on)) = response.settlement().filter(|_| is_news) {
         state.entry.record(None, JournalBody::CallSettles { call: id, reference: reference.to_owned(), on });
     }
     let call = state.call(id).expect("the caller has found it");
-    let (is_authorization, sent) = (call.step.is_asked(), call.sent);
-    match (phase, answer) {
+    let (is_authorization, sent) = (call.step.is_authorization(), call.sent);
+    match (phase, response) {
         (
-            Phase::Sent | Phase::Unknown | Phase::Asking,
-            Answer::Approved { reference } | Answer::Worth { reference, .. } | Answer::Settled { reference, .. },
+            Phase::Sent | Phase::Unknown | Phase::Querying,
+            CallResult::Approved { reference }
+            | CallResult::CardValue { reference, .. }
+            | CallResult::Settled { reference, .. },
         ) => {
-            if let (Answer::Worth { amount, .. }, Subject::Recharge(_), CallStep::Hold) =
-                (answer, call.subject, call.step)
+            if let (CallResult::CardValue { amount, .. }, Subject::Recharge(_), CallStep::Hold) =
+                (response, call.subject, call.step)
             {
                 state.rails.calls.get_mut(&id).expect("just found").amount = *amount;
             }
-            rails::calls::end_call(state, id, Phase::Approved, reference);
-            accounting::call_approved(state, id, answer.settlement().map(|(_, day)| day));
-            subjects::call_ended(state, id, End::Approved);
+            rails::calls::finish_call(state, id, Phase::Approved, reference);
+            accounting::call_approved(state, id, response.settlement().map(|(_, day)| day));
+            subjects::on_call_final(state, id, CallOutcome::Approved);
             rails::calls::next_call(state, id);
         }
-        (Phase::Sent | Phase::Unknown | Phase::Asking, Answer::Declined(refusal)) => {
-            rails::calls::end_call(state, id, Phase::Declined(*refusal), "");
-            subjects::call_ended(state, id, End::Failed);
+        (Phase::Sent | Phase::Unknown | Phase::Querying, CallResult::Declined(refusal)) => {
+            rails::calls::finish_call(state, id, Phase::Declined(*refusal), "");
+            subjects::on_call_final(state, id, CallOutcome::Failed);
             rails::calls::next_call(state, id);
         }
         // Conclusive only for the first attempt; on a retry, an earlier attempt may have arrived.
-        (Phase::Sent, Answer::NotSent) if is_authorization && sent == 1 => {
-            rails::calls::end_call(state, id, Phase::NotDone, "");
-            subjects::call_ended(state, id, End::Failed);
+        (Phase::Sent, CallResult::NotSent) if is_authorization && sent == 1 => {
+            rails::calls::finish_call(state, id, Phase::NotDone, "");
+            subjects::on_call_final(state, id, CallOutcome::Failed);
             rails::calls::next_call(state, id);
         }
         #[cfg(feature = "mutants")]
-        (Phase::Sent, Answer::NoAnswer)
-            if is_authorization && state.is_mutant(crate::base::mutant::Mutant::TimeoutTakenForRefusal) =>
+        (Phase::Sent, CallResult::NoResponse)
+            if is_authorization && state.is_mutant(crate::base::mutant::Mutant::TimeoutTreatedAsDecline) =>
         {
-            rails::calls::end_call(state, id, Phase::NotDone, "");
-            subjects::call_ended(state, id, End::Failed);
+            rails::calls::finish_call(state, id, Phase::NotDone, "");
+            subjects::on_call_final(state, id, CallOutcome::Failed);
         }
-        (Phase::Sent | Phase::Asking, Answer::NotSent | Answer::NoAnswer) => unanswered(state, id),
+        (Phase::Sent | Phase::Querying, CallResult::NotSent | CallResult::NoResponse) => handle_no_response(state, id),
         // The call may still be in transit, so reverse it.
-        (Phase::Asking | Phase::Sent | Phase::Unknown, Answer::NeverSeen) if is_authorization => {
-            give_up::supersede(state, id)
+        (Phase::Querying | Phase::Sent | Phase::Unknown, CallResult::NotFound) if is_authorization => {
+            abandon::supersede(state, id)
         }
-        (Phase::Asking | Phase::Sent, Answer::NeverSeen) => unanswered(state, id),
+        (Phase::Querying | Phase::Sent, CallResult::NotFound) => handle_no_response(state, id),
         (
             Phase::Superseded,
-            Answer::Approved { reference } | Answer::Worth { reference, .. } | Answer::Settled { reference, .. },
+            CallResult::Approved { reference }
+            | CallResult::CardValue { reference, .. }
+            | CallResult::Settled { reference, .. },
         ) => rails::calls::change_call(state, id, |state, call| {
             call.late_approval.get_or_insert(state.now);
             reference.clone_into(&mut call.reference);
         }),
         // A declined call needs no reversal; drop the reversal if it is still unsent.
-        (Phase::Superseded, Answer::Declined(_)) => drop_undo_of(state, id),
+        (Phase::Superseded, CallResult::Declined(_)) => drop_undo_of(state, id),
         _ => {}
     }
 }
 
 /// Handles a missing response: schedules a query or a retry, reverses the call, or leaves it to reconciliation.
-fn unanswered(state: &mut State, id: CallId) {
+fn handle_no_response(state: &mut State, id: CallId) {
     let call = state.call(id).expect("the caller has found it");
     let profile = call.rail.profile();
-    if call.step.is_asked() {
-        match profile.ask_after_ms(call.asked) {
+    if call.step.is_authorization() {
+        match profile.query_after_ms(call.queries) {
             Some(after) => {
                 // The previous query may have run past the time scheduled for the next.
                 let at = call.first_sent_at.plus_ms(after).max(state.now);
@@ -166,14 +170,14 @@ fn unanswered(state: &mut State, id: CallId) {
                     rails::calls::wait_until(state, call, at);
                 });
             }
-            None => give_up::supersede(state, id),
+            None => abandon::supersede(state, id),
         }
         return;
     }
-    let at = state.now.plus_ms(profile.again_after_ms(call.sent));
-    if at > call.bound {
-        rails::calls::end_call(state, id, Phase::Abandoned, "");
-        subjects::call_ended(state, id, End::Failed);
+    let at = state.now.plus_ms(profile.retry_after_ms(call.sent));
+    if at > call.deadline {
+        rails::calls::finish_call(state, id, Phase::Abandoned, "");
+        subjects::on_call_final(state, id, CallOutcome::Failed);
         rails::calls::next_call(state, id);
         return;
     }
@@ -191,8 +195,8 @@ fn drop_undo_of(state: &mut State, id: CallId) {
             && call.original.as_ref().is_some_and(|original| original.call == id)
     });
     if let Some(undo) = undo.map(|call| call.id) {
-        rails::calls::end_call(state, undo, Phase::NotDone, "");
-        subjects::call_ended(state, undo, End::Failed);
+        rails::calls::finish_call(state, undo, Phase::NotDone, "");
+        subjects::on_call_final(state, undo, CallOutcome::Failed);
         rails::calls::next_call(state, undo);
     }
 }

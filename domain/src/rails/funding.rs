@@ -89,7 +89,7 @@ impl FundingSource {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Link {
     /// The funding source.
-    pub means: FundingSource,
+    pub source: FundingSource,
     /// Number of the account's calls that are not final.
     pub open_calls: u32,
 }
@@ -100,7 +100,7 @@ pub struct RailPayment {
     /// The rail used.
     pub rail: RailName,
     /// Requested amount, in fen; less may have been captured.
-    pub asked: Money,
+    pub requested: Money,
     /// The ledger account of the payee: an SP, a province or the UPP.
     pub against: LedgerAccount,
     /// Whether only a hold was requested. On a rail without holds, the debited amount then counts as held.
@@ -121,7 +121,7 @@ pub enum BindingStatus {
     /// Refused after too many wrong codes. Final.
     Refused,
     /// Expired or replaced before the subscriber confirmed. Final.
-    Lapsed,
+    Expired,
     /// Unbound by the bank, or the account was closed. Final.
     Ended,
 }
@@ -134,7 +134,7 @@ impl BindingStatus {
             Self::Waiting => "waiting",
             Self::Active(_) => "active",
             Self::Refused => "refused",
-            Self::Lapsed => "lapsed",
+            Self::Expired => "expired",
             Self::Ended => "ended",
         }
     }
@@ -154,11 +154,11 @@ pub struct Binding {
     /// Six-digit confirmation code; sent by SMS and valid for one day.
     pub code: u32,
     /// Number of wrong codes entered.
-    pub wrong_codes: u8,
+    pub failed_codes: u8,
     /// Log time at which the binding expires if unconfirmed.
     pub until: LogTime,
     /// The effect that notifies the bank of the status; 0 if none.
-    pub waits_for: EffectId,
+    pub pending_effect: EffectId,
 }
 
 impl std::fmt::Debug for Binding {

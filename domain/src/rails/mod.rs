@@ -21,6 +21,7 @@
 //! The same engine holds, captures, releases and queries cards at the recharge platform; [`crate::rails::recharge`]
 //! applies the results to the account.
 
+pub(crate) mod abandon;
 pub mod bank_top_up;
 pub(crate) mod binding;
 pub mod binding_request;
@@ -29,7 +30,6 @@ pub(crate) mod calls;
 pub(crate) mod card_change;
 pub(crate) mod engine;
 pub mod funding;
-pub(crate) mod give_up;
 pub(crate) mod payment_calls;
 pub(crate) mod payment_outcomes;
 pub(crate) mod payments;
@@ -64,7 +64,7 @@ pub(crate) struct RailRows {
 
 /// How the result of an unanswered call is determined.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Asking {
+pub enum QueryMode {
     /// By a query with the call's key.
     ByQuery,
     /// Queries are not possible; the call is undone instead.
@@ -79,37 +79,37 @@ pub struct RailProfile {
     /// Supports holds with a later capture. If not, the amount is debited immediately.
     pub holds: bool,
     /// Supports partial capture, which releases the rest in the same step.
-    pub captures_less: bool,
+    pub partial_capture: bool,
     /// Supports voiding a capture. If not, the amount is refunded.
     pub voids: bool,
     /// How the result of an unanswered call is determined.
-    pub asking: Asking,
+    pub query_mode: QueryMode,
     /// Timeout for one response, in ms.
-    pub answer_ms: u64,
+    pub response_timeout_ms: u64,
     /// Delay from the call to the first query, in ms. The delay grows tenfold with each further query.
-    pub first_ask_ms: u64,
+    pub first_query_ms: u64,
     /// Maximum number of queries per call.
-    pub asks_max: u8,
+    pub queries_max: u8,
     /// Maximum delay from the call to a query, in ms.
-    pub asks_within_ms: u64,
+    pub queries_within_ms: u64,
     /// Initial and maximum backoff before a call is resent, in ms. The backoff doubles with each retry.
-    pub again_ms: (u64, u64),
+    pub backoff_ms: (u64, u64),
     /// Time after which a call is no longer resent and is left to reconciliation, in ms.
-    pub bound_ms: u64,
+    pub give_up_ms: u64,
 }
 
 /// The default profile. If a rail enables queries, the first is after 90 s, with at most three in two hours.
 const DEFAULT_PROFILE: RailProfile = RailProfile {
     holds: true,
-    captures_less: true,
+    partial_capture: true,
     voids: true,
-    asking: Asking::Never,
-    answer_ms: 20_000,
-    first_ask_ms: 90_000,
-    asks_max: 3,
-    asks_within_ms: 2 * 3_600_000,
-    again_ms: (20_000, 30 * 60_000),
-    bound_ms: 24 * 3_600_000,
+    query_mode: QueryMode::Never,
+    response_timeout_ms: 20_000,
+    first_query_ms: 90_000,
+    queries_max: 3,
+    queries_within_ms: 2 * 3_600_000,
+    backoff_ms: (20_000, 30 * 60_000),
+    give_up_ms: 24 * 3_600_000,
 };
 
 impl RailName {
@@ -126,37 +126,37 @@ impl RailName {
             // The ISMP is internal to the operator, so timeouts and query delays are short.
             Self::Communication => RailProfile {
                 voids: false,
-                asking: Asking::ByQuery,
-                answer_ms: 3_000,
-                first_ask_ms: 5_000,
-                again_ms: (5_000, 10 * 60_000),
+                query_mode: QueryMode::ByQuery,
+                response_timeout_ms: 3_000,
+                first_query_ms: 5_000,
+                backoff_ms: (5_000, 10 * 60_000),
                 ..DEFAULT_PROFILE
             },
             // The recharge platform is internal too. A card is redeemed in full and irreversibly.
             Self::Recharge => RailProfile {
-                captures_less: false,
+                partial_capture: false,
                 voids: false,
-                asking: Asking::ByQuery,
-                answer_ms: 3_000,
-                first_ask_ms: 5_000,
-                again_ms: (5_000, 10 * 60_000),
+                query_mode: QueryMode::ByQuery,
+                response_timeout_ms: 3_000,
+                first_query_ms: 5_000,
+                backoff_ms: (5_000, 10 * 60_000),
                 ..DEFAULT_PROFILE
             },
             // The UPP also responds quickly, and supports every operation.
             Self::Upp => RailProfile {
-                asking: Asking::ByQuery,
-                answer_ms: 3_000,
-                first_ask_ms: 5_000,
-                again_ms: (5_000, 10 * 60_000),
+                query_mode: QueryMode::ByQuery,
+                response_timeout_ms: 3_000,
+                first_query_ms: 5_000,
+                backoff_ms: (5_000, 10 * 60_000),
                 ..DEFAULT_PROFILE
             },
-            Self::BankRealTime => RailProfile { holds: false, captures_less: false, ..DEFAULT_PROFILE },
+            Self::BankRealTime => RailProfile { holds: false, partial_capture: false, ..DEFAULT_PROFILE },
             Self::BankPreFreeze => DEFAULT_PROFILE,
             Self::Custody => RailProfile {
                 holds: false,
-                captures_less: false,
+                partial_capture: false,
                 voids: false,
-                asking: Asking::ByStatement,
+                query_mode: QueryMode::ByStatement,
                 ..DEFAULT_PROFILE
             },
         }
@@ -166,18 +166,18 @@ impl RailName {
 impl RailProfile {
     /// Returns the delay from the call to query `number` (0-based), in ms, or `None` if no such query is allowed.
     #[must_use]
-    pub fn ask_after_ms(&self, number: u8) -> Option<u64> {
-        if self.asking != Asking::ByQuery || number >= self.asks_max {
+    pub fn query_after_ms(&self, number: u8) -> Option<u64> {
+        if self.query_mode != QueryMode::ByQuery || number >= self.queries_max {
             return None;
         }
-        let after = self.first_ask_ms.saturating_mul(10_u64.saturating_pow(u32::from(number)));
-        Some(after.min(self.asks_within_ms))
+        let after = self.first_query_ms.saturating_mul(10_u64.saturating_pow(u32::from(number)));
+        Some(after.min(self.queries_within_ms))
     }
 
     /// Returns the backoff before retry `number` (1-based), in ms.
     #[must_use]
-    pub fn again_after_ms(&self, number: u16) -> u64 {
-        let (first, longest) = self.again_ms;
+    pub fn retry_after_ms(&self, number: u16) -> u64 {
+        let (first, longest) = self.backoff_ms;
         let doublings = u32::from(number.saturating_sub(1)).min(32);
         first.saturating_mul(1 << doublings).min(longest)
     }
@@ -191,13 +191,13 @@ mod tests {
     fn every_rail_queries_at_most_three_times_in_two_hours() {
         for rail in RailName::ALL {
             let profile = rail.profile();
-            let delays: Vec<_> = (0..=u8::MAX).map_while(|number| profile.ask_after_ms(number)).collect();
+            let delays: Vec<_> = (0..=u8::MAX).map_while(|number| profile.query_after_ms(number)).collect();
             assert!(delays.len() <= 3 && delays.windows(2).all(|pair| pair[0] < pair[1]), "{rail:?}: {delays:?}");
             assert!(delays.last().is_none_or(|last| *last <= 2 * 3_600_000), "{rail:?}: {delays:?}");
         }
-        let with_queries = RailProfile { asking: Asking::ByQuery, ..DEFAULT_PROFILE };
+        let with_queries = RailProfile { query_mode: QueryMode::ByQuery, ..DEFAULT_PROFILE };
         assert_eq!(
-            (0..4).map(|number| with_queries.ask_after_ms(number)).collect::<Vec<_>>(),
+            (0..4).map(|number| with_queries.query_after_ms(number)).collect::<Vec<_>>(),
             [Some(90_000), Some(900_000), Some(7_200_000), None]
         );
     }
@@ -205,7 +205,7 @@ mod tests {
     #[test]
     fn retry_backoff_doubles_up_to_maximum() {
         assert_eq!(
-            [1, 2, 3, 8, 40].map(|number| DEFAULT_PROFILE.again_after_ms(number)),
+            [1, 2, 3, 8, 40].map(|number| DEFAULT_PROFILE.retry_after_ms(number)),
             [20_000, 40_000, 80_000, 1_800_000, 1_800_000]
         );
     }

@@ -2,7 +2,7 @@
 //! releases holds on stored value.
 
 use crate::accounting::events as accounting;
-use crate::accounting::events::Owed;
+use crate::accounting::events::PayableChange;
 use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::accounts::payer::Debit;
@@ -15,7 +15,7 @@ use crate::orders::progress;
 use crate::rails::call::{CallStep, Phase, Subject};
 use crate::rails::funding::RailPayment;
 use crate::rails::upp;
-use crate::sms::templates::SmsText;
+use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::journal::{JournalBody, PostingReason, StatementLine};
 use crate::state::timer::{Timer, TimerKind};
@@ -31,7 +31,7 @@ pub(crate) fn account_of(payment: &Payment) -> AccountId {
 
 /// Creates a pending payment and queues its authorization on `rail`. The amount counts towards the limits immediately,
 /// so that concurrent pending payments cannot exceed them.
-pub(crate) fn ask_rail(state: &mut State, rail: RailName, debit: Debit) {
+pub(crate) fn authorize_on_rail(state: &mut State, rail: RailName, debit: Debit) {
     let Debit { payment: id, amount, .. } = debit;
     let today = state.now.business_day();
     let account = state.accounts.by_id.at_mut(debit.payer.account);
@@ -52,9 +52,10 @@ pub(crate) fn ask_rail(state: &mut State, rail: RailName, debit: Debit) {
     state.orders.payments.insert(id, payment);
     bills::count::count_if_bill(state, &debit);
     let hold = debit.hold;
-    let row = RailPayment { rail, asked: amount, against: debit.against, hold, title: debit.title, calls: Vec::new() };
+    let row =
+        RailPayment { rail, requested: amount, against: debit.against, hold, title: debit.title, calls: Vec::new() };
     state.rails.payments.insert(id, row);
-    let step = if rail.profile().holds { CallStep::Hold } else { CallStep::Take };
+    let step = if rail.profile().holds { CallStep::Hold } else { CallStep::Debit };
     rails::calls::add_call(state, rail, step, Subject::Payment(id), amount, None);
 }
 
@@ -86,37 +87,37 @@ pub(crate) fn capture_held(state: &mut State, id: PaymentId, amount: Money) {
             open_orders: OpenOrders::Same,
         };
         movement::move_money(state, account, step(Step::CaptureHeld, amount, PostingReason::Purchase(order)));
-        accounting::wallet_payment(state, id, against, Owed::Taken, amount);
+        accounting::wallet_payment(state, id, against, PayableChange::Debited, amount);
         if rest.is_positive() {
             let day = bills::count::counted_day(state, id);
             bills::count::uncount_bill(state, id, rest);
             movement::move_money(state, account, step(Step::ReleaseHeld(day), rest, PostingReason::Reversal(order)));
-            tell_payer(state, id, |kind| SmsText::PartTaken { order, taken: amount, freed: rest, kind });
+            notify_payer(state, id, |kind| SmsContent::PartlyCharged { order, charged: amount, released: rest, kind });
         }
         return;
     };
-    accounting::payment_moved(state, id, row.against, Owed::Captured { rest }, amount);
+    accounting::payment_moved(state, id, row.against, PayableChange::Captured { rest }, amount);
     let reason = PostingReason::Reversal(order);
     if rest.is_positive() {
         uncount_payment(state, id, rest);
     }
     if row.rail.profile().holds {
         if rest.is_positive() {
-            post_line(state, account, reason, row.against, LedgerAccount::RailHeld(row.rail), rest, rest);
-            tell_payer(state, id, |kind| SmsText::PartTaken { order, taken: amount, freed: rest, kind });
+            post_with_statement(state, account, reason, row.against, LedgerAccount::RailHeld(row.rail), rest, rest);
+            notify_payer(state, id, |kind| SmsContent::PartlyCharged { order, charged: amount, released: rest, kind });
         }
         let hold = call_of(state, id, CallStep::Hold).map(crate::rails::call::Call::as_original);
         rails::calls::add_call(state, row.rail, CallStep::Capture, Subject::Payment(id), amount, hold);
     } else if rest.is_positive() {
         // This rail debited the full amount, so refund the uncaptured part.
         movement::post(state, reason, row.against, LedgerAccount::RailReturning(row.rail), rest);
-        let taken = taking_call(state, id).map(crate::rails::call::Call::as_original);
-        rails::calls::add_call(state, row.rail, CallStep::Refund, Subject::Rest(id), rest, taken);
+        let taken = debit_call(state, id).map(crate::rails::call::Call::as_original);
+        rails::calls::add_call(state, row.rail, CallStep::Refund, Subject::Remainder(id), rest, taken);
     }
 }
 
 /// Captures a hold in full when its timer fires. Without a reversal by then, the order counts as delivered.
-pub(crate) fn hold_ends(state: &mut State, timer: Timer, id: PaymentId) {
+pub(crate) fn on_hold_timeout(state: &mut State, timer: Timer, id: PaymentId) {
     state.timers.remove(&timer);
     if let Some(held) = state.payment(id).map(|payment| payment.amount) {
         capture_held(state, id, held);
@@ -149,17 +150,17 @@ pub(crate) fn release_held(
             open_orders,
         },
     );
-    tell_payer(state, id, |kind| SmsText::HoldGivenUp { order, amount, kind });
+    notify_payer(state, id, |kind| SmsContent::HoldReleased { order, amount, kind });
 }
 
 /// Sets the timer that captures a hold at the end of the reversal window.
-pub(crate) fn bound_hold(state: &mut State, id: PaymentId) {
+pub(crate) fn set_hold_timeout(state: &mut State, id: PaymentId) {
     let due = state.now.plus_ms(state.policy.reversal_window_ms);
-    state.timers.insert(Timer::new(due, TimerKind::HoldBound(id)), ());
+    state.timers.insert(Timer::new(due, TimerKind::HoldTimeout(id)), ());
 }
 
 /// Refunds all or part of a payment on an external rail. The caller has recorded the refund in the payment's row.
-pub(crate) fn refund_outside(state: &mut State, id: PaymentId, refund: RefundId, amount: Money) {
+pub(crate) fn refund_external(state: &mut State, id: PaymentId, refund: RefundId, amount: Money) {
     let row = state.rails.payments.get(&id).expect("the caller has found it").clone();
     let order = order_of(state.payment(id).expect("the caller has found it"));
     movement::post(
@@ -169,8 +170,8 @@ pub(crate) fn refund_outside(state: &mut State, id: PaymentId, refund: RefundId,
         LedgerAccount::RailReturning(row.rail),
         amount,
     );
-    accounting::payment_moved(state, id, row.against, Owed::Refunded(AnyId::of(refund)), amount);
-    let taken = taking_call(state, id).map(crate::rails::call::Call::as_original);
+    accounting::payment_moved(state, id, row.against, PayableChange::Refunded(AnyId::of(refund)), amount);
+    let taken = debit_call(state, id).map(crate::rails::call::Call::as_original);
     rails::calls::add_call(state, row.rail, CallStep::Refund, Subject::Refund(id, refund), amount, taken);
 }
 
@@ -186,8 +187,8 @@ pub(crate) fn call_of(state: &State, payment: PaymentId, step: CallStep) -> Opti
 }
 
 /// Returns the payment's debit or capture call, in any phase.
-pub(crate) fn taking_call(state: &State, payment: PaymentId) -> Option<&crate::rails::call::Call> {
-    state.calls_of(payment).find(|call| matches!(call.step, CallStep::Take | CallStep::Capture))
+pub(crate) fn debit_call(state: &State, payment: PaymentId) -> Option<&crate::rails::call::Call> {
+    state.calls_of(payment).find(|call| matches!(call.step, CallStep::Debit | CallStep::Capture))
 }
 
 /// Subtracts `amount` from the daily usage that the payment counted towards, if the day is still current.
@@ -211,20 +212,24 @@ pub(crate) fn uncount(state: &mut State, account: AccountId, day: crate::base::t
     }
 }
 
-pub(crate) fn one_order_less(state: &mut State, account: AccountId) {
+pub(crate) fn decrement_open_orders(state: &mut State, account: AccountId) {
     let account = state.accounts.by_id.get_mut(&account).expect("an account is never removed");
     account.open_orders = account.open_orders.checked_sub(1).expect("every closed order was opened");
 }
 
-pub(crate) fn tell_payer(state: &mut State, id: PaymentId, text: impl FnOnce(crate::accounts::AccountKind) -> SmsText) {
+pub(crate) fn notify_payer(
+    state: &mut State,
+    id: PaymentId,
+    text: impl FnOnce(crate::accounts::AccountKind) -> SmsContent,
+) {
     let payment = state.payment(id).expect("the caller has found it");
     let msisdn = payment.msisdn.expect("an external payment has a payer");
     let kind = state.account(account_of(payment)).expect("an account is never removed").kind;
-    sms::tell::tell(state, msisdn, text(kind));
+    sms::notify::notify(state, msisdn, text(kind));
 }
 
 /// Posts `amount` and adds a statement line of `change` to an externally funded account.
-pub(crate) fn post_line(
+pub(crate) fn post_with_statement(
     state: &mut State,
     account: AccountId,
     reason: PostingReason,
@@ -235,12 +240,12 @@ pub(crate) fn post_line(
 ) {
     let postings = vec![(debit, amount), (credit, -amount)];
     state.books.post(&postings);
-    tell_line(state, account, reason, postings, change);
+    journal_with_statement(state, account, reason, postings, change);
 }
 
 /// Journals postings with a statement line for an externally funded account. The line's balance is zero, because only
 /// the provider knows it.
-pub(crate) fn tell_line(
+pub(crate) fn journal_with_statement(
     state: &mut State,
     account: AccountId,
     reason: PostingReason,

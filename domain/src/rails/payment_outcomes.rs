@@ -2,7 +2,7 @@
 
 use crate::accounting::balancing::suspense;
 use crate::accounting::events as accounting;
-use crate::accounting::events::Owed;
+use crate::accounting::events::PayableChange;
 use crate::accounts::movement;
 use crate::base::ids::{PaymentId, ReversalId};
 use crate::base::refusal::Refusal;
@@ -12,7 +12,7 @@ use crate::orders::{Order, OrderEvent, OrderStatus, ReversalReason};
 use crate::rails::call::{Call, CallStep, Phase, Subject};
 use crate::rails::payment_calls::{account_of, order_of};
 use crate::rails::{payment_calls, upp};
-use crate::sms::templates::SmsText;
+use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::journal::PostingReason;
 use crate::{orders, rails};
@@ -23,7 +23,7 @@ pub(crate) fn approved(state: &mut State, payment: PaymentId, call: &Call) {
     let rail = call.rail;
     match call.step {
         CallStep::Hold => payment_made(state, payment, PaymentStatus::Reserved, LedgerAccount::RailHeld(rail)),
-        CallStep::Take => {
+        CallStep::Debit => {
             let hold = state.rail_payment(payment).is_some_and(|row| row.hold);
             let status = if hold { PaymentStatus::Reserved } else { PaymentStatus::Captured };
             accounting::call_charged(state, call);
@@ -44,11 +44,19 @@ pub(crate) fn approved(state: &mut State, payment: PaymentId, call: &Call) {
                 Subject::Refund(_, refund) => PostingReason::Refund(order, refund),
                 _ => PostingReason::Settled(id),
             };
-            payment_calls::post_line(state, call.account, reason, returning, clearing, call.amount, call.amount);
+            payment_calls::post_with_statement(
+                state,
+                call.account,
+                reason,
+                returning,
+                clearing,
+                call.amount,
+                call.amount,
+            );
             accounting::call_charged(state, call);
-            payment_calls::tell_payer(state, payment, |kind| match call.subject {
-                Subject::Payment(_) => SmsText::ReversedOutside { order, amount: call.amount, kind },
-                _ => SmsText::RefundedOutside { order, amount: call.amount, kind },
+            payment_calls::notify_payer(state, payment, |kind| match call.subject {
+                Subject::Payment(_) => SmsContent::ReversedExternal { order, amount: call.amount, kind },
+                _ => SmsContent::RefundedExternal { order, amount: call.amount, kind },
             });
             complete_reversal(state, payment, call.subject);
         }
@@ -70,8 +78,8 @@ pub(crate) fn failed(state: &mut State, payment: PaymentId, call: &Call) {
     let id = call.id;
     let rail = call.rail;
     match (call.step, call.phase) {
-        (CallStep::Hold | CallStep::Take, Phase::Declined(refusal)) => payment_refused(state, payment, refusal),
-        (CallStep::Hold | CallStep::Take, _) => payment_refused(state, payment, Refusal::RailUnavailable),
+        (CallStep::Hold | CallStep::Debit, Phase::Declined(refusal)) => payment_refused(state, payment, refusal),
+        (CallStep::Hold | CallStep::Debit, _) => payment_refused(state, payment, Refusal::RailUnavailable),
         (CallStep::Capture, _) => {
             movement::post(
                 state,
@@ -103,7 +111,7 @@ pub(crate) fn failed(state: &mut State, payment: PaymentId, call: &Call) {
 
 /// Handles an authorization that was given up without a response. If the payment is still pending, it is reversed and
 /// can never succeed.
-pub(crate) fn given_up(state: &mut State, payment: PaymentId, _: &Call) {
+pub(crate) fn abandoned(state: &mut State, payment: PaymentId, _: &Call) {
     let here = payment_calls::is_for_order_here(state, payment);
     let row = state.orders.payments.get_mut(&payment).expect("an external payment has a row");
     if row.status != PaymentStatus::Pending {
@@ -114,15 +122,15 @@ pub(crate) fn given_up(state: &mut State, payment: PaymentId, _: &Call) {
     row.reversal = Some(reversal);
     let (order, account, amount) = (order_of(row), account_of(row), row.amount);
     payment_calls::uncount_payment(state, payment, amount);
-    upp::notify::tell_upp(state, payment);
+    upp::notify::notify_upp(state, payment);
     if here && state.order(order).is_some_and(|order| order.status == OrderStatus::Paying) {
-        payment_calls::one_order_less(state, account);
+        payment_calls::decrement_open_orders(state, account);
         orders::progress::change_order(state, order, |state, order| {
             orders::progress::end_wait(state, order);
             orders::progress::order_event(
                 state,
                 order,
-                OrderEvent::ReversalAsked(reversal, ReversalReason::PaymentUnknown),
+                OrderEvent::ReversalRequested(reversal, ReversalReason::PaymentUnknown),
             );
             orders::progress::order_event(state, order, OrderEvent::Reversed);
         });
@@ -138,15 +146,23 @@ fn payment_made(state: &mut State, id: PaymentId, status: PaymentStatus, debit: 
     payment.status = status;
     payment.index = state.index;
     let (order, account, amount) = (order_of(payment), account_of(payment), payment.amount);
-    payment_calls::post_line(state, account, PostingReason::Purchase(order), debit, row.against, amount, -amount);
-    let how = if status == PaymentStatus::Reserved { Owed::Held } else { Owed::Taken };
+    payment_calls::post_with_statement(
+        state,
+        account,
+        PostingReason::Purchase(order),
+        debit,
+        row.against,
+        amount,
+        -amount,
+    );
+    let how = if status == PaymentStatus::Reserved { PayableChange::Held } else { PayableChange::Debited };
     accounting::payment_moved(state, id, row.against, how, amount);
     if status == PaymentStatus::Reserved {
-        payment_calls::bound_hold(state, id);
+        payment_calls::set_hold_timeout(state, id);
     }
     let title = row.title;
-    payment_calls::tell_payer(state, id, |kind| SmsText::PaidOutside { order, title, amount, kind });
-    upp::notify::tell_upp(state, id);
+    payment_calls::notify_payer(state, id, |kind| SmsContent::PaidExternal { order, title, amount, kind });
+    upp::notify::notify_upp(state, id);
     if here {
         orders::progress::change_order(state, order, |state, order| {
             orders::progress::end_wait(state, order);
@@ -172,9 +188,9 @@ fn payment_refused(state: &mut State, id: PaymentId, refusal: Refusal) {
     payment.index = state.index;
     let (order, account, amount) = (order_of(payment), account_of(payment), payment.amount);
     payment_calls::uncount_payment(state, id, amount);
-    upp::notify::tell_upp(state, id);
+    upp::notify::notify_upp(state, id);
     if here {
-        payment_calls::one_order_less(state, account);
+        payment_calls::decrement_open_orders(state, account);
         orders::progress::change_order(state, order, |state, order: &mut Order| {
             orders::progress::end_wait(state, order);
             orders::progress::order_event(state, order, OrderEvent::Declined(refusal));

@@ -3,7 +3,7 @@
 //! The engine handles phases and timeouts and is independent of payments, prizes and top-ups. To add a subject, add a
 //! variant of [`Subject`], an entry here, and an entry in `calls.rs` that names its table.
 
-use crate::accounting::balancing::give_back;
+use crate::accounting::balancing::refunds;
 use crate::accounting::settlement::payout_calls;
 use crate::base::ids::CallId;
 use crate::fulfilment::lottery::awards::credit;
@@ -13,25 +13,25 @@ use crate::state::State;
 
 /// Final result of a call, as reported to its subject.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum End {
+pub(crate) enum CallOutcome {
     /// The provider approved the call.
     Approved,
     /// The call was declined, never arrived, or was abandoned; its phase distinguishes these.
     Failed,
     /// A hold or debit was given up without a response and is being reversed.
-    GivenUp,
+    Abandoned,
 }
 
 macro_rules! subjects {
-    ($($subject:pat => $id:ident: $approved:path, $failed:path, $given_up:path;)*) => {
+    ($($subject:pat => $id:ident: $approved:path, $failed:path, $abandoned:path;)*) => {
         /// Runs the subject's handler for a call that has become final.
-        pub(crate) fn call_ended(state: &mut State, id: CallId, end: End) {
+        pub(crate) fn on_call_final(state: &mut State, id: CallId, end: CallOutcome) {
             let call: &Call = &state.call(id).expect("it has just ended").clone();
             match call.subject {
                 $($subject => match end {
-                    End::Approved => $approved(state, $id, call),
-                    End::Failed => $failed(state, $id, call),
-                    End::GivenUp => $given_up(state, $id, call),
+                    CallOutcome::Approved => $approved(state, $id, call),
+                    CallOutcome::Failed => $failed(state, $id, call),
+                    CallOutcome::Abandoned => $abandoned(state, $id, call),
                 },)*
             }
         }
@@ -39,16 +39,16 @@ macro_rules! subjects {
 }
 
 subjects! {
-    Subject::Payment(id) | Subject::Refund(id, _) | Subject::Rest(id)
-        => id: payment_outcomes::approved, payment_outcomes::failed, payment_outcomes::given_up;
-    Subject::Award(id) => id: credit::prize_credited, credit::prize_not_credited, never_given_up;
-    Subject::Recharge(id) => id: recharge::ask::approved, recharge::ask::failed, recharge::ask::given_up;
-    Subject::BankTopUp(id) => id: bank_top_up::ask::approved, bank_top_up::ask::failed, bank_top_up::ask::given_up;
-    Subject::GiveBack(id) => id: give_back::approved, give_back::failed, never_given_up;
-    Subject::Payout(id) => id: payout_calls::approved, payout_calls::failed, never_given_up;
+    Subject::Payment(id) | Subject::Refund(id, _) | Subject::Remainder(id)
+        => id: payment_outcomes::approved, payment_outcomes::failed, payment_outcomes::abandoned;
+    Subject::Award(id) => id: credit::prize_credited, credit::prize_not_credited, never_abandoned;
+    Subject::Recharge(id) => id: recharge::request::approved, recharge::request::failed, recharge::request::abandoned;
+    Subject::BankTopUp(id) => id: bank_top_up::request::approved, bank_top_up::request::failed, bank_top_up::request::abandoned;
+    Subject::AdjustmentRefund(id) => id: refunds::approved, refunds::failed, never_abandoned;
+    Subject::Payout(id) => id: payout_calls::approved, payout_calls::failed, never_abandoned;
 }
 
-/// Handler of `End::GivenUp` for subjects that make no authorizations.
-fn never_given_up<I>(_: &mut State, _: I, call: &Call) {
+/// Handler of `CallOutcome::Abandoned` for subjects that make no authorizations.
+fn never_abandoned<I>(_: &mut State, _: I, call: &Call) {
     unreachable!("only a hold or a debit can be abandoned: {call:?}")
 }

@@ -9,38 +9,38 @@ use crate::state::effect::Effect;
 ///
 /// A part may be missing from the message id index: if the SMSC reuses an id, the newer part takes over the entry and
 /// may be pruned first.
-pub(crate) fn check_texts(state: &State) -> Result<(), String> {
-    let texts = &state.sms;
+pub(crate) fn check_sms(state: &State) -> Result<(), String> {
+    let sms = &state.sms;
     let mut counted = [0_u64; 6];
-    let (mut asked, mut awaited, mut ends) = (0, 0, 0);
-    for (id, text) in texts.rows.iter() {
-        counted[text.fate as usize] += 1;
+    let (mut requested, mut awaited, mut ends) = (0, 0, 0);
+    for (id, record) in sms.rows.iter() {
+        counted[record.status as usize] += 1;
         let effect = state.outbox.effects.get(id).map(|row| &row.effect);
-        let has_content = matches!(effect, Some(Effect::Sms { to, .. }) if *to == text.to);
-        if has_content != (text.fate == SmsStatus::Sending) {
-            return Err(format!("SMS {} is {:?}, and its content is queued: {has_content}", id.0, text.fate));
+        let has_content = matches!(effect, Some(Effect::Sms { to, .. }) if *to == record.to);
+        if has_content != (record.status == SmsStatus::Sending) {
+            return Err(format!("SMS {} is {:?}, and its content is queued: {has_content}", id.0, record.status));
         }
-        if texts.of.get(&(text.to, *id)).is_none() {
+        if sms.by_msisdn.get(&(record.to, *id)).is_none() {
             return Err(format!("SMS {} is not indexed by its number", id.0));
         }
-        if text.final_at.is_some() != text.fate.is_final() {
-            return Err(format!("SMS {} is {:?} and became final at {:?}", id.0, text.fate, text.final_at));
+        if record.final_at.is_some() != record.status.is_final() {
+            return Err(format!("SMS {} is {:?} and became final at {:?}", id.0, record.status, record.final_at));
         }
-        if let Some(end) = text.final_at {
+        if let Some(end) = record.final_at {
             ends += 1;
-            texts.ends.get(&(end, *id)).ok_or_else(|| format!("SMS {} would never be pruned", id.0))?;
+            sms.by_final_time.get(&(end, *id)).ok_or_else(|| format!("SMS {} would never be pruned", id.0))?;
         }
-        for (at, part) in (0_u8..).zip(&text.parts) {
+        for (at, part) in (0_u8..).zip(&record.parts) {
             match part.status {
-                PartStatus::Asked(_) => {
-                    asked += 1;
-                    if state.asked_part(text.to) != Some((*id, at)) {
+                PartStatus::Submitted(_) => {
+                    requested += 1;
+                    if state.submitted_part(record.to) != Some((*id, at)) {
                         return Err(format!("part {at} of SMS {} is submitted but not indexed", id.0));
                     }
                 }
-                PartStatus::Taken(since) => {
+                PartStatus::Accepted(since) => {
                     awaited += 1;
-                    let listed = texts.awaited.get(&(since, *id, at)).is_some();
+                    let listed = sms.awaited.get(&(since, *id, at)).is_some();
                     if !listed || part.message.is_none() {
                         return Err(format!("part {at} of SMS {} is not indexed as awaiting a receipt", id.0));
                     }
@@ -52,14 +52,14 @@ pub(crate) fn check_texts(state: &State) -> Result<(), String> {
             }
         }
     }
-    if (asked, awaited, ends) != (texts.asked.len(), texts.awaited.len(), texts.ends.len()) {
+    if (requested, awaited, ends) != (sms.submitted.len(), sms.awaited.len(), sms.by_final_time.len()) {
         return Err("an index lists an SMS that does not exist".into());
     }
-    let is = |fate: SmsStatus| (counted[fate as usize], texts.totals.of(fate));
+    let is = |status: SmsStatus| (counted[status as usize], sms.totals.of(status));
     let (sending, counted_sending) = is(SmsStatus::Sending);
-    let too_few = SmsStatus::ALL.iter().any(|fate| is(*fate).0 > is(*fate).1);
+    let too_few = SmsStatus::ALL.iter().any(|status| is(*status).0 > is(*status).1);
     if sending != counted_sending || too_few {
-        return Err(format!("the SMS totals are {:?}, but the records give {counted:?}", texts.totals));
+        return Err(format!("the SMS totals are {:?}, but the records give {counted:?}", sms.totals));
     }
     Ok(())
 }

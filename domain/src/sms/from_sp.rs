@@ -4,47 +4,47 @@
 use crate::base::ids::EffectId;
 use crate::base::refusal::Refusal;
 use crate::number_plan::home_check;
-use crate::sms::templates::SmsText;
-use crate::sms::{SendText, SmsStatus, TextsTaken};
+use crate::sms::templates::SmsContent;
+use crate::sms::{SendSms, SmsAccepted, SmsStatus};
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::outcome::Outcome;
 
 /// Maximum length of an SP's message, in UTF-16 code units. With the longest name as a prefix, it fits into
 /// [`super::PARTS_MAX`] parts.
-pub const SP_WORDS_CHARS_MAX: usize = 300;
+pub const SP_MESSAGE_CHARS_MAX: usize = 300;
 
 /// Maximum number of recipients in one request.
 pub const SP_NUMBERS_MAX: usize = 10;
 
 /// Delivery status of an SMS, including the cases in which it has no delivery record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum TextStanding {
+pub enum SmsProgress {
     /// Still in the outbox.
     Waiting,
     /// Status from the delivery record.
-    Is(SmsStatus),
+    Recorded(SmsStatus),
     /// No longer in the outbox, and without a delivery record.
-    Gone,
+    Untracked,
 }
 
 impl State {
     /// Returns the SMS accepted for an SP's request, while the request's outcome is retained.
     #[must_use]
-    pub fn texts_of_request(&self, key: u128) -> Option<&TextsTaken> {
+    pub fn sms_of_request(&self, key: u128) -> Option<&SmsAccepted> {
         match self.outcome_of_request(key)? {
-            Outcome::TextsTaken(taken) => Some(taken),
+            Outcome::SmsAccepted(taken) => Some(taken),
             _ => None,
         }
     }
 
     /// Returns the delivery status of an SMS.
     #[must_use]
-    pub fn text_standing(&self, id: EffectId) -> TextStanding {
-        match self.text(id) {
-            Some(text) => TextStanding::Is(text.fate),
-            None if self.effect(id).is_some() => TextStanding::Waiting,
-            None => TextStanding::Gone,
+    pub fn sms_progress(&self, id: EffectId) -> SmsProgress {
+        match self.sms_record(id) {
+            Some(sms) => SmsProgress::Recorded(sms.status),
+            None if self.effect(id).is_some() => SmsProgress::Waiting,
+            None => SmsProgress::Untracked,
         }
     }
 }
@@ -54,7 +54,7 @@ impl State {
 /// # Errors
 /// In this order: [`Refusal::SpNotFound`]; [`Refusal::SpSuspended`]; a number not homed here
 /// ([`home_check::check_home_is_here`]).
-pub(crate) fn send_text(state: &mut State, command: &SendText) -> Result<Outcome, Refusal> {
+pub(crate) fn send_sms(state: &mut State, command: &SendSms) -> Result<Outcome, Refusal> {
     let sp = state.sp(command.sp).ok_or(Refusal::SpNotFound)?;
     if sp.suspended {
         return Err(Refusal::SpSuspended);
@@ -68,8 +68,8 @@ pub(crate) fn send_text(state: &mut State, command: &SendText) -> Result<Outcome
     let first = EffectId(state.outbox.last_effect.0 + 1);
     for &to in &command.to {
         let language = state.subscriber(to).map(|subscriber| subscriber.language).unwrap_or_default();
-        let text = SmsText::FromSp { sender: sender.clone(), words: command.words.clone() };
-        state.add_effect(Effect::Sms { to, language, text });
+        let sms = SmsContent::FromSp { sender: sender.clone(), content: command.content.clone() };
+        state.add_effect(Effect::Sms { to, language, content: sms });
     }
-    Ok(Outcome::TextsTaken(Box::new(TextsTaken { sp: command.sp, first, to: command.to.clone() })))
+    Ok(Outcome::SmsAccepted(Box::new(SmsAccepted { sp: command.sp, first, to: command.to.clone() })))
 }

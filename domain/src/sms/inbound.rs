@@ -5,65 +5,70 @@ use crate::accounts::Language;
 use crate::base::ids::Msisdn;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
-use crate::sms::WordsDigest;
-use crate::sms::answer::SmsAnswer;
-use crate::sms::templates::SmsText;
+use crate::sms::InboundDigest;
+use crate::sms::reply::SmsReply;
+use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
 /// Deduplication window for identical messages from one number, in ms of log time.
-pub const SAME_MS: u64 = 120_000;
+pub const DEDUPLICATION_MS: u64 = 120_000;
 
 /// Time within which an identical message of any kind is treated as a redelivery, in ms of log time. A subscriber
 /// cannot read two replies and retype the first command faster than this.
 pub const REPEATED_MS: u64 = 20_000;
 
-/// Maximum number of distinct messages from one number in [`SAME_MS`]; further ones are refused.
-pub const WORDS_MAX: usize = 10;
+/// Maximum number of distinct messages from one number in [`DEDUPLICATION_MS`]; further ones are refused.
+pub const INBOUND_MAX: usize = 10;
 
-fn assign_number(state: &mut State, from: Msisdn, words: WordsDigest, messages_max: usize) -> Result<Outcome, Refusal> {
-    forget_heard(state, WORDS_MAX);
-    if let Some((at, number)) = state.sms.heard.rows.get(&(from, words)).copied()
-        && state.now.ms_since(at) <= SAME_MS
+fn assign_number(
+    state: &mut State,
+    from: Msisdn,
+    content: InboundDigest,
+    messages_max: usize,
+) -> Result<Outcome, Refusal> {
+    prune_inbound(state, INBOUND_MAX);
+    if let Some((at, number)) = state.sms.inbound.rows.get(&(from, content)).copied()
+        && state.now.ms_since(at) <= DEDUPLICATION_MS
     {
-        return Ok(Outcome::Heard { number, again: true });
+        return Ok(Outcome::InboundSms { number, duplicate: true });
     }
     check_rate_limit(state, from, messages_max)?;
 
     // All checks have passed; nothing below may fail.
     let now = state.now;
-    let heard = &mut state.sms.heard;
-    heard.last += 1;
-    let number = heard.last;
-    if let Some((before, _)) = heard.rows.insert((from, words), (now, number)) {
-        heard.by_time.remove(&(before, from, words));
+    let inbound = &mut state.sms.inbound;
+    inbound.last += 1;
+    let number = inbound.last;
+    if let Some((before, _)) = inbound.rows.insert((from, content), (now, number)) {
+        inbound.by_time.remove(&(before, from, content));
     }
-    heard.by_time.insert((now, from, words), ());
-    state.entry.digest.feed(&(from, words, number));
-    Ok(Outcome::Heard { number, again: false })
+    inbound.by_time.insert((now, from, content), ());
+    state.entry.digest.feed(&(from, content, number));
+    Ok(Outcome::InboundSms { number, duplicate: false })
 }
 
 fn check_rate_limit(state: &State, from: Msisdn, messages_max: usize) -> Result<(), Refusal> {
-    let heard = &state.sms.heard;
-    let of = heard.rows.iter_from((from, WordsDigest(0))).take_while(|((sender, _), _)| *sender == from);
-    let recent = of.filter(|(_, (at, _))| state.now.ms_since(*at) <= SAME_MS).count();
-    if recent >= messages_max { Err(Refusal::TooManyWords) } else { Ok(()) }
+    let inbound = &state.sms.inbound;
+    let of = inbound.rows.iter_from((from, InboundDigest(0))).take_while(|((sender, _), _)| *sender == from);
+    let recent = of.filter(|(_, (at, _))| state.now.ms_since(*at) <= DEDUPLICATION_MS).count();
+    if recent >= messages_max { Err(Refusal::SmsRateLimited) } else { Ok(()) }
 }
 
 /// Kind of inbound SMS command, which determines how soon an identical message counts as new.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum SmsOrder {
-    /// Moves money. An identical message is a duplicate for all of [`SAME_MS`].
+pub enum SmsCommandKind {
+    /// Moves money. An identical message is a duplicate for all of [`DEDUPLICATION_MS`].
     Payment,
     /// Changes an account. An identical message is new after [`REPEATED_MS`] if another came in between, so that the
     /// sequence freeze, unfreeze, freeze runs all three commands.
     Setting,
     /// Reads data. An identical message is new after [`REPEATED_MS`], because the result may have changed.
-    Question,
+    Query,
     /// Is safe to repeat, like freezing an account. An identical message is new after [`REPEATED_MS`], because the
-    /// account may have changed through another channel. The rate limit is twice [`WORDS_MAX`].
+    /// account may have changed through another channel. The rate limit is twice [`INBOUND_MAX`].
     Idempotent,
 }
 
@@ -73,56 +78,56 @@ pub struct RecordInboundSms {
     /// The sender's number.
     pub from: Msisdn,
     /// Keyed digest of the message content.
-    pub words: WordsDigest,
+    pub digest: InboundDigest,
     /// Kind of command, which selects the deduplication rule.
-    pub order: SmsOrder,
+    pub kind: SmsCommandKind,
 }
 
-/// Assigns a sequence number to an inbound SMS. An identical SMS gets the same number for [`SAME_MS`], or less
-/// depending on [`SmsOrder`], so that its command runs once.
+/// Assigns a sequence number to an inbound SMS. An identical SMS gets the same number for [`DEDUPLICATION_MS`], or less
+/// depending on [`SmsCommandKind`], so that its command runs once.
 ///
 /// # Errors
-/// [`Refusal::TooManyWords`].
+/// [`Refusal::SmsRateLimited`].
 pub(crate) fn record_inbound_sms(
     state: &mut State,
-    &RecordInboundSms { from, words, order }: &RecordInboundSms,
+    &RecordInboundSms { from, digest, kind }: &RecordInboundSms,
 ) -> Result<Outcome, Refusal> {
-    let heard = &state.sms.heard.rows;
-    let messages_max = if order == SmsOrder::Idempotent { 2 * WORDS_MAX } else { WORDS_MAX };
-    if let Some((at, number)) = heard.get(&(from, words)).copied() {
+    let inbound = &state.sms.inbound.rows;
+    let messages_max = if kind == SmsCommandKind::Idempotent { 2 * INBOUND_MAX } else { INBOUND_MAX };
+    if let Some((at, number)) = inbound.get(&(from, digest)).copied() {
         let is_later = state.now.ms_since(at) > REPEATED_MS;
-        let of_sender = || heard.iter_from((from, WordsDigest(0))).take_while(|((sender, _), _)| *sender == from);
+        let of_sender = || inbound.iter_from((from, InboundDigest(0))).take_while(|((sender, _), _)| *sender == from);
         let others_came = || of_sender().any(|(_, (_, other))| *other > number);
-        let is_new = match order {
-            SmsOrder::Payment => false,
-            SmsOrder::Setting => is_later && others_came(),
-            SmsOrder::Question | SmsOrder::Idempotent => is_later,
+        let is_new = match kind {
+            SmsCommandKind::Payment => false,
+            SmsCommandKind::Setting => is_later && others_came(),
+            SmsCommandKind::Query | SmsCommandKind::Idempotent => is_later,
         };
         if is_new {
             check_rate_limit(state, from, messages_max)?;
-            rekey(state, from, words);
+            rekey(state, from, digest);
         }
     }
-    assign_number(state, from, words, messages_max)
+    assign_number(state, from, digest, messages_max)
 }
 
 impl State {
     /// Returns the log time in ms since this message was first received from `from`, or `None` if it is not recorded.
     #[must_use]
-    pub fn heard_since(&self, from: Msisdn, words: WordsDigest) -> Option<u64> {
-        self.sms.heard.rows.get(&(from, words)).map(|(at, _)| self.now.ms_since(*at))
+    pub fn inbound_age_ms(&self, from: Msisdn, content: InboundDigest) -> Option<u64> {
+        self.sms.inbound.rows.get(&(from, content)).map(|(at, _)| self.now.ms_since(*at))
     }
 }
 
 /// Moves a recorded message to another key, so that an identical one counts as new while the old one still counts
 /// towards the rate limit.
-fn rekey(state: &mut State, from: Msisdn, words: WordsDigest) {
-    let heard = &mut state.sms.heard;
-    let Some((at, number)) = heard.rows.remove(&(from, words)) else { return };
-    heard.by_time.remove(&(at, from, words));
-    let new_key = WordsDigest(words.0.wrapping_add(1).wrapping_add(number.into()));
-    heard.rows.insert((from, new_key), (at, number));
-    heard.by_time.insert((at, from, new_key), ());
+fn rekey(state: &mut State, from: Msisdn, content: InboundDigest) {
+    let inbound = &mut state.sms.inbound;
+    let Some((at, number)) = inbound.rows.remove(&(from, content)) else { return };
+    inbound.by_time.remove(&(at, from, content));
+    let new_key = InboundDigest(content.0.wrapping_add(1).wrapping_add(number.into()));
+    inbound.rows.insert((from, new_key), (at, number));
+    inbound.by_time.insert((at, from, new_key), ());
 }
 
 /// Command to reply to an inbound SMS.
@@ -133,31 +138,31 @@ pub struct ReplyBySms {
     /// Language to use if the number is not a subscriber.
     pub language: Language,
     /// The reply.
-    pub answer: SmsAnswer,
+    pub reply: SmsReply,
 }
 
 /// Queues the reply to an inbound SMS, in the subscriber's language or else the message's.
-pub(crate) fn answer_words(state: &mut State, &ReplyBySms { to, language, ref answer }: &ReplyBySms) -> Outcome {
+pub(crate) fn reply_by_sms(state: &mut State, &ReplyBySms { to, language, ref reply }: &ReplyBySms) -> Outcome {
     let language = state.subscriber(to).map_or(language, |subscriber| subscriber.language);
-    state.add_effect(Effect::Sms { to, language, text: SmsText::Answer(Box::new(answer.clone())) });
+    state.add_effect(Effect::Sms { to, language, content: SmsContent::Reply(Box::new(reply.clone())) });
     Outcome::Done
 }
 
 /// Returns the log time at which the oldest inbound record expires, if there is one.
-pub(crate) fn heard_due(state: &State) -> Option<LogTime> {
-    state.sms.heard.by_time.first().map(|((at, ..), ())| at.plus_ms(SAME_MS))
+pub(crate) fn prune_inbound_due(state: &State) -> Option<LogTime> {
+    state.sms.inbound.by_time.first().map(|((at, ..), ())| at.plus_ms(DEDUPLICATION_MS))
 }
 
-/// Removes up to `rows_max` inbound records older than [`SAME_MS`].
-pub(crate) fn forget_heard(state: &mut State, rows_max: usize) {
+/// Removes up to `rows_max` inbound records older than [`DEDUPLICATION_MS`].
+pub(crate) fn prune_inbound(state: &mut State, rows_max: usize) {
     let now = state.now;
-    let heard = &mut state.sms.heard;
+    let inbound = &mut state.sms.inbound;
     for _ in 0..rows_max {
-        let Some((&(at, from, words), ())) = heard.by_time.first() else { break };
-        if now.ms_since(at) <= SAME_MS {
+        let Some((&(at, from, content), ())) = inbound.by_time.first() else { break };
+        if now.ms_since(at) <= DEDUPLICATION_MS {
             break;
         }
-        heard.by_time.remove(&(at, from, words));
-        heard.rows.remove(&(from, words));
+        inbound.by_time.remove(&(at, from, content));
+        inbound.rows.remove(&(from, content));
     }
 }

@@ -27,13 +27,13 @@ pub enum Keyword {
     /// Freeze an account (冻结).
     Freeze,
     /// Unfreeze an account (解冻).
-    Thaw,
+    Unfreeze,
     /// Set the limits (限额).
     Limits,
     /// Change the payment password (改密).
     Password,
     /// List the subscriber's accounts.
-    Mine,
+    Accounts,
     /// Show help (帮助).
     Help,
 }
@@ -44,7 +44,7 @@ pub struct Usage {
     /// The command.
     pub keyword: Keyword,
     /// Keywords, in upper case: pinyin, Chinese, English.
-    pub words: &'static [&'static str],
+    pub keywords: &'static [&'static str],
     /// Usage in Chinese.
     pub zh: &'static str,
     /// Usage in English.
@@ -62,16 +62,16 @@ pub const TABLE: &[Usage] = &[
     usage(Keyword::No, &["N", "否", "NO"], "N 确认码", "N code"),
     usage(Keyword::Bind, &["BK", "绑卡", "BIND"], "BK 验证码 密码", "BIND code password"),
     usage(Keyword::Freeze, &["DJ", "冻结", "FREEZE"], "DJ 密码", "FREEZE password"),
-    usage(Keyword::Thaw, &["JD", "解冻", "THAW"], "JD 密码", "THAW password"),
+    usage(Keyword::Unfreeze, &["JD", "解冻", "UNFREEZE"], "JD 密码", "UNFREEZE password"),
     usage(Keyword::Limits, &["XE", "限额", "LIMIT"], "XE 单笔 每日 密码", "LIMIT payment day password"),
     usage(Keyword::Password, &["GM", "改密", "PASSWORD"], "GM 旧密码 新密码", "PASSWORD old new"),
     usage(Keyword::Close, &["ZX", "注销", "CLOSE"], "ZX 密码", "CLOSE password"),
-    usage(Keyword::Mine, &["0000", "00000", "查询", "MINE"], "0000", "0000"),
+    usage(Keyword::Accounts, &["0000", "00000", "查询", "MINE"], "0000", "0000"),
     usage(Keyword::Help, &["BZ", "帮助", "HELP"], "BZ", "HELP"),
 ];
 
-const fn usage(keyword: Keyword, words: &'static [&'static str], zh: &'static str, en: &'static str) -> Usage {
-    Usage { keyword, words, zh, en }
+const fn usage(keyword: Keyword, content: &'static [&'static str], zh: &'static str, en: &'static str) -> Usage {
+    Usage { keyword, keywords: content, zh, en }
 }
 
 impl Keyword {

@@ -4,7 +4,7 @@
 //! ```text
 //!  effect ─Asks─▶ submitted ──response──▶ accepted ──receipt──▶ delivered │ failed
 //!    │  ▲           │
-//!    │  └─NotTaken──┤ certainly not at the SMSC
+//!    │  └─NotAccepted──┤ certainly not at the SMSC
 //!    │              ├──receipt──▶ accepted: the response was lost
 //!    │              └──timeout──▶ unknown: not resent
 //!    └─ expired ─▶ superseded
@@ -14,22 +14,22 @@
 //! transmission, and at most one part per number is in flight, so that a receipt with an unknown message id can be
 //! attributed to it. The effect, which holds the content, stays in the outbox while any part remains to be sent.
 //!
-//! For an SMSC without receipts (JSON over HTTP), [`crate::Verb::AcknowledgeEffects`] records the submission: the SMS
+//! For an SMSC without receipts (JSON over HTTP), [`crate::Command::AcknowledgeEffects`] records the submission: the SMS
 //! is counted as sent and has no delivery record. [`inbound`] deduplicates SMS from subscribers, and [`from_sp`]
 //! handles SMS from SPs.
 
-pub mod answer;
 pub(crate) mod check;
 pub(crate) mod formats;
 pub mod from_sp;
 pub mod inbound;
-pub(crate) mod keep;
 pub mod keyword;
+pub(crate) mod notify;
 pub(crate) mod parts;
 pub(crate) mod queries;
 pub mod receipt;
 pub(crate) mod record;
-pub(crate) mod tell;
+pub mod reply;
+pub(crate) mod retention;
 pub mod templates;
 
 use serde::{Deserialize, Serialize};
@@ -62,7 +62,7 @@ pub enum SmsStatus {
 }
 
 impl SmsStatus {
-    /// All statuses, in the order of [`TextTotals`].
+    /// All statuses, in the order of [`SmsTotals`].
     pub const ALL: [Self; 6] =
         [Self::Sending, Self::Sent, Self::Delivered, Self::Failed, Self::Superseded, Self::Unknown];
 
@@ -92,9 +92,9 @@ pub enum PartStatus {
     /// Not submitted, or certainly not accepted by the SMSC.
     Waiting,
     /// Submitted at this log time; no response yet.
-    Asked(LogTime),
+    Submitted(LogTime),
     /// Accepted by the SMSC, which last confirmed it at this log time.
-    Taken(LogTime),
+    Accepted(LogTime),
     /// Delivered to the handset.
     Delivered,
     /// Delivery failed permanently.
@@ -114,7 +114,7 @@ pub struct Part {
 
 /// Delivery record of an SMS sent through an SMSC that supports receipts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Text {
+pub struct SmsRecord {
     /// The effect that sends it.
     pub id: EffectId,
     /// The recipient's number.
@@ -124,39 +124,39 @@ pub struct Text {
     /// Its parts, in order.
     pub parts: Vec<Part>,
     /// Delivery status of the whole SMS.
-    pub fate: SmsStatus,
+    pub status: SmsStatus,
     /// The SMSC's reason for a failure.
-    pub why: Option<String>,
+    pub reason: Option<String>,
     /// Log time at which it became final; `None` until then.
     pub final_at: Option<LogTime>,
     /// Number of submissions, across all parts.
-    pub tries: u32,
+    pub attempts: u32,
 }
 
 /// Number of SMS by delivery status, including pruned ones.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TextTotals {
-    pub(crate) by_fate: [u64; 6],
+pub struct SmsTotals {
+    pub(crate) by_status: [u64; 6],
     /// Number of receipts that matched no SMS.
     pub unmatched: u64,
 }
 
-impl TextTotals {
+impl SmsTotals {
     /// Returns the number of SMS with this status.
     #[must_use]
-    pub const fn of(&self, fate: SmsStatus) -> u64 {
-        self.by_fate[fate as usize]
+    pub const fn of(&self, status: SmsStatus) -> u64 {
+        self.by_status[status as usize]
     }
 }
 
 /// Tables of SMS delivery records and inbound SMS.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct Texts {
-    pub(crate) rows: Table<EffectId, Text, 64>,
+pub struct SmsRows {
+    pub(crate) rows: Table<EffectId, SmsRecord, 64>,
     /// Index by the recipient's number.
-    pub(crate) of: Table<(Msisdn, EffectId), (), 128>,
+    pub(crate) by_msisdn: Table<(Msisdn, EffectId), (), 128>,
     /// For each number, the part that is submitted and awaits a response.
-    pub(crate) asked: Table<Msisdn, (EffectId, u8), 64>,
+    pub(crate) submitted: Table<Msisdn, (EffectId, u8), 64>,
     /// Parts with status unknown and no message id.
     pub(crate) doubtful: Table<(Msisdn, EffectId, u8), (), 64>,
     /// Parts by the digest of their message id.
@@ -164,9 +164,9 @@ pub struct Texts {
     /// Parts that await a receipt, by the log time of the SMSC's last confirmation.
     pub(crate) awaited: Table<(LogTime, EffectId, u8), (), 128>,
     /// Final records, by the log time at which they became final.
-    pub(crate) ends: Table<(LogTime, EffectId), (), 128>,
-    pub(crate) totals: TextTotals,
-    pub(crate) heard: Heard,
+    pub(crate) by_final_time: Table<(LogTime, EffectId), (), 128>,
+    pub(crate) totals: SmsTotals,
+    pub(crate) inbound: InboundRows,
 }
 
 /// Returns the digest of an SMSC message id.
@@ -177,27 +177,29 @@ pub(crate) fn digest_of_message(message: &str) -> u128 {
 /// Returns the SMPP `user_message_reference` of a part, which changes with each submission. Some SMSCs echo it in the
 /// receipt.
 #[must_use]
-pub fn reference_of(text: EffectId, part: u8, tries: u32) -> u16 {
-    let position = text.0.wrapping_mul(u64::from(PARTS_MAX)).wrapping_add(u64::from(part));
-    let mixed =
-        position.wrapping_mul(0x9e37_79b9_7f4a_7c15).wrapping_add(u64::from(tries)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+pub fn reference_of(sms: EffectId, part: u8, attempts: u32) -> u16 {
+    let position = sms.0.wrapping_mul(u64::from(PARTS_MAX)).wrapping_add(u64::from(part));
+    let mixed = position
+        .wrapping_mul(0x9e37_79b9_7f4a_7c15)
+        .wrapping_add(u64::from(attempts))
+        .wrapping_mul(0xbf58_476d_1ce4_e5b9);
     u16::try_from(mixed >> 48).expect("16 bits are left")
 }
 
 /// Command from an SP to send an SMS to subscribers (下行).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SendText {
+pub struct SendSms {
     /// The SP that sends it.
     pub sp: SpId,
     /// The recipients' numbers: 1 to [`from_sp::SP_NUMBERS_MAX`], without duplicates.
     pub to: Vec<Msisdn>,
-    /// The content: 1 to [`from_sp::SP_WORDS_CHARS_MAX`] UTF-16 code units.
-    pub words: String,
+    /// The content: 1 to [`from_sp::SP_MESSAGE_CHARS_MAX`] UTF-16 code units.
+    pub content: String,
 }
 
 /// The SMS queued for an SP's request, one per recipient.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TextsTaken {
+pub struct SmsAccepted {
     /// The SP that sends them.
     pub sp: SpId,
     /// Id of the first SMS; the ids are consecutive.
@@ -206,9 +208,9 @@ pub struct TextsTaken {
     pub to: Vec<Msisdn>,
 }
 
-impl TextsTaken {
+impl SmsAccepted {
     /// Returns the id and recipient of each SMS.
-    pub fn texts(&self) -> impl Iterator<Item = (EffectId, Msisdn)> {
+    pub fn messages(&self) -> impl Iterator<Item = (EffectId, Msisdn)> {
         (self.first.0..).map(EffectId).zip(self.to.iter().copied())
     }
 }
@@ -216,49 +218,49 @@ impl TextsTaken {
 /// The first 16 bytes of a keyed digest of an inbound SMS, computed before proposal. The content may contain a password
 /// and is never logged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct WordsDigest(pub u128);
+pub struct InboundDigest(pub u128);
 
 /// Recent inbound SMS, for deduplication.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct Heard {
+pub struct InboundRows {
     /// Log time and sequence number of each message.
-    pub(crate) rows: Table<(Msisdn, WordsDigest), (LogTime, u64), 64>,
+    pub(crate) rows: Table<(Msisdn, InboundDigest), (LogTime, u64), 64>,
     /// Index by log time.
-    pub(crate) by_time: Table<(LogTime, Msisdn, WordsDigest), (), 128>,
+    pub(crate) by_time: Table<(LogTime, Msisdn, InboundDigest), (), 128>,
     /// Sequence number of the most recent message.
     pub(crate) last: u64,
 }
 
 /// A status change of one part of an SMS.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TextNews {
+pub struct SmsUpdate {
     /// Effect id of the SMS.
-    pub text: EffectId,
+    pub sms: EffectId,
     /// Index of the part, counting from 0.
     pub part: u8,
     /// The change.
-    pub news: PartNews,
+    pub update: PartUpdate,
 }
 
 /// A status change of a part.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum PartNews {
+pub enum PartUpdate {
     /// About to be submitted; logged before transmission.
-    Asks {
+    Submitting {
         /// Number of parts of the SMS.
         parts: u8,
     },
     /// Accepted by the SMSC.
-    Taken {
+    Accepted {
         /// Message id issued by the SMSC.
         message: String,
     },
     /// Certainly not accepted by the SMSC; the part may be resent.
-    NotTaken,
+    NotAccepted,
     /// Permanently refused by the SMSC.
     Refused {
         /// The SMSC's reason.
-        why: String,
+        reason: String,
     },
     /// No response or receipt by the deadline; the part is not resent.
     Unknown,

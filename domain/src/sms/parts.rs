@@ -6,27 +6,27 @@ use crate::sms::{MESSAGE_CHARS_MAX, Part, PartStatus, SmsStatus, digest_of_messa
 use crate::state::State;
 
 /// Records that the SMSC accepted a part under the id `message`.
-pub(crate) fn part_taken(state: &mut State, id: EffectId, at: u8, message: &str) {
+pub(crate) fn part_accepted(state: &mut State, id: EffectId, at: u8, message: &str) {
     let Some(part) = part_of(state, id, at) else { return };
-    if !matches!(part.status, PartStatus::Asked(_) | PartStatus::Unknown) || message.is_empty() {
+    if !matches!(part.status, PartStatus::Submitted(_) | PartStatus::Unknown) || message.is_empty() {
         return;
     }
     let message: String = message.chars().take(MESSAGE_CHARS_MAX).collect();
     free_number(state, id, at);
     let now = state.now;
-    let texts = &mut state.sms;
-    texts.messages.insert(digest_of_message(&message), (id, at));
-    set_part(state, id, at, PartStatus::Taken(now), Some(message));
+    let sms = &mut state.sms;
+    sms.messages.insert(digest_of_message(&message), (id, at));
+    set_part(state, id, at, PartStatus::Accepted(now), Some(message));
     settle(state, id);
 }
 
 /// Records that the SMSC did not accept a submitted part. `status` is `Waiting` to retry, or `Failed`.
-pub(crate) fn part_free(state: &mut State, id: EffectId, at: u8, status: PartStatus, why: Option<&str>) {
-    if !part_of(state, id, at).is_some_and(|part| matches!(part.status, PartStatus::Asked(_))) {
+pub(crate) fn part_not_accepted(state: &mut State, id: EffectId, at: u8, status: PartStatus, reason: Option<&str>) {
+    if !part_of(state, id, at).is_some_and(|part| matches!(part.status, PartStatus::Submitted(_))) {
         return;
     }
     free_number(state, id, at);
-    note_why(state, id, why);
+    set_reason(state, id, reason);
     set_part(state, id, at, status, None);
     settle(state, id);
 }
@@ -35,13 +35,13 @@ pub(crate) fn part_free(state: &mut State, id: EffectId, at: u8, status: PartSta
 pub(crate) fn part_unknown(state: &mut State, id: EffectId, at: u8) {
     let Some(part) = part_of(state, id, at) else { return };
     let in_flight = match part.status {
-        PartStatus::Asked(_) => true,
-        PartStatus::Taken(_) => false,
+        PartStatus::Submitted(_) => true,
+        PartStatus::Accepted(_) => false,
         _ => return,
     };
     free_number(state, id, at);
     if in_flight {
-        let to = state.text(id).expect("it has this part").to;
+        let to = state.sms_record(id).expect("it has this part").to;
         state.sms.doubtful.insert((to, id, at), ());
     }
     let message = part_of(state, id, at).and_then(|part| part.message.clone());
@@ -50,53 +50,53 @@ pub(crate) fn part_unknown(state: &mut State, id: EffectId, at: u8) {
 }
 
 pub(crate) fn part_of(state: &State, id: EffectId, at: u8) -> Option<&Part> {
-    state.text(id)?.parts.get(usize::from(at))
+    state.sms_record(id)?.parts.get(usize::from(at))
 }
 
 /// Updates an existing part and the index of parts that await a receipt.
 pub(crate) fn set_part(state: &mut State, id: EffectId, at: u8, status: PartStatus, message: Option<String>) {
-    let texts = &mut state.sms;
-    let text = texts.rows.get_mut(&id).expect("the caller has found it");
-    let part = &mut text.parts[usize::from(at)];
-    if let PartStatus::Taken(since) = part.status {
-        texts.awaited.remove(&(since, id, at));
+    let sms = &mut state.sms;
+    let record = sms.rows.get_mut(&id).expect("the caller has found it");
+    let part = &mut record.parts[usize::from(at)];
+    if let PartStatus::Accepted(since) = part.status {
+        sms.awaited.remove(&(since, id, at));
     }
-    if let PartStatus::Taken(since) = status {
-        texts.awaited.insert((since, id, at), ());
+    if let PartStatus::Accepted(since) = status {
+        sms.awaited.insert((since, id, at), ());
     }
     *part = Part { status, message };
-    state.entry.digest.feed(&*text);
+    state.entry.digest.feed(&*record);
 }
 
 /// Clears a part's in-flight and in-doubt entries, so that the next part can be sent to its number.
 fn free_number(state: &mut State, id: EffectId, at: u8) {
-    let to: Msisdn = state.text(id).expect("the caller has found it").to;
-    let texts = &mut state.sms;
-    if texts.asked.get(&to) == Some(&(id, at)) {
-        texts.asked.remove(&to);
+    let to: Msisdn = state.sms_record(id).expect("the caller has found it").to;
+    let sms = &mut state.sms;
+    if sms.submitted.get(&to) == Some(&(id, at)) {
+        sms.submitted.remove(&to);
     }
-    texts.doubtful.remove(&(to, id, at));
+    sms.doubtful.remove(&(to, id, at));
 }
 
-pub(crate) fn note_why(state: &mut State, id: EffectId, why: Option<&str>) {
-    let text = state.sms.rows.get_mut(&id).expect("the caller has found it");
-    if let (None, Some(why)) = (&text.why, why) {
-        text.why = Some(why.chars().take(MESSAGE_CHARS_MAX).collect());
+pub(crate) fn set_reason(state: &mut State, id: EffectId, reason: Option<&str>) {
+    let sms = state.sms.rows.get_mut(&id).expect("the caller has found it");
+    if let (None, Some(reason)) = (&sms.reason, reason) {
+        sms.reason = Some(reason.chars().take(MESSAGE_CHARS_MAX).collect());
     }
 }
 
 /// Derives the status of an SMS from its parts.
 pub(crate) fn settle(state: &mut State, id: EffectId) {
-    let text = state.text(id).expect("the caller has found it");
-    let any = |is: fn(&PartStatus) -> bool| text.parts.iter().any(|part| is(&part.status));
+    let sms = state.sms_record(id).expect("the caller has found it");
+    let any = |is: fn(&PartStatus) -> bool| sms.parts.iter().any(|part| is(&part.status));
     let waiting = any(|part| *part == PartStatus::Waiting);
     let (failed, unknown) = (any(|part| *part == PartStatus::Failed), any(|part| *part == PartStatus::Unknown));
-    let open = any(|part| matches!(part, PartStatus::Asked(_)));
-    let taken = any(|part| matches!(part, PartStatus::Taken(_)));
+    let open = any(|part| matches!(part, PartStatus::Submitted(_)));
+    let taken = any(|part| matches!(part, PartStatus::Accepted(_)));
     // Once one part is lost, the rest is not sent and the content is dropped. A late receipt for the lost part does not
     // restore it.
     let has_content = state.outbox.effects.get(&id).is_some();
-    let fate = if open || (waiting && has_content && !failed && !unknown) {
+    let status = if open || (waiting && has_content && !failed && !unknown) {
         SmsStatus::Sending
     } else if taken {
         SmsStatus::Sent
@@ -109,42 +109,42 @@ pub(crate) fn settle(state: &mut State, id: EffectId) {
     } else {
         SmsStatus::Delivered
     };
-    if fate != text.fate {
-        end_text(state, id, fate);
+    if status != sms.status {
+        set_sms_status(state, id, status);
     }
 }
 
 /// Sets the delivery status of an SMS, and removes its effect once nothing remains to be sent.
-pub(crate) fn end_text(state: &mut State, id: EffectId, fate: SmsStatus) {
+pub(crate) fn set_sms_status(state: &mut State, id: EffectId, status: SmsStatus) {
     let now = state.now;
-    let texts = &mut state.sms;
-    let text = texts.rows.get_mut(&id).expect("the caller has found it");
-    texts.totals.by_fate[text.fate as usize] -= 1;
-    texts.totals.by_fate[fate as usize] += 1;
-    if let Some(before) = text.final_at.take() {
-        texts.ends.remove(&(before, id));
+    let sms = &mut state.sms;
+    let record = sms.rows.get_mut(&id).expect("the caller has found it");
+    sms.totals.by_status[record.status as usize] -= 1;
+    sms.totals.by_status[status as usize] += 1;
+    if let Some(before) = record.final_at.take() {
+        sms.by_final_time.remove(&(before, id));
     }
-    text.fate = fate;
-    if fate.is_final() {
-        text.final_at = Some(now);
-        texts.ends.insert((now, id), ());
+    record.status = status;
+    if status.is_final() {
+        record.final_at = Some(now);
+        sms.by_final_time.insert((now, id), ());
     }
-    state.entry.digest.feed(&*text);
-    if fate != SmsStatus::Sending {
-        state.end_effect(id);
+    state.entry.digest.feed(&*record);
+    if status != SmsStatus::Sending {
+        state.remove_effect(id);
     }
-    sms::keep::forget_more_texts(state);
+    sms::retention::prune_excess_sms(state);
 }
 
 /// Counts an SMS accepted by an SMSC without receipts. Drops its delivery record, if sending began at an SMSC with
 /// receipts.
-pub(crate) fn text_acknowledged(state: &mut State, id: EffectId) {
-    if let Some(text) = state.text(id).cloned() {
-        for (at, _) in (0_u8..).zip(&text.parts) {
+pub(crate) fn sms_acknowledged(state: &mut State, id: EffectId) {
+    if let Some(sms) = state.sms_record(id).cloned() {
+        for (at, _) in (0_u8..).zip(&sms.parts) {
             free_number(state, id, at);
         }
-        sms::keep::forget_text(state, &text);
-        state.sms.totals.by_fate[text.fate as usize] -= 1;
+        sms::retention::remove_sms_record(state, &sms);
+        state.sms.totals.by_status[sms.status as usize] -= 1;
     }
-    state.sms.totals.by_fate[SmsStatus::Sent as usize] += 1;
+    state.sms.totals.by_status[SmsStatus::Sent as usize] += 1;
 }

@@ -18,20 +18,20 @@ pub struct Receipt {
     /// The reference sent with the message ([`reference_of`]), if the SMSC echoes it.
     pub reference: Option<u16>,
     /// The status it reports.
-    pub fate: ReceiptFate,
+    pub status: ReceiptStatus,
 }
 
 /// Status in a delivery receipt.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum ReceiptFate {
+pub enum ReceiptStatus {
     /// Still at the SMSC.
-    There,
+    EnRoute,
     /// Delivered to the handset.
     Delivered,
     /// Delivery failed permanently.
     Failed {
         /// The SMSC's reason.
-        why: String,
+        reason: String,
     },
     /// Deleted at the SMSC. Only this system deletes messages, and learns the result from the response, so this status
     /// is ignored for an unknown message id.
@@ -50,14 +50,14 @@ impl State {
     pub fn message_of_receipt(&self, receipt: &Receipt) -> Option<&str> {
         let exact = self.sms.messages.get(&digest_of_message(&receipt.message));
         // In the other notation, the id may equal that of another recipient's message.
-        let exact =
-            exact.and_then(|(id, at)| self.text(*id).filter(|text| text.to == receipt.to)?.parts.get(usize::from(*at)));
+        let exact = exact
+            .and_then(|(id, at)| self.sms_record(*id).filter(|sms| sms.to == receipt.to)?.parts.get(usize::from(*at)));
         if let Some(part) = exact {
             return part.message.as_deref();
         }
-        let parts = || self.texts_of(receipt.to).flat_map(|text| &text.parts);
+        let parts = || self.sms_records_of(receipt.to).flat_map(|sms| &sms.parts);
         let only = |waits: bool| {
-            let parts = parts().filter(|part| !waits || matches!(part.status, PartStatus::Taken(_)));
+            let parts = parts().filter(|part| !waits || matches!(part.status, PartStatus::Accepted(_)));
             let mut candidates =
                 parts.filter_map(|part| part.message.as_deref()).filter(|id| is_same_id(id, &receipt.message));
             let first = candidates.next()?;
@@ -92,51 +92,51 @@ fn is_same_number(one: &str, other: &str) -> bool {
 
 /// Applies a receipt to its part. An unknown message id can only belong to a part whose response was lost, and is
 /// matched if there is exactly one candidate.
-pub(crate) fn take_receipt(state: &mut State, receipt: &Receipt) {
+pub(crate) fn apply_receipt(state: &mut State, receipt: &Receipt) {
     let known = state.sms.messages.get(&digest_of_message(&receipt.message)).copied();
     let found = match known {
-        Some((id, at)) => state.text(id).filter(|text| text.to == receipt.to).map(|_| (id, at)),
-        None if receipt.fate == ReceiptFate::Deleted => return,
-        None => unanswered_part(state, receipt),
+        Some((id, at)) => state.sms_record(id).filter(|sms| sms.to == receipt.to).map(|_| (id, at)),
+        None if receipt.status == ReceiptStatus::Deleted => return,
+        None => unconfirmed_part(state, receipt),
     };
     let Some((id, at)) = found else {
         state.sms.totals.unmatched += 1;
         state.entry.digest.feed(&state.sms.totals);
         return;
     };
-    sms::parts::part_taken(state, id, at, &receipt.message);
+    sms::parts::part_accepted(state, id, at, &receipt.message);
     let Some(part) = sms::parts::part_of(state, id, at) else { return };
-    if !matches!(part.status, PartStatus::Taken(_)) {
+    if !matches!(part.status, PartStatus::Accepted(_)) {
         // Duplicate receipt.
         return;
     }
     let message = part.message.clone();
-    let status = match &receipt.fate {
-        ReceiptFate::There => PartStatus::Taken(state.now),
-        ReceiptFate::Delivered => PartStatus::Delivered,
-        ReceiptFate::Failed { why } => {
-            sms::parts::note_why(state, id, Some(why));
+    let status = match &receipt.status {
+        ReceiptStatus::EnRoute => PartStatus::Accepted(state.now),
+        ReceiptStatus::Delivered => PartStatus::Delivered,
+        ReceiptStatus::Failed { reason } => {
+            sms::parts::set_reason(state, id, Some(reason));
             PartStatus::Failed
         }
-        ReceiptFate::Deleted => {
-            sms::parts::note_why(state, id, Some("DELETED"));
+        ReceiptStatus::Deleted => {
+            sms::parts::set_reason(state, id, Some("DELETED"));
             PartStatus::Failed
         }
-        ReceiptFate::Unknown => PartStatus::Unknown,
+        ReceiptStatus::Unknown => PartStatus::Unknown,
     };
     sms::parts::set_part(state, id, at, status, message);
     sms::parts::settle(state, id);
 }
 
 /// Returns the part that a receipt with an unknown message id refers to, if there is exactly one candidate.
-fn unanswered_part(state: &State, receipt: &Receipt) -> Option<(EffectId, u8)> {
-    let texts = &state.sms;
-    let asked = texts.asked.get(&receipt.to).copied();
-    let doubtful = texts.doubtful.iter_from((receipt.to, EffectId(0), 0));
+fn unconfirmed_part(state: &State, receipt: &Receipt) -> Option<(EffectId, u8)> {
+    let sms = &state.sms;
+    let requested = sms.submitted.get(&receipt.to).copied();
+    let doubtful = sms.doubtful.iter_from((receipt.to, EffectId(0), 0));
     let doubtful = doubtful.map(|(key, ())| *key).take_while(|(to, ..)| *to == receipt.to);
-    let mut candidates = asked.into_iter().chain(doubtful.map(|(_, id, at)| (id, at))).filter(|(id, at)| {
-        let tries = state.text(*id).map_or(0, |text| text.tries);
-        receipt.reference.is_none_or(|reference| reference == reference_of(*id, *at, tries))
+    let mut candidates = requested.into_iter().chain(doubtful.map(|(_, id, at)| (id, at))).filter(|(id, at)| {
+        let attempts = state.sms_record(*id).map_or(0, |record| record.attempts);
+        receipt.reference.is_none_or(|reference| reference == reference_of(*id, *at, attempts))
     });
     let first = candidates.next()?;
     candidates.next().is_none().then_some(first)

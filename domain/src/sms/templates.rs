@@ -9,10 +9,10 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::rails::binding_request::BindingRequestRefusal;
-use crate::sms::answer::SmsAnswer;
 use crate::sms::formats::{kind_en, kind_zh, name_en, name_zh, time_en, time_zh, title_en, title_zh};
+use crate::sms::reply::SmsReply;
 
-impl SmsText {
+impl SmsContent {
     /// Renders the SMS in `language`.
     #[must_use]
     pub fn render(&self, language: Language) -> String {
@@ -45,7 +45,7 @@ impl SmsText {
                     time_zh(*until)
                 )
             }
-            Self::AccountThawed { kind } => format!("您的{}已解冻，可以正常使用。", kind_zh(*kind)),
+            Self::AccountUnfrozen { kind } => format!("您的{}已解冻，可以正常使用。", kind_zh(*kind)),
             Self::PasswordLocked { until } => {
                 format!("支付密码连续输入错误，已被锁定至{}。如非本人操作，请立即联系客服。", time_zh(*until))
             }
@@ -69,7 +69,7 @@ impl SmsText {
             Self::TransferReturned { transfer, amount, balance } => {
                 format!("转账{transfer}未能入账，{amount}元已退回您的账户，可用余额{balance}元。")
             }
-            Self::PaidOutside { order, title, amount, kind } => {
+            Self::PaidExternal { order, title, amount, kind } => {
                 let title = title_zh(title);
                 format!("您购买{title}使用{}支付{amount}元成功。订单号{order}。", kind_zh(*kind))
             }
@@ -79,22 +79,22 @@ impl SmsText {
                     time_zh(*until)
                 )
             }
-            Self::HoldGivenUp { order, amount, kind } => {
+            Self::HoldReleased { order, amount, kind } => {
                 format!("订单{order}已取消，{}上预留的{amount}元已解除，未扣款。", kind_zh(*kind))
             }
-            Self::ReversedOutside { order, amount, kind } => {
+            Self::ReversedExternal { order, amount, kind } => {
                 format!("订单{order}已冲正，{amount}元已退回您的{}。", kind_zh(*kind))
             }
-            Self::RefundedOutside { order, amount, kind } => {
+            Self::RefundedExternal { order, amount, kind } => {
                 format!("订单{order}退款{amount}元已退回您的{}。", kind_zh(*kind))
             }
             Self::Awarded { order, amount, balance } => {
                 format!("恭喜您中奖！订单{order}奖金{amount}元（税后）已到账，可用余额{balance}元。")
             }
-            Self::AwardedOutside { order, amount, kind } => {
+            Self::AwardedExternal { order, amount, kind } => {
                 format!("恭喜您中奖！订单{order}奖金{amount}元（税后）已转入您的{}。", kind_zh(*kind))
             }
-            Self::AwardWaits { order, amount } => {
+            Self::AwardWaiting { order, amount } => {
                 format!("恭喜您中奖！订单{order}奖金{amount}元（税后）待领取：开通或解冻账户后自动到账。")
             }
             Self::Approved(order, by) => format!("订单{order}的退款已由客服{}受理，并经{}复核。", by[0], by[1]),
@@ -106,7 +106,7 @@ impl SmsText {
             Self::RechargedByCard { amount, balance } => {
                 format!("充值卡充值{amount}元成功，当前可用余额{balance}元。")
             }
-            Self::RechargeRefused { why } => format!("充值卡充值未成功：{}。", why.text_zh()),
+            Self::RechargeRefused { reason } => format!("充值卡充值未成功：{}。", reason.message_zh()),
             Self::RechargeLocked { until } => {
                 format!("充值卡密码多次输入错误，充值卡充值已锁定至{}。", time_zh(*until))
             }
@@ -117,24 +117,26 @@ impl SmsText {
             Self::CardChanged { last_four } => {
                 format!("您的银行账户的银行卡资料已变更，现使用尾号{last_four}的银行卡。如非本人申请，请立即联系银行。")
             }
-            Self::BindingRequestRefused { last_four, why } => {
-                format!("您申请绑定尾号{last_four}的银行卡未成功：{}。", why.text_zh())
+            Self::BindingRequestRefused { last_four, reason } => {
+                format!("您申请绑定尾号{last_four}的银行卡未成功：{}。", reason.message_zh())
             }
-            Self::BindingRequestLapsed { last_four } => {
+            Self::BindingRequestExpired { last_four } => {
                 format!("您申请绑定尾号{last_four}的银行卡，银行未在24小时内答复，申请已失效，您可以重新申请。")
             }
             Self::ToppedUpByBank { amount, balance } => {
                 format!("银行卡充值{amount}元成功，当前可用余额{balance}元。")
             }
-            Self::GivenBack { amount, kind } => format!("经对账，多扣的{amount}元已退回您的{}。", kind_zh(*kind)),
+            Self::AdjustmentRefunded { amount, kind } => {
+                format!("经对账，多扣的{amount}元已退回您的{}。", kind_zh(*kind))
+            }
             Self::Corrected { amount, balance } if amount.is_negative() => {
                 format!("经对账更正，已从您的账户扣回{}元，余额{balance}元。", -*amount)
             }
             Self::Corrected { amount, balance } => {
                 format!("退款{amount}元无法原路退回，已转入您的虚拟账户，余额{balance}元。")
             }
-            Self::BankTopUpRefused { amount, why } => {
-                format!("银行卡充值{amount}元未成功：{}。", why.text_zh())
+            Self::BankTopUpRefused { amount, reason } => {
+                format!("银行卡充值{amount}元未成功：{}。", reason.message_zh())
             }
             Self::ConfirmPurchase { merchant, title, amount, code, until, reserve, .. } => {
                 let (merchant, title) = (name_zh(merchant), title_zh(title));
@@ -144,11 +146,11 @@ impl SmsText {
                     "{merchant}请求您为{title}{pay}{amount}元。同意请回复Y{code:06}，不同意请回复N{code:06}，{until}前有效。请勿将验证码告知他人。"
                 )
             }
-            Self::PartTaken { order, taken, freed, kind } => {
-                format!("订单{order}实扣{taken}元，{}上其余预留的{freed}元已解除。", kind_zh(*kind))
+            Self::PartlyCharged { order, charged, released, kind } => {
+                format!("订单{order}实扣{charged}元，{}上其余预留的{released}元已解除。", kind_zh(*kind))
             }
-            Self::Answer(answer) => answer.chinese(),
-            Self::FromSp { sender, words } => format!("{sender}：{words}"),
+            Self::Reply(response) => response.chinese(),
+            Self::FromSp { sender, content } => format!("{sender}：{content}"),
         }
     }
 
@@ -176,7 +178,7 @@ impl SmsText {
                 let (kind, until) = (kind_en(*kind), time_en(*until));
                 format!("Your {kind} is frozen until {until}: it cannot pay. Refunds are still credited.")
             }
-            Self::AccountThawed { kind } => format!("Your {} is no longer frozen.", kind_en(*kind)),
+            Self::AccountUnfrozen { kind } => format!("Your {} is no longer frozen.", kind_en(*kind)),
             Self::PasswordLocked { until } => {
                 let until = time_en(*until);
                 format!(
@@ -207,7 +209,7 @@ impl SmsText {
                     "Transfer {transfer} could not be credited: {amount} yuan was returned. Available: {balance} yuan."
                 )
             }
-            Self::PaidOutside { order, title, amount, kind } => {
+            Self::PaidExternal { order, title, amount, kind } => {
                 let title = title_en(title);
                 format!("You paid {amount} yuan for {title} by your {}. Order {order}.", kind_en(*kind))
             }
@@ -217,24 +219,24 @@ impl SmsText {
                     time_en(*until)
                 )
             }
-            Self::HoldGivenUp { order, amount, kind } => {
+            Self::HoldReleased { order, amount, kind } => {
                 let kind = kind_en(*kind);
                 format!("Order {order} was cancelled: the {amount} yuan held on your {kind} was released.")
             }
-            Self::ReversedOutside { order, amount, kind } => {
+            Self::ReversedExternal { order, amount, kind } => {
                 format!("Order {order} was reversed: {amount} yuan went back to your {}.", kind_en(*kind))
             }
-            Self::RefundedOutside { order, amount, kind } => {
+            Self::RefundedExternal { order, amount, kind } => {
                 format!("Order {order}: {amount} yuan was refunded to your {}.", kind_en(*kind))
             }
             Self::Awarded { order, amount, balance } => {
                 format!("You have won! {amount} yuan after tax for order {order}. Available: {balance} yuan.")
             }
-            Self::AwardedOutside { order, amount, kind } => {
+            Self::AwardedExternal { order, amount, kind } => {
                 let kind = kind_en(*kind);
                 format!("You have won! {amount} yuan after tax for order {order} went to your {kind}.")
             }
-            Self::AwardWaits { order, amount } => {
+            Self::AwardWaiting { order, amount } => {
                 format!(
                     "You have won! {amount} yuan after tax for order {order} is waiting: open an account, or unfreeze yours."
                 )
@@ -250,8 +252,8 @@ impl SmsText {
             Self::RechargedByCard { amount, balance } => {
                 format!("{amount} yuan topped up by recharge card. Available: {balance} yuan.")
             }
-            Self::RechargeRefused { why } => {
-                format!("The top-up by recharge card failed: {}.", why.code().replace('_', " "))
+            Self::RechargeRefused { reason } => {
+                format!("The top-up by recharge card failed: {}.", reason.code().replace('_', " "))
             }
             Self::RechargeLocked { until } => {
                 format!("Too many wrong recharge card PINs: topping up by card is locked until {}.", time_en(*until))
@@ -263,16 +265,16 @@ impl SmsText {
             Self::CardChanged { last_four } => format!(
                 "The card of your bank account was changed: it uses the card ending in {last_four} now. If you did not request this, call your bank now."
             ),
-            Self::BindingRequestRefused { last_four, why } => {
-                format!("Your bank declined to bind the card ending in {last_four}: {}.", why.text_en())
+            Self::BindingRequestRefused { last_four, reason } => {
+                format!("Your bank declined to bind the card ending in {last_four}: {}.", reason.message_en())
             }
-            Self::BindingRequestLapsed { last_four } => format!(
+            Self::BindingRequestExpired { last_four } => format!(
                 "Your bank did not respond within 24 hours to the request to bind the card ending in {last_four}. You may try again."
             ),
             Self::ToppedUpByBank { amount, balance } => {
                 format!("{amount} yuan topped up from your bank card. Available: {balance} yuan.")
             }
-            Self::GivenBack { amount, kind } => {
+            Self::AdjustmentRefunded { amount, kind } => {
                 format!("{amount} yuan was charged in error and went back to your {}.", kind_en(*kind))
             }
             Self::Corrected { amount, balance } if amount.is_negative() => {
@@ -281,8 +283,8 @@ impl SmsText {
             Self::Corrected { amount, balance } => format!(
                 "Your bank declined a refund of {amount} yuan, so it is in your stored value. Balance {balance} yuan."
             ),
-            Self::BankTopUpRefused { amount, why } => {
-                format!("The top-up of {amount} yuan from your bank card failed: {}.", why.code().replace('_', " "))
+            Self::BankTopUpRefused { amount, reason } => {
+                format!("The top-up of {amount} yuan from your bank card failed: {}.", reason.code().replace('_', " "))
             }
             Self::ConfirmPurchase { merchant, title, amount, code, until, reserve, .. } => {
                 let (merchant, title) = (name_en(merchant), title_en(title));
@@ -293,21 +295,21 @@ impl SmsText {
                      refuse, by {until}. Never share the code."
                 )
             }
-            Self::PartTaken { order, taken, freed, kind } => {
+            Self::PartlyCharged { order, charged, released, kind } => {
                 format!(
-                    "Order {order}: {taken} yuan was charged, the other {freed} yuan on your {} was released.",
+                    "Order {order}: {charged} yuan was charged, the other {released} yuan on your {} was released.",
                     kind_en(*kind)
                 )
             }
-            Self::Answer(answer) => answer.english(),
-            Self::FromSp { sender, words } => format!("{sender}: {words}"),
+            Self::Reply(response) => response.english(),
+            Self::FromSp { sender, content } => format!("{sender}: {content}"),
         }
     }
 }
 
 /// The content of an SMS to a subscriber (source §5.4: the subscriber is notified of every account change).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum SmsText {
+pub enum SmsContent {
     /// An account was opened.
     AccountOpened {
         /// Kind of account.
@@ -339,7 +341,7 @@ pub enum SmsText {
         until: Option<LogTime>,
     },
     /// An account was unfrozen.
-    AccountThawed {
+    AccountUnfrozen {
         /// Kind of account.
         kind: AccountKind,
     },
@@ -416,7 +418,7 @@ pub enum SmsText {
         balance: Money,
     },
     /// A purchase was paid from an externally funded account.
-    PaidOutside {
+    PaidExternal {
         /// The order paid.
         order: OrderId,
         /// The product's title.
@@ -427,7 +429,7 @@ pub enum SmsText {
         kind: AccountKind,
     },
     /// A hold for a purchase was released without a charge.
-    HoldGivenUp {
+    HoldReleased {
         /// The order it was held for.
         order: OrderId,
         /// Amount released, in fen.
@@ -436,7 +438,7 @@ pub enum SmsText {
         kind: AccountKind,
     },
     /// A purchase was reversed, and the bank, ISMP or UPP has returned the money.
-    ReversedOutside {
+    ReversedExternal {
         /// The order reversed.
         order: OrderId,
         /// Amount returned, in fen.
@@ -445,7 +447,7 @@ pub enum SmsText {
         kind: AccountKind,
     },
     /// A purchase was refunded, and the bank, ISMP or UPP has returned the money.
-    RefundedOutside {
+    RefundedExternal {
         /// The order refunded.
         order: OrderId,
         /// Amount returned, in fen.
@@ -472,7 +474,7 @@ pub enum SmsText {
         balance: Money,
     },
     /// A prize was credited by the bank, ISMP or UPP.
-    AwardedOutside {
+    AwardedExternal {
         /// The order of the bet.
         order: OrderId,
         /// The prize in fen, after tax.
@@ -481,7 +483,7 @@ pub enum SmsText {
         kind: AccountKind,
     },
     /// A prize is waiting for an account to be opened or unfrozen.
-    AwardWaits {
+    AwardWaiting {
         /// The order of the bet.
         order: OrderId,
         /// The prize in fen, after tax.
@@ -497,7 +499,7 @@ pub enum SmsText {
     /// A top-up by recharge card was refused.
     RechargeRefused {
         /// The reason.
-        why: Refusal,
+        reason: Refusal,
     },
     /// Top-ups by recharge card are locked after too many wrong PINs.
     RechargeLocked {
@@ -523,10 +525,10 @@ pub enum SmsText {
         /// Last four digits of the card number.
         last_four: String,
         /// The bank's reason.
-        why: BindingRequestRefusal,
+        reason: BindingRequestRefusal,
     },
     /// The bank did not respond to a binding request in time.
-    BindingRequestLapsed {
+    BindingRequestExpired {
         /// Last four digits of the card number.
         last_four: String,
     },
@@ -542,7 +544,7 @@ pub enum SmsText {
         /// Requested amount, in fen.
         amount: Money,
         /// The reason.
-        why: Refusal,
+        reason: Refusal,
     },
     /// An SP requests a payment, which the subscriber must confirm with the code (二次确认).
     ConfirmPurchase {
@@ -562,24 +564,24 @@ pub enum SmsText {
         reserve: bool,
     },
     /// A part of a reservation was charged, and the rest released.
-    PartTaken {
+    PartlyCharged {
         /// The reserved order.
         order: OrderId,
         /// Amount charged, in fen.
-        taken: Money,
+        charged: Money,
         /// Amount released, in fen.
-        freed: Money,
+        released: Money,
         /// Kind of account that held it.
         kind: AccountKind,
     },
     /// The reply to an SMS command.
-    Answer(Box<SmsAnswer>),
+    Reply(Box<SmsReply>),
     /// A message from an SP.
     FromSp {
         /// The SP's name.
         sender: String,
         /// The SP's message.
-        words: String,
+        content: String,
     },
     /// A prize is waiting because it would exceed the balance cap.
     AwardTooLarge {
@@ -591,7 +593,7 @@ pub enum SmsText {
     /// Staff approved a refund of this order; the names are the maker's and the checker's.
     Approved(OrderId, Box<[StaffName; 2]>),
     /// Reconciliation refunded a charge without an order to an externally funded account.
-    GivenBack {
+    AdjustmentRefunded {
         /// Amount returned, in fen.
         amount: Money,
         /// Kind of that account.
@@ -606,10 +608,10 @@ pub enum SmsText {
     },
 }
 
-impl SmsText {
+impl SmsContent {
     /// Returns the log time from which the SMS is no longer worth sending, or `None` if it does not expire.
     #[must_use]
-    pub const fn good_until(&self) -> Option<LogTime> {
+    pub const fn valid_until(&self) -> Option<LogTime> {
         match self {
             Self::ConfirmBinding { until, .. } | Self::ConfirmPurchase { until, .. } => Some(*until),
             _ => None,

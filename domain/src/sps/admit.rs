@@ -2,9 +2,9 @@
 
 use crate::base::ids::SpId;
 use crate::base::refusal::Refusal;
-use crate::products::national_goods;
+use crate::products::national_products;
 use crate::sps::Sp;
-use crate::staff::Act;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -17,27 +17,27 @@ pub struct AdmitSp {
     /// The SP's name.
     pub name: String,
     /// The SP's webhook URL (HTTP).
-    pub notice_url: String,
+    pub webhook_url: String,
 }
 
 impl StaffCommand for AdmitSp {
     fn case(&self, _: &State) -> Case {
-        Case::new(Act::SpAdd, &self.name).after(json!({ "notice_url": self.notice_url }))
+        Case::new(Permission::SpAdd, &self.name).after(json!({ "webhook_url": self.webhook_url }))
     }
 }
 
 /// Admits an SP.
-pub(crate) fn admit_sp(state: &mut State, AdmitSp { name, notice_url }: &AdmitSp) -> Result<Outcome, Refusal> {
-    Ok(Outcome::Sp(add_sp(state, name, notice_url)))
+pub(crate) fn admit_sp(state: &mut State, AdmitSp { name, webhook_url }: &AdmitSp) -> Result<Outcome, Refusal> {
+    Ok(Outcome::Sp(add_sp(state, name, webhook_url)))
 }
 
 /// Creates an active SP and returns its id.
-pub(crate) fn add_sp(state: &mut State, name: &str, notice_url: &str) -> SpId {
+pub(crate) fn add_sp(state: &mut State, name: &str, webhook_url: &str) -> SpId {
     let id: SpId = state.ids.issue(state.now, state.province);
     let sp =
-        Sp { id, name: name.to_owned(), notice_url: notice_url.to_owned(), suspended: false, admitted_at: state.now };
+        Sp { id, name: name.to_owned(), webhook_url: webhook_url.to_owned(), suspended: false, admitted_at: state.now };
     state.sps.by_id.insert(id, sp);
-    national_goods::changes::sp_changed(state, id);
+    national_products::changes::sp_changed(state, id);
     id
 }
 
@@ -52,7 +52,7 @@ pub struct SetSpSuspended {
 
 impl StaffCommand for SetSpSuspended {
     fn case(&self, _: &State) -> Case {
-        Case::of_sp(if self.suspended { Act::SpSuspend } else { Act::SpResume }, self.sp)
+        Case::of_sp(if self.suspended { Permission::SpSuspend } else { Permission::SpResume }, self.sp)
     }
 }
 
@@ -68,6 +68,6 @@ pub(crate) fn set_sp_suspended(
         return Err(Refusal::WrongSpStatus);
     }
     state.sps.by_id.get_mut(&id).expect("just found").suspended = suspended;
-    national_goods::changes::sp_changed(state, id);
+    national_products::changes::sp_changed(state, id);
     Ok(Outcome::Sp(id))
 }

@@ -1,23 +1,23 @@
 //! Tracks each SP's delivery queue, and refuses orders that the SP could not deliver in time.
 
-use super::delivery_line::DeliveryLine;
+use super::delivery_queue::DeliveryQueue;
 use crate::base::ids::SpId;
 use crate::base::refusal::Refusal;
 use crate::orders::{Order, OrderEvent, OrderStatus, ReversalReason};
 use crate::state::State;
 
 /// Updates the SP's queue when an order enters or leaves the `Delivering` status.
-pub(crate) fn line_follows(state: &mut State, order: &Order, event: OrderEvent, before: OrderStatus) {
+pub(crate) fn update_queue(state: &mut State, order: &Order, event: OrderEvent, before: OrderStatus) {
     let (was_queued, is_queued) = (before == OrderStatus::Delivering, order.status == OrderStatus::Delivering);
     if was_queued == is_queued {
         return;
     }
-    let mut queue: DeliveryLine = state.sps.queues.get(&order.sp).copied().unwrap_or_default();
+    let mut queue: DeliveryQueue = state.sps.queues.get(&order.sp).copied().unwrap_or_default();
     if is_queued {
         queue.join(state.now);
     } else {
         let sp_responded =
-            matches!(event, OrderEvent::Delivered | OrderEvent::ReversalAsked(_, ReversalReason::SpRefused));
+            matches!(event, OrderEvent::Delivered | OrderEvent::ReversalRequested(_, ReversalReason::SpRefused));
         queue.leave(state.now, sp_responded);
     }
     state.sps.queues.insert(order.sp, queue);
@@ -27,7 +27,7 @@ pub(crate) fn line_follows(state: &mut State, order: &Order, event: OrderEvent, 
 ///
 /// # Errors
 /// [`Refusal::SpBusy`].
-pub(crate) fn check_line(state: &State, sp: SpId, deadline_ms: u32) -> Result<(), Refusal> {
+pub(crate) fn check_queue(state: &State, sp: SpId, deadline_ms: u32) -> Result<(), Refusal> {
     #[cfg(feature = "mutants")]
     if state.is_mutant(crate::base::mutant::Mutant::SpOversold) {
         return Ok(());

@@ -3,7 +3,7 @@
 pub mod admission;
 pub(crate) mod admit;
 pub(crate) mod busy;
-pub(crate) mod delivery_line;
+pub(crate) mod delivery_queue;
 pub mod events;
 pub mod keys;
 
@@ -21,7 +21,7 @@ pub(crate) struct SpRows {
     pub(crate) events: events::SpEvents,
     pub(crate) admissions: admission::Admissions,
     /// The backlog and delivery rate of each SP.
-    pub(crate) queues: Table<SpId, delivery_line::DeliveryLine, 32>,
+    pub(crate) queues: Table<SpId, delivery_queue::DeliveryQueue, 32>,
 }
 
 /// A service provider.
@@ -32,7 +32,7 @@ pub struct Sp {
     /// The SP's name, as subscribers see it.
     pub name: String,
     /// The SP's webhook URL (HTTP).
-    pub notice_url: String,
+    pub webhook_url: String,
     /// Whether the operator has suspended the SP.
     pub suspended: bool,
     /// Log time of the admission.

@@ -2,17 +2,20 @@
 
 use crate::accounting::balancing::adjust;
 use crate::accounting::settlement::settle;
-use crate::audit::line::{self, Line, LineOutcome};
+use crate::audit::record::{self, AuditOutcome, AuditRecord};
 use crate::base::encoding;
 use crate::base::ids::EffectId;
 use crate::base::refusal::Refusal;
 use crate::cold::{Pin, pins};
-use crate::fulfilment::lottery::awards::ask as awards;
-use crate::machine::command::{DecideAct, Verb};
-use crate::sms::tell::tell_number;
-use crate::sms::templates::SmsText;
+use crate::fulfilment::lottery::awards::request as awards;
+use crate::machine::command::{Command, DecideApproval};
+use crate::sms::notify::notify_number;
+use crate::sms::templates::SmsContent;
 use crate::staff::case::{Case, check_not_maker};
-use crate::staff::{Act, ActStatus, Actor, Approval, AskedAct, DAY_MS, Name, Pending, Rights, Role, tokens, waiting};
+use crate::staff::{
+    Actor, Approval, ApprovalRequest, ApprovalStatus, ApprovalSubject, DAY_MS, Name, Permission, Principal, Role,
+    requests, tokens,
+};
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::JournalRecord;
@@ -32,122 +35,135 @@ pub struct Preview {
 
 /// Applies a command with a staff origin: checks the permission, runs the command or stores it for approval, and writes
 /// the audit record.
-pub(crate) fn execute(state: &mut State, actor: Actor, reason: &str, verb: &Verb) -> Result<Outcome, Refusal> {
-    if let Verb::DecideAct(decision) = verb {
+pub(crate) fn execute(state: &mut State, actor: Actor, reason: &str, command: &Command) -> Result<Outcome, Refusal> {
+    if let Command::DecideApproval(decision) = command {
         return decide(state, actor, decision);
     }
-    let rights = state.rights_of(actor, state.now);
-    let mut case = verb.case(state).ok_or(Refusal::NotPermitted)?;
+    let principal = state.principal_of(actor, state.now);
+    let mut case = command.case(state).ok_or(Refusal::NotPermitted)?;
     // Users of an SP handle its orders without a checker.
-    if case.order.is_some() && rights.as_ref().is_some_and(|rights| rights.sp.is_some()) {
-        case.act = Act::OwnOrder;
+    if case.order.is_some() && principal.as_ref().is_some_and(|principal| principal.sp.is_some()) {
+        case.permission = Permission::OwnOrder;
     }
-    let caller = rights.as_ref().map_or_else(|| actor.to_string(), Rights::to_string);
+    let caller = principal.as_ref().map_or_else(|| actor.to_string(), Principal::to_string);
     let record = audit_record(&case, caller, case.reason.as_deref().unwrap_or(reason));
-    let result = check_maker(rights, &case).and_then(|maker| {
+    let result = check_maker(principal, &case).and_then(|maker| {
         (state.entry.actor, state.entry.staff) = (Some(maker), Some((actor, reason.to_owned())));
-        match verb {
-            Verb::TopUpCash(cash) => tokens::within_ceiling(state, (maker, cash.amount), |state| verb.decide(state)),
-            _ if case.act.always_needs_approval() => defer(state, maker, verb, &case),
-            _ => verb.decide(state),
+        match command {
+            Command::TopUpCash(cash) => {
+                tokens::within_cash_limit(state, (maker, cash.amount), |state| command.decide(state))
+            }
+            _ if case.permission.always_needs_approval() => defer(state, maker, command, &case),
+            _ => command.decide(state),
         }
     });
-    line::record(state, record, result)
+    record::record(state, record, result)
 }
 
-fn audit_record(case: &Case, caller: impl ToString, reason: &str) -> Line {
-    let Case { act, about, customer, before, after, .. } = case.clone();
-    Line { about, customer, before, after, reason: reason.to_owned(), ..Line::new(act, caller) }
+fn audit_record(case: &Case, caller: impl ToString, reason: &str) -> AuditRecord {
+    let Case { permission, about, customer, before, after, .. } = case.clone();
+    AuditRecord { about, customer, before, after, reason: reason.to_owned(), ..AuditRecord::new(permission, caller) }
 }
 
 /// Checks that the caller may issue the command, and returns the name of the responsible user or channel.
-fn check_maker(rights: Option<Rights>, case: &Case) -> Result<Name, Refusal> {
-    let rights = rights.filter(|rights| rights.may_begin(case.act)).ok_or(Refusal::NotPermitted)?;
+fn check_maker(principal: Option<Principal>, case: &Case) -> Result<Name, Refusal> {
+    let principal =
+        principal.filter(|principal| principal.may_initiate(case.permission)).ok_or(Refusal::NotPermitted)?;
     match case.owner {
-        Some(owner) if owner != rights.name => return Err(Refusal::NotPermitted),
-        None if rights.sp.is_some() && rights.sp != case.sp => return Err(Refusal::SpNotFound),
+        Some(owner) if owner != principal.name => return Err(Refusal::NotPermitted),
+        None if principal.sp.is_some() && principal.sp != case.sp => return Err(Refusal::SpNotFound),
         _ => {}
     }
-    check_no_conflict_of_interest(&rights, case).map(|()| rights.name)
+    check_no_conflict_of_interest(&principal, case).map(|()| principal.name)
 }
 
-fn check_no_conflict_of_interest(rights: &Rights, case: &Case) -> Result<(), Refusal> {
-    if case.customer.is_some() && case.customer == rights.msisdn { Err(Refusal::OwnAffair) } else { Ok(()) }
+fn check_no_conflict_of_interest(principal: &Principal, case: &Case) -> Result<(), Refusal> {
+    if case.customer.is_some() && case.customer == principal.msisdn { Err(Refusal::ConflictOfInterest) } else { Ok(()) }
 }
 
 /// Stores a command for approval, if it would succeed now.
-fn defer(state: &mut State, maker: Name, verb: &Verb, case: &Case) -> Result<Outcome, Refusal> {
+fn defer(state: &mut State, maker: Name, verb: &Command, case: &Case) -> Result<Outcome, Refusal> {
     dry_run(state, maker, |state| verb.decide(state))?;
-    let is_recent = |row: &&AskedAct| {
-        row.maker == maker && matches!(row.pending, Pending::Command(_)) && state.now.ms_since(row.at) < DAY_MS
+    let is_recent = |row: &&ApprovalRequest| {
+        row.maker == maker && matches!(row.pending, ApprovalSubject::Command(_)) && state.now.ms_since(row.at) < DAY_MS
     };
-    let recent = || state.asked_acts().filter(is_recent);
-    if recent().filter(|row| row.status == ActStatus::Waiting).count() >= PENDING_COMMANDS_MAX {
-        return Err(Refusal::TooManyOfOnePerson);
+    let recent = || state.approval_requests().filter(is_recent);
+    if recent().filter(|row| row.status == ApprovalStatus::Pending).count() >= PENDING_COMMANDS_MAX {
+        return Err(Refusal::UserQuotaExceeded);
     }
     let earlier =
-        recent().filter(|row| row.customer == case.customer && !matches!(row.status, ActStatus::Rejected(..)));
+        recent().filter(|row| row.customer == case.customer && !matches!(row.status, ApprovalStatus::Rejected(..)));
     let total = earlier.fold(case.returned, |sum, row| sum + row.returned);
-    let is_large = case.returned.is_positive() && total >= state.act_policy().finance_from;
-    let approvers = if is_large { &[Role::Finance][..] } else { case.act.rule().approves };
+    let is_large = case.returned.is_positive() && total >= state.approval_policy().finance_from;
+    let approvers = if is_large { &[Role::Finance][..] } else { case.permission.rule().checkers };
     let mut command = Vec::new();
     encoding::encode_onto(verb, &mut command);
-    let id = waiting::open_for(state, Pending::Command(command.into()), case, approvers);
-    pins::pin(state, verb, Pin::Act(id));
-    Ok(Outcome::ActWaits(id))
+    let id = requests::open_for(state, ApprovalSubject::Command(command.into()), case, approvers);
+    pins::pin(state, verb, Pin::Approval(id));
+    Ok(Outcome::ApprovalPending(id))
 }
 
-fn decide(state: &mut State, actor: Actor, decision: &DecideAct) -> Result<Outcome, Refusal> {
-    let rights = state.rights_of(actor, state.now);
-    let caller = rights.as_ref().map_or_else(|| actor.to_string(), Rights::to_string);
-    let attempt = Line { reason: decision.reason.clone(), ..Line::new(Act::ActDecide, caller).about(decision.act) };
-    let checked = state.asked_act(decision.act).cloned().ok_or(Refusal::ActNotFound).and_then(|row| {
-        let rights = rights.ok_or(Refusal::NotPermitted)?;
-        state.check_decision(&row, &rights, decision.approved).map(|()| (row, rights.name))
+fn decide(state: &mut State, actor: Actor, decision: &DecideApproval) -> Result<Outcome, Refusal> {
+    let principal = state.principal_of(actor, state.now);
+    let caller = principal.as_ref().map_or_else(|| actor.to_string(), Principal::to_string);
+    let attempt = AuditRecord {
+        reason: decision.reason.clone(),
+        ..AuditRecord::new(Permission::ApprovalDecide, caller).about(decision.approval)
+    };
+    let checked = state.approval_request(decision.approval).cloned().ok_or(Refusal::ApprovalNotFound).and_then(|row| {
+        let principal = principal.ok_or(Refusal::NotPermitted)?;
+        state.check_decision(&row, &principal, decision.approved).map(|()| (row, principal.name))
     });
     let (row, checker) = match checked {
         Ok(checked) => checked,
-        Err(refusal) => return line::record(state, attempt, Err(refusal)),
+        Err(refusal) => return record::record(state, attempt, Err(refusal)),
     };
     let case = row.case(state);
     let record =
-        Line { second: Some(checker.to_string()), ..audit_record(&case, row.maker, &row.reason).about(row.id) };
+        AuditRecord { checker: Some(checker.to_string()), ..audit_record(&case, row.maker, &row.reason).about(row.id) };
     // Set before the command runs, because the command may expire its own maker's pending requests.
-    let status =
-        if decision.approved { ActStatus::Done(checker, state.now) } else { ActStatus::Rejected(checker, state.now) };
-    state.staff.asked.insert(row.id, AskedAct { status, ..row.clone() });
+    let status = if decision.approved {
+        ApprovalStatus::Approved(checker, state.now)
+    } else {
+        ApprovalStatus::Rejected(checker, state.now)
+    };
+    state.staff.requests.insert(row.id, ApprovalRequest { status, ..row.clone() });
     state.entry.actor = Some(row.maker);
     let result = apply_decision(state, &row, checker, decision.approved);
     if !decision.approved && result.is_ok() {
-        line::append(state, Line { reason: decision.reason.clone(), ..record }, LineOutcome::Refused("rejected"));
-    } else if let Err(refusal) = line::record(state, record, result) {
+        record::append(
+            state,
+            AuditRecord { reason: decision.reason.clone(), ..record },
+            AuditOutcome::Refused("rejected"),
+        );
+    } else if let Err(refusal) = record::record(state, record, result) {
         // The request stays pending, since the cause may be temporary.
-        state.staff.asked.insert(row.id, row);
+        state.staff.requests.insert(row.id, row);
         return Err(refusal);
     } else if let Some((order, customer)) = case.order.zip(case.customer) {
-        let approval = Approval { maker: row.maker, second: checker, index: state.index };
+        let approval = Approval { maker: row.maker, checker, index: state.index };
         state.staff.approvals.insert((order, row.id), approval);
         if case.returned.is_positive() {
-            tell_number(state, customer, SmsText::Approved(order, Box::new([row.maker, checker])));
+            notify_number(state, customer, SmsContent::Approved(order, Box::new([row.maker, checker])));
         }
     }
-    waiting::schedule_removal(state, &row);
+    requests::schedule_removal(state, &row);
     Ok(Outcome::Done)
 }
 
 /// Runs the stored command, or completes or releases the pending row.
-fn apply_decision(state: &mut State, row: &AskedAct, checker: Name, approved: bool) -> Result<Outcome, Refusal> {
+fn apply_decision(state: &mut State, row: &ApprovalRequest, checker: Name, approved: bool) -> Result<Outcome, Refusal> {
     match row.pending {
-        Pending::Command(ref command) if approved => return decode(command).decide(state),
-        Pending::Command(_) => {}
-        Pending::Award(id) => awards::decide_award(state, id, checker, approved)?,
-        Pending::Adjustment(id) => adjust::decide_adjustment(state, id, checker, approved)?,
-        Pending::Settlement(id) => settle::decide_settlement(state, id, checker, approved)?,
+        ApprovalSubject::Command(ref command) if approved => return decode(command).decide(state),
+        ApprovalSubject::Command(_) => {}
+        ApprovalSubject::Award(id) => awards::decide_award(state, id, checker, approved)?,
+        ApprovalSubject::Adjustment(id) => adjust::decide_adjustment(state, id, checker, approved)?,
+        ApprovalSubject::Settlement(id) => settle::decide_settlement(state, id, checker, approved)?,
     }
     Ok(Outcome::Done)
 }
 
-fn decode(command: &[u8]) -> Verb {
+fn decode(command: &[u8]) -> Command {
     encoding::decode_prefix(command).expect("encoded by `defer`").0
 }
 
@@ -166,24 +182,26 @@ fn dry_run(
     Ok(Preview { journal: copy.entry.journal, effects })
 }
 
-impl AskedAct {
+impl ApprovalRequest {
     /// Returns the permission and audit fields of the request, computed from the current state.
     #[must_use]
     pub fn case(&self, state: &State) -> Case {
         let case = match self.pending {
-            Pending::Command(ref command) => decode(command).case(state),
-            Pending::Award(id) => state.award(id).map(awards::approval_case),
-            Pending::Adjustment(id) => state.adjustment(id).map(|row| adjust::approval_case(state, row)),
-            Pending::Settlement(id) => state.settlement(id).map(settle::approval_case),
+            ApprovalSubject::Command(ref command) => decode(command).case(state),
+            ApprovalSubject::Award(id) => state.award(id).map(awards::approval_case),
+            ApprovalSubject::Adjustment(id) => state.adjustment(id).map(|row| adjust::approval_case(state, row)),
+            ApprovalSubject::Settlement(id) => state.settlement(id).map(settle::approval_case),
         };
         // The row of a decided request may have been pruned.
-        case.unwrap_or_else(|| Case::new(Act::named(&self.act).unwrap_or(Act::ActDecide), self.id))
+        case.unwrap_or_else(|| {
+            Case::new(Permission::from_name(&self.permission).unwrap_or(Permission::ApprovalDecide), self.id)
+        })
     }
 
     /// Returns the command that runs on approval, or `None` if the request is for a pending row.
     #[must_use]
-    pub fn verb(&self) -> Option<Verb> {
-        if let Pending::Command(command) = &self.pending { Some(decode(command)) } else { None }
+    pub fn command(&self) -> Option<Command> {
+        if let ApprovalSubject::Command(command) = &self.pending { Some(decode(command)) } else { None }
     }
 }
 
@@ -191,32 +209,34 @@ impl State {
     /// Checks a decision against the current permissions of the maker and the checker.
     ///
     /// # Errors
-    /// The refusal that [`DecideAct`] would return before it applies the decision.
-    pub fn check_decision(&self, row: &AskedAct, checker: &Rights, approves: bool) -> Result<(), Refusal> {
+    /// The refusal that [`DecideApproval`] would return before it applies the decision.
+    pub fn check_decision(&self, row: &ApprovalRequest, checker: &Principal, approves: bool) -> Result<(), Refusal> {
         if approves {
             check_not_maker(Some(checker.name), [row.maker.to_string().as_str()])?;
         }
-        if !(checker.may_begin(Act::ActDecide) && (checker.name == row.maker || checker.has_any(&row.approvers))) {
+        if !(checker.may_initiate(Permission::ApprovalDecide)
+            && (checker.name == row.maker || checker.has_any(&row.approvers)))
+        {
             return Err(Refusal::NotPermitted);
         }
         match row.status {
-            ActStatus::Waiting if row.lapses_at.is_none_or(|at| self.now < at) => {}
+            ApprovalStatus::Pending if row.expires_at.is_none_or(|at| self.now < at) => {}
             #[cfg(feature = "mutants")]
-            ActStatus::Done(..)
-                if matches!(row.pending, Pending::Adjustment(_))
+            ApprovalStatus::Approved(..)
+                if matches!(row.pending, ApprovalSubject::Adjustment(_))
                     && self.is_mutant(crate::base::mutant::Mutant::CorrectionPostedTwice) => {}
-            ActStatus::Waiting | ActStatus::Lapsed => return Err(Refusal::ActLapsed),
-            ActStatus::Done(..) | ActStatus::Rejected(..) => return Err(Refusal::ActDecided),
+            ApprovalStatus::Pending | ApprovalStatus::Expired => return Err(Refusal::ApprovalExpired),
+            ApprovalStatus::Approved(..) | ApprovalStatus::Rejected(..) => return Err(Refusal::ApprovalDecided),
         }
         if !approves {
             return Ok(());
         }
-        if matches!(row.verb(), Some(Verb::ChangePerson(change)) if change.name == checker.name) {
-            return Err(Refusal::OwnAffair);
+        if matches!(row.command(), Some(Command::ChangeUser(change)) if change.name == checker.name) {
+            return Err(Refusal::ConflictOfInterest);
         }
         let case = row.case(self);
-        if row.by.is_some_and(|actor| check_maker(self.rights_of(actor, self.now), &case) != Ok(row.maker)) {
-            return Err(Refusal::MakerLostRight);
+        if row.by.is_some_and(|actor| check_maker(self.principal_of(actor, self.now), &case) != Ok(row.maker)) {
+            return Err(Refusal::MakerLostPermission);
         }
         check_no_conflict_of_interest(checker, &case)
     }
@@ -225,7 +245,7 @@ impl State {
     ///
     /// # Errors
     /// The refusal that the command or the pending row would get now.
-    pub fn preview(&self, row: &AskedAct) -> Result<Preview, Refusal> {
+    pub fn preview(&self, row: &ApprovalRequest) -> Result<Preview, Refusal> {
         dry_run(self, row.maker, |state| apply_decision(state, row, row.maker, true))
     }
 }

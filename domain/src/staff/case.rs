@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::base::ids::{Msisdn, OrderId, ProductId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::staff::{Act, Name};
+use crate::staff::{Name, Permission};
 use crate::state::State;
 
 /// A command that staff users and tokens may issue. Implemented beside the command's rule, and required by the `staff`
@@ -22,7 +22,7 @@ pub(crate) trait StaffCommand {
 #[derive(Debug, Clone)]
 pub struct Case {
     /// The required permission.
-    pub act: Act,
+    pub permission: Permission,
     /// Ids and names of the affected rows.
     pub about: Vec<String>,
     /// The affected subscriber.
@@ -44,9 +44,9 @@ pub struct Case {
 }
 
 impl Case {
-    pub(crate) fn new(act: Act, about: impl Display) -> Self {
+    pub(crate) fn new(permission: Permission, about: impl Display) -> Self {
         Self {
-            act,
+            permission,
             about: vec![about.to_string()],
             customer: None,
             before: Value::Null,
@@ -59,17 +59,17 @@ impl Case {
         }
     }
 
-    pub(crate) fn of_sp(act: Act, id: SpId) -> Self {
-        Self { sp: Some(id), ..Self::new(act, id) }
+    pub(crate) fn of_sp(permission: Permission, id: SpId) -> Self {
+        Self { sp: Some(id), ..Self::new(permission, id) }
     }
 
-    pub(crate) fn of_product(state: &State, act: Act, id: ProductId) -> Self {
-        Self { sp: state.product(id).map(|product| product.terms().sp), ..Self::new(act, id) }
+    pub(crate) fn of_product(state: &State, permission: Permission, id: ProductId) -> Self {
+        Self { sp: state.product(id).map(|product| product.terms().sp), ..Self::new(permission, id) }
     }
 
-    pub(crate) fn of_order(state: &State, act: Act, id: OrderId) -> Self {
+    pub(crate) fn of_order(state: &State, permission: Permission, id: OrderId) -> Self {
         let (customer, sp) = state.order(id).map(|order| (order.msisdn, order.sp)).unzip();
-        Self { customer, sp, order: Some(id), ..Self::new(act, id) }
+        Self { customer, sp, order: Some(id), ..Self::new(permission, id) }
     }
 
     pub(crate) fn customer(self, customer: Option<Msisdn>) -> Self {

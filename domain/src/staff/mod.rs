@@ -3,7 +3,7 @@
 //! ```text
 //!  staff command ─▶ permission ─┬─▶ no checker needed: the rule runs
 //!                               ├─▶ always needs a checker: the command is stored ───┐
-//!                               └─▶ the rule runs, and from a threshold on           ├─▶ approval request ─▶ DecideAct
+//!                               └─▶ the rule runs, and from a threshold on           ├─▶ approval request ─▶ DecideApproval
 //!                                   holds its award, adjustment or settlement ───────┘
 //! ```
 //!
@@ -15,22 +15,22 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::ids::{ActId, AdjustmentId, AwardId, Msisdn, OrderId, SettlementId, SpId};
+use crate::base::ids::{AdjustmentId, ApprovalId, AwardId, Msisdn, OrderId, SettlementId, SpId};
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 
-pub mod acts;
 pub mod approval;
 pub mod case;
-pub mod people;
-mod rights;
+pub mod permissions;
+mod principal;
+pub mod requests;
 mod role;
 pub mod sign_in;
 pub mod tokens;
-pub mod waiting;
+pub mod users;
 
-pub use acts::{Act, Outsider};
+pub use permissions::{CallerType, Permission};
 pub use role::Role;
 
 /// One day, in ms.
@@ -42,15 +42,15 @@ pub type SecretDigest = [u8; 32];
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct StaffRows {
     /// Users are never removed, so that a name in the audit log always identifies one user.
-    people: Table<Name, Person, 32>,
+    users: Table<Name, StaffUser, 32>,
     tokens: Table<Name, Token, 32>,
     by_digest: Table<SecretDigest, Name, 32>,
-    asked: Table<ActId, AskedAct, 32>,
+    requests: Table<ApprovalId, ApprovalRequest, 32>,
     /// Maker and checker of each approved change to an order; kept as long as the order.
-    pub(crate) approvals: Table<(OrderId, ActId), Approval, 32>,
-    policy: ActPolicy,
+    pub(crate) approvals: Table<(OrderId, ApprovalId), Approval, 32>,
+    policy: ApprovalPolicy,
     /// Number of initial users that a single node has invited.
-    founders: u8,
+    initial_users: u8,
 }
 
 pub use crate::base::ids::StaffName as Name;
@@ -59,7 +59,7 @@ pub use crate::base::ids::StaffName as Name;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Actor {
     /// A signed-in staff user.
-    Person(Name),
+    User(Name),
     /// The token of a script or a channel.
     Token(Name),
 }
@@ -67,7 +67,7 @@ pub enum Actor {
 impl fmt::Display for Actor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Person(name) => write!(f, "{name}"),
+            Self::User(name) => write!(f, "{name}"),
             Self::Token(name) => write!(f, "token:{name}"),
         }
     }
@@ -75,7 +75,7 @@ impl fmt::Display for Actor {
 
 /// The effective roles and restrictions of an actor at one point in time.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Rights {
+pub struct Principal {
     /// The user or token.
     pub actor: Actor,
     /// The responsible party: the user, the owner of a script's token, or the channel.
@@ -86,24 +86,24 @@ pub struct Rights {
     pub sp: Option<SpId>,
     /// The user's own phone number.
     pub msisdn: Option<Msisdn>,
-    /// [`Outsider::Channel`] or [`Outsider::Agent`]; `None` for staff.
-    pub channel: Option<Outsider>,
+    /// [`CallerType::Channel`] or [`CallerType::Agent`]; `None` for staff.
+    pub channel: Option<CallerType>,
 }
 
-impl Rights {
-    /// Returns `true` if the permission table allows the actor to initiate `act`.
+impl Principal {
+    /// Returns `true` if the permission table allows the actor to initiate `permission`.
     #[must_use]
-    pub fn may_begin(&self, act: Act) -> bool {
-        let rule = act.rule();
+    pub fn may_initiate(&self, permission: Permission) -> bool {
+        let rule = permission.rule();
         match self.channel {
-            Some(kind) => rule.outsiders.iter().any(|open| [kind, Outsider::Channel].contains(open)),
-            None => self.has_any(rule.begins) && (self.is_person() || !act.needs_person()),
+            Some(kind) => rule.caller_types.iter().any(|open| [kind, CallerType::Channel].contains(open)),
+            None => self.has_any(rule.makers) && (self.is_user() || !permission.needs_user()),
         }
     }
 
     /// Returns `true` for a user and `false` for a token.
     #[must_use]
-    pub const fn is_person(&self) -> bool {
+    pub const fn is_user(&self) -> bool {
         !matches!(self.actor, Actor::Token(_))
     }
 
@@ -114,11 +114,11 @@ impl Rights {
     }
 }
 
-impl fmt::Display for Rights {
+impl fmt::Display for Principal {
     /// Formats the actor as in the audit log: `mei`, `mei/nightly`, `channel:counter-7`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (self.actor, self.channel) {
-            (Actor::Person(name), _) => write!(f, "{name}"),
+            (Actor::User(name), _) => write!(f, "{name}"),
             (Actor::Token(token), None) => write!(f, "{}/{token}", self.name),
             (Actor::Token(token), Some(_)) => write!(f, "channel:{token}"),
         }
@@ -140,7 +140,7 @@ pub struct Grant {
 
 /// A staff user of the operator or of an SP.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Person {
+pub struct StaffUser {
     /// Current roles and restrictions.
     pub grant: Grant,
     /// Whether the user is suspended, and therefore has no permissions.
@@ -153,7 +153,7 @@ pub struct Person {
     pub sessions_from: u64,
     /// Client certificates issued before this time are invalid.
     invited_at: LogTime,
-    wrong: u8,
+    failures: u8,
     locked_until: LogTime,
     /// Time step of the last accepted one-time code.
     step: u64,
@@ -165,7 +165,7 @@ pub struct Person {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Factors {
     /// The password hash and the TOTP secret, encrypted with a key that is not in the log.
-    pub sealed: String,
+    pub encrypted: String,
     /// Digests of the unused recovery codes.
     pub recovery_codes: Vec<SecretDigest>,
 }
@@ -186,13 +186,13 @@ pub enum Holder {
     /// A channel, such as an app backend, a WAP gateway or an agent's counter.
     Channel {
         /// Limit of cash top-ups per business day, in fen; zero unless the channel is an agent.
-        cash_a_day: Money,
+        daily_cash_limit: Money,
     },
 }
 
 /// Command to create a token. Replaces a token of the same name if it belongs to the same user or channel.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct MakeToken {
+pub struct CreateToken {
     /// The token's name. Scripts and channels share one namespace.
     pub name: Name,
     /// Digest of the token.
@@ -209,7 +209,7 @@ pub struct MakeToken {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Token {
     /// The command that created the token.
-    pub made: MakeToken,
+    pub created: CreateToken,
     /// Expiry time.
     pub until: LogTime,
     /// Time of the last use, accurate to an hour; initially the creation time.
@@ -221,18 +221,18 @@ pub struct Token {
 impl Token {
     /// Returns the creation time.
     #[must_use]
-    pub fn made_at(&self) -> LogTime {
-        LogTime(self.until.0 - u64::from(self.made.days) * DAY_MS)
+    pub fn created_at(&self) -> LogTime {
+        LogTime(self.until.0 - u64::from(self.created.days) * DAY_MS)
     }
 
     /// Returns `true` unless the token has expired or has been idle for 60 days.
     #[must_use]
-    pub fn is_good_at(&self, now: LogTime) -> bool {
+    pub fn is_valid_at(&self, now: LogTime) -> bool {
         now < self.until && now.ms_since(self.used_at) < IDLE_TIMEOUT_MS
     }
 }
 
-impl MakeToken {
+impl CreateToken {
     /// Returns the owner of a script's token, or `None` for a channel.
     #[must_use]
     pub const fn maker(&self) -> Option<Name> {
@@ -245,25 +245,25 @@ impl MakeToken {
 
 /// An approval request (maker-checker).
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct AskedAct {
+pub struct ApprovalRequest {
     /// Request id.
-    pub id: ActId,
+    pub id: ApprovalId,
     /// The responsible user, or the name of a caller without a role, such as `sp:S…`.
     pub maker: Name,
     /// The maker's reason; may be empty.
     pub reason: String,
     /// Log time at which an undecided command expires. `None` for a pending row, which waits until it is decided.
-    pub lapses_at: Option<LogTime>,
+    pub expires_at: Option<LogTime>,
     /// Roles that may approve the request.
     pub approvers: Vec<Role>,
     /// Current status.
-    pub status: ActStatus,
+    pub status: ApprovalStatus,
     /// The user or token that made the request, and must still have the permission at approval.
     by: Option<Actor>,
     at: LogTime,
-    pending: Pending,
+    pending: ApprovalSubject,
     /// Stable name of the permission.
-    act: String,
+    permission: String,
     customer: Option<Msisdn>,
     /// The amount returned to the subscriber, in fen.
     returned: Money,
@@ -271,7 +271,7 @@ pub struct AskedAct {
 
 /// The subject of an approval request.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) enum Pending {
+pub(crate) enum ApprovalSubject {
     /// A command that runs on approval. It is stored encoded, because the state cannot depend on the command type.
     Command(Arc<[u8]>),
     /// An award whose prize is already debited from the pool.
@@ -284,38 +284,38 @@ pub(crate) enum Pending {
 
 /// Status of an approval request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum ActStatus {
+pub enum ApprovalStatus {
     /// Awaiting a decision.
-    Waiting,
+    Pending,
     /// Approved and executed; holds the checker and the time.
-    Done(Name, LogTime),
+    Approved(Name, LogTime),
     /// Rejected by a checker or withdrawn by the maker; holds that user and the time.
     Rejected(Name, LogTime),
     /// Expired without a decision.
-    Lapsed,
+    Expired,
 }
 
 /// Maker-checker settings. They can only be stricter than the default.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ActPolicy {
+pub struct ApprovalPolicy {
     /// Policy version; each new policy must have a higher one.
     pub version: u64,
     /// Total of one user's refunds and reversals for one subscriber within a day from which finance must approve, in
     /// fen.
     pub finance_from: Money,
     /// Time after which an undecided command expires, in ms.
-    pub asked_lapses_ms: u64,
+    pub approval_ttl_ms: u64,
 }
 
-impl ActPolicy {
-    /// The allowed range of [`Self::asked_lapses_ms`]. With a shorter time, the next policy could expire before its
+impl ApprovalPolicy {
+    /// The allowed range of [`Self::approval_ttl_ms`]. With a shorter time, the next policy could expire before its
     /// approval.
-    pub const LAPSES_MS: RangeInclusive<u64> = 600_000..=DAY_MS;
+    pub const TTL_RANGE_MS: RangeInclusive<u64> = 600_000..=DAY_MS;
 }
 
-impl Default for ActPolicy {
+impl Default for ApprovalPolicy {
     fn default() -> Self {
-        Self { version: 0, finance_from: Money::yuan(1_000), asked_lapses_ms: DAY_MS }
+        Self { version: 0, finance_from: Money::yuan(1_000), approval_ttl_ms: DAY_MS }
     }
 }
 
@@ -325,7 +325,7 @@ pub struct Approval {
     /// The user who requested the change.
     pub maker: Name,
     /// The user who approved the change.
-    pub second: Name,
+    pub checker: Name,
     /// Log index of the change.
     pub index: u64,
 }

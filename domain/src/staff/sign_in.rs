@@ -4,11 +4,11 @@
 use serde::{Deserialize, Serialize};
 
 use crate::audit::UNKNOWN;
-use crate::audit::line::{self, Line};
+use crate::audit::record::{self, AuditRecord};
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
-use crate::staff::people::put;
-use crate::staff::{Act, Factors, Name, Person, SecretDigest};
+use crate::staff::users::put;
+use crate::staff::{Factors, Name, Permission, SecretDigest, StaffUser};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
@@ -30,12 +30,12 @@ pub struct Enrol {
 
 pub(crate) fn enrol(state: &mut State, command: &Enrol) -> Result<Outcome, Refusal> {
     let is_open = |(digest, until)| digest == command.invitation && state.now <= until;
-    let invited = state.person(command.name).filter(|person| person.invitation.is_some_and(is_open)).cloned();
-    let result = invited.ok_or(Refusal::InvitationUnknown).map(|person| {
-        put(state, command.name, Person { factors: Some(command.factors.clone()), invitation: None, ..person });
+    let invited = state.staff_user(command.name).filter(|user| user.invitation.is_some_and(is_open)).cloned();
+    let result = invited.ok_or(Refusal::InvitationUnknown).map(|user| {
+        put(state, command.name, StaffUser { factors: Some(command.factors.clone()), invitation: None, ..user });
         Outcome::Done
     });
-    line::record(state, Line::new(Act::PersonFactor, command.name).about(command.name), result)
+    record::record(state, AuditRecord::new(Permission::UserFactor, command.name).about(command.name), result)
 }
 
 /// Command to record a sign-in attempt.
@@ -45,15 +45,15 @@ pub struct SignIn {
     pub name: Name,
     /// Network address of the caller.
     pub address: String,
-    /// [`Person::sessions_from`] at the time of verification. A result for replaced factors is refused.
-    pub judged_at: u64,
+    /// [`StaffUser::sessions_from`] at the time of verification. A result for replaced factors is refused.
+    pub verified_at: u64,
     /// The result of the node's verification.
-    pub verdict: SignInVerdict,
+    pub result: SignInResult,
 }
 
 /// The result of verifying a user's credentials at a node.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
-pub enum SignInVerdict {
+pub enum SignInResult {
     /// The password or the code is wrong.
     Wrong,
     /// The password is correct, and the one-time code matches this time step (RFC 6238).
@@ -69,46 +69,45 @@ pub enum SignInVerdict {
 /// Records a sign-in attempt. All failures return the same refusal, to prevent user enumeration; the audit record has
 /// the cause.
 pub(crate) fn sign_in(state: &mut State, command: &SignIn) -> Result<Outcome, Refusal> {
-    let known = state.person(command.name).cloned();
+    let known = state.staff_user(command.name).cloned();
     // An unknown name is not logged: it may be a password typed into the wrong field.
     let who = known.as_ref().map_or_else(|| UNKNOWN.to_owned(), |_| command.name.to_string());
-    let result = known.ok_or("unknown name").and_then(|mut person| {
+    let result = known.ok_or("unknown name").and_then(|mut user| {
         // The lockout prevents guessing; the identity provider has its own.
-        if state.now < person.locked_until && command.verdict != SignInVerdict::Company {
+        if state.now < user.locked_until && command.result != SignInResult::Company {
             return Err("locked");
         }
-        let result = consume_factor(&mut person, command);
-        person.wrong = if result.is_ok() { 0 } else { person.wrong + 1 };
-        if person.wrong == FAILURES_MAX {
-            (person.wrong, person.locked_until) = (0, state.now.plus_ms(LOCK_MS));
+        let result = consume_factor(&mut user, command);
+        user.failures = if result.is_ok() { 0 } else { user.failures + 1 };
+        if user.failures == FAILURES_MAX {
+            (user.failures, user.locked_until) = (0, state.now.plus_ms(LOCK_MS));
         }
-        put(state, command.name, person);
+        put(state, command.name, user);
         result
     });
     let (Ok(reason) | Err(reason)) = result;
-    let line = Line { reason: reason.to_owned(), ..Line::new(Act::SignIn, who).about(&command.address) };
-    line::record(state, line, result.map(|_| Outcome::Done).map_err(|_| Refusal::SignInRefused))
+    let line =
+        AuditRecord { reason: reason.to_owned(), ..AuditRecord::new(Permission::SignIn, who).about(&command.address) };
+    record::record(state, line, result.map(|_| Outcome::Done).map_err(|_| Refusal::SignInRefused))
 }
 
 /// Consumes the second factor. Returns its description, or the cause of the failure.
-fn consume_factor(person: &mut Person, command: &SignIn) -> Result<&'static str, &'static str> {
-    if person.suspended || person.sessions_from != command.judged_at {
+fn consume_factor(user: &mut StaffUser, command: &SignIn) -> Result<&'static str, &'static str> {
+    if user.suspended || user.sessions_from != command.verified_at {
         return Err("not enrolled");
     }
-    match command.verdict {
-        SignInVerdict::Company => Ok("company account"),
-        SignInVerdict::Certificate(issued) if issued < person.invited_at => {
-            Err("certificate from before the invitation")
-        }
-        SignInVerdict::Certificate(_) => Ok("client certificate"),
-        SignInVerdict::Wrong => Err("wrong password or code"),
-        SignInVerdict::Code(step) if step <= person.step => Err("code used before"),
-        SignInVerdict::Code(step) => {
-            person.step = step;
+    match command.result {
+        SignInResult::Company => Ok("company account"),
+        SignInResult::Certificate(issued) if issued < user.invited_at => Err("certificate from before the invitation"),
+        SignInResult::Certificate(_) => Ok("client certificate"),
+        SignInResult::Wrong => Err("wrong password or code"),
+        SignInResult::Code(step) if step <= user.step => Err("code used before"),
+        SignInResult::Code(step) => {
+            user.step = step;
             Ok("one-time code")
         }
-        SignInVerdict::Recovery(digest) => {
-            let factors = person.factors.as_mut().ok_or("not enrolled")?;
+        SignInResult::Recovery(digest) => {
+            let factors = user.factors.as_mut().ok_or("not enrolled")?;
             let index = factors.recovery_codes.iter().position(|code| *code == digest).ok_or("wrong code")?;
             factors.recovery_codes.remove(index);
             Ok("recovery code")

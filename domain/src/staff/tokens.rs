@@ -6,25 +6,25 @@ use serde_json::json;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::staff::case::{Case, StaffCommand};
-use crate::staff::{Act, DAY_MS, Holder, MakeToken, Name, SecretDigest, Token};
+use crate::staff::{CreateToken, DAY_MS, Holder, Name, Permission, SecretDigest, Token};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
 /// Maximum number of tokens per user.
 const TOKENS_PER_USER_MAX: usize = 32;
 
-pub(crate) fn make_token(state: &mut State, command: &MakeToken) -> Result<Outcome, Refusal> {
+pub(crate) fn create_token(state: &mut State, command: &CreateToken) -> Result<Outcome, Refusal> {
     let old = state.token(command.name);
-    if old.is_some_and(|old| old.made.maker() != command.maker()) {
+    if old.is_some_and(|old| old.created.maker() != command.maker()) {
         return Err(Refusal::NameTaken);
     }
     if let Holder::Script { maker, roles } = &command.holder {
-        let own = &state.person(*maker).ok_or(Refusal::PersonNotFound)?.grant.roles;
+        let own = &state.staff_user(*maker).ok_or(Refusal::UserNotFound)?.grant.roles;
         if !roles.iter().all(|role| own.contains(role)) {
             return Err(Refusal::NotPermitted);
         }
         if old.is_none() && names_of(state, *maker).len() >= TOKENS_PER_USER_MAX {
-            return Err(Refusal::TooManyOfOnePerson);
+            return Err(Refusal::UserQuotaExceeded);
         }
     }
     let cash = old.map_or((state.now.business_day(), Money::ZERO), |old| old.cash);
@@ -32,62 +32,64 @@ pub(crate) fn make_token(state: &mut State, command: &MakeToken) -> Result<Outco
     remove(state, command.name);
     state.entry.digest.feed(command);
     state.staff.by_digest.insert(command.digest, command.name);
-    state.staff.tokens.insert(command.name, Token { made: command.clone(), until, used_at: state.now, cash });
+    state.staff.tokens.insert(command.name, Token { created: command.clone(), until, used_at: state.now, cash });
     Ok(Outcome::Done)
 }
 
 /// Command to revoke the token of a script or a channel.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct EndToken {
+pub struct RevokeToken {
     /// The token's name.
     pub name: Name,
 }
 
-impl StaffCommand for EndToken {
+impl StaffCommand for RevokeToken {
     fn case(&self, state: &State) -> Case {
-        let is_channel = state.token(self.name).is_some_and(|token| token.made.maker().is_none());
-        Case::new(if is_channel { Act::ChannelEnd } else { Act::TokenEnd }, self.name)
+        let is_channel = state.token(self.name).is_some_and(|token| token.created.maker().is_none());
+        Case::new(if is_channel { Permission::ChannelRevoke } else { Permission::TokenRevoke }, self.name)
     }
 }
 
-pub(crate) fn end_token(state: &mut State, command: &EndToken) -> Result<Outcome, Refusal> {
+pub(crate) fn revoke_token(state: &mut State, command: &RevokeToken) -> Result<Outcome, Refusal> {
     remove(state, command.name).map(|_| Outcome::Done).ok_or(Refusal::TokenNotFound)
 }
 
-pub(super) fn end_all_of(state: &mut State, maker: Name) {
+pub(super) fn revoke_all_of(state: &mut State, maker: Name) {
     for name in names_of(state, maker) {
         remove(state, name);
     }
 }
 
 fn names_of(state: &State, maker: Name) -> Vec<Name> {
-    state.tokens().filter(|token| token.made.maker() == Some(maker)).map(|token| token.made.name).collect()
+    state.tokens().filter(|token| token.created.maker() == Some(maker)).map(|token| token.created.name).collect()
 }
 
 fn remove(state: &mut State, name: Name) -> Option<Name> {
     let token = state.staff.tokens.remove(&name)?;
-    state.staff.by_digest.remove(&token.made.digest)
+    state.staff.by_digest.remove(&token.created.digest)
 }
 
 pub(crate) fn note_use(state: &mut State, name: Name) {
     let now = state.now;
-    if let Some(token) = state.staff.tokens.get_mut(&name).filter(|token| token.is_good_at(now)) {
+    if let Some(token) = state.staff.tokens.get_mut(&name).filter(|token| token.is_valid_at(now)) {
         token.used_at = now;
     }
 }
 
 /// Runs a cash top-up of `amount` fen if it is within the agent's daily limit, and adds it to the day's total.
-pub(super) fn within_ceiling(
+pub(super) fn within_cash_limit(
     state: &mut State,
     (agent, amount): (Name, Money),
     top_up: impl FnOnce(&mut State) -> Result<Outcome, Refusal>,
 ) -> Result<Outcome, Refusal> {
     let mut token = state.token(agent).ok_or(Refusal::NotPermitted)?.clone();
-    let Holder::Channel { cash_a_day } = token.made.holder else { return Err(Refusal::NotPermitted) };
+    let Holder::Channel { daily_cash_limit } = token.created.holder else { return Err(Refusal::NotPermitted) };
     let today = state.now.business_day();
     let accepted = if token.cash.0 == today { token.cash.1 } else { Money::ZERO };
-    token.cash =
-        (today, accepted.checked_add(amount).filter(|sum| *sum <= cash_a_day).ok_or(Refusal::AgentCeilingExceeded)?);
+    token.cash = (
+        today,
+        accepted.checked_add(amount).filter(|sum| *sum <= daily_cash_limit).ok_or(Refusal::AgentLimitExceeded)?,
+    );
     let outcome = top_up(state)?;
     state.staff.tokens.insert(agent, token);
     Ok(outcome)
@@ -112,17 +114,17 @@ impl State {
     }
 }
 
-impl StaffCommand for MakeToken {
+impl StaffCommand for CreateToken {
     fn case(&self, _: &State) -> Case {
         let Self { name, days, from, .. } = self;
         match &self.holder {
             Holder::Script { maker, roles } => {
                 let roles: Vec<_> = roles.iter().map(|role| role.name()).collect();
-                Case { owner: Some(*maker), ..Case::new(Act::TokenMake, name) }
+                Case { owner: Some(*maker), ..Case::new(Permission::TokenCreate, name) }
                     .after(json!({ "days": days, "from": from, "roles": roles }))
             }
-            Holder::Channel { cash_a_day } => Case::new(Act::ChannelSet, name)
-                .after(json!({ "daily_ceiling": cash_a_day.to_string(), "days": days, "from": from })),
+            Holder::Channel { daily_cash_limit } => Case::new(Permission::ChannelSet, name)
+                .after(json!({ "daily_limit": daily_cash_limit.to_string(), "days": days, "from": from })),
         }
     }
 }

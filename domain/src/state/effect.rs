@@ -11,8 +11,8 @@ use crate::base::ids::{
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
-use crate::rails::upp::UppEnd;
-use crate::sms::templates::SmsText;
+use crate::rails::upp::UppResult;
+use crate::sms::templates::SmsContent;
 
 /// Effects that have not been acknowledged yet.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -37,24 +37,24 @@ pub struct EffectRow {
 /// An action outside the state machine.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Effect {
-    /// Sends an SMS; removed by [`crate::Verb::AcknowledgeEffects`].
+    /// Sends an SMS; removed by [`crate::Command::AcknowledgeEffects`].
     Sms {
         /// The recipient's number.
         to: Msisdn,
         /// Language of the SMS.
         language: Language,
         /// The SMS template and its arguments.
-        text: SmsText,
+        content: SmsContent,
     },
     /// Requests delivery from the SP; removed when its response is recorded or the deadline passes.
-    DeliveryNotice {
+    DeliveryWebhook {
         /// The SP to notify.
         sp: SpId,
         /// The order to deliver.
         order: OrderId,
     },
-    /// Notifies the SP that an order is cancelled; removed by [`crate::Verb::AcknowledgeEffects`].
-    CancelNotice {
+    /// Notifies the SP that an order is cancelled; removed by [`crate::Command::AcknowledgeEffects`].
+    CancelWebhook {
         /// The SP to notify.
         sp: SpId,
         /// The cancelled order.
@@ -99,8 +99,8 @@ pub enum Effect {
         /// The rail of the external system.
         rail: RailName,
     },
-    /// Reports the status of a binding to the bank; removed by [`crate::Verb::AcknowledgeEffects`].
-    TellBank {
+    /// Reports the status of a binding to the bank; removed by [`crate::Command::AcknowledgeEffects`].
+    NotifyBank {
         /// The binding to report.
         binding: BindingId,
     },
@@ -119,24 +119,24 @@ pub enum Effect {
         home: ProvinceId,
     },
     /// Notifies the UPP of the result of a payment that was reported as pending; removed by
-    /// [`crate::Verb::AcknowledgeEffects`].
-    TellUpp {
+    /// [`crate::Command::AcknowledgeEffects`].
+    NotifyUpp {
         /// The finished payment; its id also identifies the notification.
         payment: PaymentId,
         /// Order number; issued by the UPP.
         number: UppNumber,
         /// Result of the payment.
-        end: UppEnd,
+        result: UppResult,
     },
-    /// Sends a subscriber's binding request to the bank; removed by [`crate::Verb::AcknowledgeEffects`], or when the
+    /// Sends a subscriber's binding request to the bank; removed by [`crate::Command::AcknowledgeEffects`], or when the
     /// request becomes final.
-    AskBank {
+    RequestBinding {
         /// The binding request.
         binding_request: BindingRequestId,
     },
     /// Requests a purchase confirmation through the home province and polls for the result; removed when the result is
     /// recorded.
-    AskConfirmation {
+    RequestConfirmation {
         /// The order to confirm.
         order: OrderId,
         /// Home province of the buyer.
@@ -156,7 +156,7 @@ macro_rules! effects {
                 match self { $(Self::$name { .. } => $label,)* }
             }
 
-            /// Returns `true` if [`crate::Verb::AcknowledgeEffects`] removes this effect. Other effects are removed
+            /// Returns `true` if [`crate::Command::AcknowledgeEffects`] removes this effect. Other effects are removed
             /// when their response is recorded.
             #[must_use]
             pub const fn ends_when_acknowledged(&self) -> bool {
@@ -165,22 +165,22 @@ macro_rules! effects {
         }
     };
     (@acknowledged) => { true };
-    (@answered) => { false };
+    (@responded) => { false };
 }
 
 effects! {
     Sms "sms" acknowledged;
-    DeliveryNotice "deliver" answered;
-    CancelNotice "cancel" acknowledged;
-    ResolvePayment "resolve" answered;
-    ReversePayment "reverse" answered;
-    RefundPayment "refund" answered;
-    CreditTransfer "credit" answered;
-    Call "call" answered;
-    TellBank "tell_bank" acknowledged;
-    CapturePayment "capture" answered;
-    CreditAward "award" answered;
-    TellUpp "tell_upp" acknowledged;
-    AskBank "ask_bank" acknowledged;
-    AskConfirmation "ask_confirmation" answered;
+    DeliveryWebhook "deliver" responded;
+    CancelWebhook "cancel" acknowledged;
+    ResolvePayment "resolve" responded;
+    ReversePayment "reverse" responded;
+    RefundPayment "refund" responded;
+    CreditTransfer "credit" responded;
+    Call "call" responded;
+    NotifyBank "notify_bank" acknowledged;
+    CapturePayment "capture" responded;
+    CreditAward "award" responded;
+    NotifyUpp "notify_upp" acknowledged;
+    RequestBinding "request_binding" acknowledged;
+    RequestConfirmation "request_confirmation" responded;
 }

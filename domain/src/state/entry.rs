@@ -1,12 +1,12 @@
 //! Scratch data of the log entry being applied: its journal records and its digest. Empty between entries, so not part
 //! of the replicated state.
 
-use crate::accounting::noted::CommandNotes;
+use crate::accounting::notes::CommandNotes;
 use crate::base::digest::EntryDigest;
 use crate::base::ids::{RecordPosition, StaffName};
 use crate::base::time::LogTime;
 use crate::staff::Actor;
-use crate::state::journal::{JournalBody, JournalRecord, OrderedChange};
+use crate::state::journal::{JournalBody, JournalRecord, ManualChange};
 use crate::state::outcome::Divergence;
 
 /// Maximum number of commands in a log entry; helps to keep record offsets within 16 bits.
@@ -58,9 +58,9 @@ impl Entry {
     }
 
     /// Records the initiator and the reason of a change, unless both are empty.
-    pub(crate) fn record_ordered(&mut self, change: OrderedChange, by: &str, reason: &str) {
+    pub(crate) fn record_initiator(&mut self, change: ManualChange, by: &str, reason: &str) {
         if !(by.is_empty() && reason.is_empty()) {
-            self.record(None, JournalBody::Ordered { change, by: by.to_owned(), reason: reason.to_owned() });
+            self.record(None, JournalBody::ChangeInitiated { change, by: by.to_owned(), reason: reason.to_owned() });
         }
     }
 

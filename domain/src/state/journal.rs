@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use crate::accounting;
 use crate::accounting::balancing::Adjustment;
 use crate::accounting::cdrs::{Cdr, CdrFile};
+use crate::accounting::clearing::ClearingEntry;
 use crate::accounting::days::DayCut;
-use crate::accounting::lines::ClearingLine;
 use crate::accounting::settlement::Settlement;
 use crate::accounts::Tier;
 use crate::audit;
@@ -72,7 +72,7 @@ pub enum JournalBody {
         phase: Phase,
     },
     /// An event in an SP's event stream.
-    SpTold {
+    SpEventPublished {
         /// The SP.
         sp: SpId,
         /// The event's sequence number within the SP's stream, without gaps.
@@ -104,9 +104,9 @@ pub enum JournalBody {
         agent: String,
     },
     /// The initiator and the reason of a manual change, for audits and complaints.
-    Ordered {
+    ChangeInitiated {
         /// The change.
-        change: OrderedChange,
+        change: ManualChange,
         /// The initiator's name, as given by the caller; may be empty.
         by: String,
         /// The stated reason; may be empty.
@@ -117,7 +117,7 @@ pub enum JournalBody {
         /// Its sequence number, starting at 1.
         number: u64,
         /// Canonical JSON, as it is hashed.
-        line: String,
+        record: String,
     },
     /// A signed checkpoint of the audit log.
     Checkpointed {
@@ -131,7 +131,7 @@ pub enum JournalBody {
     /// A charging record (话单).
     Charged(Box<Cdr>),
     /// A clearing entry with a counterparty (往来流水).
-    Cleared(Box<ClearingLine>),
+    Cleared(Box<ClearingEntry>),
     /// A day was cut (日切).
     DayCut(Box<DayCut>),
     /// A CDR file was closed.
@@ -148,7 +148,7 @@ pub enum JournalBody {
 
 /// A manual change that is recorded with its initiator or reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum OrderedChange {
+pub enum ManualChange {
     /// An order was reversed.
     Reversal(OrderId),
     /// Part or all of an order was refunded.
@@ -178,10 +178,10 @@ impl JournalBody {
     #[must_use]
     pub fn stream(&self) -> Option<(u64, u64)> {
         match self {
-            Self::SpTold { sp, number, .. } => Some((sp.bits(), *number)),
+            Self::SpEventPublished { sp, number, .. } => Some((sp.bits(), *number)),
             // A single-record stream. Another province's payment id cannot collide with a local SP id.
             Self::DebitSigned(debit) => Some((debit.payment.bits(), 1)),
-            Self::Audited { number, .. } => Some((audit::LINES, *number)),
+            Self::Audited { number, .. } => Some((audit::RECORDS, *number)),
             Self::Checkpointed { number, .. } => Some((audit::CHECKPOINTS, *number)),
             Self::Charged(cdr) => Some((accounting::CDRS, cdr.number)),
             Self::Cleared(line) => Some((line.counterparty.key().0, line.number)),
@@ -265,7 +265,7 @@ pub enum AccountChange {
         until: Option<LogTime>,
     },
     /// Unfrozen, on request or automatically.
-    Thawed,
+    Unfrozen,
     /// Closed.
     Closed,
     /// The payment password was locked.

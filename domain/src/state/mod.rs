@@ -2,11 +2,11 @@
 
 pub mod effect;
 pub mod entry;
-mod forgotten;
 pub mod journal;
 pub(crate) mod outbox;
 pub mod outcome;
-mod remembering;
+mod pruned;
+mod replies;
 pub mod requests;
 pub(crate) mod retention;
 pub(crate) mod timer;
@@ -28,7 +28,7 @@ use crate::base::ids::{
 };
 #[cfg(feature = "mutants")]
 use crate::base::mutant::Mutant;
-use crate::base::refusal::{HiddenBecause, Refusal};
+use crate::base::refusal::{HiddenReason, Refusal};
 use crate::base::time::LogTime;
 use crate::base::version::StateVersion;
 use crate::cold::ColdRows;
@@ -48,10 +48,10 @@ use crate::orders::Order;
 use crate::orders::OrderRows;
 use crate::orders::payment::Payment;
 use crate::products::ProductRows;
-use crate::products::national_goods::NationalGoods;
+use crate::products::national_products::NationalProducts;
 use crate::products::{Product, ProductStatus, Terms};
 use crate::rails::RailRows;
-use crate::sms::Texts;
+use crate::sms::SmsRows;
 use crate::sps::Sp;
 use crate::sps::SpRows;
 use crate::staff::StaffRows;
@@ -59,7 +59,7 @@ use crate::state::effect::EffectRow;
 use crate::state::effect::OutboxRows;
 use crate::state::entry::Entry;
 use crate::state::outcome::{Outcome, Reply};
-use crate::state::requests::{Known, Request, Requests};
+use crate::state::requests::{Request, RequestLookup, Requests};
 use crate::state::retention::Retention;
 use crate::state::timer::Timers;
 
@@ -87,7 +87,7 @@ pub struct State {
     pub(crate) accounts: AccountRows,
     pub(crate) sps: SpRows,
     pub(crate) products: ProductRows,
-    pub(crate) national_products: NationalGoods,
+    pub(crate) national_products: NationalProducts,
     pub(crate) orders: OrderRows,
     pub(crate) rails: RailRows,
     pub(crate) bills: Bills,
@@ -96,7 +96,7 @@ pub struct State {
     pub(crate) pin_cards: Vault,
     pub(crate) shipping: Shipping,
     pub(crate) tickets: Tickets,
-    pub(crate) sms: Texts,
+    pub(crate) sms: SmsRows,
     pub(crate) accounting: AccountingRows,
     pub(crate) staff: StaffRows,
     pub(crate) audit: AuditRows,
@@ -106,7 +106,7 @@ pub struct State {
     #[serde(skip)]
     pub(crate) entry: Entry,
     #[cfg(feature = "mutants")]
-    #[serde(skip, default = "crate::base::mutant::planted")]
+    #[serde(skip, default = "crate::base::mutant::global_mutant")]
     pub(crate) mutant: Option<crate::base::mutant::Mutant>,
 }
 
@@ -147,7 +147,7 @@ impl State {
             accounts: AccountRows::default(),
             sps: SpRows::default(),
             products: ProductRows::default(),
-            national_products: NationalGoods::default(),
+            national_products: NationalProducts::default(),
             orders: OrderRows::default(),
             rails: RailRows::default(),
             bills: Bills::default(),
@@ -156,7 +156,7 @@ impl State {
             pin_cards: Vault::default(),
             shipping: Shipping::default(),
             tickets: Tickets::default(),
-            sms: Texts::default(),
+            sms: SmsRows::default(),
             accounting: AccountingRows::default(),
             staff: StaffRows::default(),
             audit: AuditRows::default(),
@@ -164,7 +164,7 @@ impl State {
             cold: ColdRows::default(),
             entry: Entry::default(),
             #[cfg(feature = "mutants")]
-            mutant: crate::base::mutant::planted(),
+            mutant: crate::base::mutant::global_mutant(),
         }
     }
 
@@ -322,7 +322,7 @@ impl State {
         &self,
         home: ProvinceId,
         location: ProvinceId,
-    ) -> impl Iterator<Item = (&Product, Result<(), HiddenBecause>)> {
+    ) -> impl Iterator<Item = (&Product, Result<(), HiddenReason>)> {
         let on_sale = self.products().filter(|product| {
             product.status == ProductStatus::Published && self.sp(product.terms().sp).is_some_and(|sp| !sp.suspended)
         });
@@ -351,29 +351,29 @@ impl State {
     /// ignored.
     #[must_use]
     pub fn knows_request(&self, request: Request) -> bool {
-        self.remembered(request.key).is_some()
+        self.find_reply(request.key).is_some()
     }
 
     /// Returns the reply stored in memory under `key`, without comparing the request's content.
     #[must_use]
-    pub fn answer_to(&self, key: u128) -> Option<Reply> {
-        let first = self.remembered(key)?;
+    pub fn reply_to(&self, key: u128) -> Option<Reply> {
+        let first = self.find_reply(key)?;
         Some(Reply { outcome: first.outcome.clone(), index: first.index, replayed: true })
     }
 
     /// Returns the reply that a repeated request would get, or `None` if no reply is in memory under its key.
     #[must_use]
-    pub fn first_answer(&self, request: Request) -> Option<Reply> {
-        let known = request.compare(self.remembered(request.key)?);
+    pub fn stored_reply(&self, request: Request) -> Option<Reply> {
+        let known = request.compare(self.find_reply(request.key)?);
         Some(match known {
-            Known::Same(first) => Reply { outcome: first.outcome, index: first.index, replayed: true },
+            RequestLookup::Duplicate(first) => Reply { outcome: first.outcome, index: first.index, replayed: true },
             _ => Reply { outcome: Outcome::Refused(Refusal::DuplicateRequest), index: self.index, replayed: false },
         })
     }
 
     /// Returns the outcome stored in memory under `key`.
     pub(crate) fn outcome_of_request(&self, key: u128) -> Option<&Outcome> {
-        self.remembered(key).map(|first| &first.outcome)
+        self.find_reply(key).map(|first| &first.outcome)
     }
 
     /// Returns the order that the request with `key` created, if its reply is in memory. The content is not compared.
@@ -406,7 +406,7 @@ impl State {
             orders: self.orders.by_id.len(),
             payments: self.orders.payments.len(),
             effects: self.outbox.effects.len(),
-            requests: self.requests.len() + self.cold.answers.len(),
+            requests: self.requests.len() + self.cold.replies.len(),
         }
     }
 
@@ -418,7 +418,7 @@ impl State {
 
     #[cfg(feature = "mutants")]
     /// Discards the stored replies, to simulate a snapshot that lacks them.
-    pub fn forget_requests(&mut self) {
+    pub fn discard_replies(&mut self) {
         self.requests = crate::state::requests::Requests::default();
     }
 

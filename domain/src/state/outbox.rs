@@ -9,7 +9,7 @@ use crate::state::effect::{Effect, EffectRow};
 impl State {
     /// Prepares a state that is restored into a new group after the tail of the old log was lost. Skips 2^32 effect
     /// ids, so that external systems do not mistake a new message for a duplicate.
-    pub fn begin_again(&mut self) {
+    pub fn prepare_restore(&mut self) {
         self.outbox.last_effect.0 += 1 << 32;
     }
 
@@ -30,10 +30,10 @@ impl State {
     }
 
     /// Removes a completed effect. Does nothing if it was already removed.
-    pub(crate) fn end_effect(&mut self, id: EffectId) {
+    pub(crate) fn remove_effect(&mut self, id: EffectId) {
         if self.outbox.effects.remove(&id).is_some() {
             self.entry.digest.feed(&id);
-            events::notify::forget_notice(self, id);
+            events::notify::unlink_webhook(self, id);
         }
     }
 }

@@ -72,11 +72,11 @@ pub enum Outcome {
     /// A batch of cards was loaded; holds the result for each card.
     CardsLoaded(Vec<CardResult>),
     /// The cards of this order may be revealed to its buyer.
-    CardsShown(OrderId),
+    CardsRevealed(OrderId),
     /// A ticket was accepted at a gate at the given log time.
     TicketChecked(TicketId, LogTime),
     /// A top-up by card was accepted for processing.
-    TopUpTaken(TopUpId),
+    TopUpAccepted(TopUpId),
     /// A UPP order changed or was requested again; holds its current state.
     Upp(Box<crate::rails::upp::UppView>),
     /// A binding request was created or changed its status.
@@ -84,15 +84,15 @@ pub enum Outcome {
     /// A payment code was issued.
     PaymentCode(Box<crate::fulfilment::payment_codes::CodeView>),
     /// A purchase confirmation was sent to the subscriber.
-    ConfirmationAsked(PaymentId),
+    ConfirmationRequested(PaymentId),
     /// Result of a subscriber's reply to a purchase confirmation.
     ConfirmationReply(Box<crate::orders::confirmation::ConfirmationReply>),
     /// An inbound SMS was recorded.
-    Heard {
+    InboundSms {
         /// Number of the message; the idempotency key of any command that the message triggers.
         number: u64,
         /// Whether the message is a duplicate.
-        again: bool,
+        duplicate: bool,
     },
     /// A product has a new delivery deadline, which needs no review.
     DeadlineChanged {
@@ -104,11 +104,11 @@ pub enum Outcome {
     /// An SP application was created or changed its status.
     SpApplication(SpApplicationId),
     /// SMS submitted by an SP were accepted.
-    TextsTaken(Box<crate::sms::TextsTaken>),
+    SmsAccepted(Box<crate::sms::SmsAccepted>),
     /// The command awaits a checker's approval and has not been executed.
-    ActWaits(crate::ActId),
+    ApprovalPending(crate::ApprovalId),
     /// A counterparty's file was imported, now or earlier.
-    FileTaken {
+    FileImported {
         /// The reconciliation run.
         run: RunId,
         /// The file's version, starting at 1.
@@ -151,7 +151,7 @@ pub struct Reply {
 
 /// The result of applying one log entry.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Applied {
+pub struct ApplyResult {
     /// One reply for each command, in order.
     pub replies: Vec<Reply>,
     /// The entry's journal records, for the journal store.

@@ -1,7 +1,7 @@
 //! Idempotency: a repeated request id gets the stored reply of its first execution (product §4).
 //!
 //! Replies are grouped into generations of log time that are pruned as a whole, so expiry needs no search. Once a cold
-//! policy is set, new replies go to `cold/answers.rs` instead.
+//! policy is set, new replies go to `cold/replies.rs` instead.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ const GENERATION_MS: u64 = 24 * 3_600_000;
 
 /// The stored reply to the first execution of a request.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct FirstAnswer {
+pub(crate) struct StoredReply {
     pub(super) content: u64,
     pub(crate) index: u64,
     pub(crate) outcome: Outcome,
@@ -27,34 +27,34 @@ pub(crate) struct FirstAnswer {
 /// separately in arrival order, which minimises the data that an insertion shifts or copies after a snapshot.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct Generation {
-    /// Maps a request key to its reply's key in `answers`.
+    /// Maps a request key to its reply's key in `replies`.
     numbers: Table<u128, u64, 64>,
-    answers: Table<u64, FirstAnswer, 64>,
+    replies: Table<u64, StoredReply, 64>,
 }
 
 impl Generation {
-    fn get(&self, key: u128) -> Option<&FirstAnswer> {
-        self.answers.get(self.numbers.get(&key)?)
+    fn get(&self, key: u128) -> Option<&StoredReply> {
+        self.replies.get(self.numbers.get(&key)?)
     }
 
-    fn insert_at(&mut self, slot: Slot, key: u128, answer: FirstAnswer) {
-        let number = self.answers.len() as u64;
+    fn insert_at(&mut self, slot: Slot, key: u128, response: StoredReply) {
+        let number = self.replies.len() as u64;
         self.numbers.insert_at(slot, key, number);
-        self.answers.insert(number, answer);
+        self.replies.insert(number, response);
     }
 
     /// Frees part of the generation and returns `true` if rows remain.
     fn drop_some(&mut self) -> bool {
-        self.numbers.drop_some() | self.answers.drop_some()
+        self.numbers.drop_some() | self.replies.drop_some()
     }
 }
 
 /// The result of looking up a request id.
-pub(crate) enum Known {
+pub(crate) enum RequestLookup {
     /// A new request, with the location for its reply.
-    Nothing(Place),
+    New(ReplySlot),
     /// A duplicate with the same content, with the stored reply.
-    Same(FirstAnswer),
+    Duplicate(StoredReply),
     /// The id was used before with different content.
     OtherContent,
     /// The reply may have been evicted.
@@ -62,7 +62,7 @@ pub(crate) enum Known {
 }
 
 /// The location for the reply to a new request; valid until the next reply is stored.
-pub(crate) enum Place {
+pub(crate) enum ReplySlot {
     Generation(u64, Slot),
     /// The eviction queue.
     Queue,
@@ -74,7 +74,7 @@ pub(crate) struct Requests {
     /// By generation number, oldest first.
     generations: BTreeMap<u64, Generation>,
     /// Replies to commands that refer to an order; kept as long as the order.
-    pub(crate) by_order: Table<(OrderId, u128), FirstAnswer, 32>,
+    pub(crate) by_order: Table<(OrderId, u128), StoredReply, 32>,
     #[serde(skip)]
     expired: ExpiredGenerations,
 }
@@ -106,13 +106,13 @@ impl Requests {
     }
 
     /// Looks up a request. `order` is the order that its command refers to, if any.
-    pub(super) fn look_up(&mut self, now: LogTime, request: Request, order: Option<OrderId>) -> Known {
+    pub(super) fn look_up(&mut self, now: LogTime, request: Request, order: Option<OrderId>) -> RequestLookup {
         let newest = now.0 / GENERATION_MS;
         let generation = self.generations.entry(newest).or_default();
-        let slot = match generation.numbers.place(&request.key) {
+        let slot = match generation.numbers.find_slot(&request.key) {
             Ok(slot) => {
-                let answer = generation.answers.get(generation.numbers.at(slot));
-                return request.compare(answer.expect("every request key has a stored reply"));
+                let response = generation.replies.get(generation.numbers.at(slot));
+                return request.compare(response.expect("every request key has a stored reply"));
             }
             Err(slot) => slot,
         };
@@ -123,19 +123,19 @@ impl Requests {
             .skip(1)
             .find_map(|generation| generation.get(request.key))
             .or_else(|| self.by_order.get(&(order?, request.key)));
-        earlier.map_or(Known::Nothing(Place::Generation(newest, slot)), |answer| request.compare(answer))
+        earlier.map_or(RequestLookup::New(ReplySlot::Generation(newest, slot)), |response| request.compare(response))
     }
 
-    pub(super) fn answer_to(&self, key: u128) -> Option<&FirstAnswer> {
+    pub(super) fn reply_to(&self, key: u128) -> Option<&StoredReply> {
         self.generations.values().rev().find_map(|generation| generation.get(key))
     }
 
-    pub(super) fn insert_at(&mut self, (generation, slot): (u64, Slot), key: u128, answer: FirstAnswer) {
-        self.generations.get_mut(&generation).expect("made when it was looked up").insert_at(slot, key, answer);
+    pub(super) fn insert_at(&mut self, (generation, slot): (u64, Slot), key: u128, response: StoredReply) {
+        self.generations.get_mut(&generation).expect("made when it was looked up").insert_at(slot, key, response);
     }
 
     /// Removes the replies stored with `order`.
-    pub(crate) fn forget_order(&mut self, order: OrderId) {
+    pub(crate) fn prune_order(&mut self, order: OrderId) {
         let keys: Vec<_> =
             self.by_order.iter_from((order, 0)).map(|(key, _)| *key).take_while(|key| key.0 == order).collect();
         for key in keys {
@@ -145,7 +145,7 @@ impl Requests {
 
     /// Returns the number of replies in all generations.
     pub(crate) fn len(&self) -> usize {
-        self.generations.values().map(|generation| generation.answers.len()).sum()
+        self.generations.values().map(|generation| generation.replies.len()).sum()
     }
 }
 
@@ -156,8 +156,12 @@ pub(crate) fn is_past_window(at: LogTime, now: LogTime, window_ms: u64) -> bool 
 }
 
 impl Request {
-    pub(super) fn compare(self, answer: &FirstAnswer) -> Known {
-        if answer.content == self.content { Known::Same(answer.clone()) } else { Known::OtherContent }
+    pub(super) fn compare(self, response: &StoredReply) -> RequestLookup {
+        if response.content == self.content {
+            RequestLookup::Duplicate(response.clone())
+        } else {
+            RequestLookup::OtherContent
+        }
     }
 }
 

@@ -8,7 +8,7 @@ use crate::base::time::LogTime;
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Retention {
     /// Payments and transfers issued before this time may have been pruned.
-    pub(crate) forgotten_before: LogTime,
+    pub(crate) pruned_before: LogTime,
     /// Earliest log time of the next scan.
     pub(crate) due: LogTime,
     /// Scan cursor for this table, as the bits of an id; likewise for the following fields.

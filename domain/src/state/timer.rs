@@ -1,9 +1,9 @@
-//! Timers for deadlines and expiry. They are part of the state and fire on [`crate::Verb::Tick`], so all replicas fire
+//! Timers for deadlines and expiry. They are part of the state and fire on [`crate::Command::Tick`], so all replicas fire
 //! the same timers at the same log entry.
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::ids::{AccountId, ActId, AwardId, BindingId, BindingRequestId, OrderId, PaymentId, ReversalId};
+use crate::base::ids::{AccountId, ApprovalId, AwardId, BindingId, BindingRequestId, OrderId, PaymentId, ReversalId};
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::fulfilment::pin_cards::card::CardSerial;
@@ -12,7 +12,7 @@ use crate::fulfilment::pin_cards::card::CardSerial;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Timer {
     pub(crate) due: LogTime,
-    pub(crate) what: TimerKind,
+    pub(crate) kind: TimerKind,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -20,40 +20,40 @@ pub(crate) enum TimerKind {
     /// The SP has not responded to the delivery request: reverses the order.
     DeliveryDeadline(OrderId),
     /// The payment result is still unknown: reverses the order.
-    PaymentBound(OrderId),
+    PaymentTimeout(OrderId),
     /// A frozen account reaches its unfreeze date.
-    Thaw(AccountId),
+    Unfreeze(AccountId),
     /// The serving province has neither captured nor released a hold: assumes delivery and captures it.
-    HoldBound(PaymentId),
+    HoldTimeout(PaymentId),
     /// The subscriber has not confirmed a binding.
-    BindingLapses(BindingId),
+    BindingExpiry(BindingId),
     /// Crediting a waiting prize is retried.
     PrizeDue(AwardId),
     /// A card expires, or its retention period ends.
-    CardEnds(CardSerial),
+    CardExpiry(CardSerial),
     /// The buyer has not confirmed receipt of a shipment: it counts as received.
     ReceiptDue(OrderId),
     /// The bank has not responded to a binding request.
-    BindingRequestLapses(BindingRequestId),
+    BindingRequestExpiry(BindingRequestId),
     /// The subscriber has not replied to a purchase confirmation.
-    ConfirmationLapses(PaymentId),
+    ConfirmationExpiry(PaymentId),
     /// The SP has not charged a reservation.
-    ReservationLapses(OrderId),
+    ReservationExpiry(OrderId),
     /// The next batch of bets of a cancelled draw is refunded.
     DrawCancelled(ReversalId),
     /// An approval request expires, or its retention period ends.
-    ActLapses(ActId),
+    ApprovalExpiry(ApprovalId),
     /// Follow-up to a day cut: expects counterparty files and prunes old accounting rows.
-    DayWasCut(BusinessDay),
+    AfterDayCut(BusinessDay),
     /// Part of the reserve of the counterparty with this key is released.
-    ReserveReturns(u64),
+    ReserveRelease(u64),
 }
 
 /// All timers, ordered by due time.
 pub(crate) type Timers = Table<Timer, (), 128>;
 
 impl Timer {
-    pub(crate) const fn new(due: LogTime, what: TimerKind) -> Self {
-        Self { due, what }
+    pub(crate) const fn new(due: LogTime, kind: TimerKind) -> Self {
+        Self { due, kind }
     }
 }

@@ -2,14 +2,16 @@
 
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::cdrs::render::{RenderError, Renderer, render};
-use mpss_domain::accounting::cdrs::{Cdr, CdrFile, CdrKind, EndReason, Goods, RECORD_BYTES_MAX, Rendered, Source};
+use mpss_domain::accounting::cdrs::{
+    Cdr, CdrFile, CdrKind, CloseReason, ProductDetails, RECORD_BYTES_MAX, RenderedDigest, Source,
+};
+use mpss_domain::accounting::clearing::{ClearingKind, clearing_digest};
 use mpss_domain::accounting::fees::{FeePlan, FeeRule, RefundFee, Tier};
-use mpss_domain::accounting::lines::{LineKind, line_digest};
 use mpss_domain::accounting::terms::{AccountingPolicy, Agreement, Period};
 use mpss_domain::command::{RecordDeliveries, RefundOrder};
 use mpss_domain::products::Application;
 use mpss_domain::rails::funding::Billing;
-use mpss_domain::{AccountKind, AnyId, BusinessDay, Channel, LogTime, Money, Outcome, RailName, Scope, SpId, Verb};
+use mpss_domain::{AccountKind, AnyId, BusinessDay, Channel, Command, LogTime, Money, Outcome, RailName, Scope, SpId};
 use proptest::prelude::*;
 
 use crate::properties::world::{START, World, buying, msisdn, province};
@@ -25,7 +27,7 @@ fn sample() -> (CdrFile, Vec<(LogTime, Cdr)>) {
     let cash = Cdr {
         number: 1041,
         kind: CdrKind::TopUp,
-        asked_at: top_up.issued_at(),
+        requested_at: top_up.issued_at(),
         msisdn: id("13300046201"),
         other: None,
         account: AccountKind::StoredValue,
@@ -35,26 +37,26 @@ fn sample() -> (CdrFile, Vec<(LogTime, Cdr)>) {
         order: None,
         payment: None,
         event: Some(top_up),
-        goods: None,
-        of_upp: false,
+        product_details: None,
+        is_upp: false,
         serving: province(44),
         billing: None,
         call: None,
         reference: String::new(),
-        outside: String::new(),
+        external_id: String::new(),
         reason: "agent-17".to_owned(),
     };
     let (sp, product) = (id("S20261120020000000-44-00000"), id("G20261120021000000-44-00000"));
     let charge = Cdr {
         number: 1042,
         kind: CdrKind::Charge,
-        asked_at: order.issued_at(),
+        requested_at: order.issued_at(),
         source: Source::Wallet,
         amount: Money::yuan(4),
         order: order.as_id(),
         payment: Some(id("P20261123074210120-44-00000")),
         event: None,
-        goods: Some(Goods {
+        product_details: Some(ProductDetails {
             sp,
             product,
             quantity: 2,
@@ -80,7 +82,7 @@ fn sample() -> (CdrFile, Vec<(LogTime, Cdr)>) {
         day: id("2026-11-23"),
         first: 1041,
         records: 3,
-        reason: EndReason::DayCut,
+        reason: CloseReason::DayCut,
         times,
         layout: 1,
     };
@@ -95,7 +97,7 @@ fn text_of(file: &CdrFile, records: &[(LogTime, Cdr)]) -> Result<String, RenderE
 fn cdr_layout_1_matches_golden_bytes() {
     let (file, records) = sample();
     let text = text_of(&file, &records).expect("whole");
-    let rendered = Rendered::of(text.as_bytes());
+    let rendered = RenderedDigest::of(text.as_bytes());
     let mut renderer = Renderer::new(file).expect("layout 1");
     records.iter().for_each(|(at, cdr)| renderer.record(*at, cdr));
     assert_eq!(renderer.finish().expect("whole").1, rendered);
@@ -113,8 +115,8 @@ fn cdr_layout_1_matches_golden_bytes() {
 
 #[test]
 fn clearing_digest_matches_documented_vector() {
-    let purchase = line_digest(LineKind::Purchase, Some(id("P20261123074210120-44-00000")), Money::fen(8_000));
-    let refund = line_digest(LineKind::Refund, Some(id("R20261123080000000-44-00000")), Money::fen(1_000));
+    let purchase = clearing_digest(ClearingKind::Purchase, Some(id("P20261123074210120-44-00000")), Money::fen(8_000));
+    let refund = clearing_digest(ClearingKind::Refund, Some(id("R20261123080000000-44-00000")), Money::fen(1_000));
     assert_eq!(
         (purchase, purchase.wrapping_add(refund)),
         (0x3178f331a675d3c538481214635e0be2, 0x6337588eac8e3464e63e759ad15e2a16)
@@ -136,7 +138,7 @@ fn order_spanning_tiers_uses_each_tier_rate() {
 
 #[test]
 fn pay_day_counts_working_days_after_period_end() {
-    let mut terms = Agreement::usual(Counterparty::Bank, BusinessDay(0)).settle;
+    let mut terms = Agreement::default_for(Counterparty::Bank, BusinessDay(0)).settle;
     let policy = AccountingPolicy {
         holidays: vec![id("2027-01-01")],
         working_days: vec![id("2027-01-03")],
@@ -160,11 +162,11 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 64, ..ProptestConfig::default() })]
 
     #[test]
-    fn cdr_with_arbitrary_strings_has_28_ascii_fields(reference in ".{0,200}", outside in ".{0,200}", reason in ".{0,400}") {
+    fn cdr_with_arbitrary_strings_has_28_ascii_fields(reference in ".{0,200}", external in ".{0,200}", reason in ".{0,400}") {
         let (file, mut records) = sample();
         let (source, call) = (Source::Rail(RailName::BankPreFreeze), Some(id("C20261123074210120-44-00000")));
         let (other, billing, amount) = (Some(id("13300046202")), Some(Billing::Prepaid), Money::REQUEST_MAX);
-        records[2].1 = Cdr { reference, outside, reason, source, call, other, billing, amount, tax: amount, ..records[2].1.clone() };
+        records[2].1 = Cdr { reference, external_id: external, reason, source, call, other, billing, amount, tax: amount, ..records[2].1.clone() };
         let text = text_of(&file, &records).expect("whole");
         let record = text.lines().nth(3).expect("the third record");
         prop_assert!(record.len() < RECORD_BYTES_MAX && record.bytes().all(|byte| byte.is_ascii_graphic()), "{record}");
@@ -183,10 +185,10 @@ proptest! {
         let shares = sps.iter().copied().zip([low, high - low, 1_000_000 - high]).collect();
         let rules = vec![FeeRule { ppm, min: Money::fen(1), ..FeeRule::default() }];
         let plan = FeePlan { sp: sps[0], valid_from: START.business_day().next(), refund_fee: RefundFee::Returned, rules, shares };
-        prop_assert_eq!(world.ask(Verb::SetFeePlan(Box::new(plan.clone()))), Outcome::Done);
+        prop_assert_eq!(world.submit(Command::SetFeePlan(Box::new(plan.clone()))), Outcome::Done);
         world.at = START.plus_ms(86_400_000);
-        let Outcome::Order(order) = world.ask(buying(msisdn(44, 0), province(44), province(44), product, 1)) else { panic!("not sold") };
-        world.ask(Verb::RecordDeliveries(RecordDeliveries { answers: vec![(order, true)] }));
+        let Outcome::Order(order) = world.submit(buying(msisdn(44, 0), province(44), province(44), product, 1)) else { panic!("not sold") };
+        world.submit(Command::RecordDeliveries(RecordDeliveries { responses: vec![(order, true)] }));
         let mut left = price;
         for amount in refunds.into_iter().chain([price]) {
             let due = |sp: &SpId| world.state.settlement_preview(&Counterparty::Sp(*sp), plan.valid_from).map_or((0, 0), |row| ((row.payout + row.carried).as_fen(), row.sums.fees.as_fen()));
@@ -196,7 +198,7 @@ proptest! {
                 prop_assert!((part * 1_000_000 - (left - fee) * i64::from(*ppm)).abs() < 1_000_000, "{parts:?} of {left} less {fee}");
             }
             let amount = amount.min(left);
-            world.ask(Verb::RefundOrder(RefundOrder { order, amount: Money::fen(amount), note: String::new() }));
+            world.submit(Command::RefundOrder(RefundOrder { order, amount: Money::fen(amount), note: String::new() }));
             left -= amount;
             world.state.check_all().map_err(TestCaseError::fail)?;
         }

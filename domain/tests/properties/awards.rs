@@ -8,9 +8,11 @@ use mpss_domain::accounts::Tier;
 use mpss_domain::fulfilment::lottery::awards::PrizeStatus;
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::products::{Application, Terms};
-use mpss_domain::rails::call::{Answer, CallAnswer};
+use mpss_domain::rails::call::{CallReport, CallResult};
 use mpss_domain::rails::funding::{Billing, FundingSource};
-use mpss_domain::{AccountKind, Money, Msisdn, OrderId, OrderStatus, Outcome, ProductId, Refusal, Scope, SpId, Verb};
+use mpss_domain::{
+    AccountKind, Command, Money, Msisdn, OrderId, OrderStatus, Outcome, ProductId, Refusal, Scope, SpId,
+};
 use proptest::prelude::*;
 
 use crate::properties::world::{RIGHT, World, buying, msisdn, province};
@@ -21,7 +23,7 @@ struct Line {
     number: u32,
     bet: usize,
     fen: i64,
-    wanted: AccountKind,
+    requested_kind: AccountKind,
 }
 
 /// An event that is interleaved with the award file.
@@ -47,7 +49,9 @@ fn lines(bets: usize) -> impl Strategy<Value = Vec<Line>> {
     let line = (0..bets, 1..60_000_i64, kinds());
     prop::collection::vec(line, 1..60).prop_map(|lines| {
         let numbered = lines.into_iter().enumerate();
-        numbered.map(|(number, (bet, fen, wanted))| Line { number: number as u32, bet, fen, wanted }).collect()
+        numbered
+            .map(|(number, (bet, fen, requested_kind))| Line { number: number as u32, bet, fen, requested_kind })
+            .collect()
     })
 }
 
@@ -87,41 +91,41 @@ impl Fixture {
             world.top_up(account, 100);
             // Every other winner also has a communication account.
             if at % 2 == 0 {
-                world.open_outside(winner(at), Tier::Basic, FundingSource::PhoneBill(Billing::Prepaid));
+                world.open_external(winner(at), Tier::Basic, FundingSource::PhoneBill(Billing::Prepaid));
             }
         }
         let sp = world.admit();
         let product = bet_product(&mut world, sp);
         let home = province(44);
         let bets: Vec<_> = (0..BETS)
-            .map(|at| match world.ask(buying(winner(at % WINNERS), home, home, product, 1)) {
+            .map(|at| match world.submit(buying(winner(at % WINNERS), home, home, product, 1)) {
                 Outcome::Order(id) => id,
                 other => panic!("{other:?}"),
             })
             .collect();
         // The last few are not delivered.
-        world.ask(Verb::RecordDeliveries(command::RecordDeliveries {
-            answers: bets[..BETS - 3].iter().map(|id| (*id, true)).collect(),
+        world.submit(Command::RecordDeliveries(command::RecordDeliveries {
+            responses: bets[..BETS - 3].iter().map(|id| (*id, true)).collect(),
         }));
-        world.ask(Verb::SetAwardPolicy(Box::new(mpss_domain::fulfilment::lottery::awards::AwardPolicy {
+        world.submit(Command::SetAwardPolicy(Box::new(mpss_domain::fulfilment::lottery::awards::AwardPolicy {
             version: 1,
             tax_free_up_to: Money::yuan(100),
             approval_from: Money::yuan(300),
             ..Default::default()
         })));
-        world.ask(Verb::FundPool(command::FundPool { sp, amount: Money::yuan(5_000), out: false }));
+        world.submit(Command::FundPool(command::FundPool { sp, amount: Money::yuan(5_000), out: false }));
         Self { world, sp, bets }
     }
 
     fn award(&mut self, line: &Line) -> Outcome {
-        self.world.ask(Verb::AskAward(command::AskAward {
+        self.world.submit(Command::RequestAward(command::RequestAward {
             sp: self.sp,
             reference: format!("L{}", line.number),
             key: u128::from(line.number),
             order: self.bets[line.bet],
             msisdn: winner(line.bet % WINNERS),
             prize: Money::fen(line.fen),
-            wanted: line.wanted,
+            requested_kind: line.requested_kind,
         }))
     }
 
@@ -132,7 +136,7 @@ impl Fixture {
         match *event {
             Interleaved::Reverse(bet) => {
                 let order = self.bets[bet];
-                self.world.ask(Verb::ReverseOrder(command::ReverseOrder {
+                self.world.submit(Command::ReverseOrder(command::ReverseOrder {
                     order,
                     reason: ReversalReason::Requested,
                     note: String::new(),
@@ -140,7 +144,7 @@ impl Fixture {
             }
             Interleaved::Refund(bet, fen) => {
                 let order = self.bets[bet];
-                self.world.ask(Verb::RefundOrder(command::RefundOrder {
+                self.world.submit(Command::RefundOrder(command::RefundOrder {
                     order,
                     amount: Money::fen(fen),
                     note: String::new(),
@@ -148,11 +152,12 @@ impl Fixture {
             }
             Interleaved::Freeze(at) => {
                 let account = frozen(self, at);
-                self.world.ask(Verb::FreezeByOffice(command::FreezeByOffice { account, until: None }));
+                self.world.submit(Command::FreezeByBackOffice(command::FreezeByBackOffice { account, until: None }));
             }
             Interleaved::Unfreeze(at) => {
                 let account = frozen(self, at);
-                self.world.ask(Verb::UnfreezeAccount(command::UnfreezeAccount { account, verdict: RIGHT }));
+                self.world
+                    .submit(Command::UnfreezeAccount(command::UnfreezeAccount { account, password_check: RIGHT }));
             }
             Interleaved::Approve(pick) | Interleaved::Reject(pick) => {
                 let open = self.world.state.awards().filter(|award| !award.status.is_final());
@@ -162,31 +167,35 @@ impl Fixture {
                     assert_eq!(self.world.decide(requests[pick % requests.len()], approved), Outcome::Done);
                 }
             }
-            Interleaved::Ismp(how) => self.ismp_answers(how),
+            Interleaved::Ismp(how) => self.ismp_responds(how),
             Interleaved::Later(ms) => {
                 self.world.at = self.world.at.plus_ms(ms);
-                self.world.ask(Verb::Tick);
+                self.world.submit(Command::Tick);
             }
             Interleaved::Withdraw(fen) => {
-                self.world.ask(Verb::FundPool(command::FundPool { sp: self.sp, amount: Money::fen(fen), out: true }));
+                self.world.submit(Command::FundPool(command::FundPool {
+                    sp: self.sp,
+                    amount: Money::fen(fen),
+                    out: true,
+                }));
             }
         }
     }
 
-    fn ismp_answers(&mut self, how: u8) {
+    fn ismp_responds(&mut self, how: u8) {
         let calls: Vec<_> =
             self.world.state.calls().filter(|call| !call.phase.is_final()).map(|call| call.id).collect();
-        self.world.ask(Verb::BeginCalls(command::BeginCalls { calls: calls.clone() }));
-        let answers = calls.into_iter().map(|call| {
-            let answer = match how % 4 {
-                0 | 1 => Answer::Approved { reference: "R".into() },
-                2 => Answer::Declined(Refusal::LineNotInService),
-                _ => Answer::NoAnswer,
+        self.world.submit(Command::BeginCalls(command::BeginCalls { calls: calls.clone() }));
+        let responses = calls.into_iter().map(|call| {
+            let response = match how % 4 {
+                0 | 1 => CallResult::Approved { reference: "R".into() },
+                2 => CallResult::Declined(Refusal::LineNotInService),
+                _ => CallResult::NoResponse,
             };
-            CallAnswer { call, answer }
+            CallReport { call, result: response }
         });
-        let answers = answers.collect();
-        self.world.ask(Verb::RecordCalls(command::RecordCalls { answers }));
+        let responses = responses.collect();
+        self.world.submit(Command::RecordCalls(command::RecordCalls { results: responses }));
     }
 
     fn check(&self) {
@@ -205,12 +214,12 @@ fn bet_product(world: &mut World, sp: SpId) -> ProductId {
         delivery_deadline_ms: 60_000,
     };
     let Outcome::Product(product) =
-        world.ask(Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms }))
+        world.submit(Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms }))
     else {
         panic!("not uploaded")
     };
-    world.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None }));
-    world.ask(Verb::PublishProduct(command::PublishProduct { product }));
+    world.submit(Command::ReviewProduct(command::ReviewProduct { product, rejected: None }));
+    world.submit(Command::PublishProduct(command::PublishProduct { product }));
     product
 }
 
@@ -272,9 +281,9 @@ impl Fixture {
     /// Checks entitlements using only the order, award and prize rows.
     fn check_entitlements(&self) -> Result<(), TestCaseError> {
         let state = &self.world.state;
-        let standing: Money = state.awards().filter(|award| award.status.stands()).map(|award| award.prize).sum();
+        let status: Money = state.awards().filter(|award| award.status.is_in_effect()).map(|award| award.prize).sum();
         prop_assert_eq!(
-            self.funded() - standing,
+            self.funded() - status,
             state.prize_pool(self.sp),
             "the pool equals its funding less the awards in effect"
         );
@@ -330,7 +339,7 @@ pub(crate) fn one_bet_twice_and_back(mutant: mpss_domain::base::mutant::Mutant) 
     let mut fixture = Fixture::new();
     fixture.world.state.set_mutant(Some(mutant));
     for number in [1, 1, 2] {
-        fixture.award(&Line { number, bet: 0, fen: 1_000, wanted: AccountKind::StoredValue });
+        fixture.award(&Line { number, bet: 0, fen: 1_000, requested_kind: AccountKind::StoredValue });
     }
     fixture.interleaved(&Interleaved::Reverse(0));
     fixture.world.state.check_all()

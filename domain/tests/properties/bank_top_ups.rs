@@ -9,22 +9,22 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::rails::bank_top_up::{BankTopUp, BankTopUpStatus, TopUpByBank};
-use mpss_domain::rails::call::{Answer, Call, CallAnswer, CallStep, Phase, Subject};
+use mpss_domain::rails::call::{Call, CallReport, CallResult, CallStep, Phase, Subject};
 use mpss_domain::rails::funding::{Card, FundingSource};
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{
-    AccountId, AccountKind, AccountSelector, AccountStatus, BusinessDay, CallId, Command, LogTime, Money, Msisdn,
-    Outcome, Refusal, Request, TopUpId, Verb,
+    AccountId, AccountKind, AccountSelector, AccountStatus, BusinessDay, CallId, Command, CommandEnvelope, LogTime,
+    Money, Msisdn, Outcome, Refusal, Request, TopUpId,
 };
 
 use crate::properties::card_rush::Draw;
-use crate::properties::mortal::Mortal;
+use crate::properties::crashing::CrashingReplica;
 use crate::properties::world::{RIGHT, START, World, msisdn, verifier};
 
 const SUBSCRIBERS: u64 = 6;
 const TOP_UPS: u128 = 250;
 const DAY_MS: u64 = 86_400_000;
-const CEILING: Money = Money::yuan(1_800);
+const BALANCE_LIMIT: Money = Money::yuan(1_800);
 const PER_PAYMENT: Money = Money::yuan(450);
 const DAILY: Money = Money::yuan(1_500);
 
@@ -35,14 +35,14 @@ fn card(pre_freeze: bool) -> FundingSource {
 }
 
 /// Returns the command that opens the `n`-th subscriber's bank account. Every other card uses pre-freeze mode.
-fn opening_on_card(n: u64) -> Verb {
-    Verb::OpenAccount(command::OpenAccount {
+fn opening_on_card(n: u64) -> Command {
+    Command::OpenAccount(command::OpenAccount {
         kind: mpss_domain::AccountKind::Bank,
         msisdn: msisdn(44, n),
         tier: Tier::Basic,
         language: Language::Chinese,
         verifier: verifier(),
-        verdict: RIGHT,
+        password_check: RIGHT,
         per_payment_limit: None,
         daily_limit: None,
         funding: Some(card(n % 2 == 1)),
@@ -53,7 +53,7 @@ fn opening_on_card(n: u64) -> Verb {
 #[derive(Default)]
 struct Bank {
     funds: BTreeMap<AccountId, Money>,
-    answers: BTreeMap<CallId, Answer>,
+    responses: BTreeMap<CallId, CallResult>,
     held: BTreeMap<CallId, Money>,
     /// Debits, keyed by the first call: the hold, if there was one.
     taken: BTreeMap<CallId, Money>,
@@ -62,24 +62,24 @@ struct Bank {
 }
 
 impl Bank {
-    fn work(&mut self, call: &Call, declines: bool) -> Answer {
-        if let Some(known) = self.answers.get(&call.id) {
+    fn work(&mut self, call: &Call, declines: bool) -> CallResult {
+        if let Some(known) = self.responses.get(&call.id) {
             return known.clone();
         }
         let funds = self.funds.entry(call.account).or_insert(Money::yuan(4_000));
-        let approved = Answer::Approved { reference: "123456".into() };
+        let approved = CallResult::Approved { reference: "123456".into() };
         let of = call.original.as_ref().map(|original| original.call);
-        let answer = match (call.step, of) {
-            (CallStep::Hold | CallStep::Take, None) if self.forbidden.contains(&call.id) => {
-                Answer::Declined(Refusal::DeclinedOutside)
+        let response = match (call.step, of) {
+            (CallStep::Hold | CallStep::Debit, None) if self.forbidden.contains(&call.id) => {
+                CallResult::Declined(Refusal::DeclinedByProvider)
             }
-            (CallStep::Hold | CallStep::Take, None) if *funds < call.amount => {
-                Answer::Declined(Refusal::InsufficientFunds)
+            (CallStep::Hold | CallStep::Debit, None) if *funds < call.amount => {
+                CallResult::Declined(Refusal::InsufficientFunds)
             }
-            (CallStep::Hold | CallStep::Take | CallStep::Capture, _) if declines => {
-                Answer::Declined(Refusal::CardUnusable)
+            (CallStep::Hold | CallStep::Debit | CallStep::Capture, _) if declines => {
+                CallResult::Declined(Refusal::CardUnusable)
             }
-            (CallStep::Hold | CallStep::Take, None) => {
+            (CallStep::Hold | CallStep::Debit, None) => {
                 *funds -= call.amount;
                 let book = if call.step == CallStep::Hold { &mut self.held } else { &mut self.taken };
                 book.insert(call.id, call.amount);
@@ -91,7 +91,7 @@ impl Bank {
                     self.taken.insert(hold, amount);
                     approved
                 }
-                None => Answer::Declined(Refusal::DeclinedOutside),
+                None => CallResult::Declined(Refusal::DeclinedByProvider),
             },
             (CallStep::Release | CallStep::Undo, Some(of)) => {
                 self.forbidden.insert(of);
@@ -101,22 +101,22 @@ impl Bank {
             }
             other => panic!("unexpected bank call for a top-up: {other:?}"),
         };
-        self.answers.insert(call.id, answer.clone());
-        answer
+        self.responses.insert(call.id, response.clone());
+        response
     }
 }
 
 struct Race {
-    replica: Mortal,
+    replica: CrashingReplica,
     draw: Draw,
     bank: Bank,
     /// Stored-value and bank account of each subscriber.
     accounts: Vec<(AccountId, AccountId)>,
-    asked: u128,
+    submitted: u128,
     /// The first response to each request.
-    first: BTreeMap<u128, (LogTime, Verb, Outcome)>,
+    first: BTreeMap<u128, (LogTime, Command, Outcome)>,
     requests: Vec<Call>,
-    answers: Vec<CallAnswer>,
+    responses: Vec<CallReport>,
     /// The interval in which no message is delivered.
     silent: (LogTime, LogTime),
     cash: Money,
@@ -128,26 +128,26 @@ impl Race {
         let mut world = World::new(44);
         let mut policy = world.state.policy().clone();
         policy.version += 1;
-        policy.ceilings[AccountKind::StoredValue as usize][Tier::Basic as usize].balance = CEILING;
-        let of_bank = &mut policy.ceilings[AccountKind::Bank as usize][Tier::Basic as usize];
+        policy.limits[AccountKind::StoredValue as usize][Tier::Basic as usize].balance = BALANCE_LIMIT;
+        let of_bank = &mut policy.limits[AccountKind::Bank as usize][Tier::Basic as usize];
         (of_bank.per_payment, of_bank.daily) = (PER_PAYMENT, DAILY);
-        world.ask(Verb::SetPolicy(Box::new(policy)));
+        world.submit(Command::SetPolicy(Box::new(policy)));
         let mut accounts = Vec::new();
         for n in 0..SUBSCRIBERS {
             let account = world.open(msisdn(44, n), None);
-            let opened = world.ask(opening_on_card(n));
+            let opened = world.submit(opening_on_card(n));
             let Outcome::Account(view) = opened else { panic!("{opened:?}") };
             accounts.push((account, view.account.id));
         }
         Self {
-            replica: Mortal::of(world),
+            replica: CrashingReplica::of(world),
             draw: Draw(seed),
             bank: Bank::default(),
             accounts,
-            asked: 0,
+            submitted: 0,
             first: BTreeMap::new(),
             requests: Vec::new(),
-            answers: Vec::new(),
+            responses: Vec::new(),
             silent: (START.plus_ms(60_000), START.plus_ms(60_000 + silent_h * 3_600_000)),
             cash: Money::ZERO,
             counts: BTreeMap::new(),
@@ -161,35 +161,35 @@ impl Race {
     /// Submits a new request, or retries an earlier one as if its response had been lost.
     fn submit_request(&mut self) {
         let at = self.replica.at;
-        let before = 1 + self.draw.below(self.asked as usize + 1) as u128;
+        let before = 1 + self.draw.below(self.submitted as usize + 1) as u128;
         // Retry only within the duplicate window, which is three days.
         let known = self.first.get(&before).filter(|(then, ..)| self.draw.percent(25) && at < then.plus_ms(DAY_MS));
-        let key = if known.is_some() { before } else { self.asked + 1 };
+        let key = if known.is_some() { before } else { self.submitted + 1 };
         let known = known.cloned();
-        self.asked = self.asked.max(key);
+        self.submitted = self.submitted.max(key);
         let (account, _) = self.accounts[self.draw.below(self.accounts.len())];
         let amount = Money::yuan(10 + self.draw.below(450) as i64);
-        let new = Verb::TopUpByBank(Box::new(TopUpByBank { account, amount, verdict: RIGHT }));
-        let verb = known.map_or(new, |(_, verb, _)| verb);
-        let outcome = self.replica.commit(Command::new(Some(Request { key, content: 7 }), verb.clone()));
+        let new = Command::TopUpByBank(Box::new(TopUpByBank { account, amount, password_check: RIGHT }));
+        let command = known.map_or(new, |(_, command, _)| command);
+        let outcome = self.replica.commit(CommandEnvelope::new(Some(Request { key, content: 7 }), command.clone()));
         match &outcome {
-            Outcome::TopUpTaken(_) => self.count("taken"),
+            Outcome::TopUpAccepted(_) => self.count("taken"),
             Outcome::Refused(refusal) => self.count(refusal.code()),
             other => panic!("{other:?}"),
         }
-        let first = self.first.entry(key).or_insert((at, verb, outcome.clone()));
+        let first = self.first.entry(key).or_insert((at, command, outcome.clone()));
         assert_eq!(first.2, outcome, "request {key} got a different response earlier");
     }
 
     fn drive(&mut self, call: CallId) {
-        self.replica.ask(Verb::BeginCalls(command::BeginCalls { calls: vec![call] }));
+        self.replica.submit(Command::BeginCalls(command::BeginCalls { calls: vec![call] }));
         // The leader may crash after marking the call as sent, before it sends the request.
         let call = self.replica.state.call(call).expect("it is retained").clone();
         if call.phase != Phase::Sent || self.draw.percent(5) {
             return;
         }
         if self.draw.percent(4) {
-            self.answers.push(CallAnswer { call: call.id, answer: Answer::NotSent });
+            self.responses.push(CallReport { call: call.id, result: CallResult::NotSent });
         } else {
             self.requests.push(call);
         }
@@ -205,17 +205,17 @@ impl Race {
             }
             if !self.draw.percent(8) {
                 let declines = self.draw.percent(8);
-                let answer = self.bank.work(&call, declines);
-                self.answers.push(CallAnswer { call: call.id, answer });
+                let response = self.bank.work(&call, declines);
+                self.responses.push(CallReport { call: call.id, result: response });
             }
-        } else if !self.answers.is_empty() {
-            let at = self.draw.below(self.answers.len());
-            let answer = self.answers[at].clone();
+        } else if !self.responses.is_empty() {
+            let at = self.draw.below(self.responses.len());
+            let response = self.responses[at].clone();
             if !self.draw.percent(15) {
-                self.answers.swap_remove(at);
+                self.responses.swap_remove(at);
             }
             if !self.draw.percent(8) {
-                self.replica.ask(Verb::RecordCalls(command::RecordCalls { answers: vec![answer] }));
+                self.replica.submit(Command::RecordCalls(command::RecordCalls { results: vec![response] }));
             }
         }
     }
@@ -224,20 +224,20 @@ impl Race {
         let owner_index = self.draw.below(self.accounts.len());
         let (account, bank) = self.accounts[owner_index];
         let which = if self.draw.percent(50) { account } else { bank };
-        let verdict = RIGHT;
-        let verb = match self.draw.below(10) {
-            0..2 => Verb::FreezeAccount(command::FreezeAccount { account: which, verdict, until: None }),
-            2..7 => Verb::UnfreezeAccount(command::UnfreezeAccount { account: which, verdict }),
+        let password_check = RIGHT;
+        let command = match self.draw.below(10) {
+            0..2 => Command::FreezeAccount(command::FreezeAccount { account: which, password_check, until: None }),
+            2..7 => Command::UnfreezeAccount(command::UnfreezeAccount { account: which, password_check }),
             // Closing is refused while a top-up is open.
-            7 => Verb::CloseAccount(command::CloseAccount { account: which, verdict, pay_out_agent: None }),
-            _ => Verb::TopUpCash(command::TopUpCash { account, amount: Money::yuan(200) }),
+            7 => Command::CloseAccount(command::CloseAccount { account: which, password_check, pay_out_agent: None }),
+            _ => Command::TopUpCash(command::TopUpCash { account, amount: Money::yuan(200) }),
         };
-        match self.replica.ask(verb) {
+        match self.replica.submit(command) {
             Outcome::ToppedUp { amount, .. } => self.cash += amount,
             Outcome::Refused(refusal) => self.count(refusal.code()),
             Outcome::Account(view) if view.account.status == AccountStatus::Closed && which == bank => {
                 // Open a new account on the same card.
-                let opened = self.replica.ask(opening_on_card(owner_index as u64));
+                let opened = self.replica.submit(opening_on_card(owner_index as u64));
                 let Outcome::Account(view) = opened else { panic!("{opened:?}") };
                 self.accounts[owner_index].1 = view.account.id;
                 self.count("reopened");
@@ -253,8 +253,8 @@ impl Race {
             let due: Vec<_> = open.iter().filter(|(at, _)| *at <= self.replica.at).map(|(_, id)| *id).collect();
             let next = open.iter().map(|(at, _)| *at).min();
             let is_silent = self.silent.0 <= self.replica.at && self.replica.at < self.silent.1;
-            let has_messages = !is_silent && (!self.requests.is_empty() || !self.answers.is_empty());
-            let wants = self.asked < TOP_UPS;
+            let has_messages = !is_silent && (!self.requests.is_empty() || !self.responses.is_empty());
+            let wants = self.submitted < TOP_UPS;
             match self.draw.below(12) {
                 0..2 if wants && !is_silent => self.submit_request(),
                 2..5 if !due.is_empty() => {
@@ -300,7 +300,7 @@ impl Race {
         for (account, _) in &self.accounts {
             let there = state.account(*account).expect("retained").available;
             let sum = there + coming.get(account).copied().unwrap_or_default();
-            assert!(sum <= CEILING, "{sum} is or comes into {account}");
+            assert!(sum <= BALANCE_LIMIT, "{sum} is or comes into {account}");
         }
     }
 
@@ -369,7 +369,7 @@ fn bank_debits_are_credited_exactly_once() {
         late += race.replica.state.calls().filter(|call| call.late_approval.is_some()).count();
     }
     assert!(late > 5, "{late} approvals came after their undoing");
-    for refusal in ["daily_limit_exceeded", "balance_ceiling_exceeded", "open_orders_remain", "account_frozen"] {
+    for refusal in ["daily_limit_exceeded", "balance_limit_exceeded", "open_orders_remain", "account_frozen"] {
         assert!(refused.contains(refusal), "never {refusal}");
     }
 }
@@ -405,19 +405,21 @@ fn bank_top_up_appears_on_both_statements() {
     for pre_freeze in [false, true] {
         let mut world = World::new(44);
         let account = world.open(msisdn(44, 1), None);
-        world.open_outside(msisdn(44, 1), Tier::Basic, card(pre_freeze));
+        world.open_external(msisdn(44, 1), Tier::Basic, card(pre_freeze));
         let amount = Money::yuan(50);
-        let top_up = TopUpByBank { account, amount, verdict: RIGHT };
-        let Outcome::TopUpTaken(id) = world.ask(Verb::TopUpByBank(Box::new(top_up))) else { panic!("not debited") };
+        let top_up = TopUpByBank { account, amount, password_check: RIGHT };
+        let Outcome::TopUpAccepted(id) = world.submit(Command::TopUpByBank(Box::new(top_up))) else {
+            panic!("not debited")
+        };
         let mut lines = Vec::new();
         let open = |world: &World| world.state.calls().find(|call| !call.phase.is_final()).map(|call| call.id);
         while let Some(call) = open(&world) {
-            let answer = CallAnswer { call, answer: Answer::Approved { reference: String::new() } };
-            for verb in [
-                Verb::BeginCalls(command::BeginCalls { calls: vec![call] }),
-                Verb::RecordCalls(command::RecordCalls { answers: vec![answer] }),
+            let response = CallReport { call, result: CallResult::Approved { reference: String::new() } };
+            for command in [
+                Command::BeginCalls(command::BeginCalls { calls: vec![call] }),
+                Command::RecordCalls(command::RecordCalls { results: vec![response] }),
             ] {
-                let journal = world.batch(vec![Command::internal(verb)]).journal;
+                let journal = world.batch(vec![CommandEnvelope::internal(command)]).journal;
                 lines.extend(journal.into_iter().filter_map(|record| match record.body {
                     JournalBody::Posted { statement: Some(line), .. } => Some((record.position, line)),
                     _ => None,
@@ -435,10 +437,10 @@ fn bank_top_up_appears_on_both_statements() {
 }
 
 #[cfg(feature = "mutants")]
-pub(crate) fn play_with(mutant: mpss_domain::base::mutant::Mutant) {
+pub(crate) fn run_with(mutant: mpss_domain::base::mutant::Mutant) {
     for seed in 1..=6 {
         let mut race = Race::new(seed, 0);
-        race.replica.plant(mutant);
+        race.replica.enable_mutant(mutant);
         race.run();
         race.compare_books();
     }

@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 
 use mpss_domain::accounts::Tier;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::fulfilment::bills::{BillCeilings, BillCustomer, BillPolicy, BillUse};
+use mpss_domain::fulfilment::bills::{BillCustomer, BillLimits, BillPolicy, BillUsage};
 use mpss_domain::orders::pay_request::PayRequest;
-use mpss_domain::rails::call::{Answer, CallAnswer, CallStep, Phase};
+use mpss_domain::rails::call::{CallReport, CallResult, CallStep, Phase};
 use mpss_domain::rails::funding::{Billing, FundingSource};
 use mpss_domain::{
-    AccountId, AccountKind, AccountSelector, BusinessDay, LogTime, Money, OrderId, PasswordVerdict, PaymentId,
-    RefundId, Refusal, ReversalId, Scope, Verb,
+    AccountId, AccountKind, AccountSelector, BusinessDay, Command, LogTime, Money, OrderId, PasswordCheck, PaymentId,
+    RefundId, Refusal, ReversalId, Scope,
 };
 use proptest::prelude::*;
 
@@ -21,7 +21,7 @@ use crate::properties::world::{RIGHT, World, code_of, msisdn, province, verifier
 
 const KINDS: [AccountKind; 2] = [AccountKind::StoredValue, AccountKind::Communication];
 /// Per-payment and daily limits in yuan: for stored value, for the phone bill, and for both without the password.
-const CEILINGS: [(i64, i64); 3] = [(300, 700), (150, 400), (100, 250)];
+const LIMITS: [(i64, i64); 3] = [(300, 700), (150, 400), (100, 250)];
 const KNOWN_FOR_MS: u64 = 3 * 86_400_000;
 
 #[derive(Debug, Clone)]
@@ -36,7 +36,7 @@ enum Move {
     Reverse(usize),
     Refund(usize),
     /// The ISMP responds to the oldest open call.
-    Answer {
+    Respond {
         approves: bool,
     },
     NewPassword(usize),
@@ -53,7 +53,7 @@ fn moves() -> impl Strategy<Value = Vec<Move>> {
         }),
         3 => (0..6_usize).prop_map(Move::Reverse),
         1 => (0..6_usize).prop_map(Move::Refund),
-        4 => prop::bool::weighted(0.7).prop_map(|approves| Move::Answer { approves }),
+        4 => prop::bool::weighted(0.7).prop_map(|approves| Move::Respond { approves }),
         1 => (0..2_usize).prop_map(Move::NewPassword),
         1 => Just(Move::Crash),
         2 => prop_oneof![Just(1_000_u64), Just(3_600_000), Just(86_400_000), Just(200 * 86_400_000)]
@@ -83,8 +83,8 @@ struct Fixture {
     issued: u16,
 }
 
-fn of(yuan: (i64, i64)) -> BillCeilings {
-    BillCeilings { per_payment: Money::yuan(yuan.0), daily: Money::yuan(yuan.1) }
+fn of(yuan: (i64, i64)) -> BillLimits {
+    BillLimits { per_payment: Money::yuan(yuan.0), daily: Money::yuan(yuan.1) }
 }
 
 impl Fixture {
@@ -93,15 +93,15 @@ impl Fixture {
         let accounts = [0, 1].map(|n| {
             let account = world.open(msisdn(44, n), None);
             world.top_up(account, 2_500);
-            world.open_outside(msisdn(44, n), Tier::Basic, FundingSource::PhoneBill(Billing::Prepaid));
+            world.open_external(msisdn(44, n), Tier::Basic, FundingSource::PhoneBill(Billing::Prepaid));
             account
         });
         let mut policy = BillPolicy { version: 1, known_for_ms: KNOWN_FOR_MS, ..BillPolicy::default() };
-        for (kind, ceilings) in KINDS.iter().zip(CEILINGS) {
-            policy.ceilings[*kind as usize][Tier::Basic as usize] = of(ceilings);
+        for (kind, limits) in KINDS.iter().zip(LIMITS) {
+            policy.limits[*kind as usize][Tier::Basic as usize] = of(limits);
         }
-        policy.without_password = of(CEILINGS[2]);
-        assert_eq!(code_of(&world.ask(Verb::SetBillPolicy(Box::new(policy)))), "ok");
+        policy.without_password = of(LIMITS[2]);
+        assert_eq!(code_of(&world.submit(Command::SetBillPolicy(Box::new(policy)))), "ok");
         Self { world, accounts, passwords: [1; 2], paid: Vec::new(), known: BTreeMap::new(), issued: 0 }
     }
 
@@ -121,14 +121,14 @@ impl Fixture {
                 *version == self.passwords[who] && self.world.at.ms_since(*at) < KNOWN_FOR_MS
             });
             let used = self.used(|paid| paid.who == who && !paid.with_password);
-            if !known || yuan > CEILINGS[2].0 || used + yuan > CEILINGS[2].1 {
+            if !known || yuan > LIMITS[2].0 || used + yuan > LIMITS[2].1 {
                 return "password_needed";
             }
         }
-        if yuan > CEILINGS[kind].0 {
+        if yuan > LIMITS[kind].0 {
             return "per_payment_limit_exceeded";
         }
-        if self.used(|paid| paid.who == who && paid.kind == kind) + yuan > CEILINGS[kind].1 {
+        if self.used(|paid| paid.who == who && paid.kind == kind) + yuan > LIMITS[kind].1 {
             return "daily_limit_exceeded";
         }
         let available = self.world.state.account(self.accounts[who]).expect("opened").available;
@@ -150,7 +150,7 @@ impl Fixture {
             account: AccountSelector::Kind(KINDS[kind]),
             amount: Money::yuan(yuan),
             title: "power".into(),
-            verdict: PasswordVerdict { verifier_version: self.passwords[who], ..RIGHT },
+            password_check: PasswordCheck { verifier_version: self.passwords[who], ..RIGHT },
             kind: command::PaymentKind::Bill {
                 customer: Some(BillCustomer::new(customer as u128)),
                 without_password: !with_password,
@@ -158,7 +158,7 @@ impl Fixture {
         };
         for _ in 0..2 {
             // A retry must get the same outcome.
-            let outcome = self.world.ask(Verb::Pay(Box::new(request.clone())));
+            let outcome = self.world.submit(Command::Pay(Box::new(request.clone())));
             assert_eq!(code_of(&outcome), expected, "{yuan} yuan of {who} by {:?}: {request:?}", KINDS[kind]);
         }
         if expected == "ok" {
@@ -170,17 +170,19 @@ impl Fixture {
         }
     }
 
-    fn answer(&mut self, approves: bool) {
+    fn respond(&mut self, approves: bool) {
         let open = self.world.state.calls().find(|call| !call.phase.is_final()).cloned();
         let Some(call) = open else { return };
         if call.phase == Phase::Ready {
-            self.world.ask(Verb::BeginCalls(command::BeginCalls { calls: vec![call.id] }));
+            self.world.submit(Command::BeginCalls(command::BeginCalls { calls: vec![call.id] }));
         }
-        let approved = Answer::Approved { reference: "X".into() };
-        let asked = call.step == CallStep::Hold;
-        let answer = if approves || !asked { approved } else { Answer::Declined(Refusal::InsufficientFunds) };
-        let declined = matches!(answer, Answer::Declined(_));
-        self.world.ask(Verb::RecordCalls(command::RecordCalls { answers: vec![CallAnswer { call: call.id, answer }] }));
+        let approved = CallResult::Approved { reference: "X".into() };
+        let requested = call.step == CallStep::Hold;
+        let response = if approves || !requested { approved } else { CallResult::Declined(Refusal::InsufficientFunds) };
+        let declined = matches!(response, CallResult::Declined(_));
+        self.world.submit(Command::RecordCalls(command::RecordCalls {
+            results: vec![CallReport { call: call.id, result: response }],
+        }));
         let about = self.paid.iter_mut().find(|paid| Some(paid.payment) == call.subject.payment());
         if let (true, Some(paid)) = (declined, about) {
             paid.in_effect = false;
@@ -197,7 +199,7 @@ impl Fixture {
                 let (payment, order) = self.names_of(index);
                 let reversal = ReversalId::issue(self.world.at, province(51), self.issued);
                 let outcome =
-                    self.world.ask(Verb::ReversePayment(command::ReversePayment { payment, reversal, order }));
+                    self.world.submit(Command::ReversePayment(command::ReversePayment { payment, reversal, order }));
                 if code_of(&outcome) == "ok" {
                     self.paid[index].in_effect = false;
                 }
@@ -206,13 +208,13 @@ impl Fixture {
                 let Some(index) = self.paid.len().checked_sub(1 + back) else { return };
                 let (payment, amount) = (self.paid[index].payment, Money::yuan(self.paid[index].yuan));
                 let refund = RefundId::issue(self.world.at, province(51), self.issued);
-                self.world.ask(Verb::RefundPayment(command::RefundPayment { payment, refund, amount }));
+                self.world.submit(Command::RefundPayment(command::RefundPayment { payment, refund, amount }));
             }
-            Move::Answer { approves } => self.answer(approves),
+            Move::Respond { approves } => self.respond(approves),
             Move::NewPassword(who) => {
-                self.world.ask(Verb::ChangeAccount(command::ChangeAccount {
+                self.world.submit(Command::ChangeAccount(command::ChangeAccount {
                     account: self.accounts[who],
-                    verdict: PasswordVerdict { verifier_version: self.passwords[who], ..RIGHT },
+                    password_check: PasswordCheck { verifier_version: self.passwords[who], ..RIGHT },
                     verifier: Some(verifier()),
                     per_payment_limit: None,
                     daily_limit: None,
@@ -222,7 +224,7 @@ impl Fixture {
             Move::Crash => self.world.state = restored(&self.world.state),
             Move::Pass(ms) => {
                 self.world.at = self.world.at.plus_ms(ms);
-                self.world.ask(Verb::Tick);
+                self.world.submit(Command::Tick);
                 // A payment without a response from the ISMP times out, and no longer counts as usage.
                 for paid in &mut self.paid {
                     let status = self.world.state.payment(paid.payment).map(|payment| payment.status.name());
@@ -233,10 +235,10 @@ impl Fixture {
         assert_eq!(self.world.state.check_all(), Ok(()));
         for who in 0..2 {
             for (kind, name) in KINDS.iter().enumerate() {
-                let actual = self.world.state.bill_use(msisdn(44, who as u64), *name, self.today());
+                let actual = self.world.state.bill_usage(msisdn(44, who as u64), *name, self.today());
                 let all = self.used(|paid| paid.who == who && paid.kind == kind);
                 let without = self.used(|paid| paid.who == who && paid.kind == kind && !paid.with_password);
-                let counted = BillUse { all: Money::yuan(all), without_password: Money::yuan(without) };
+                let counted = BillUsage { all: Money::yuan(all), without_password: Money::yuan(without) };
                 assert_eq!(actual, counted, "of {who} by {}", name.name());
             }
         }
@@ -263,7 +265,7 @@ proptest! {
 
 /// Runs steps that expose `mutant`.
 #[cfg(feature = "mutants")]
-pub(crate) fn play_with(mutant: mpss_domain::base::mutant::Mutant) {
+pub(crate) fn run_with(mutant: mpss_domain::base::mutant::Mutant) {
     let mut fixture = Fixture::new();
     fixture.world.state.set_mutant(Some(mutant));
     let pay = |with_password| Move::Pay { who: 0, kind: 0, customer: 0, yuan: 100, with_password };

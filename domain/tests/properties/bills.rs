@@ -7,7 +7,8 @@ use mpss_domain::fulfilment::bills::Bill;
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::{
-    Channel, Command, Money, OrderId, OrderStatus, Outcome, ProductId, Purchase, RefundId, Refusal, Scope, Verb,
+    Channel, Command, CommandEnvelope, Money, OrderId, OrderStatus, Outcome, ProductId, Purchase, RefundId, Refusal,
+    Scope,
 };
 use proptest::prelude::*;
 
@@ -79,16 +80,16 @@ impl Fixture {
         let products = [Scope::Local, Scope::Roaming].map(|scope| {
             let (title, application, price) = ("power".into(), Application::BillPayment, Money::yuan(10));
             let terms = Terms { sp, title, application, scope, price, delivery_deadline_ms: 60_000 };
-            let upload = Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
-            let Outcome::Product(product) = world.ask(upload) else { panic!("not uploaded") };
-            world.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None }));
-            world.ask(Verb::PublishProduct(command::PublishProduct { product }));
+            let upload = Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
+            let Outcome::Product(product) = world.submit(upload) else { panic!("not uploaded") };
+            world.submit(Command::ReviewProduct(command::ReviewProduct { product, rejected: None }));
+            world.submit(Command::PublishProduct(command::PublishProduct { product }));
             product
         });
         Self { world, products, taken: Vec::new(), refunds: BTreeMap::new() }
     }
 
-    fn paying(&self, who: u64, bill: u64) -> Verb {
+    fn paying(&self, who: u64, bill: u64) -> Command {
         let home = province(if who < 3 { 44 } else { 51 });
         let purchase = Purchase {
             msisdn: msisdn(home.code(), who % 3),
@@ -99,12 +100,12 @@ impl Fixture {
             quantity: 1,
             account: STORED_VALUE,
             channel: Channel::App,
-            verdict: (who < 3).then_some(RIGHT),
+            password_check: (who < 3).then_some(RIGHT),
             kind: command::PurchaseKind::Plain,
         };
         let number = format!("E-{bill}").parse().expect("a number");
         let bill = Bill { number, amount: Money::yuan(bill as i64), customer: None };
-        Verb::PlaceOrder(Purchase {
+        Command::PlaceOrder(Purchase {
             kind: command::PurchaseKind::Bill { bill: Box::new(bill), without_password: false },
             ..purchase
         })
@@ -125,31 +126,36 @@ impl Fixture {
             Move::Crash => self.world.state = restored(&self.world.state),
             Move::Pass(ms) => {
                 self.world.at = self.world.at.plus_ms(ms);
-                self.world.ask(Verb::Tick);
+                self.world.submit(Command::Tick);
             }
             Move::Home { order, pays } => {
                 let Some(order) = newest(order) else { return };
                 let result = if pays { Ok(()) } else { Err(Refusal::InsufficientFunds) };
-                self.world.ask(Verb::RecordPayment(command::RecordPayment { order, result }));
+                self.world.submit(Command::RecordPayment(command::RecordPayment { order, result }));
             }
             Move::Deliver { order, accepted } => {
                 let Some(order) = newest(order) else { return };
-                self.world.ask(Verb::RecordDeliveries(command::RecordDeliveries { answers: vec![(order, accepted)] }));
+                self.world.submit(Command::RecordDeliveries(command::RecordDeliveries {
+                    responses: vec![(order, accepted)],
+                }));
             }
             Move::Reverse(order) => {
                 let Some(order) = newest(order) else { return };
                 let reason = ReversalReason::Requested;
-                self.world.ask(Verb::ReverseOrder(command::ReverseOrder { order, reason, note: String::new() }));
+                self.world.submit(Command::ReverseOrder(command::ReverseOrder { order, reason, note: String::new() }));
             }
             Move::HomeReversed(order) => {
                 let Some(order) = newest(order) else { return };
-                self.world.ask(Verb::RecordReversal(command::RecordReversal { order }));
+                self.world.submit(Command::RecordReversal(command::RecordReversal { order }));
             }
             Move::Refund(order) => {
                 let Some(order) = newest(order) else { return };
                 let Some(amount) = self.world.state.order(order).map(|order| order.amount) else { return };
-                let outcome =
-                    self.world.ask(Verb::RefundOrder(command::RefundOrder { order, amount, note: String::new() }));
+                let outcome = self.world.submit(Command::RefundOrder(command::RefundOrder {
+                    order,
+                    amount,
+                    note: String::new(),
+                }));
                 if let Outcome::Refund(order, refund) = outcome {
                     self.refunds.insert(order, refund);
                 }
@@ -158,7 +164,7 @@ impl Fixture {
                 let Some(order) = newest(order) else { return };
                 let Some(refund) = self.refunds.remove(&order) else { return };
                 let result = if given { Ok(()) } else { Err(Refusal::RefundExceedsPaid) };
-                self.world.ask(Verb::RecordRefund(command::RecordRefund { order, refund, result }));
+                self.world.submit(Command::RecordRefund(command::RecordRefund { order, refund, result }));
             }
         }
         assert_eq!(self.world.state.check_all(), Ok(()));
@@ -170,15 +176,15 @@ impl Fixture {
 
     fn race(&mut self, bill: u64, who: &[u64]) {
         let held = self.holders(bill);
-        let commands = who.iter().map(|who| Command::internal(self.paying(*who, bill))).collect();
+        let commands = who.iter().map(|who| CommandEnvelope::internal(self.paying(*who, bill))).collect();
         let replies = self.world.batch(commands).replies;
-        for (place, reply) in replies.iter().enumerate() {
-            let expected = match (held.first(), place) {
+        for (position, reply) in replies.iter().enumerate() {
+            let expected = match (held.first(), position) {
                 (None, 0) => "ok",
                 (Some(OrderStatus::Delivered), _) => "bill_paid",
                 _ => "bill_being_paid",
             };
-            assert_eq!(code_of(&reply.outcome), expected, "bill {bill} for the {place}. of {who:?}; {held:?}");
+            assert_eq!(code_of(&reply.outcome), expected, "bill {bill} for the {position}. of {who:?}; {held:?}");
             if let Outcome::Order(id) = reply.outcome {
                 self.taken.push((id, bill));
             }
@@ -200,7 +206,7 @@ proptest! {
 
 /// Runs steps that expose `mutant`.
 #[cfg(feature = "mutants")]
-pub(crate) fn play_with(mutant: mpss_domain::base::mutant::Mutant) {
+pub(crate) fn run_with(mutant: mpss_domain::base::mutant::Mutant) {
     let mut fixture = Fixture::new();
     fixture.world.state.set_mutant(Some(mutant));
     for step in [Move::Race { bill: 1, who: vec![0] }, Move::Race { bill: 1, who: vec![1] }] {

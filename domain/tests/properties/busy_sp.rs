@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use mpss_domain::products::{Application, Terms};
-use mpss_domain::{Money, OrderStatus, Outcome, Refusal, Scope, Verb, command};
+use mpss_domain::{Command, Money, OrderStatus, Outcome, Refusal, Scope, command};
 
 use crate::properties::world::{World, buying, msisdn, province};
 
@@ -26,31 +26,34 @@ fn sp_at_triple_load_delivers_every_accepted_order() {
         price: Money::fen(1),
         delivery_deadline_ms: 5_000,
     };
-    world.ask(Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::Existing(product), terms }));
+    world.submit(Command::UploadProduct(command::UploadProduct {
+        target: command::UploadTarget::Existing(product),
+        terms,
+    }));
 
     let (home, mut queue, mut refused) = (province(44), VecDeque::new(), 0);
     for _ in 0..SECONDS {
         for _ in 0..3 * CAPACITY {
             world.at = world.at.plus_ms(1_000 / (3 * CAPACITY as u64));
-            match world.ask(buying(msisdn(44, 0), home, home, product, 1)) {
+            match world.submit(buying(msisdn(44, 0), home, home, product, 1)) {
                 Outcome::Order(id) => queue.push_back(id),
                 Outcome::Refused(Refusal::SpBusy) => refused += 1,
                 other => panic!("{other:?}"),
             }
         }
-        world.ask(Verb::Tick);
-        let answers = queue.drain(..queue.len().min(CAPACITY)).map(|id| (id, true)).collect();
-        world.ask(Verb::RecordDeliveries(command::RecordDeliveries { answers }));
+        world.submit(Command::Tick);
+        let responses = queue.drain(..queue.len().min(CAPACITY)).map(|id| (id, true)).collect();
+        world.submit(Command::RecordDeliveries(command::RecordDeliveries { responses }));
     }
     for (id, accepted) in queue.drain(..).map(|id| (id, true)) {
-        world.ask(Verb::RecordDeliveries(command::RecordDeliveries { answers: vec![(id, accepted)] }));
+        world.submit(Command::RecordDeliveries(command::RecordDeliveries { responses: vec![(id, accepted)] }));
     }
     let sold = world.orders.len();
     let is_delivered = |id: &&_| world.state.order(**id).is_some_and(|order| order.status == OrderStatus::Delivered);
     let delivered = world.orders.iter().filter(is_delivered);
     assert_eq!(delivered.count(), sold, "every paid order is delivered");
     assert!(sold >= CAPACITY * SECONDS as usize, "{sold} sold, {refused} refused: the SP must be fully loaded");
-    let last = world.ask(buying(msisdn(44, 0), home, home, product, 1));
+    let last = world.submit(buying(msisdn(44, 0), home, home, product, 1));
     assert!(matches!(last, Outcome::Order(_)), "the queue is empty again: {last:?}");
     assert!(refused > sold, "{sold} sold, {refused} refused");
 }

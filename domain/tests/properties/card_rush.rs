@@ -11,8 +11,8 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::fulfilment::pin_cards::Stock;
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::{
-    Applied, Batch, BusinessDay, Channel, Command, Money, Msisdn, OrderId, OrderStatus, Outcome, ProductId, Refusal,
-    Request, Scope, State, Verb,
+    ApplyResult, Batch, BusinessDay, Channel, Command, CommandEnvelope, Money, Msisdn, OrderId, OrderStatus, Outcome,
+    ProductId, Refusal, Request, Scope, State,
 };
 
 use crate::properties::card_vault::{PRICE, card, pin_of};
@@ -23,9 +23,9 @@ use crate::properties::world::{RIGHT, START, STORED_VALUE, World, msisdn, openin
 pub(crate) struct Draw(pub(crate) u64);
 
 impl Draw {
-    pub(crate) fn below(&mut self, bound: usize) -> usize {
+    pub(crate) fn below(&mut self, limit: usize) -> usize {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        ((self.0 >> 33) as usize) % bound
+        ((self.0 >> 33) as usize) % limit
     }
 
     pub(crate) fn percent(&mut self, chance: usize) -> bool {
@@ -36,7 +36,7 @@ impl Draw {
 /// A request that has no response yet.
 #[derive(Clone)]
 struct PendingRequest {
-    command: Command,
+    command: CommandEnvelope,
     buyer: usize,
 }
 
@@ -51,7 +51,7 @@ struct Rush {
     /// Number of purchases that each buyer has left to make.
     left: Vec<usize>,
     /// The order in which each card number was revealed.
-    shown: BTreeMap<u64, OrderId>,
+    revealed: BTreeMap<u64, OrderId>,
     refused: usize,
 }
 
@@ -70,7 +70,7 @@ impl Rush {
         let products = [world.publish_cards(Scope::Local), world.publish_cards(Scope::Roaming)];
         let opened: Vec<_> = (0..buyers).filter(|buyer| !is_visitor(*buyer)).map(number_of).collect();
         for some in opened.chunks(1_000) {
-            let commands = some.iter().map(|msisdn| Command::internal(opening(*msisdn, None))).collect();
+            let commands = some.iter().map(|msisdn| CommandEnvelope::internal(opening(*msisdn, None))).collect();
             let accounts: Vec<_> = world
                 .batch(commands)
                 .replies
@@ -81,14 +81,15 @@ impl Rush {
                 })
                 .collect();
             let amount = Money::yuan(100);
-            let top_up = |account| Command::internal(Verb::TopUpCash(command::TopUpCash { account, amount }));
+            let top_up =
+                |account| CommandEnvelope::internal(Command::TopUpCash(command::TopUpCash { account, amount }));
             world.batch(accounts.into_iter().map(top_up).collect());
         }
         let draw = Draw(cards as u64);
         let left = vec![purchases; buyers];
-        let (wants, shown) = (Vec::new(), BTreeMap::new());
+        let (wants, revealed) = (Vec::new(), BTreeMap::new());
         let state = world.state;
-        let mut rush = Self { state, products, draw, wants, keys: 0, crashes: 0, left, shown, refused: 0 };
+        let mut rush = Self { state, products, draw, wants, keys: 0, crashes: 0, left, revealed, refused: 0 };
         // At least one batch for each product.
         let batch_len = (cards / 2).min(500);
         for (at, first) in (0..cards).step_by(batch_len).enumerate() {
@@ -98,7 +99,7 @@ impl Rush {
             let lines = some.map(|number| card(50_000_000 + number as u64, expires)).collect();
             let batch = format!("batch-{at}").parse().expect("a batch id");
             let product = products[usize::from(at % 8 == 1)];
-            rush.want(0, Verb::LoadCards(command::LoadCards { product, batch, content: at as u64, lines }));
+            rush.want(0, Command::LoadCards(command::LoadCards { product, batch, content: at as u64, lines }));
             // Load the first batches immediately, since a product without stock is delivered by its SP. The rest race
             // with sales.
             if at < 2 {
@@ -110,16 +111,16 @@ impl Rush {
         rush
     }
 
-    fn want(&mut self, buyer: usize, verb: Verb) {
+    fn want(&mut self, buyer: usize, next_command: Command) {
         self.keys += 1;
-        let command = Command::new(Some(Request { key: self.keys, content: 7 }), verb);
+        let command = CommandEnvelope::new(Some(Request { key: self.keys, content: 7 }), next_command);
         self.wants.push(PendingRequest { command, buyer });
     }
 
     fn buy(&mut self, buyer: usize) {
         self.left[buyer] -= 1;
         let (home, quantity) = (if is_visitor(buyer) { 51 } else { 44 }, 1 + self.draw.below(2) as u32);
-        let verb = Verb::PlaceOrder(command::Purchase {
+        let command = Command::PlaceOrder(command::Purchase {
             msisdn: number_of(buyer),
             home: province(home),
             epoch: 0,
@@ -128,10 +129,10 @@ impl Rush {
             quantity,
             account: STORED_VALUE,
             channel: Channel::App,
-            verdict: (home == 44).then_some(RIGHT),
+            password_check: (home == 44).then_some(RIGHT),
             kind: command::PurchaseKind::Plain,
         });
-        self.want(buyer, verb);
+        self.want(buyer, command);
     }
 
     /// Runs until every request has a response.
@@ -164,7 +165,7 @@ impl Rush {
                 self.wants.append(&mut some);
                 continue;
             }
-            self.answered(some, applied);
+            self.on_responses(some, applied);
         }
     }
 
@@ -176,7 +177,7 @@ impl Rush {
         self.crashes += 1;
     }
 
-    fn answered(&mut self, some: Vec<PendingRequest>, applied: Applied) {
+    fn on_responses(&mut self, some: Vec<PendingRequest>, applied: ApplyResult) {
         let mut known = Vec::new();
         for (want, reply) in some.into_iter().zip(applied.replies) {
             let key = want.command.request.expect("everything has an id").key;
@@ -185,52 +186,55 @@ impl Rush {
                 continue;
             }
             known.push(key);
-            self.one_answered(&want, &reply.outcome);
+            self.on_response(&want, &reply.outcome);
         }
     }
 
-    fn one_answered(&mut self, want: &PendingRequest, outcome: &Outcome) {
+    fn on_response(&mut self, want: &PendingRequest, outcome: &Outcome) {
         let buyer = want.buyer;
-        match (&want.command.verb, outcome) {
-            (Verb::PlaceOrder(_), Outcome::Refused(Refusal::OutOfStock)) => self.refused += 1,
-            (Verb::PlaceOrder(_), &Outcome::Order(order)) => {
+        match (&want.command.command, outcome) {
+            (Command::PlaceOrder(_), Outcome::Refused(Refusal::OutOfStock)) => self.refused += 1,
+            (Command::PlaceOrder(_), &Outcome::Order(order)) => {
                 // Queue several concurrent operations on the order.
                 if is_visitor(buyer) {
                     let result = if self.draw.percent(80) { Ok(()) } else { Err(Refusal::InsufficientFunds) };
-                    self.want(buyer, Verb::RecordPayment(command::RecordPayment { order, result }));
+                    self.want(buyer, Command::RecordPayment(command::RecordPayment { order, result }));
                     if self.draw.percent(10) {
-                        self.want(buyer, Verb::GiveUpPayment(command::GiveUpPayment { order }));
+                        self.want(buyer, Command::AbandonPayment(command::AbandonPayment { order }));
                     }
                 }
                 if self.draw.percent(15) {
                     let reason = ReversalReason::Requested;
-                    self.want(buyer, Verb::ReverseOrder(command::ReverseOrder { order, reason, note: String::new() }));
+                    self.want(
+                        buyer,
+                        Command::ReverseOrder(command::ReverseOrder { order, reason, note: String::new() }),
+                    );
                 }
                 if self.draw.percent(10) {
                     self.want(
                         buyer,
-                        Verb::RefundOrder(command::RefundOrder { order, amount: PRICE, note: String::new() }),
+                        Command::RefundOrder(command::RefundOrder { order, amount: PRICE, note: String::new() }),
                     );
                 }
                 for _ in 0..self.draw.below(3) {
-                    self.want(buyer, Verb::RevealCards(command::RevealCards { order, buyer: number_of(buyer) }));
+                    self.want(buyer, Command::RevealCards(command::RevealCards { order, buyer: number_of(buyer) }));
                 }
             }
-            (Verb::RevealCards(_), &Outcome::CardsShown(order)) => {
+            (Command::RevealCards(_), &Outcome::CardsRevealed(order)) => {
                 for card in self.state.cards_of(order).expect("it has cards") {
                     let number = card.number.to_string().parse().expect("a number");
                     assert_eq!(card.pin, pin_of(number));
-                    let first = *self.shown.entry(number).or_insert(order);
+                    let first = *self.revealed.entry(number).or_insert(order);
                     assert_eq!(first, order, "{number} was sold twice");
                 }
             }
-            (Verb::LoadCards(_), Outcome::CardsLoaded(results)) => {
+            (Command::LoadCards(_), Outcome::CardsLoaded(results)) => {
                 assert!(results.iter().all(|result| result.name() == "loaded"), "{results:?}");
             }
-            (Verb::LoadCards(_) | Verb::PlaceOrder(_), other) => panic!("{other:?}"),
+            (Command::LoadCards(_) | Command::PlaceOrder(_), other) => panic!("{other:?}"),
             _ => {}
         }
-        if matches!(want.command.verb, Verb::PlaceOrder(_)) && self.left[buyer] > 0 {
+        if matches!(want.command.command, Command::PlaceOrder(_)) && self.left[buyer] > 0 {
             self.buy(buyer);
         }
     }
@@ -242,10 +246,10 @@ impl Rush {
         let stocks = self.products.map(|product| state.stock(product).expect("loaded"));
         let sum = |part: fn(&Stock) -> u64| stocks.iter().map(part).sum::<u64>();
         let (in_stock, reserved) = (sum(|stock| stock.in_stock), sum(|stock| stock.reserved));
-        let (sold, shown) = (sum(|stock| stock.sold), sum(|stock| stock.shown));
+        let (sold, shown) = (sum(|stock| stock.sold), sum(|stock| stock.revealed));
         assert_eq!(sum(|stock| stock.loaded), cards as u64);
         assert_eq!(in_stock + reserved + sold + shown, cards as u64, "{stocks:?}");
-        assert_eq!(shown, self.shown.len() as u64, "the stock counts exactly the revealed cards");
+        assert_eq!(shown, self.revealed.len() as u64, "the stock counts exactly the revealed cards");
         let mut with_orders = 0;
         let (mut here, mut elsewhere) = (0, 0);
         for order in state.orders() {

@@ -6,15 +6,15 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
 use mpss_domain::accounts::Tier;
-use mpss_domain::base::sealed::SealedPin;
+use mpss_domain::base::encrypted::EncryptedPin;
 use mpss_domain::fulfilment::pin_cards::card::{CardLine, CardState, NewCard};
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::products::{Application, Terms};
-use mpss_domain::rails::call::{Answer, CallAnswer};
+use mpss_domain::rails::call::{CallReport, CallResult};
 use mpss_domain::rails::funding::{Billing, FundingSource};
 use mpss_domain::{
-    AccountId, AccountKind, AccountSelector, BusinessDay, Channel, Command, Money, Msisdn, OrderId, Outcome,
-    PaymentStatus, ProductId, RefundId, Refusal, Request, Scope, Verb,
+    AccountId, AccountKind, AccountSelector, BusinessDay, Channel, Command, CommandEnvelope, Money, Msisdn, OrderId,
+    Outcome, PaymentStatus, ProductId, RefundId, Refusal, Request, Scope,
 };
 use proptest::prelude::*;
 
@@ -24,8 +24,8 @@ pub(crate) const PRICE: Money = Money::yuan(1);
 const HOUR_MS: u64 = 3_600_000;
 
 /// Returns a card's test PIN, which is not actually encrypted.
-pub(crate) fn pin_of(number: u64) -> SealedPin {
-    SealedPin::new(format!("the PIN of {number}").into_bytes())
+pub(crate) fn pin_of(number: u64) -> EncryptedPin {
+    EncryptedPin::new(format!("the PIN of {number}").into_bytes())
 }
 
 pub(crate) fn card(number: u64, expires: BusinessDay) -> CardLine {
@@ -39,12 +39,15 @@ impl World {
         let (title, application) = ("cards".into(), Application::CardSale);
         let terms = Terms { sp, title, application, scope, price: PRICE, delivery_deadline_ms: 60_000 };
         let Outcome::Product(product) =
-            self.ask(Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms }))
+            self.submit(Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms }))
         else {
             panic!("not uploaded")
         };
-        self.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None }));
-        assert_eq!(self.ask(Verb::PublishProduct(command::PublishProduct { product })), Outcome::Product(product));
+        self.submit(Command::ReviewProduct(command::ReviewProduct { product, rejected: None }));
+        assert_eq!(
+            self.submit(Command::PublishProduct(command::PublishProduct { product })),
+            Outcome::Product(product)
+        );
         product
     }
 }
@@ -54,8 +57,8 @@ impl World {
 enum Move {
     Load { cards: u64, days: u32 },
     Buy { who: usize, quantity: u32 },
-    Answer { order: usize, paid: bool, held: bool },
-    GiveUp(usize),
+    Respond { order: usize, paid: bool, held: bool },
+    Abandon(usize),
     Reverse(usize),
     RecordReversal(usize),
     Refund { order: usize, cards: i64 },
@@ -71,8 +74,8 @@ fn moves(most: usize) -> impl Strategy<Value = Vec<Move>> {
         3 => (1..6_u64, 0..9_u32).prop_map(|(cards, days)| Move::Load { cards, days }),
         8 => (0..BUYERS, 1..4_u32).prop_map(|(who, quantity)| Move::Buy { who, quantity }),
         6 => (order.clone(), prop::bool::weighted(0.7), any::<bool>())
-            .prop_map(|(order, paid, held)| Move::Answer { order, paid, held }),
-        1 => order.clone().prop_map(Move::GiveUp),
+            .prop_map(|(order, paid, held)| Move::Respond { order, paid, held }),
+        1 => order.clone().prop_map(Move::Abandon),
         3 => order.clone().prop_map(Move::Reverse),
         1 => order.clone().prop_map(Move::RecordReversal),
         3 => (order.clone(), 1..4_i64).prop_map(|(order, cards)| Move::Refund { order, cards }),
@@ -106,7 +109,7 @@ struct Sale {
     refunded: bool,
     /// A refund that awaits the home province's response, with its number of cards.
     pending: Option<(RefundId, usize)>,
-    shown: bool,
+    revealed: bool,
 }
 
 /// A province that sells cards, and its model.
@@ -115,7 +118,7 @@ struct Fixture {
     product: ProductId,
     wallets: Vec<AccountId>,
     /// Every command sent with a request id, with its outcome and time.
-    sent: Vec<(Command, Outcome, u64)>,
+    sent: Vec<(CommandEnvelope, Outcome, u64)>,
     /// The expiry day of each loaded card, by number.
     loaded: BTreeMap<u64, u32>,
     in_stock: Vec<u64>,
@@ -138,7 +141,7 @@ impl Fixture {
             world.top_up(account, 900);
             wallets.push(account);
         }
-        world.open_outside(buyer(2), Tier::Full, FundingSource::PhoneBill(Billing::Prepaid));
+        world.open_external(buyer(2), Tier::Full, FundingSource::PhoneBill(Billing::Prepaid));
         let product = world.publish_cards(Scope::Local);
         let (sent, sales) = (Vec::new(), Vec::new());
         let (loaded, in_stock, seen) = (BTreeMap::new(), Vec::new(), BTreeMap::new());
@@ -150,9 +153,9 @@ impl Fixture {
     }
 
     /// Submits a command with a new request id.
-    fn send(&mut self, verb: Verb) -> Outcome {
+    fn send(&mut self, next_command: Command) -> Outcome {
         let key = self.sent.len() as u128 + 1;
-        let command = Command::new(Some(Request { key, content: 1 }), verb);
+        let command = CommandEnvelope::new(Some(Request { key, content: 1 }), next_command);
         let reply = self.world.batch(vec![command.clone()]).replies.remove(0);
         assert!(!reply.replayed);
         self.sent.push((command, reply.outcome.clone(), self.world.at.0));
@@ -165,12 +168,12 @@ impl Fixture {
         if terms.scope != scope {
             terms.scope = scope;
             let product = self.product;
-            self.world.ask(Verb::UploadProduct(command::UploadProduct {
+            self.world.submit(Command::UploadProduct(command::UploadProduct {
                 target: command::UploadTarget::Existing(product),
                 terms,
             }));
-            self.world.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None }));
-            self.world.ask(Verb::PublishProduct(command::PublishProduct { product }));
+            self.world.submit(Command::ReviewProduct(command::ReviewProduct { product, rejected: None }));
+            self.world.submit(Command::PublishProduct(command::PublishProduct { product }));
         }
     }
 
@@ -184,7 +187,7 @@ impl Fixture {
                 if !ticks && self.sales.iter().all(|(_, sale)| sale.status != SaleStatus::Pending) {
                     return;
                 }
-                self.world.ask(Verb::Tick);
+                self.world.submit(Command::Tick);
                 for (at, (_, sale)) in self.sales.clone().iter().enumerate() {
                     if sale.status == SaleStatus::Pending && ms >= 30_000 {
                         self.cancel(at);
@@ -202,17 +205,17 @@ impl Fixture {
                 }
             }
             _ if self.sales.is_empty() => {}
-            Move::Answer { order, paid, held } => self.answer(order % self.sales.len(), paid, held),
-            Move::GiveUp(order) => {
+            Move::Respond { order, paid, held } => self.respond(order % self.sales.len(), paid, held),
+            Move::Abandon(order) => {
                 let at = order % self.sales.len();
-                self.world.ask(Verb::GiveUpPayment(command::GiveUpPayment { order: self.sales[at].0 }));
+                self.world.submit(Command::AbandonPayment(command::AbandonPayment { order: self.sales[at].0 }));
                 if self.sales[at].1.status == SaleStatus::Pending {
                     self.cancel(at);
                 }
             }
             Move::Reverse(order) => self.reverse(order % self.sales.len()),
             Move::RecordReversal(order) => {
-                self.world.ask(Verb::RecordReversal(command::RecordReversal {
+                self.world.submit(Command::RecordReversal(command::RecordReversal {
                     order: self.sales[order % self.sales.len()].0,
                 }));
             }
@@ -231,15 +234,16 @@ impl Fixture {
         let numbers: Vec<u64> = std::iter::once(first - 10).chain(first..first + cards).collect();
         let lines: Vec<_> = numbers.iter().map(|number| card(*number, expires)).collect();
         let batch = format!("batch-{}", self.batches).parse().expect("a batch id");
-        let load = Verb::LoadCards(command::LoadCards { product: self.product, batch, content: self.batches, lines });
+        let load =
+            Command::LoadCards(command::LoadCards { product: self.product, batch, content: self.batches, lines });
         let first = self.send(load.clone());
-        assert_eq!(self.world.ask(load), first, "reloading a batch gives the same outcome");
+        assert_eq!(self.world.submit(load), first, "reloading a batch gives the same outcome");
         let Outcome::CardsLoaded(results) = first else { panic!("{first:?}") };
         for (number, result) in numbers.into_iter().zip(results) {
             let expected = if expires.0 < self.today() {
                 "expired"
-            } else if let Entry::Vacant(place) = self.loaded.entry(number) {
-                place.insert(expires.0);
+            } else if let Entry::Vacant(position) = self.loaded.entry(number) {
+                position.insert(expires.0);
                 self.in_stock.push(number);
                 "loaded"
             } else {
@@ -266,7 +270,7 @@ impl Fixture {
         }
         let here = who < 3;
         self.sell_to(if here { Scope::Local } else { Scope::Roaming });
-        let outcome = self.send(Verb::PlaceOrder(command::Purchase {
+        let outcome = self.send(Command::PlaceOrder(command::Purchase {
             msisdn: buyer(who),
             home: if here { province(44) } else { province(51) },
             epoch: 0,
@@ -275,7 +279,7 @@ impl Fixture {
             quantity,
             account: if who == 2 { AccountSelector::Kind(AccountKind::Communication) } else { STORED_VALUE },
             channel: Channel::App,
-            verdict: here.then_some(RIGHT),
+            password_check: here.then_some(RIGHT),
             kind: command::PurchaseKind::Plain,
         }));
         match self.next(quantity) {
@@ -285,7 +289,7 @@ impl Fixture {
                 self.in_stock.retain(|number| !cards.contains(number));
                 let status = if who < 2 { SaleStatus::Paid } else { SaleStatus::Pending };
                 let paid_at = self.world.at.0;
-                let sale = Sale { who, status, cards, paid_at, refunded: false, pending: None, shown: false };
+                let sale = Sale { who, status, cards, paid_at, refunded: false, pending: None, revealed: false };
                 self.sales.push((id, sale));
             }
         }
@@ -298,28 +302,29 @@ impl Fixture {
         self.in_stock.append(&mut sale.cards);
     }
 
-    fn answer(&mut self, at: usize, paid: bool, held: bool) {
+    fn respond(&mut self, at: usize, paid: bool, held: bool) {
         let (order, sale) = self.sales[at].clone();
         match sale.who {
             0 | 1 => return,
             2 => {
                 let payment = self.world.state.order(order).expect("retained").payment;
                 let hold = self.world.state.calls_of(payment).next().expect("the rail was called").id;
-                self.world.ask(Verb::BeginCalls(command::BeginCalls { calls: vec![hold] }));
-                let answer = if paid {
-                    Answer::Approved { reference: String::new() }
+                self.world.submit(Command::BeginCalls(command::BeginCalls { calls: vec![hold] }));
+                let response = if paid {
+                    CallResult::Approved { reference: String::new() }
                 } else {
-                    Answer::Declined(Refusal::InsufficientFunds)
+                    CallResult::Declined(Refusal::InsufficientFunds)
                 };
-                self.world
-                    .ask(Verb::RecordCalls(command::RecordCalls { answers: vec![CallAnswer { call: hold, answer }] }));
+                self.world.submit(Command::RecordCalls(command::RecordCalls {
+                    results: vec![CallReport { call: hold, result: response }],
+                }));
             }
             _ if paid && held => {
-                self.world.ask(Verb::RecordHold(command::RecordHold { order }));
+                self.world.submit(Command::RecordHold(command::RecordHold { order }));
             }
             _ => {
                 let result = if paid { Ok(()) } else { Err(Refusal::InsufficientFunds) };
-                self.world.ask(Verb::RecordPayment(command::RecordPayment { order, result }));
+                self.world.submit(Command::RecordPayment(command::RecordPayment { order, result }));
             }
         }
         if sale.status == SaleStatus::Pending {
@@ -335,7 +340,7 @@ impl Fixture {
     fn reverse(&mut self, at: usize) {
         let (order, sale) = self.sales[at].clone();
         let reason = ReversalReason::Requested;
-        let outcome = self.send(Verb::ReverseOrder(command::ReverseOrder { order, reason, note: String::new() }));
+        let outcome = self.send(Command::ReverseOrder(command::ReverseOrder { order, reason, note: String::new() }));
         let late = self.world.at.0 - sale.paid_at > self.world.state.policy().reversal_window_ms;
         let expected = match sale.status {
             SaleStatus::Pending => "ok",
@@ -344,7 +349,7 @@ impl Fixture {
                 _ => "already_reversed",
             },
             SaleStatus::Paid if sale.refunded || sale.pending.is_some() => "partly_refunded",
-            SaleStatus::Paid if sale.shown => "card_shown",
+            SaleStatus::Paid if sale.revealed => "card_revealed",
             SaleStatus::Paid if late => "reversal_window_closed",
             SaleStatus::Paid => "ok",
         };
@@ -357,7 +362,7 @@ impl Fixture {
     fn refund(&mut self, at: usize, cards: i64) {
         let (order, sale) = self.sales[at].clone();
         let amount = Money::fen(cards * PRICE.as_fen());
-        let outcome = self.send(Verb::RefundOrder(command::RefundOrder { order, amount, note: String::new() }));
+        let outcome = self.send(Command::RefundOrder(command::RefundOrder { order, amount, note: String::new() }));
         let left = sale.cards.len() - sale.pending.map_or(0, |(_, cards)| cards);
         let expected = match sale.status {
             SaleStatus::Pending => "wrong_order_status",
@@ -365,7 +370,7 @@ impl Fixture {
                 "wrong_order_status" => "wrong_order_status",
                 _ => "already_reversed",
             },
-            SaleStatus::Paid if sale.shown => "card_shown",
+            SaleStatus::Paid if sale.revealed => "card_revealed",
             SaleStatus::Paid if cards as usize > left => "refund_exceeds_paid",
             // The model tracks one refund at a time. A second one is accepted here, and then refused by the home
             // province.
@@ -374,17 +379,17 @@ impl Fixture {
         assert_eq!(code_of(&outcome), expected, "refund of {sale:?}");
         let Outcome::Refund(_, refund) = outcome else { return };
         if sale.who < 3 {
-            self.give_back(at, cards as usize);
+            self.refund_cards(at, cards as usize);
         } else if sale.pending.is_some() {
             let result = Err(Refusal::RefundExceedsPaid);
-            self.world.ask(Verb::RecordRefund(command::RecordRefund { order, refund, result }));
+            self.world.submit(Command::RecordRefund(command::RecordRefund { order, refund, result }));
         } else {
             self.sales[at].1.pending = Some((refund, cards as usize));
         }
     }
 
     /// Returns the last cards of the order to stock.
-    fn give_back(&mut self, at: usize, cards: usize) {
+    fn refund_cards(&mut self, at: usize, cards: usize) {
         let sale = &mut self.sales[at].1;
         sale.refunded = true;
         self.in_stock.extend(sale.cards.split_off(sale.cards.len() - cards));
@@ -394,10 +399,10 @@ impl Fixture {
         let (order, sale) = self.sales[at].clone();
         let Some((refund, cards)) = sale.pending else { return };
         let result = if given { Ok(()) } else { Err(Refusal::RefundExceedsPaid) };
-        self.world.ask(Verb::RecordRefund(command::RecordRefund { order, refund, result }));
+        self.world.submit(Command::RecordRefund(command::RecordRefund { order, refund, result }));
         self.sales[at].1.pending = None;
         if given {
-            self.give_back(at, cards);
+            self.refund_cards(at, cards);
         }
     }
 
@@ -405,7 +410,7 @@ impl Fixture {
         let (order, sale) = self.sales[at].clone();
         // Zero selects the order's buyer.
         let by = if by == 0 { sale.who } else { by };
-        let outcome = self.send(Verb::RevealCards(command::RevealCards { order, buyer: buyer(by) }));
+        let outcome = self.send(Command::RevealCards(command::RevealCards { order, buyer: buyer(by) }));
         let expected = match sale.status {
             _ if by != sale.who => "not_the_buyer",
             SaleStatus::Cancelled => match code_of(&outcome) {
@@ -418,7 +423,7 @@ impl Fixture {
         };
         assert_eq!(code_of(&outcome), expected, "reveal of {sale:?}");
         if expected == "ok" {
-            self.sales[at].1.shown = true;
+            self.sales[at].1.revealed = true;
             for card in self.world.state.cards_of(order).expect("it has cards") {
                 let number = card.number.to_string().parse().expect("a number");
                 assert_eq!(card.pin, pin_of(number), "the PIN of another card");
@@ -489,7 +494,7 @@ proptest! {
 
 /// Runs steps that expose `mutant`.
 #[cfg(feature = "mutants")]
-pub(crate) fn play_with(mutant: mpss_domain::base::mutant::Mutant) {
+pub(crate) fn run_with(mutant: mpss_domain::base::mutant::Mutant) {
     let mut fixture = Fixture::new();
     fixture.world.state.set_mutant(Some(mutant));
     let steps = [
@@ -512,13 +517,13 @@ fn debug_output_shows_no_pin_and_masks_numbers() {
     let batch = "B1".parse().expect("a batch id");
     let secret = b"sealed 730955".to_vec();
     let number = "8888123456789012".parse().expect("a number");
-    let line = CardLine::Card(NewCard { number, pin: SealedPin::new(secret.clone()), expires });
+    let line = CardLine::Card(NewCard { number, pin: EncryptedPin::new(secret.clone()), expires });
     let mut world = World::new(44);
     let product = world.publish_cards(Scope::Local);
-    let verb = Verb::LoadCards(command::LoadCards { product, batch, content: 1, lines: vec![line] });
-    let said = format!("{verb:?} {:?}", world.ask(verb.clone()));
+    let command = Command::LoadCards(command::LoadCards { product, batch, content: 1, lines: vec![line] });
+    let message = format!("{command:?} {:?}", world.submit(command.clone()));
     let held = format!("{:?} {:?}", world.state.cards().collect::<Vec<_>>(), world.state);
-    for text in [said, held] {
+    for text in [message, held] {
         assert!(text.contains("****9012"), "{text}");
         let bytes = format!("{secret:?}");
         for secret in ["730955", "8888123456789012", bytes.trim_matches(['[', ']'])] {

@@ -3,8 +3,8 @@
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::{ColdPolicy, Proof, Recall};
 use mpss_domain::{
-    AccountId, Command, EffectId, Money, OrderId, Outcome, PaymentId, ProductId, Refusal, Reply, Request, Scope, Verb,
-    command,
+    AccountId, Command, CommandEnvelope, EffectId, Money, OrderId, Outcome, PaymentId, ProductId, Refusal, Reply,
+    Request, Scope, command,
 };
 
 use crate::properties::world::{RIGHT, STORED_VALUE, World, buying, msisdn, province};
@@ -25,7 +25,7 @@ struct Fixture {
 impl Fixture {
     fn new(rows_max: u64) -> Self {
         let mut world = World::new(44);
-        world.ask(Verb::SetColdPolicy(ColdPolicy { after_ms: HOUR_MS, rows_max }));
+        world.submit(Command::SetColdPolicy(ColdPolicy { after_ms: HOUR_MS, rows_max }));
         let (account, sp) = (world.open(msisdn(44, 0), None), world.admit());
         world.top_up(account, 1_000);
         let product = world.publish(sp, Scope::Local, Money::fen(2));
@@ -33,30 +33,30 @@ impl Fixture {
     }
 
     /// Applies one log entry without recalling any rows.
-    fn apply(&mut self, commands: Vec<Command>) -> Vec<Reply> {
+    fn apply(&mut self, commands: Vec<CommandEnvelope>) -> Vec<Reply> {
         let applied = self.world.batch(commands);
         self.world.log.clear();
         self.disk.feed(applied.journal);
         applied.replies
     }
 
-    fn proofs(&self, command: &Command) -> Vec<Proof> {
+    fn proofs(&self, command: &CommandEnvelope) -> Vec<Proof> {
         self.world.state.clone().proofs_for(command, &self.disk).expect("on the disk")
     }
 
     /// Applies a command after recalling `proofs`.
-    fn apply_with_proofs(&mut self, proofs: Vec<Proof>, command: Command) -> Reply {
-        self.apply(vec![Command::internal(Verb::Recall(Recall { proofs })), command]).remove(1)
+    fn apply_with_proofs(&mut self, proofs: Vec<Proof>, command: CommandEnvelope) -> Reply {
+        self.apply(vec![CommandEnvelope::internal(Command::Recall(Recall { proofs })), command]).remove(1)
     }
 
     /// Applies a command with the proofs that a replica would attach.
-    fn ask(&mut self, command: Command) -> Reply {
+    fn submit(&mut self, command: CommandEnvelope) -> Reply {
         self.apply_with_proofs(self.proofs(&command), command)
     }
 
-    fn purchase(&self, key: u128) -> Command {
-        let verb = buying(msisdn(44, 0), province(44), province(44), self.product, 1);
-        Command::new(Some(Request { key, content: 1 }), verb)
+    fn purchase(&self, key: u128) -> CommandEnvelope {
+        let command = buying(msisdn(44, 0), province(44), province(44), self.product, 1);
+        CommandEnvelope::new(Some(Request { key, content: 1 }), command)
     }
 
     /// Sells and delivers `many` orders, and acknowledges their effects.
@@ -65,13 +65,13 @@ impl Fixture {
         self.requests += many;
         let order = |reply: Reply| if let Outcome::Order(id) = reply.outcome { id } else { panic!("{reply:?}") };
         let orders: Vec<_> = self.apply(purchases).into_iter().map(order).collect();
-        let answers = orders.iter().map(|id| (*id, true)).collect();
+        let responses = orders.iter().map(|id| (*id, true)).collect();
         let effects = self.world.state.effects_from(EffectId(0)).map(|row| row.id).collect();
         let completions = [
-            Verb::RecordDeliveries(command::RecordDeliveries { answers }),
-            Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects }),
+            Command::RecordDeliveries(command::RecordDeliveries { responses }),
+            Command::AcknowledgeEffects(command::AcknowledgeEffects { effects }),
         ];
-        self.apply(completions.map(Command::internal).into());
+        self.apply(completions.map(CommandEnvelope::internal).into());
         orders
     }
 
@@ -79,7 +79,7 @@ impl Fixture {
     fn later(&mut self, ms: u64) {
         self.world.at = self.world.at.plus_ms(ms);
         for _ in 0..200 {
-            self.apply(vec![Command::internal(Verb::Tick)]);
+            self.apply(vec![CommandEnvelope::internal(Command::Tick)]);
             if self.world.state.next_tick().is_none_or(|due| due > self.world.at) {
                 return self.world.state.check_all().expect("all holds");
             }
@@ -92,8 +92,8 @@ impl Fixture {
     }
 
     /// Returns Sichuan's request for a payment of 1 yuan, with an id issued now.
-    fn payment_from_elsewhere(&self, serial: u16) -> Command {
-        Command::internal(Verb::Pay(Box::new(command::PayRequest {
+    fn payment_from_elsewhere(&self, serial: u16) -> CommandEnvelope {
+        CommandEnvelope::internal(Command::Pay(Box::new(command::PayRequest {
             payment: PaymentId::issue(self.world.at, province(51), serial + 1),
             order: OrderId::issue(self.world.at, province(51), serial),
             serving: province(51),
@@ -104,14 +104,18 @@ impl Fixture {
             location: province(51),
             epoch: 0,
             title: "product".into(),
-            verdict: RIGHT,
+            password_check: RIGHT,
             kind: command::PaymentKind::Plain,
         })))
     }
 }
 
-fn refund(order: OrderId, fen: i64) -> Command {
-    Command::internal(Verb::RefundOrder(command::RefundOrder { order, amount: Money::fen(fen), note: String::new() }))
+fn refund(order: OrderId, fen: i64) -> CommandEnvelope {
+    CommandEnvelope::internal(Command::RefundOrder(command::RefundOrder {
+        order,
+        amount: Money::fen(fen),
+        note: String::new(),
+    }))
 }
 
 #[test]
@@ -151,13 +155,13 @@ fn evicted_request_is_replayed_until_its_window_ends() {
     let (again, balance) = (fixture.purchase(0), fixture.balance());
     assert_eq!(fixture.apply_with_proofs(Vec::new(), again.clone()).outcome, Outcome::NotInMemory);
     for _ in 0..2 {
-        let reply = fixture.ask(again.clone());
+        let reply = fixture.submit(again.clone());
         assert_eq!((reply.outcome, reply.replayed, fixture.balance()), (Outcome::Order(first), true, balance));
         assert!(fixture.world.state.order(first).is_some(), "the response needs the order row");
         fixture.later(DAY_MS);
     }
     fixture.later(2 * DAY_MS);
-    assert!(!fixture.ask(again).replayed);
+    assert!(!fixture.submit(again).replayed);
 }
 
 #[test]
@@ -171,8 +175,8 @@ fn request_with_colliding_fingerprint_is_not_replayed() {
         Outcome::NotInMemory,
         "the test needs a collision"
     );
-    assert!(matches!(fixture.ask(twin), Reply { outcome: Outcome::Order(_), replayed: false, .. }));
-    assert!(fixture.ask(fixture.purchase(5)).replayed);
+    assert!(matches!(fixture.submit(twin), Reply { outcome: Outcome::Order(_), replayed: false, .. }));
+    assert!(fixture.submit(fixture.purchase(5)).replayed);
 }
 
 #[test]
@@ -186,7 +190,7 @@ fn only_latest_row_version_is_recalled() {
             assert_eq!(fixture.apply_with_proofs(proofs, refund(order, 1)).outcome, Outcome::NotInMemory);
         }
         older.push(fixture.proofs(&refund(order, 1)));
-        assert!(matches!(fixture.ask(refund(order, 1)).outcome, Outcome::Refund(..)));
+        assert!(matches!(fixture.submit(refund(order, 1)).outcome, Outcome::Refund(..)));
     }
     // An old proof is also ignored while the row is in memory.
     assert_eq!(
@@ -197,7 +201,7 @@ fn only_latest_row_version_is_recalled() {
     for proofs in older {
         assert_eq!(fixture.apply_with_proofs(proofs, refund(order, 1)).outcome, Outcome::NotInMemory);
     }
-    assert_eq!(fixture.ask(refund(order, 1)).outcome, Outcome::Refused(Refusal::RefundExceedsPaid));
+    assert_eq!(fixture.submit(refund(order, 1)).outcome, Outcome::Refused(Refusal::RefundExceedsPaid));
 }
 
 #[test]
@@ -206,7 +210,7 @@ fn state_copy_reads_its_own_version_of_a_reevicted_row() {
     let order = fixture.sell(100)[0];
     fixture.later(2 * HOUR_MS);
     let copies = [(); 2].map(|()| {
-        assert!(matches!(fixture.ask(refund(order, 1)).outcome, Outcome::Refund(..)));
+        assert!(matches!(fixture.submit(refund(order, 1)).outcome, Outcome::Refund(..)));
         fixture.later(2 * HOUR_MS);
         fixture.world.state.clone()
     });
@@ -218,7 +222,7 @@ fn state_copy_reads_its_own_version_of_a_reevicted_row() {
 fn forged_proofs_are_rejected() {
     let mut fixture = Fixture::new(u64::MAX);
     let paid = fixture.payment_from_elsewhere(0);
-    assert!(matches!(fixture.ask(paid.clone()).outcome, Outcome::Paid(_)));
+    assert!(matches!(fixture.submit(paid.clone()).outcome, Outcome::Paid(_)));
     let never_came = fixture.payment_from_elsewhere(2);
     fixture.later(1);
     let orders = [fixture.sell(3_000), fixture.sell(3_000)].concat();
@@ -241,10 +245,10 @@ fn forged_proofs_are_rejected() {
     for (what, proof) in forged {
         assert_eq!(fixture.apply_with_proofs(vec![proof], paid.clone()).outcome, Outcome::NotInMemory, "{what}");
     }
-    assert!(matches!(fixture.ask(paid).outcome, Outcome::Paid(_)));
+    assert!(matches!(fixture.submit(paid).outcome, Outcome::Paid(_)));
     assert_eq!(fixture.balance(), balance, "it was paid before");
     for _ in 0..2 {
-        assert!(matches!(fixture.ask(never_came.clone()).outcome, Outcome::Paid(_)));
+        assert!(matches!(fixture.submit(never_came.clone()).outcome, Outcome::Paid(_)));
         assert_eq!(fixture.balance(), balance - 100, "late, and once");
         fixture.later(2 * HOUR_MS);
     }
@@ -254,14 +258,14 @@ fn forged_proofs_are_rejected() {
 fn cold_order_is_refundable_within_retention_and_readable_after() {
     let mut fixture = Fixture::new(u64::MAX);
     let policy = command::Policy { version: 2, retention_ms: 3 * 365 * DAY_MS, ..fixture.world.state.policy().clone() };
-    assert_eq!(fixture.world.ask(Verb::SetPolicy(Box::new(policy))), Outcome::Done);
+    assert_eq!(fixture.world.submit(Command::SetPolicy(Box::new(policy))), Outcome::Done);
     let orders = fixture.sell(3_000);
     fixture.later(2 * 365 * DAY_MS);
-    assert!(matches!(fixture.ask(refund(orders[0], 1)).outcome, Outcome::Refund(..)));
+    assert!(matches!(fixture.submit(refund(orders[0], 1)).outcome, Outcome::Refund(..)));
     fixture.later(HOUR_MS);
     fixture.later(5 * 365 * DAY_MS);
     assert_eq!((fixture.world.state.cold_counts().late, fixture.world.state.row_counts().orders), (0, 0));
-    assert_eq!(fixture.ask(refund(orders[0], 1)).outcome, Outcome::Refused(Refusal::RequestTooOld));
+    assert_eq!(fixture.submit(refund(orders[0], 1)).outcome, Outcome::Refused(Refusal::RequestTooOld));
     let seen = fixture
         .world
         .state

@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::orders::ReversalReason;
-use mpss_domain::orders::confirmation::{CONFIRM_WITHIN_MS, ConfirmationRequest, OPEN_MAX, WRONG_CODES_MAX};
+use mpss_domain::orders::confirmation::{CODE_FAILURES_MAX, CONFIRM_WITHIN_MS, ConfirmationRequest, OPEN_MAX};
 use mpss_domain::orders::paid::RESERVED_MS;
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{
-    Channel, LogTime, Money, OrderId, OrderStatus, Outcome, PaymentId, PaymentStatus, ProductId, Purchase, Refusal,
-    ReversalId, Scope, Verb,
+    Channel, Command, LogTime, Money, OrderId, OrderStatus, Outcome, PaymentId, PaymentStatus, ProductId, Purchase,
+    Refusal, ReversalId, Scope,
 };
 use proptest::prelude::*;
 
@@ -23,19 +23,19 @@ const PRICE: i64 = 10;
 #[derive(Debug, Clone)]
 enum Step {
     /// An SP of this province initiates a purchase.
-    Ask {
+    Request {
         who: u64,
         pieces: u32,
         reserve: bool,
     },
     /// Another province initiates a purchase.
-    AskFor {
+    RequestFor {
         who: u64,
         pieces: u32,
         reserve: bool,
     },
     /// A subscriber replies with the code of a confirmation, which may belong to the other subscriber.
-    Say {
+    Reply {
         who: u64,
         which: usize,
         agreed: bool,
@@ -67,11 +67,11 @@ fn step() -> impl Strategy<Value = Step> {
     let who = 0..2_u64;
     let which = 0..12_usize;
     prop_oneof![
-        4 => (who.clone(), 1..4_u32, any::<bool>()).prop_map(|(who, pieces, reserve)| Step::Ask { who, pieces, reserve }),
+        4 => (who.clone(), 1..4_u32, any::<bool>()).prop_map(|(who, pieces, reserve)| Step::Request { who, pieces, reserve }),
         2 => (who.clone(), 1..4_u32, any::<bool>())
-            .prop_map(|(who, pieces, reserve)| Step::AskFor { who, pieces, reserve }),
+            .prop_map(|(who, pieces, reserve)| Step::RequestFor { who, pieces, reserve }),
         6 => (who.clone(), which.clone(), prop::bool::weighted(0.8))
-            .prop_map(|(who, which, agreed)| Step::Say { who, which, agreed }),
+            .prop_map(|(who, which, agreed)| Step::Reply { who, which, agreed }),
         1 => who.prop_map(|who| Step::Guess { who }),
         3 => (which.clone(), 0..4_u32).prop_map(|(which, pieces)| Step::Charge { which, pieces }),
         2 => which.clone().prop_map(|which| Step::Undo { which }),
@@ -83,7 +83,7 @@ fn step() -> impl Strategy<Value = Step> {
 /// The status of a purchase in the model.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ModelStatus {
-    Asked {
+    Requested {
         wrong: u8,
         until: LogTime,
     },
@@ -98,7 +98,7 @@ enum ModelStatus {
 }
 
 #[derive(Debug, Clone)]
-struct Asked {
+struct ModelConfirmation {
     who: u64,
     code: u32,
     pieces: u32,
@@ -112,7 +112,7 @@ struct Asked {
 struct Fixture {
     world: World,
     product: ProductId,
-    asked: Vec<Asked>,
+    requests: Vec<ModelConfirmation>,
     serial: u16,
 }
 
@@ -125,21 +125,24 @@ impl Fixture {
             let account = world.open(msisdn(44, who), Some((1_000, 1_000)));
             world.top_up(account, 100);
         }
-        Self { world, product, asked: Vec::new(), serial: 0 }
+        Self { world, product, requests: Vec::new(), serial: 0 }
     }
 
     /// Returns a subscriber's available balance: the top-up less the amounts held, paid or delivered.
     fn available(&self, who: u64) -> i64 {
-        let of = self.asked.iter().filter(|asked| asked.who == who);
-        let gone = of.filter(|asked| !matches!(asked.status, ModelStatus::Asked { .. } | ModelStatus::Cancelled));
-        100 - gone.map(|asked| i64::from(asked.pieces) * PRICE).sum::<i64>()
+        let of = self.requests.iter().filter(|requested| requested.who == who);
+        let gone =
+            of.filter(|requested| !matches!(requested.status, ModelStatus::Requested { .. } | ModelStatus::Cancelled));
+        100 - gone.map(|requested| i64::from(requested.pieces) * PRICE).sum::<i64>()
     }
 
-    fn open(&self, who: u64) -> impl Iterator<Item = &Asked> {
-        self.asked.iter().filter(move |asked| asked.who == who && matches!(asked.status, ModelStatus::Asked { .. }))
+    fn open(&self, who: u64) -> impl Iterator<Item = &ModelConfirmation> {
+        self.requests
+            .iter()
+            .filter(move |requested| requested.who == who && matches!(requested.status, ModelStatus::Requested { .. }))
     }
 
-    fn may_be_asked(&self, who: u64, pieces: u32) -> Result<(), Refusal> {
+    fn may_request(&self, who: u64, pieces: u32) -> Result<(), Refusal> {
         if self.available(who) < i64::from(pieces) * PRICE {
             return Err(Refusal::InsufficientFunds);
         }
@@ -157,7 +160,7 @@ impl Fixture {
 
     fn run(&mut self, step: &Step) -> Result<(), TestCaseError> {
         match *step {
-            Step::Ask { who, pieces, reserve } => {
+            Step::Request { who, pieces, reserve } => {
                 // Use few distinct codes, so that some collide.
                 let purchase = Purchase {
                     msisdn: msisdn(44, who),
@@ -168,11 +171,11 @@ impl Fixture {
                     quantity: pieces,
                     account: STORED_VALUE,
                     channel: Channel::Web,
-                    verdict: None,
+                    password_check: None,
                     kind: command::PurchaseKind::Confirmed(ConfirmationRequest { code: pieces, reserve }),
                 };
-                let may = self.may_be_asked(who, pieces);
-                match (self.world.ask(Verb::PlaceOrder(purchase)), may) {
+                let may = self.may_request(who, pieces);
+                match (self.world.submit(Command::PlaceOrder(purchase)), may) {
                     (Outcome::Order(order), Ok(())) => {
                         let payment = self.world.state.order(order).expect("accepted").payment;
                         self.note(who, pieces, reserve, payment, order, true);
@@ -181,7 +184,7 @@ impl Fixture {
                     other => prop_assert!(false, "{other:?}"),
                 }
             }
-            Step::AskFor { who, pieces, reserve } => {
+            Step::RequestFor { who, pieces, reserve } => {
                 self.serial += 1;
                 let at = self.now().max(LogTime(1));
                 let (payment, order) =
@@ -197,15 +200,15 @@ impl Fixture {
                     account: STORED_VALUE,
                     amount: Money::yuan(i64::from(pieces) * PRICE),
                     title: "a thing".into(),
-                    verdict: RIGHT,
+                    password_check: RIGHT,
                     kind: command::PaymentKind::Confirmed {
                         merchant: "a shop".into(),
                         confirmation: ConfirmationRequest { code: pieces, reserve },
                     },
                 };
-                let may = self.may_be_asked(who, pieces);
-                match (self.world.ask(Verb::Pay(Box::new(request.clone()))), may) {
-                    (Outcome::ConfirmationAsked(id), Ok(())) => {
+                let may = self.may_request(who, pieces);
+                match (self.world.submit(Command::Pay(Box::new(request.clone()))), may) {
+                    (Outcome::ConfirmationRequested(id), Ok(())) => {
                         prop_assert_eq!(id, payment);
                         self.note(who, pieces, reserve, payment, order, false);
                     }
@@ -213,70 +216,78 @@ impl Fixture {
                     other => prop_assert!(false, "{other:?}"),
                 }
                 // A retry sends no second SMS.
-                let texts = self.world.state.row_counts().effects;
-                self.world.ask(Verb::Pay(Box::new(request)));
-                prop_assert_eq!(self.world.state.row_counts().effects, texts);
+                let sms = self.world.state.row_counts().effects;
+                self.world.submit(Command::Pay(Box::new(request)));
+                prop_assert_eq!(self.world.state.row_counts().effects, sms);
             }
-            Step::Say { who, which, agreed } => {
-                let Some(code) = self.asked.get(which).map(|asked| asked.code) else { return Ok(()) };
-                self.say(who, code, agreed)?;
+            Step::Reply { who, which, agreed } => {
+                let Some(code) = self.requests.get(which).map(|requested| requested.code) else { return Ok(()) };
+                self.reply(who, code, agreed)?;
             }
-            Step::Guess { who } => self.say(who, 999_999, true)?,
+            Step::Guess { who } => self.reply(who, 999_999, true)?,
             Step::Charge { which, pieces } => {
-                let Some(asked) = self.asked.get(which).filter(|asked| asked.here).cloned() else { return Ok(()) };
-                let outcome = self
-                    .world
-                    .ask(Verb::ChargeReservation(command::ChargeReservation { order: asked.order, quantity: pieces }));
-                let may = matches!(asked.status, ModelStatus::Held { .. }) && (1..=asked.pieces).contains(&pieces);
+                let Some(requested) = self.requests.get(which).filter(|requested| requested.here).cloned() else {
+                    return Ok(());
+                };
+                let outcome = self.world.submit(Command::ChargeReservation(command::ChargeReservation {
+                    order: requested.order,
+                    quantity: pieces,
+                }));
+                let may =
+                    matches!(requested.status, ModelStatus::Held { .. }) && (1..=requested.pieces).contains(&pieces);
                 prop_assert_eq!(matches!(outcome, Outcome::Order(_)), may, "{:?}", outcome);
                 if may {
-                    let row = &mut self.asked[which];
+                    let row = &mut self.requests[which];
                     (row.pieces, row.status) = (pieces, ModelStatus::Paid);
                 }
             }
             Step::Undo { which } => {
-                let Some(asked) = self.asked.get(which).cloned() else { return Ok(()) };
-                if asked.here {
-                    let verb = Verb::ReverseOrder(command::ReverseOrder {
-                        order: asked.order,
-                        reason: ReversalReason::SpAsked,
+                let Some(requested) = self.requests.get(which).cloned() else { return Ok(()) };
+                if requested.here {
+                    let command = Command::ReverseOrder(command::ReverseOrder {
+                        order: requested.order,
+                        reason: ReversalReason::SpRequested,
                         note: "x".into(),
                     });
-                    let outcome = self.world.ask(verb);
-                    let may = asked.status != ModelStatus::Cancelled;
+                    let outcome = self.world.submit(command);
+                    let may = requested.status != ModelStatus::Cancelled;
                     prop_assert_eq!(matches!(outcome, Outcome::Order(_)), may, "{:?}", outcome);
                 } else {
                     let reversal = ReversalId::issue(self.now(), province(51), 1);
-                    let verb = Verb::ReversePayment(command::ReversePayment {
-                        payment: asked.payment,
+                    let command = Command::ReversePayment(command::ReversePayment {
+                        payment: requested.payment,
                         reversal,
-                        order: asked.order,
+                        order: requested.order,
                     });
-                    prop_assert_eq!(self.world.ask(verb), Outcome::Reversed);
+                    prop_assert_eq!(self.world.submit(command), Outcome::Reversed);
                 }
-                self.asked[which].status = ModelStatus::Cancelled;
+                self.requests[which].status = ModelStatus::Cancelled;
             }
             Step::Deliver { which, accepted } => {
-                let Some(asked) = self.asked.get(which).filter(|asked| asked.here).cloned() else { return Ok(()) };
-                self.world
-                    .ask(Verb::RecordDeliveries(command::RecordDeliveries { answers: vec![(asked.order, accepted)] }));
-                if asked.status == ModelStatus::Paid {
-                    self.asked[which].status = if accepted { ModelStatus::Delivered } else { ModelStatus::Cancelled };
+                let Some(requested) = self.requests.get(which).filter(|requested| requested.here).cloned() else {
+                    return Ok(());
+                };
+                self.world.submit(Command::RecordDeliveries(command::RecordDeliveries {
+                    responses: vec![(requested.order, accepted)],
+                }));
+                if requested.status == ModelStatus::Paid {
+                    self.requests[which].status =
+                        if accepted { ModelStatus::Delivered } else { ModelStatus::Cancelled };
                 }
             }
             Step::Wait { ms } => {
                 self.world.at = self.world.at.plus_ms(ms);
-                self.world.ask(Verb::Tick);
+                self.world.submit(Command::Tick);
                 let now = self.now();
-                for asked in &mut self.asked {
-                    let over = match asked.status {
-                        ModelStatus::Asked { until, .. } | ModelStatus::Held { until: Some(until) } => until <= now,
+                for requested in &mut self.requests {
+                    let over = match requested.status {
+                        ModelStatus::Requested { until, .. } | ModelStatus::Held { until: Some(until) } => until <= now,
                         // The delivery deadline is one minute, which every wait but the shortest exceeds.
-                        ModelStatus::Paid => asked.here && ms >= 60_000,
+                        ModelStatus::Paid => requested.here && ms >= 60_000,
                         _ => false,
                     };
                     if over {
-                        asked.status = ModelStatus::Cancelled;
+                        requested.status = ModelStatus::Cancelled;
                     }
                 }
             }
@@ -286,41 +297,42 @@ impl Fixture {
 
     fn note(&mut self, who: u64, pieces: u32, reserve: bool, payment: PaymentId, order: OrderId, here: bool) {
         let code = self.code_of(payment);
-        let status = ModelStatus::Asked { wrong: 0, until: self.now().plus_ms(CONFIRM_WITHIN_MS) };
-        self.asked.push(Asked { who, code, pieces, reserve, payment, order, here, status });
+        let status = ModelStatus::Requested { wrong: 0, until: self.now().plus_ms(CONFIRM_WITHIN_MS) };
+        self.requests.push(ModelConfirmation { who, code, pieces, reserve, payment, order, here, status });
     }
 
-    fn say(&mut self, who: u64, code: u32, agreed: bool) -> Result<(), TestCaseError> {
-        let outcome = self.world.ask(Verb::Confirm(command::Confirm { msisdn: msisdn(44, who), code, agreed }));
+    fn reply(&mut self, who: u64, code: u32, agreed: bool) -> Result<(), TestCaseError> {
+        let outcome = self.world.submit(Command::Confirm(command::Confirm { msisdn: msisdn(44, who), code, agreed }));
         let now = self.now();
         if self.open(who).next().is_none() {
             prop_assert_eq!(outcome, Outcome::Refused(Refusal::NothingToConfirm));
             return Ok(());
         }
-        let is_it =
-            |asked: &Asked| asked.who == who && asked.code == code && matches!(asked.status, ModelStatus::Asked { .. });
-        let Some(which) = self.asked.iter().position(is_it) else {
+        let is_it = |requested: &ModelConfirmation| {
+            requested.who == who && requested.code == code && matches!(requested.status, ModelStatus::Requested { .. })
+        };
+        let Some(which) = self.requests.iter().position(is_it) else {
             prop_assert_eq!(outcome, Outcome::Refused(Refusal::WrongCode));
-            for asked in self.asked.iter_mut().filter(|asked| asked.who == who) {
-                if let ModelStatus::Asked { wrong, until } = asked.status {
+            for requested in self.requests.iter_mut().filter(|requested| requested.who == who) {
+                if let ModelStatus::Requested { wrong, until } = requested.status {
                     let wrong = wrong + 1;
-                    asked.status = if wrong >= WRONG_CODES_MAX {
+                    requested.status = if wrong >= CODE_FAILURES_MAX {
                         ModelStatus::Cancelled
                     } else {
-                        ModelStatus::Asked { wrong, until }
+                        ModelStatus::Requested { wrong, until }
                     };
                 }
             }
             return Ok(());
         };
         let funds = self.available(who);
-        let asked = &mut self.asked[which];
-        let enough = funds >= i64::from(asked.pieces) * PRICE;
+        let requested = &mut self.requests[which];
+        let enough = funds >= i64::from(requested.pieces) * PRICE;
         let worded = matches!(outcome, Outcome::ConfirmationReply(_));
         prop_assert_eq!(worded, !agreed || enough, "{:?}", outcome);
-        asked.status = match (agreed && enough, asked.reserve) {
+        requested.status = match (agreed && enough, requested.reserve) {
             (false, _) => ModelStatus::Cancelled,
-            (true, true) => ModelStatus::Held { until: asked.here.then(|| now.plus_ms(RESERVED_MS)) },
+            (true, true) => ModelStatus::Held { until: requested.here.then(|| now.plus_ms(RESERVED_MS)) },
             (true, false) => ModelStatus::Paid,
         };
         Ok(())
@@ -332,14 +344,14 @@ impl Fixture {
         for who in [0, 1] {
             let account = state.select_account(msisdn(44, who), STORED_VALUE).expect("opened");
             prop_assert_eq!(account.available, Money::yuan(self.available(who)), "of {}", who);
-            let open: Vec<_> = self.open(who).map(|asked| asked.payment).collect();
+            let open: Vec<_> = self.open(who).map(|requested| requested.payment).collect();
             let is: Vec<_> = state.confirmations_of(msisdn(44, who)).map(|row| row.payment).collect();
             prop_assert_eq!(is.len(), open.len(), "{:?} and {:?}", is, open);
         }
-        for asked in &self.asked {
-            let payment = state.payment(asked.payment).map(|payment| payment.status);
-            let fits = match asked.status {
-                ModelStatus::Asked { .. } => payment.is_none(),
+        for requested in &self.requests {
+            let payment = state.payment(requested.payment).map(|payment| payment.status);
+            let fits = match requested.status {
+                ModelStatus::Requested { .. } => payment.is_none(),
                 ModelStatus::Held { .. } => payment == Some(PaymentStatus::Reserved),
                 ModelStatus::Paid => matches!(payment, Some(PaymentStatus::Captured | PaymentStatus::Reserved)),
                 ModelStatus::Delivered => payment == Some(PaymentStatus::Captured),
@@ -348,10 +360,10 @@ impl Fixture {
                     payment.is_some_and(|is| over.contains(&is) || matches!(is, PaymentStatus::Declined(_)))
                 }
             };
-            prop_assert!(fits, "{:?} and its payment is {:?}", asked, payment);
-            if let Some(order) = state.order(asked.order) {
+            prop_assert!(fits, "{:?} and its payment is {:?}", requested, payment);
+            if let Some(order) = state.order(requested.order) {
                 let is_reserved = order.status == OrderStatus::Reserved;
-                prop_assert_eq!(is_reserved, asked.here && matches!(asked.status, ModelStatus::Held { .. }));
+                prop_assert_eq!(is_reserved, requested.here && matches!(requested.status, ModelStatus::Held { .. }));
             }
         }
         Ok(())
@@ -368,7 +380,7 @@ proptest! {
             fixture.run(step)?;
             fixture.check()?;
         }
-        let codes: BTreeMap<_, _> = fixture.asked.iter().map(|asked| (asked.payment, asked.code)).collect();
-        prop_assert_eq!(codes.len(), fixture.asked.len(), "each payment has one confirmation");
+        let codes: BTreeMap<_, _> = fixture.requests.iter().map(|requested| (requested.payment, requested.code)).collect();
+        prop_assert_eq!(codes.len(), fixture.requests.len(), "each payment has one confirmation");
     }
 }

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::orders::{OrderEvent, ReversalReason};
 use mpss_domain::{
-    Effect, EffectId, Money, Msisdn, OrderId, OrderStatus, Outcome, PasswordVerdict, PaymentStatus, ProductId,
-    ProvinceId, RefundId, Refusal, Scope, TransferId, TransferStatus, Verb,
+    Command, Effect, EffectId, Money, Msisdn, OrderId, OrderStatus, Outcome, PasswordCheck, PaymentStatus, ProductId,
+    ProvinceId, RefundId, Refusal, Scope, TransferId, TransferStatus,
 };
 use proptest::prelude::*;
 
@@ -23,13 +23,13 @@ const START_YUAN: i64 = 300;
 #[derive(Debug, Clone)]
 enum Message {
     Pay(Box<PayRequest>),
-    PayAnswer(OrderId, Result<(), Refusal>),
-    Reverse(Verb, OrderId),
-    ReverseAnswer(OrderId),
-    Refund(Verb, OrderId, RefundId),
-    RefundAnswer(OrderId, RefundId, Result<(), Refusal>),
-    Credit(Verb, TransferId),
-    CreditAnswer(TransferId, Result<(), Refusal>),
+    PayResponse(OrderId, Result<(), Refusal>),
+    Reverse(Command, OrderId),
+    ReverseResponse(OrderId),
+    Refund(Command, OrderId, RefundId),
+    RefundResponse(OrderId, RefundId, Result<(), Refusal>),
+    Credit(Command, TransferId),
+    CreditResponse(TransferId, Result<(), Refusal>),
 }
 
 /// A schedule: each number is one move.
@@ -72,13 +72,13 @@ pub(crate) struct Coverage {
 struct Draw(u64);
 
 impl Draw {
-    fn below(&mut self, bound: usize) -> usize {
+    fn below(&mut self, limit: usize) -> usize {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33) as usize % bound
+        (self.0 >> 33) as usize % limit
     }
 
-    fn one_in(&mut self, bound: usize) -> bool {
-        self.below(bound) == 0
+    fn one_in(&mut self, limit: usize) -> bool {
+        self.below(limit) == 0
     }
 }
 
@@ -110,7 +110,7 @@ impl Federation {
         self.worlds.values_mut()
     }
 
-    pub(crate) fn play(&mut self, moves: &Moves) {
+    pub(crate) fn run_script(&mut self, moves: &Moves) {
         for bits in &moves.0 {
             let mut draw = Draw(u64::from(*bits));
             self.one_move(&mut draw);
@@ -141,8 +141,10 @@ impl Federation {
         let serving = others[draw.below(2)];
         let product = self.products[&serving];
         let quantity = draw.below(65) as u32 + 1;
-        let verb = buying(payer, province(home), serving, product, quantity);
-        let Outcome::Order(order) = self.world(serving).ask(verb) else { panic!("the serving province accepts it") };
+        let command = buying(payer, province(home), serving, product, quantity);
+        let Outcome::Order(order) = self.world(serving).submit(command) else {
+            panic!("the serving province accepts it")
+        };
         // The serving province sends the payment request immediately.
         self.request_payment(serving, order);
     }
@@ -161,7 +163,7 @@ impl Federation {
             amount: row.amount,
             title: "product".into(),
             // Replaced by the home province on arrival.
-            verdict: PasswordVerdict { verifier_version: 0, matches: true },
+            password_check: PasswordCheck { verifier_version: 0, matches: true },
             kind: command::PaymentKind::Plain,
         };
         self.net.push((row.home, Message::Pay(Box::new(request))));
@@ -171,13 +173,13 @@ impl Federation {
         let payee_home = HOMES[draw.below(2)];
         let payee = msisdn(payee_home, draw.below(SUBSCRIBERS as usize + 1) as u64);
         let version = self.worlds[&province(home)].state.subscriber(payer).expect("opened").credential.version;
-        self.world(province(home)).ask(Verb::Transfer(command::TransferOrder {
+        self.world(province(home)).submit(Command::Transfer(command::TransferOrder {
             payer,
             payee,
             payee_home: province(payee_home),
             epoch: 0,
             amount: Money::yuan(draw.below(65) as i64 + 1),
-            verdict: PasswordVerdict { verifier_version: version, matches: !draw.one_in(8) },
+            password_check: PasswordCheck { verifier_version: version, matches: !draw.one_in(8) },
         }));
     }
 
@@ -186,10 +188,10 @@ impl Federation {
         let world = self.world(province(home));
         let subscriber = world.state.subscriber(payer).expect("opened");
         let account = subscriber.accounts[1].expect("stored value");
-        let verdict = PasswordVerdict { verifier_version: subscriber.credential.version, matches: true };
-        world.ask(Verb::ChangeAccount(command::ChangeAccount {
+        let password_check = PasswordCheck { verifier_version: subscriber.credential.version, matches: true };
+        world.submit(Command::ChangeAccount(command::ChangeAccount {
             account,
-            verdict,
+            password_check,
             verifier: Some(verifier()),
             per_payment_limit: None,
             daily_limit: None,
@@ -199,7 +201,7 @@ impl Federation {
     fn pass_time(&mut self, ms: u64) {
         for world in self.worlds.values_mut() {
             world.at = world.at.plus_ms(ms);
-            world.ask(Verb::Tick);
+            world.submit(Command::Tick);
         }
     }
 
@@ -214,21 +216,26 @@ impl Federation {
                     Effect::ReversePayment { order, home } => {
                         let row = world.state.order(order).expect("retained");
                         let reversal = row.reversal().expect("requested").0;
-                        let verb =
-                            Verb::ReversePayment(command::ReversePayment { payment: row.payment, reversal, order });
-                        self.net.push((home, Message::Reverse(verb, order)));
+                        let command =
+                            Command::ReversePayment(command::ReversePayment { payment: row.payment, reversal, order });
+                        self.net.push((home, Message::Reverse(command, order)));
                     }
                     Effect::RefundPayment { order, refund, amount, home } => {
                         let payment = world.state.order(order).expect("retained").payment;
-                        let verb = Verb::RefundPayment(command::RefundPayment { payment, refund, amount });
-                        self.net.push((home, Message::Refund(verb, order, refund)));
+                        let command = Command::RefundPayment(command::RefundPayment { payment, refund, amount });
+                        self.net.push((home, Message::Refund(command, order, refund)));
                     }
                     Effect::CreditTransfer { transfer, payee_home } => {
                         let row = world.state.transfer(transfer).expect("retained");
                         let (payer, payee, amount) = (row.payer, row.payee, row.amount);
-                        let verb =
-                            Verb::CreditTransfer(command::CreditTransfer { transfer, payer, payee, amount, epoch: 0 });
-                        self.net.push((payee_home, Message::Credit(verb, transfer)));
+                        let command = Command::CreditTransfer(command::CreditTransfer {
+                            transfer,
+                            payer,
+                            payee,
+                            amount,
+                            epoch: 0,
+                        });
+                        self.net.push((payee_home, Message::Credit(command, transfer)));
                     }
                     _ => {}
                 }
@@ -254,7 +261,7 @@ impl Federation {
 
     fn arrive(&mut self, to: ProvinceId, message: Message, draw: Option<&mut Draw>) {
         let world = self.worlds.get_mut(&to).expect("one of three");
-        let answer = |outcome: Outcome| match outcome {
+        let response = |outcome: Outcome| match outcome {
             Outcome::Refused(refusal) => Err(refusal),
             _ => Ok(()),
         };
@@ -266,33 +273,35 @@ impl Federation {
                 if let Some(draw) = draw {
                     (stale, matches) = (draw.one_in(10), !draw.one_in(10));
                 }
-                request.verdict = PasswordVerdict { verifier_version: version - u32::from(stale), matches };
+                request.password_check = PasswordCheck { verifier_version: version - u32::from(stale), matches };
                 let (serving, order) = (request.serving, request.order);
-                let result = answer(world.ask(Verb::Pay(request)));
-                self.net.push((serving, Message::PayAnswer(order, result)));
+                let result = response(world.submit(Command::Pay(request)));
+                self.net.push((serving, Message::PayResponse(order, result)));
             }
-            Message::PayAnswer(order, result) => {
-                drop(world.ask(Verb::RecordPayment(command::RecordPayment { order, result })))
+            Message::PayResponse(order, result) => {
+                drop(world.submit(Command::RecordPayment(command::RecordPayment { order, result })))
             }
-            Message::Reverse(verb, order) => {
-                if world.ask(verb) == Outcome::Reversed {
-                    self.net.push((order_home(order), Message::ReverseAnswer(order)));
+            Message::Reverse(command, order) => {
+                if world.submit(command) == Outcome::Reversed {
+                    self.net.push((order_home(order), Message::ReverseResponse(order)));
                 }
             }
-            Message::ReverseAnswer(order) => drop(world.ask(Verb::RecordReversal(command::RecordReversal { order }))),
-            Message::Refund(verb, order, refund) => {
-                let result = answer(world.ask(verb));
-                self.net.push((order_home(order), Message::RefundAnswer(order, refund, result)));
+            Message::ReverseResponse(order) => {
+                drop(world.submit(Command::RecordReversal(command::RecordReversal { order })))
             }
-            Message::RefundAnswer(order, refund, result) => {
-                drop(world.ask(Verb::RecordRefund(command::RecordRefund { order, refund, result })));
+            Message::Refund(command, order, refund) => {
+                let result = response(world.submit(command));
+                self.net.push((order_home(order), Message::RefundResponse(order, refund, result)));
             }
-            Message::Credit(verb, transfer) => {
-                let result = answer(world.ask(verb));
-                self.net.push((transfer_home(transfer), Message::CreditAnswer(transfer, result)));
+            Message::RefundResponse(order, refund, result) => {
+                drop(world.submit(Command::RecordRefund(command::RecordRefund { order, refund, result })));
             }
-            Message::CreditAnswer(transfer, result) => {
-                drop(world.ask(Verb::RecordTransferCredit(command::RecordTransferCredit { transfer, result })));
+            Message::Credit(command, transfer) => {
+                let result = response(world.submit(command));
+                self.net.push((transfer_home(transfer), Message::CreditResponse(transfer, result)));
+            }
+            Message::CreditResponse(transfer, result) => {
+                drop(world.submit(Command::RecordTransferCredit(command::RecordTransferCredit { transfer, result })));
             }
         }
     }
@@ -301,10 +310,10 @@ impl Federation {
         let at = [0, 44, 51][draw.below(3)];
         let accepted = !draw.one_in(4);
         let world = self.world(province(at));
-        let notices: Vec<_> = notices(world);
-        if !notices.is_empty() {
-            let order = notices[draw.below(notices.len())];
-            world.ask(Verb::RecordDeliveries(command::RecordDeliveries { answers: vec![(order, accepted)] }));
+        let notifications: Vec<_> = webhooks(world);
+        if !notifications.is_empty() {
+            let order = notifications[draw.below(notifications.len())];
+            world.submit(Command::RecordDeliveries(command::RecordDeliveries { responses: vec![(order, accepted)] }));
         }
     }
 
@@ -318,14 +327,14 @@ impl Federation {
         }
         let order = orders[draw.below(orders.len())];
         if draw.one_in(3) {
-            world.ask(Verb::ReverseOrder(command::ReverseOrder {
+            world.submit(Command::ReverseOrder(command::ReverseOrder {
                 order,
                 reason: ReversalReason::Requested,
                 note: String::new(),
             }));
         } else {
             let amount = Money::yuan(draw.below(30) as i64 + 1);
-            world.ask(Verb::RefundOrder(command::RefundOrder { order, amount, note: String::new() }));
+            world.submit(Command::RefundOrder(command::RefundOrder { order, amount, note: String::new() }));
         }
     }
 
@@ -337,15 +346,15 @@ impl Federation {
                 self.arrive(to, message, None);
             }
             for world in self.worlds.values_mut() {
-                let answers = notices(world).into_iter().map(|order| (order, true)).collect();
-                world.ask(Verb::RecordDeliveries(command::RecordDeliveries { answers }));
+                let responses = webhooks(world).into_iter().map(|order| (order, true)).collect();
+                world.submit(Command::RecordDeliveries(command::RecordDeliveries { responses }));
             }
             self.pass_time(1_000);
             let waits = |world: &World| {
                 world
                     .state
                     .effects_from(EffectId(0))
-                    .any(|row| !matches!(row.effect, Effect::Sms { .. } | Effect::CancelNotice { .. }))
+                    .any(|row| !matches!(row.effect, Effect::Sms { .. } | Effect::CancelWebhook { .. }))
             };
             if !self.worlds.values().any(waits) {
                 return;
@@ -398,7 +407,9 @@ impl Federation {
                 };
                 assert!(agrees, "{id} is {:?} here and its payment {status:?} at home", order.status);
                 assert_eq!(payment.map_or(Money::ZERO, |payment| payment.refunded), order.refunded);
-                let has = |wanted: fn(&OrderEvent) -> bool| order.timeline.iter().any(|entry| wanted(&entry.event));
+                let has = |requested_kind: fn(&OrderEvent) -> bool| {
+                    order.timeline.iter().any(|entry| requested_kind(&entry.event))
+                };
                 coverage.late_payments += usize::from(has(|event| *event == OrderEvent::LatePayment));
                 coverage.reversed_before_paid += usize::from(payment.is_some_and(|payment| payment.order.is_none()));
                 coverage.declined += usize::from(order.status == OrderStatus::Declined);
@@ -425,12 +436,12 @@ fn transfer_home(transfer: TransferId) -> ProvinceId {
     mpss_domain::base::ids::IssuedId::province(transfer).expect("issued")
 }
 
-fn notices(world: &World) -> Vec<OrderId> {
-    let notice = |effect: &Effect| match effect {
-        Effect::DeliveryNotice { order, .. } => Some(*order),
+fn webhooks(world: &World) -> Vec<OrderId> {
+    let webhook = |effect: &Effect| match effect {
+        Effect::DeliveryWebhook { order, .. } => Some(*order),
         _ => None,
     };
-    world.state.effects_from(EffectId(0)).filter_map(|row| notice(&row.effect)).collect()
+    world.state.effects_from(EffectId(0)).filter_map(|row| webhook(&row.effect)).collect()
 }
 
 #[test]
@@ -439,7 +450,7 @@ fn clearing_nets_to_zero_under_network_faults() {
     let total = std::cell::RefCell::new(Coverage::default());
     let run = runner.run(&Moves::strategy(500), |moves| {
         let mut federation = Federation::new();
-        federation.play(&moves);
+        federation.run_script(&moves);
         federation.settle();
         federation.check_at_rest();
         let (mut total, coverage) = (total.borrow_mut(), federation.coverage);

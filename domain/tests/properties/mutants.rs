@@ -2,7 +2,7 @@
 
 use mpss_domain::Request;
 use mpss_domain::base::mutant::Mutant;
-use mpss_domain::{Command, Money, Scope, Verb, command};
+use mpss_domain::{Command, CommandEnvelope, Money, Scope, command};
 
 use crate::properties::federation::{Federation, Moves};
 use crate::properties::world::{World, buying, msisdn, province};
@@ -14,7 +14,7 @@ fn unbalanced_posting_stops_the_replica() {
     let mut world = World::new(44);
     let account = world.open(msisdn(44, 0), None);
     world.state.set_mutant(Some(Mutant::CreditWithoutDebit));
-    world.ask(Verb::TopUpCash(command::TopUpCash { account, amount: Money::yuan(1) }));
+    world.submit(Command::TopUpCash(command::TopUpCash { account, amount: Money::yuan(1) }));
 }
 
 #[test]
@@ -28,7 +28,7 @@ fn double_debit_on_retry_shows_in_the_balance() {
     world.state.set_mutant(Some(Mutant::DoubleDebitOnRetry));
     for _ in 0..2 {
         let request = Some(Request { key: 9, content: 1 });
-        world.batch(vec![Command::new(request, purchase.clone())]);
+        world.batch(vec![CommandEnvelope::new(request, purchase.clone())]);
     }
     assert_eq!(world.state.account(account).expect("opened").available, Money::yuan(8));
 }
@@ -40,7 +40,7 @@ fn clearing_booked_on_one_side_does_not_net_to_zero() {
     for world in federation.worlds_mut() {
         world.state.set_mutant(Some(Mutant::ClearingOneSide));
     }
-    federation.play(&Moves::fixed(400));
+    federation.run_script(&Moves::fixed(400));
     federation.settle();
     federation.check_at_rest();
 }
@@ -56,83 +56,83 @@ fn double_award_and_reversed_winning_bet_are_detected() {
 #[test]
 #[should_panic(expected = "bill 1 for the 0. of [1]")]
 fn bill_paid_twice_is_detected() {
-    crate::properties::bills::play_with(Mutant::BillPaidTwice);
+    crate::properties::bills::run_with(Mutant::BillPaidTwice);
 }
 
 #[test]
 #[should_panic(expected = "sold without a card")]
 fn sale_without_stock_is_detected() {
-    card_vault::play_with(Mutant::StockOutsideApply);
+    card_vault::run_with(Mutant::StockOutsideApply);
 }
 
 #[test]
 #[should_panic(expected = "reversal of")]
 fn restocked_revealed_card_is_detected() {
-    card_vault::play_with(Mutant::CardReturnedThoughShown);
+    card_vault::run_with(Mutant::RevealedCardRestocked);
 }
 
 #[test]
 #[should_panic(expected = "at gate 2")]
 fn ticket_checked_twice_is_detected() {
-    tickets::play_with(Mutant::TicketCheckedTwice);
+    tickets::run_with(Mutant::TicketCheckedTwice);
 }
 
 #[test]
 #[should_panic(expected = "returned: ")]
 fn reversal_of_used_ticket_is_detected() {
-    tickets::play_with(Mutant::UsedTicketGivenBack);
+    tickets::run_with(Mutant::UsedTicketRefunded);
 }
 
 #[test]
 #[should_panic(expected = "is used: true")]
 fn recharge_credited_before_capture_is_detected() {
-    crate::properties::recharge::play_with(Mutant::RechargeCreditedBeforeUse, 0);
+    crate::properties::recharge::run_with(Mutant::RechargeCreditedBeforeUse, 0);
 }
 
 #[test]
 #[should_panic(expected = "is used, and was not credited")]
 fn uncredited_used_recharge_card_is_detected() {
-    crate::properties::recharge::play_with(Mutant::RechargeLostPastBound, 100);
+    crate::properties::recharge::run_with(Mutant::RechargeLostAfterTimeout, 100);
 }
 
 #[test]
 #[should_panic(expected = "payments for")]
 fn upp_order_paid_twice_is_detected() {
-    crate::properties::upp::play_with(Mutant::UppOrderPaidTwice);
+    crate::properties::upp::run_with(Mutant::UppOrderPaidTwice);
 }
 
 #[test]
 #[should_panic(expected = "was reversed, but the response is")]
 fn upp_payment_after_reversal_is_detected() {
-    crate::properties::upp::play_with(Mutant::LateUppPaymentRevives);
+    crate::properties::upp::run_with(Mutant::LateUppPaymentRevives);
 }
 
 #[test]
 #[should_panic(expected = "and its notification status is")]
 fn missing_upp_notification_is_detected() {
-    crate::properties::upp::play_with(Mutant::UppNotTold);
+    crate::properties::upp::run_with(Mutant::UppNotNotified);
 }
 
 #[test]
 #[should_panic(expected = "100 yuan of 0 by StoredValue")]
 fn unauthorized_bill_without_password_is_detected() {
-    crate::properties::bill_allowance::play_with(Mutant::AnyBillWithoutPassword);
+    crate::properties::bill_allowance::run_with(Mutant::AnyBillWithoutPassword);
 }
 
 #[test]
 #[should_panic(expected = "bills of")]
 fn unrestored_bill_usage_is_detected() {
-    crate::properties::bill_allowance::play_with(Mutant::BillUseKept);
+    crate::properties::bill_allowance::run_with(Mutant::BillUsageNotRestored);
 }
 
 #[test]
 #[should_panic(expected = "is requested: true")]
 fn bank_top_up_credited_before_response_is_detected() {
-    crate::properties::bank_top_ups::play_with(Mutant::BankTopUpCreditedUnanswered);
+    crate::properties::bank_top_ups::run_with(Mutant::BankTopUpCreditedEarly);
 }
 
 #[test]
 #[should_panic(expected = "Order(")]
 fn payment_code_used_twice_is_detected() {
-    crate::properties::payment_codes::play_with(Mutant::CodePaysTwice);
+    crate::properties::payment_codes::run_with(Mutant::CodePaysTwice);
 }

@@ -4,13 +4,13 @@
 use mpss_domain::command;
 use std::collections::BTreeMap;
 
+use mpss_domain::base::encrypted::EncryptedCode;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::base::sealed::SealedCode;
-use mpss_domain::fulfilment::payment_codes::{GOOD_MS, IssueCode, OPEN_MAX, PaymentCode};
+use mpss_domain::fulfilment::payment_codes::{IssueCode, OPEN_MAX, PaymentCode, VALIDITY_MS};
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{
-    AccountId, AccountSelector, Channel, Command, LogTime, Money, OrderId, Outcome, PaymentId, ProductId, Purchase,
-    Request, Scope, Verb,
+    AccountId, AccountSelector, Channel, Command, CommandEnvelope, LogTime, Money, OrderId, Outcome, PaymentId,
+    ProductId, Purchase, Request, Scope,
 };
 use proptest::prelude::*;
 
@@ -38,7 +38,7 @@ fn step() -> impl Strategy<Value = Step> {
         4 => (code.clone(), 1..6_u32, 0..8_u8).prop_map(|(code, rides, key)| Step::Buy { code, rides, key }),
         4 => (code, 1..20_i64, 0..8_u8).prop_map(|(code, yuan, payment)| Step::Pay { code, yuan, payment }),
         1 => (0..8_u8).prop_map(|payment| Step::Reverse { payment }),
-        2 => prop_oneof![Just(1_000), Just(30_000), Just(GOOD_MS), Just(11 * 60_000)].prop_map(|ms| Step::Wait { ms }),
+        2 => prop_oneof![Just(1_000), Just(30_000), Just(VALIDITY_MS), Just(11 * 60_000)].prop_map(|ms| Step::Wait { ms }),
     ]
 }
 
@@ -100,17 +100,17 @@ impl Fixture {
                 let open = self.codes.values().filter(|known| known.who == who && !known.paid);
                 let open = open.filter(|known| self.now() < known.until).count();
                 let remembered = self.world.state.payment_code(digest(code)).is_some();
-                let outcome = self.world.ask(Verb::IssueCode(Box::new(IssueCode {
+                let outcome = self.world.submit(Command::IssueCode(Box::new(IssueCode {
                     account: self.accounts[usize::from(who)],
-                    verdict: RIGHT,
+                    password_check: RIGHT,
                     amount: Money::yuan(yuan),
                     code: digest(code),
-                    sealed: SealedCode::new(vec![1]),
+                    encrypted: EncryptedCode::new(vec![1]),
                 })));
                 let issued = matches!(outcome, Outcome::PaymentCode(_));
                 prop_assert_eq!(issued, open < OPEN_MAX && !remembered, "{:?}", outcome);
                 if issued {
-                    let until = self.now().plus_ms(GOOD_MS);
+                    let until = self.now().plus_ms(VALIDITY_MS);
                     self.codes.insert(code, ModelCode { who, yuan, until, paid: false });
                 }
             }
@@ -150,9 +150,9 @@ impl Fixture {
                 if self.reversed.contains(&payment) {
                     prop_assert!(!matches!(outcome, Outcome::Paid(_)), "{:?}", outcome);
                     prop_assert_eq!(took, Money::ZERO);
-                } else if let Some((whose, of, amount, answer)) = first {
+                } else if let Some((whose, of, amount, response)) = first {
                     if (whose, of, amount) == (who, code, yuan) {
-                        prop_assert_eq!(outcome, answer, "the first response again, though the code is used");
+                        prop_assert_eq!(outcome, response, "the first response again, though the code is used");
                     }
                     prop_assert_eq!(took, Money::ZERO);
                 } else {
@@ -166,12 +166,12 @@ impl Fixture {
                 let (id, order) = ids(payment);
                 let reversal =
                     mpss_domain::ReversalId::issue(crate::properties::world::START, province(51), u16::from(payment));
-                self.world.ask(Verb::ReversePayment(command::ReversePayment { payment: id, reversal, order }));
+                self.world.submit(Command::ReversePayment(command::ReversePayment { payment: id, reversal, order }));
                 self.reversed.push(payment);
             }
             Step::Wait { ms } => {
                 self.world.at = self.world.at.plus_ms(ms);
-                self.world.ask(Verb::Tick);
+                self.world.submit(Command::Tick);
                 let now = self.now();
                 self.codes.retain(|_, known| now.ms_since(known.until) <= 10 * 60_000);
             }
@@ -190,7 +190,7 @@ impl Fixture {
         AccountSelector::Id(self.accounts[usize::from(self.owner(code))])
     }
 
-    fn buying(&self, code: u8, rides: u32, key: u8) -> Command {
+    fn buying(&self, code: u8, rides: u32, key: u8) -> CommandEnvelope {
         let home = province(44);
         let purchase = Purchase {
             msisdn: msisdn(44, u64::from(self.owner(code))),
@@ -201,13 +201,15 @@ impl Fixture {
             quantity: rides,
             account: self.selector(code),
             channel: Channel::Pos,
-            verdict: None,
+            password_check: None,
             kind: command::PurchaseKind::Plain,
         };
         let content = (u64::from(code) << 32) | u64::from(rides);
-        let verb =
-            Verb::PlaceOrder(command::Purchase { kind: command::PurchaseKind::Code(Some(digest(code))), ..purchase });
-        Command::new(Some(Request { key: u128::from(key), content }), verb)
+        let command = Command::PlaceOrder(command::Purchase {
+            kind: command::PurchaseKind::Code(Some(digest(code))),
+            ..purchase
+        });
+        CommandEnvelope::new(Some(Request { key: u128::from(key), content }), command)
     }
 
     fn buy(&mut self, code: u8, rides: u32, key: u8) -> Outcome {
@@ -215,7 +217,7 @@ impl Fixture {
         self.world.batch(vec![command]).replies.remove(0).outcome
     }
 
-    fn paying(&self, code: u8, yuan: i64, payment: u8) -> Verb {
+    fn paying(&self, code: u8, yuan: i64, payment: u8) -> Command {
         let (payment, order) = ids(payment);
         let request = PayRequest {
             payment,
@@ -228,15 +230,15 @@ impl Fixture {
             account: self.selector(code),
             amount: Money::yuan(yuan),
             title: "a ride".into(),
-            verdict: RIGHT,
+            password_check: RIGHT,
             kind: command::PaymentKind::Code(digest(code)),
         };
-        Verb::Pay(Box::new(request))
+        Command::Pay(Box::new(request))
     }
 
     fn pay(&mut self, code: u8, yuan: i64, payment: u8) -> Outcome {
-        let verb = self.paying(code, yuan, payment);
-        self.world.ask(verb)
+        let command = self.paying(code, yuan, payment);
+        self.world.submit(command)
     }
 }
 
@@ -275,7 +277,11 @@ fn concurrent_uses_of_one_code_debit_once() {
     let mut fixture = Fixture::new();
     fixture.run(&Step::Issue { who: 0, code: 1, yuan: 10 }).expect("a code");
     let commands = (0..100_u8).map(|machine| {
-        if machine % 2 == 0 { fixture.buying(1, 5, machine) } else { Command::internal(fixture.paying(1, 10, machine)) }
+        if machine % 2 == 0 {
+            fixture.buying(1, 5, machine)
+        } else {
+            CommandEnvelope::internal(fixture.paying(1, 10, machine))
+        }
     });
     let commands = commands.collect();
     let replies = fixture.world.batch(commands).replies;
@@ -288,7 +294,7 @@ fn concurrent_uses_of_one_code_debit_once() {
 
 /// Runs steps that expose `mutant`.
 #[cfg(feature = "mutants")]
-pub(crate) fn play_with(mutant: mpss_domain::base::mutant::Mutant) {
+pub(crate) fn run_with(mutant: mpss_domain::base::mutant::Mutant) {
     let mut fixture = Fixture::new();
     fixture.world.state.set_mutant(Some(mutant));
     let buy = |key| Step::Buy { code: 1, rides: 1, key };

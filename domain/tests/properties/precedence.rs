@@ -5,8 +5,8 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::number_plan::NumberRange;
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{
-    AccountSelector, BusinessDay, Channel, Command, Money, Operator, OrderId, Outcome, PasswordVerdict, PaymentId,
-    ProductId, ProvinceId, Request, Scope, SpId, Verb, command,
+    AccountSelector, BusinessDay, Channel, Command, CommandEnvelope, Money, Operator, OrderId, Outcome, PasswordCheck,
+    PaymentId, ProductId, ProvinceId, Request, Scope, SpId, command,
 };
 
 use crate::properties::card_vault::card;
@@ -25,7 +25,7 @@ struct Attempt {
     cards: ProductId,
     quantity: u32,
     account: AccountSelector,
-    verdict: PasswordVerdict,
+    password_check: PasswordCheck,
 }
 
 /// A fault: the expected refusal code and the function that injects it.
@@ -40,9 +40,12 @@ const FAULTS: [(u8, Fault); 19] = [
     (
         2,
         ("foreign_operator", |a| {
-            let port =
-                Verb::PortNumber(command::PortNumber { msisdn: a.buyer, operator: Operator::ChinaUnicom, from: START });
-            a.world.ask(port);
+            let port = Command::PortNumber(command::PortNumber {
+                msisdn: a.buyer,
+                operator: Operator::ChinaUnicom,
+                from: START,
+            });
+            a.world.submit(port);
         }),
     ),
     (2, ("not_home", |a| a.buyer = msisdn(51, 0))),
@@ -50,13 +53,13 @@ const FAULTS: [(u8, Fault); 19] = [
     (
         4,
         ("product_not_published", |a| {
-            a.world.ask(Verb::WithdrawProduct(command::WithdrawProduct { product: a.product }));
+            a.world.submit(Command::WithdrawProduct(command::WithdrawProduct { product: a.product }));
         }),
     ),
     (
         5,
         ("sp_suspended", |a| {
-            a.world.ask(Verb::SetSpSuspended(command::SetSpSuspended { sp: a.sp, suspended: true }));
+            a.world.submit(Command::SetSpSuspended(command::SetSpSuspended { sp: a.sp, suspended: true }));
         }),
     ),
     (
@@ -71,7 +74,7 @@ const FAULTS: [(u8, Fault); 19] = [
         ("out_of_stock", |a| {
             let home = province(44);
             for quantity in [80, 10] {
-                a.world.ask(buying(msisdn(44, 1), home, home, a.cards, quantity));
+                a.world.submit(buying(msisdn(44, 1), home, home, a.cards, quantity));
             }
         }),
     ),
@@ -82,17 +85,25 @@ const FAULTS: [(u8, Fault); 19] = [
             let account = a.world.state.select_account(a.buyer, STORED_VALUE).map(|account| account.id);
             for _ in 0..5 {
                 let Some(account) = account else { return };
-                a.world.ask(Verb::FreezeAccount(command::FreezeAccount { account, verdict: WRONG, until: None }));
+                a.world.submit(Command::FreezeAccount(command::FreezeAccount {
+                    account,
+                    password_check: WRONG,
+                    until: None,
+                }));
             }
         }),
     ),
-    (10, ("password_changed", |a| a.verdict.verifier_version = 7)),
-    (11, ("wrong_password", |a| a.verdict.matches = false)),
+    (10, ("password_changed", |a| a.password_check.verifier_version = 7)),
+    (11, ("wrong_password", |a| a.password_check.matches = false)),
     (
         12,
         ("account_frozen", |a| {
             if let Some(account) = a.world.state.select_account(a.buyer, STORED_VALUE).map(|account| account.id) {
-                a.world.ask(Verb::FreezeAccount(command::FreezeAccount { account, verdict: RIGHT, until: None }));
+                a.world.submit(Command::FreezeAccount(command::FreezeAccount {
+                    account,
+                    password_check: RIGHT,
+                    until: None,
+                }));
             }
         }),
     ),
@@ -122,13 +133,13 @@ impl Attempt {
         };
         let plan =
             NumberPlan { epoch: 1, ranges: vec![range(44), range(51)], ported: std::collections::BTreeMap::new() };
-        world.ask(Verb::InstallNumberPlan(Box::new(plan)));
+        world.submit(Command::InstallNumberPlan(Box::new(plan)));
         let product = world.publish_cards(Scope::Local);
         let sp = world.state.product(product).expect("published").terms().sp;
         let expires = BusinessDay(START.business_day().0 + 1);
         let lines = (0..100).map(|number| card(50_000_000 + number, expires)).collect();
         let batch = "all".parse().expect("a batch id");
-        world.ask(Verb::LoadCards(command::LoadCards { product, batch, content: 1, lines }));
+        world.submit(Command::LoadCards(command::LoadCards { product, batch, content: 1, lines }));
         let account = world.open(msisdn(44, 0), Some((50, 50)));
         world.top_up(account, 40);
         let other = world.open(msisdn(44, 1), None);
@@ -144,7 +155,7 @@ impl Attempt {
             cards: product,
             quantity: 10,
             account: STORED_VALUE,
-            verdict: RIGHT,
+            password_check: RIGHT,
         };
         assert_eq!(code_of(&first.place()), "ok");
         Self { key: 2, quantity: 1, ..first }
@@ -158,7 +169,7 @@ impl Attempt {
     }
 
     fn place(&mut self) -> Outcome {
-        let verb = Verb::PlaceOrder(command::Purchase {
+        let command = Command::PlaceOrder(command::Purchase {
             msisdn: self.buyer,
             home: self.home,
             epoch: 1,
@@ -167,24 +178,24 @@ impl Attempt {
             quantity: self.quantity,
             account: self.account,
             channel: Channel::App,
-            verdict: Some(self.verdict),
+            password_check: Some(self.password_check),
             kind: command::PurchaseKind::Plain,
         });
         // The content hash of a request excludes the password.
         let request = Request { key: self.key, content: u64::from(self.quantity) };
-        self.world.batch(vec![Command::new(Some(request), verb)]).replies.remove(0).outcome
+        self.world.batch(vec![CommandEnvelope::new(Some(request), command)]).replies.remove(0).outcome
     }
 }
 
 #[test]
 fn purchase_with_two_faults_returns_earlier_refusal() {
     assert_eq!(code_of(&Attempt::new().place()), "ok", "without a fault the purchase succeeds");
-    for (at, (place, (earlier, fault))) in FAULTS.iter().enumerate() {
+    for (at, (position, (earlier, fault))) in FAULTS.iter().enumerate() {
         let mut alone = Attempt::new();
         fault(&mut alone);
         assert_eq!(code_of(&alone.place()), *earlier, "alone");
-        for (later_place, (later, other)) in &FAULTS[at + 1..] {
-            if place == later_place {
+        for (later_position, (later, other)) in &FAULTS[at + 1..] {
+            if position == later_position {
                 continue;
             }
             // One fault may prevent the injection of the other, so both orders are tried.
@@ -197,7 +208,7 @@ fn purchase_with_two_faults_returns_earlier_refusal() {
             other(&mut both);
             let second = code_of(&both.place());
             assert!(
-                first == *earlier && second == *earlier || hindered(earlier, later, first, second),
+                first == *earlier && second == *earlier || with_faults(earlier, later, first, second),
                 "{earlier} comes before {later}, got {first} and {second}"
             );
         }
@@ -206,7 +217,7 @@ fn purchase_with_two_faults_returns_earlier_refusal() {
 
 /// Returns `true` for pairs that can be injected in only one order, because the invisible product replaces the unknown
 /// or unpublished one, if that order gave the expected refusal.
-fn hindered(earlier: &str, later: &str, first: &str, second: &str) -> bool {
+fn with_faults(earlier: &str, later: &str, first: &str, second: &str) -> bool {
     matches!((earlier, later), ("product_not_found" | "product_not_published", "not_visible"))
         && (first == earlier || second == earlier)
 }
@@ -217,14 +228,18 @@ fn roaming_payment_with_two_faults_returns_earlier_refusal() {
     type PaymentFault = (&'static str, fn(&mut World, &mut PayRequest));
     let faults: [PaymentFault; 9] = [
         ("amount_out_of_range", |_, pay| pay.amount = Money::ZERO),
-        ("wrong_place_for_scope", |_, pay| pay.scope = Scope::National),
+        ("wrong_platform_for_scope", |_, pay| pay.scope = Scope::National),
         ("not_visible", |_, pay| pay.location = province(44)),
         ("account_not_found", |_, pay| pay.account = AccountSelector::Kind(mpss_domain::AccountKind::Bank)),
-        ("password_changed", |_, pay| pay.verdict = PasswordVerdict { verifier_version: 7, matches: false }),
-        ("wrong_password", |_, pay| pay.verdict = WRONG),
+        ("password_changed", |_, pay| pay.password_check = PasswordCheck { verifier_version: 7, matches: false }),
+        ("wrong_password", |_, pay| pay.password_check = WRONG),
         ("account_frozen", |world, pay| {
             let account = world.state.select_account(pay.msisdn, STORED_VALUE).expect("opened").id;
-            world.ask(Verb::FreezeAccount(command::FreezeAccount { account, verdict: RIGHT, until: None }));
+            world.submit(Command::FreezeAccount(command::FreezeAccount {
+                account,
+                password_check: RIGHT,
+                until: None,
+            }));
         }),
         ("per_payment_limit_exceeded", |_, pay| pay.amount = Money::yuan(51)),
         ("insufficient_funds", |_, pay| pay.amount = Money::yuan(45)),
@@ -245,14 +260,14 @@ fn roaming_payment_with_two_faults_returns_earlier_refusal() {
                 account: STORED_VALUE,
                 amount: Money::yuan(1),
                 title: "product".into(),
-                verdict: RIGHT,
+                password_check: RIGHT,
                 kind: command::PaymentKind::Plain,
             };
             // Inject the later fault first, so that the earlier one wins if both set the same field.
             other(&mut world, &mut pay);
             fault(&mut world, &mut pay);
-            let answer = world.ask(Verb::Pay(Box::new(pay)));
-            assert_eq!(code_of(&answer), *earlier, "{earlier} comes before {later}");
+            let response = world.submit(Command::Pay(Box::new(pay)));
+            assert_eq!(code_of(&response), *earlier, "{earlier} comes before {later}");
         }
     }
 }

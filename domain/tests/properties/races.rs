@@ -1,19 +1,19 @@
 //! Concurrent requests cannot exceed a limit, in any order or batching of the log (product §4).
 
 use mpss_domain::Request;
-use mpss_domain::{Command, Money, Outcome, Refusal, Scope, Verb, command};
+use mpss_domain::{Command, CommandEnvelope, Money, Outcome, Refusal, Scope, command};
 use proptest::prelude::*;
 
 use crate::properties::world::{World, buying, msisdn, province};
 
 /// Applies commands in the given order and batch sizes, each twice with the same request id. Returns one outcome per
 /// command.
-fn race(world: &mut World, verbs: &[Verb], order: &[usize], sizes: &[usize]) -> Vec<Outcome> {
+fn race(world: &mut World, pending: &[Command], order: &[usize], sizes: &[usize]) -> Vec<Outcome> {
     let mut commands: Vec<_> = order
         .iter()
         .flat_map(|&at| {
             let request = Some(Request { key: at as u128 + 1_000_000, content: 7 });
-            [Command::new(request, verbs[at].clone()), Command::new(request, verbs[at].clone())]
+            [CommandEnvelope::new(request, pending[at].clone()), CommandEnvelope::new(request, pending[at].clone())]
         })
         .collect();
     let mut outcomes = Vec::new();
@@ -27,7 +27,7 @@ fn race(world: &mut World, verbs: &[Verb], order: &[usize], sizes: &[usize]) -> 
             }
         }
     }
-    assert_eq!(outcomes.len(), verbs.len(), "the second of two equal requests is replayed");
+    assert_eq!(outcomes.len(), pending.len(), "the second of two equal requests is replayed");
     world.state.check_all().expect("the invariants hold");
     outcomes
 }
@@ -48,14 +48,14 @@ proptest! {
         let sp = world.admit();
         let product = world.publish(sp, Scope::Local, Money::yuan(500));
         let home = province(44);
-        let Outcome::Order(id) = world.ask(buying(msisdn(44, 0), home, home, product, 1)) else { panic!("sold") };
-        world.ask(Verb::RecordDeliveries(command::RecordDeliveries { answers: vec![(id, true)] }));
+        let Outcome::Order(id) = world.submit(buying(msisdn(44, 0), home, home, product, 1)) else { panic!("sold") };
+        world.submit(Command::RecordDeliveries(command::RecordDeliveries { responses: vec![(id, true)] }));
 
-        let verbs: Vec<_> = amounts
+        let commands: Vec<_> = amounts
             .iter()
-            .map(|fen| Verb::RefundOrder(command::RefundOrder { order: id, amount: Money::fen(*fen), note: String::new() }))
+            .map(|fen| Command::RefundOrder(command::RefundOrder { order: id, amount: Money::fen(*fen), note: String::new() }))
             .collect();
-        let outcomes = race(&mut world, &verbs, &order, &sizes);
+        let outcomes = race(&mut world, &commands, &order, &sizes);
 
         // Refunds succeed in log order while they fit.
         let mut left = 50_000;
@@ -81,9 +81,9 @@ proptest! {
         let sp = world.admit();
         let product = world.publish(sp, Scope::Local, Money::fen(33));
         let home = province(44);
-        let verbs: Vec<_> =
+        let commands: Vec<_> =
             pieces.iter().map(|quantity| buying(msisdn(44, 0), home, home, product, *quantity)).collect();
-        let outcomes = race(&mut world, &verbs, &order, &sizes);
+        let outcomes = race(&mut world, &commands, &order, &sizes);
 
         let mut left = 30_000;
         for (&at, outcome) in order.iter().zip(&outcomes) {

@@ -8,13 +8,13 @@
 use mpss_domain::command;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use mpss_domain::base::sealed::SealedPin;
-use mpss_domain::rails::call::{Answer, Call, CallAnswer, CallStep, Phase, Subject};
-use mpss_domain::rails::recharge::{RechargeCard, RechargeStatus, WRONG_PINS_MAX};
-use mpss_domain::{AccountId, CallId, Command, LogTime, Money, Outcome, Refusal, Request, Verb};
+use mpss_domain::base::encrypted::EncryptedPin;
+use mpss_domain::rails::call::{Call, CallReport, CallResult, CallStep, Phase, Subject};
+use mpss_domain::rails::recharge::{PIN_FAILURES_MAX, RechargeCard, RechargeStatus};
+use mpss_domain::{AccountId, CallId, Command, CommandEnvelope, LogTime, Money, Outcome, Refusal, Request};
 
 use crate::properties::card_rush::Draw;
-use crate::properties::mortal::Mortal;
+use crate::properties::crashing::CrashingReplica;
 use crate::properties::world::{RIGHT, World, msisdn};
 
 /// Each card that is in flight when the platform falls silent is retried for a day, which dominates the run time.
@@ -34,38 +34,38 @@ enum CardStatus {
 #[derive(Default)]
 struct Platform {
     cards: BTreeMap<u128, CardStatus>,
-    answers: BTreeMap<CallId, Answer>,
+    responses: BTreeMap<CallId, CallResult>,
     /// Holds that were undone, and are refused from then on.
     forbidden: BTreeSet<CallId>,
 }
 
-fn worth(card: u128) -> Money {
+fn card_value(card: u128) -> Money {
     Money::yuan(10 + i64::try_from(card % 4).expect("small") * 20)
 }
 
-fn sealed(card: u128) -> SealedPin {
-    SealedPin::new(card.to_be_bytes().to_vec())
+fn encrypted(card: u128) -> EncryptedPin {
+    EncryptedPin::new(card.to_be_bytes().to_vec())
 }
 
 impl Platform {
-    fn work(&mut self, call: &Call, pin: &SealedPin) -> Answer {
-        if let Some(known) = self.answers.get(&call.id) {
+    fn work(&mut self, call: &Call, pin: &EncryptedPin) -> CallResult {
+        if let Some(known) = self.responses.get(&call.id) {
             return known.clone();
         }
-        let approved = Answer::Approved { reference: "X".into() };
+        let approved = CallResult::Approved { reference: "X".into() };
         let of = call.original.as_ref().map(|original| original.call);
-        let answer = match call.step {
-            CallStep::Hold if self.forbidden.contains(&call.id) => Answer::Declined(Refusal::DeclinedOutside),
+        let response = match call.step {
+            CallStep::Hold if self.forbidden.contains(&call.id) => CallResult::Declined(Refusal::DeclinedByProvider),
             CallStep::Hold => {
                 let card = u128::from_be_bytes(pin.as_bytes().try_into().expect("a PIN is sent with a hold"));
                 match self.cards.get(&card) {
-                    None => Answer::Declined(Refusal::RechargeCardUnknown),
-                    Some(CardStatus::Expired) => Answer::Declined(Refusal::RechargeCardExpired),
-                    Some(CardStatus::Held(_)) => Answer::Declined(Refusal::RechargeCardInUse),
-                    Some(CardStatus::Used(_)) => Answer::Declined(Refusal::RechargeCardUsed),
+                    None => CallResult::Declined(Refusal::RechargeCardUnknown),
+                    Some(CardStatus::Expired) => CallResult::Declined(Refusal::RechargeCardExpired),
+                    Some(CardStatus::Held(_)) => CallResult::Declined(Refusal::RechargeCardInUse),
+                    Some(CardStatus::Used(_)) => CallResult::Declined(Refusal::RechargeCardUsed),
                     Some(CardStatus::Free) => {
                         self.cards.insert(card, CardStatus::Held(call.id));
-                        Answer::Worth { reference: "X".into(), amount: worth(card) }
+                        CallResult::CardValue { reference: "X".into(), amount: card_value(card) }
                     }
                 }
             }
@@ -77,7 +77,7 @@ impl Platform {
                         *card = CardStatus::Used(of);
                         approved
                     }
-                    (CallStep::Capture, None) => Answer::Declined(Refusal::DeclinedOutside),
+                    (CallStep::Capture, None) => CallResult::Declined(Refusal::DeclinedByProvider),
                     (CallStep::Release | CallStep::Undo, card) => {
                         self.forbidden.insert(of);
                         if let Some(card) = card {
@@ -89,20 +89,20 @@ impl Platform {
                 }
             }
         };
-        self.answers.insert(call.id, answer.clone());
-        answer
+        self.responses.insert(call.id, response.clone());
+        response
     }
 }
 
 /// A request that has no response yet.
 #[derive(Clone)]
 struct PendingRequest {
-    command: Command,
+    command: CommandEnvelope,
     card: u128,
 }
 
 struct Race {
-    replica: Mortal,
+    replica: CrashingReplica,
     draw: Draw,
     platform: Platform,
     accounts: Vec<AccountId>,
@@ -110,8 +110,8 @@ struct Race {
     wants: Vec<PendingRequest>,
     keys: u128,
     /// Delayed requests and responses.
-    late_requests: VecDeque<(Call, SealedPin)>,
-    late_answers: VecDeque<CallAnswer>,
+    late_requests: VecDeque<(Call, EncryptedPin)>,
+    late_responses: VecDeque<CallReport>,
     /// Length of the platform's silence, in ms. It begins with the lost response to a capture.
     silence_ms: u64,
     /// `None` until the silence has begun.
@@ -131,7 +131,7 @@ impl Race {
             platform.cards.insert(card, if card % 13 == 12 { CardStatus::Expired } else { CardStatus::Free });
         }
         let mut race = Self {
-            replica: Mortal::of(world),
+            replica: CrashingReplica::of(world),
             draw: Draw(seed),
             platform,
             accounts,
@@ -139,7 +139,7 @@ impl Race {
             wants: Vec::new(),
             keys: 0,
             late_requests: VecDeque::new(),
-            late_answers: VecDeque::new(),
+            late_responses: VecDeque::new(),
             silence_ms: silent_h * 3_600_000,
             silent_until: None,
             owners_act: true,
@@ -156,10 +156,10 @@ impl Race {
     fn want(&mut self, card: u128) {
         self.keys += 1;
         let account = self.accounts[self.draw.below(self.accounts.len())];
-        let verb =
-            Verb::TopUpByCard(command::TopUpByCard { account, card: RechargeCard::new(card), pin: sealed(card) });
+        let command =
+            Command::TopUpByCard(command::TopUpByCard { account, card: RechargeCard::new(card), pin: encrypted(card) });
         let request = Some(Request { key: self.keys, content: 7 });
-        self.wants.push(PendingRequest { command: Command::new(request, verb), card });
+        self.wants.push(PendingRequest { command: CommandEnvelope::new(request, command), card });
     }
 
     fn count(&mut self, what: &'static str) {
@@ -180,7 +180,7 @@ impl Race {
         }
         self.wants.swap_remove(at);
         match outcome {
-            Outcome::TopUpTaken(_) => self.count("taken"),
+            Outcome::TopUpAccepted(_) => self.count("taken"),
             Outcome::Refused(refusal) => {
                 self.count(refusal.code());
                 if refusal.retryable() && self.draw.percent(60) && self.keys < 12 * self.cards {
@@ -195,34 +195,36 @@ impl Race {
         if self.draw.percent(5) {
             return;
         }
-        self.replica.ask(Verb::BeginCalls(command::BeginCalls { calls: vec![call] }));
+        self.replica.submit(Command::BeginCalls(command::BeginCalls { calls: vec![call] }));
         // The leader may crash after marking the call as sent, before it records the response.
         let dies = self.draw.percent(5);
         let call = self.replica.state.call(call).expect("it is retained").clone();
         let Subject::Recharge(top_up) = call.subject else { panic!("{call:?}") };
         let pin = self.replica.state.recharge(top_up).expect("it is retained").pin.clone();
         let silent = self.silent_until.is_some_and(|until| self.replica.at < until);
-        let answer = match (call.phase, self.draw.below(100)) {
-            (Phase::Sent | Phase::Asking, 0..20) => None,
-            (Phase::Sent | Phase::Asking, _) if silent => None,
+        let response = match (call.phase, self.draw.below(100)) {
+            (Phase::Sent | Phase::Querying, 0..20) => None,
+            (Phase::Sent | Phase::Querying, _) if silent => None,
             (Phase::Sent, 20..32) => {
                 self.late_requests.push_back((call.clone(), pin));
                 None
             }
             (Phase::Sent, 32..42) => {
-                let answer = self.platform.work(&call, &pin);
-                self.late_answers.push_back(CallAnswer { call: call.id, answer });
+                let response = self.platform.work(&call, &pin);
+                self.late_responses.push_back(CallReport { call: call.id, result: response });
                 None
             }
             (Phase::Sent, lost) => {
-                let answer = self.platform.work(&call, &pin);
-                if lost % 2 == 0 { Some(self.platform.work(&call, &pin)) } else { Some(answer) }
+                let response = self.platform.work(&call, &pin);
+                if lost % 2 == 0 { Some(self.platform.work(&call, &pin)) } else { Some(response) }
             }
-            (Phase::Asking, _) => Some(self.platform.answers.get(&call.id).cloned().unwrap_or(Answer::NeverSeen)),
+            (Phase::Querying, _) => {
+                Some(self.platform.responses.get(&call.id).cloned().unwrap_or(CallResult::NotFound))
+            }
             _ => return,
         };
         let used = self.platform.cards.values().filter(|card| matches!(card, CardStatus::Used(_))).count();
-        let is_midway = call.step == CallStep::Capture && answer.is_some() && used as u128 >= self.cards / 3;
+        let is_midway = call.step == CallStep::Capture && response.is_some() && used as u128 >= self.cards / 3;
         if is_midway && self.silence_ms > 0 && self.silent_until.is_none() {
             self.silent_until = Some(self.replica.at.plus_ms(self.silence_ms));
             return;
@@ -230,33 +232,33 @@ impl Race {
         if dies || self.draw.percent(10) {
             return;
         }
-        let answer = CallAnswer { call: call.id, answer: answer.unwrap_or(Answer::NoAnswer) };
-        self.replica.ask(Verb::RecordCalls(command::RecordCalls { answers: vec![answer] }));
+        let response = CallReport { call: call.id, result: response.unwrap_or(CallResult::NoResponse) };
+        self.replica.submit(Command::RecordCalls(command::RecordCalls { results: vec![response] }));
     }
 
     fn post(&mut self) {
         if let Some((call, pin)) = self.late_requests.pop_front() {
-            let answer = self.platform.work(&call, &pin);
-            self.late_answers.push_back(CallAnswer { call: call.id, answer });
+            let response = self.platform.work(&call, &pin);
+            self.late_responses.push_back(CallReport { call: call.id, result: response });
         }
-        if let Some(answer) = self.late_answers.pop_front() {
+        if let Some(response) = self.late_responses.pop_front() {
             // Some responses are duplicated.
             if self.draw.percent(30) {
-                self.late_answers.push_back(answer.clone());
+                self.late_responses.push_back(response.clone());
             }
-            self.replica.ask(Verb::RecordCalls(command::RecordCalls { answers: vec![answer] }));
+            self.replica.submit(Command::RecordCalls(command::RecordCalls { results: vec![response] }));
         }
     }
 
     fn owner_acts(&mut self) {
         let account = self.accounts[self.draw.below(self.accounts.len())];
-        let verdict = RIGHT;
-        let verb = match self.draw.below(8) {
-            0..3 => Verb::FreezeAccount(command::FreezeAccount { account, verdict, until: None }),
-            3..7 => Verb::UnfreezeAccount(command::UnfreezeAccount { account, verdict }),
-            _ => Verb::CloseAccount(command::CloseAccount { account, verdict, pay_out_agent: None }),
+        let password_check = RIGHT;
+        let command = match self.draw.below(8) {
+            0..3 => Command::FreezeAccount(command::FreezeAccount { account, password_check, until: None }),
+            3..7 => Command::UnfreezeAccount(command::UnfreezeAccount { account, password_check }),
+            _ => Command::CloseAccount(command::CloseAccount { account, password_check, pay_out_agent: None }),
         };
-        self.replica.ask(verb);
+        self.replica.submit(command);
     }
 
     fn run(&mut self) {
@@ -264,7 +266,7 @@ impl Race {
             let open: Vec<_> = self.replica.state.calls().filter(|call| call.next_at > LogTime(0)).collect();
             let due: Vec<_> = open.iter().filter(|call| call.next_at <= self.replica.at).map(|call| call.id).collect();
             let next = open.iter().map(|call| call.next_at).min();
-            let has_messages = !self.late_requests.is_empty() || !self.late_answers.is_empty();
+            let has_messages = !self.late_requests.is_empty() || !self.late_responses.is_empty();
             match self.draw.below(10) {
                 0..3 if !self.wants.is_empty() => self.submit_request(),
                 3..8 if !due.is_empty() => {
@@ -312,7 +314,7 @@ impl Race {
             }
             in_doubt += usize::from(doubt);
             if let Some(row) = credited {
-                assert_eq!(row.amount, worth(card));
+                assert_eq!(row.amount, card_value(card));
                 sum += row.amount;
             }
         }
@@ -386,26 +388,26 @@ fn parallel_pin_guesses_do_not_exceed_the_limit() {
             .recharges()
             .filter(|row| row.status == RechargeStatus::Refused(Refusal::RechargeCardUnknown));
         let wrong = wrong.count();
-        assert!(wrong <= usize::from(WRONG_PINS_MAX), "seed {seed}: {wrong} guesses got a response");
-        let more = Verb::TopUpByCard(command::TopUpByCard {
+        assert!(wrong <= usize::from(PIN_FAILURES_MAX), "seed {seed}: {wrong} guesses got a response");
+        let more = Command::TopUpByCard(command::TopUpByCard {
             account: race.accounts[0],
             card: RechargeCard::new(7),
-            pin: sealed(7),
+            pin: encrypted(7),
         });
-        let more = race.replica.ask(more);
+        let more = race.replica.submit(more);
         let is_locked = matches!(more, Outcome::Refused(Refusal::RechargeLocked(_)));
-        assert_eq!(is_locked, wrong == usize::from(WRONG_PINS_MAX), "seed {seed}: {wrong}, then {more:?}");
+        assert_eq!(is_locked, wrong == usize::from(PIN_FAILURES_MAX), "seed {seed}: {wrong}, then {more:?}");
         locked += usize::from(is_locked);
-        held_back += race.counts.get("recharges_under_way").copied().unwrap_or_default();
+        held_back += race.counts.get("too_many_recharges").copied().unwrap_or_default();
     }
     assert!(held_back > 10 && locked > 10, "{held_back} were held back, {locked} were locked");
 }
 
 #[cfg(feature = "mutants")]
-pub(crate) fn play_with(mutant: mpss_domain::base::mutant::Mutant, silent_h: u64) {
+pub(crate) fn run_with(mutant: mpss_domain::base::mutant::Mutant, silent_h: u64) {
     for seed in 1..=6 {
         let mut race = Race::new(seed, if silent_h > 0 { FEW_CARDS } else { 60 }, silent_h);
-        race.replica.plant(mutant);
+        race.replica.enable_mutant(mutant);
         race.run();
         race.compare_books();
     }

@@ -2,7 +2,7 @@
 //! rows. A serialized and restored state behaves like the original.
 
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::{Applied, Batch, Command, LogTime, ProvinceId, State, Verb, command};
+use mpss_domain::{ApplyResult, Batch, Command, CommandEnvelope, LogTime, ProvinceId, State, command};
 use proptest::prelude::*;
 
 use crate::properties::federation::{Federation, Moves};
@@ -18,7 +18,7 @@ fn decode(bytes: &[u8]) -> State {
     state
 }
 
-fn apply_all(state: &mut State, log: &[(u64, Batch)]) -> Vec<Applied> {
+fn apply_all(state: &mut State, log: &[(u64, Batch)]) -> Vec<ApplyResult> {
     log.iter().map(|(index, batch)| state.apply(*index, batch)).collect()
 }
 
@@ -29,7 +29,7 @@ proptest! {
     #[test]
     fn replay_from_any_snapshot_is_deterministic(moves in Moves::strategy(300), percent in 0..100_usize) {
         let mut federation = Federation::new();
-        federation.play(&moves);
+        federation.run_script(&moves);
         for world in federation.worlds() {
             let at = (world.log.len() - 1) * percent / 100;
             let (before, after) = world.log.split_at(at);
@@ -62,7 +62,7 @@ fn digest_mismatch_is_reported() {
     world.top_up(account, 10);
     let (index, ours) = (world.state.index(), world.state.digest());
     world.top_up(account, 10);
-    let compare = |digest| Command::internal(Verb::CompareDigest(command::CompareDigest { index, digest }));
+    let compare = |digest| CommandEnvelope::internal(Command::CompareDigest(command::CompareDigest { index, digest }));
     assert_eq!(world.batch(vec![compare(ours)]).diverged, None);
     let diverged = world.batch(vec![compare(ours ^ 1)]).diverged.expect("named");
     assert_eq!((diverged.index, diverged.leader, diverged.ours), (index, ours ^ 1, ours));
@@ -70,7 +70,7 @@ fn digest_mismatch_is_reported() {
     let mut restored = decode(&encode(&world.state));
     let batch = Batch { at: START, commands: vec![compare(ours ^ 1)] };
     assert!(restored.apply(restored.index() + 1, &batch).diverged.is_some());
-    let old = Command::internal(Verb::CompareDigest(command::CompareDigest { index: 1_000_000, digest: 1 }));
+    let old = CommandEnvelope::internal(Command::CompareDigest(command::CompareDigest { index: 1_000_000, digest: 1 }));
     assert_eq!(world.batch(vec![old]).diverged, None);
 }
 
@@ -80,7 +80,7 @@ fn one_fen_difference_changes_later_digests() {
         let mut world = World::new(44);
         let account = world.open(msisdn(44, 0), None);
         let amount = mpss_domain::Money::fen(fen);
-        world.ask(Verb::TopUpCash(command::TopUpCash { account, amount }));
+        world.submit(Command::TopUpCash(command::TopUpCash { account, amount }));
         // This entry is identical in both runs, so only digest chaining can reveal the earlier difference.
         world.admit();
         (world.state.digest(), world.state.content_digest())

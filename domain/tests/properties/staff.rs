@@ -1,21 +1,21 @@
 //! Permissions, maker-checker and the audit log, as enforced by the state machine.
 
 use mpss_domain::audit::tree::{Tree, leaf};
-use mpss_domain::base::sealed::SealedSpSecret;
+use mpss_domain::base::encrypted::EncryptedSpSecret;
 use mpss_domain::command::*;
 use mpss_domain::number_plan::{NumberRange, Operator};
 use mpss_domain::products::Application;
 use mpss_domain::sps::keys::{SpKeyAlgorithm, SpKeyMaterial};
-use mpss_domain::staff::people::PersonChange;
-use mpss_domain::staff::sign_in::SignInVerdict;
-use mpss_domain::staff::{ActStatus, Actor, DAY_MS, Factors, Grant, Holder, Name, Role};
+use mpss_domain::staff::sign_in::SignInResult;
+use mpss_domain::staff::users::UserChange;
+use mpss_domain::staff::{Actor, ApprovalStatus, DAY_MS, Factors, Grant, Holder, Name, Role};
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::{AccountId, AccountKind, ActId, Command, Money, OrderId, Outcome, Scope, SpId};
+use mpss_domain::{AccountId, AccountKind, ApprovalId, CommandEnvelope, Money, OrderId, Outcome, Scope, SpId};
 use proptest::prelude::*;
 
 use crate::properties::world::{World, buying, msisdn, province};
 
-const PEOPLE: [(&str, Role); 6] = [
+const USERS: [(&str, Role); 6] = [
     ("mei", Role::Service1),
     ("chen", Role::Service2),
     ("lu", Role::Service2),
@@ -30,19 +30,19 @@ fn name(text: &str) -> Name {
 
 /// Parses an actor: `mei` is a staff user, `mei-script` her token, and `counter` an agent's token.
 fn actor(text: &str) -> Actor {
-    if text.ends_with("-script") || text == "counter" { Actor::Token(name(text)) } else { Actor::Person(name(text)) }
+    if text.ends_with("-script") || text == "counter" { Actor::Token(name(text)) } else { Actor::User(name(text)) }
 }
 
 fn grant(role: Role) -> Grant {
     Grant { roles: vec![role], ..Grant::default() }
 }
 
-fn change(whom: &str, change: PersonChange) -> Verb {
-    Verb::ChangePerson(Box::new(ChangePerson { name: name(whom), change }))
+fn change(whom: &str, change: UserChange) -> Command {
+    Command::ChangeUser(Box::new(ChangeUser { name: name(whom), change }))
 }
 
-fn token(text: &str, holder: Holder) -> Verb {
-    Verb::MakeToken(Box::new(MakeToken {
+fn token(text: &str, holder: Holder) -> Command {
+    Command::CreateToken(Box::new(CreateToken {
         name: name(text),
         digest: leaf(text.as_bytes()),
         holder,
@@ -51,19 +51,19 @@ fn token(text: &str, holder: Holder) -> Verb {
     }))
 }
 
-fn enrol(text: &str) -> Verb {
-    let factors = Factors { sealed: String::new(), recovery_codes: vec![[7; 32]] };
-    Verb::Enrol(Box::new(Enrol { name: name(text), invitation: [1; 32], factors }))
+fn enrol(text: &str) -> Command {
+    let factors = Factors { encrypted: String::new(), recovery_codes: vec![[7; 32]] };
+    Command::Enrol(Box::new(Enrol { name: name(text), invitation: [1; 32], factors }))
 }
 
-/// A province with the users in `PEOPLE`, a token for each, and a delivered order of 100.00.
+/// A province with the users in `USERS`, a token for each, and a delivered order of 100.00.
 struct Fixture {
     world: World,
     account: AccountId,
     sp: SpId,
     order: OrderId,
     lines: Vec<String>,
-    asked: Vec<ActId>,
+    requests: Vec<ApprovalId>,
 }
 
 impl Fixture {
@@ -72,45 +72,45 @@ impl Fixture {
         let (account, sp) = (world.open(msisdn(44, 0), Some((100, 1_000))), world.admit());
         world.top_up(account, 100);
         let product = world.publish(sp, Scope::Local, Money::yuan(100));
-        let Outcome::Order(order) = world.ask(buying(msisdn(44, 0), province(44), province(44), product, 1)) else {
+        let Outcome::Order(order) = world.submit(buying(msisdn(44, 0), province(44), province(44), product, 1)) else {
             panic!("no order")
         };
-        world.ask(Verb::RecordDeliveries(RecordDeliveries { answers: vec![(order, true)] }));
-        let mut fixture = Self { world, account, sp, order, lines: Vec::new(), asked: Vec::new() };
-        for (who, role) in PEOPLE {
+        world.submit(Command::RecordDeliveries(RecordDeliveries { responses: vec![(order, true)] }));
+        let mut fixture = Self { world, account, sp, order, lines: Vec::new(), requests: Vec::new() };
+        for (who, role) in USERS {
             let script = token(&format!("{who}-script"), Holder::Script { maker: name(who), roles: vec![role] });
-            for verb in [change(who, PersonChange::Add(grant(role), [1; 32])), enrol(who), script] {
-                assert_eq!(fixture.apply(verb), "done");
+            for command in [change(who, UserChange::Add(grant(role), [1; 32])), enrol(who), script] {
+                assert_eq!(fixture.apply(command), "done");
             }
         }
         fixture
     }
 
-    fn apply(&mut self, command: impl Into<Command>) -> &'static str {
+    fn apply(&mut self, command: impl Into<CommandEnvelope>) -> &'static str {
         let applied = self.world.batch(vec![command.into()]);
         for record in applied.journal {
-            if let JournalBody::Audited { line, .. } = record.body {
+            if let JournalBody::Audited { record: line, .. } = record.body {
                 self.lines.push(line);
             }
         }
         match applied.replies[0].outcome {
             Outcome::Refused(refusal) => refusal.code(),
-            Outcome::ActWaits(id) => {
-                self.asked.push(id);
+            Outcome::ApprovalPending(id) => {
+                self.requests.push(id);
                 "waits"
             }
             _ => "done",
         }
     }
 
-    fn ask(&mut self, by: &str, verb: Verb) -> &'static str {
-        self.apply(Command::staff(actor(by), verb))
+    fn submit(&mut self, by: &str, command: Command) -> &'static str {
+        self.apply(CommandEnvelope::staff(actor(by), command))
     }
 
     fn refund(&mut self, by: &str, yuan: i64) -> &'static str {
-        self.ask(
+        self.submit(
             by,
-            Verb::RefundOrder(RefundOrder {
+            Command::RefundOrder(RefundOrder {
                 order: self.order,
                 amount: Money::yuan(yuan),
                 note: "重复\"扣款\"".into(),
@@ -118,8 +118,15 @@ impl Fixture {
         )
     }
 
-    fn decide(&mut self, by: &str, place: usize, approved: bool) -> &'static str {
-        self.ask(by, Verb::DecideAct(Box::new(DecideAct { act: self.asked[place], approved, reason: String::new() })))
+    fn decide(&mut self, by: &str, position: usize, approved: bool) -> &'static str {
+        self.submit(
+            by,
+            Command::DecideApproval(Box::new(DecideApproval {
+                approval: self.requests[position],
+                approved,
+                reason: String::new(),
+            })),
+        )
     }
 
     fn refunded(&self) -> Money {
@@ -130,10 +137,14 @@ impl Fixture {
         self.world.at = self.world.at.plus_ms(ms);
     }
 
-    fn sign_in(&mut self, verdict: SignInVerdict) -> bool {
-        let judged_at = self.world.state.person(name("mei")).expect("a user").sessions_from;
-        self.apply(Verb::SignIn(Box::new(SignIn { name: name("mei"), address: String::new(), judged_at, verdict })))
-            == "done"
+    fn sign_in(&mut self, password_check: SignInResult) -> bool {
+        let verified_at = self.world.state.staff_user(name("mei")).expect("a user").sessions_from;
+        self.apply(Command::SignIn(Box::new(SignIn {
+            name: name("mei"),
+            address: String::new(),
+            verified_at,
+            result: password_check,
+        }))) == "done"
     }
 }
 
@@ -148,8 +159,8 @@ fn approved_refund_runs_once_and_matches_golden_audit_record() {
     assert_eq!(refused, ["decided_by_maker", "decided_by_maker", "not_permitted", "not_permitted"]);
     assert_eq!(fixture.refunded(), Money::ZERO);
     assert_eq!(fixture.decide("chen", 0, true), "done");
-    assert_eq!(fixture.lines.last().expect("a line"), include_str!("audit_line.json").trim_end());
-    assert_eq!((fixture.decide("chen", 0, true), fixture.refunded()), ("act_decided", Money::yuan(60)));
+    assert_eq!(fixture.lines.last().expect("a line"), include_str!("audit_record.json").trim_end());
+    assert_eq!((fixture.decide("chen", 0, true), fixture.refunded()), ("approval_decided", Money::yuan(60)));
 }
 
 #[test]
@@ -157,13 +168,16 @@ fn approval_request_expires_after_a_day_and_is_pruned_after_a_week() {
     let mut fixture = Fixture::new();
     fixture.refund("mei", 60);
     fixture.wait(DAY_MS);
-    assert_eq!(fixture.decide("chen", 0, true), "act_lapsed", "also before a tick");
-    fixture.apply(Verb::Tick);
-    assert!(fixture.lines.last().expect("a line").contains(r#""outcome":"lapsed""#));
-    assert_eq!(fixture.world.state.asked_act(fixture.asked[0]).map(|row| row.status), Some(ActStatus::Lapsed));
+    assert_eq!(fixture.decide("chen", 0, true), "approval_expired", "also before a tick");
+    fixture.apply(Command::Tick);
+    assert!(fixture.lines.last().expect("a line").contains(r#""outcome":"expired""#));
+    assert_eq!(
+        fixture.world.state.approval_request(fixture.requests[0]).map(|row| row.status),
+        Some(ApprovalStatus::Expired)
+    );
     fixture.wait(6 * DAY_MS);
-    fixture.apply(Verb::Tick);
-    assert_eq!((fixture.decide("chen", 0, true), fixture.refunded()), ("act_not_found", Money::ZERO));
+    fixture.apply(Command::Tick);
+    assert_eq!((fixture.decide("chen", 0, true), fixture.refunded()), ("approval_not_found", Money::ZERO));
 }
 
 #[test]
@@ -172,26 +186,26 @@ fn award_approval_request_waits_until_decided_and_is_audited() {
     let (sp, winner, prize) = (fixture.sp, msisdn(44, 0), Money::yuan(10_000));
     fixture.world.top_up(fixture.account, 2);
     let bet = fixture.world.publish_as(sp, Application::Lottery, Scope::Local, Money::yuan(2));
-    let Outcome::Order(order) = fixture.world.ask(buying(winner, province(44), province(44), bet, 1)) else {
+    let Outcome::Order(order) = fixture.world.submit(buying(winner, province(44), province(44), bet, 1)) else {
         panic!("no order")
     };
-    fixture.apply(Verb::RecordDeliveries(RecordDeliveries { answers: vec![(order, true)] }));
-    fixture.apply(Verb::FundPool(FundPool { sp, amount: prize, out: false }));
-    let wanted = AccountKind::StoredValue;
-    let award = AskAward { sp, reference: "1".into(), key: 1, order, msisdn: winner, prize, wanted };
-    assert_eq!(fixture.ask("cai", Verb::AskAward(award)), "done");
+    fixture.apply(Command::RecordDeliveries(RecordDeliveries { responses: vec![(order, true)] }));
+    fixture.apply(Command::FundPool(FundPool { sp, amount: prize, out: false }));
+    let requested_kind = AccountKind::StoredValue;
+    let award = RequestAward { sp, reference: "1".into(), key: 1, order, msisdn: winner, prize, requested_kind };
+    assert_eq!(fixture.submit("cai", Command::RequestAward(award)), "done");
     let request = fixture.world.state.awards().find_map(|award| award.approval).expect("an approval request");
     let record = fixture.lines.last().expect("a record");
-    assert!(record.contains(r#""outcome":"asked""#) && record.contains(&request.to_string()), "{record}");
+    assert!(record.contains(r#""outcome":"requested""#) && record.contains(&request.to_string()), "{record}");
 
     fixture.wait(8 * DAY_MS);
-    fixture.apply(Verb::Tick);
+    fixture.apply(Command::Tick);
     assert_eq!(fixture.world.state.prize_pool(sp), Money::ZERO);
     assert_eq!(fixture.world.decide(request, false), Outcome::Done);
     assert_eq!(fixture.world.state.prize_pool(sp), prize);
     fixture.wait(6 * DAY_MS);
-    fixture.apply(Verb::Tick);
-    assert!(fixture.world.state.asked_act(request).is_none());
+    fixture.apply(Command::Tick);
+    assert!(fixture.world.state.approval_request(request).is_none());
 }
 
 #[test]
@@ -205,20 +219,19 @@ fn accumulated_small_refunds_need_finance_approval() {
 #[test]
 fn conflict_of_interest_and_foreign_sp_are_refused() {
     let mut fixture = Fixture::new();
-    fixture.apply(change("chen", PersonChange::Grant(Grant { msisdn: Some(msisdn(44, 0)), ..grant(Role::Service2) })));
+    fixture.apply(change("chen", UserChange::Grant(Grant { msisdn: Some(msisdn(44, 0)), ..grant(Role::Service2) })));
     assert_eq!(
         [fixture.refund("chen", 1), fixture.refund("mei", 1), fixture.decide("chen", 0, true)],
-        ["own_affair", "waits", "own_affair"]
+        ["conflict_of_interest", "waits", "conflict_of_interest"]
     );
-    let with =
-        |role| change("bao", PersonChange::Grant(Grant { roles: vec![Role::Security, role], ..Grant::default() }));
+    let with = |role| change("bao", UserChange::Grant(Grant { roles: vec![Role::Security, role], ..Grant::default() }));
     assert_eq!(
-        [fixture.ask("an", with(Role::Finance)), fixture.ask("an", with(Role::Reviewer))],
+        [fixture.submit("an", with(Role::Finance)), fixture.submit("an", with(Role::Reviewer))],
         ["roles_conflict", "waits"]
     );
-    assert_eq!(fixture.decide("bao", 1, true), "own_affair");
+    assert_eq!(fixture.decide("bao", 1, true), "conflict_of_interest");
     for (sp, outcome) in [(fixture.world.admit(), "sp_not_found"), (fixture.sp, "done")] {
-        fixture.apply(change("lu", PersonChange::Grant(Grant { sp: Some(sp), ..grant(Role::Sp) })));
+        fixture.apply(change("lu", UserChange::Grant(Grant { sp: Some(sp), ..grant(Role::Sp) })));
         assert_eq!(fixture.refund("lu", 1), outcome);
     }
 }
@@ -228,47 +241,60 @@ fn token_is_limited_to_its_creator_and_expires_when_unused() {
     let mut fixture = Fixture::new();
     let of = |maker, role| token("x-script", Holder::Script { maker: name(maker), roles: vec![role] });
     assert_eq!(
-        [fixture.ask("mei", of("cai", Role::Finance)), fixture.ask("mei-script", of("mei", Role::Service1))],
+        [fixture.submit("mei", of("cai", Role::Finance)), fixture.submit("mei-script", of("mei", Role::Service1))],
         ["not_permitted"; 2]
     );
     assert_eq!(
-        [fixture.ask("mei", of("chen", Role::Service2)), fixture.ask("mei", change("cai", PersonChange::SignOut))],
+        [fixture.submit("mei", of("chen", Role::Service2)), fixture.submit("mei", change("cai", UserChange::SignOut))],
         ["not_permitted"; 2],
         "the credentials of another user"
     );
-    assert_eq!(fixture.ask("an", Verb::Tick), "not_permitted", "a command without a permission");
+    assert_eq!(fixture.submit("an", Command::Tick), "not_permitted", "a command without a permission");
     fixture.wait(30 * DAY_MS);
-    fixture.apply(Verb::NoteActs(NoteActs { used: vec![name("mei-script")], ..NoteActs::default() }));
+    fixture.apply(Command::RecordAuditEvents(RecordAuditEvents {
+        used: vec![name("mei-script")],
+        ..RecordAuditEvents::default()
+    }));
     fixture.wait(30 * DAY_MS);
     assert_eq!([fixture.refund("mei-script", 1), fixture.refund("lu-script", 1)], ["waits", "not_permitted"]);
-    fixture.apply(change("mei", PersonChange::Invite([1; 32])));
+    fixture.apply(change("mei", UserChange::Invite([1; 32])));
     assert_eq!([fixture.apply(enrol("mei")), fixture.apply(enrol("mei"))], ["done", "invitation_unknown"]);
-    assert_eq!([fixture.refund("mei-script", 1), fixture.decide("chen", 0, true)], ["not_permitted", "act_lapsed"]);
+    assert_eq!(
+        [fixture.refund("mei-script", 1), fixture.decide("chen", 0, true)],
+        ["not_permitted", "approval_expired"]
+    );
 }
 
 #[test]
 fn agent_cash_above_daily_limit_is_refused() {
     let mut fixture = Fixture::new();
-    let (account, agent) = (fixture.account, || token("counter", Holder::Channel { cash_a_day: Money::yuan(100) }));
-    let cash = |yuan| Verb::TopUpCash(TopUpCash { account, amount: Money::yuan(yuan) });
-    fixture.apply(agent());
-    assert_eq!([60, 41, 40].map(|yuan| fixture.ask("counter", cash(yuan))), ["done", "agent_ceiling_exceeded", "done"]);
+    let (account, agent) =
+        (fixture.account, || token("counter", Holder::Channel { daily_cash_limit: Money::yuan(100) }));
+    let cash = |yuan| Command::TopUpCash(TopUpCash { account, amount: Money::yuan(yuan) });
     fixture.apply(agent());
     assert_eq!(
-        [fixture.ask("counter", cash(1)), fixture.ask("cai", cash(1))],
-        ["agent_ceiling_exceeded", "not_permitted"]
+        [60, 41, 40].map(|yuan| fixture.submit("counter", cash(yuan))),
+        ["done", "agent_limit_exceeded", "done"]
+    );
+    fixture.apply(agent());
+    assert_eq!(
+        [fixture.submit("counter", cash(1)), fixture.submit("cai", cash(1))],
+        ["agent_limit_exceeded", "not_permitted"]
     );
     fixture.wait(DAY_MS);
-    assert_eq!(fixture.ask("counter", cash(100)), "done");
+    assert_eq!(fixture.submit("counter", cash(100)), "done");
 }
 
 #[test]
 fn sign_in_codes_are_single_use_and_five_failures_lock() {
-    use SignInVerdict::*;
+    use SignInResult::*;
     let mut fixture = Fixture::new();
     let attempts = [Code(5), Code(5), Code(4), Recovery([7; 32]), Recovery([7; 32]), Wrong, Wrong, Wrong, Code(6)];
-    assert_eq!(attempts.map(|verdict| u8::from(fixture.sign_in(verdict))), [1, 0, 0, 1, 0, 0, 0, 0, 1]);
-    assert_eq!([Wrong, Wrong, Wrong, Wrong, Wrong, Code(7)].map(|verdict| fixture.sign_in(verdict)), [false; 6]);
+    assert_eq!(attempts.map(|password_check| u8::from(fixture.sign_in(password_check))), [1, 0, 0, 1, 0, 0, 0, 0, 1]);
+    assert_eq!(
+        [Wrong, Wrong, Wrong, Wrong, Wrong, Code(7)].map(|password_check| fixture.sign_in(password_check)),
+        [false; 6]
+    );
     assert!(fixture.sign_in(Company));
     fixture.wait(15 * 60_000);
     assert!(fixture.sign_in(Code(7)));
@@ -281,10 +307,9 @@ fn sign_in_codes_are_single_use_and_five_failures_lock() {
 #[test]
 fn recovery_needs_two_nodes_within_ten_minutes() {
     let mut fixture = Fixture::new();
-    let from = |node, who| {
-        Verb::RecoverPerson(Box::new(RecoverPerson { name: name(who), node, invitation: [1; 32], salt: 1 }))
-    };
-    assert_eq!(fixture.apply(from(1, "new")), "person_not_found");
+    let from =
+        |node, who| Command::RecoverUser(Box::new(RecoverUser { name: name(who), node, invitation: [1; 32], salt: 1 }));
+    assert_eq!(fixture.apply(from(1, "new")), "user_not_found");
     assert_eq!([fixture.apply(from(1, "an")), fixture.apply(from(1, "an"))], ["second_node_needed"; 2]);
     fixture.wait(11 * 60_000);
     assert_eq!([fixture.apply(from(2, "an")), fixture.apply(from(3, "an"))], ["second_node_needed", "done"]);
@@ -296,10 +321,10 @@ fn number_plan_approval_shows_only_changed_range() {
     let ranges =
         [1_890_000, 1_890_001].map(|first| NumberRange { first, last: first, province: province(44), operator });
     let mut plan = NumberPlan { epoch: 9, ranges: ranges.into(), ported: Default::default() };
-    assert_eq!(world.ask(Verb::InstallNumberPlan(Box::new(plan.clone()))), Outcome::Done);
+    assert_eq!(world.submit(Command::InstallNumberPlan(Box::new(plan.clone()))), Outcome::Done);
     let state = world.state;
     plan.ranges[0].province = province(65);
-    let case = Verb::InstallNumberPlan(Box::new(plan)).case(&state).expect("a case");
+    let case = Command::InstallNumberPlan(Box::new(plan)).case(&state).expect("a case");
     assert!(case.after["lines"][0].to_string().contains(" 65 ") && case.after["lines"][1].is_null(), "{}", case.after);
 }
 
@@ -310,7 +335,7 @@ fn witness_refuses_diverging_audit_log() {
         let (leaves, mut tree): (Vec<_>, _) = (history.bytes().map(|line| leaf(&[line])).collect(), Tree::default());
         leaves.iter().for_each(|leaf| tree.push(*leaf));
         let head = (tree.size(), tree.root());
-        fixture.apply(Verb::WitnessTree(Box::new(WitnessTree {
+        fixture.apply(Command::WitnessTree(Box::new(WitnessTree {
             province: province(51),
             after: after as u64,
             leaves: leaves[after..].into(),
@@ -326,14 +351,15 @@ fn witness_refuses_diverging_audit_log() {
 fn reencryption_skips_concurrently_changed_secret() {
     let mut fixture = Fixture::new();
     let (sp, key, material) =
-        (fixture.sp, "k".parse().expect("an id"), SpKeyMaterial::Secret(SealedSpSecret::new(vec![1])));
-    let set = SetSpKey { sp, key, algorithm: SpKeyAlgorithm::HmacSha256, material, good_from: None, good_until: None };
-    fixture.apply(Verb::SetSpKey(Box::new(set)));
-    let place = fixture.world.state.sealed_values().next().expect("the secret").0;
-    fixture.apply(Verb::Reseal(Reseal {
-        values: vec![(place.clone(), vec![1], vec![2]), (place.clone(), vec![1], vec![3])],
+        (fixture.sp, "k".parse().expect("an id"), SpKeyMaterial::Secret(EncryptedSpSecret::new(vec![1])));
+    let set =
+        SetSpKey { sp, key, algorithm: SpKeyAlgorithm::HmacSha256, material, valid_from: None, valid_until: None };
+    fixture.apply(Command::SetSpKey(Box::new(set)));
+    let position = fixture.world.state.encrypted_values().next().expect("the secret").0;
+    fixture.apply(Command::Reencrypt(Reencrypt {
+        values: vec![(position.clone(), vec![1], vec![2]), (position.clone(), vec![1], vec![3])],
     }));
-    assert!(fixture.world.state.sealed_values().eq([(place, &[2][..])]));
+    assert!(fixture.world.state.encrypted_values().eq([(position, &[2][..])]));
 }
 
 proptest! {
@@ -342,27 +368,27 @@ proptest! {
     #[test]
     fn refund_permissions_match_model(steps in prop::collection::vec((0..9_u8, 0..4_usize, prop::bool::weighted(0.2), 0..64_usize), 0..60)) {
         let mut fixture = Fixture::new();
-        let mut roles = PEOPLE.map(|(_, role)| role);
+        let mut roles = USERS.map(|(_, role)| role);
         let (mut waiting, mut refunded) = (Vec::new(), 0);
-        for (step, person, is_script, pick) in steps {
-            let may_ask = |(person, is_script): (usize, bool)| {
-                matches!(roles[person], Role::Service1 | Role::Service2) && !(is_script && roles[person] != PEOPLE[person].1)
+        for (step, user, is_script, pick) in steps {
+            let may_query = |(user, is_script): (usize, bool)| {
+                matches!(roles[user], Role::Service1 | Role::Service2) && !(is_script && roles[user] != USERS[user].1)
             };
-            let (by, lines) = (format!("{}{}", PEOPLE[person].0, if is_script { "-script" } else { "" }), fixture.lines.len());
+            let (by, lines) = (format!("{}{}", USERS[user].0, if is_script { "-script" } else { "" }), fixture.lines.len());
             if step == 0 {
-                roles[person] = [Role::Service1, Role::Service2, Role::Finance][pick % 3];
-                fixture.apply(change(PEOPLE[person].0, PersonChange::Grant(grant(roles[person]))));
+                roles[user] = [Role::Service1, Role::Service2, Role::Finance][pick % 3];
+                fixture.apply(change(USERS[user].0, UserChange::Grant(grant(roles[user]))));
                 continue;
             } else if step < 3 || waiting.is_empty() {
-                prop_assert_eq!(fixture.refund(&by, 1) == "waits", may_ask((person, is_script)));
-                waiting.resize(fixture.asked.len(), Some((person, is_script)));
+                prop_assert_eq!(fixture.refund(&by, 1) == "waits", may_query((user, is_script)));
+                waiting.resize(fixture.requests.len(), Some((user, is_script)));
             } else {
-                let (place, approves, is_second_line) = (pick % waiting.len(), step > 3, roles[person] == Role::Service2);
-                let may = !is_script && waiting[place].is_some_and(|maker| {
-                    if approves { is_second_line && maker.0 != person && may_ask(maker) } else { is_second_line || maker.0 == person }
+                let (position, approves, is_second_line) = (pick % waiting.len(), step > 3, roles[user] == Role::Service2);
+                let may = !is_script && waiting[position].is_some_and(|maker| {
+                    if approves { is_second_line && maker.0 != user && may_query(maker) } else { is_second_line || maker.0 == user }
                 });
-                prop_assert_eq!(fixture.decide(&by, place, approves) == "done", may);
-                waiting[place].take_if(|_| may);
+                prop_assert_eq!(fixture.decide(&by, position, approves) == "done", may);
+                waiting[position].take_if(|_| may);
                 refunded += i64::from(may && approves);
             }
             prop_assert_eq!((fixture.refunded(), fixture.lines.len()), (Money::yuan(refunded), lines + 1));

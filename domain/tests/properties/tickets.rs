@@ -8,7 +8,7 @@ use mpss_domain::fulfilment::tickets::{Ticket, TicketId};
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::{
-    Channel, Command, LogTime, Money, OrderId, Outcome, ProductId, RefundId, Refusal, Request, Scope, Verb,
+    Channel, Command, CommandEnvelope, LogTime, Money, OrderId, Outcome, ProductId, RefundId, Refusal, Request, Scope,
 };
 use proptest::prelude::*;
 
@@ -37,7 +37,7 @@ fn moves() -> impl Strategy<Value = Vec<Move>> {
         4 => (any::<bool>(), 1..4_u32).prop_map(|(visitor, quantity)| Move::Buy { visitor, quantity }),
         5 => (order.clone(), prop::bool::weighted(0.9))
             .prop_map(|(order, accepted)| Move::Deliver { order, accepted }),
-        9 => (order.clone(), 0..5_u32, 0..4_u8).prop_map(|(order, place, gate)| Move::Check { order, place, gate }),
+        9 => (order.clone(), 0..5_u32, 0..4_u8).prop_map(|(order, position, gate)| Move::Check { order, place: position, gate }),
         2 => order.clone().prop_map(Move::Reverse),
         4 => (order.clone(), 1..4_i64).prop_map(|(order, tickets)| Move::Refund { order, tickets }),
         3 => (order, any::<bool>()).prop_map(|(order, given)| Move::RecordRefund { order, given }),
@@ -71,7 +71,7 @@ struct Sale {
 struct Fixture {
     world: World,
     products: [ProductId; 2],
-    sent: Vec<(Command, Outcome, u64)>,
+    sent: Vec<(CommandEnvelope, Outcome, u64)>,
     sales: Vec<(OrderId, Sale)>,
     /// The gate request that each ticket admitted.
     let_in: BTreeMap<TicketId, u8>,
@@ -86,18 +86,18 @@ impl Fixture {
         let products = [Scope::Local, Scope::Roaming].map(|scope| {
             let (title, application, price) = ("seat".into(), Application::Ticketing, Money::fen(PRICE));
             let terms = Terms { sp, title, application, scope, price, delivery_deadline_ms: 60_000 };
-            let upload = Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
-            let Outcome::Product(product) = world.ask(upload) else { panic!("not uploaded") };
-            world.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None }));
-            world.ask(Verb::PublishProduct(command::PublishProduct { product }));
+            let upload = Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
+            let Outcome::Product(product) = world.submit(upload) else { panic!("not uploaded") };
+            world.submit(Command::ReviewProduct(command::ReviewProduct { product, rejected: None }));
+            world.submit(Command::PublishProduct(command::PublishProduct { product }));
             product
         });
         Self { world, products, sent: Vec::new(), sales: Vec::new(), let_in: BTreeMap::new() }
     }
 
-    fn send(&mut self, verb: Verb) -> Outcome {
+    fn send(&mut self, next_command: Command) -> Outcome {
         let key = self.sent.len() as u128 + 1;
-        let command = Command::new(Some(Request { key, content: 1 }), verb);
+        let command = CommandEnvelope::new(Some(Request { key, content: 1 }), next_command);
         let reply = self.world.batch(vec![command.clone()]).replies.remove(0);
         self.sent.push((command, reply.outcome.clone(), self.world.at.0));
         reply.outcome
@@ -108,7 +108,7 @@ impl Fixture {
             Move::Buy { visitor, quantity } => self.buy(visitor, quantity),
             Move::Pass(ms) => {
                 self.world.at = self.world.at.plus_ms(ms);
-                self.world.ask(Verb::Tick);
+                self.world.submit(Command::Tick);
                 for (_, sale) in &mut self.sales {
                     // The delivery deadline has passed.
                     if !sale.delivered && self.world.at.0 - sale.paid_at >= 60_000 {
@@ -130,14 +130,15 @@ impl Fixture {
             Move::Deliver { order, accepted } => {
                 let at = self.newest(order);
                 let (id, sale) = &mut self.sales[at];
-                self.world.ask(Verb::RecordDeliveries(command::RecordDeliveries { answers: vec![(*id, accepted)] }));
+                self.world
+                    .submit(Command::RecordDeliveries(command::RecordDeliveries { responses: vec![(*id, accepted)] }));
                 if !sale.delivered && !sale.reversed {
                     sale.delivered = accepted;
                     sale.reversed = !accepted;
                     sale.tickets = if accepted { vec![ModelTicket::Unused; sale.quantity] } else { Vec::new() };
                 }
             }
-            Move::Check { order, place, gate } => self.check_at_gate(self.newest(order), place, gate),
+            Move::Check { order, place: position, gate } => self.check_at_gate(self.newest(order), position, gate),
             Move::Reverse(order) => self.reverse(self.newest(order)),
             Move::Refund { order, tickets } => self.refund(self.newest(order), tickets),
             Move::RecordRefund { order, given } => self.record_refund(self.newest(order), given),
@@ -151,7 +152,7 @@ impl Fixture {
 
     fn buy(&mut self, visitor: bool, quantity: u32) {
         let home = province(if visitor { 51 } else { 44 });
-        let outcome = self.send(Verb::PlaceOrder(command::Purchase {
+        let outcome = self.send(Command::PlaceOrder(command::Purchase {
             msisdn: msisdn(home.code(), 0),
             home,
             epoch: 0,
@@ -160,12 +161,12 @@ impl Fixture {
             quantity,
             account: STORED_VALUE,
             channel: Channel::App,
-            verdict: (!visitor).then_some(RIGHT),
+            password_check: (!visitor).then_some(RIGHT),
             kind: command::PurchaseKind::Plain,
         }));
         let Outcome::Order(id) = outcome else { return };
         if visitor {
-            self.world.ask(Verb::RecordPayment(command::RecordPayment { order: id, result: Ok(()) }));
+            self.world.submit(Command::RecordPayment(command::RecordPayment { order: id, result: Ok(()) }));
         }
         let sale = Sale {
             visitor,
@@ -180,11 +181,11 @@ impl Fixture {
         self.sales.push((id, sale));
     }
 
-    fn check_at_gate(&mut self, at: usize, place: u32, gate: u8) {
+    fn check_at_gate(&mut self, at: usize, position: u32, gate: u8) {
         let now = self.world.at.0;
         let (order, sale) = &mut self.sales[at];
-        let ticket = TicketId { order: *order, place };
-        let modelled = (place as usize).checked_sub(1).and_then(|at| sale.tickets.get_mut(at));
+        let ticket = TicketId { order: *order, position };
+        let modelled = (position as usize).checked_sub(1).and_then(|at| sale.tickets.get_mut(at));
         let expected = match modelled {
             None => Err("ticket_not_found"),
             Some(ModelTicket::Gone) => Err("ticket_void"),
@@ -195,11 +196,11 @@ impl Fixture {
                 Ok(now)
             }
         };
-        let first = match ticket_at(sale, place) {
+        let first = match ticket_at(sale, position) {
             Some(ModelTicket::Used { at, .. }) => Some(at),
             _ => None,
         };
-        let outcome = self.send(Verb::CheckTicket(command::CheckTicket { ticket, gate: u128::from(gate) }));
+        let outcome = self.send(Command::CheckTicket(command::CheckTicket { ticket, gate: u128::from(gate) }));
         match expected {
             Ok(when) => {
                 assert_eq!(outcome, Outcome::TicketChecked(ticket, LogTime(when)));
@@ -216,7 +217,7 @@ impl Fixture {
     fn reverse(&mut self, at: usize) {
         let (order, sale) = self.sales[at].clone();
         let reason = ReversalReason::Requested;
-        let outcome = self.send(Verb::ReverseOrder(command::ReverseOrder { order, reason, note: String::new() }));
+        let outcome = self.send(Command::ReverseOrder(command::ReverseOrder { order, reason, note: String::new() }));
         let late = self.world.at.0 - sale.paid_at > self.world.state.policy().reversal_window_ms;
         let used = sale.tickets.iter().any(|modelled| matches!(modelled, ModelTicket::Used { .. }));
         let expected = match &sale {
@@ -240,7 +241,7 @@ impl Fixture {
             return;
         }
         let amount = Money::fen(tickets * PRICE);
-        let outcome = self.send(Verb::RefundOrder(command::RefundOrder { order, amount, note: String::new() }));
+        let outcome = self.send(Command::RefundOrder(command::RefundOrder { order, amount, note: String::new() }));
         let gone = sale.tickets.iter().filter(|modelled| **modelled == ModelTicket::Gone).count();
         let good: Vec<_> =
             (0..sale.tickets.len()).rev().filter(|at| sale.tickets[*at] == ModelTicket::Unused).collect();
@@ -254,13 +255,13 @@ impl Fixture {
         };
         assert_eq!(code_of(&outcome), expected, "paid back: {sale:?}");
         let Outcome::Refund(_, refund) = outcome else { return };
-        let places = good[..tickets].to_vec();
+        let positions = good[..tickets].to_vec();
         let sale = &mut self.sales[at].1;
-        for place in &places {
-            sale.tickets[*place] = ModelTicket::Gone;
+        for position in &positions {
+            sale.tickets[*position] = ModelTicket::Gone;
         }
         if sale.visitor {
-            sale.pending = Some((refund, places));
+            sale.pending = Some((refund, positions));
         } else {
             sale.refunded = true;
         }
@@ -268,14 +269,14 @@ impl Fixture {
 
     fn record_refund(&mut self, at: usize, given: bool) {
         let (order, sale) = &mut self.sales[at];
-        let Some((refund, places)) = sale.pending.take() else { return };
+        let Some((refund, positions)) = sale.pending.take() else { return };
         let result = if given { Ok(()) } else { Err(Refusal::RefundExceedsPaid) };
-        self.world.ask(Verb::RecordRefund(command::RecordRefund { order: *order, refund, result }));
+        self.world.submit(Command::RecordRefund(command::RecordRefund { order: *order, refund, result }));
         if given {
             sale.refunded = true;
         } else {
-            for place in places {
-                sale.tickets[place] = ModelTicket::Unused;
+            for position in positions {
+                sale.tickets[position] = ModelTicket::Unused;
             }
         }
     }
@@ -304,8 +305,8 @@ impl Fixture {
     }
 }
 
-fn ticket_at(sale: &Sale, place: u32) -> Option<ModelTicket> {
-    sale.tickets.get((place as usize).checked_sub(1)?).copied()
+fn ticket_at(sale: &Sale, position: u32) -> Option<ModelTicket> {
+    sale.tickets.get((position as usize).checked_sub(1)?).copied()
 }
 
 proptest! {
@@ -322,7 +323,7 @@ proptest! {
 
 /// Runs steps that expose `mutant`.
 #[cfg(feature = "mutants")]
-pub(crate) fn play_with(mutant: mpss_domain::base::mutant::Mutant) {
+pub(crate) fn run_with(mutant: mpss_domain::base::mutant::Mutant) {
     let mut fixture = Fixture::new();
     fixture.world.state.set_mutant(Some(mutant));
     let steps = [

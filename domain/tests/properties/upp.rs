@@ -8,15 +8,15 @@ use mpss_domain::command;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use mpss_domain::accounts::Tier;
-use mpss_domain::rails::call::{Answer, Call, CallAnswer, CallStep, Phase};
+use mpss_domain::rails::call::{Call, CallReport, CallResult, CallStep, Phase};
 use mpss_domain::rails::funding::{Billing, Card, FundingSource};
-use mpss_domain::rails::upp::{PayUpp, UppEnd};
+use mpss_domain::rails::upp::{PayUpp, UppResult};
 use mpss_domain::{
-    AccountKind, CallId, Effect, EffectId, LogTime, Money, Outcome, PaymentStatus, Refusal, UppNumber, Verb,
+    AccountKind, CallId, Command, Effect, EffectId, LogTime, Money, Outcome, PaymentStatus, Refusal, UppNumber,
 };
 
 use crate::properties::card_rush::Draw;
-use crate::properties::mortal::Mortal;
+use crate::properties::crashing::CrashingReplica;
 use crate::properties::world::{RIGHT, World, msisdn};
 
 const KINDS: [AccountKind; 3] = [AccountKind::StoredValue, AccountKind::Communication, AccountKind::Bank];
@@ -24,7 +24,7 @@ const KINDS: [AccountKind; 3] = [AccountKind::StoredValue, AccountKind::Communic
 /// A model of the system behind a rail. It executes each call once by its id, even if duplicated or late.
 #[derive(Default)]
 struct Peer {
-    answers: BTreeMap<CallId, Answer>,
+    responses: BTreeMap<CallId, CallResult>,
     /// Calls that were undone, and are refused from then on.
     forbidden: BTreeSet<CallId>,
     /// The net amount that each call debited, in fen.
@@ -32,17 +32,17 @@ struct Peer {
 }
 
 impl Peer {
-    fn work(&mut self, call: &Call, declines: bool) -> Answer {
-        if let Some(known) = self.answers.get(&call.id) {
+    fn work(&mut self, call: &Call, declines: bool) -> CallResult {
+        if let Some(known) = self.responses.get(&call.id) {
             return known.clone();
         }
         let fen = call.amount.as_fen();
         let of = call.original.as_ref().map(|original| original.call);
-        let answer = if call.step.is_asked() && (declines || self.forbidden.contains(&call.id)) {
-            Answer::Declined(Refusal::DeclinedOutside)
+        let response = if call.step.is_authorization() && (declines || self.forbidden.contains(&call.id)) {
+            CallResult::Declined(Refusal::DeclinedByProvider)
         } else {
             let moved = match call.step {
-                CallStep::Take | CallStep::Capture => fen,
+                CallStep::Debit | CallStep::Capture => fen,
                 CallStep::Void | CallStep::Refund | CallStep::Credit => -fen,
                 CallStep::Hold | CallStep::Release => 0,
                 CallStep::Undo => {
@@ -52,16 +52,16 @@ impl Peer {
                 }
             };
             self.moved.insert(call.id, moved);
-            Answer::Approved { reference: "X".into() }
+            CallResult::Approved { reference: "X".into() }
         };
-        self.answers.insert(call.id, answer.clone());
-        answer
+        self.responses.insert(call.id, response.clone());
+        response
     }
 }
 
 /// One order in the UPP's books.
 struct UppSide {
-    ask: PayUpp,
+    request: PayUpp,
     reversal: Option<UppNumber>,
     /// Each refund the UPP has decided on, and whether it was acknowledged.
     refunds: Vec<(UppNumber, Money, bool)>,
@@ -70,17 +70,17 @@ struct UppSide {
     /// Whether the payment succeeded, according to the last response or a notification.
     paid: Option<bool>,
     reversed: bool,
-    notices: Vec<UppEnd>,
+    notifications: Vec<UppResult>,
 }
 
 struct Race {
-    replica: Mortal,
+    replica: CrashingReplica,
     draw: Draw,
     peer: Peer,
     orders: Vec<UppSide>,
     /// Requests that have no response yet. They are delivered in random order.
-    wants: Vec<(usize, Verb)>,
-    late: VecDeque<CallAnswer>,
+    wants: Vec<(usize, Command)>,
+    late: VecDeque<CallReport>,
     put_in: i64,
     counts: BTreeMap<&'static str, u32>,
 }
@@ -105,12 +105,12 @@ impl Race {
                 last_four: "1234".into(),
                 pre_freeze: n % 2 == 0,
             };
-            for means in [FundingSource::PhoneBill(Billing::Postpaid), FundingSource::Card(Box::new(card))] {
-                world.open_outside(whom, Tier::Basic, means);
+            for source in [FundingSource::PhoneBill(Billing::Postpaid), FundingSource::Card(Box::new(card))] {
+                world.open_external(whom, Tier::Basic, source);
             }
         }
         let mut race = Self {
-            replica: Mortal::of(world),
+            replica: CrashingReplica::of(world),
             draw: Draw(seed),
             peer: Peer::default(),
             orders: Vec::new(),
@@ -128,19 +128,19 @@ impl Race {
     /// Creates a UPP order and queues its requests, some of them twice.
     fn order(&mut self, at: usize) {
         let who = u64::try_from(self.draw.below(4)).expect("small");
-        let ask = PayUpp {
+        let request = PayUpp {
             number: number(&format!("N{at}")),
             msisdn: msisdn(44, who),
             kind: KINDS[self.draw.below(3)],
             amount: Money::fen(100 + i64::try_from(self.draw.below(500)).expect("small")),
             title: "national product".into(),
-            verdict: RIGHT,
+            password_check: RIGHT,
         };
-        let (order, whom) = (ask.number, ask.msisdn);
-        let mut wants = vec![Verb::PayUpp(Box::new(ask.clone()))];
+        let (order, whom) = (request.number, request.msisdn);
+        let mut wants = vec![Command::PayUpp(Box::new(request.clone()))];
         let reversal = self.draw.percent(35).then(|| number(&format!("V{at}")));
         if let Some(reversal) = reversal {
-            wants.push(Verb::ReverseUpp(command::ReverseUpp {
+            wants.push(Command::ReverseUpp(command::ReverseUpp {
                 number: order,
                 msisdn: whom,
                 reversal,
@@ -151,19 +151,19 @@ impl Race {
         for part in 0..self.draw.below(3) {
             let refund = number(&format!("R{at}-{part}"));
             let amount = Money::fen(1 + i64::try_from(self.draw.below(300)).expect("small"));
-            wants.push(Verb::RefundUpp(command::RefundUpp { number: order, msisdn: whom, refund, amount }));
+            wants.push(Command::RefundUpp(command::RefundUpp { number: order, msisdn: whom, refund, amount }));
             refunds.push((refund, amount, false));
         }
         if self.draw.percent(60) {
-            wants.push(Verb::ConfirmUpp(command::ConfirmUpp { number: order, msisdn: whom }));
+            wants.push(Command::ConfirmUpp(command::ConfirmUpp { number: order, msisdn: whom }));
         }
-        for verb in wants {
+        for command in wants {
             for _ in 0..1 + self.draw.below(2) {
-                self.wants.push((at, verb.clone()));
+                self.wants.push((at, command.clone()));
             }
         }
-        let (pending, paid, reversed, notices) = (false, None, false, Vec::new());
-        self.orders.push(UppSide { ask, reversal, refunds, pending, paid, reversed, notices });
+        let (pending, paid, reversed, webhooks) = (false, None, false, Vec::new());
+        self.orders.push(UppSide { request, reversal, refunds, pending, paid, reversed, notifications: webhooks });
     }
 
     fn submit_request(&mut self) {
@@ -171,17 +171,17 @@ impl Race {
         if self.draw.percent(10) {
             return;
         }
-        let (at, verb) = self.wants[index].clone();
-        let outcome = self.replica.ask(verb.clone());
+        let (at, command) = self.wants[index].clone();
+        let outcome = self.replica.submit(command.clone());
         if self.draw.percent(10) {
             // The command is committed but its response is lost, so the UPP retries.
             return;
         }
         let side = &mut self.orders[at];
-        let what = match (&verb, &outcome) {
+        let what = match (&command, &outcome) {
             // The payment is still pending, so the request is retried later.
-            (Verb::RefundUpp(_) | Verb::ConfirmUpp(_), Outcome::Refused(Refusal::WrongOrderStatus)) => return,
-            (Verb::PayUpp(_), Outcome::Upp(view)) => {
+            (Command::RefundUpp(_) | Command::ConfirmUpp(_), Outcome::Refused(Refusal::WrongOrderStatus)) => return,
+            (Command::PayUpp(_), Outcome::Upp(view)) => {
                 assert!(!side.reversed, "{} was reversed, but the response is {:?}", view.number, view.status);
                 if view.status == PaymentStatus::Pending {
                     side.pending = true;
@@ -190,19 +190,19 @@ impl Race {
                 }
                 view.status.name()
             }
-            (Verb::PayUpp(_), Outcome::Refused(refusal)) => {
+            (Command::PayUpp(_), Outcome::Refused(refusal)) => {
                 side.paid = Some(false);
                 refusal.code()
             }
-            (Verb::ReverseUpp(_), Outcome::Upp(_)) => {
+            (Command::ReverseUpp(_), Outcome::Upp(_)) => {
                 (side.reversed, side.paid) = (true, Some(false));
                 "reversal"
             }
-            (Verb::RefundUpp(command::RefundUpp { refund, .. }), Outcome::Upp(_)) => {
+            (Command::RefundUpp(command::RefundUpp { refund, .. }), Outcome::Upp(_)) => {
                 side.refunds.iter_mut().filter(|(known, ..)| known == refund).for_each(|(.., done)| *done = true);
                 "refund"
             }
-            (Verb::ConfirmUpp(_), Outcome::Upp(_)) => "confirmation",
+            (Command::ConfirmUpp(_), Outcome::Upp(_)) => "confirmation",
             (_, Outcome::Refused(refusal)) => refusal.code(),
             other => panic!("{other:?}"),
         };
@@ -211,44 +211,45 @@ impl Race {
     }
 
     fn drive(&mut self, id: CallId) {
-        self.replica.ask(Verb::BeginCalls(command::BeginCalls { calls: vec![id] }));
+        self.replica.submit(Command::BeginCalls(command::BeginCalls { calls: vec![id] }));
         let call = self.replica.state.call(id).expect("it is retained").clone();
         let declines = self.draw.percent(15);
-        let answer = match (call.phase, self.draw.below(100)) {
-            (Phase::Sent | Phase::Asking, 0..30) => Answer::NoAnswer,
+        let response = match (call.phase, self.draw.below(100)) {
+            (Phase::Sent | Phase::Querying, 0..30) => CallResult::NoResponse,
             (Phase::Sent, 30..45) => {
-                let answer = self.peer.work(&call, declines);
-                self.late.push_back(CallAnswer { call: id, answer });
-                Answer::NoAnswer
+                let response = self.peer.work(&call, declines);
+                self.late.push_back(CallReport { call: id, result: response });
+                CallResult::NoResponse
             }
             (Phase::Sent, _) => self.peer.work(&call, declines),
-            (Phase::Asking, _) => self.peer.answers.get(&id).cloned().unwrap_or(Answer::NeverSeen),
+            (Phase::Querying, _) => self.peer.responses.get(&id).cloned().unwrap_or(CallResult::NotFound),
             _ => return,
         };
         if !self.draw.percent(10) {
-            self.replica
-                .ask(Verb::RecordCalls(command::RecordCalls { answers: vec![CallAnswer { call: id, answer }] }));
+            self.replica.submit(Command::RecordCalls(command::RecordCalls {
+                results: vec![CallReport { call: id, result: response }],
+            }));
         }
     }
 
     /// Delivers one notification to the UPP. The acknowledgement is sometimes lost.
     fn notify(&mut self) {
-        let notices = self.replica.state.effects_from(EffectId(0)).filter_map(|row| match row.effect {
-            Effect::TellUpp { payment, number, end } => Some((row.id, payment, number, end)),
+        let webhooks = self.replica.state.effects_from(EffectId(0)).filter_map(|row| match row.effect {
+            Effect::NotifyUpp { payment, number, result } => Some((row.id, payment, number, result)),
             _ => None,
         });
-        let notices: Vec<_> = notices.collect();
-        let Some((id, payment, number, end)) = notices.get(self.draw.below(notices.len().max(1))).copied() else {
+        let webhooks: Vec<_> = webhooks.collect();
+        let Some((id, payment, number, result)) = webhooks.get(self.draw.below(webhooks.len().max(1))).copied() else {
             return;
         };
-        let side = self.orders.iter_mut().find(|side| side.ask.number == number).expect("an order of the UPP");
+        let side = self.orders.iter_mut().find(|side| side.request.number == number).expect("an order of the UPP");
         assert_eq!(self.replica.state.upp_order(number).map(|row| row.payment), Some(payment));
-        side.notices.push(end);
+        side.notifications.push(result);
         if side.paid.is_none() {
-            side.paid = Some(end == UppEnd::Paid);
+            side.paid = Some(result == UppResult::Paid);
         }
         if self.draw.percent(70) {
-            self.replica.ask(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![id] }));
+            self.replica.submit(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![id] }));
         }
     }
 
@@ -258,7 +259,7 @@ impl Race {
             let due: Vec<_> = open.iter().filter(|call| call.next_at <= self.replica.at).map(|call| call.id).collect();
             let next = open.iter().map(|call| call.next_at).min();
             let has_notifications =
-                self.replica.state.effects_from(EffectId(0)).any(|row| matches!(row.effect, Effect::TellUpp { .. }));
+                self.replica.state.effects_from(EffectId(0)).any(|row| matches!(row.effect, Effect::NotifyUpp { .. }));
             match self.draw.below(10) {
                 0..4 if !self.wants.is_empty() => self.submit_request(),
                 4..7 if !due.is_empty() => {
@@ -266,11 +267,11 @@ impl Race {
                     self.drive(call);
                 }
                 7 if !self.late.is_empty() => {
-                    let answer = self.late.pop_front().expect("there is one");
+                    let response = self.late.pop_front().expect("there is one");
                     if self.draw.percent(30) {
-                        self.late.push_back(answer.clone());
+                        self.late.push_back(response.clone());
                     }
-                    self.replica.ask(Verb::RecordCalls(command::RecordCalls { answers: vec![answer] }));
+                    self.replica.submit(Command::RecordCalls(command::RecordCalls { results: vec![response] }));
                 }
                 8 if has_notifications => self.notify(),
                 _ if due.is_empty() && self.wants.is_empty() && self.late.is_empty() && !has_notifications => {
@@ -290,7 +291,7 @@ impl Race {
         let (mut owed, mut of_wallets) = (0, 0);
         let mut ends = BTreeMap::<&str, u32>::new();
         for side in &self.orders {
-            let number = side.ask.number;
+            let number = side.request.number;
             let view = state.upp_view(number).expect("every order came at last");
             *ends.entry(view.status.name()).or_default() += 1;
             let is_paid = matches!(
@@ -307,16 +308,16 @@ impl Race {
             let acknowledged: Money =
                 side.refunds.iter().filter(|(.., done)| *done).map(|(_, amount, _)| *amount).sum();
             assert_eq!(view.refunded, acknowledged, "{view:?}");
-            assert!(acknowledged <= side.ask.amount, "{view:?}");
+            assert!(acknowledged <= side.request.amount, "{view:?}");
             if is_paid {
-                assert_eq!(view.amount, side.ask.amount);
+                assert_eq!(view.amount, side.request.amount);
                 let left = (view.amount - acknowledged).as_fen();
                 owed += i128::from(left);
-                of_wallets += if side.ask.kind == AccountKind::StoredValue { left } else { 0 };
+                of_wallets += if side.request.kind == AccountKind::StoredValue { left } else { 0 };
             }
-            assert!(side.notices.windows(2).all(|pair| pair[0] == pair[1]), "{number}: {:?}", side.notices);
+            assert!(side.notifications.windows(2).all(|pair| pair[0] == pair[1]), "{number}: {:?}", side.notifications);
             assert!(
-                !side.pending || !side.notices.is_empty() || side.reversed,
+                !side.pending || !side.notifications.is_empty() || side.reversed,
                 "{number} was pending, and the UPP was never notified of the outcome"
             );
         }
@@ -357,10 +358,10 @@ fn upp_books_match_payments_under_faults() {
 }
 
 #[cfg(feature = "mutants")]
-pub(crate) fn play_with(mutant: mpss_domain::base::mutant::Mutant) {
+pub(crate) fn run_with(mutant: mpss_domain::base::mutant::Mutant) {
     for seed in 1..=6 {
         let mut race = Race::new(seed, 60);
-        race.replica.plant(mutant);
+        race.replica.enable_mutant(mutant);
         race.run();
         race.compare_books();
     }

@@ -7,8 +7,8 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command;
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{
-    Batch, Command, LogTime, Money, OrderId, Outcome, PaymentId, Refusal, ReversalId, Scope, State, StateVersion,
-    TransferId, Verb,
+    Batch, Command, CommandEnvelope, LogTime, Money, OrderId, Outcome, PaymentId, Refusal, ReversalId, Scope, State,
+    StateVersion, TransferId,
 };
 use proptest::prelude::*;
 
@@ -17,8 +17,8 @@ use crate::properties::world::{RIGHT, START, STORED_VALUE, World, msisdn, provin
 
 const DAY_MS: u64 = 86_400_000;
 
-fn raise(to: u16) -> Command {
-    Command::internal(Verb::RaiseVersion(command::RaiseVersion { to: StateVersion(to) }))
+fn raise(to: u16) -> CommandEnvelope {
+    CommandEnvelope::internal(Command::RaiseVersion(command::RaiseVersion { to: StateVersion(to) }))
 }
 
 /// Returns the state after a round trip through its snapshot encoding.
@@ -34,7 +34,7 @@ proptest! {
     #[test]
     fn version_changes_at_the_same_entry_on_all_replicas(moves in Moves::strategy(200), raised in 0..100_usize, taken in 0..100_usize) {
         let mut federation = Federation::new();
-        federation.play(&moves);
+        federation.run_script(&moves);
         for world in federation.worlds() {
             let mut log = world.log.clone();
             let raised = log.len() * raised / 100;
@@ -71,7 +71,7 @@ proptest! {
         let mut federation = Federation::new();
         let first = federation.worlds_mut().next().expect("there are three");
         first.batch(vec![raise(2)]);
-        federation.play(&moves);
+        federation.run_script(&moves);
         federation.settle();
         federation.check_at_rest();
     }
@@ -97,24 +97,28 @@ fn version_never_decreases_and_affects_digests() {
 #[test]
 fn command_of_a_newer_version_is_refused_until_the_version_is_raised() {
     let mut world = World::new(44);
-    assert_eq!(world.ask(Verb::NoOp), Outcome::Refused(Refusal::NotYet));
+    assert_eq!(world.submit(Command::NoOp), Outcome::Refused(Refusal::UpgradeInProgress));
     world.batch(vec![raise(StateVersion::TEST.0)]);
-    assert_eq!(world.ask(Verb::NoOp), Outcome::Done);
+    assert_eq!(world.submit(Command::NoOp), Outcome::Done);
 }
 
 #[test]
 fn batch_reports_highest_raised_version() {
     let batch = |commands| Batch { at: START, commands };
-    assert_eq!(batch(vec![Command::internal(Verb::Tick)]).raises_to(), None);
-    assert_eq!(batch(vec![raise(2), Command::internal(Verb::Tick), raise(7)]).raises_to(), Some(StateVersion(7)));
+    assert_eq!(batch(vec![CommandEnvelope::internal(Command::Tick)]).raises_to(), None);
+    assert_eq!(
+        batch(vec![raise(2), CommandEnvelope::internal(Command::Tick), raise(7)]).raises_to(),
+        Some(StateVersion(7))
+    );
 }
 
 #[test]
 fn unknown_future_version_panics() {
     let next = StateVersion::NEWEST.0 + 1;
-    let applied = std::panic::catch_unwind(|| World::new(44).batch(vec![Command::internal(Verb::Tick), raise(next)]));
-    let why = applied.expect_err("it is not applied").downcast::<String>().expect("a panic with a message");
-    assert_eq!(*why, format!("log entry 1 requires state version {next}"));
+    let applied =
+        std::panic::catch_unwind(|| World::new(44).batch(vec![CommandEnvelope::internal(Command::Tick), raise(next)]));
+    let reason = applied.expect_err("it is not applied").downcast::<String>().expect("a panic with a message");
+    assert_eq!(*reason, format!("log entry 1 requires state version {next}"));
 }
 
 /// A forwarded request from another province, or an advance of log time.
@@ -170,21 +174,21 @@ impl Home {
                 self.world.at = self.world.at.plus_ms(days * DAY_MS);
                 for _ in 0..3 {
                     self.world.at = self.world.at.plus_ms(60_001);
-                    self.world.ask(Verb::Tick);
+                    self.world.submit(Command::Tick);
                 }
             }
             Late::Credit { id, age_days } => {
                 let transfer = TransferId::issue(self.issued(false, id, age_days), elsewhere, id);
                 let (payer, payee) = (msisdn(51, 0), msisdn(44, 0));
                 let amount = Money::yuan(i64::from(id));
-                let answer = self.world.ask(Verb::CreditTransfer(command::CreditTransfer {
+                let response = self.world.submit(Command::CreditTransfer(command::CreditTransfer {
                     transfer,
                     payer,
                     payee,
                     amount,
                     epoch: 0,
                 }));
-                let decided = match answer {
+                let decided = match response {
                     // This is the only refusal after which the payer's province retries.
                     Outcome::Refused(Refusal::RequestTooOld) => return,
                     Outcome::Refused(refusal) => Err(refusal),
@@ -199,7 +203,7 @@ impl Home {
                 let payment = PaymentId::issue(at, elsewhere, id);
                 let order = OrderId::issue(at, elsewhere, id);
                 let reversal = ReversalId::issue(at, elsewhere, id);
-                match self.world.ask(Verb::ReversePayment(command::ReversePayment { payment, reversal, order })) {
+                match self.world.submit(Command::ReversePayment(command::ReversePayment { payment, reversal, order })) {
                     Outcome::Reversed => {
                         self.paid.insert(id, false);
                         self.forbidden.insert(id, true);
@@ -220,10 +224,10 @@ impl Home {
                     account: STORED_VALUE,
                     amount: Money::yuan(i64::from(id)),
                     title: "product".into(),
-                    verdict: RIGHT,
+                    password_check: RIGHT,
                     kind: command::PaymentKind::Plain,
                 };
-                if let Outcome::Paid(_) = self.world.ask(Verb::Pay(Box::new(request))) {
+                if let Outcome::Paid(_) = self.world.submit(Command::Pay(Box::new(request))) {
                     assert_ne!(self.forbidden.get(&id), Some(&true), "a payment that was reversed was made");
                     self.paid.insert(id, true);
                 }

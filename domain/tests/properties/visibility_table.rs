@@ -5,7 +5,7 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command;
 use mpss_domain::number_plan::visibility::visible;
 use mpss_domain::orders::pay_request::PayRequest;
-use mpss_domain::{Money, OrderId, Outcome, PaymentId, ProvinceId, Refusal, Scope, Verb};
+use mpss_domain::{Command, Money, OrderId, Outcome, PaymentId, ProvinceId, Refusal, Scope};
 
 use crate::properties::world::{RIGHT, START, STORED_VALUE, World, buying, code_of, msisdn, province};
 
@@ -63,7 +63,7 @@ fn catalogue_and_sale_follow_the_table_in_every_province() {
                 }
                 for (scope, product) in &products {
                     let buyer = msisdn(home, 0);
-                    let outcome = world.ask(buying(buyer, province(home), province(location), *product, 1));
+                    let outcome = world.submit(buying(buyer, province(home), province(location), *product, 1));
                     match outcome {
                         Outcome::Order(_) => assert!(may_buy(*scope, of, home, location)),
                         Outcome::Refused(Refusal::NotVisible(_)) => assert!(!may_buy(*scope, of, home, location)),
@@ -88,7 +88,7 @@ fn roaming_payment_follows_the_table() {
         {
             for scope in SCOPES {
                 serial += 1;
-                let outcome = world.ask(Verb::Pay(Box::new(PayRequest {
+                let outcome = world.submit(Command::Pay(Box::new(PayRequest {
                     payment: PaymentId::issue(START, province(serving), serial),
                     order: OrderId::issue(START, province(serving), serial),
                     serving: province(serving),
@@ -99,12 +99,12 @@ fn roaming_payment_follows_the_table() {
                     account: STORED_VALUE,
                     amount: Money::fen(1),
                     title: "product".into(),
-                    verdict: RIGHT,
+                    password_check: RIGHT,
                     kind: command::PaymentKind::Plain,
                 })));
                 // The scope must be national exactly when the national platform is the seller.
                 let expected = if (scope == Scope::National) != (serving == 0) {
-                    "wrong_place_for_scope"
+                    "wrong_platform_for_scope"
                 } else if may_buy(scope, serving, home, location) {
                     "ok"
                 } else {

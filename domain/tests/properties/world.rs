@@ -3,18 +3,18 @@
 use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::rails::funding::FundingSource;
-use mpss_domain::staff::people::PersonChange;
+use mpss_domain::staff::users::UserChange;
 use mpss_domain::staff::{Actor, Grant, Role};
 use mpss_domain::{
-    AccountId, AccountKind, AccountSelector, ActId, Applied, Batch, Channel, Command, LogTime, Money, Msisdn, OrderId,
-    Outcome, PasswordVerdict, PasswordVerifier, ProductId, ProvinceId, Refusal, Scope, SpId, State, TransferId, Verb,
-    command,
+    AccountId, AccountKind, AccountSelector, ApplyResult, ApprovalId, Batch, Channel, Command, CommandEnvelope,
+    LogTime, Money, Msisdn, OrderId, Outcome, PasswordCheck, PasswordVerifier, ProductId, ProvinceId, Refusal, Scope,
+    SpId, State, TransferId, command,
 };
 
 /// Log time at the start: 2026-11-23 10:00 in China.
 pub(crate) const START: LogTime = LogTime(1_795_399_200_000);
-pub(crate) const RIGHT: PasswordVerdict = PasswordVerdict { verifier_version: 1, matches: true };
-pub(crate) const WRONG: PasswordVerdict = PasswordVerdict { verifier_version: 1, matches: false };
+pub(crate) const RIGHT: PasswordCheck = PasswordCheck { verifier_version: 1, matches: true };
+pub(crate) const WRONG: PasswordCheck = PasswordCheck { verifier_version: 1, matches: false };
 pub(crate) const STORED_VALUE: AccountSelector = AccountSelector::Kind(AccountKind::StoredValue);
 
 /// A province's state, its log, and its leader's clock.
@@ -42,14 +42,14 @@ pub(crate) fn verifier() -> PasswordVerifier {
     PasswordVerifier { pepper: 1, salt: [7; 16], tag: [9; 32] }
 }
 
-pub(crate) fn opening(msisdn: Msisdn, limits: Option<(i64, i64)>) -> Verb {
-    Verb::OpenAccount(command::OpenAccount {
+pub(crate) fn opening(msisdn: Msisdn, limits: Option<(i64, i64)>) -> Command {
+    Command::OpenAccount(command::OpenAccount {
         msisdn,
         kind: AccountKind::StoredValue,
         tier: Tier::Basic,
         language: Language::Chinese,
         verifier: verifier(),
-        verdict: RIGHT,
+        password_check: RIGHT,
         per_payment_limit: limits.map(|(per_payment, _)| Money::yuan(per_payment)),
         daily_limit: limits.map(|(_, daily)| Money::yuan(daily)),
         funding: None,
@@ -67,13 +67,13 @@ impl World {
         }
     }
 
-    pub(crate) fn batch(&mut self, commands: Vec<Command>) -> Applied {
+    pub(crate) fn batch(&mut self, commands: Vec<CommandEnvelope>) -> ApplyResult {
         let (index, batch) = (self.state.index() + 1, Batch { at: self.at, commands });
         let applied = self.state.apply(index, &batch);
         for (command, reply) in batch.commands.iter().zip(&applied.replies) {
-            match (&command.verb, &reply.outcome) {
-                (Verb::PlaceOrder(_), Outcome::Order(id)) if !reply.replayed => self.orders.push(*id),
-                (Verb::Transfer(_), Outcome::Transfer(id)) if !reply.replayed => self.transfers.push(*id),
+            match (&command.command, &reply.outcome) {
+                (Command::PlaceOrder(_), Outcome::Order(id)) if !reply.replayed => self.orders.push(*id),
+                (Command::Transfer(_), Outcome::Transfer(id)) if !reply.replayed => self.transfers.push(*id),
                 _ => {}
             }
         }
@@ -81,52 +81,58 @@ impl World {
         applied
     }
 
-    pub(crate) fn ask(&mut self, verb: Verb) -> Outcome {
-        self.batch(vec![Command::internal(verb)]).replies.remove(0).outcome
+    pub(crate) fn submit(&mut self, command: Command) -> Outcome {
+        self.batch(vec![CommandEnvelope::internal(command)]).replies.remove(0).outcome
     }
 
     /// Decides an approval request as a finance user, who is added on first use.
-    pub(crate) fn decide(&mut self, act: ActId, approved: bool) -> Outcome {
+    pub(crate) fn decide(&mut self, permission: ApprovalId, approved: bool) -> Outcome {
         let name = "checker".parse().expect("a name");
-        if self.state.person(name).is_none() {
+        if self.state.staff_user(name).is_none() {
             let grant = Grant { roles: vec![Role::Finance], company_account: Some("1".into()), ..Grant::default() };
-            let change = PersonChange::Add(grant, [1; 32]);
-            self.ask(Verb::ChangePerson(Box::new(command::ChangePerson { name, change })));
+            let change = UserChange::Add(grant, [1; 32]);
+            self.submit(Command::ChangeUser(Box::new(command::ChangeUser { name, change })));
         }
-        let decision = Verb::DecideAct(Box::new(command::DecideAct { act, approved, reason: String::new() }));
-        self.batch(vec![Command::staff(Actor::Person(name), decision)]).replies.remove(0).outcome
+        let decision = Command::DecideApproval(Box::new(command::DecideApproval {
+            approval: permission,
+            approved,
+            reason: String::new(),
+        }));
+        self.batch(vec![CommandEnvelope::staff(Actor::User(name), decision)]).replies.remove(0).outcome
     }
 
     pub(crate) fn open(&mut self, msisdn: Msisdn, limits: Option<(i64, i64)>) -> AccountId {
-        match self.ask(opening(msisdn, limits)) {
+        match self.submit(opening(msisdn, limits)) {
             Outcome::Account(view) => view.account.id,
             other => panic!("{other:?}"),
         }
     }
 
     /// Opens an account with an external funding source.
-    pub(crate) fn open_outside(&mut self, msisdn: Msisdn, tier: Tier, means: FundingSource) {
-        let opened = self.ask(Verb::OpenAccount(command::OpenAccount {
-            kind: means.account_kind(),
+    pub(crate) fn open_external(&mut self, msisdn: Msisdn, tier: Tier, source: FundingSource) {
+        let opened = self.submit(Command::OpenAccount(command::OpenAccount {
+            kind: source.account_kind(),
             msisdn,
             tier,
             language: Language::Chinese,
             verifier: verifier(),
-            verdict: RIGHT,
+            password_check: RIGHT,
             per_payment_limit: None,
             daily_limit: None,
-            funding: Some(means),
+            funding: Some(source),
         }));
         assert!(matches!(opened, Outcome::Account(_)), "{opened:?}");
     }
 
     pub(crate) fn top_up(&mut self, account: AccountId, yuan: i64) {
-        let outcome = self.ask(Verb::TopUpCash(command::TopUpCash { account, amount: Money::yuan(yuan) }));
+        let outcome = self.submit(Command::TopUpCash(command::TopUpCash { account, amount: Money::yuan(yuan) }));
         assert!(matches!(outcome, Outcome::ToppedUp { .. }), "{outcome:?}");
     }
 
     pub(crate) fn admit(&mut self) -> SpId {
-        match self.ask(Verb::AdmitSp(command::AdmitSp { name: "SP".into(), notice_url: "http://sp.example".into() })) {
+        match self
+            .submit(Command::AdmitSp(command::AdmitSp { name: "SP".into(), webhook_url: "http://sp.example".into() }))
+        {
             Outcome::Sp(id) => id,
             other => panic!("{other:?}"),
         }
@@ -139,12 +145,15 @@ impl World {
     pub(crate) fn publish_as(&mut self, sp: SpId, application: Application, scope: Scope, price: Money) -> ProductId {
         let terms = Terms { sp, title: "product".into(), application, scope, price, delivery_deadline_ms: 60_000 };
         let Outcome::Product(product) =
-            self.ask(Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms }))
+            self.submit(Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms }))
         else {
             panic!("not uploaded")
         };
-        self.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None }));
-        assert_eq!(self.ask(Verb::PublishProduct(command::PublishProduct { product })), Outcome::Product(product));
+        self.submit(Command::ReviewProduct(command::ReviewProduct { product, rejected: None }));
+        assert_eq!(
+            self.submit(Command::PublishProduct(command::PublishProduct { product })),
+            Outcome::Product(product)
+        );
         product
     }
 
@@ -156,8 +165,14 @@ impl World {
 }
 
 /// Returns a purchase from stored value with the correct password.
-pub(crate) fn buying(buyer: Msisdn, home: ProvinceId, location: ProvinceId, product: ProductId, quantity: u32) -> Verb {
-    Verb::PlaceOrder(command::Purchase {
+pub(crate) fn buying(
+    buyer: Msisdn,
+    home: ProvinceId,
+    location: ProvinceId,
+    product: ProductId,
+    quantity: u32,
+) -> Command {
+    Command::PlaceOrder(command::Purchase {
         msisdn: buyer,
         home,
         epoch: 0,
@@ -166,7 +181,7 @@ pub(crate) fn buying(buyer: Msisdn, home: ProvinceId, location: ProvinceId, prod
         quantity,
         account: STORED_VALUE,
         channel: Channel::App,
-        verdict: Some(RIGHT),
+        password_check: Some(RIGHT),
         kind: command::PurchaseKind::Plain,
     })
 }

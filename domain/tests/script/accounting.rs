@@ -1,12 +1,12 @@
 //! Script steps for accounting. `day=0` is the script's first day.
 //!
 //! ```text
-//! records 10=2 20=1 taken=9.00 given=5.00       CDRs so far, by type                 lines shop sale=1 refund=0
+//! records 10=2 20=1 debits=9.00 credits=5.00       CDRs so far, by type                 lines shop sale=1 refund=0
 //! cdr-policy version=1 records=2     close-file     see-file 1 records=2 reason=3     cdr-receipt 1 rejected=1,2 [hash=wrong]
 //! agreement bank [version=2 approval_from=10.00 reserve_ppm=50000 wait=0 …]           fee-plan shop from=1 ppm=6000 min=0.01
-//! adjust j1 o1 way=write_off by=mei     check-adjustment j1 by=lan [no]     undo-adjustment j1 as=j2 by=mei
+//! adjust j1 o1 resolution=write_off by=mei     check-adjustment j1 by=lan [no]     undo-adjustment j1 as=j2 by=mei
 //! settle n1 with=shop upto=0 by=mei     check-settlement n1 by=lan [no]     see-settlement n1 status=approved payout=1.00
-//! cdr-policy version=1 holder=mpss bank=icbc account=1     payout-account shop     instruct n1     bank-says n1 returned
+//! cdr-policy version=1 holder=mpss bank=icbc account=1     payout-account shop     instruct n1     payout-result n1 returned
 //! check-day 0     positions 0 with=51 owes=1.00     certify 0     see-day 0 status=checked     alarms file_missing=1
 //! ```
 //!
@@ -15,33 +15,33 @@
 
 use std::collections::BTreeMap;
 
-use mpss_domain::accounting::balancing::{Decision, Way};
+use mpss_domain::accounting::balancing::{Decision, Resolution};
 use mpss_domain::accounting::cdrs::render::render;
-use mpss_domain::accounting::cdrs::{Cdr, Rendered};
+use mpss_domain::accounting::cdrs::{Cdr, RenderedDigest};
+use mpss_domain::accounting::clearing::{ClearingEntry, ClearingKind};
 use mpss_domain::accounting::days::Position;
 use mpss_domain::accounting::days::checks::DayChecker;
-use mpss_domain::accounting::days::repair::Unpaired;
+use mpss_domain::accounting::days::repair::UnpairedEvent;
 use mpss_domain::accounting::fees::{FeeRule, RefundFee};
-use mpss_domain::accounting::lines::{ClearingLine, LineKind};
-use mpss_domain::accounting::noted::{ClearingDays, Note};
+use mpss_domain::accounting::notes::{ClearingDays, Note};
 use mpss_domain::accounting::settlement::{PayoutAccount, PayoutFormat};
 use mpss_domain::accounting::terms::Authority;
 use mpss_domain::accounting::{AlarmCode, Counterparty};
+use mpss_domain::base::encrypted::EncryptedBankAccount;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::base::sealed::SealedBankAccount;
 use mpss_domain::command::*;
 use mpss_domain::sps::admission::SettlementAccount;
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{
-    AdjustmentId, AnyId, BusinessDay, Command, JournalRecord, LogTime, Money, Outcome, SettlementId, State,
+    AdjustmentId, AnyId, BusinessDay, CommandEnvelope, JournalRecord, LogTime, Money, Outcome, SettlementId, State,
 };
 
-use super::words::{Words, duration_ms, money, province, same};
-use super::{START, Stage};
+use super::step::{ScriptStep, duration_ms, money, province, same};
+use super::{Runner, START};
 
 /// Accounting ids by their script names.
 #[derive(Default)]
-pub(super) struct Named {
+pub(super) struct AccountingIds {
     adjustments: BTreeMap<String, AdjustmentId>,
     pub(super) settlements: BTreeMap<String, SettlementId>,
 }
@@ -60,41 +60,41 @@ fn records(journal: &[JournalRecord]) -> impl Iterator<Item = (LogTime, &Cdr)> {
     })
 }
 
-pub(super) fn lines(journal: &[JournalRecord]) -> impl Iterator<Item = (LogTime, &ClearingLine)> {
+pub(super) fn lines(journal: &[JournalRecord]) -> impl Iterator<Item = (LogTime, &ClearingEntry)> {
     journal.iter().filter_map(|record| {
         if let JournalBody::Cleared(line) = &record.body { Some((record.at, &**line)) } else { None }
     })
 }
 
 /// Returns the command with which the leader would record the digests of the closed CDR files.
-pub(crate) fn rendered(state: &State, journal: &[JournalRecord]) -> Verb {
+pub(crate) fn rendered(state: &State, journal: &[JournalRecord]) -> Command {
     let files = state.cdr_files_after(0).filter(|row| row.rendered.is_none()).map(|row| {
         let bytes = render(&row.file, records(journal).skip_while(|(_, cdr)| cdr.number < row.file.first))
             .expect("all records are there");
-        (row.file.number, Rendered::of(&bytes))
+        (row.file.number, RenderedDigest::of(&bytes))
     });
-    Verb::RecordCdrFiles(RecordCdrFiles { rendered: files.collect(), pushed: 0 })
+    Command::RecordCdrFiles(RecordCdrFiles { rendered: files.collect(), pushed: 0 })
 }
 
 /// Returns the check report that the leader would compute for a cut day.
 pub(crate) fn checked(state: &State, journal: &[JournalRecord], day: BusinessDay) -> Option<RecordDayCheck> {
     let mut checker = DayChecker::new(state, day)?;
     records(journal).filter(|(at, _)| at.business_day() == day).for_each(|(_, cdr)| checker.cdr(cdr));
-    lines(journal).filter(|(at, _)| at.business_day() == day).for_each(|(_, line)| checker.line(line));
+    lines(journal).filter(|(at, _)| at.business_day() == day).for_each(|(_, line)| checker.clearing_entry(line));
     Some(checker.finish())
 }
 
 /// Returns the command's origin, with the clearing days of another province's response if the step has any.
-pub(super) fn origin(words: &Words<'_>) -> Result<mpss_domain::Origin, String> {
+pub(super) fn origin(step: &ScriptStep<'_>) -> Result<mpss_domain::Origin, String> {
     let days = ClearingDays {
-        purchase: words.get("purchase_named").map(day).transpose()?,
-        event: words.get("named").map(day).transpose()?,
+        purchase: step.get("purchase_named").map(day).transpose()?,
+        event: step.get("named").map(day).transpose()?,
     };
     let note = (days != ClearingDays::default()).then(|| Box::new(Note::Days(days)));
     Ok(mpss_domain::Origin::Province { note, evidence: None })
 }
 
-impl Stage {
+impl Runner {
     pub(super) fn counterparty(&self, name: &str) -> Result<Counterparty, String> {
         self.sps
             .get(name)
@@ -102,141 +102,139 @@ impl Stage {
     }
 
     fn adjustment(&self, name: &str) -> AdjustmentId {
-        self.named.adjustments.get(name).copied().unwrap_or(AdjustmentId::from_bits(1))
+        self.accounting_ids.adjustments.get(name).copied().unwrap_or(AdjustmentId::from_bits(1))
     }
 
     fn settlement(&self, name: &str) -> SettlementId {
-        self.named.settlements.get(name).copied().unwrap_or(SettlementId::from_bits(1))
+        self.accounting_ids.settlements.get(name).copied().unwrap_or(SettlementId::from_bits(1))
     }
 
-    pub(super) fn learn_accounting(&mut self, words: &Words<'_>, name: String, outcome: &Outcome) {
-        match (words.verb, outcome) {
+    pub(super) fn learn_accounting(&mut self, step: &ScriptStep<'_>, name: String, outcome: &Outcome) {
+        match (step.keyword, outcome) {
             ("adjust" | "undo-adjustment", Outcome::Adjustment(id)) => {
-                self.named.adjustments.insert(words.get("as").map_or(name, str::to_owned), *id);
+                self.accounting_ids.adjustments.insert(step.get("as").map_or(name, str::to_owned), *id);
             }
             ("settle", Outcome::Settlement(id)) => {
-                self.named.settlements.insert(name, *id);
+                self.accounting_ids.settlements.insert(name, *id);
             }
             _ => {}
         }
     }
 
     /// Returns the command of an accounting step, or `None` for any other step.
-    pub(super) fn accounting_verb(&mut self, words: &Words<'_>) -> Result<Option<Verb>, String> {
-        let approved = !words.names.contains(&"no");
-        Ok(Some(match words.verb {
-            "cdr-policy" | "agreement" | "fee-plan" => self.terms_verb(words)?,
-            "close-file" => Verb::CloseCdrFile(mpss_domain::command::CloseCdrFile),
+    pub(super) fn accounting_command(&mut self, step: &ScriptStep<'_>) -> Result<Option<Command>, String> {
+        let approved = !step.names.contains(&"no");
+        Ok(Some(match step.keyword {
+            "cdr-policy" | "agreement" | "fee-plan" => self.terms_command(step)?,
+            "close-file" => Command::CloseCdrFile(mpss_domain::command::CloseCdrFile),
             "cdr-receipt" => {
-                self.apply(Command::internal(rendered(&self.state, &self.journal)));
-                let file = number(words.name(0)?)?;
+                self.apply(CommandEnvelope::internal(rendered(&self.state, &self.journal)));
+                let file = number(step.name(0)?)?;
                 let row = self.state.cdr_file(file);
                 let sha256 = row
                     .and_then(|row| row.rendered)
-                    .filter(|_| words.get("hash").is_none())
+                    .filter(|_| step.get("hash").is_none())
                     .map_or([0; 32], |file| file.sha256);
-                let rejected = words
+                let rejected = step
                     .get("rejected")
                     .into_iter()
                     .flat_map(|all| all.split(','))
                     .map(|one| Ok((number(one)?, "E1".to_owned())));
                 let rejected = rejected.collect::<Result<Vec<_>, String>>()?;
                 let accepted = row.map_or(0, |row| row.file.records) - rejected.len() as u64;
-                Verb::RecordCdrReceipt(Box::new(RecordCdrReceipt { file, sha256, accepted, rejected }))
+                Command::RecordCdrReceipt(Box::new(RecordCdrReceipt { file, sha256, accepted, rejected }))
             }
             "adjust" => {
-                let way = Way::named(words.need("way")?).ok_or("there is no such resolution")?;
-                let sp = words.get("sp").map(|sp| self.sps[sp]);
-                let decisions = words.names[1..].iter().map(|name| Decision {
+                let resolution =
+                    Resolution::from_name(step.need("resolution")?).ok_or("there is no such resolution")?;
+                let sp = step.get("sp").map(|sp| self.sps[sp]);
+                let decisions = step.names[1..].iter().map(|name| Decision {
                     difference: self.difference(name),
-                    way,
+                    resolution,
                     note: String::new(),
                     sp,
                 });
-                Verb::Adjust(Adjust { decisions: decisions.collect() })
+                Command::Adjust(Adjust { decisions: decisions.collect() })
             }
             "check-adjustment" => {
-                let row = self.state.adjustment(self.adjustment(words.name(0)?));
+                let row = self.state.adjustment(self.adjustment(step.name(0)?));
                 super::staff::decision(row.and_then(|row| row.approval), approved)
             }
-            "undo-adjustment" => Verb::ReverseAdjustment(ReverseAdjustment {
-                adjustment: self.adjustment(words.name(0)?),
+            "undo-adjustment" => Command::ReverseAdjustment(ReverseAdjustment {
+                adjustment: self.adjustment(step.name(0)?),
                 note: String::new(),
             }),
-            "settle" => Verb::Settle(Settle {
-                counterparty: self.counterparty(words.need("with")?)?,
-                upto_day: day(words.need("upto")?)?,
+            "settle" => Command::Settle(Settle {
+                counterparty: self.counterparty(step.need("with")?)?,
+                upto_day: day(step.need("upto")?)?,
             }),
             "check-settlement" => {
-                let row = self.state.settlement(self.settlement(words.name(0)?));
+                let row = self.state.settlement(self.settlement(step.name(0)?));
                 super::staff::decision(row.and_then(|row| row.approval), approved)
             }
             "payout-account" => {
                 let account = SettlementAccount {
                     bank: "ICBC".into(),
                     last_four: "1234".into(),
-                    number: SealedBankAccount::new(vec![1]),
+                    number: EncryptedBankAccount::new(vec![1]),
                 };
-                let account = PayoutAccount { holder: words.name(0)?.to_owned(), account };
-                Verb::SetPayoutAccount(Box::new(SetPayoutAccount {
-                    counterparty: self.counterparty(words.name(0)?)?,
+                let account = PayoutAccount { holder: step.name(0)?.to_owned(), account };
+                Command::SetPayoutAccount(Box::new(SetPayoutAccount {
+                    counterparty: self.counterparty(step.name(0)?)?,
                     account,
                 }))
             }
             "instruct" => {
-                let settlements = words.names.iter().map(|name| self.settlement(name)).collect();
-                Verb::InstructPayouts(InstructPayouts { settlements, format: PayoutFormat::Csv })
+                let settlements = step.names.iter().map(|name| self.settlement(name)).collect();
+                Command::InstructPayouts(InstructPayouts { settlements, format: PayoutFormat::Csv })
             }
-            "bank-says" => Verb::RecordPayout(RecordPayout {
-                settlement: self.settlement(words.name(0)?),
-                paid: words.name(1)? == "paid",
+            "payout-result" => Command::RecordPayout(RecordPayout {
+                settlement: self.settlement(step.name(0)?),
+                paid: step.name(1)? == "paid",
             }),
-            "check-day" | "positions" | "certify" | "repair" => self.close_verb(words)?,
-            _ => return self.file_verb(words),
+            "check-day" | "positions" | "certify" | "repair" => self.close_command(step)?,
+            _ => return self.file_command(step),
         }))
     }
 
-    fn terms_verb(&self, words: &Words<'_>) -> Result<Verb, String> {
-        let version = words.get("version").map_or(Ok(1), number)?;
-        let amount = |key| Ok::<_, String>(words.maybe_money(key)?.unwrap_or_default());
-        Ok(match words.verb {
-            "cdr-policy" => Verb::SetAccountingPolicy(Box::new(AccountingPolicy {
+    fn terms_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {
+        let version = step.get("version").map_or(Ok(1), number)?;
+        let amount = |key| Ok::<_, String>(step.maybe_money(key)?.unwrap_or_default());
+        Ok(match step.keyword {
+            "cdr-policy" => Command::SetAccountingPolicy(Box::new(AccountingPolicy {
                 version,
-                records_max: words.get("records").map_or(Ok(20_000), number)?,
-                bytes_max: words.get("bytes").map_or(Ok(10 << 20), number)?,
-                empty_every_open_ms: words.get("empty_every").map(duration_ms).transpose()?,
+                records_max: step.get("records").map_or(Ok(20_000), number)?,
+                bytes_max: step.get("bytes").map_or(Ok(10 << 20), number)?,
+                empty_every_open_ms: step.get("empty_every").map(duration_ms).transpose()?,
                 custody_account: mpss_domain::accounting::terms::CustodyAccount {
-                    name: words.get("holder").unwrap_or_default().to_owned(),
-                    bank: words.get("bank").unwrap_or_default().to_owned(),
-                    number: words.get("account").unwrap_or_default().to_owned(),
+                    name: step.get("holder").unwrap_or_default().to_owned(),
+                    bank: step.get("bank").unwrap_or_default().to_owned(),
+                    number: step.get("account").unwrap_or_default().to_owned(),
                 },
                 ..AccountingPolicy::default()
             })),
             "agreement" => {
                 let mut terms =
-                    Agreement { version, ..Agreement::usual(self.counterparty(words.name(0)?)?, BusinessDay(0)) };
-                terms.wait_files = words.get("wait").map_or(Ok(1), number)?;
-                terms.approval_from = words.maybe_money("approval_from")?.unwrap_or(terms.approval_from);
-                terms.authority = words.get("authority").and_then(Authority::named).unwrap_or(terms.authority);
+                    Agreement { version, ..Agreement::default_for(self.counterparty(step.name(0)?)?, BusinessDay(0)) };
+                terms.wait_files = step.get("wait").map_or(Ok(1), number)?;
+                terms.approval_from = step.maybe_money("approval_from")?.unwrap_or(terms.approval_from);
+                terms.authority = step.get("authority").and_then(Authority::from_name).unwrap_or(terms.authority);
                 (terms.tolerance, terms.write_off_auto) = (amount("tolerance")?, amount("write_off_auto")?);
-                terms.settle.reserve_ppm = words.get("reserve_ppm").map_or(Ok(0), number)?;
+                terms.settle.reserve_ppm = step.get("reserve_ppm").map_or(Ok(0), number)?;
                 terms.settle.payout_min = amount("payout_min")?;
-                if let Some(last) = words.get("weekly") {
+                if let Some(last) = step.get("weekly") {
                     terms.settle.period = mpss_domain::accounting::terms::Period::Weekly(number(last)?);
                 }
-                Verb::SetAgreement(Box::new(terms))
+                Command::SetAgreement(Box::new(terms))
             }
             _ => {
-                let rule = FeeRule { ppm: number(words.need("ppm")?)?, min: amount("min")?, ..FeeRule::default() };
-                let shares = words
-                    .get("shares")
-                    .into_iter()
-                    .flat_map(|all| all.split(','))
-                    .filter_map(|one| one.split_once(':'));
-                Verb::SetFeePlan(Box::new(FeePlan {
-                    sp: self.sps[words.name(0)?],
-                    valid_from: day(words.need("from")?)?,
-                    refund_fee: words.get("refund_fee").and_then(RefundFee::named).unwrap_or(RefundFee::Returned),
+                let rule = FeeRule { ppm: number(step.need("ppm")?)?, min: amount("min")?, ..FeeRule::default() };
+                let shares =
+                    step.get("shares").into_iter().flat_map(|all| all.split(',')).filter_map(|one| one.split_once(':'));
+                Command::SetFeePlan(Box::new(FeePlan {
+                    sp: self.sps[step.name(0)?],
+                    valid_from: day(step.need("from")?)?,
+                    refund_fee: step.get("refund_fee").and_then(RefundFee::from_name).unwrap_or(RefundFee::Returned),
                     rules: vec![rule],
                     shares: shares.map(|(sp, ppm)| Ok((self.sps[sp], number(ppm)?))).collect::<Result<_, String>>()?,
                 }))
@@ -244,21 +242,21 @@ impl Stage {
         })
     }
 
-    fn close_verb(&mut self, words: &Words<'_>) -> Result<Verb, String> {
-        let (day, here) = (day(words.name(0)?)?, self.state.province());
-        let peer = words.get("with").map(province).transpose()?;
-        Ok(match words.verb {
+    fn close_command(&mut self, step: &ScriptStep<'_>) -> Result<Command, String> {
+        let (day, here) = (day(step.name(0)?)?, self.state.province());
+        let peer = step.get("with").map(province).transpose()?;
+        Ok(match step.keyword {
             "check-day" => {
-                self.apply(Command::internal(rendered(&self.state, &self.journal)));
-                Verb::RecordDayCheck(Box::new(
+                self.apply(CommandEnvelope::internal(rendered(&self.state, &self.journal)));
+                Command::RecordDayCheck(Box::new(
                     checked(&self.state, &self.journal, day).ok_or("it is not cut, or checked")?,
                 ))
             }
             "positions" => {
                 let (one_owes, other_owes) =
-                    (words.maybe_money("owes")?.unwrap_or_default(), words.maybe_money("is_owed")?.unwrap_or_default());
+                    (step.maybe_money("owes")?.unwrap_or_default(), step.maybe_money("is_owed")?.unwrap_or_default());
                 let positions = peer.map(|other| Position { one: here, other, one_owes, other_owes, from_day: day });
-                Verb::PostPositions(Box::new(PostPositions {
+                Command::PostPositions(Box::new(PostPositions {
                     day,
                     peers: peer.into_iter().collect(),
                     positions: positions.into_iter().collect(),
@@ -267,18 +265,18 @@ impl Stage {
             "repair" => {
                 let (peer, order) = (
                     peer.ok_or("with= is missing")?,
-                    self.state.order(self.order(words.name(1)?)).ok_or("no such order")?,
+                    self.state.order(self.order(step.name(1)?)).ok_or("no such order")?,
                 );
-                let event = Unpaired {
-                    kind: LineKind::Purchase,
+                let event = UnpairedEvent {
+                    kind: ClearingKind::Purchase,
                     id: AnyId::of(order.payment),
                     amount: order.amount,
-                    is_theirs: words.name(2)? == "theirs",
+                    is_theirs: step.name(2)? == "theirs",
                 };
-                let compared = self.state.pair_day(peer, day).map(|sums| sums.asking).unwrap_or_default();
-                Verb::RepairClearing(Box::new(RepairClearing { peer, day, compared, events: vec![event] }))
+                let compared = self.state.pair_day(peer, day).map(|sums| sums.outbound).unwrap_or_default();
+                Command::RepairClearing(Box::new(RepairClearing { peer, day, compared, events: vec![event] }))
             }
-            _ => Verb::CertifyDay(Box::new(CertifyDay {
+            _ => Command::CertifyDay(Box::new(CertifyDay {
                 day,
                 sha256: [1; 32],
                 jws: self.state.certificate_payload(day).unwrap_or_default(),
@@ -287,14 +285,14 @@ impl Stage {
     }
 
     /// Checks an accounting assertion. Returns `false` for any other step.
-    pub(super) fn see_accounting(&mut self, words: &Words<'_>) -> Result<bool, String> {
-        for (key, expected) in &words.values {
-            let is = match words.verb {
+    pub(super) fn see_accounting(&mut self, step: &ScriptStep<'_>) -> Result<bool, String> {
+        for (key, expected) in &step.values {
+            let is = match step.keyword {
                 "records" => self.records_of(key),
                 "lines" => {
                     let (party, (kind, on)) =
-                        (self.counterparty(words.name(0)?)?, key.split_once('@').unwrap_or((key, "")));
-                    let is_wanted = |line: &ClearingLine| {
+                        (self.counterparty(step.name(0)?)?, key.split_once('@').unwrap_or((key, "")));
+                    let is_wanted = |line: &ClearingEntry| {
                         line.counterparty == party
                             && line.kind.name() == kind
                             && (on.is_empty() || day(on) == Ok(line.day))
@@ -302,7 +300,7 @@ impl Stage {
                     lines(&self.journal).filter(|(_, line)| is_wanted(line)).count().to_string()
                 }
                 "see-file" => {
-                    let file = self.state.cdr_file(number(words.name(0)?)?).ok_or("there is no such file")?.file;
+                    let file = self.state.cdr_file(number(step.name(0)?)?).ok_or("there is no such file")?.file;
                     match *key {
                         "records" => file.records.to_string(),
                         "day" => (file.day.0 - START.business_day().0).to_string(),
@@ -311,33 +309,35 @@ impl Stage {
                 }
                 "see-adjustment" => self
                     .state
-                    .adjustment(self.adjustment(words.name(0)?))
+                    .adjustment(self.adjustment(step.name(0)?))
                     .ok_or("no such adjustment")?
                     .status
                     .name()
                     .to_owned(),
-                "see-settlement" => self.settlement_field(words.name(0)?, key)?,
-                "see-day" => self.day_field(day(words.name(0)?)?, key)?,
+                "see-settlement" => self.settlement_field(step.name(0)?, key)?,
+                "see-day" => self.day_field(day(step.name(0)?)?, key)?,
                 "alarms" => self
                     .state
                     .alarms(self.at, 86_400_000)
                     .iter()
-                    .filter(|alarm| Some(alarm.code) == AlarmCode::named(key))
+                    .filter(|alarm| Some(alarm.code) == AlarmCode::from_name(key))
                     .count()
                     .to_string(),
-                _ => return self.see_files(words),
+                _ => return self.see_files(step),
             };
             same(key, is.as_str(), expected)?;
         }
-        if words.values.is_empty() { self.see_files(words) } else { Ok(true) }
+        if step.values.is_empty() { self.see_files(step) } else { Ok(true) }
     }
 
     fn records_of(&self, key: &str) -> String {
         let all = records(&self.journal).map(|(_, cdr)| cdr);
         match key {
-            "taken" | "given" => {
-                all.filter(|cdr| cdr.kind.takes() == (key == "taken")).map(|cdr| cdr.amount).sum::<Money>().to_string()
-            }
+            "debits" | "credits" => all
+                .filter(|cdr| cdr.kind.is_debit() == (key == "debits"))
+                .map(|cdr| cdr.amount)
+                .sum::<Money>()
+                .to_string(),
             "reason" => all.last().map_or(String::new(), |cdr| cdr.reason.clone()),
             kind => all.filter(|cdr| cdr.kind.name() == kind).count().to_string(),
         }
@@ -349,7 +349,7 @@ impl Stage {
             "status" => row.status.name().to_owned(),
             "reference" => row.payout_reference.unwrap_or(0).to_string(),
             "sales" => row.sums.sales.to_string(),
-            "back" => row.sums.back.to_string(),
+            "returns" => row.sums.returns.to_string(),
             "fees" => row.sums.fees.to_string(),
             "reserve" => row.reserve.to_string(),
             "carried" => row.carried.to_string(),

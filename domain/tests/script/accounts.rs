@@ -12,94 +12,97 @@
 
 use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::{
-    AccountKind, AccountSelector, AccountStatus, Msisdn, PasswordVerdict, PasswordVerifier, Verb, command,
+    AccountKind, AccountSelector, AccountStatus, Command, Msisdn, PasswordCheck, PasswordVerifier, command,
 };
 
-use super::Stage;
-use super::words::{Words, duration_ms, money, same};
+use super::Runner;
+use super::step::{ScriptStep, duration_ms, money, same};
 
 pub(super) fn verifier() -> PasswordVerifier {
     PasswordVerifier { pepper: 1, salt: [7; 16], tag: [9; 32] }
 }
 
-fn tier(words: &Words<'_>) -> Tier {
-    match words.get("tier") {
+fn tier(step: &ScriptStep<'_>) -> Tier {
+    match step.get("tier") {
         Some("anonymous") => Tier::Anonymous,
         Some("full") => Tier::Full,
         _ => Tier::Basic,
     }
 }
 
-impl Stage {
-    pub(super) fn account_verb(&self, words: &Words<'_>) -> Result<Verb, String> {
-        if words.verb == "open" {
-            let msisdn = self.msisdn(words.need("msisdn")?)?;
-            return Ok(Verb::OpenAccount(command::OpenAccount {
+impl Runner {
+    pub(super) fn account_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {
+        if step.keyword == "open" {
+            let msisdn = self.msisdn(step.need("msisdn")?)?;
+            return Ok(Command::OpenAccount(command::OpenAccount {
                 msisdn,
-                kind: match words.get("kind") {
+                kind: match step.get("kind") {
                     Some("communication") => AccountKind::Communication,
                     Some("bank") => AccountKind::Bank,
                     _ => AccountKind::StoredValue,
                 },
-                tier: tier(words),
-                language: if words.get("language") == Some("english") { Language::English } else { Language::Chinese },
+                tier: tier(step),
+                language: if step.get("language") == Some("english") { Language::English } else { Language::Chinese },
                 verifier: verifier(),
-                verdict: self.verdict(words, msisdn),
-                per_payment_limit: words.maybe_money("per_payment")?,
-                daily_limit: words.maybe_money("daily")?,
+                password_check: self.password_check(step, msisdn),
+                per_payment_limit: step.maybe_money("per_payment")?,
+                daily_limit: step.maybe_money("daily")?,
                 funding: None,
             }));
         }
-        if words.verb == "sign-in" {
-            let msisdn = self.msisdn(words.need("msisdn")?)?;
-            return Ok(Verb::CheckPassword(command::CheckPassword { msisdn, verdict: self.verdict(words, msisdn) }));
+        if step.keyword == "sign-in" {
+            let msisdn = self.msisdn(step.need("msisdn")?)?;
+            return Ok(Command::CheckPassword(command::CheckPassword {
+                msisdn,
+                password_check: self.password_check(step, msisdn),
+            }));
         }
-        if words.verb == "checked" {
-            let msisdn = self.msisdn(words.need("msisdn")?)?;
-            return Ok(Verb::RecordTier(command::RecordTier { msisdn, tier: tier(words) }));
+        if step.keyword == "checked" {
+            let msisdn = self.msisdn(step.need("msisdn")?)?;
+            return Ok(Command::RecordTier(command::RecordTier { msisdn, tier: tier(step) }));
         }
-        let account = self.account(words.name(0)?)?;
+        let account = self.account(step.name(0)?)?;
         let owner = self.state.account(account).map(|account| account.msisdn);
-        let verdict =
-            owner.map_or(PasswordVerdict { verifier_version: 0, matches: false }, |owner| self.verdict(words, owner));
-        Ok(match words.verb {
-            "change" => Verb::ChangeAccount(command::ChangeAccount {
+        let password_check = owner
+            .map_or(PasswordCheck { verifier_version: 0, matches: false }, |owner| self.password_check(step, owner));
+        Ok(match step.keyword {
+            "change" => Command::ChangeAccount(command::ChangeAccount {
                 account,
-                verdict,
-                verifier: (words.get("new_password") == Some("yes")).then(verifier),
-                per_payment_limit: words.maybe_money("per_payment")?,
-                daily_limit: words.maybe_money("daily")?,
+                password_check,
+                verifier: (step.get("new_password") == Some("yes")).then(verifier),
+                per_payment_limit: step.maybe_money("per_payment")?,
+                daily_limit: step.maybe_money("daily")?,
             }),
-            "close" => Verb::CloseAccount(command::CloseAccount {
+            "close" => Command::CloseAccount(command::CloseAccount {
                 account,
-                verdict,
-                pay_out_agent: words.get("agent").map(str::to_owned),
+                password_check,
+                pay_out_agent: step.get("agent").map(str::to_owned),
             }),
             "freeze" => {
-                let until = match words.get("for") {
+                let until = match step.get("for") {
                     Some("past") => Some(self.at),
                     Some(text) => Some(self.at.plus_ms(duration_ms(text)?)),
                     None => None,
                 };
-                Verb::FreezeAccount(command::FreezeAccount { account, verdict, until })
+                Command::FreezeAccount(command::FreezeAccount { account, password_check, until })
             }
-            "unfreeze" => Verb::UnfreezeAccount(command::UnfreezeAccount { account, verdict }),
-            _ => Verb::TopUpCash(command::TopUpCash { account, amount: words.money("amount")? }),
+            "unfreeze" => Command::UnfreezeAccount(command::UnfreezeAccount { account, password_check }),
+            _ => Command::TopUpCash(command::TopUpCash { account, amount: step.money("amount")? }),
         })
     }
 
     /// Returns the result with which the HTTP layer would verify the step's password.
-    pub(super) fn verdict(&self, words: &Words<'_>, msisdn: Msisdn) -> PasswordVerdict {
+    pub(super) fn password_check(&self, step: &ScriptStep<'_>, msisdn: Msisdn) -> PasswordCheck {
         let version = self.state.subscriber(msisdn).map_or(0, |subscriber| subscriber.credential.version);
-        match words.get("password") {
-            Some("wrong") => PasswordVerdict { verifier_version: version, matches: false },
-            Some("stale") => PasswordVerdict { verifier_version: version.saturating_sub(1), matches: true },
-            _ => PasswordVerdict { verifier_version: version, matches: true },
+        match step.get("password") {
+            Some("wrong") => PasswordCheck { verifier_version: version, matches: false },
+            Some("stale") => PasswordCheck { verifier_version: version.saturating_sub(1), matches: true },
+            _ => PasswordCheck { verifier_version: version, matches: true },
         }
     }
 
-    pub(super) fn selector(&self, words: &Words<'_>) -> Result<AccountSelector, String> {
-        Ok(match words.get("account") {
+    pub(super) fn selector(&self, step: &ScriptStep<'_>) -> Result<AccountSelector, String> {
+        Ok(match step.get("account") {
             Some("communication") => AccountSelector::Kind(AccountKind::Communication),
             Some("bank") => AccountSelector::Kind(AccountKind::Bank),
             Some(name) => AccountSelector::Id(self.account(name)?),
@@ -107,9 +110,9 @@ impl Stage {
         })
     }
 
-    pub(super) fn see_account(&self, words: &Words<'_>) -> Result<(), String> {
-        let account = self.state.account(self.account(words.name(0)?)?).ok_or("there is no such account")?;
-        for (key, value) in &words.values {
+    pub(super) fn see_account(&self, step: &ScriptStep<'_>) -> Result<(), String> {
+        let account = self.state.account(self.account(step.name(0)?)?).ok_or("there is no such account")?;
+        for (key, value) in &step.values {
             match *key {
                 "balance" => same(key, account.available, money(value)?)?,
                 "held" => same(key, account.held, money(value)?)?,
@@ -118,7 +121,7 @@ impl Stage {
                 "per_payment" => same(key, account.per_payment_limit, money(value)?)?,
                 "open_orders" => same(key, account.open_orders.to_string().as_str(), value)?,
                 "status" => same(key, account.status.name(), value)?,
-                "thaws_in" => {
+                "unfreezes_in" => {
                     let AccountStatus::Frozen { until: Some(until) } = account.status else {
                         return Err("it has no unfreeze date".into());
                     };

@@ -9,14 +9,14 @@
 //! due 30d are="trade_permit:lotto"
 //! ```
 
+use mpss_domain::base::encrypted::EncryptedBankAccount;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::base::sealed::SealedBankAccount;
-use mpss_domain::sps::admission::ask::{AskAdmission, Verdict};
+use mpss_domain::sps::admission::review::{AdmissionDecision, RequestAdmission};
 use mpss_domain::sps::admission::{AdmissionPolicy, Contact, Document, DocumentKind, RiskGrade, SettlementAccount};
-use mpss_domain::{BusinessDay, LogTime, SpApplicationId, Verb, command};
+use mpss_domain::{BusinessDay, Command, LogTime, SpApplicationId, command};
 
-use super::words::{Words, duration_ms, same};
-use super::{START, Stage};
+use super::step::{ScriptStep, duration_ms, same};
+use super::{Runner, START};
 
 fn document(kind: &str, until: &str) -> Result<Document, String> {
     let kind = DocumentKind::ALL.into_iter().find(|known| known.name() == kind);
@@ -29,22 +29,22 @@ fn document(kind: &str, until: &str) -> Result<Document, String> {
     })
 }
 
-impl Stage {
-    pub(super) fn admission_verb(&self, words: &Words<'_>) -> Result<Verb, String> {
-        Ok(match words.verb {
+impl Runner {
+    pub(super) fn admission_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {
+        Ok(match step.keyword {
             "apply" => {
                 let kinds =
                     [("licence", "business_licence"), ("permit", "trade_permit"), ("again", "business_licence")];
-                let given = kinds.into_iter().filter_map(|(key, kind)| Some((kind, words.get(key)?)));
-                Verb::AskAdmission(Box::new(AskAdmission {
-                    name: words.name(0)?.into(),
-                    notice_url: "http://sp.example/notice".into(),
+                let given = kinds.into_iter().filter_map(|(key, kind)| Some((kind, step.get(key)?)));
+                Command::RequestAdmission(Box::new(RequestAdmission {
+                    name: step.name(0)?.into(),
+                    webhook_url: "http://sp.example/notice".into(),
                     contact: Contact { name: "李雷".into(), phone: "02087654321".into() },
                     documents: given.map(|(kind, until)| document(kind, until)).collect::<Result<_, _>>()?,
                     account: SettlementAccount {
                         bank: "中国工商银行".into(),
                         last_four: "1234".into(),
-                        number: SealedBankAccount::new(if words.get("account") == Some("open") {
+                        number: EncryptedBankAccount::new(if step.get("account") == Some("open") {
                             Vec::new()
                         } else {
                             vec![7; 60]
@@ -52,20 +52,20 @@ impl Stage {
                     },
                 }))
             }
-            "decide" => Verb::DecideAdmission(command::DecideAdmission {
-                application: self.application(words.name(0)?),
-                verdict: match words.get("reject") {
-                    Some(reason) => Verdict::Reject(reason.into()),
-                    None => Verdict::Admit(grade(words.need("grade")?)?),
+            "decide" => Command::DecideAdmission(command::DecideAdmission {
+                application: self.application(step.name(0)?),
+                decision: match step.get("reject") {
+                    Some(reason) => AdmissionDecision::Reject(reason.into()),
+                    None => AdmissionDecision::Admit(grade(step.need("grade")?)?),
                 },
             }),
-            "renew" => Verb::RenewDocument(command::RenewDocument {
-                application: self.application(words.name(0)?),
-                document: Box::new(document(words.need("document")?, words.need("until")?)?),
+            "renew" => Command::RenewDocument(command::RenewDocument {
+                application: self.application(step.name(0)?),
+                document: Box::new(document(step.need("document")?, step.need("until")?)?),
             }),
-            _ => Verb::SetAdmissionPolicy(Box::new(AdmissionPolicy {
-                version: words.need("version")?.parse().map_err(|_| "a version is a number")?,
-                price_max: [words.maybe_money("a")?, words.maybe_money("b")?, words.maybe_money("c")?],
+            _ => Command::SetAdmissionPolicy(Box::new(AdmissionPolicy {
+                version: step.need("version")?.parse().map_err(|_| "a version is a number")?,
+                price_max: [step.maybe_money("a")?, step.maybe_money("b")?, step.maybe_money("c")?],
             })),
         })
     }
@@ -75,18 +75,18 @@ impl Stage {
         self.applications.get(name).copied().unwrap_or(unknown)
     }
 
-    pub(super) fn see_application(&self, words: &Words<'_>) -> Result<(), String> {
-        let row = self.state.sp_application(self.application(words.name(0)?));
-        if words.get("status") == Some("forgotten") {
+    pub(super) fn see_application(&self, step: &ScriptStep<'_>) -> Result<(), String> {
+        let row = self.state.sp_application(self.application(step.name(0)?));
+        if step.get("status") == Some("pruned") {
             return if row.is_none() { Ok(()) } else { Err("it is still there".into()) };
         }
         let row = row.ok_or("there is no such application")?;
-        for (key, value) in &words.values {
+        for (key, value) in &step.values {
             match *key {
                 "status" => same(key, row.status.name(), value)?,
                 "documents" => same(key, row.documents.len().to_string().as_str(), value)?,
                 "grade" => {
-                    let sp = self.sps[words.name(0)?];
+                    let sp = self.sps[step.name(0)?];
                     same(key, self.state.grade_of(sp).map_or("none", RiskGrade::name), value)?;
                 }
                 other => return Err(format!("an application has no {other}")),
@@ -95,11 +95,11 @@ impl Stage {
         Ok(())
     }
 
-    pub(super) fn see_due(&self, words: &Words<'_>) -> Result<(), String> {
-        let upto: BusinessDay = self.at.plus_ms(duration_ms(words.name(0)?)?).business_day();
+    pub(super) fn see_due(&self, step: &ScriptStep<'_>) -> Result<(), String> {
+        let upto: BusinessDay = self.at.plus_ms(duration_ms(step.name(0)?)?).business_day();
         let due = self.state.documents_due(upto);
         let due: Vec<_> = due.map(|due| format!("{}:{}", due.document.kind.name(), due.application.name)).collect();
-        same("the due documents", due.join(" ").as_str(), words.need("are")?)
+        same("the due documents", due.join(" ").as_str(), step.need("are")?)
     }
 }
 

@@ -2,9 +2,9 @@
 //!
 //! ```text
 //! fund-pool lottery amount=100.00        (fund-pool … out=yes withdraws)
-//! award w1 sp=lottery bet=o1 winner=alice prize=10.00 wanted=virtual reference=L-1
+//! award w1 sp=lottery bet=o1 winner=alice prize=10.00 kind=virtual reference=L-1
 //! approve w1 by=ben                      reject w1 by=ben
-//! credit-award w2 winner=alice amount=10.00 wanted=bank from=51    an award from another province
+//! credit-award w2 winner=alice amount=10.00 kind=bank from=51    an award from another province
 //! record-award w1 ok                     the response of the winner's home province
 //! see-award w1 status=accepted tax=0.00
 //! see-prize w1 status=paid                status=waiting waits=account
@@ -14,10 +14,10 @@
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::fulfilment::lottery::awards::AwardPolicy;
 use mpss_domain::rails::call::Subject;
-use mpss_domain::{AwardId, LogTime, OrderId, SpId, Verb, command};
+use mpss_domain::{AwardId, Command, LogTime, OrderId, SpId, command};
 
-use super::words::{Words, answer, duration_ms, kind, money, province, same};
-use super::{START, Stage};
+use super::step::{ScriptStep, duration_ms, kind, money, parse_result, province, same};
+use super::{Runner, START};
 
 /// Returns a key that distinguishes SPs and references. It need not equal the one that the HTTP layer computes.
 fn key(sp: SpId, reference: &str) -> u128 {
@@ -25,57 +25,57 @@ fn key(sp: SpId, reference: &str) -> u128 {
     hash ^ (u128::from(sp.bits()) << 64)
 }
 
-impl Stage {
-    pub(super) fn award_verb(&mut self, words: &Words<'_>) -> Result<Verb, String> {
-        let name = words.names.first().copied().unwrap_or_default();
+impl Runner {
+    pub(super) fn award_command(&mut self, step: &ScriptStep<'_>) -> Result<Command, String> {
+        let name = step.names.first().copied().unwrap_or_default();
         let unknown_sp = SpId::issue(LogTime(START.0 - 1), self.state.province(), 1);
         let sp = |name: &str| self.sps.get(name).copied().unwrap_or(unknown_sp);
-        Ok(match words.verb {
-            "fund-pool" => Verb::FundPool(command::FundPool {
+        Ok(match step.keyword {
+            "fund-pool" => Command::FundPool(command::FundPool {
                 sp: sp(name),
-                amount: words.money("amount")?,
-                out: words.get("out").is_some(),
+                amount: step.money("amount")?,
+                out: step.get("out").is_some(),
             }),
             "award" => {
-                let (sp, reference) = (sp(words.need("sp")?), words.get("reference").unwrap_or(name).to_owned());
-                Verb::AskAward(command::AskAward {
+                let (sp, reference) = (sp(step.need("sp")?), step.get("reference").unwrap_or(name).to_owned());
+                Command::RequestAward(command::RequestAward {
                     sp,
                     key: key(sp, &reference),
                     reference,
-                    order: self.order(words.need("bet")?),
-                    msisdn: self.msisdn(words.need("winner")?)?,
-                    prize: words.money("prize")?,
-                    wanted: kind(words.get("wanted").unwrap_or("virtual"))?,
+                    order: self.order(step.need("bet")?),
+                    msisdn: self.msisdn(step.need("winner")?)?,
+                    prize: step.money("prize")?,
+                    requested_kind: kind(step.get("kind").unwrap_or("virtual"))?,
                 })
             }
             "approve" | "reject" => {
                 let request = self.state.award(self.award_named(name)).and_then(|award| award.approval);
-                super::staff::decision(request, words.verb == "approve")
+                super::staff::decision(request, step.keyword == "approve")
             }
             "credit-award" => {
-                let from = province(words.get("from").unwrap_or("51"))?;
-                let at = LogTime(self.at.0 - words.get("age").map_or(Ok(0), duration_ms)?);
+                let from = province(step.get("from").unwrap_or("51"))?;
+                let at = LogTime(self.at.0 - step.get("age").map_or(Ok(0), duration_ms)?);
                 self.foreign_ids += 1;
                 let (new, order) = (AwardId::issue(at, from, self.foreign_ids), OrderId::issue(START, from, 1));
-                Verb::CreditAward(command::CreditAward {
+                Command::CreditAward(command::CreditAward {
                     award: *self.awards.entry(name.to_owned()).or_insert(new),
                     order,
-                    msisdn: self.msisdn(words.need("winner")?)?,
-                    amount: words.money("amount")?,
-                    wanted: kind(words.get("wanted").unwrap_or("virtual"))?,
-                    epoch: self.epoch(words)?,
+                    msisdn: self.msisdn(step.need("winner")?)?,
+                    amount: step.money("amount")?,
+                    requested_kind: kind(step.get("kind").unwrap_or("virtual"))?,
+                    epoch: self.epoch(step)?,
                 })
             }
-            "record-award" => Verb::RecordAward(command::RecordAward {
+            "record-award" => Command::RecordAward(command::RecordAward {
                 award: self.award_named(name),
-                result: answer(words.name(1)?)?,
+                result: parse_result(step.name(1)?)?,
             }),
             _ => {
                 let mut policy = AwardPolicy {
-                    version: words.need("version")?.parse().map_err(|_| "version is a number")?,
+                    version: step.need("version")?.parse().map_err(|_| "version is a number")?,
                     ..self.state.award_policy().clone()
                 };
-                for (key, value) in &words.values {
+                for (key, value) in &step.values {
                     match *key {
                         "version" => {}
                         "tax_free" => policy.tax_free_up_to = money(value)?,
@@ -85,7 +85,7 @@ impl Stage {
                         other => return Err(format!("the policy of awards has no {other}")),
                     }
                 }
-                Verb::SetAwardPolicy(Box::new(policy))
+                Command::SetAwardPolicy(Box::new(policy))
             }
         })
     }
@@ -95,9 +95,9 @@ impl Stage {
         self.awards.get(name).copied().unwrap_or(unknown)
     }
 
-    pub(super) fn see_award(&self, words: &Words<'_>) -> Result<(), String> {
-        let award = self.state.award(self.award_named(words.name(0)?)).ok_or("there is no such award")?;
-        for (key, value) in &words.values {
+    pub(super) fn see_award(&self, step: &ScriptStep<'_>) -> Result<(), String> {
+        let award = self.state.award(self.award_named(step.name(0)?)).ok_or("there is no such award")?;
+        for (key, value) in &step.values {
             match *key {
                 "status" => same(key, award.status.name(), value)?,
                 "tax" => same(key, award.tax, money(value)?)?,
@@ -108,14 +108,14 @@ impl Stage {
         Ok(())
     }
 
-    pub(super) fn see_prize(&self, words: &Words<'_>) -> Result<(), String> {
-        let id = self.award_named(words.name(0)?);
+    pub(super) fn see_prize(&self, step: &ScriptStep<'_>) -> Result<(), String> {
+        let id = self.award_named(step.name(0)?);
         let prize = self.state.prize(id).ok_or("there is no such prize")?;
-        for (key, value) in &words.values {
+        for (key, value) in &step.values {
             match *key {
                 "status" => same(key, prize.status.name(), value)?,
                 "waits" => {
-                    same(key, self.state.prize_waits(id).map_or("nothing", |waits| waits.name()), value)?;
+                    same(key, self.state.prize_wait_reason(id).map_or("nothing", |waits| waits.name()), value)?;
                 }
                 "calls" => {
                     let calls = self.state.calls_about(Subject::Award(id));

@@ -2,14 +2,14 @@
 
 use mpss_domain::LedgerAccount;
 
-use super::Stage;
-use super::words::{Words, money, same};
+use super::Runner;
+use super::step::{ScriptStep, money, same};
 
-impl Stage {
+impl Runner {
     /// Checks `books sp_payable:lottery=12.00 due_to:51=1.00`. Credit balances are positive.
-    pub(super) fn see_books(&self, words: &Words<'_>) -> Result<(), String> {
+    pub(super) fn see_books(&self, step: &ScriptStep<'_>) -> Result<(), String> {
         let balance = self.state.trial_balance();
-        for (name, value) in &words.values {
+        for (name, value) in &step.values {
             let line_name = match name.split_once(':') {
                 Some(("sp_payable", sp)) => {
                     LedgerAccount::SpPayable(*self.sps.get(sp).ok_or("no SP has this name")?).to_string()

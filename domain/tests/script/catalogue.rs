@@ -13,43 +13,43 @@
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::products::{Application, Terms};
-use mpss_domain::{LogTime, SpId, Verb, command};
+use mpss_domain::{Command, LogTime, SpId, command};
 
-use super::words::{Words, duration_ms, scope};
-use super::{START, Stage};
+use super::step::{ScriptStep, duration_ms, scope};
+use super::{Runner, START};
 
-impl Stage {
-    pub(super) fn catalogue_verb(&self, words: &Words<'_>) -> Result<Verb, String> {
-        let name = words.name(0)?;
-        Ok(match words.verb {
+impl Runner {
+    pub(super) fn catalogue_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {
+        let name = step.name(0)?;
+        Ok(match step.keyword {
             "admit" => {
-                Verb::AdmitSp(command::AdmitSp { name: name.into(), notice_url: "http://sp.example/notice".into() })
+                Command::AdmitSp(command::AdmitSp { name: name.into(), webhook_url: "http://sp.example/notice".into() })
             }
-            "suspend" => Verb::SetSpSuspended(command::SetSpSuspended { sp: self.sp(name), suspended: true }),
-            "resume" => Verb::SetSpSuspended(command::SetSpSuspended { sp: self.sp(name), suspended: false }),
-            "upload" => Verb::UploadProduct(command::UploadProduct {
-                target: words.get("change").map(|name| self.product(name)).into(),
-                terms: self.terms(words)?,
+            "suspend" => Command::SetSpSuspended(command::SetSpSuspended { sp: self.sp(name), suspended: true }),
+            "resume" => Command::SetSpSuspended(command::SetSpSuspended { sp: self.sp(name), suspended: false }),
+            "upload" => Command::UploadProduct(command::UploadProduct {
+                target: step.get("change").map(|name| self.product(name)).into(),
+                terms: self.terms(step)?,
             }),
-            "list" => Verb::UploadProduct(command::UploadProduct {
+            "list" => Command::UploadProduct(command::UploadProduct {
                 target: command::UploadTarget::Referenced(name.parse().map_err(|error| format!("{name}: {error}"))?),
-                terms: self.terms(words)?,
+                terms: self.terms(step)?,
             }),
-            "review" => Verb::ReviewProduct(command::ReviewProduct {
+            "review" => Command::ReviewProduct(command::ReviewProduct {
                 product: self.product(name),
-                rejected: words.get("reject").map(str::to_owned),
+                rejected: step.get("reject").map(str::to_owned),
             }),
-            "publish" => Verb::PublishProduct(command::PublishProduct { product: self.product(name) }),
-            "delete" => Verb::DeleteProduct(command::DeleteProduct { product: self.product(name) }),
-            _ => Verb::WithdrawProduct(command::WithdrawProduct { product: self.product(name) }),
+            "publish" => Command::PublishProduct(command::PublishProduct { product: self.product(name) }),
+            "delete" => Command::DeleteProduct(command::DeleteProduct { product: self.product(name) }),
+            _ => Command::WithdrawProduct(command::WithdrawProduct { product: self.product(name) }),
         })
     }
 
-    fn terms(&self, words: &Words<'_>) -> Result<Terms, String> {
+    fn terms(&self, step: &ScriptStep<'_>) -> Result<Terms, String> {
         Ok(Terms {
-            sp: self.sp(words.need("sp")?),
-            title: words.get("title").unwrap_or(words.name(0)?).into(),
-            application: match words.get("application") {
+            sp: self.sp(step.need("sp")?),
+            title: step.get("title").unwrap_or(step.name(0)?).into(),
+            application: match step.get("application") {
                 Some("pay_per_use") => Application::PayPerUse,
                 Some("shopping") => Application::Shopping,
                 Some("card_sale") => Application::CardSale,
@@ -57,9 +57,9 @@ impl Stage {
                 Some("bill_payment") => Application::BillPayment,
                 _ => Application::Lottery,
             },
-            scope: scope(words.get("scope").unwrap_or("local"))?,
-            price: words.money("price")?,
-            delivery_deadline_ms: words.get("deadline").map_or(Ok(0), duration_ms)? as u32,
+            scope: scope(step.get("scope").unwrap_or("local"))?,
+            price: step.money("price")?,
+            delivery_deadline_ms: step.get("deadline").map_or(Ok(0), duration_ms)? as u32,
         })
     }
 

@@ -2,9 +2,9 @@
 //! produce the same responses and journal in both.
 
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::cold::{ColdPolicy, Name, Recall};
+use mpss_domain::cold::{ColdPolicy, ColdRef, Recall};
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::{Applied, Batch, Command, LogTime, Outcome, ProvinceId, State, Verb};
+use mpss_domain::{ApplyResult, Batch, Command, CommandEnvelope, LogTime, Outcome, ProvinceId, State};
 
 use super::cold_disk::Disk;
 
@@ -22,8 +22,8 @@ impl Twins {
     }
 
     /// Enables eviction in one of the two states.
-    pub(crate) fn part(&mut self, at: LogTime) {
-        let policy = Command::internal(Verb::SetColdPolicy(ColdPolicy { after_ms: 0, rows_max: u64::MAX }));
+    pub(crate) fn enable_eviction(&mut self, at: LogTime) {
+        let policy = CommandEnvelope::internal(Command::SetColdPolicy(ColdPolicy { after_ms: 0, rows_max: u64::MAX }));
         self.warm.apply(self.warm.index() + 1, &Batch { at, commands: Vec::new() });
         let applied = self.cold.apply(self.cold.index() + 1, &Batch { at, commands: vec![policy] });
         self.disk.feed(applied.journal);
@@ -39,7 +39,7 @@ impl Twins {
         let recall = Recall { proofs: proofs.collect() };
         self.recalled += recall.proofs.len();
         let mut with_proofs = batch.clone();
-        with_proofs.commands.insert(0, Command::internal(Verb::Recall(recall)));
+        with_proofs.commands.insert(0, CommandEnvelope::internal(Command::Recall(recall)));
         let (mut warm, mut cold) = (self.warm.apply(index, batch), self.cold.apply(index, &with_proofs));
         self.cold.check_all()?;
         cold.journal = self.disk.feed(cold.journal);
@@ -65,14 +65,15 @@ impl Twins {
         if warm.sales_on(today, None) != self.cold.sales_on(today, None) {
             return Err("the day's sales differ".to_owned());
         }
-        let look = |name: Name| self.cold.clone().with_cold_rows(&[name], &self.disk).expect("on disk");
+        let look = |name: ColdRef| self.cold.clone().with_cold_rows(&[name], &self.disk).expect("on disk");
         // Compare only the newest orders, because some scripts have thousands.
         for order in warm.orders().skip(warm.row_counts().orders.saturating_sub(8)) {
             let (id, cold) = (order.id, look(order.id.into()));
             let rows = |state: &State| {
-                let goods = (state.bill_of(id), state.draw_of(id), state.shipment_of(id), state.tickets_of(id));
+                let product_details =
+                    (state.bill_of(id), state.draw_of(id), state.shipment_of(id), state.tickets_of(id));
                 format!(
-                    "{:?} {goods:?} {} {:?}",
+                    "{:?} {product_details:?} {} {:?}",
                     state.order(id),
                     state.fee_of(id),
                     Vec::from_iter(state.approvals_of(id))
@@ -91,7 +92,7 @@ impl Twins {
             same(id, rows(warm), rows(&look(id.into())))?;
         }
         for call in warm.calls() {
-            for name in [call.id.into(), Name::Serial(call.keys.serial)] {
+            for name in [call.id.into(), ColdRef::Serial(call.keys.serial)] {
                 same(call.id, format!("{:?}", Some(call)), format!("{:?}", look(name).call(call.id)))?;
             }
         }
@@ -104,7 +105,7 @@ fn same(id: impl IssuedId, warm: String, cold: String) -> Result<(), String> {
 }
 
 /// Clears the running digests, which differ because they cover evictions.
-fn without_digests(applied: &mut Applied) {
+fn without_digests(applied: &mut ApplyResult) {
     for record in &mut applied.journal {
         if let JournalBody::DayCut(cut) = &mut record.body {
             cut.digest = 0;

@@ -6,26 +6,26 @@
 //! see-draw o1 26130                       the draw of a bet; or `none`
 //! ```
 
-use mpss_domain::Verb;
+use mpss_domain::Command;
 use mpss_domain::command;
 use mpss_domain::fulfilment::lottery::Draw;
 
-use super::Stage;
-use super::words::{Words, duration_ms, same};
+use super::Runner;
+use super::step::{ScriptStep, duration_ms, same};
 
-impl Stage {
-    pub(super) fn draw_verb(&self, words: &Words<'_>) -> Result<Verb, String> {
-        let id = words.need("id")?.parse().map_err(|error| format!("{error}"))?;
-        let product = self.product(words.name(0)?);
-        if words.verb == "cancel-draw" {
-            return Ok(Verb::CancelDraw(command::CancelDraw { product, draw: id }));
+impl Runner {
+    pub(super) fn draw_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {
+        let id = step.need("id")?.parse().map_err(|error| format!("{error}"))?;
+        let product = self.product(step.name(0)?);
+        if step.keyword == "cancel-draw" {
+            return Ok(Command::CancelDraw(command::CancelDraw { product, draw: id }));
         }
-        let closes_at = self.at.plus_ms(duration_ms(words.need("closes")?)?);
-        Ok(Verb::SetDraw(command::SetDraw { product, draw: Draw { id, closes_at } }))
+        let closes_at = self.at.plus_ms(duration_ms(step.need("closes")?)?);
+        Ok(Command::SetDraw(command::SetDraw { product, draw: Draw { id, closes_at } }))
     }
 
-    pub(super) fn see_draw(&self, words: &Words<'_>) -> Result<(), String> {
-        let draw = self.state.draw_of(self.order(words.name(0)?));
-        same("the draw", draw.map_or("none".to_owned(), |draw| draw.id.to_string()).as_str(), words.name(1)?)
+    pub(super) fn see_draw(&self, step: &ScriptStep<'_>) -> Result<(), String> {
+        let draw = self.state.draw_of(self.order(step.name(0)?));
+        same("the draw", draw.map_or("none".to_owned(), |draw| draw.id.to_string()).as_str(), step.name(1)?)
     }
 }

@@ -4,8 +4,8 @@
 //! file bank day=0 [empty] [opening=0.00 closing=1.00]
 //! their o1 gone | twice | amount=10.01 | fee=0.05 | status=failed | kind=gift      edits the line of an order or its calls
 //! their o1 has [step=capture]      adds another day's entry, or a call that has no entry
-//! their x1 new [our_id=77] [kind=take] amount=5.66      adds an unknown line with their id x1
-//! take-file [layout_version=1]     imports the file and runs all pending matching
+//! their x1 new [our_id=77] [kind=debit] amount=5.66      adds an unknown line with their id x1
+//! import-file [layout_version=1]     imports the file and runs all pending matching
 //! see-run bank day=0 status=differs matched=191     difference o1 class=ours_only status=open item=-10.00     suspense items=6
 //! ```
 
@@ -13,17 +13,17 @@ use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 
 use mpss_domain::accounting::Counterparty;
-use mpss_domain::accounting::lines::ClearingLine;
+use mpss_domain::accounting::clearing::ClearingEntry;
 use mpss_domain::accounting::reconciliation::matching::Matcher;
 use mpss_domain::accounting::reconciliation::their_line::TheirLine;
-use mpss_domain::accounting::reconciliation::{Run, TakenFile};
+use mpss_domain::accounting::reconciliation::{ImportedFile, Run};
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::command::{RecordMatch, TakeFile};
-use mpss_domain::{BusinessDay, Command, DifferenceId, Money, RunId, Verb};
+use mpss_domain::command::{ImportFile, RecordMatch};
+use mpss_domain::{BusinessDay, Command, CommandEnvelope, DifferenceId, Money, RunId};
 
-use super::Stage;
+use super::Runner;
 use super::accounting::{day, fen, lines, number};
-use super::words::{Words, same};
+use super::step::{ScriptStep, same};
 
 #[derive(Debug, Clone, Default, Hash)]
 struct Line {
@@ -47,10 +47,10 @@ struct File {
 #[derive(Default)]
 pub(super) struct Files {
     writing: Option<File>,
-    papers: BTreeMap<[u8; 32], File>,
+    blobs: BTreeMap<[u8; 32], File>,
 }
 
-fn copy_of(line: &ClearingLine) -> Line {
+fn copy_of(line: &ClearingEntry) -> Line {
     let is_payout = line.counterparty == Counterparty::Custody;
     Line {
         kind: line.kind.name().to_owned(),
@@ -62,7 +62,7 @@ fn copy_of(line: &ClearingLine) -> Line {
     }
 }
 
-impl Stage {
+impl Runner {
     /// Returns every id that a line about this order, prize, top-up or settlement can have.
     fn ids_of(&self, name: &str) -> Vec<String> {
         let calls = self
@@ -70,7 +70,8 @@ impl Stage {
             .into_iter()
             .flat_map(|subject| self.state.calls_about(subject))
             .map(|call| call.id.to_string());
-        let payout = self.named.settlements.get(name).and_then(|id| self.state.settlement(*id)?.payout_reference);
+        let payout =
+            self.accounting_ids.settlements.get(name).and_then(|id| self.state.settlement(*id)?.payout_reference);
         calls
             .chain(self.orders.get(name).map(ToString::to_string))
             .chain(payout.map(|reference| reference.to_string()))
@@ -90,8 +91,8 @@ impl Stage {
         about.last().map_or(DifferenceId::from_bits(1), |row| row.id)
     }
 
-    pub(super) fn file_verb(&mut self, words: &Words<'_>) -> Result<Option<Verb>, String> {
-        if words.verb == "match-unknown-run" {
+    pub(super) fn file_command(&mut self, step: &ScriptStep<'_>) -> Result<Option<Command>, String> {
+        if step.keyword == "match-unknown-run" {
             let nothing = RecordMatch {
                 run: RunId::from_bits(1),
                 pass: 1,
@@ -101,34 +102,34 @@ impl Stage {
                 findings: Vec::new(),
                 result: None,
             };
-            return Ok(Some(Verb::RecordMatch(Box::new(nothing))));
+            return Ok(Some(Command::RecordMatch(Box::new(nothing))));
         }
-        let Some(file) = self.files.writing.clone().filter(|_| words.verb == "take-file") else { return Ok(None) };
+        let Some(file) = self.files.writing.clone().filter(|_| step.keyword == "import-file") else { return Ok(None) };
         let mut hasher = std::hash::DefaultHasher::new();
         file.hash(&mut hasher);
-        let sha256 = std::array::from_fn(|place| hasher.finish().to_le_bytes()[place % 8]);
-        let taken = TakenFile {
+        let sha256 = std::array::from_fn(|position| hasher.finish().to_le_bytes()[position % 8]);
+        let taken = ImportedFile {
             sha256,
             layout: "canonical".parse().expect("a name"),
-            layout_version: words.get("layout_version").map_or(Ok(0), number)?,
+            layout_version: step.get("layout_version").map_or(Ok(0), number)?,
             lines: file.lines.len() as u64,
             sum: Money::ZERO,
             balances: file.balances,
         };
-        let take = TakeFile { counterparty: self.counterparty(&file.counterparty)?, day: file.day, file: taken };
-        self.files.papers.insert(sha256, file);
-        Ok(Some(Verb::TakeFile(Box::new(take))))
+        let take = ImportFile { counterparty: self.counterparty(&file.counterparty)?, day: file.day, file: taken };
+        self.files.blobs.insert(sha256, file);
+        Ok(Some(Command::ImportFile(Box::new(take))))
     }
 
     fn matched(&self, run: &Run, backwards: bool) -> Vec<RecordMatch> {
         let mut matcher = Matcher::new(&self.state, run);
-        let (days, earlier) = (matcher.days(), matcher.earlier_lines());
+        let (days, earlier) = (matcher.days(), matcher.earlier_entries());
         for (at, line) in lines(&self.journal).filter(|(_, line)| line.counterparty == run.counterparty) {
             if earlier.contains(line.number) || days.as_ref().is_some_and(|days| days.contains(&line.day)) {
-                matcher.our_line(at, line);
+                matcher.our_entry(at, line);
             }
         }
-        let mut theirs: Vec<_> = self.files.papers[&run.file().expect("it has a file").sha256].lines.iter().collect();
+        let mut theirs: Vec<_> = self.files.blobs[&run.file().expect("it has a file").sha256].lines.iter().collect();
         if backwards {
             theirs.reverse();
         }
@@ -157,22 +158,22 @@ impl Stage {
                 return Err("the result depends on the order of their lines".to_owned());
             }
             for part in parts.iter().flat_map(|part| [part, part]) {
-                let applied = self.apply(Command::internal(Verb::RecordMatch(Box::new(part.clone()))));
-                self.hear(&applied.journal)?;
+                let applied = self.apply(CommandEnvelope::internal(Command::RecordMatch(Box::new(part.clone()))));
+                self.collect_events(&applied.journal)?;
             }
         }
         Err("runs have each other matched again without end".to_owned())
     }
 
-    fn change_file(&mut self, words: &Words<'_>) -> Result<(), String> {
-        let (name, how) = (words.name(0)?, words.name(1).unwrap_or(""));
+    fn change_file(&mut self, parsed: &ScriptStep<'_>) -> Result<(), String> {
+        let (name, how) = (parsed.name(0)?, parsed.name(1).unwrap_or(""));
         let ids = self.ids_of(name);
         let mut file = self.files.writing.take().ok_or("no file is being written")?;
-        let place = file.lines.iter().rposition(|line| ids.contains(&line.our_id) || line.their_id == name);
+        let position = file.lines.iter().rposition(|line| ids.contains(&line.our_id) || line.their_id == name);
         let done = |kind: &str| Line { kind: kind.to_owned(), status: "done".to_owned(), ..Line::default() };
-        let place = match (how, words.get("step"), place) {
+        let position = match (how, parsed.get("step"), position) {
             ("new", ..) => {
-                file.lines.push(Line { their_id: name.to_owned(), ..done("take") });
+                file.lines.push(Line { their_id: name.to_owned(), ..done("debit") });
                 None
             }
             ("has", Some(step), _) => {
@@ -206,19 +207,19 @@ impl Stage {
                 None
             }
             (.., None) => return Err("the file has no such line".to_owned()),
-            ("gone", _, Some(place)) => {
-                file.lines.remove(place);
+            ("gone", _, Some(position)) => {
+                file.lines.remove(position);
                 None
             }
-            ("twice", _, Some(place)) => {
-                file.lines.push(file.lines[place].clone());
+            ("twice", _, Some(position)) => {
+                file.lines.push(file.lines[position].clone());
                 None
             }
-            (.., place) => place,
+            (.., position) => position,
         };
-        let place = place.unwrap_or(file.lines.len().saturating_sub(1));
-        for (key, value) in words.values.iter().filter(|(key, _)| **key != "step") {
-            let line = &mut file.lines[place];
+        let position = position.unwrap_or(file.lines.len().saturating_sub(1));
+        for (key, value) in parsed.values.iter().filter(|(key, _)| **key != "step") {
+            let line = &mut file.lines[position];
             match *key {
                 "amount" => line.amount_fen = fen(value)?,
                 "fee" => line.fee_fen = fen(value)?,
@@ -234,34 +235,34 @@ impl Stage {
     }
 
     /// Checks a reconciliation assertion. Returns `false` for any other step.
-    pub(super) fn see_files(&mut self, words: &Words<'_>) -> Result<bool, String> {
-        match words.verb {
+    pub(super) fn see_files(&mut self, step: &ScriptStep<'_>) -> Result<bool, String> {
+        match step.keyword {
             "file" => {
-                let (party, day) = (self.counterparty(words.name(0)?)?, day(words.need("day")?)?);
+                let (party, day) = (self.counterparty(step.name(0)?)?, day(step.need("day")?)?);
                 let ours = lines(&self.journal).filter(|(_, line)| {
-                    line.counterparty == party && line.day == day && !words.names.contains(&"empty")
+                    line.counterparty == party && line.day == day && !step.names.contains(&"empty")
                 });
-                let balances = words.maybe_money("opening")?.zip(words.maybe_money("closing")?);
+                let balances = step.maybe_money("opening")?.zip(step.maybe_money("closing")?);
                 self.files.writing = Some(File {
-                    counterparty: words.name(0)?.to_owned(),
+                    counterparty: step.name(0)?.to_owned(),
                     day,
                     lines: ours.map(|(_, line)| copy_of(line)).collect(),
                     balances,
                 });
             }
-            "their" => self.change_file(words)?,
+            "their" => self.change_file(step)?,
             "every-line" => {
-                let fee_fen = fen(words.need("fee")?)?;
+                let fee_fen = fen(step.need("fee")?)?;
                 self.files.writing.iter_mut().flat_map(|file| &mut file.lines).for_each(|line| line.fee_fen = fee_fen);
             }
-            "suspense" => same("items", self.state.suspense_items().count(), number(words.need("items")?)?)?,
+            "suspense" => same("items", self.state.suspense_items().count(), number(step.need("items")?)?)?,
             "see-run" => {
                 let run = self
                     .state
-                    .run_of(&self.counterparty(words.name(0)?)?, day(words.need("day")?)?)
+                    .run_of(&self.counterparty(step.name(0)?)?, day(step.need("day")?)?)
                     .ok_or("there is no such run")?;
                 let counts = self.state.run_counts(run);
-                for (key, expected) in words.values.iter().filter(|(key, _)| **key != "day") {
+                for (key, expected) in step.values.iter().filter(|(key, _)| **key != "day") {
                     let is = match *key {
                         "status" => self.state.run_status(run).name().to_owned(),
                         "version" => run.files.len().to_string(),
@@ -277,13 +278,12 @@ impl Stage {
                 }
             }
             "difference" => {
-                let row =
-                    self.state.difference(self.difference(words.name(0)?)).ok_or("there is no such difference")?;
-                for (key, expected) in &words.values {
+                let row = self.state.difference(self.difference(step.name(0)?)).ok_or("there is no such difference")?;
+                for (key, expected) in &step.values {
                     let is = match *key {
                         "class" => row.class.name().to_owned(),
                         "status" => row.status.name().to_owned(),
-                        "verdict" => row.verdict.name().to_owned(),
+                        "outcome" => row.doubt_outcome.name().to_owned(),
                         "item" => row.item.to_string(),
                         _ => row.fen.to_string(),
                     };

@@ -7,12 +7,12 @@
 //! top-up alice amount=100.00 -> ok
 //! order o1 buyer=alice product=ticket -> refused insufficient_funds
 //! later 1h                          time advances, and due timers fire
-//! unseen 1h                         time advances without a tick
+//! advance 1h                         time advances without a tick
 //! 64 times: order o1 buyer=alice product=ticket
 //! account alice balance=100.00 status=active
 //! ```
 //!
-//! `words.rs` parses a step, and `names.rs` resolves its names. The other modules each implement and document the steps
+//! `step.rs` parses a step, and `names.rs` resolves its names. The other modules each implement and document the steps
 //! of one topic, such as `accounts.rs`, `orders.rs` or `rails.rs`.
 //!
 //! A name (`alice`, `o1`) is defined by the step that creates the object. A step without `->` must succeed.
@@ -25,9 +25,9 @@ use std::fmt::Write as _;
 
 use mpss_domain::sps::events::SpEvent;
 use mpss_domain::{
-    AccountId, Applied, AwardId, Batch, BindingId, BindingRequestId, Command, EffectId, LogTime, Msisdn, OrderId,
-    Outcome, PaymentId, ProductId, ProvinceId, RefundId, Refusal, Request, SpApplicationId, SpId, State, TopUpId,
-    TransferId, Verb,
+    AccountId, ApplyResult, AwardId, Batch, BindingId, BindingRequestId, Command, CommandEnvelope, EffectId, LogTime,
+    Msisdn, OrderId, Outcome, PaymentId, ProductId, ProvinceId, RefundId, Refusal, Request, SpApplicationId, SpId,
+    State, TopUpId, TransferId,
 };
 
 pub(crate) mod accounting;
@@ -46,7 +46,7 @@ mod draws;
 mod effects;
 mod files;
 mod names;
-mod national_goods;
+mod national_products;
 mod orders;
 mod payment_codes;
 mod payments;
@@ -55,21 +55,21 @@ mod rails;
 mod recharge;
 mod rules;
 mod shipping;
+mod sms;
 mod sp_keys;
 mod staff;
-mod texts;
+mod step;
 mod tickets;
 mod transfers;
 mod upp;
-mod words;
 
-use words::{Words, duration_ms, operator, province, same};
+use step::{ScriptStep, duration_ms, operator, province, same};
 
 /// Log time at the start of a script: 2026-11-23 10:00 in China.
 pub(crate) const START: LogTime = LogTime(1_795_399_200_000);
 
 /// The state of a running script.
-pub(crate) struct Stage {
+pub(crate) struct Runner {
     state: State,
     refused: BTreeSet<&'static str>,
     index: u64,
@@ -86,19 +86,19 @@ pub(crate) struct Stage {
     awards: BTreeMap<String, AwardId>,
     top_ups: BTreeMap<String, TopUpId>,
     binding_requests: BTreeMap<String, BindingRequestId>,
-    heard: BTreeMap<SpId, Vec<SpEvent>>,
+    sp_events: BTreeMap<SpId, Vec<SpEvent>>,
     applications: BTreeMap<String, SpApplicationId>,
-    acts: BTreeMap<String, mpss_domain::ActId>,
+    approvals: BTreeMap<String, mpss_domain::ApprovalId>,
     foreign_ids: u16,
     journal: Vec<mpss_domain::JournalRecord>,
-    named: accounting::Named,
+    accounting_ids: accounting::AccountingIds,
     files: files::Files,
     /// The log of every province in the script so far.
     logs: Vec<(ProvinceId, Vec<Batch>)>,
 }
 
 /// The results of running a script.
-pub(crate) struct Played {
+pub(crate) struct ScriptRun {
     /// The codes of all refusals that occurred.
     pub(crate) refused: BTreeSet<&'static str>,
     /// The log of each province in the script.
@@ -109,8 +109,8 @@ pub(crate) struct Played {
 ///
 /// # Panics
 /// Panics if any step has an unexpected result, after printing all such steps.
-pub(crate) fn play(name: &str, text: &str) -> Played {
-    let (mut stage, mut first_failure) = (Stage::new(44), None);
+pub(crate) fn run_script(name: &str, text: &str) -> ScriptRun {
+    let (mut runner, mut first_failure) = (Runner::new(44), None);
     for (number, line) in text.lines().enumerate() {
         let line = line.split('#').next().unwrap_or_default().trim();
         if line.is_empty() {
@@ -118,20 +118,20 @@ pub(crate) fn play(name: &str, text: &str) -> Played {
         }
         let (times, step) = line.split_once(" times: ").unwrap_or(("1", line));
         for _ in 0..times.parse::<u32>().expect("a number of times") {
-            if let Err(complaint) = stage.step(step) {
-                eprintln!("{name}:{}: {line}\n    {complaint}", number + 1);
-                first_failure.get_or_insert(complaint);
+            if let Err(error) = runner.step(step) {
+                eprintln!("{name}:{}: {line}\n    {error}", number + 1);
+                first_failure.get_or_insert(error);
             }
         }
-        stage.state.check_all().unwrap_or_else(|broken| panic!("{name}:{}: {line}\n    {broken}", number + 1));
+        runner.state.check_all().unwrap_or_else(|broken| panic!("{name}:{}: {line}\n    {broken}", number + 1));
     }
-    if let Some(complaint) = first_failure {
-        panic!("{name}: {complaint}");
+    if let Some(error) = first_failure {
+        panic!("{name}: {error}");
     }
-    Played { refused: stage.refused, logs: stage.logs }
+    ScriptRun { refused: runner.refused, logs: runner.logs }
 }
 
-impl Stage {
+impl Runner {
     fn new(code: u8) -> Self {
         Self {
             state: State::new(ProvinceId::new(code).expect("a province")),
@@ -150,89 +150,89 @@ impl Stage {
             awards: BTreeMap::new(),
             top_ups: BTreeMap::new(),
             binding_requests: BTreeMap::new(),
-            heard: BTreeMap::new(),
+            sp_events: BTreeMap::new(),
             applications: BTreeMap::new(),
-            acts: BTreeMap::new(),
+            approvals: BTreeMap::new(),
             foreign_ids: 0,
             journal: Vec::new(),
-            named: accounting::Named::default(),
+            accounting_ids: accounting::AccountingIds::default(),
             files: files::Files::default(),
             logs: vec![(ProvinceId::new(code).expect("a province"), Vec::new())],
         }
     }
 
     fn step(&mut self, line: &str) -> Result<(), String> {
-        let (asked, expected) =
-            line.split_once("->").map_or((line, "ok"), |(asked, expected)| (asked, expected.trim()));
-        let words = Words::parse(asked.trim());
-        match words.verb {
+        let (requested, expected) =
+            line.split_once("->").map_or((line, "ok"), |(requested, expected)| (requested, expected.trim()));
+        let parsed = ScriptStep::parse(requested.trim());
+        match parsed.keyword {
             "province" => {
                 let (refused, logs) = (std::mem::take(&mut self.refused), std::mem::take(&mut self.logs));
-                *self = Self::new(province(words.name(0)?)?.code());
+                *self = Self::new(province(parsed.name(0)?)?.code());
                 self.refused = refused;
                 self.logs.splice(..0, logs);
             }
             "later" => {
-                self.at = self.at.plus_ms(duration_ms(words.name(0)?)?);
-                let applied = self.apply(Command::internal(Verb::Tick));
-                self.hear(&applied.journal)?;
+                self.at = self.at.plus_ms(duration_ms(parsed.name(0)?)?);
+                let applied = self.apply(CommandEnvelope::internal(Command::Tick));
+                self.collect_events(&applied.journal)?;
             }
-            "unseen" => self.at = self.at.plus_ms(duration_ms(words.name(0)?)?),
-            "account" => self.see_account(&words)?,
-            "see-order" => self.see_order(&words)?,
-            "see-payment" => self.see_payment(&words)?,
-            "see-transfer" => self.see_transfer(&words)?,
+            "advance" => self.at = self.at.plus_ms(duration_ms(parsed.name(0)?)?),
+            "account" => self.see_account(&parsed)?,
+            "see-order" => self.see_order(&parsed)?,
+            "see-payment" => self.see_payment(&parsed)?,
+            "see-transfer" => self.see_transfer(&parsed)?,
             "see-product" => {
-                let id = self.products[words.name(0)?];
-                same("status", self.state.product(id).expect("made").status.name(), words.need("status")?)?;
+                let id = self.products[parsed.name(0)?];
+                same("status", self.state.product(id).expect("made").status.name(), parsed.need("status")?)?;
             }
-            "books" => self.see_books(&words)?,
-            "see-call" => self.see_call(&words)?,
-            "see-cards" => self.see_cards(&words)?,
-            "stock" => self.see_stock(&words)?,
-            "see-tickets" => self.see_tickets(&words)?,
-            "see-bill" => self.see_bill(&words)?,
-            "bill-use" => self.see_bill_use(&words)?,
-            "see-draw" => self.see_draw(&words)?,
-            "see-shipment" => self.see_shipment(&words)?,
-            "see-binding" => self.see_binding(&words)?,
-            "see-calls" => self.see_calls(&words)?,
-            "see-award" => self.see_award(&words)?,
-            "see-prize" => self.see_prize(&words)?,
-            "see-recharge" => self.see_recharge(&words)?,
-            "see-bank-top-up" => self.see_bank_top_up(&words)?,
-            "see-code" => self.see_code(&words)?,
-            "see-asked" => self.see_asked(&words)?,
-            "see-wish" => self.see_binding_request(&words)?,
-            "see-key" => self.see_key(&words)?,
-            "see-events" => self.see_events(&words)?,
-            "see-notice" => self.see_notice(&words)?,
-            "see-upp" => self.see_upp(&words)?,
-            "see-changes" => self.see_changes(&words)?,
-            "national-goods" => self.see_national_goods(&words)?,
-            "see-application" => self.see_application(&words)?,
-            "due" => self.see_due(&words)?,
+            "books" => self.see_books(&parsed)?,
+            "see-call" => self.see_call(&parsed)?,
+            "see-cards" => self.see_cards(&parsed)?,
+            "stock" => self.see_stock(&parsed)?,
+            "see-tickets" => self.see_tickets(&parsed)?,
+            "see-bill" => self.see_bill(&parsed)?,
+            "bill-usage" => self.see_bill_usage(&parsed)?,
+            "see-draw" => self.see_draw(&parsed)?,
+            "see-shipment" => self.see_shipment(&parsed)?,
+            "see-binding" => self.see_binding(&parsed)?,
+            "see-calls" => self.see_calls(&parsed)?,
+            "see-award" => self.see_award(&parsed)?,
+            "see-prize" => self.see_prize(&parsed)?,
+            "see-recharge" => self.see_recharge(&parsed)?,
+            "see-bank-top-up" => self.see_bank_top_up(&parsed)?,
+            "see-code" => self.see_code(&parsed)?,
+            "see-confirmations" => self.see_confirmations(&parsed)?,
+            "see-binding-request" => self.see_binding_request(&parsed)?,
+            "see-key" => self.see_key(&parsed)?,
+            "see-events" => self.see_events(&parsed)?,
+            "see-webhook" => self.see_webhook(&parsed)?,
+            "see-upp" => self.see_upp(&parsed)?,
+            "see-changes" => self.see_changes(&parsed)?,
+            "national-products" => self.see_national_products(&parsed)?,
+            "see-application" => self.see_application(&parsed)?,
+            "due" => self.see_due(&parsed)?,
             "same-product" => {
-                let (one, other) = (self.product(words.name(0)?), self.product(words.name(1)?));
+                let (one, other) = (self.product(parsed.name(0)?), self.product(parsed.name(1)?));
                 same("the product", one.to_string(), other.to_string())?;
             }
-            "told-upp" => self.see_upp_notice(&words)?,
-            "see-text" => self.see_fate(&words)?,
-            "texts" => self.see_totals(&words)?,
-            "told" => self.see_text(&words)?,
-            "waiting" => self.see_effects(&words)?,
+            "see-upp-notification" => self.see_upp_notification(&parsed)?,
+            "see-sms-status" => self.see_sms_status(&parsed)?,
+            "sms-totals" => self.see_totals(&parsed)?,
+            "see-sms" => self.see_sms(&parsed)?,
+            "waiting" => self.see_effects(&parsed)?,
             "next-timer" => {
                 let next =
                     self.state.next_timer().map_or("none".into(), |at| format!("{}s", at.ms_since(self.at) / 1_000));
-                same("the next timer", next.as_str(), words.name(0)?)?;
+                same("the next timer", next.as_str(), parsed.name(0)?)?;
             }
-            _ if self.see_accounting(&words)? => {}
-            _ => self.ask(&words, expected)?,
+            _ if self.see_accounting(&parsed)? => {}
+            _ => self.submit(&parsed, expected)?,
         }
         self.match_runs()
     }
 
-    fn apply(&mut self, command: Command) -> Applied {
+    fn apply(&mut self, command: CommandEnvelope) -> ApplyResult {
         self.index += 1;
         let batch = Batch { at: self.at, commands: vec![command] };
         let applied = self.state.apply(self.index, &batch);
@@ -241,12 +241,12 @@ impl Stage {
         applied
     }
 
-    fn ask(&mut self, words: &Words<'_>, expected: &str) -> Result<(), String> {
-        let verb = self.verb(words)?;
-        let origin = staff::origin(words, &verb)?.map_or_else(|| accounting::origin(words), Ok)?;
+    fn submit(&mut self, step: &ScriptStep<'_>, expected: &str) -> Result<(), String> {
+        let command = self.command(step)?;
+        let origin = staff::origin(step, &command)?.map_or_else(|| accounting::origin(step), Ok)?;
         let mut content = String::new();
-        write!(content, "{} {:?}", words.verb, words.names).expect("writing to a string cannot fail");
-        for (key, value) in &words.values {
+        write!(content, "{} {:?}", step.keyword, step.names).expect("writing to a string cannot fail");
+        for (key, value) in &step.values {
             if !matches!(*key, "key" | "password") {
                 write!(content, " {key}={value}").expect("writing to a string cannot fail");
             }
@@ -254,9 +254,9 @@ impl Stage {
         let hash = |text: &str| {
             text.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |h, b| (h ^ u64::from(b)).wrapping_mul(0x0100_0000_01b3))
         };
-        let request = words.get("key").map(|key| Request { key: u128::from(hash(key)), content: hash(&content) });
-        let mut applied = self.apply(Command { request, origin, verb });
-        self.hear(&applied.journal)?;
+        let request = step.get("key").map(|key| Request { key: u128::from(hash(key)), content: hash(&content) });
+        let mut applied = self.apply(CommandEnvelope { request, origin, command });
+        self.collect_events(&applied.journal)?;
         let reply = applied.replies.remove(0);
         if let Outcome::Refused(refusal) | Outcome::OrderDeclined(_, refusal) = reply.outcome {
             self.refused.insert(refusal.code());
@@ -267,71 +267,84 @@ impl Stage {
             }
             Outcome::Refused(refusal) => format!("refused {}", refusal.code()),
             Outcome::OrderDeclined(_, refusal) => format!("declined {}", refusal.code()),
-            Outcome::ActWaits(_) => "waits".to_owned(),
+            Outcome::ApprovalPending(_) => "pending".to_owned(),
             Outcome::CardsLoaded(results) => pin_cards::results(results),
-            Outcome::Heard { again, .. } => if *again { "ok again" } else { "ok" }.to_owned(),
+            Outcome::InboundSms { duplicate, .. } => if *duplicate { "ok again" } else { "ok" }.to_owned(),
             Outcome::TicketChecked(_, at) => format!("ok {}s ago", self.at.ms_since(*at) / 1_000),
             _ => "ok".to_owned(),
         };
         if reply.replayed {
             is.push_str(" again");
         }
-        self.learn(words, reply.outcome)?;
+        self.learn(step, reply.outcome)?;
         same("the response", is.as_str(), expected)
     }
 
-    fn verb(&mut self, words: &Words<'_>) -> Result<Verb, String> {
-        Ok(match words.verb {
+    fn command(&mut self, step: &ScriptStep<'_>) -> Result<Command, String> {
+        Ok(match step.keyword {
             "open" | "change" | "close" | "freeze" | "unfreeze" | "top-up" | "sign-in" | "checked" => {
-                self.account_verb(words)?
+                self.account_command(step)?
             }
             "admit" | "suspend" | "resume" | "upload" | "list" | "review" | "publish" | "withdraw" | "delete" => {
-                self.catalogue_verb(words)?
+                self.catalogue_command(step)?
             }
-            "take" => Self::take_verb(words)?,
-            "apply" | "decide" | "renew" | "grades" => self.admission_verb(words)?,
-            "draw" | "cancel-draw" => self.draw_verb(words)?,
-            "ship" | "receive" => self.shipping_verb(words)?,
-            "order" | "record-payment" | "give-up" | "deliver" | "reverse" | "refund" | "record-reversal"
-            | "record-refund" => self.order_verb(words)?,
-            "pay" | "hold" | "reverse-payment" | "refund-payment" => self.payment_verb(words)?,
-            "open-bill" | "open-card" | "open-upp" | "send" | "answer" | "record-hold" | "record-capture"
-            | "capture-payment" | "bind" | "confirm" | "change-card" | "unbind" | "push" | "office-freeze"
-            | "office-unfreeze" => self.rail_verb(words)?,
-            "load" | "reveal" => self.card_verb(words)?,
-            "check" => self.check(words)?,
-            "recharge" => self.recharge_verb(words)?,
-            "bank-top-up" => self.bank_top_up_verb(words)?,
-            "code" | "buy" | "pay-by-code" | "guess" => self.code_verb(words)?,
-            "ask" | "ask-for" | "agree" | "disagree" | "charge" => self.confirmation_verb(words)?,
-            "wish" | "refuse-wish" => self.binding_request_verb(words)?,
-            "key" | "end-key" => self.sp_key_verb(words)?,
-            "upp-pay" | "upp-reverse" | "upp-refund" | "upp-confirm" => self.upp_verb(words)?,
-            "transfer" | "credit-transfer" | "record-transfer" => self.transfer_verb(words)?,
+            "import-products" => Self::import_command(step)?,
+            "apply" | "decide" | "renew" | "grades" => self.admission_command(step)?,
+            "draw" | "cancel-draw" => self.draw_command(step)?,
+            "ship" | "receive" => self.shipping_command(step)?,
+            "order" | "record-payment" | "abandon" | "deliver" | "reverse" | "refund" | "record-reversal"
+            | "record-refund" => self.order_command(step)?,
+            "pay" | "hold" | "reverse-payment" | "refund-payment" => self.payment_command(step)?,
+            "open-bill"
+            | "open-card"
+            | "open-upp"
+            | "send"
+            | "respond"
+            | "record-hold"
+            | "record-capture"
+            | "capture-payment"
+            | "bind"
+            | "confirm"
+            | "change-card"
+            | "unbind"
+            | "push"
+            | "back-office-freeze"
+            | "back-office-unfreeze" => self.rail_command(step)?,
+            "load" | "reveal" => self.card_command(step)?,
+            "check" => self.check(step)?,
+            "recharge" => self.recharge_command(step)?,
+            "bank-top-up" => self.bank_top_up_command(step)?,
+            "code" | "buy" | "pay-by-code" | "guess" => self.code_command(step)?,
+            "request-confirm" | "request-confirm-for" | "agree" | "disagree" | "charge" => {
+                self.confirmation_command(step)?
+            }
+            "binding-request" | "refuse-binding-request" => self.binding_request_command(step)?,
+            "key" | "revoke-key" => self.sp_key_command(step)?,
+            "upp-pay" | "upp-reverse" | "upp-refund" | "upp-confirm" => self.upp_command(step)?,
+            "transfer" | "credit-transfer" | "record-transfer" => self.transfer_command(step)?,
             "fund-pool" | "award" | "approve" | "reject" | "credit-award" | "record-award" | "award-policy" => {
-                self.award_verb(words)?
+                self.award_command(step)?
             }
-            "submit" | "taken" | "not-taken" | "refused" | "unknown" | "receipt" | "hears" | "reply" => {
-                self.text_verb(words)?
+            "submit" | "sms-accepted" | "sms-not-accepted" | "refused" | "unknown" | "receipt" | "inbound-sms"
+            | "reply" => self.sms_command(step)?,
+            "user" | "roles" | "suspend-user" | "enrol" | "log-in" | "recover" | "agent" | "revoke-token" => {
+                self.user_command(step)?
             }
-            "person" | "roles" | "suspend-person" | "enrol" | "log-in" | "recover" | "agent" | "end-token" => {
-                self.person_verb(words)?
-            }
-            "second" | "act-policy" | "witness" | "witness-anew" => self.act_verb(words)?,
-            "plan" => self.plan_verb(words)?,
-            "port" => Verb::PortNumber(command::PortNumber {
-                msisdn: self.msisdn(words.name(0)?)?,
-                operator: operator(words.need("to")?)?,
-                from: self.at.plus_ms(words.get("after").map_or(Ok(0), duration_ms)?),
+            "checker" | "approval-policy" | "witness" | "reset-witness" => self.approval_command(step)?,
+            "plan" => self.plan_command(step)?,
+            "port" => Command::PortNumber(command::PortNumber {
+                msisdn: self.msisdn(step.name(0)?)?,
+                operator: operator(step.need("to")?)?,
+                from: self.at.plus_ms(step.get("after").map_or(Ok(0), duration_ms)?),
             }),
-            "policy" => self.policy_verb(words)?,
-            "bill-policy" => self.bill_policy_verb(words)?,
-            "no-op" => Verb::NoOp,
+            "policy" => self.policy_command(step)?,
+            "bill-policy" => self.bill_policy_command(step)?,
+            "no-op" => Command::NoOp,
             "acknowledge" => {
                 let effects = self.state.effects_from(EffectId(0)).map(|row| row.id).collect();
-                Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects })
+                Command::AcknowledgeEffects(command::AcknowledgeEffects { effects })
             }
-            other => self.accounting_verb(words)?.ok_or_else(|| format!("unknown step: {other}"))?,
+            other => self.accounting_command(step)?.ok_or_else(|| format!("unknown step: {other}"))?,
         })
     }
 }

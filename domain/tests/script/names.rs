@@ -4,16 +4,16 @@
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{AccountId, LogTime, Msisdn, OrderId, Outcome, PaymentId, ProductId, ProvinceId, RefundId};
 
-use super::words::{Words, duration_ms, province};
-use super::{START, Stage};
+use super::step::{ScriptStep, duration_ms, province};
+use super::{Runner, START};
 
-impl Stage {
+impl Runner {
     /// Binds the step's name to the object that it created.
-    pub(super) fn learn(&mut self, words: &Words<'_>, outcome: Outcome) -> Result<(), String> {
-        let name = words.names.first().map(|name| (*name).to_owned()).unwrap_or_default();
+    pub(super) fn learn(&mut self, step: &ScriptStep<'_>, outcome: Outcome) -> Result<(), String> {
+        let name = step.names.first().map(|name| (*name).to_owned()).unwrap_or_default();
         match outcome {
             Outcome::Account(view)
-                if matches!(words.verb, "open" | "open-bill" | "open-card" | "open-upp" | "confirm") =>
+                if matches!(step.keyword, "open" | "open-bill" | "open-card" | "open-upp" | "confirm") =>
             {
                 self.msisdns.insert(name.clone(), view.account.msisdn);
                 {
@@ -24,37 +24,37 @@ impl Stage {
                 self.sps.insert(name, id);
             }
             Outcome::Product(id) => {
-                self.products.insert(words.get("as").map_or(name, str::to_owned), id);
+                self.products.insert(step.get("as").map_or(name, str::to_owned), id);
             }
-            Outcome::Order(id) if matches!(words.verb, "order" | "buy" | "ask") => {
+            Outcome::Order(id) if matches!(step.keyword, "order" | "buy" | "request-confirm") => {
                 self.orders.insert(name, id);
             }
-            Outcome::Refund(_, id) if words.verb == "refund" => {
-                self.refunds.insert(words.get("as").unwrap_or("refund").to_owned(), id);
+            Outcome::Refund(_, id) if step.keyword == "refund" => {
+                self.refunds.insert(step.get("as").unwrap_or("refund").to_owned(), id);
             }
-            Outcome::Binding(id) if words.verb == "bind" => {
+            Outcome::Binding(id) if step.keyword == "bind" => {
                 self.bindings.insert(name, id);
             }
-            Outcome::Award(id) if words.verb == "award" => {
+            Outcome::Award(id) if step.keyword == "award" => {
                 self.awards.insert(name, id);
             }
-            Outcome::TopUpTaken(id) => {
+            Outcome::TopUpAccepted(id) => {
                 self.top_ups.insert(name, id);
             }
-            Outcome::Transfer(id) if words.verb == "transfer" => {
+            Outcome::Transfer(id) if step.keyword == "transfer" => {
                 self.transfers.insert(name, id);
             }
-            Outcome::BindingRequest(id) if words.verb == "wish" => {
+            Outcome::BindingRequest(id) if step.keyword == "binding-request" => {
                 self.binding_requests.insert(name, id);
             }
             Outcome::SpApplication(id) => {
                 self.applications.insert(name, id);
             }
-            Outcome::ActWaits(id) => {
-                self.acts.insert(words.need("act")?.to_owned(), id);
+            Outcome::ApprovalPending(id) => {
+                self.approvals.insert(step.need("request")?.to_owned(), id);
             }
             Outcome::Upp(view) => self.learn_upp(name, &view),
-            other => self.learn_accounting(words, name, &other),
+            other => self.learn_accounting(step, name, &other),
         }
         Ok(())
     }
@@ -91,13 +91,13 @@ impl Stage {
     }
 
     /// Returns the ids of another province's payment, creating them at the first use of the name.
-    pub(super) fn foreign_payment(&mut self, words: &Words<'_>) -> Result<(PaymentId, OrderId), String> {
-        let name = words.name(0)?.to_owned();
+    pub(super) fn foreign_payment(&mut self, step: &ScriptStep<'_>) -> Result<(PaymentId, OrderId), String> {
+        let name = step.name(0)?.to_owned();
         if let Some(known) = self.payments.get(&name) {
             return Ok(*known);
         }
-        let serving = province(words.get("serving").unwrap_or("51"))?;
-        let at = LogTime(self.at.0 - words.get("age").map_or(Ok(0), duration_ms)?);
+        let serving = province(step.get("serving").unwrap_or("51"))?;
+        let at = LogTime(self.at.0 - step.get("age").map_or(Ok(0), duration_ms)?);
         self.foreign_ids += 1;
         let ids = (PaymentId::issue(at, serving, self.foreign_ids), OrderId::issue(at, serving, self.foreign_ids));
         self.payments.insert(name, ids);

@@ -4,86 +4,88 @@
 //! order o1 buyer=alice product=ticket quantity=6
 //! record-payment o1 insufficient_funds      the home province's response; `ok` if it paid
 //! deliver o1 accepted
-//! reverse o1 reason=sp_asked
+//! reverse o1 reason=sp_requested
 //! refund o1 amount=5.00 as=r1
-//! see-order o1 status=delivered amount=60.00 timeline=created,paid,delivery_asked,delivered
+//! see-order o1 status=delivered amount=60.00 timeline=created,paid,delivery_requested,delivered
 //! ```
 
 use mpss_domain::command;
 use mpss_domain::fulfilment::bills::Bill;
 use mpss_domain::orders::{OrderEvent, ReversalReason};
-use mpss_domain::{Channel, Purchase, Verb};
+use mpss_domain::{Channel, Command, Purchase};
 
-use super::words::{Words, answer, money, province, same};
-use super::{Stage, bills, shipping};
+use super::step::{ScriptStep, money, parse_result, province, same};
+use super::{Runner, bills, shipping};
 
-impl Stage {
-    pub(super) fn purchase(&self, words: &Words<'_>) -> Result<Purchase, String> {
-        let msisdn = self.msisdn(words.need("buyer")?)?;
-        let home = words.get("home").map_or(Ok(self.state.province()), province)?;
+impl Runner {
+    pub(super) fn purchase(&self, step: &ScriptStep<'_>) -> Result<Purchase, String> {
+        let msisdn = self.msisdn(step.need("buyer")?)?;
+        let home = step.get("home").map_or(Ok(self.state.province()), province)?;
         Ok(Purchase {
             msisdn,
             home,
-            epoch: self.epoch(words)?,
-            location: words.get("location").map_or(Ok(self.state.province()), province)?,
-            product: self.product(words.need("product")?),
-            quantity: words.get("quantity").map_or(Ok(1), str::parse).map_err(|_| "quantity is a number")?,
-            account: self.selector(words)?,
+            epoch: self.epoch(step)?,
+            location: step.get("location").map_or(Ok(self.state.province()), province)?,
+            product: self.product(step.need("product")?),
+            quantity: step.get("quantity").map_or(Ok(1), str::parse).map_err(|_| "quantity is a number")?,
+            account: self.selector(step)?,
             channel: Channel::App,
-            verdict: (home == self.state.province() && words.get("password") != Some("unjudged"))
-                .then(|| self.verdict(words, msisdn)),
+            password_check: (home == self.state.province() && step.get("password") != Some("unchecked"))
+                .then(|| self.password_check(step, msisdn)),
             kind: mpss_domain::PurchaseKind::Plain,
         })
     }
 
-    pub(super) fn order_verb(&self, words: &Words<'_>) -> Result<Verb, String> {
-        let order = self.order(words.name(0)?);
-        Ok(match words.verb {
+    pub(super) fn order_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {
+        let order = self.order(step.name(0)?);
+        Ok(match step.keyword {
             "order" => {
-                let kind = match (words.get("to"), words.get("bill")) {
+                let kind = match (step.get("to"), step.get("bill")) {
                     (Some(name), _) => command::PurchaseKind::Shipped(Box::new(shipping::recipient(name))),
                     (None, Some(number)) => {
                         let number = number.parse().map_err(|error| format!("{number}: {error}"))?;
-                        let bill = Bill { number, amount: words.money("amount")?, customer: bills::customer(words) };
+                        let bill = Bill { number, amount: step.money("amount")?, customer: bills::customer(step) };
                         command::PurchaseKind::Bill {
                             bill: Box::new(bill),
-                            without_password: bills::without_password(words),
+                            without_password: bills::without_password(step),
                         }
                     }
                     (None, None) => command::PurchaseKind::Plain,
                 };
-                Verb::PlaceOrder(Purchase { kind, ..self.purchase(words)? })
+                Command::PlaceOrder(Purchase { kind, ..self.purchase(step)? })
             }
-            "record-payment" => Verb::RecordPayment(command::RecordPayment { order, result: answer(words.name(1)?)? }),
-            "give-up" => Verb::GiveUpPayment(command::GiveUpPayment { order }),
-            "deliver" => Verb::RecordDeliveries(command::RecordDeliveries {
-                answers: vec![(order, words.name(1)? == "accepted")],
+            "record-payment" => {
+                Command::RecordPayment(command::RecordPayment { order, result: parse_result(step.name(1)?)? })
+            }
+            "abandon" => Command::AbandonPayment(command::AbandonPayment { order }),
+            "deliver" => Command::RecordDeliveries(command::RecordDeliveries {
+                responses: vec![(order, step.name(1)? == "accepted")],
             }),
-            "reverse" => Verb::ReverseOrder(command::ReverseOrder {
+            "reverse" => Command::ReverseOrder(command::ReverseOrder {
                 order,
-                reason: match words.get("reason") {
-                    Some("sp_asked") => ReversalReason::SpAsked,
+                reason: match step.get("reason") {
+                    Some("sp_requested") => ReversalReason::SpRequested,
                     _ => ReversalReason::Requested,
                 },
                 note: "on request".into(),
             }),
-            "refund" => Verb::RefundOrder(command::RefundOrder {
+            "refund" => Command::RefundOrder(command::RefundOrder {
                 order,
-                amount: words.money("amount")?,
+                amount: step.money("amount")?,
                 note: "on request".into(),
             }),
-            "record-reversal" => Verb::RecordReversal(command::RecordReversal { order }),
-            _ => Verb::RecordRefund(command::RecordRefund {
+            "record-reversal" => Command::RecordReversal(command::RecordReversal { order }),
+            _ => Command::RecordRefund(command::RecordRefund {
                 order,
-                refund: self.refund(words.name(1)?),
-                result: answer(words.name(2)?)?,
+                refund: self.refund(step.name(1)?),
+                result: parse_result(step.name(2)?)?,
             }),
         })
     }
 
-    pub(super) fn see_order(&mut self, words: &Words<'_>) -> Result<(), String> {
-        let order = self.state.order(self.order(words.name(0)?)).ok_or("there is no such order")?;
-        for (key, value) in &words.values {
+    pub(super) fn see_order(&mut self, step: &ScriptStep<'_>) -> Result<(), String> {
+        let order = self.state.order(self.order(step.name(0)?)).ok_or("there is no such order")?;
+        for (key, value) in &step.values {
             match *key {
                 "status" => same(key, order.status.name(), value)?,
                 "amount" => same(key, order.amount, money(value)?)?,

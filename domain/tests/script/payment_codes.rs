@@ -8,14 +8,16 @@
 //! see-code c1 open
 //! ```
 
+use mpss_domain::base::encrypted::EncryptedCode;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::base::sealed::SealedCode;
 use mpss_domain::fulfilment::payment_codes::{IssueCode, PaymentCode, Presenter};
 use mpss_domain::orders::pay_request::PayRequest;
-use mpss_domain::{AccountId, AccountSelector, Channel, Command, LogTime, Msisdn, Purchase, Scope, Verb, command};
+use mpss_domain::{
+    AccountId, AccountSelector, Channel, Command, CommandEnvelope, LogTime, Msisdn, Purchase, Scope, command,
+};
 
-use super::words::{Words, province, same};
-use super::{START, Stage};
+use super::step::{ScriptStep, province, same};
+use super::{Runner, START};
 
 /// Derives the digest of a code from its name. Scripts do not use the digits.
 fn code(name: &str) -> PaymentCode {
@@ -25,51 +27,51 @@ fn code(name: &str) -> PaymentCode {
     PaymentCode::new(digest)
 }
 
-impl Stage {
+impl Runner {
     /// Returns the owner of the code. `buyer=` presents it as another subscriber's.
-    fn owner(&self, words: &Words<'_>, code: PaymentCode) -> Result<(Msisdn, AccountSelector), String> {
+    fn owner(&self, step: &ScriptStep<'_>, code: PaymentCode) -> Result<(Msisdn, AccountSelector), String> {
         let row = self.state.payment_code(code);
-        let msisdn = match (words.get("buyer"), row) {
+        let msisdn = match (step.get("buyer"), row) {
             (Some(buyer), _) => self.msisdn(buyer)?,
             (None, Some(row)) => row.msisdn,
             (None, None) => self.msisdn("18900000009")?,
         };
-        let nobody = AccountId::issue(LogTime(START.0 - 1), self.state.province(), 1);
-        let account = match words.get("account") {
+        let placeholder = AccountId::issue(LogTime(START.0 - 1), self.state.province(), 1);
+        let account = match step.get("account") {
             Some(account) => self.account(account)?,
-            None => row.map_or(nobody, |row| row.account),
+            None => row.map_or(placeholder, |row| row.account),
         };
         Ok((msisdn, AccountSelector::Id(account)))
     }
 
-    pub(super) fn code_verb(&mut self, words: &Words<'_>) -> Result<Verb, String> {
-        if words.verb == "guess" {
-            let by = words.need("by")?;
+    pub(super) fn code_command(&mut self, step: &ScriptStep<'_>) -> Result<Command, String> {
+        if step.keyword == "guess" {
+            let by = step.need("by")?;
             let by = match self.sps.get(by) {
                 Some(sp) => Presenter::Sp(*sp),
                 None => Presenter::Province(province(by)?),
             };
-            let times: u32 = words.get("times").map_or(Ok(1), str::parse).map_err(|_| "times is a number")?;
+            let times: u32 = step.get("times").map_or(Ok(1), str::parse).map_err(|_| "times is a number")?;
             for _ in 1..times {
-                self.apply(Command::internal(Verb::CountGuess(command::CountGuess { by })));
+                self.apply(CommandEnvelope::internal(Command::CountGuess(command::CountGuess { by })));
             }
-            return Ok(Verb::CountGuess(command::CountGuess { by }));
+            return Ok(Command::CountGuess(command::CountGuess { by }));
         }
-        if words.verb == "code" {
-            let account = self.account(words.need("account")?)?;
+        if step.keyword == "code" {
+            let account = self.account(step.need("account")?)?;
             let msisdn =
                 self.state.account(account).map_or_else(|| self.msisdn("18900000009"), |row| Ok(row.msisdn))?;
-            let sealed = SealedCode::new(vec![7; 60]);
-            let (verdict, amount) = (self.verdict(words, msisdn), words.money("amount")?);
-            let code = code(words.name(0)?);
-            return Ok(Verb::IssueCode(Box::new(IssueCode { account, verdict, amount, code, sealed })));
+            let encrypted = EncryptedCode::new(vec![7; 60]);
+            let (password_check, amount) = (self.password_check(step, msisdn), step.money("amount")?);
+            let code = code(step.name(0)?);
+            return Ok(Command::IssueCode(Box::new(IssueCode { account, password_check, amount, code, encrypted })));
         }
-        let code = code(words.need("code")?);
-        let (msisdn, account) = self.owner(words, code)?;
-        let epoch = self.epoch(words)?;
-        if words.verb == "pay-by-code" {
-            let (payment, order) = self.foreign_payment(words)?;
-            let serving = province(words.get("serving").unwrap_or("51"))?;
+        let code = code(step.need("code")?);
+        let (msisdn, account) = self.owner(step, code)?;
+        let epoch = self.epoch(step)?;
+        if step.keyword == "pay-by-code" {
+            let (payment, order) = self.foreign_payment(step)?;
+            let serving = province(step.get("serving").unwrap_or("51"))?;
             let request = PayRequest {
                 payment,
                 order,
@@ -79,37 +81,37 @@ impl Stage {
                 scope: Scope::Roaming,
                 location: serving,
                 account,
-                amount: words.money("amount")?,
+                amount: step.money("amount")?,
                 title: "a ride".into(),
-                verdict: self.verdict(&Words::parse(""), msisdn),
+                password_check: self.password_check(&ScriptStep::parse(""), msisdn),
                 kind: command::PaymentKind::Code(code),
             };
-            return Ok(Verb::Pay(Box::new(request)));
+            return Ok(Command::Pay(Box::new(request)));
         }
-        let home = words.get("home").map_or(Ok(self.state.province()), province)?;
+        let home = step.get("home").map_or(Ok(self.state.province()), province)?;
         let purchase = Purchase {
             msisdn,
             home,
             epoch,
             location: self.state.province(),
-            product: self.product(words.need("product")?),
-            quantity: words.get("quantity").map_or(Ok(1), str::parse).map_err(|_| "quantity is a number")?,
+            product: self.product(step.need("product")?),
+            quantity: step.get("quantity").map_or(Ok(1), str::parse).map_err(|_| "quantity is a number")?,
             account,
             channel: Channel::Pos,
-            verdict: None,
+            password_check: None,
             kind: command::PurchaseKind::Plain,
         };
         let code = (home == self.state.province()).then_some(code);
-        Ok(Verb::PlaceOrder(command::Purchase { kind: command::PurchaseKind::Code(code), ..purchase }))
+        Ok(Command::PlaceOrder(command::Purchase { kind: command::PurchaseKind::Code(code), ..purchase }))
     }
 
-    pub(super) fn see_code(&self, words: &Words<'_>) -> Result<(), String> {
-        let is = match self.state.payment_code(code(words.name(0)?)) {
-            None => "forgotten",
+    pub(super) fn see_code(&self, step: &ScriptStep<'_>) -> Result<(), String> {
+        let is = match self.state.payment_code(code(step.name(0)?)) {
+            None => "pruned",
             Some(row) if row.used.is_some() => "used",
             Some(row) if self.state.now() >= row.until => "expired",
             Some(_) => "open",
         };
-        same("the code", is, words.name(1)?)
+        same("the code", is, step.name(1)?)
     }
 }

@@ -11,68 +11,68 @@
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::orders::pay_request::PayRequest;
-use mpss_domain::{ReversalId, Verb, command};
+use mpss_domain::{Command, ReversalId, command};
 
-use super::words::{Words, money, province, same, scope};
-use super::{Stage, bills};
+use super::step::{ScriptStep, money, province, same, scope};
+use super::{Runner, bills};
 
-impl Stage {
-    pub(super) fn payment_verb(&mut self, words: &Words<'_>) -> Result<Verb, String> {
-        let (payment, order) = match self.orders.get(words.name(0)?) {
+impl Runner {
+    pub(super) fn payment_command(&mut self, step: &ScriptStep<'_>) -> Result<Command, String> {
+        let (payment, order) = match self.orders.get(step.name(0)?) {
             // The payment of one of this province's orders.
             Some(order) => (self.state.order(*order).expect("made").payment, *order),
-            None => self.foreign_payment(words)?,
+            None => self.foreign_payment(step)?,
         };
-        let order = words.get("order").map_or(order, |name| self.order(name));
-        Ok(match words.verb {
+        let order = step.get("order").map_or(order, |name| self.order(name));
+        Ok(match step.keyword {
             "pay" | "hold" => {
-                let msisdn = self.msisdn(words.need("payer")?)?;
-                let serving = province(words.get("serving").unwrap_or("51"))?;
+                let msisdn = self.msisdn(step.need("payer")?)?;
+                let serving = province(step.get("serving").unwrap_or("51"))?;
                 let request = PayRequest {
                     payment,
                     order,
                     serving,
                     msisdn,
-                    epoch: self.epoch(words)?,
-                    scope: scope(words.get("scope").unwrap_or("roaming"))?,
-                    location: words.get("location").map_or(Ok(serving), province)?,
-                    account: self.selector(words)?,
-                    amount: words.money("amount")?,
+                    epoch: self.epoch(step)?,
+                    scope: scope(step.get("scope").unwrap_or("roaming"))?,
+                    location: step.get("location").map_or(Ok(serving), province)?,
+                    account: self.selector(step)?,
+                    amount: step.money("amount")?,
                     title: "visitor's ticket".into(),
-                    verdict: self.verdict(words, msisdn),
-                    kind: match (words.verb, words.get("bill")) {
+                    password_check: self.password_check(step, msisdn),
+                    kind: match (step.keyword, step.get("bill")) {
                         ("pay", None) => command::PaymentKind::Plain,
                         ("pay", Some(_)) => command::PaymentKind::Bill {
-                            customer: bills::customer(words),
-                            without_password: bills::without_password(words),
+                            customer: bills::customer(step),
+                            without_password: bills::without_password(step),
                         },
                         _ => command::PaymentKind::Hold,
                     },
                 };
-                Verb::Pay(Box::new(request))
+                Command::Pay(Box::new(request))
             }
             "reverse-payment" => {
                 let reversal = ReversalId::issue(self.at, payment.province().expect("issued"), 7);
-                Verb::ReversePayment(command::ReversePayment { payment, reversal, order })
+                Command::ReversePayment(command::ReversePayment { payment, reversal, order })
             }
-            _ => Verb::RefundPayment(command::RefundPayment {
+            _ => Command::RefundPayment(command::RefundPayment {
                 payment,
-                refund: self.refund(words.need("refund")?),
-                amount: words.money("amount")?,
+                refund: self.refund(step.need("refund")?),
+                amount: step.money("amount")?,
             }),
         })
     }
 
-    pub(super) fn see_payment(&self, words: &Words<'_>) -> Result<(), String> {
-        let name = words.name(0)?;
+    pub(super) fn see_payment(&self, step: &ScriptStep<'_>) -> Result<(), String> {
+        let name = step.name(0)?;
         let id = match self.orders.get(name) {
             Some(order) => self.state.order(*order).expect("made").payment,
             None => self.payments.get(name).ok_or("no payment has this name")?.0,
         };
         let payment = self.state.payment(id);
         let status = payment.map_or("unknown", |payment| payment.status.name());
-        same("status", status, words.need("status")?)?;
-        match (words.get("refunded"), payment) {
+        same("status", status, step.need("status")?)?;
+        match (step.get("refunded"), payment) {
             (Some(refunded), Some(payment)) => same("refunded", payment.refunded, money(refunded)?),
             _ => Ok(()),
         }

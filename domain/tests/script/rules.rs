@@ -8,20 +8,20 @@
 use std::collections::BTreeMap;
 
 use mpss_domain::number_plan::NumberRange;
-use mpss_domain::{NumberPlan, Verb};
+use mpss_domain::{Command, NumberPlan};
 
-use super::Stage;
-use super::words::{Words, duration_ms, money, operator, province};
+use super::Runner;
+use super::step::{ScriptStep, duration_ms, money, operator, province};
 
-impl Stage {
-    pub(super) fn epoch(&self, words: &Words<'_>) -> Result<u64, String> {
-        words.get("epoch").map_or(Ok(self.state.plan().epoch), str::parse).map_err(|_| "epoch is a number".into())
+impl Runner {
+    pub(super) fn epoch(&self, step: &ScriptStep<'_>) -> Result<u64, String> {
+        step.get("epoch").map_or(Ok(self.state.plan().epoch), str::parse).map_err(|_| "epoch is a number".into())
     }
 
     /// Parses `plan epoch=1 1890000-1890099=44:telecom …`.
-    pub(super) fn plan_verb(&self, words: &Words<'_>) -> Result<Verb, String> {
+    pub(super) fn plan_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {
         let mut ranges = Vec::new();
-        for (key, value) in &words.values {
+        for (key, value) in &step.values {
             let Some((first, last)) = key.split_once('-') else { continue };
             let (home, operator_name) = value.split_once(':').ok_or("a range belongs to province:operator")?;
             let number = |text: &str| text.parse().map_err(|_| format!("{text} is not a prefix"));
@@ -33,26 +33,30 @@ impl Stage {
             };
             ranges.push(range);
         }
-        Ok(Verb::InstallNumberPlan(Box::new(NumberPlan { epoch: self.epoch(words)?, ranges, ported: BTreeMap::new() })))
+        Ok(Command::InstallNumberPlan(Box::new(NumberPlan {
+            epoch: self.epoch(step)?,
+            ranges,
+            ported: BTreeMap::new(),
+        })))
     }
 
-    pub(super) fn policy_verb(&self, words: &Words<'_>) -> Result<Verb, String> {
+    pub(super) fn policy_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {
         let mut policy = self.state.policy().clone();
-        policy.version = words.need("version")?.parse().map_err(|_| "version is a number")?;
-        for (key, value) in &words.values {
+        policy.version = step.need("version")?.parse().map_err(|_| "version is a number")?;
+        for (key, value) in &step.values {
             match *key {
                 "version" => {}
                 "retention" => policy.retention_ms = duration_ms(value)?,
                 "reversal_window" => policy.reversal_window_ms = duration_ms(value)?,
                 "duplicate_window" => policy.duplicate_window_ms = duration_ms(value)?,
-                "payment_bound" => policy.payment_bound_ms = duration_ms(value)?,
-                "basic_balance" => policy.ceilings[1][1].balance = money(value)?,
-                "basic_daily" => policy.ceilings[1][1].daily = money(value)?,
-                "basic_per_payment" => policy.ceilings[1][1].per_payment = money(value)?,
+                "payment_timeout" => policy.payment_timeout_ms = duration_ms(value)?,
+                "basic_balance" => policy.limits[1][1].balance = money(value)?,
+                "basic_daily" => policy.limits[1][1].daily = money(value)?,
+                "basic_per_payment" => policy.limits[1][1].per_payment = money(value)?,
                 "password_failures" => policy.password_failures_max = value.parse().map_err(|_| "a number")?,
                 other => return Err(format!("policy has no {other}")),
             }
         }
-        Ok(Verb::SetPolicy(Box::new(policy)))
+        Ok(Command::SetPolicy(Box::new(policy)))
     }
 }

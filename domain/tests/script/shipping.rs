@@ -7,32 +7,32 @@
 //! see-shipment o1 shipped to=known                        the status, and whether the recipient is still stored
 //! ```
 
-use mpss_domain::Verb;
+use mpss_domain::Command;
 use mpss_domain::command;
 use mpss_domain::fulfilment::shipping::Recipient;
 
-use super::Stage;
-use super::words::{Words, same};
+use super::Runner;
+use super::step::{ScriptStep, same};
 
-impl Stage {
-    pub(super) fn shipping_verb(&self, words: &Words<'_>) -> Result<Verb, String> {
-        let order = self.order(words.name(0)?);
-        if words.verb == "receive" {
-            return Ok(Verb::RecordReceipt(command::RecordReceipt { order, buyer: self.msisdn(words.need("by")?)? }));
+impl Runner {
+    pub(super) fn shipping_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {
+        let order = self.order(step.name(0)?);
+        if step.keyword == "receive" {
+            return Ok(Command::RecordReceipt(command::RecordReceipt { order, buyer: self.msisdn(step.need("by")?)? }));
         }
-        let tracking = words.need("tracking")?.parse().map_err(|error| format!("{error}"))?;
-        Ok(Verb::RecordShipment(command::RecordShipment {
+        let tracking = step.need("tracking")?.parse().map_err(|error| format!("{error}"))?;
+        Ok(Command::RecordShipment(command::RecordShipment {
             order,
-            carrier: words.need("carrier")?.to_owned(),
+            carrier: step.need("carrier")?.to_owned(),
             tracking,
         }))
     }
 
-    pub(super) fn see_shipment(&self, words: &Words<'_>) -> Result<(), String> {
-        let row = self.state.shipment_of(self.order(words.name(0)?));
-        same("the shipment status", row.map_or("none", |row| row.name()), words.name(1)?)?;
+    pub(super) fn see_shipment(&self, step: &ScriptStep<'_>) -> Result<(), String> {
+        let row = self.state.shipment_of(self.order(step.name(0)?));
+        same("the shipment status", row.map_or("none", |row| row.name()), step.name(1)?)?;
         let known = row.is_some_and(|row| row.to.is_some());
-        words.get("to").map_or(Ok(()), |to| same("the recipient", if known { "known" } else { "gone" }, to))
+        step.get("to").map_or(Ok(()), |to| same("the recipient", if known { "known" } else { "gone" }, to))
     }
 }
 

@@ -8,51 +8,54 @@
 //! ```
 
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::{LogTime, Msisdn, TransferId, Verb, command};
+use mpss_domain::{Command, LogTime, Msisdn, TransferId, command};
 
-use super::words::{Words, answer, duration_ms, province, same};
-use super::{START, Stage};
+use super::step::{ScriptStep, duration_ms, parse_result, province, same};
+use super::{Runner, START};
 
-impl Stage {
-    pub(super) fn transfer_verb(&mut self, words: &Words<'_>) -> Result<Verb, String> {
-        let name = words.name(0)?.to_owned();
-        Ok(match words.verb {
+impl Runner {
+    pub(super) fn transfer_command(&mut self, step: &ScriptStep<'_>) -> Result<Command, String> {
+        let name = step.name(0)?.to_owned();
+        Ok(match step.keyword {
             "transfer" => {
-                let payer = self.msisdn(words.need("payer")?)?;
-                Verb::Transfer(command::TransferOrder {
+                let payer = self.msisdn(step.need("payer")?)?;
+                Command::Transfer(command::TransferOrder {
                     payer,
-                    payee: self.msisdn(words.need("payee")?)?,
-                    payee_home: words.get("payee_home").map_or(Ok(self.state.province()), province)?,
-                    epoch: self.epoch(words)?,
-                    amount: words.money("amount")?,
-                    verdict: self.verdict(words, payer),
+                    payee: self.msisdn(step.need("payee")?)?,
+                    payee_home: step.get("payee_home").map_or(Ok(self.state.province()), province)?,
+                    epoch: self.epoch(step)?,
+                    amount: step.money("amount")?,
+                    password_check: self.password_check(step, payer),
                 })
             }
             "credit-transfer" => {
-                let from = province(words.get("from").unwrap_or("51"))?;
-                let at = LogTime(self.at.0 - words.get("age").map_or(Ok(0), duration_ms)?);
+                let from = province(step.get("from").unwrap_or("51"))?;
+                let at = LogTime(self.at.0 - step.get("age").map_or(Ok(0), duration_ms)?);
                 self.foreign_ids += 1;
                 let new = TransferId::issue(at, from, self.foreign_ids);
                 let transfer = *self.transfers.entry(name).or_insert(new);
-                Verb::CreditTransfer(command::CreditTransfer {
+                Command::CreditTransfer(command::CreditTransfer {
                     transfer,
                     payer: Msisdn::new(18_011_112_222).expect("valid"),
-                    payee: self.msisdn(words.need("payee")?)?,
-                    amount: words.money("amount")?,
-                    epoch: self.epoch(words)?,
+                    payee: self.msisdn(step.need("payee")?)?,
+                    amount: step.money("amount")?,
+                    epoch: self.epoch(step)?,
                 })
             }
             _ => {
                 let unknown = TransferId::issue(LogTime(START.0 - 1), self.state.province(), 1);
                 let transfer = self.transfers.get(&name).copied().unwrap_or(unknown);
-                Verb::RecordTransferCredit(command::RecordTransferCredit { transfer, result: answer(words.name(1)?)? })
+                Command::RecordTransferCredit(command::RecordTransferCredit {
+                    transfer,
+                    result: parse_result(step.name(1)?)?,
+                })
             }
         })
     }
 
-    pub(super) fn see_transfer(&self, words: &Words<'_>) -> Result<(), String> {
-        let id = self.transfers.get(words.name(0)?).ok_or("no transfer has this name")?;
+    pub(super) fn see_transfer(&self, step: &ScriptStep<'_>) -> Result<(), String> {
+        let id = self.transfers.get(step.name(0)?).ok_or("no transfer has this name")?;
         let status = self.state.transfer(*id).map_or("unknown", |transfer| transfer.status.name());
-        same("status", status, words.need("status")?)
+        same("status", status, step.need("status")?)
     }
 }

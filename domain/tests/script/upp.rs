@@ -6,49 +6,49 @@
 //! upp-refund u1 payer=alice refund=r1 amount=5.00
 //! upp-confirm u1 payer=alice
 //! see-upp u1 status=captured amount=20.00 refunded=5.00 confirmed=10s reversal=v1
-//! told-upp u1 paid                      the outcome in the latest notification; or `nothing`
+//! see-upp-notification u1 paid                      the outcome in the latest notification; or `nothing`
 //! ```
 
 use mpss_domain::UppNumber;
-use mpss_domain::rails::upp::{PayUpp, UppEnd, UppView};
-use mpss_domain::{AccountKind, AccountSelector, Effect, EffectId, Verb, command};
+use mpss_domain::rails::upp::{PayUpp, UppResult, UppView};
+use mpss_domain::{AccountKind, AccountSelector, Command, Effect, EffectId, command};
 
-use super::Stage;
-use super::words::{Words, money, same};
+use super::Runner;
+use super::step::{ScriptStep, money, same};
 
 fn number(text: &str) -> Result<UppNumber, String> {
     text.parse().map_err(|error| format!("{text}: {error}"))
 }
 
-impl Stage {
-    pub(super) fn upp_verb(&self, words: &Words<'_>) -> Result<Verb, String> {
-        let order = number(words.name(0)?)?;
-        let msisdn = self.msisdn(words.need("payer")?)?;
-        Ok(match words.verb {
-            "upp-pay" => Verb::PayUpp(Box::new(PayUpp {
+impl Runner {
+    pub(super) fn upp_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {
+        let order = number(step.name(0)?)?;
+        let msisdn = self.msisdn(step.need("payer")?)?;
+        Ok(match step.keyword {
+            "upp-pay" => Command::PayUpp(Box::new(PayUpp {
                 number: order,
                 msisdn,
-                kind: match self.selector(words)? {
+                kind: match self.selector(step)? {
                     AccountSelector::Kind(kind) => kind,
                     AccountSelector::Id(_) => AccountKind::StoredValue,
                 },
-                amount: words.money("amount")?,
-                title: words.get("title").unwrap_or("national product").into(),
-                verdict: self.verdict(words, msisdn),
+                amount: step.money("amount")?,
+                title: step.get("title").unwrap_or("national product").into(),
+                password_check: self.password_check(step, msisdn),
             })),
-            "upp-reverse" => Verb::ReverseUpp(command::ReverseUpp {
+            "upp-reverse" => Command::ReverseUpp(command::ReverseUpp {
                 number: order,
                 msisdn,
-                reversal: number(words.need("reversal")?)?,
+                reversal: number(step.need("reversal")?)?,
                 note: "on request".into(),
             }),
-            "upp-refund" => Verb::RefundUpp(command::RefundUpp {
+            "upp-refund" => Command::RefundUpp(command::RefundUpp {
                 number: order,
                 msisdn,
-                refund: number(words.need("refund")?)?,
-                amount: words.money("amount")?,
+                refund: number(step.need("refund")?)?,
+                amount: step.money("amount")?,
             }),
-            _ => Verb::ConfirmUpp(command::ConfirmUpp { number: order, msisdn }),
+            _ => Command::ConfirmUpp(command::ConfirmUpp { number: order, msisdn }),
         })
     }
 
@@ -58,12 +58,12 @@ impl Stage {
         }
     }
 
-    pub(super) fn see_upp(&mut self, words: &Words<'_>) -> Result<(), String> {
-        let order = number(words.name(0)?)?;
+    pub(super) fn see_upp(&mut self, step: &ScriptStep<'_>) -> Result<(), String> {
+        let order = number(step.name(0)?)?;
         let Some(view) = self.state.upp_view(order) else {
-            return same("status", "unknown", words.need("status")?);
+            return same("status", "unknown", step.need("status")?);
         };
-        for (key, value) in &words.values {
+        for (key, value) in &step.values {
             match *key {
                 "status" => same(key, view.status.name(), value)?,
                 "amount" => same(key, view.amount, money(value)?)?,
@@ -81,18 +81,18 @@ impl Stage {
         Ok(())
     }
 
-    /// Checks `told-upp u1 paid`: the outcome in the latest notification about the order.
-    pub(super) fn see_upp_notice(&mut self, words: &Words<'_>) -> Result<(), String> {
-        let order = number(words.name(0)?)?;
-        let notices = self.state.effects_from(EffectId(0)).filter_map(|row| match row.effect {
-            Effect::TellUpp { number, end, .. } if number == order => Some(end),
+    /// Checks `see-upp-notification u1 paid`: the outcome in the latest notification about the order.
+    pub(super) fn see_upp_notification(&mut self, step: &ScriptStep<'_>) -> Result<(), String> {
+        let order = number(step.name(0)?)?;
+        let webhooks = self.state.effects_from(EffectId(0)).filter_map(|row| match row.effect {
+            Effect::NotifyUpp { number, result, .. } if number == order => Some(result),
             _ => None,
         });
-        let said = match notices.last() {
+        let message = match webhooks.last() {
             None => "nothing".into(),
-            Some(UppEnd::Declined(refusal)) => format!("declined:{}", refusal.code()),
-            Some(end) => end.name().to_owned(),
+            Some(UppResult::Declined(refusal)) => format!("declined:{}", refusal.code()),
+            Some(result) => result.name().to_owned(),
         };
-        same("the notification", said.as_str(), words.name(1)?)
+        same("the notification", message.as_str(), step.name(1)?)
     }
 }

@@ -162,7 +162,7 @@ pub struct CloseAccountRequest<'a> {
 /// A card-binding request (绑卡申请).
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = AskBinding)]
+#[schema(as = RequestBinding)]
 pub struct BindCardRequest<'a> {
     /// The subscriber's number.
     #[serde(borrow)]
@@ -430,13 +430,13 @@ pub struct CardTopUpResponse {
 
 /// Status of a request to bind a bank card.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = BindingWish)]
+#[schema(as = BindingRequest)]
 pub struct BindingRequestResponse {
     /// Unique id, which contains the home province.
     #[schema(example = "Q20260101120000000-44-00001")]
-    pub wish_id: String,
-    /// `waiting`, `told`, `bound`, `refused` or `lapsed`.
-    #[schema(example = "told")]
+    pub binding_request_id: String,
+    /// `waiting`, `acknowledged`, `bound`, `refused` or `expired`.
+    #[schema(example = "acknowledged")]
     pub status: String,
     /// The subscriber's number.
     #[schema(example = "18912345678")]
@@ -451,7 +451,7 @@ pub struct BindingRequestResponse {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "B20260101120000000-44-00001")]
     pub binding_id: Option<String>,
-    /// The bank's reason: `card_unknown`, `not_the_holder`, `card_unusable`, `not_offered` or `not_said`.
+    /// The bank's reason: `card_unknown`, `not_the_holder`, `card_unusable`, `not_offered` or `unspecified`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "not_the_holder")]
     pub refused_because: Option<String>,
@@ -464,7 +464,7 @@ pub struct BindingRequestResponse {
 
 /// Home province and operator of a number.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = Belonging)]
+#[schema(as = NumberLookup)]
 pub struct NumberLookupResponse {
     /// Phone number.
     #[schema(example = "18912345678")]

@@ -185,7 +185,7 @@ impl Client {
         let (start, sent_ms) = (clock.monotonic(), clock.real_ms());
         let mut message = request.message(sent_ms);
         message.headers.extend(self.token.iter().map(|token| ("authorization".to_owned(), format!("Bearer {token}"))));
-        let reply = self.link.ask(node, &message, self.attempt_timeout).await;
+        let reply = self.link.send(node, &message, self.attempt_timeout).await;
         let elapsed = clock.monotonic() - start;
         let mut response = reply.map(Response::from).map_err(|error| match error {
             NoReply::NotSent => format!("cannot connect to {node}"),
@@ -237,7 +237,7 @@ mod tests {
     struct FakeLink(Mutex<Vec<String>>);
 
     impl NodeLink for FakeLink {
-        fn ask<'a>(
+        fn send<'a>(
             &'a self,
             url: &'a str,
             call: &'a PeerCall,

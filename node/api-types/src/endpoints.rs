@@ -180,7 +180,7 @@ pub fn withdraw_product(id: &str) -> Request {
 
 /// Admits an SP without an application.
 pub fn admit_sp(name: &str, webhook_url: &str) -> Request {
-    Request::at("POST", &["sps"]).json(AdmitSpRequest { name: name.into(), notice_url: webhook_url.into() })
+    Request::at("POST", &["sps"]).json(AdmitSpRequest { name: name.into(), webhook_url: webhook_url.into() })
 }
 
 /// Suspends an SP.
@@ -200,5 +200,5 @@ pub fn sp_applications(status: &str) -> Request<ApplicationListResponse> {
 
 /// Lists the delivery status of the SMS to a number.
 pub fn sms_list(msisdn: &str) -> Request<SmsListResponse> {
-    Request::at("GET", &["texts"]).query(&[("msisdn", msisdn)])
+    Request::at("GET", &["sms"]).query(&[("msisdn", msisdn)])
 }

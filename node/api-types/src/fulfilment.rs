@@ -117,7 +117,7 @@ pub struct TicketsResponse {
 pub struct IssuedTicket {
     /// Position in the order, counting from 1.
     #[schema(example = 1)]
-    pub place: u32,
+    pub position: u32,
     /// Code to present at the gate. It is a bearer credential.
     #[schema(example = "03D8-T8GA-0001-3000-2W5E-YC3M-6Z0R-Q7BK")]
     pub code: String,
@@ -132,7 +132,7 @@ pub struct IssuedTicket {
 
 /// The cards of an order.
 #[derive(Serialize, Deserialize, ToSchema)]
-#[schema(as = CardsShown)]
+#[schema(as = RevealedCards)]
 pub struct CardsResponse {
     /// The order.
     #[schema(example = "O20260101120000000-44-00001")]

@@ -108,7 +108,7 @@ pub struct RefundOrderRequest<'a> {
 /// A subscriber's reply to a purchase confirmation.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = Confirm)]
+#[schema(as = ConfirmOrder)]
 pub struct ConfirmOrderRequest<'a> {
     /// The subscriber's number.
     #[serde(borrow)]
@@ -151,7 +151,7 @@ pub struct OrderShipment {
 
 /// Result of a subscriber's reply to a purchase confirmation.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = Confirmed)]
+#[schema(as = Confirmation)]
 pub struct ConfirmationResponse {
     /// Id of the order.
     #[schema(example = "O20260101120000000-44-00001")]
@@ -174,11 +174,11 @@ pub struct ConfirmationResponse {
 #[schema(as = Approval)]
 pub struct OrderApproval {
     /// Id of the approval request.
-    pub act_id: String,
+    pub approval_id: String,
     /// Staff user who requested the change (maker).
-    pub who: String,
+    pub maker: String,
     /// Staff user who approved the change (checker).
-    pub second: String,
+    pub checker: String,
     /// The log index of its entries in the timeline.
     pub log_index: u64,
 }
@@ -360,10 +360,10 @@ pub struct RailCallInfo {
     /// `communication`, `bank_real_time`, `bank_pre_freeze`, `recharge` or `upp`.
     #[schema(example = "bank_real_time")]
     pub rail: String,
-    /// `hold`, `take`, `capture`, `release`, `undo`, `void` or `refund`.
-    #[schema(example = "take")]
+    /// `hold`, `debit`, `capture`, `release`, `undo`, `void` or `refund`.
+    #[schema(example = "debit")]
     pub step: String,
-    /// `queued`, `ready`, `sent`, `unknown`, `asking`, `approved`, `declined`, `not_done`, `superseded` or
+    /// `queued`, `ready`, `sent`, `unknown`, `querying`, `approved`, `declined`, `not_done`, `superseded` or
     /// `abandoned`.
     #[schema(example = "approved")]
     pub phase: String,
@@ -375,14 +375,14 @@ pub struct RailCallInfo {
     /// Number of times it was sent.
     pub sent: u16,
     /// Number of status queries made.
-    pub asked: u8,
+    pub queries: u8,
     /// Status queries left before reconciliation decides.
-    pub asks_left: u8,
+    pub queries_left: u8,
     /// Time of the next automatic step.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(format = DateTime)]
     pub next_at: Option<String>,
     /// Time after which an unknown outcome is left to reconciliation.
     #[schema(format = DateTime)]
-    pub bound: String,
+    pub deadline: String,
 }

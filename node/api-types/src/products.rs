@@ -100,7 +100,7 @@ pub struct HiddenProduct {
     #[serde(flatten)]
     pub product: CatalogueProduct,
     /// Error code of the reason.
-    #[schema(example = "roaming_is_for_visitors")]
+    #[schema(example = "visitors_only")]
     pub because: String,
     /// Description of the reason.
     pub reason: String,

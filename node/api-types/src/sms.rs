@@ -5,19 +5,19 @@ use utoipa::ToSchema;
 
 /// Delivery status of SMS.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = Texts)]
+#[schema(as = SmsList)]
 pub struct SmsListResponse {
     /// Number of SMS by delivery status, in this province.
     pub totals: SmsTotals,
     /// The newest SMS to the requested number, oldest first, without their content.
-    pub texts: Vec<SmsDelivery>,
+    pub sms: Vec<SmsDelivery>,
     /// Position in the province's log at which this was read.
     pub log_index: u64,
 }
 
 /// Number of SMS by delivery status, including pruned ones.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = TextTotals)]
+#[schema(as = SmsTotals)]
 pub struct SmsTotals {
     /// Queued and not yet submitted to an SMSC.
     pub waiting: u64,
@@ -39,11 +39,11 @@ pub struct SmsTotals {
 
 /// Delivery status of one SMS.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = Text)]
+#[schema(as = Sms)]
 pub struct SmsDelivery {
     /// Province and outbox sequence number.
     #[schema(example = "44-1234")]
-    pub text_id: String,
+    pub sms_id: String,
     /// Recipient's number.
     #[schema(example = "18912345678")]
     pub msisdn: String,
@@ -62,20 +62,20 @@ pub struct SmsDelivery {
     #[schema(example = "UNDELIV 069")]
     pub reason: Option<String>,
     /// Number of submissions to the SMSC.
-    pub tries: u32,
+    pub attempts: u32,
     /// Parts of the SMS at the SMSC.
     pub messages: Vec<SmsPart>,
 }
 
 /// One message at the SMSC: an SMS, or a part of a long one.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = TextMessage)]
+#[schema(as = SmsPart)]
 pub struct SmsPart {
     /// The SMSC's message id, once it is known.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "0f3a9c")]
     pub message_id: Option<String>,
-    /// `waiting`, `asked`, `taken`, `delivered`, `failed` or `unknown`.
+    /// `waiting`, `submitted`, `accepted`, `delivered`, `failed` or `unknown`.
     #[schema(example = "delivered")]
     pub status: String,
 }

@@ -16,8 +16,8 @@ pub struct AdmitSpRequest<'a> {
     pub name: Str<'a>,
     /// URL of the SP's delivery webhook.
     #[serde(borrow)]
-    #[schema(value_type = String, format = "uri", example = "http://sp.example/notices")]
-    pub notice_url: Str<'a>,
+    #[schema(value_type = String, format = "uri", example = "http://sp.example/webhooks")]
+    pub webhook_url: Str<'a>,
 }
 
 /// The keys of an SP.
@@ -46,23 +46,23 @@ pub struct SpKeyInfo {
     /// Public key in hex; absent for a shared secret.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub public_key: Option<String>,
-    /// `waiting` (not yet valid), `good` (valid), `over` (expired) or `ended` (revoked).
-    #[schema(example = "good")]
+    /// `waiting` (not yet valid), `valid` (valid), `expired` (expired) or `revoked` (revoked).
+    #[schema(example = "valid")]
     pub status: String,
     /// Start of validity.
     #[schema(format = DateTime)]
-    pub good_from: String,
+    pub valid_from: String,
     /// End of validity, exclusive.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(format = DateTime)]
-    pub good_until: Option<String>,
+    pub valid_until: Option<String>,
     /// When the key was set.
     #[schema(format = DateTime)]
     pub set_at: String,
     /// When it was revoked before its expiry.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(format = DateTime)]
-    pub ended_at: Option<String>,
+    pub revoked_at: Option<String>,
 }
 
 /// A page of applications.
@@ -105,7 +105,7 @@ pub struct ApplicationResponse {
     /// The SP's name.
     pub name: String,
     /// URL of the SP's delivery webhook.
-    pub notice_url: String,
+    pub webhook_url: String,
     /// Name of the contact person.
     pub contact_name: String,
     /// Phone number of the contact person.

@@ -21,7 +21,7 @@ impl Str<'_> {
     }
 
     /// Formats `value`.
-    pub fn shown(value: &impl fmt::Display) -> Str<'static> {
+    pub fn from_display(value: &impl fmt::Display) -> Str<'static> {
         value.to_string().into()
     }
 }

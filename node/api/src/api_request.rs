@@ -7,15 +7,15 @@ use axum::http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, Method};
 use bytes::Bytes;
-use mpss_core::caller::{Caller, CallerRequest, Who};
+use mpss_core::caller::{Caller, CallerIdentity, CallerRequest};
 use mpss_domain::base::time::IdError;
 use mpss_domain::{Msisdn, ProvinceId, Request as RequestId, SpId};
-use mpss_http::guard::is_change;
+use mpss_http::body::{BodyLimits, read_body};
+use mpss_http::guard::is_write;
 use mpss_http::query::Query;
 use mpss_http::validation::request_id::RequestKey;
 use mpss_http::validation::{field, json};
-use mpss_http::whole_body::{BodyBounds, whole_body};
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 use mpss_secrets::message_signature::Fault;
 use serde::{Deserialize, Serialize};
 
@@ -28,7 +28,7 @@ pub(crate) struct ApiRequest {
     pub(crate) parts: Parts,
     pub(crate) body: Bytes,
     params: Vec<(String, String)>,
-    /// [`Caller::ANYBODY`] if the caller is anonymous.
+    /// [`Caller::ANONYMOUS`] if the caller is anonymous.
     pub(crate) caller: Caller,
 }
 
@@ -39,19 +39,19 @@ impl FromRequest<ApiState> for ApiRequest {
         let (mut parts, body) = request.into_parts();
         let params = match RawPathParams::from_request_parts(&mut parts, &()).await {
             Ok(params) => params.iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
-            Err(_) => return Err(Problem::detailed(EdgeCode::InvalidId, "the path is not UTF-8")),
+            Err(_) => return Err(Problem::detailed(ErrorCode::InvalidId, "the path is not UTF-8")),
         };
-        let body = if is_change(&parts.method) {
+        let body = if is_write(&parts.method) {
             let bytes_max = path_limits::body_bytes_max(parts.uri.path()).unwrap_or(api.options.body_bytes_max);
-            let bounds = BodyBounds { bytes_max, deadline: api.options.body_deadline };
-            whole_body(&parts.headers, body, &bounds, &*api.context.seams.clock).await?
+            let bounds = BodyLimits { bytes_max, timeout: api.options.body_timeout };
+            read_body(&parts.headers, body, &bounds, &*api.context.env.clock).await?
         } else {
             Bytes::new()
         };
         // Only the access middleware and the portal can insert this extension.
         let known = parts.extensions.remove::<Caller>();
         let credential = parts.extensions.get::<Credential>().copied();
-        let mut call = Self { parts, body, params, caller: known.unwrap_or(Caller::ANYBODY) };
+        let mut call = Self { parts, body, params, caller: known.unwrap_or(Caller::ANONYMOUS) };
         if let Some(credential) = credential {
             call.caller = api.authenticate(&call, credential).await?;
         }
@@ -71,8 +71,8 @@ impl ApiRequest {
     /// # Errors
     /// [`Fault::Missing`] if the route does not require an SP's signature.
     pub(super) fn sp(&self) -> Result<SpId, Problem> {
-        match self.caller.who {
-            Who::Sp(sp) => Ok(sp),
+        match self.caller.identity {
+            CallerIdentity::Sp(sp) => Ok(sp),
             _ => Err(Fault::Missing.into()),
         }
     }
@@ -96,13 +96,13 @@ impl ApiRequest {
     }
 
     /// Returns the caller together with the request id, for proposing a command.
-    pub(crate) fn request(&self, key: RequestKey, ask: &impl Serialize) -> CallerRequest {
-        CallerRequest::new(self.caller.clone(), self.request_id(key, ask))
+    pub(crate) fn request(&self, key: RequestKey, input: &impl Serialize) -> CallerRequest {
+        CallerRequest::new(self.caller.clone(), self.request_id(key, input))
     }
 
     /// Returns the request id: the idempotency key with a digest of the parsed request.
-    pub(super) fn request_id(&self, key: RequestKey, ask: &impl Serialize) -> RequestId {
-        key.with_content(self.method().as_str(), self.target(), ask)
+    pub(super) fn request_id(&self, key: RequestKey, input: &impl Serialize) -> RequestId {
+        key.with_content(self.method().as_str(), self.target(), input)
     }
 
     /// Parses the body, which must be one JSON object.
@@ -117,7 +117,7 @@ impl ApiRequest {
             |label: &str| ["utf-8", "utf8", "us-ascii", "ascii"].iter().any(|known| label.eq_ignore_ascii_case(known));
         if charset.map(|label| label.trim().trim_matches(['"', '\''])).any(|label| !is_utf8(label)) {
             return Err(Problem::field(
-                EdgeCode::UnsupportedMediaType,
+                ErrorCode::UnsupportedMediaType,
                 "content-type",
                 "JSON must be encoded in UTF-8",
             ));
@@ -128,7 +128,7 @@ impl ApiRequest {
     /// Checks that the body has this media type and is not compressed.
     pub(crate) fn media_type(&self, wanted: &'static str) -> Result<(), Problem> {
         let refuse = |field: &'static str| {
-            Err(Problem::field(EdgeCode::UnsupportedMediaType, field, format!("send {wanted}, uncompressed")))
+            Err(Problem::field(ErrorCode::UnsupportedMediaType, field, format!("send {wanted}, uncompressed")))
         };
         let given = self.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
         let given = given.split(';').next().unwrap_or_default().trim();
@@ -147,11 +147,11 @@ impl ApiRequest {
     pub(crate) fn no_body(&self) -> Result<(), Problem> {
         #[derive(Deserialize)]
         #[serde(deny_unknown_fields)]
-        struct Nothing {}
+        struct EmptyObject {}
         if self.body.iter().all(u8::is_ascii_whitespace) {
             return Ok(());
         }
-        self.json::<Nothing>().map(|Nothing {}| ())
+        self.json::<EmptyObject>().map(|EmptyObject {}| ())
     }
 
     /// Parses the query parameters. Each must be one of `known` and appear once.
@@ -186,4 +186,4 @@ impl ApiRequest {
 }
 
 /// The result of a handler.
-pub(crate) type Answer = Result<axum::response::Response, Problem>;
+pub(crate) type HandlerResult = Result<axum::response::Response, Problem>;

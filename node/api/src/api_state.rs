@@ -5,26 +5,26 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use mpss_channels::ivr::Calls;
-use mpss_config::DoorSettings;
+use mpss_channels::ivr::IvrEngine;
+use mpss_config::HttpSettings;
 use mpss_core::caller::CallerRequest;
 use mpss_core::context::Context;
 use mpss_core::home::Home;
 use mpss_core::request_error::accepted;
 use mpss_core::serving::Serving;
-use mpss_core::sms::Words;
-use mpss_core::staff::Staff;
-use mpss_domain::number_plan::Belonging;
-use mpss_domain::{LogTime, Msisdn, Operator, ProvinceId, Reply, Verb};
+use mpss_core::sms::SmsCommands;
+use mpss_core::staff::StaffAuth;
+use mpss_domain::number_plan::NumberInfo;
+use mpss_domain::{Command, LogTime, Msisdn, Operator, ProvinceId, Reply};
 use mpss_http::in_flight::InFlight;
-use mpss_http::rate_limit::Rates;
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::rate_limit::RateLimiter;
+use mpss_http::{ErrorCode, Problem};
 use mpss_secrets::message_signature::Nonces;
 
 use crate::access::caller_rates::CallerRates;
-use crate::node::daily_sales::Recent;
+use crate::node::daily_sales::DailySalesCache;
 use crate::node::leader::LeaderLink;
-use crate::products::national_cache::NationalGoods;
+use crate::products::national_cache::NationalCache;
 
 /// A function that renders the body of `/metrics`.
 pub type MetricsText = Arc<dyn Fn() -> String + Send + Sync>;
@@ -40,9 +40,9 @@ pub struct HttpOptions {
     /// The default body size limit, in bytes. File and batch endpoints have their own.
     pub body_bytes_max: usize,
     /// The timeout for receiving a body.
-    pub body_deadline: Duration,
+    pub body_timeout: Duration,
     /// The timeout for producing a response.
-    pub request_deadline: Duration,
+    pub request_timeout: Duration,
     /// The average rate limit for one subscriber, in requests per second; 0 for none.
     pub subscriber_requests_per_second: u32,
     /// Renders the body of `/metrics`.
@@ -52,12 +52,12 @@ pub struct HttpOptions {
 impl HttpOptions {
     /// Creates the options from the settings.
     #[must_use]
-    pub fn new(settings: &DoorSettings, metrics_text: MetricsText) -> Self {
+    pub fn new(settings: &HttpSettings, metrics_text: MetricsText) -> Self {
         Self {
             requests_in_flight_max: settings.requests_in_flight_max,
             body_bytes_max: settings.body_bytes_max,
-            body_deadline: Duration::from_millis(settings.header_deadline_ms),
-            request_deadline: Duration::from_millis(settings.request_deadline_ms),
+            body_timeout: Duration::from_millis(settings.header_timeout_ms),
+            request_timeout: Duration::from_millis(settings.request_timeout_ms),
             subscriber_requests_per_second: settings.subscriber_requests_per_second,
             metrics_text,
         }
@@ -81,11 +81,11 @@ pub(crate) struct ApiParts {
     pub(crate) home: Home,
     pub(crate) serving: Serving,
     /// Handles inbound SMS.
-    pub(crate) words: Words,
+    pub(crate) sms_commands: SmsCommands,
     /// Handles IVR calls.
-    pub(crate) calls: Calls,
+    pub(crate) calls: IvrEngine,
     pub(crate) options: HttpOptions,
-    pub(crate) goods: NationalGoods,
+    pub(crate) national_cache: NationalCache,
     pub(crate) leader: LeaderLink,
     pub(crate) waits: InFlight,
     pub(crate) in_flight: InFlight,
@@ -93,12 +93,12 @@ pub(crate) struct ApiParts {
     pub(crate) document: Bytes,
     /// The nonces of accepted SP signatures, for replay protection.
     pub(crate) nonces: Nonces,
-    pub(crate) sp_rates: Rates,
+    pub(crate) sp_rates: RateLimiter,
     /// The cached sales totals of the status page.
-    pub(crate) today: Recent,
-    pub(crate) staff: Staff,
+    pub(crate) today: DailySalesCache,
+    pub(crate) staff: StaffAuth,
     pub(super) caller_rates: CallerRates,
-    rates: Rates,
+    rates: RateLimiter,
 }
 
 impl Deref for ApiState {
@@ -110,22 +110,22 @@ impl Deref for ApiState {
 
 impl ApiState {
     pub(crate) fn new(context: Context, home: Home, serving: Serving, options: HttpOptions, document: Bytes) -> Self {
-        let rates = Rates::new(options.subscriber_requests_per_second, &*context.seams.random);
+        let rates = RateLimiter::new(options.subscriber_requests_per_second, &*context.env.random);
         Self(Arc::new(ApiParts {
-            today: Recent::default(),
-            staff: Staff::new(context.clone()),
+            today: DailySalesCache::default(),
+            staff: StaffAuth::new(context.clone()),
             caller_rates: CallerRates::new(&context),
-            words: Words::new(context.clone()),
-            calls: Calls::new(context.clone()),
+            sms_commands: SmsCommands::new(context.clone()),
+            calls: IvrEngine::new(context.clone()),
             home,
             serving,
-            goods: NationalGoods::default(),
-            leader: LeaderLink::new(context.nodes.clone(), options.request_deadline),
+            national_cache: NationalCache::default(),
+            leader: LeaderLink::new(context.nodes.clone(), options.request_timeout),
             waits: InFlight::new(WAITS_MAX),
             in_flight: InFlight::new(options.requests_in_flight_max),
             document,
             nonces: Nonces::new(context.settings.sp.nonces_max),
-            sp_rates: Rates::new(context.settings.sp.requests_per_second, &*context.seams.random),
+            sp_rates: RateLimiter::new(context.settings.sp.requests_per_second, &*context.env.random),
             rates,
             options,
             context,
@@ -140,45 +140,45 @@ impl ApiParts {
     }
 
     /// Returns the wall clock time, for reads. Writes use log time.
-    pub(crate) fn wall(&self) -> LogTime {
-        LogTime(self.context.seams.clock.wall_ms())
+    pub(crate) fn wall_time(&self) -> LogTime {
+        LogTime(self.context.env.clock.wall_ms())
     }
 
     /// Returns the real time in ms since the Unix epoch, which callers use to date signatures and calls.
     pub(crate) fn real_ms(&self) -> u64 {
-        self.context.seams.clock.real_ms()
+        self.context.env.clock.real_ms()
     }
 
     /// Counts a request against the rate limit of one subscriber or account.
-    pub(crate) fn admit(&self, whose: u64) -> Result<(), Problem> {
-        self.rates.admit(whose, self.context.seams.clock.monotonic())
+    pub(crate) fn admit(&self, owner: u64) -> Result<(), Problem> {
+        self.rates.admit(owner, self.context.env.clock.monotonic())
     }
 
     /// Returns `province` if it is not this node's province.
-    pub(crate) fn elsewhere(&self, province: Option<ProvinceId>) -> Option<ProvinceId> {
+    pub(crate) fn remote_province(&self, province: Option<ProvinceId>) -> Option<ProvinceId> {
         province.filter(|province| *province != self.here())
     }
 
     /// Returns the home province of one of our numbers, if it is another province. An unknown number or another
     /// operator's is handled here, so that the refusal is stored under the idempotency key.
-    pub(crate) fn home_elsewhere(&self, msisdn: Msisdn) -> Result<Option<ProvinceId>, Problem> {
+    pub(crate) fn remote_home(&self, msisdn: Msisdn) -> Result<Option<ProvinceId>, Problem> {
         let home = self.belonging(msisdn)?.filter(|belonging| belonging.operator == Operator::ChinaTelecom);
-        Ok(self.elsewhere(home.map(|belonging| belonging.home)))
+        Ok(self.remote_province(home.map(|belonging| belonging.home)))
     }
 
     /// Looks up a number in the number plan. A number ported to another operator keeps its home province.
-    pub(super) fn belonging(&self, msisdn: Msisdn) -> Result<Option<Belonging>, Problem> {
-        let wall = self.wall();
+    pub(super) fn belonging(&self, msisdn: Msisdn) -> Result<Option<NumberInfo>, Problem> {
+        let wall = self.wall_time();
         let belonging = self.context.replica.read(|state| {
             let plan = state.plan();
             (plan.epoch > 0).then(|| plan.lookup(msisdn, state.now().max(wall)))
         });
-        belonging.ok_or_else(|| Problem::detailed(EdgeCode::Unavailable, "no number plan is installed yet"))
+        belonging.ok_or_else(|| Problem::detailed(ErrorCode::Unavailable, "no number plan is installed yet"))
     }
 
     /// Proposes a command that needs no password, and converts a refusal to a problem.
-    pub(crate) async fn propose(&self, request: CallerRequest, verb: Verb) -> Result<Reply, Problem> {
-        let reply = self.context.propose(&request, verb).await?;
+    pub(crate) async fn propose(&self, request: CallerRequest, command: Command) -> Result<Reply, Problem> {
+        let reply = self.context.propose(&request, command).await?;
         Ok(accepted(reply)?)
     }
 }

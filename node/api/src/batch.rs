@@ -9,21 +9,21 @@ use axum::http::{HeaderMap, Request};
 use futures::StreamExt;
 use mpss_core::caller::CallerRequest;
 use mpss_domain::{AwardId, Msisdn, OrderId, Reply, SpId};
-use mpss_http::validation::field::Shown;
+use mpss_http::validation::field::AsString;
 use mpss_http::validation::json::{self, Str};
 use mpss_http::validation::request_id::{IDEMPOTENCY_KEY, RequestKey};
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 const LINES_MAX: usize = 1_000;
 /// The number of lines processed concurrently: one full log entry.
-const LINES_AT_ONCE: usize = 256;
+const CONCURRENT_LINES: usize = 256;
 
 /// Declares the OpenAPI schema of a batch with this line body. The types are not used for parsing: each line is parsed
 /// separately, so that an invalid one does not affect the others.
@@ -54,14 +54,14 @@ pub(super) use described;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct BatchAsk<'a> {
+struct BatchRequest<'a> {
     #[serde(borrow)]
-    requests: Vec<LineAsk<'a>>,
+    requests: Vec<LineRequest<'a>>,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct LineAsk<'a> {
+struct LineRequest<'a> {
     #[serde(borrow)]
     request_id: Str<'a>,
     #[serde(borrow)]
@@ -73,14 +73,14 @@ pub(super) struct Line<'a> {
     batch: &'a ApiRequest,
     /// The path of the equivalent single request.
     path: &'static str,
-    ask: &'a LineAsk<'a>,
+    input: &'a LineRequest<'a>,
     key: RequestKey,
 }
 
 impl<'a> Line<'a> {
     /// Parses the line's body.
     pub(super) fn json<T: Deserialize<'a>>(&self) -> Result<T, Problem> {
-        json::parse(self.ask.body.get().as_bytes())
+        json::parse(self.input.body.get().as_bytes())
     }
 
     /// Like [`ApiRequest::sp`].
@@ -89,33 +89,33 @@ impl<'a> Line<'a> {
     }
 
     /// Like [`ApiRequest::request`]. Each SP has its own namespace of idempotency keys.
-    pub(super) fn request(&self, ask: &impl Serialize) -> CallerRequest {
+    pub(super) fn request(&self, input: &impl Serialize) -> CallerRequest {
         let key = self.sp().map_or(self.key, |sp| self.key.of_sp(sp));
-        CallerRequest::new(self.batch.caller.clone(), key.with_content("POST", self.path, ask))
+        CallerRequest::new(self.batch.caller.clone(), key.with_content("POST", self.path, input))
     }
 
     /// Returns the line as a single request, for forwarding.
-    pub(super) fn alone(&self) -> ApiRequest {
+    pub(super) fn to_single_request(&self) -> ApiRequest {
         let (mut parts, ()) = Request::post(self.path).body(()).expect("the path is valid").into_parts();
         parts.headers = HeaderMap::clone(self.batch.headers());
         parts
             .headers
-            .insert(IDEMPOTENCY_KEY, self.ask.request_id.as_str().parse().expect("checked to be visible ASCII"));
-        ApiRequest::new(parts, self.ask.body.get().to_owned().into(), self.batch.caller.clone())
+            .insert(IDEMPOTENCY_KEY, self.input.request_id.as_str().parse().expect("checked to be visible ASCII"));
+        ApiRequest::new(parts, self.input.body.get().to_owned().into(), self.batch.caller.clone())
     }
 }
 
 /// A short description of an accepted request.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = AcceptedRequest)]
-pub(crate) struct Taken {
+pub(crate) struct AcceptedRequest {
     /// The order. For an award, the order of the bet.
     #[schema(value_type = String, example = "O20260101120000000-44-00001")]
-    pub(super) order_id: Shown<OrderId>,
+    pub(super) order_id: AsString<OrderId>,
     /// The award.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "W20260101120000000-44-00001")]
-    pub(super) award_id: Option<Shown<AwardId>>,
+    pub(super) award_id: Option<AsString<AwardId>>,
     /// Status of the order or the award, such as `delivering`.
     #[schema(example = "delivering")]
     pub(super) status: &'static str,
@@ -125,90 +125,90 @@ pub(crate) struct Taken {
 
 /// The outcome of one line.
 #[derive(Debug)]
-pub(super) enum Decided {
+pub(super) enum LineOutcome {
     /// The flag is `true` for a replayed response.
-    Taken(Taken, bool),
+    Accepted(AcceptedRequest, bool),
     Refused(Problem),
     /// The problem document of the province that the line was forwarded to.
-    RefusedElsewhere(Box<RawValue>),
+    RefusedRemotely(Box<RawValue>),
 }
 
-impl Decided {
-    pub(super) const fn taken(taken: Taken, reply: &Reply) -> Self {
-        Self::Taken(taken, reply.replayed)
+impl LineOutcome {
+    pub(super) const fn accepted(taken: AcceptedRequest, reply: &Reply) -> Self {
+        Self::Accepted(taken, reply.replayed)
     }
 }
 
-/// The result of one request of a batch: `taken` or `problem`.
+/// The result of one request of a batch: `accepted` or `problem`.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = BatchResult)]
-struct LineBody<'a> {
+struct LineResult<'a> {
     /// The line's idempotency key.
     #[schema(example = "c2b7-0017")]
     request_id: &'a str,
     /// The result, if the request was accepted.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Taken, required = false)]
-    taken: Option<Taken>,
+    #[schema(value_type = AcceptedRequest, required = false)]
+    accepted: Option<AcceptedRequest>,
     /// True if the request was accepted earlier and this result is a replay.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     replayed: bool,
     /// The error that the single request would return. With `status` 504 the outcome is unknown: retry the request.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = mpss_http::problem::ProblemBody<'static>, required = false)]
+    #[schema(value_type = mpss_http::problem::ProblemDocument<'static>, required = false)]
     problem: Option<Box<RawValue>>,
 }
 
 /// The results of a batch.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = BatchResults)]
-pub(crate) struct BatchBody<'a> {
+pub(crate) struct BatchResponse<'a> {
     /// Number of accepted requests.
-    taken: usize,
+    accepted: usize,
     /// Number of requests with a problem.
     problems: usize,
     /// One result per request, in request order.
-    results: Vec<LineBody<'a>>,
+    results: Vec<LineResult<'a>>,
 }
 
 /// The kind of request that a batch holds.
-pub(super) trait Kind {
+pub(super) trait BatchKind {
     /// The path of the single request.
     const PATH: &'static str;
     /// A validated line.
-    type Ask: Send;
+    type Input: Send;
 
     /// Validates a line and returns the subscriber that it concerns.
-    fn read(api: &ApiState, line: &Line<'_>) -> Result<(Msisdn, Self::Ask), Problem>;
+    fn read(api: &ApiState, line: &Line<'_>) -> Result<(Msisdn, Self::Input), Problem>;
 
     /// Executes a validated line.
-    fn decide(api: &ApiState, ask: Self::Ask) -> impl Future<Output = Result<Decided, Problem>> + Send;
+    fn execute(api: &ApiState, input: Self::Input) -> impl Future<Output = Result<LineOutcome, Problem>> + Send;
 }
 
 /// Handles a batch. Lines that are unfinished shortly before the request timeout get a retryable error.
-pub(super) async fn answer<K: Kind>(api: &ApiState, call: &ApiRequest) -> Answer {
+pub(super) async fn handle<K: BatchKind>(api: &ApiState, call: &ApiRequest) -> HandlerResult {
     // Lines are deduplicated by their own keys, so the batch's key is only validated.
     call.key()?;
-    let BatchAsk { requests } = call.json()?;
+    let BatchRequest { requests } = call.json()?;
     if !(1..=LINES_MAX).contains(&requests.len()) {
-        return Err(Problem::field(EdgeCode::OutOfRange, "requests", format!("1 to {LINES_MAX} requests")));
+        return Err(Problem::field(ErrorCode::OutOfRange, "requests", format!("1 to {LINES_MAX} requests")));
     }
     let mut by_subscriber = Vec::<Vec<_>>::new();
-    let mut places = BTreeMap::new();
+    let mut positions = BTreeMap::new();
     let mut results = Vec::with_capacity(requests.len());
-    for (place, ask) in requests.iter().enumerate() {
-        let read = RequestKey::parse(ask.request_id.as_str().as_bytes())
-            .map_err(|problem| problem.blaming("request_id"))
+    for (position, input) in requests.iter().enumerate() {
+        let read = RequestKey::parse(input.request_id.as_str().as_bytes())
+            .map_err(|problem| problem.with_field("request_id"))
             // The access middleware has already counted the first line.
-            .and_then(|key| if place == 0 { Ok(key) } else { api.admit_further(call).map(|()| key) })
-            .and_then(|key| K::read(api, &Line { batch: call, path: K::PATH, ask, key }));
-        results.push(Decided::Refused(match read {
-            Ok((msisdn, ask)) => {
-                let of = *places.entry(msisdn).or_insert(by_subscriber.len());
+            .and_then(|key| if position == 0 { Ok(key) } else { api.admit_batch_line(call).map(|()| key) })
+            .and_then(|key| K::read(api, &Line { batch: call, path: K::PATH, input, key }));
+        results.push(LineOutcome::Refused(match read {
+            Ok((msisdn, input)) => {
+                let of = *positions.entry(msisdn).or_insert(by_subscriber.len());
                 by_subscriber.resize_with(by_subscriber.len().max(of + 1), Vec::new);
-                by_subscriber[of].push((place, ask));
-                EdgeCode::Busy.into()
+                by_subscriber[of].push((position, input));
+                ErrorCode::Busy.into()
             }
             Err(problem) => problem,
         }));
@@ -216,36 +216,40 @@ pub(super) async fn answer<K: Kind>(api: &ApiState, call: &ApiRequest) -> Answer
 
     let results = Mutex::new(results);
     let all = futures::stream::iter(by_subscriber)
-        .for_each_concurrent(LINES_AT_ONCE, |lines| one_by_one::<K>(api, lines, &results));
+        .for_each_concurrent(CONCURRENT_LINES, |lines| execute_in_order::<K>(api, lines, &results));
     tokio::select! {
         biased;
         () = all => {}
-        () = api.context.seams.clock.sleep(api.options.request_deadline * 9 / 10) => {}
+        () = api.context.env.clock.sleep(api.options.request_timeout * 9 / 10) => {}
     }
 
     let results: Vec<_> =
-        requests.iter().zip(results.into_inner()).map(|(ask, decided)| LineBody::of(ask, decided)).collect();
-    let taken = results.iter().filter(|line| line.taken.is_some()).count();
-    Ok(response::found(&BatchBody { taken, problems: results.len() - taken, results }))
+        requests.iter().zip(results.into_inner()).map(|(input, outcome)| LineResult::of(input, outcome)).collect();
+    let accepted = results.iter().filter(|line| line.accepted.is_some()).count();
+    Ok(response::found(&BatchResponse { accepted, problems: results.len() - accepted, results }))
 }
 
 /// Executes one subscriber's lines in order. `results` is accurate if the future is cancelled: not started, unknown or
 /// final.
-async fn one_by_one<K: Kind>(api: &ApiState, lines: Vec<(usize, K::Ask)>, results: &Mutex<Vec<Decided>>) {
-    for (place, ask) in lines {
-        results.lock()[place] = Decided::Refused(EdgeCode::OutcomeUnknown.into());
-        let decided = K::decide(api, ask).await.unwrap_or_else(Decided::Refused);
-        results.lock()[place] = decided;
+async fn execute_in_order<K: BatchKind>(
+    api: &ApiState,
+    lines: Vec<(usize, K::Input)>,
+    results: &Mutex<Vec<LineOutcome>>,
+) {
+    for (position, input) in lines {
+        results.lock()[position] = LineOutcome::Refused(ErrorCode::OutcomeUnknown.into());
+        let outcome = K::execute(api, input).await.unwrap_or_else(LineOutcome::Refused);
+        results.lock()[position] = outcome;
     }
 }
 
-impl<'a> LineBody<'a> {
-    fn of(ask: &'a LineAsk<'a>, decided: Decided) -> Self {
-        let blank = Self { request_id: ask.request_id.as_str(), taken: None, replayed: false, problem: None };
-        match decided {
-            Decided::Taken(taken, replayed) => Self { taken: Some(taken), replayed, ..blank },
-            Decided::Refused(problem) => Self { problem: serde_json::from_slice(&problem.to_json()).ok(), ..blank },
-            Decided::RefusedElsewhere(problem) => Self { problem: Some(problem), ..blank },
+impl<'a> LineResult<'a> {
+    fn of(input: &'a LineRequest<'a>, outcome: LineOutcome) -> Self {
+        let blank = Self { request_id: input.request_id.as_str(), accepted: None, replayed: false, problem: None };
+        match outcome {
+            LineOutcome::Accepted(accepted, replayed) => Self { accepted: Some(accepted), replayed, ..blank },
+            LineOutcome::Refused(problem) => Self { problem: serde_json::from_slice(&problem.to_json()).ok(), ..blank },
+            LineOutcome::RefusedRemotely(problem) => Self { problem: Some(problem), ..blank },
         }
     }
 }

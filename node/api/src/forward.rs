@@ -6,42 +6,42 @@ use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
 use mpss_core::request_error::RequestError;
 use mpss_domain::{ProvinceId, Refusal};
-use mpss_http::guard::is_change;
+use mpss_http::guard::is_write;
 use mpss_http::prefer::PREFER;
 use mpss_http::problem::{NOT_DONE, REPLAYED};
 use mpss_http::response::LOG_INDEX;
 use mpss_http::trace::TRACEPARENT;
 use mpss_http::validation::request_id::IDEMPOTENCY_KEY;
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 use mpss_routing::{PeerCall, PeerReply};
 
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiParts;
 
 /// The request headers that are forwarded.
 static REQUEST_HEADERS: [HeaderName; 6] =
     [CONTENT_TYPE, CONTENT_ENCODING, IDEMPOTENCY_KEY, PREFER, TRACEPARENT, HeaderName::from_static("mpss-signature")];
 /// The response headers that are returned to the caller.
-static ANSWER_HEADERS: [HeaderName; 6] = [CONTENT_TYPE, LOG_INDEX, REPLAYED, RETRY_AFTER, NOT_DONE, LOCATION];
+static RESPONSE_HEADERS: [HeaderName; 6] = [CONTENT_TYPE, LOG_INDEX, REPLAYED, RETRY_AFTER, NOT_DONE, LOCATION];
 
 impl ApiParts {
     /// Forwards the request and returns the other province's response.
     ///
     /// A route whose path names the record declares `forward_by_id` instead. A handler calls this only if it needs the parsed
     /// body to decide, so that the body is parsed once.
-    pub(crate) async fn forward(&self, call: &ApiRequest, to: ProvinceId) -> Answer {
+    pub(crate) async fn forward(&self, call: &ApiRequest, to: ProvinceId) -> HandlerResult {
         if call.is_forwarded() {
             // The two provinces have different number plans. The caller retries.
             return Err(Refusal::NotHome.into());
         }
-        answer(self.reply_of(call, to, None).await?)
+        into_response(self.send_to_province(call, to, None).await?)
     }
 
     /// Forwards the request, optionally with one more header, and returns the raw reply.
     ///
     /// # Errors
     /// Returns a problem if the caller is staff or the province does not respond.
-    pub(super) async fn reply_of(
+    pub(super) async fn send_to_province(
         &self,
         call: &ApiRequest,
         to: ProvinceId,
@@ -60,19 +60,19 @@ impl ApiParts {
         };
         match self.context.dispatch.forward(to, peer_call).await {
             Ok(reply) => Ok(reply),
-            Err(error) if is_change(call.method()) => Err(RequestError::from(error).into()),
-            Err(error) => Err(Problem::unanswered(error.into())),
+            Err(error) if is_write(call.method()) => Err(RequestError::from(error).into()),
+            Err(error) => Err(Problem::from_read_error(error.into())),
         }
     }
 }
 
-pub(super) fn answer(reply: PeerReply) -> Answer {
+pub(super) fn into_response(reply: PeerReply) -> HandlerResult {
     let mut response = Response::new(Body::from(reply.body));
     // An invalid status cannot have come from one of our nodes.
     *response.status_mut() = StatusCode::from_u16(reply.status)
-        .map_err(|_| Problem::detailed(EdgeCode::OutcomeUnknown, "the other province's response is invalid"))?;
+        .map_err(|_| Problem::detailed(ErrorCode::OutcomeUnknown, "the other province's response is invalid"))?;
     for (name, value) in reply.headers {
-        let known = ANSWER_HEADERS.iter().find(|known| known.as_str() == name);
+        let known = RESPONSE_HEADERS.iter().find(|known| known.as_str() == name);
         if let (Some(name), Ok(value)) = (known, HeaderValue::from_str(&value)) {
             response.headers_mut().insert(name, value);
         }

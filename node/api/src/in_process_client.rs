@@ -10,11 +10,11 @@ use http_body_util::BodyExt;
 use mpss_api_types::Request;
 use mpss_core::caller::Caller;
 use mpss_core::request_error::RequestError;
-use mpss_core::staff::Staff;
+use mpss_core::staff::StaffAuth;
 use mpss_domain::staff::Name;
 use mpss_domain::{Msisdn, Refusal};
 use mpss_http::validation::field;
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use tower::ServiceExt;
@@ -57,15 +57,15 @@ impl From<RequestError> for ApiProblem {
     }
 }
 
-impl From<EdgeCode> for ApiProblem {
-    fn from(code: EdgeCode) -> Self {
-        Problem::edge(code).into()
+impl From<ErrorCode> for ApiProblem {
+    fn from(code: ErrorCode) -> Self {
+        Problem::new(code).into()
     }
 }
 
 impl InProcessClient {
     pub(super) fn new(state: ApiState, router: Router) -> Self {
-        Self { state, router, caller: Caller::ANYBODY }
+        Self { state, router, caller: Caller::ANONYMOUS }
     }
 
     /// Returns a client that sends requests as `caller`.
@@ -93,15 +93,15 @@ impl InProcessClient {
         if response.status().is_success() {
             return Ok(response);
         }
-        decode::<IgnoredAny>(response).await.and(Err(EdgeCode::Internal.into()))
+        decode::<IgnoredAny>(response).await.and(Err(ErrorCode::Internal.into()))
     }
 
     async fn send<T>(&self, request: Request<T>, file: Option<Body>) -> Result<Response, ApiProblem> {
-        let message = request.message(self.state.context.seams.clock.real_ms());
+        let message = request.message(self.state.context.env.clock.real_ms());
         let builder = axum::http::Request::builder().method(request.method).uri(message.path);
         let builder = message.headers.into_iter().fold(builder, |builder, (name, value)| builder.header(name, value));
         let request = builder.extension(self.caller.clone()).body(file.unwrap_or_else(|| message.body.into()));
-        let request = request.map_err(|_| ApiProblem::from(EdgeCode::InvalidId))?;
+        let request = request.map_err(|_| ApiProblem::from(ErrorCode::InvalidId))?;
         // Boxed, so that the future of a page does not contain that of a purchase.
         let Ok(response) = Box::pin(self.router.clone().oneshot(request)).await;
         Ok(response)
@@ -111,8 +111,8 @@ impl InProcessClient {
     pub async fn sign_in(&self, msisdn: &str, password: &str) -> Result<(Msisdn, u32), ApiProblem> {
         let (msisdn, password) = (field::msisdn("msisdn", msisdn)?, field::password("payment_password", password)?);
         self.state.admit(msisdn.number())?;
-        if self.state.home_elsewhere(msisdn)?.is_some() {
-            return Err(Problem::refused(Refusal::NotHome).blaming("msisdn").into());
+        if self.state.remote_home(msisdn)?.is_some() {
+            return Err(Problem::refused(Refusal::NotHome).with_field("msisdn").into());
         }
         let version = self.state.home.sign_in(self.caller.clone(), msisdn, password).await.map_err(Problem::from)?;
         Ok((msisdn, version))
@@ -120,7 +120,7 @@ impl InProcessClient {
 
     /// Returns the service that verifies staff credentials.
     #[must_use]
-    pub fn staff(&self) -> &Staff {
+    pub fn staff(&self) -> &StaffAuth {
         &self.state.staff
     }
 
@@ -133,8 +133,8 @@ impl InProcessClient {
     }
 
     /// Performs a linearizable read of the state.
-    pub async fn look<R: Send>(&self, look: impl Fn(&mpss_domain::State) -> R + Send + Sync) -> Result<R, ApiProblem> {
-        let found = self.state.context.replica.read_linearizable(look).await;
+    pub async fn read<R: Send>(&self, query: impl Fn(&mpss_domain::State) -> R + Send + Sync) -> Result<R, ApiProblem> {
+        let found = self.state.context.replica.read_linearizable(query).await;
         found.map_err(|error| Problem::from(RequestError::from(error)).into())
     }
 }
@@ -142,20 +142,20 @@ impl InProcessClient {
 /// Decodes the body of a response.
 async fn decode<T: DeserializeOwned>(response: Response) -> Result<T, ApiProblem> {
     let status = response.status();
-    if response.headers().get(LOCATION).is_some_and(|location| location.as_bytes().starts_with(b"/v1/acts/")) {
+    if response.headers().get(LOCATION).is_some_and(|location| location.as_bytes().starts_with(b"/v1/approvals/")) {
         // A page must not treat a pending approval as success.
-        return Err(EdgeCode::AwaitsApproval.into());
+        return Err(ErrorCode::AwaitsApproval.into());
     }
     let body = response.into_body().collect().await.map(|body| body.to_bytes()).unwrap_or_default();
-    let unclear = |error: serde_json::Error| {
+    let invalid_response = |error: serde_json::Error| {
         tracing::error!(%error, %status, "cannot decode an API response");
         // The change may have been applied, so do not report a failure.
-        ApiProblem::from(EdgeCode::OutcomeUnknown)
+        ApiProblem::from(ErrorCode::OutcomeUnknown)
     };
     if status.is_success() {
-        serde_json::from_slice(&body).map_err(unclear)
+        serde_json::from_slice(&body).map_err(invalid_response)
     } else {
-        let mut problem: ApiProblem = serde_json::from_slice(&body).map_err(unclear)?;
+        let mut problem: ApiProblem = serde_json::from_slice(&body).map_err(invalid_response)?;
         if StatusCode::from_u16(problem.status).is_err() {
             problem.status = status.as_u16();
         }

@@ -5,25 +5,25 @@ use axum::extract::State;
 use axum::http::header::{ACCEPT, CONTENT_TYPE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::Response;
-use mpss_channels::ivr::menu::{Standing, Then};
-use mpss_channels::ivr::prompts::{Part, tag};
-use mpss_channels::ivr::token::StepOf;
-use mpss_channels::ivr::voicexml::Sheet;
-use mpss_channels::ivr::{Stepped, menu, token, voicexml};
-use mpss_core::caller::Who;
+use mpss_channels::ivr::menu::{CallState, NextAction};
+use mpss_channels::ivr::prompts::{PromptPart, language_tag};
+use mpss_channels::ivr::token::StepId;
+use mpss_channels::ivr::voicexml::FormData;
+use mpss_channels::ivr::{StepResult, menu, token, voicexml};
+use mpss_core::caller::CallerIdentity;
 use mpss_domain::LogTime;
 use mpss_http::problem::REPLAYED;
 use mpss_http::query::Query;
 use mpss_http::response::{self, LOG_INDEX};
 use mpss_http::validation::field;
 use mpss_http::validation::json::{Secret, Str};
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::{ApiParts, ApiState};
 
 pub(super) fn routes() -> Vec<Route> {
@@ -49,7 +49,7 @@ const STATUSES: [(&str, bool); 2] = [("in_progress", false), ("ended", true)];
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = IvrStep)]
-pub(crate) struct StepAsk<'a> {
+pub(crate) struct StepRequest<'a> {
     /// The caller's phone number, as asserted by the gateway.
     #[serde(borrow)]
     #[schema(value_type = String, example = "18912345678")]
@@ -82,7 +82,7 @@ pub(crate) struct StepAsk<'a> {
 /// The next step of a call, for the gateway.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = IvrStepResult)]
-pub(crate) struct AnswerBody<'a> {
+pub(crate) struct StepResponse<'a> {
     /// The call id.
     call: &'a str,
     /// The step that this response belongs to.
@@ -94,11 +94,11 @@ pub(crate) struct AnswerBody<'a> {
     #[schema(example = "zh-CN")]
     language: &'static str,
     /// Prompts to play, in this order.
-    prompts: Vec<PromptBody>,
+    prompts: Vec<PromptInfo>,
     /// With `collect`: the input to collect from the caller.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = CollectBody, required = false)]
-    collect: Option<CollectBody>,
+    #[schema(value_type = CollectInfo, required = false)]
+    collect: Option<CollectInfo>,
     /// With `transfer`: the number to transfer the call to.
     #[serde(skip_serializing_if = "Option::is_none")]
     transfer_to: Option<&'a str>,
@@ -110,7 +110,7 @@ pub(crate) struct AnswerBody<'a> {
 /// One part of a spoken prompt.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = IvrPrompt)]
-pub(crate) struct PromptBody {
+pub(crate) struct PromptInfo {
     /// The stable name, for selecting a recording. A refusal is named `refusal.` followed by its code.
     #[schema(example = "menu")]
     id: String,
@@ -127,7 +127,7 @@ pub(crate) struct PromptBody {
 /// Keys to collect from the caller.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = IvrCollect)]
-pub(crate) struct CollectBody {
+pub(crate) struct CollectInfo {
     /// The maximum number of keys.
     digits_max: u8,
     /// The key that ends the entry early. It need not be sent.
@@ -140,8 +140,8 @@ pub(crate) struct CollectBody {
 }
 
 /// A parsed step. The keys in it are never printed.
-struct Understood<'a> {
-    of: StepOf<'a>,
+struct ParsedStep<'a> {
+    of: StepId<'a>,
     started_at: &'a str,
     state: Option<&'a str>,
     digits: &'a str,
@@ -158,97 +158,101 @@ struct Understood<'a> {
     params(
         ("call" = String, Path, pattern = "^[!-~]{1,64}$", description = "The gateway's id of the call: 1 to 64 visible ASCII characters"),
     ),
-    request_body = StepAsk<'_>,
+    request_body = StepRequest<'_>,
     responses((status = 200, description = "Prompts to play and keys to collect", content(
-        (AnswerBody<'_> = "application/json"),
+        (StepResponse<'_> = "application/json"),
         (String = "application/voicexml+xml"),
     ))),
 )]
-pub(crate) async fn step(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn step(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.key()?;
-    let Who::VoiceGateway(gateway) = &call.caller.who else {
-        return Err(Problem::field(EdgeCode::BadSignature, "mpss-signature", "a voice gateway must sign its requests"));
+    let CallerIdentity::VoiceGateway(gateway) = &call.caller.identity else {
+        return Err(Problem::field(
+            ErrorCode::BadSignature,
+            "mpss-signature",
+            "a voice gateway must sign its requests",
+        ));
     };
     let Some(key) = api.context.settings.ivr.state_key_bytes() else {
-        return Err(Problem::field(EdgeCode::BadSignature, "mpss-signature", "no voice gateway is configured"));
+        return Err(Problem::field(ErrorCode::BadSignature, "mpss-signature", "no voice gateway is configured"));
     };
     let form;
     let json;
     let is_form = call.headers().get(CONTENT_TYPE).is_some_and(|given| given.as_bytes().starts_with(FORM.as_bytes()));
-    let understood = if is_form {
+    let parsed = if is_form {
         call.media_type(FORM)?;
         let text = std::str::from_utf8(&call.body)
-            .map_err(|_| Problem::detailed(EdgeCode::InvalidText, "the body is not UTF-8"))?;
+            .map_err(|_| Problem::detailed(ErrorCode::InvalidText, "the body is not UTF-8"))?;
         form = Query::read(text, FORM_FIELDS)?;
-        understand_form(&form, gateway, call.param("call"))?
+        parse_form(&form, gateway, call.param("call"))?
     } else {
-        json = call.json::<StepAsk<'_>>()?;
-        understand(&json, gateway, call.param("call"))?
+        json = call.json::<StepRequest<'_>>()?;
+        parse_json(&json, gateway, call.param("call"))?
     };
-    api.admit(understood.of.caller.number())?;
-    let stepped = api.step(&key, &understood).await?;
-    metrics::counter!("mpss_ivr_steps_total", "next" => next_name(stepped.next.then)).increment(1);
-    Ok(api.told(&call, &key, &understood, &stepped))
+    api.admit(parsed.of.caller.number())?;
+    let stepped = api.step(&key, &parsed).await?;
+    metrics::counter!("mpss_ivr_steps_total", "next" => next_name(stepped.next.action)).increment(1);
+    Ok(api.step_response(&call, &key, &parsed, &stepped))
 }
 
 impl ApiParts {
-    async fn step(&self, key: &[u8], asked: &Understood<'_>) -> Result<Stepped, Problem> {
-        if asked.ended {
-            return Ok(menu::ended(Default::default()).into());
+    async fn step(&self, key: &[u8], request: &ParsedStep<'_>) -> Result<StepResult, Problem> {
+        if request.ended {
+            return Ok(menu::hung_up(Default::default()).into());
         }
         let now = self.real_ms();
-        if asked.of.started_at > now + AHEAD_MS {
-            return Err(Problem::field(EdgeCode::InvalidTime, "started_at", "must not be in the future"));
+        if request.of.started_at > now + AHEAD_MS {
+            return Err(Problem::field(ErrorCode::InvalidTime, "started_at", "must not be in the future"));
         }
-        if now.saturating_sub(asked.of.started_at) > self.context.settings.ivr.call_lifetime_ms {
+        if now.saturating_sub(request.of.started_at) > self.context.settings.ivr.call_lifetime_ms {
             return Err(Problem::field(
-                EdgeCode::CallExpired,
+                ErrorCode::CallExpired,
                 "started_at",
                 "the call has exceeded its maximum duration",
             ));
         }
-        let standing = asked.standing(key).or_else(|problem| {
+        let details = request.call_state(key).or_else(|problem| {
             let others = self.context.settings.other_keys(mpss_config::VersionedKey::Ivr);
-            others.iter().find_map(|key| asked.standing(key).ok()).ok_or(problem)
+            others.iter().find_map(|key| request.call_state(key).ok()).ok_or(problem)
         })?;
-        Ok(self.calls.step(&asked.of, standing, asked.digits).await?)
+        Ok(self.calls.step(&request.of, details, request.digits).await?)
     }
 
-    fn told(&self, call: &ApiRequest, key: &[u8], asked: &Understood<'_>, stepped: &Stepped) -> Response {
+    fn step_response(&self, call: &ApiRequest, key: &[u8], request: &ParsedStep<'_>, stepped: &StepResult) -> Response {
         let (next, settings) = (&stepped.next, &self.context.settings.ivr);
-        let state = match next.then {
-            Then::Collect(standing) => {
-                let of = StepOf { step: asked.of.step.saturating_add(1), ..asked.of };
-                Some(token::seal(key, &of, standing))
+        let state = match next.action {
+            NextAction::Collect(details) => {
+                let of = StepId { step: request.of.step.saturating_add(1), ..request.of };
+                Some(token::sign_state(key, &of, details))
             }
-            Then::Transfer | Then::HangUp => None,
+            NextAction::Transfer | NextAction::HangUp => None,
         };
         let wants = call.headers().get(ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
         let mut response = if wants.to_ascii_lowercase().contains(voicexml::MEDIA_TYPE) {
-            let sheet = Sheet {
-                of: &asked.of,
-                started_at: asked.started_at,
+            let page = FormData {
+                step: &request.of,
+                started_at: request.started_at,
                 path: call.parts.uri.path(),
                 state: state.as_deref(),
                 timeout_ms: settings.entry_timeout_ms,
                 operator: &settings.operator,
             };
-            let mut response = Response::new(Body::from(voicexml::write(next, &sheet)));
+            let mut response = Response::new(Body::from(voicexml::write(next, &page)));
             *response.status_mut() = StatusCode::OK;
             response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(voicexml::MEDIA_TYPE));
             response
         } else {
-            response::found(&AnswerBody {
-                call: asked.of.call,
-                step: asked.of.step,
-                next: next_name(next.then),
-                language: tag(next.language),
-                prompts: next.says.iter().map(|part| shown(part, stepped)).collect(),
-                collect: match next.then {
-                    Then::Collect(standing) => Some(collected(standing, settings.entry_timeout_ms)),
-                    Then::Transfer | Then::HangUp => None,
+            response::found(&StepResponse {
+                call: request.of.call,
+                step: request.of.step,
+                next: next_name(next.action),
+                language: language_tag(next.language),
+                prompts: next.prompts.iter().map(|part| prompt_info(part, stepped)).collect(),
+                collect: match next.action {
+                    NextAction::Collect(details) => Some(collect_info(details, settings.entry_timeout_ms)),
+                    NextAction::Transfer | NextAction::HangUp => None,
                 },
-                transfer_to: (next.then == Then::Transfer).then_some(settings.operator.as_str()),
+                transfer_to: (next.action == NextAction::Transfer).then_some(settings.operator.as_str()),
                 state: state.as_deref(),
             })
         };
@@ -262,38 +266,38 @@ impl ApiParts {
     }
 }
 
-impl Understood<'_> {
+impl ParsedStep<'_> {
     /// Verifies and returns the signed state of the call; `None` in the first step.
-    fn standing(&self, key: &[u8]) -> Result<Option<Standing>, Problem> {
-        let refuse = |what: &'static str| Err(Problem::field(EdgeCode::InvalidCallState, "state", what));
+    fn call_state(&self, key: &[u8]) -> Result<Option<CallState>, Problem> {
+        let refuse = |detail: &'static str| Err(Problem::field(ErrorCode::InvalidCallState, "state", detail));
         match (self.of.step, self.state) {
             (1, None) => Ok(None),
             (1, Some(_)) => refuse("must be absent in the first step"),
             (_, None) => refuse("required after the first step"),
-            (_, Some(state)) => match token::open(key, &self.of, state) {
-                Some(standing) => Ok(Some(standing)),
+            (_, Some(state)) => match token::verify_state(key, &self.of, state) {
+                Some(details) => Ok(Some(details)),
                 None => refuse("was not issued for this step of this call"),
             },
         }
     }
 }
 
-fn understand<'a>(ask: &'a StepAsk<'_>, gateway: &'a str, call: &'a str) -> Result<Understood<'a>, Problem> {
-    let status = ask.status.as_ref().map_or(STATUSES[0].0, Str::as_str);
+fn parse_json<'a>(input: &'a StepRequest<'_>, gateway: &'a str, call: &'a str) -> Result<ParsedStep<'a>, Problem> {
+    let status = input.status.as_ref().map_or(STATUSES[0].0, Str::as_str);
     let fields = Fields {
-        caller: ask.caller.as_str(),
-        called: ask.called.as_ref().map(Str::as_str),
-        started_at: ask.started_at.as_str(),
-        state: ask.state.as_ref().map(Str::as_str),
-        digits: ask.digits.as_ref().map(Secret::reveal),
+        caller: input.caller.as_str(),
+        called: input.called.as_ref().map(Str::as_str),
+        started_at: input.started_at.as_str(),
+        state: input.state.as_ref().map(Str::as_str),
+        digits: input.digits.as_ref().map(Secret::reveal),
         status,
     };
-    fields.checked(gateway, call, ask.step)
+    fields.checked(gateway, call, input.step)
 }
 
-fn understand_form<'a>(form: &'a Query, gateway: &'a str, call: &'a str) -> Result<Understood<'a>, Problem> {
+fn parse_form<'a>(form: &'a Query, gateway: &'a str, call: &'a str) -> Result<ParsedStep<'a>, Problem> {
     let step = form.required("step")?;
-    let step = step.parse().map_err(|_| Problem::field(EdgeCode::OutOfRange, "step", "an integer of at least 1"))?;
+    let step = step.parse().map_err(|_| Problem::field(ErrorCode::OutOfRange, "step", "an integer of at least 1"))?;
     let fields = Fields {
         caller: form.required("caller")?,
         called: form.get("called"),
@@ -316,17 +320,17 @@ struct Fields<'a> {
 }
 
 impl<'a> Fields<'a> {
-    fn checked(self, gateway: &'a str, call: &'a str, step: u32) -> Result<Understood<'a>, Problem> {
+    fn checked(self, gateway: &'a str, call: &'a str, step: u32) -> Result<ParsedStep<'a>, Problem> {
         let caller = field::msisdn("caller", self.caller)?;
         let called = self.called.unwrap_or_default();
         if called.len() > CALLED_DIGITS_MAX || !called.bytes().all(|byte| byte.is_ascii_digit()) {
-            return Err(Problem::field(EdgeCode::InvalidValue, "called", "up to 20 digits"));
+            return Err(Problem::field(ErrorCode::InvalidValue, "called", "up to 20 digits"));
         }
         if call.is_empty() || call.len() > CALL_BYTES_MAX || !call.bytes().all(|byte| byte.is_ascii_graphic()) {
-            return Err(Problem::field(EdgeCode::InvalidId, "call", "1 to 64 visible ASCII characters"));
+            return Err(Problem::field(ErrorCode::InvalidId, "call", "1 to 64 visible ASCII characters"));
         }
         if step == 0 {
-            return Err(Problem::field(EdgeCode::OutOfRange, "step", "an integer of at least 1"));
+            return Err(Problem::field(ErrorCode::OutOfRange, "step", "an integer of at least 1"));
         }
         let LogTime(started_at) = field::time("started_at", self.started_at)?;
         let ended = field::choice("status", self.status, &STATUSES)?;
@@ -334,26 +338,26 @@ impl<'a> Fields<'a> {
         // The form submits `?` if no grammar matched, which no menu accepts.
         let is_key = |byte: u8| byte.is_ascii_digit() || matches!(byte, b'*' | b'#' | b'?');
         if digits.len() > KEYS_MAX || !digits.bytes().all(is_key) {
-            return Err(Problem::field(EdgeCode::InvalidValue, "digits", "up to 32 of 0 to 9, * and #"));
+            return Err(Problem::field(ErrorCode::InvalidValue, "digits", "up to 32 of 0 to 9, * and #"));
         }
-        let of = StepOf { gateway, call, caller, called, started_at, step };
-        Ok(Understood { of, started_at: self.started_at, state: self.state, digits, ended })
+        let of = StepId { gateway, call, caller, called, started_at, step };
+        Ok(ParsedStep { of, started_at: self.started_at, state: self.state, digits, ended })
     }
 }
 
-fn shown(part: &Part, stepped: &Stepped) -> PromptBody {
-    PromptBody { id: part.id(), kind: part.kind(), text: part.text(stepped.next.language), value: part.value() }
+fn prompt_info(part: &PromptPart, stepped: &StepResult) -> PromptInfo {
+    PromptInfo { id: part.id(), kind: part.kind(), text: part.text(stepped.next.language), value: part.value() }
 }
 
-fn collected(standing: Standing, timeout_ms: u64) -> CollectBody {
-    let place = standing.place;
-    CollectBody { digits_max: place.digits_max(), ends_with: "#", timeout_ms, secret: place.is_secret() }
+fn collect_info(details: CallState, timeout_ms: u64) -> CollectInfo {
+    let position = details.position;
+    CollectInfo { digits_max: position.digits_max(), ends_with: "#", timeout_ms, secret: position.is_secret() }
 }
 
-const fn next_name(then: Then) -> &'static str {
+const fn next_name(then: NextAction) -> &'static str {
     match then {
-        Then::Collect(_) => "collect",
-        Then::Transfer => "transfer",
-        Then::HangUp => "hang_up",
+        NextAction::Collect(_) => "collect",
+        NextAction::Transfer => "transfer",
+        NextAction::HangUp => "hang_up",
     }
 }

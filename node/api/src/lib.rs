@@ -19,11 +19,11 @@ use axum::middleware::from_fn_with_state;
 use mpss_core::context::Context;
 use mpss_core::home::Home;
 use mpss_core::serving::Serving;
-use mpss_http::guard::{Guard, GuardParts};
+use mpss_http::guard::{Guard, GuardConfig};
 use mpss_http::in_flight::InFlight;
 use mpss_http::pacer::Pacer;
 use mpss_http::route_metrics::RouteMetrics;
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 use utoipa::openapi::OpenApi;
 
 mod access;
@@ -55,11 +55,11 @@ mod staff;
 #[cfg(test)]
 mod tests;
 
-pub use access::{Door, development, with_browser_headers};
+pub use access::{Listener, development, with_browser_headers};
 pub use api_state::{HttpOptions, MetricsText};
 pub use in_process_client::{ApiProblem, InProcessClient};
 pub use node::leader::TO_LEADER;
-pub use staff::approvals::{ActBody, ActChange, ActPosting};
+pub use staff::approvals::{ApprovalChange, ApprovalPosting, ApprovalResponse};
 
 use api_state::ApiState;
 use routes::ROUTES;
@@ -78,13 +78,13 @@ pub fn api(context: Context, home: Home, serving: Serving, options: HttpOptions)
 impl InProcessClient {
     /// Returns the router of one listener. Staff and monitoring have separate concurrency limits, so that a flood of
     /// purchases does not lock them out.
-    pub fn door(&self, door: Door) -> Router {
+    pub fn router_for(&self, listener: Listener) -> Router {
         let api = &self.state;
-        let in_flight = match door {
-            Door::Operator | Door::Metrics => InFlight::new(api.options.requests_in_flight_max),
-            Door::Public | Door::Sp | Door::Forwarded | Door::Development => api.in_flight.clone(),
+        let in_flight = match listener {
+            Listener::Operator | Listener::Metrics => InFlight::new(api.options.requests_in_flight_max),
+            Listener::Public | Listener::Sp | Listener::Forwarded | Listener::Development => api.in_flight.clone(),
         };
-        guarded(api, handlers().layer(from_fn_with_state((api.clone(), Some(door)), access::admit)), in_flight)
+        guarded(api, handlers().layer(from_fn_with_state((api.clone(), Some(listener)), access::admit)), in_flight)
     }
 
     /// Returns the counter of requests in flight, excluding the operator and metrics listeners.
@@ -108,15 +108,15 @@ fn guarded(api: &ApiState, router: Router<ApiState>, in_flight: InFlight) -> Rou
         ];
         methods.into_iter().filter(|(operation, _)| operation.is_some()).map(|(_, method)| (path.as_str(), method))
     }));
-    let guard = Guard(Arc::new(GuardParts {
-        clock: Arc::clone(&api.context.seams.clock),
+    let guard = Guard(Arc::new(GuardConfig {
+        clock: Arc::clone(&api.context.env.clock),
         in_flight,
-        pacer: Pacer::new(&api.context.seams.spawner),
-        deadline: api.options.request_deadline,
-        body_deadline: api.options.body_deadline,
+        pacer: Pacer::new(&api.context.env.spawner),
+        timeout: api.options.request_timeout,
+        body_timeout: api.options.body_timeout,
         metrics,
-        deadline_header: None,
-        deadline_of_path: path_limits::timeout,
+        timeout_header: None,
+        timeout_of_path: path_limits::timeout,
     }));
     router.layer(guard).with_state(api.clone())
 }
@@ -128,9 +128,9 @@ pub fn document() -> OpenApi {
 }
 
 async fn unknown_route() -> Problem {
-    EdgeCode::UnknownRoute.into()
+    ErrorCode::UnknownRoute.into()
 }
 
 async fn method_not_allowed() -> Problem {
-    EdgeCode::MethodNotAllowed.into()
+    ErrorCode::MethodNotAllowed.into()
 }

@@ -4,16 +4,16 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use mpss_api_types::NumberLookupResponse;
 use mpss_core::request_error::RequestError;
-use mpss_domain::{LogTime, Msisdn, Operator, Refusal, Verb, command};
-use mpss_http::validation::field::{self, Shown};
+use mpss_domain::{Command, LogTime, Msisdn, Operator, Refusal, command};
+use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::json::Str;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use mpss_routing::plan_file::{operator_name, parse_plan_bytes};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -22,17 +22,17 @@ pub(super) fn routes() -> Vec<Route> {
 
 /// Look up the home province of a number.
 #[utoipa::path(
-    get, path = "/v1/number-plan/{msisdn}", tag = "number plan", operation_id = "look_number_up",
+    get, path = "/v1/number-plan/{msisdn}", tag = "number plan", operation_id = "look_up_number",
     params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
     responses((status = 200, description = "Home province and operator", body = NumberLookupResponse)),
 )]
-pub(crate) async fn look_up(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn look_up(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let msisdn = call.msisdn()?;
-    let wall = api.wall();
-    let look = |state: &mpss_domain::State| state.plan().lookup(msisdn, state.now().max(wall));
-    let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
-    let belonging = found.ok_or_else(|| Problem::refused(Refusal::UnknownNumber).of_path())?;
+    let wall = api.wall_time();
+    let read = |state: &mpss_domain::State| state.plan().lookup(msisdn, state.now().max(wall));
+    let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
+    let belonging = found.ok_or_else(|| Problem::refused(Refusal::UnknownNumber).for_path_resource())?;
     Ok(response::found(&NumberLookupResponse {
         msisdn: msisdn.to_string(),
         home_province: belonging.home.to_string(),
@@ -63,20 +63,20 @@ pub(crate) struct InstalledPlan {
     request_body(content = String, content_type = "text/csv", description = "The plan, at most 4 MiB"),
     responses((status = 200, description = "The new version is active", body = InstalledPlan)),
 )]
-pub(crate) async fn install(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn install(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
     let query = call.query(&["epoch"])?;
     let epoch: u64 = (query.required("epoch")?.parse().ok())
         .filter(|epoch| (1..=field::NUMBER_MAX).contains(epoch))
-        .ok_or_else(|| Problem::field(EdgeCode::OutOfRange, "epoch", "an integer of at least 1"))?;
+        .ok_or_else(|| Problem::field(ErrorCode::OutOfRange, "epoch", "an integer of at least 1"))?;
     call.media_type("text/csv")?;
     let plan = parse_plan_bytes(&call.body, epoch).map_err(|error| {
-        Problem::field(EdgeCode::InvalidNumberPlan, format!("line {}", error.line), error.to_string())
+        Problem::field(ErrorCode::InvalidNumberPlan, format!("line {}", error.line), error.to_string())
     })?;
     let ranges = plan.ranges.len();
     let text = std::str::from_utf8(&call.body).expect("a parsed plan is UTF-8");
     let request = call.request(key, &text);
-    let reply = api.propose(request, Verb::InstallNumberPlan(Box::new(plan))).await?;
+    let reply = api.propose(request, Command::InstallNumberPlan(Box::new(plan))).await?;
     Ok(response::changed(StatusCode::OK, &InstalledPlan { epoch, ranges, log_index: reply.index }, &reply))
 }
 
@@ -84,7 +84,7 @@ pub(crate) async fn install(State(api): State<ApiState>, call: ApiRequest) -> An
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = PortNumber)]
-pub(crate) struct PortNumberAsk<'a> {
+pub(crate) struct PortNumberRequest<'a> {
     /// The phone number.
     #[serde(borrow)]
     #[schema(value_type = String, example = "18912345678")]
@@ -106,14 +106,14 @@ pub(crate) struct PortNumberAsk<'a> {
 pub(crate) struct PortedNumber {
     /// The phone number.
     #[schema(value_type = String, example = "18912345678")]
-    msisdn: Shown<Msisdn>,
+    msisdn: AsString<Msisdn>,
     /// The new operator.
     #[schema(example = "china-mobile")]
     operator: &'static str,
     /// Effective time; absent if effective immediately.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
-    from: Option<Shown<LogTime>>,
+    from: Option<AsString<LogTime>>,
     /// Position in the province's log.
     log_index: u64,
 }
@@ -136,21 +136,21 @@ const OPERATORS: [(&str, Operator); 7] = {
 /// Applies to this province. The number's home province does not change.
 #[utoipa::path(
     post, path = "/v1/number-plan/portability", tag = "number plan", operation_id = "port_number",
-    request_body = PortNumberAsk<'_>,
+    request_body = PortNumberRequest<'_>,
     responses((status = 201, description = "Recorded", body = PortedNumber)),
 )]
-pub(crate) async fn port(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn port(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let ask: PortNumberAsk<'_> = call.json()?;
-    let msisdn = field::msisdn("msisdn", ask.msisdn.as_str())?;
-    let operator = field::choice("operator", ask.operator.as_str(), &OPERATORS)?;
-    let from = ask.from.as_ref().map(|text| field::time("from", text.as_str())).transpose()?;
-    let verb = Verb::PortNumber(command::PortNumber { msisdn, operator, from: from.unwrap_or_default() });
-    let reply = api.propose(call.request(key, &ask), verb).await?;
+    let input: PortNumberRequest<'_> = call.json()?;
+    let msisdn = field::msisdn("msisdn", input.msisdn.as_str())?;
+    let operator = field::choice("operator", input.operator.as_str(), &OPERATORS)?;
+    let from = input.from.as_ref().map(|text| field::time("from", text.as_str())).transpose()?;
+    let command = Command::PortNumber(command::PortNumber { msisdn, operator, from: from.unwrap_or_default() });
+    let reply = api.propose(call.request(key, &input), command).await?;
     let body = PortedNumber {
-        msisdn: Shown(msisdn),
+        msisdn: AsString(msisdn),
         operator: operator_name(operator),
-        from: from.map(Shown),
+        from: from.map(AsString),
         log_index: reply.index,
     };
     Ok(response::changed(StatusCode::CREATED, &body, &reply))

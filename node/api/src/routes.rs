@@ -55,7 +55,7 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     sps::admission::policy::routes,
     products::routes,
     products::files::routes,
-    products::national_goods::routes,
+    products::national_products::routes,
     fulfilment::bills::routes,
     fulfilment::draws::routes,
     fulfilment::pin_cards::routes,

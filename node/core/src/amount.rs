@@ -9,27 +9,29 @@ use serde::{Serialize, Serializer};
 /// An error parsing an amount, with a message for the caller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct NoAmount(pub &'static str);
+pub struct InvalidAmount(pub &'static str);
 
 /// Parses an amount in yuan such as `12.30`, `12.3` or `12`. Rejects signs, exponents, separators, a third decimal
 /// place and values above [`Money::REQUEST_MAX`]. Zero is accepted; the domain decides whether it is valid.
 ///
 /// # Errors
-/// [`NoAmount`] names the rule that `text` violates.
-pub fn parse_amount(text: &str) -> Result<Money, NoAmount> {
+/// [`InvalidAmount`] names the rule that `text` violates.
+pub fn parse_amount(text: &str) -> Result<Money, InvalidAmount> {
     let (yuan, decimals) = text.split_once('.').map_or((text, None), |(yuan, decimals)| (yuan, Some(decimals)));
     let digits = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
     if !digits(yuan) || decimals.is_some_and(|decimals| !digits(decimals)) || (yuan.len() > 1 && yuan.starts_with('0'))
     {
-        return Err(NoAmount(
+        return Err(InvalidAmount(
             "an amount must be a decimal string in yuan such as \"12.30\", without sign, exponent or separators",
         ));
     }
     if decimals.is_some_and(|decimals| decimals.len() > 2) {
-        return Err(NoAmount("an amount must have at most two decimal places"));
+        return Err(InvalidAmount("an amount must have at most two decimal places"));
     }
     let money = parse_yuan(text).and_then(|fen| i64::try_from(fen).ok()).map(Money::fen);
-    money.filter(|money| *money <= Money::REQUEST_MAX).ok_or(NoAmount("the amount exceeds the maximum for one request"))
+    money
+        .filter(|money| *money <= Money::REQUEST_MAX)
+        .ok_or(InvalidAmount("the amount exceeds the maximum for one request"))
 }
 
 /// An amount in wire format: yuan with two decimal places.

@@ -3,16 +3,16 @@
 
 use std::fmt;
 
-use mpss_domain::accounting::noted::Note;
+use mpss_domain::accounting::notes::Note;
 use mpss_domain::audit::signatures::DebitEvidence;
-use mpss_domain::staff::{Name, Rights};
-use mpss_domain::{Command, Msisdn, Origin, ProvinceId, Request as RequestId, SpId, Verb};
+use mpss_domain::staff::{Name, Principal};
+use mpss_domain::{Command, CommandEnvelope, Msisdn, Origin, ProvinceId, Request as RequestId, SpId};
 
 /// Identity of a caller.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Who {
+pub enum CallerIdentity {
     /// An anonymous caller.
-    Anybody,
+    Anonymous,
     /// A subscriber.
     Subscriber(Msisdn),
     /// A service provider.
@@ -22,7 +22,7 @@ pub enum Who {
     /// The unified payment platform.
     Upp,
     /// The SMSC, delivering an inbound SMS.
-    SmsCentre,
+    Smsc,
     /// The ISAG, delivering SMS notifications.
     Isag,
     /// A voice gateway, with its configured name.
@@ -32,7 +32,7 @@ pub enum Who {
     /// Another province that has signed this debit. The evidence includes its certificates unless the state has them.
     Signer(ProvinceId, Box<DebitEvidence>),
     /// A staff user, script or channel, and the reason that it gave, which may be empty.
-    Staff(Box<Rights>, String),
+    Staff(Box<Principal>, String),
     /// A node of this province, with its number.
     Replica(u64),
     /// The accounting inbox directory of this node.
@@ -41,9 +41,9 @@ pub enum Who {
 
 /// The kind of credential that authenticated a caller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Proof {
+pub enum AuthMethod {
     /// No credential; the identity is unverified.
-    Nothing,
+    Unauthenticated,
     /// A client certificate.
     Certificate,
     /// A session that began with a password or a code.
@@ -63,38 +63,38 @@ pub enum Proof {
 /// A caller's identity and credential, as determined by the listener.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Caller {
-    /// The identity; [`Who::Anybody`] for an anonymous request.
-    pub who: Who,
-    /// The credential; [`Proof::Nothing`] if the identity is unverified.
-    pub proof: Proof,
+    /// The identity; [`CallerIdentity::Anonymous`] for an anonymous request.
+    pub identity: CallerIdentity,
+    /// The credential; [`AuthMethod::Unauthenticated`] if the identity is unverified.
+    pub auth: AuthMethod,
     /// Accounting data that another province sent with its message.
     pub note: Option<Box<Note>>,
 }
 
 impl Caller {
     /// An anonymous caller.
-    pub const ANYBODY: Self = Self::new(Who::Anybody, Proof::Nothing);
+    pub const ANONYMOUS: Self = Self::new(CallerIdentity::Anonymous, AuthMethod::Unauthenticated);
 
     /// Creates a caller without accounting data.
     #[must_use]
-    pub const fn new(who: Who, proof: Proof) -> Self {
-        Self { who, proof, note: None }
+    pub const fn new(identity: CallerIdentity, auth: AuthMethod) -> Self {
+        Self { identity, auth, note: None }
     }
 
     /// Returns the effective roles of a staff user, script or channel.
     #[must_use]
-    pub fn rights(&self) -> Option<&Rights> {
-        if let Who::Staff(rights, _) = &self.who { Some(rights) } else { None }
+    pub fn principal(&self) -> Option<&Principal> {
+        if let CallerIdentity::Staff(rights, _) = &self.identity { Some(rights) } else { None }
     }
 
     /// Returns the name under which the state machine records this caller, if it records one.
     #[must_use]
     pub fn name(&self) -> Option<Name> {
-        match &self.who {
-            Who::Staff(rights, _) => Some(rights.name),
-            Who::Sp(sp) => format!("sp:{sp}").parse().ok(),
-            Who::Bank => "bank".parse().ok(),
-            Who::Inbox => "inbox".parse().ok(),
+        match &self.identity {
+            CallerIdentity::Staff(principal, _) => Some(principal.name),
+            CallerIdentity::Sp(sp) => format!("sp:{sp}").parse().ok(),
+            CallerIdentity::Bank => "bank".parse().ok(),
+            CallerIdentity::Inbox => "inbox".parse().ok(),
             _ => None,
         }
     }
@@ -103,10 +103,14 @@ impl Caller {
     #[must_use]
     pub fn province(&self) -> Option<ProvinceId> {
         #[cfg(feature = "mutants")]
-        if crate::mutant::Mutant::ClaimedProvinceBelieved.is_planted() {
+        if crate::mutant::Mutant::ClaimedProvinceTrusted.is_enabled() {
             return None;
         }
-        if let Who::Province(Some(province)) | Who::Signer(province, _) = self.who { Some(province) } else { None }
+        if let CallerIdentity::Province(Some(province)) | CallerIdentity::Signer(province, _) = self.identity {
+            Some(province)
+        } else {
+            None
+        }
     }
 
     /// Records the caller in the current tracing span.
@@ -118,7 +122,7 @@ impl Caller {
 /// The caller and idempotency key of a change, for [`crate::context::Context::propose`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CallerRequest {
-    /// The caller; [`Caller::ANYBODY`] for an anonymous request.
+    /// The caller; [`Caller::ANONYMOUS`] for an anonymous request.
     pub caller: Caller,
     /// The idempotency key. `None` if the change has its own id, such as a payment from another province, or if every
     /// repetition counts, such as a guess.
@@ -138,59 +142,66 @@ impl CallerRequest {
         Self { caller, id: None }
     }
 
-    /// Wraps `verb` in an envelope with the caller's idempotency key and authenticated origin.
+    /// Wraps `cmd` in an envelope with the caller's idempotency key and authenticated origin.
     #[must_use]
-    pub fn command(&self, verb: Verb) -> Command {
-        let evidence = if let Who::Signer(_, evidence) = &self.caller.who { Some(evidence.clone()) } else { None };
+    pub fn command(&self, cmd: Command) -> CommandEnvelope {
+        let evidence =
+            if let CallerIdentity::Signer(_, evidence) = &self.caller.identity { Some(evidence.clone()) } else { None };
         let mut request = self.id;
-        let origin = match &self.caller.who {
+        let origin = match &self.caller.identity {
             _ if evidence.is_some() || self.caller.note.is_some() => {
                 Origin::Province { note: self.caller.note.clone(), evidence }
             }
             // Commands of a channel are on behalf of subscribers, except cash top-ups.
-            Who::Staff(rights, _) if rights.channel.is_some() && !matches!(verb, Verb::TopUpCash(_)) => Origin::Local,
-            Who::Staff(rights, reason) => {
-                if rights.channel.is_none() {
+            CallerIdentity::Staff(principal, _)
+                if principal.channel.is_some() && !matches!(cmd, Command::TopUpCash(_)) =>
+            {
+                Origin::Local
+            }
+            CallerIdentity::Staff(principal, reason) => {
+                if principal.channel.is_none() {
                     // Each user and token has its own key space, so that none receives another's stored response.
-                    let name = mpss_secrets::staff_keys::digest(&rights.to_string());
+                    let name = mpss_secrets::staff_keys::digest(&principal.to_string());
                     let space = u128::from_be_bytes(std::array::from_fn(|index| name[index]));
                     request = request.map(|id| RequestId { key: id.key ^ space, ..id });
                 }
-                Origin::Staff { actor: Box::new(rights.actor), reason: reason.clone() }
+                Origin::Staff { actor: Box::new(principal.actor), reason: reason.clone() }
             }
             _ => self.caller.name().map_or(Origin::Local, |name| Origin::Named(Box::new(name))),
         };
-        Command { request, origin, verb }
+        CommandEnvelope { request, origin, command: cmd }
     }
 }
 
 impl fmt::Display for Caller {
     /// Omits subscribers' phone numbers, which must not appear in logs.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.who {
-            Who::Anybody => f.write_str("anonymous"),
-            Who::Subscriber(_) => f.write_str("a subscriber"),
-            Who::Sp(sp) => write!(f, "SP {sp}"),
-            Who::Bank => f.write_str("the bank"),
-            Who::Upp => f.write_str("the UPP"),
-            Who::SmsCentre => f.write_str("the SMSC"),
-            Who::Isag => f.write_str("the ISAG"),
-            Who::VoiceGateway(name) => write!(f, "voice gateway {name}"),
-            Who::Province(Some(province)) | Who::Signer(province, _) => write!(f, "province {province}"),
-            Who::Province(None) => f.write_str("another province"),
-            Who::Staff(rights, _) => write!(f, "{rights}"),
-            Who::Inbox => f.write_str("the inbox"),
-            Who::Replica(number) => write!(f, "node {number}"),
+        match &self.identity {
+            CallerIdentity::Anonymous => f.write_str("anonymous"),
+            CallerIdentity::Subscriber(_) => f.write_str("a subscriber"),
+            CallerIdentity::Sp(sp) => write!(f, "SP {sp}"),
+            CallerIdentity::Bank => f.write_str("the bank"),
+            CallerIdentity::Upp => f.write_str("the UPP"),
+            CallerIdentity::Smsc => f.write_str("the SMSC"),
+            CallerIdentity::Isag => f.write_str("the ISAG"),
+            CallerIdentity::VoiceGateway(name) => write!(f, "voice gateway {name}"),
+            CallerIdentity::Province(Some(province)) | CallerIdentity::Signer(province, _) => {
+                write!(f, "province {province}")
+            }
+            CallerIdentity::Province(None) => f.write_str("another province"),
+            CallerIdentity::Staff(principal, _) => write!(f, "{principal}"),
+            CallerIdentity::Inbox => f.write_str("the inbox"),
+            CallerIdentity::Replica(number) => write!(f, "node {number}"),
         }?;
-        f.write_str(match self.proof {
-            Proof::Nothing => "",
-            Proof::Certificate => ", by certificate",
-            Proof::Session => ", by session",
-            Proof::Token => ", by token",
-            Proof::Signature => ", by signature",
-            Proof::SharedKey => ", by shared key",
-            Proof::Digest => ", by digest",
-            Proof::CallingNumber => ", by calling number",
+        f.write_str(match self.auth {
+            AuthMethod::Unauthenticated => "",
+            AuthMethod::Certificate => ", by certificate",
+            AuthMethod::Session => ", by session",
+            AuthMethod::Token => ", by token",
+            AuthMethod::Signature => ", by signature",
+            AuthMethod::SharedKey => ", by shared key",
+            AuthMethod::Digest => ", by digest",
+            AuthMethod::CallingNumber => ", by calling number",
         })
     }
 }
@@ -201,9 +212,9 @@ mod tests {
 
     #[test]
     fn caller_display_omits_phone_number() {
-        let subscriber = Who::Subscriber(Msisdn::new(18_912_345_678).expect("a number"));
-        assert_eq!(Caller::new(subscriber, Proof::Session).to_string(), "a subscriber, by session");
-        assert_eq!(Caller::new(Who::Upp, Proof::SharedKey).to_string(), "the UPP, by shared key");
-        assert_eq!(Caller::ANYBODY.to_string(), "anonymous");
+        let subscriber = CallerIdentity::Subscriber(Msisdn::new(18_912_345_678).expect("a number"));
+        assert_eq!(Caller::new(subscriber, AuthMethod::Session).to_string(), "a subscriber, by session");
+        assert_eq!(Caller::new(CallerIdentity::Upp, AuthMethod::SharedKey).to_string(), "the UPP, by shared key");
+        assert_eq!(Caller::ANONYMOUS.to_string(), "anonymous");
     }
 }

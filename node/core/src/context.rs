@@ -6,22 +6,22 @@ use std::time::Duration;
 
 use mpss_cluster::{Member, Replica, ReplicaOptions, StartError};
 use mpss_config::Settings;
-use mpss_domain::{ProvinceId, Reply, StateVersion, Verb};
+use mpss_domain::{Command, ProvinceId, Reply, StateVersion};
 use mpss_gateways::isag::IsagSpGateway;
 use mpss_gateways::sp::SpGateway;
 use mpss_routing::http::NodeLink;
 use mpss_routing::{Dispatch, DispatchOptions};
-use mpss_runtime::Seams;
+use mpss_runtime::Env;
 use mpss_secrets::card_cipher::CardCipher;
-use mpss_secrets::password::PasswordJudge;
-use mpss_secrets::seal::SealKeys;
+use mpss_secrets::password::PasswordChecker;
+use mpss_secrets::password_encryption::PasswordKeys;
 use mpss_secrets::ticket_signer::TicketSigner;
 
-use crate::accounting::desk::Desk;
+use crate::accounting::local_state::LocalAccountingState;
 use crate::caller::CallerRequest;
+use crate::external::{Certificates, ExternalSystems, Rails};
 use crate::home_keys::HomeKeys;
-use crate::isag_sps::KeyedSps;
-use crate::outside::{Certificates, Outside, Rails};
+use crate::isag_sps::IsagSpRegistry;
 use crate::request_error::RequestError;
 
 /// An error building a node's [`Context`].
@@ -67,9 +67,9 @@ pub struct Context {
     /// Client for service providers.
     pub sps: Arc<dyn SpGateway>,
     /// Verifies the payment passwords of this province's subscribers.
-    pub judge: PasswordJudge,
+    pub password_verifier: PasswordChecker,
     /// Decrypts payment passwords that other provinces have encrypted.
-    pub seal: SealKeys,
+    pub password_keys: PasswordKeys,
     /// Cached public keys of other provinces, for encrypting payment passwords.
     pub home_keys: HomeKeys,
     /// Encrypts and decrypts card PINs; `None` if no key is configured.
@@ -79,9 +79,9 @@ pub struct Context {
     /// The node's TLS certificates; `None` without `tls.dir`.
     pub certificates: Option<Arc<dyn Certificates>>,
     /// Progress and alarms of this node's accounting jobs.
-    pub desk: Desk,
+    pub accounting: LocalAccountingState,
     /// Clock, randomness and task spawner.
-    pub seams: Seams,
+    pub env: Env,
     /// Settings the node was started with.
     pub settings: Arc<Settings>,
 }
@@ -97,7 +97,7 @@ impl Context {
         work: impl FnOnce() -> R + Send + 'static,
     ) -> Result<R, RequestError> {
         let (sender, receiver) = tokio::sync::oneshot::channel();
-        let _running = self.seams.spawner.spawn_dedicated(name, Box::pin(async move { drop(sender.send(work())) }));
+        let _running = self.env.spawner.spawn_dedicated(name, Box::pin(async move { drop(sender.send(work())) }));
         receiver.await.map_err(|_| RequestError::Unavailable("the node is shutting down".to_owned()))
     }
 
@@ -131,15 +131,15 @@ impl Context {
     }
 
     /// Proposes a command for an authenticated caller and waits until it is applied. A business refusal is an `Ok`
-    /// reply. The node's own commands go directly to the replica as [`mpss_domain::Command::internal`].
+    /// reply. The node's own commands go directly to the replica as [`mpss_domain::CommandEnvelope::internal`].
     ///
     /// # Errors
     /// - [`RequestError::Busy`], [`RequestError::Unavailable`]: not applied, safe to retry.
     /// - [`RequestError::Unknown`]: may have been applied; retry with the same idempotency key.
-    pub async fn propose(&self, request: &CallerRequest, verb: Verb) -> Result<Reply, RequestError> {
-        tracing::debug!(caller = %request.caller, verb = verb.name(), "proposing a caller's command");
-        let reply = self.replica.propose(request.command(verb)).await?;
-        if matches!(reply.outcome, mpss_domain::Outcome::ActWaits(_)) {
+    pub async fn propose(&self, request: &CallerRequest, command: Command) -> Result<Reply, RequestError> {
+        tracing::debug!(caller = %request.caller, command = command.name(), "proposing a caller's command");
+        let reply = self.replica.propose(request.command(command)).await?;
+        if matches!(reply.outcome, mpss_domain::Outcome::ApprovalPending(_)) {
             return Box::pin(crate::staff::approved::resolve(self, reply)).await;
         }
         Ok(reply)
@@ -149,34 +149,34 @@ impl Context {
 /// Starts the replica and builds the context.
 pub async fn context(
     settings: Settings,
-    seams: Seams,
-    outside: &Outside,
+    env: Env,
+    external: &ExternalSystems,
     fatal: Arc<dyn Fn(String) + Send + Sync>,
 ) -> Result<Context, StartupError> {
     let province = settings.node.province_id();
-    let judge = PasswordJudge::new(settings.password.pepper_keys());
-    let seal = SealKeys::new(&settings.seal);
+    let verifier = PasswordChecker::new(settings.password.pepper_keys());
+    let password_keys = PasswordKeys::new(&settings.password_encryption);
     let options = replica_options(&settings, province);
     let dispatch = Dispatch::new(
-        outside.peers.clone(),
-        seams.clock.clone(),
-        seams.random.fork("dispatch"),
+        external.peers.clone(),
+        env.clock.clone(),
+        env.random.fork("dispatch"),
         dispatch_options(&settings, province),
     );
-    let replica = match outside.observer.clone() {
-        Some(observer) => Replica::start_observed(options, seams.clone(), fatal, observer).await?,
-        None => Replica::start(options, seams.clone(), fatal).await?,
+    let replica = match external.observer.clone() {
+        Some(observer) => Replica::start_observed(options, env.clone(), fatal, observer).await?,
+        None => Replica::start(options, env.clone(), fatal).await?,
     };
     // From here on, all components use the group's clock.
-    let seams = Seams { clock: replica.clock(), ..seams };
+    let env = Env { clock: replica.clock(), ..env };
     let number = settings.node.number;
-    let nodes = outside.nodes.clone();
-    let rails = outside.rails.clone();
+    let nodes = external.nodes.clone();
+    let rails = external.rails.clone();
     let pins = CardCipher::of(&settings);
-    let mut sps = outside.sps.clone();
+    let mut sps = external.sps.clone();
     if !settings.isag_sps.is_empty() {
-        let known = KeyedSps::new(&settings, replica.clone(), pins.clone(), Arc::clone(&seams.clock));
-        let deadline = settings.outbox.request_deadline();
+        let known = IsagSpRegistry::new(&settings, replica.clone(), pins.clone(), Arc::clone(&env.clock));
+        let deadline = settings.outbox.request_timeout();
         sps = Arc::new(IsagSpGateway::new(Arc::new(known), sps, deadline).map_err(StartupError::no_client)?);
     }
     let tickets = TicketSigner::of(&settings);
@@ -190,14 +190,14 @@ pub async fn context(
         nodes,
         rails,
         sps,
-        judge,
-        seal,
+        password_verifier: verifier,
+        password_keys,
         home_keys,
         pins,
         tickets,
-        certificates: outside.certificates.clone(),
-        desk: Desk::default(),
-        seams,
+        certificates: external.certificates.clone(),
+        accounting: LocalAccountingState::default(),
+        env,
         settings,
     })
 }
@@ -205,7 +205,7 @@ pub async fn context(
 /// Returns the replica options for these settings.
 #[must_use]
 pub fn replica_options(settings: &Settings, province: ProvinceId) -> ReplicaOptions {
-    let founders = settings.founders_by_number().into_iter().map(|(number, member)| {
+    let initial_members = settings.initial_members_by_number().into_iter().map(|(number, member)| {
         (number, Member { raft_address: member.raft_address.clone(), http_url: member.public_url.clone() })
     });
     let replication = &settings.replication;
@@ -216,15 +216,15 @@ pub fn replica_options(settings: &Settings, province: ProvinceId) -> ReplicaOpti
         batch_commands_max: replication.batch_commands_max,
         entries_in_flight_max: replication.entries_in_flight_max,
         queue_commands_max: replication.queue_commands_max,
-        propose_deadline: ms(replication.propose_deadline_ms),
+        propose_timeout: ms(replication.propose_timeout_ms),
         segment_bytes: replication.segment_bytes,
         snapshot_log_bytes: replication.snapshot_log_bytes,
         snapshot_interval: ms(replication.snapshot_interval_ms),
         digest_interval_entries: replication.digest_interval_entries,
         state_version_max: StateVersion(replication.state_version_max),
-        cold_policy: settings.history.cold_policy(),
-        archive_after: settings.history.archive_after(),
-        ..ReplicaOptions::new(settings.node.number, province, founders.collect())
+        cold_policy: settings.journal.cold_policy(),
+        archive_after: settings.journal.archive_after(),
+        ..ReplicaOptions::new(settings.node.number, province, initial_members.collect())
     }
 }
 
@@ -232,10 +232,10 @@ fn dispatch_options(settings: &Settings, here: ProvinceId) -> DispatchOptions {
     let dispatch = &settings.dispatch;
     DispatchOptions {
         here,
-        try_deadline: ms(dispatch.try_deadline_ms),
-        payment_deadline: ms(dispatch.payment_deadline_ms),
-        pause_min: ms(dispatch.pause_min_ms),
-        pause_max: ms(dispatch.pause_max_ms),
+        attempt_timeout: ms(dispatch.attempt_timeout_ms),
+        payment_timeout: ms(dispatch.payment_timeout_ms),
+        backoff_min: ms(dispatch.backoff_min_ms),
+        backoff_max: ms(dispatch.backoff_max_ms),
         circuit_failures: dispatch.circuit_failures,
         circuit_open: ms(dispatch.circuit_open_ms),
     }

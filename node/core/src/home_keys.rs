@@ -16,7 +16,7 @@ use std::time::Duration;
 use mpss_domain::ProvinceId;
 use mpss_routing::{Dispatch, PeerError};
 use mpss_runtime::Clock;
-use mpss_secrets::seal::HomeKey;
+use mpss_secrets::password_encryption::HomeKey;
 use parking_lot::Mutex;
 
 /// Lifetime of a cached key, and therefore the longest delay before a rotated key is picked up.
@@ -64,12 +64,12 @@ impl HomeKeys {
         if let Some(error) = slot.failed_since(started) {
             return slot.cached.lock().key.clone().ok_or(error);
         }
-        let response = dispatch.seal_key(home).await;
+        let response = dispatch.encryption_key(home).await;
         slot.update(home, response, clock.monotonic())
     }
 
     /// Marks the key of `home` as stale, after that province failed to decrypt a password encrypted with it.
-    pub fn doubt(&self, home: ProvinceId) {
+    pub fn mark_stale(&self, home: ProvinceId) {
         if let Some(slot) = self.slots.lock().get(&home) {
             slot.cached.lock().fresh_until = Duration::ZERO;
         }
@@ -90,7 +90,7 @@ impl Slot {
     fn update(
         &self,
         home: ProvinceId,
-        response: Result<mpss_routing::wire::SealKeyMessage, PeerError>,
+        response: Result<mpss_routing::wire::EncryptionKeyMessage, PeerError>,
         now: Duration,
     ) -> Result<HomeKey, PeerError> {
         let mut cached = self.cached.lock();

@@ -10,7 +10,7 @@ pub enum Mutant {
     /// A new leader ignores reversals that its predecessor had started to forward.
     ReversalLostOnLeaderChange,
     /// The province named in a message is not checked against the certificate.
-    ClaimedProvinceBelieved,
+    ClaimedProvinceTrusted,
     /// The first CDR file that a replica writes after a leader change lacks a record.
     CdrLostAtLeaderChange,
 }
@@ -20,7 +20,7 @@ impl Mutant {
     pub const ALL: [Self; 4] = [
         Self::SmsDroppedOnCrash,
         Self::ReversalLostOnLeaderChange,
-        Self::ClaimedProvinceBelieved,
+        Self::ClaimedProvinceTrusted,
         Self::CdrLostAtLeaderChange,
     ];
 
@@ -30,21 +30,21 @@ impl Mutant {
         match self {
             Self::SmsDroppedOnCrash => "sms-dropped-on-crash",
             Self::ReversalLostOnLeaderChange => "reversal-lost-on-leader-change",
-            Self::ClaimedProvinceBelieved => "claimed-province-believed",
+            Self::ClaimedProvinceTrusted => "claimed-province-trusted",
             Self::CdrLostAtLeaderChange => "cdr-lost-at-leader-change",
         }
     }
 
     /// Returns `true` if this mutant is enabled.
     #[must_use]
-    pub fn is_planted(self) -> bool {
-        PLANTED.get() == Some(&self)
+    pub fn is_enabled(self) -> bool {
+        ENABLED.get() == Some(&self)
     }
 }
 
-static PLANTED: OnceLock<Mutant> = OnceLock::new();
+static ENABLED: OnceLock<Mutant> = OnceLock::new();
 
 /// Enables a mutant in every node of this process. Only the first call has an effect.
-pub fn plant(mutant: Mutant) {
-    let _ = PLANTED.set(mutant);
+pub fn enable(mutant: Mutant) {
+    let _ = ENABLED.set(mutant);
 }

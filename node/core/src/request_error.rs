@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mpss_cluster::{ProposeError, ReadError};
-use mpss_domain::{ActId, OrderId, Outcome, ProvinceId, Refusal, Reply};
+use mpss_domain::{ApprovalId, OrderId, Outcome, ProvinceId, Refusal, Reply};
 use mpss_routing::PeerError;
 use mpss_secrets::password::PepperMissing;
 
@@ -34,10 +34,10 @@ pub enum RequestError {
         what: String,
     },
     /// The command awaits a second user's approval (maker-checker). It has had no effect yet.
-    #[error("request {act} is pending approval")]
-    Waiting {
+    #[error("request {approval} is pending approval")]
+    ApprovalPending {
         /// The pending approval request.
-        act: ActId,
+        approval: ApprovalId,
         /// Log index at which the approval request was recorded.
         index: u64,
         /// `true` if this is a replay of the original reply to the same request.
@@ -54,7 +54,7 @@ pub enum RequestError {
     Unavailable(String),
     /// The key for encrypting or decrypting the payment password is unavailable. The request had no effect.
     #[error("the payment password cannot be encrypted or decrypted now: {0}")]
-    SealKey(String),
+    EncryptionKey(String),
     /// The request may have taken effect. Retry with the same request id.
     #[error("the outcome is unknown; retry with the same idempotency key")]
     Unknown,
@@ -83,14 +83,16 @@ impl RequestError {
 /// Converts a reply that reports a refusal or a pending approval into an error.
 ///
 /// # Errors
-/// [`RequestError::Refused`] for a refusal or a declined order; [`RequestError::Waiting`] for a pending approval.
+/// [`RequestError::Refused`] for a refusal or a declined order; [`RequestError::ApprovalPending`] for a pending approval.
 pub fn accepted(reply: Reply) -> Result<Reply, RequestError> {
     match reply.outcome {
         Outcome::Refused(refusal) => Err(RequestError::Refused { refusal, order: None, replayed: reply.replayed }),
         Outcome::OrderDeclined(order, refusal) => {
             Err(RequestError::Refused { refusal, order: Some(order), replayed: reply.replayed })
         }
-        Outcome::ActWaits(act) => Err(RequestError::Waiting { act, index: reply.index, replayed: reply.replayed }),
+        Outcome::ApprovalPending(approval) => {
+            Err(RequestError::ApprovalPending { approval, index: reply.index, replayed: reply.replayed })
+        }
         _ => Ok(reply),
     }
 }

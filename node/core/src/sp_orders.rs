@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use mpss_cluster::History;
+use mpss_cluster::JournalStore;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::sps::events::SpEvent;
 use mpss_domain::state::journal::JournalBody;
@@ -44,7 +44,7 @@ impl SpOrders {
         };
         let (cold, last) = (range.start..range.end.min(cold_until.plus_ms(1)), state.last_sp_event(sp));
         let (ids, more_before) =
-            journal::read(context, move |history| newest_order_ids(history, sp, last, &cold)).await?;
+            journal::read(context, move |journal| newest_order_ids(journal, sp, last, &cold)).await?;
         let state = context.replica.with_cold_rows(&state, ids.into_iter().map(Into::into).collect()).await?;
         Ok(Self { state, sp, range: more_before.unwrap_or(range.start)..range.end, more_before })
     }
@@ -66,19 +66,19 @@ impl SpOrders {
 /// Returns the ids of the newest orders in `range` that have an event numbered up to `last`. If the result is
 /// truncated, also returns the time from which it is complete.
 fn newest_order_ids(
-    history: &History,
+    journal: &JournalStore,
     sp: SpId,
     last: u64,
     range: &Range<LogTime>,
 ) -> Result<(BTreeSet<OrderId>, Option<LogTime>), JournalError> {
-    let first = journal::first_number_from(history, sp.bits(), last, range.start)?;
-    let mut end = journal::first_number_from(history, sp.bits(), last, range.end.plus_ms(FIRST_EVENT_WITHIN_MS))?;
+    let first = journal::first_number_from(journal, sp.bits(), last, range.start)?;
+    let mut end = journal::first_number_from(journal, sp.bits(), last, range.end.plus_ms(FIRST_EVENT_WITHIN_MS))?;
     let mut ids = BTreeSet::new();
     while end > first {
         let (begin, mut earliest) = (end.saturating_sub(CHUNK_EVENTS).max(first), LogTime(u64::MAX));
-        journal::each_record(history, sp.bits(), begin..=end - 1, |record| {
+        journal::for_each_record(journal, sp.bits(), begin..=end - 1, |record| {
             earliest = earliest.min(record.at);
-            if let JournalBody::SpTold { event: SpEvent::Order { order, .. }, .. } = record.body
+            if let JournalBody::SpEventPublished { event: SpEvent::Order { order, .. }, .. } = record.body
                 && range.contains(&order.issued_at())
             {
                 ids.insert(order);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mpss_cluster::history::HistoryError;
+use mpss_cluster::journal::JournalError;
 use mpss_domain::JournalRecord;
 
 use crate::context::Context;
@@ -23,16 +23,16 @@ pub async fn read(
     limit: usize,
     last: u64,
 ) -> Result<Vec<JournalRecord>, RequestError> {
-    let history = context.replica.history();
-    let mut growth = history.watch();
-    let mut timeout = context.seams.clock.sleep(JOURNAL_TIMEOUT);
+    let journal = context.replica.journal_store();
+    let mut growth = journal.watch();
+    let mut timeout = context.env.clock.sleep(JOURNAL_TIMEOUT);
     let expected = usize::try_from(last.saturating_sub(after)).map_or(limit, |behind| behind.min(limit));
     loop {
         growth.borrow_and_update();
-        let found = match history.stream(stream, after, limit) {
+        let found = match journal.stream(stream, after, limit) {
             Ok(records) if records.len() >= expected => return Ok(records),
             Ok(records) => records,
-            Err(HistoryError::Missing(_)) => Vec::new(),
+            Err(JournalError::Missing(_)) => Vec::new(),
             Err(error) => {
                 tracing::error!(%error, "cannot read the journal");
                 return Err(RequestError::Unavailable("this node cannot read its journal".to_owned()));

@@ -13,7 +13,7 @@ pub async fn wait_for_state<R>(
     query: impl Fn(&State) -> Option<R> + Send,
 ) -> Option<R> {
     let mut changes = context.replica.watch();
-    let expired = context.seams.clock.sleep(timeout);
+    let expired = context.env.clock.sleep(timeout);
     tokio::pin!(expired);
     loop {
         changes.borrow_and_update();

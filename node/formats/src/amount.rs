@@ -25,15 +25,18 @@ pub(crate) fn digits(text: &str) -> Option<u64> {
 #[must_use]
 pub fn parse_yuan(text: &str) -> Option<i128> {
     let (sign, unsigned) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
-    let (whole, places) = unsigned.split_once('.').unwrap_or((unsigned, ""));
-    let places = places.trim_end_matches('0');
+    let (whole, positions) = unsigned.split_once('.').unwrap_or((unsigned, ""));
+    let positions = positions.trim_end_matches('0');
     // `Decimal` alone also accepts `+1`, `.5` and `1_000`.
-    if whole.is_empty() || places.len() > 2 || !whole.bytes().chain(places.bytes()).all(|byte| byte.is_ascii_digit()) {
+    if whole.is_empty()
+        || positions.len() > 2
+        || !whole.bytes().chain(positions.bytes()).all(|byte| byte.is_ascii_digit())
+    {
         return None;
     }
     // Padding zeros are left out: `Decimal` takes at most 28 places, and recurses once for each digit.
     let start = whole.len() - whole.trim_start_matches('0').len().max(1);
-    let end = whole.len() + if places.is_empty() { 0 } else { 1 + places.len() };
+    let end = whole.len() + if positions.is_empty() { 0 } else { 1 + positions.len() };
     let decimal = Decimal::from_str_exact(&unsigned[start..end]).ok()?;
     Some(sign * decimal.mantissa() * 10_i128.pow(2 - decimal.scale()))
 }

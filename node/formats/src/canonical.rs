@@ -7,8 +7,8 @@ use mpss_domain::{BusinessDay, LogTime};
 use crate::amount::digits;
 use crate::csv::fields::{Fields, unguarded};
 use crate::csv::{Cell, Writer};
-use crate::intake::Intake;
 use crate::text_lines::{Ending, TextLine, TextLines};
+use crate::validation::LineValidator;
 use crate::{Fault, KINDS, Line, ReadError, Status, statement, time};
 
 const COLUMNS: [&str; 9] = ["line", "kind", "our_id", "their_id", "time", "amount_fen", "fee_fen", "status", "day"];
@@ -41,7 +41,7 @@ impl CanonicalWriter {
             Cell::Time(line.time.unwrap_or(line.day.start())),
             Cell::Count(line.amount_fen),
             Cell::Count(line.fee_fen),
-            Cell::Plain(line.status.word()),
+            Cell::Plain(line.status.name()),
             Cell::Day(line.day),
         ]);
     }
@@ -53,9 +53,9 @@ impl CanonicalWriter {
 
     /// Writes the total line and returns the bytes that [`Self::take`] has not returned.
     #[must_use]
-    pub fn finish(mut self, counterparty: &str, day: BusinessDay, made_at: LogTime) -> Vec<u8> {
+    pub fn finish(mut self, counterparty: &str, day: BusinessDay, created_at: LogTime) -> Vec<u8> {
         let Sums { amount_fen, fee_fen } = self.sums;
-        let time = Some(made_at);
+        let time = Some(created_at);
         self.line(&Line { kind: "total", our_id: counterparty, time, amount_fen, fee_fen, day, ..Line::default() });
         self.take()
     }
@@ -78,17 +78,17 @@ impl Sums {
     }
 }
 
-pub(crate) fn read(file: &mut dyn Read, intake: &mut Intake<'_>) -> Result<(), ReadError> {
-    let mut lines = TextLines::new(file, intake.bounds);
+pub(crate) fn read(file: &mut dyn Read, validator: &mut LineValidator<'_>) -> Result<(), ReadError> {
+    let mut lines = TextLines::new(file, validator.limits);
     let mut fields = Fields::default();
     let first = lines.next()?.ok_or_else(|| Fault::new(1, "", "the header is missing"))?;
     let ending = first.ending;
     if let Err(fault) = header(&first, &mut fields) {
-        intake.fault(fault)?;
+        validator.fault(fault)?;
     }
     let (mut sums, mut balances) = (Sums::default(), Balances::default());
     let mut numbering = Numbering::default();
-    let custody = intake.expected.counterparty == "custody";
+    let custody = validator.expected.counterparty == "custody";
     let (total_at, counterparty, day) = loop {
         let Some(text) = lines.next()? else {
             return Err(Fault::new(lines.count + 1, "kind", "the file ends without its total line").into());
@@ -97,49 +97,58 @@ pub(crate) fn read(file: &mut dyn Read, intake: &mut Intake<'_>) -> Result<(), R
         let line = match parse(&text, &mut fields, &mut numbering) {
             Ok(line) => line,
             Err(fault) => {
-                intake.fault(fault)?;
+                validator.fault(fault)?;
                 continue;
             }
         };
         if text.ending != ending && text.ending != Ending::Missing {
-            intake.fault(Fault::new(at, "", "LF and CRLF are mixed: this line's ending differs from the header's"))?;
+            validator.fault(Fault::new(
+                at,
+                "",
+                "LF and CRLF are mixed: this line's ending differs from the header's",
+            ))?;
         }
         if line.kind == "total" {
-            if intake.is_valid() {
-                total(at, &line, sums).or_else(|fault| intake.fault(fault))?;
+            if validator.is_valid() {
+                total(at, &line, sums).or_else(|fault| validator.fault(fault))?;
             }
             break (at, line.our_id.to_owned(), line.day);
         }
         sums.add(&line);
         if custody && matches!(line.kind, "opening" | "closing") {
-            balances.note(at, &line).or_else(|fault| intake.fault(fault))?;
+            balances.note(at, &line).or_else(|fault| validator.fault(fault))?;
             continue;
         }
         let has_no_id = custody && line.our_id.is_empty() && line.their_id.is_empty();
-        let fallback_id = has_no_id.then(|| statement::fallback_id(intake));
+        let fallback_id = has_no_id.then(|| statement::fallback_id(validator));
         let line = Line { their_id: fallback_id.as_deref().unwrap_or(line.their_id), ..line };
         let unreadable = semantic_fault(at, &line);
         balances.moved_fen += i128::from(statement::movement_fen(&line));
-        intake.line(at, &Line { unreadable: unreadable.as_ref(), ..line })?;
+        validator.line(at, &Line { unreadable: unreadable.as_ref(), ..line })?;
     };
     if let Some(text) = lines.next()? {
         return Err(Fault::new(text.number, "", "unexpected data after the total line").into());
     }
-    if intake.is_valid() {
+    if validator.is_valid() {
         balances.verify()?;
     }
-    intake.summary.opening_fen = balances.opening.map(|(_, fen)| fen);
-    intake.summary.closing_fen = balances.closing.map(|(_, fen)| fen);
-    if counterparty != intake.expected.counterparty {
-        return Err(ReadError::NotThisOne(Fault::not(total_at, "our_id", &counterparty, intake.expected.counterparty)));
+    validator.summary.opening_fen = balances.opening.map(|(_, fen)| fen);
+    validator.summary.closing_fen = balances.closing.map(|(_, fen)| fen);
+    if counterparty != validator.expected.counterparty {
+        return Err(ReadError::Mismatch(Fault::expected(
+            total_at,
+            "our_id",
+            &counterparty,
+            validator.expected.counterparty,
+        )));
     }
-    intake.of_day(day, total_at, "day")
+    validator.of_day(day, total_at, "day")
 }
 
 fn header(line: &TextLine<'_>, fields: &mut Fields) -> Result<(), Fault> {
     fields.split_ours(line, &COLUMNS)?;
     match COLUMNS.iter().enumerate().find(|(at, name)| fields.get(*at) != **name) {
-        Some((at, name)) => Err(Fault::not(1, *name, fields.get(at), format_args!("the header's {name:?}"))),
+        Some((at, name)) => Err(Fault::expected(1, *name, fields.get(at), format_args!("the header's {name:?}"))),
         None => fields.one_for_each(1, &COLUMNS),
     }
 }
@@ -160,7 +169,8 @@ fn parse<'a>(text: &TextLine<'_>, fields: &'a mut Fields, numbering: &mut Number
     fields.split_ours(text, &COLUMNS)?;
     fields.one_for_each(at, &COLUMNS)?;
     let fields = &*fields;
-    let not = |column: usize, expected_form: &str| Fault::not(at, COLUMNS[column], fields.get(column), expected_form);
+    let not =
+        |column: usize, expected_form: &str| Fault::expected(at, COLUMNS[column], fields.get(column), expected_form);
     let word =
         |column: usize| Some(fields.get(column)).filter(|word| !word.is_empty()).ok_or_else(|| not(column, "a word"));
     let fen =
@@ -178,7 +188,7 @@ fn parse<'a>(text: &TextLine<'_>, fields: &'a mut Fields, numbering: &mut Number
         time: Some(time::rfc3339(fields.get(4), None).ok_or_else(|| not(4, "a time like 2026-11-23T15:42:10+08:00"))?),
         amount_fen: fen(5)?,
         fee_fen: fen(6)?,
-        status: Status::from_word(word(7)?).unwrap_or(Status::Unknown),
+        status: Status::from_name(word(7)?).unwrap_or(Status::Unknown),
         day: fields.get(8).parse().map_err(|_| not(8, "a date like 2026-11-23"))?,
         party: "",
         unreadable: None,
@@ -192,7 +202,7 @@ const KINDS_WITHOUT_ID: [&str; 2] = ["pool_in", "pool_out"];
 /// 3.4).
 fn semantic_fault(at: u64, line: &Line<'_>) -> Option<Fault> {
     if !KINDS.contains(&line.kind) {
-        Some(Fault::not(at, "kind", line.kind, "a kind of line"))
+        Some(Fault::expected(at, "kind", line.kind, "a kind of line"))
     } else if line.status == Status::Unknown {
         Some(Fault::new(at, "status", "the status must be done, failed or open"))
     } else if line.our_id.is_empty() && line.their_id.is_empty() && !KINDS_WITHOUT_ID.contains(&line.kind) {

@@ -19,12 +19,12 @@ pub struct Fault {
 /// Reason why a file is not imported (accounting 3.4).
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
-    /// `file_incomplete`, with the first error found. Takes precedence over [`Self::NotThisOne`] (accounting 8.1).
+    /// `file_incomplete`, with the first error found. Takes precedence over [`Self::Mismatch`] (accounting 8.1).
     #[error("the file is incomplete: {0}")]
     Incomplete(Fault),
-    /// `file_not_this_one`: a valid file for a different day or counterparty.
+    /// `file_mismatch`: a valid file for a different day or counterparty.
     #[error("the file does not match: {0}")]
-    NotThisOne(Fault),
+    Mismatch(Fault),
     /// An I/O error. The file itself may be valid, so the read can be retried.
     #[error("the file could not be read: {0}")]
     Io(#[source] io::Error),
@@ -43,7 +43,7 @@ pub struct LayoutError {
 /// A value that does not fit a bank's format. The reason never quotes the value, which may be an account number.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{field}: {reason}")]
-pub struct Unwritable {
+pub struct WriteError {
     /// Name of the field.
     pub field: &'static str,
     /// The requirement that the value violates.
@@ -56,7 +56,7 @@ impl Fault {
     }
 
     /// Creates the error "`found` is not `wanted`".
-    pub(crate) fn not(line: u64, column: impl Into<String>, found: &str, wanted: impl fmt::Display) -> Self {
+    pub(crate) fn expected(line: u64, column: impl Into<String>, found: &str, wanted: impl fmt::Display) -> Self {
         let shown: String = found.chars().take(SHOWN_CHARS_MAX).collect();
         Self::new(line, column, format!("{shown:?} is not {wanted}"))
     }
@@ -92,9 +92,9 @@ impl LayoutError {
     }
 }
 
-impl Unwritable {
+impl WriteError {
     /// Checks that `text` is not blank and has at most `chars_max` characters, none of them control characters.
-    pub(crate) fn unless_fits(field: &'static str, text: &str, chars_max: usize) -> Result<(), Self> {
+    pub(crate) fn check_length(field: &'static str, text: &str, chars_max: usize) -> Result<(), Self> {
         if text.trim().is_empty() || text.chars().count() > chars_max || text.contains(char::is_control) {
             return Err(Self { field, reason: format!("must be 1 to {chars_max} printable characters") });
         }

@@ -13,25 +13,25 @@ pub mod amount;
 mod canonical;
 pub mod csv;
 mod fault;
-mod intake;
 mod layout;
 mod line;
 pub mod payout;
-mod reading;
+mod reader;
 pub mod receipt;
 pub mod statement;
 mod table;
 mod text_lines;
 mod time;
+mod validation;
 mod xml;
 
 pub use canonical::CanonicalWriter;
-pub use fault::{Fault, LayoutError, ReadError, Unwritable};
-pub use intake::{Bounds, Expected, Summary};
+pub use fault::{Fault, LayoutError, ReadError, WriteError};
 pub use layout::Layout;
 pub use line::{KINDS, Line, Status};
-pub use reading::{Checked, check, read};
+pub use reader::{CheckReport, check, read};
 pub use time::china_time;
+pub use validation::{FileExpectations, FileLimits, Summary};
 
 #[cfg(test)]
 mod tests;

@@ -14,7 +14,7 @@ pub const KINDS: &[&str] = &[
     "pool_out",
     "share_in",
     "share_out",
-    "take",
+    "debit",
     "capture",
     "void",
     "credit",
@@ -72,7 +72,7 @@ pub enum Status {
 impl Status {
     /// Returns the status as written in files.
     #[must_use]
-    pub const fn word(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Self::Done => "done",
             Self::Failed => "failed",
@@ -83,7 +83,7 @@ impl Status {
 
     /// Parses `done`, `failed` or `open`.
     #[must_use]
-    pub fn from_word(word: &str) -> Option<Self> {
-        [Self::Done, Self::Failed, Self::Open].into_iter().find(|status| status.word() == word)
+    pub fn from_name(word: &str) -> Option<Self> {
+        [Self::Done, Self::Failed, Self::Open].into_iter().find(|status| status.name() == word)
     }
 }

@@ -8,7 +8,7 @@ use mpss_domain::{BusinessDay, LogTime};
 use crate::amount::{FEN_MAX, yuan};
 use crate::csv::{Cell, Writer};
 use crate::xml::Xml;
-use crate::{Unwritable, china_time};
+use crate::{WriteError, china_time};
 
 /// A bank account.
 #[derive(Clone, Copy)]
@@ -40,7 +40,7 @@ pub struct Batch<'a> {
     /// Instruction id (`I…`), by which the bank detects a duplicate file.
     pub id: &'a str,
     /// Creation time of the instruction.
-    pub made_at: LogTime,
+    pub created_at: LogTime,
     /// Requested execution date.
     pub pay_on: BusinessDay,
     /// The custody account.
@@ -54,17 +54,17 @@ pub struct Batch<'a> {
 /// # Errors
 /// Fails if the schema would reject the document: there is no payout, the sum exceeds 18 digits, or a name, number, id
 /// or reference is empty or too long.
-pub fn pain001(batch: &Batch<'_>) -> Result<Vec<u8>, Unwritable> {
-    Unwritable::unless_fits("id", batch.id, 35)?;
+pub fn pain001(batch: &Batch<'_>) -> Result<Vec<u8>, WriteError> {
+    WriteError::check_length("id", batch.id, 35)?;
     validate_account(&batch.from)?;
     let mut sum_fen = 0_u64;
     for payout in batch.payouts {
         validate_account(&payout.to)?;
-        Unwritable::unless_fits("reference", payout.reference, 35)?;
+        WriteError::check_length("reference", payout.reference, 35)?;
         sum_fen = sum_fen.saturating_add(payout.amount_fen);
     }
     if batch.payouts.is_empty() || sum_fen > FEN_MAX {
-        return Err(Unwritable { field: "payouts", reason: "must be at least one, of up to 18 digits in all".into() });
+        return Err(WriteError { field: "payouts", reason: "must be at least one, of up to 18 digits in all".into() });
     }
     let totals = |xml: &mut Xml| {
         xml.leaf("NbOfTxs", &batch.payouts.len().to_string());
@@ -73,7 +73,7 @@ pub fn pain001(batch: &Batch<'_>) -> Result<Vec<u8>, Unwritable> {
     Ok(Xml::document("pain.001.001.09", "CstmrCdtTrfInitn", |xml| {
         xml.element("GrpHdr", |xml| {
             xml.leaf("MsgId", batch.id);
-            xml.leaf("CreDtTm", &china_time(batch.made_at).to_string());
+            xml.leaf("CreDtTm", &china_time(batch.created_at).to_string());
             totals(xml);
             xml.leaf("InitgPty/Nm", batch.from.name);
         });
@@ -105,10 +105,10 @@ pub fn csv(batch: &Batch<'_>) -> Vec<u8> {
     csv.take()
 }
 
-fn validate_account(account: &Account<'_>) -> Result<(), Unwritable> {
-    Unwritable::unless_fits("name", account.name, 140)?;
-    Unwritable::unless_fits("bank", account.bank, 140)?;
-    Unwritable::unless_fits("number", account.number, 34)
+fn validate_account(account: &Account<'_>) -> Result<(), WriteError> {
+    WriteError::check_length("name", account.name, 140)?;
+    WriteError::check_length("bank", account.bank, 140)?;
+    WriteError::check_length("number", account.number, 34)
 }
 
 fn transfer(xml: &mut Xml, payout: &Payout<'_>) {

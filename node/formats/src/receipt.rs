@@ -76,7 +76,7 @@ impl Receipt {
                         None => Ok(receipt),
                     };
                 }
-                _ => return Err(Fault::not(at, "", line, "R|number|code|text or T|count")),
+                _ => return Err(Fault::expected(at, "", line, "R|number|code|text or T|count")),
             }
         }
         Err(Fault::new(listed.len() as u64 + 2, "", "the receipt ends without its trailer"))
@@ -102,20 +102,20 @@ fn header(line: &str) -> Result<(Receipt, u64), Fault> {
     let ["H", "MPSS-CDR-RECEIPT", version, province, file_number, hash, accepted, rejected] =
         line.splitn(9, '|').collect::<Vec<_>>()[..]
     else {
-        return Err(Fault::not(1, "", line, "a header of eight fields that begins with H|MPSS-CDR-RECEIPT"));
+        return Err(Fault::expected(1, "", line, "a header of eight fields that begins with H|MPSS-CDR-RECEIPT"));
     };
     if version != "1" {
-        return Err(Fault::not(1, "version", version, "1"));
+        return Err(Fault::expected(1, "version", version, "1"));
     }
     let two_digits = digits(province).filter(|_| province.len() == 2).and_then(|code| u8::try_from(code).ok());
-    let province = two_digits.ok_or_else(|| Fault::not(1, "province", province, "two digits"))?;
+    let province = two_digits.ok_or_else(|| Fault::expected(1, "province", province, "two digits"))?;
     let file_number = number(1, "file_number", file_number)?;
     let mut sha256 = [0; 32];
-    hex::decode_to_slice(hash, &mut sha256).map_err(|_| Fault::not(1, "sha256", hash, "64 hexadecimal digits"))?;
+    hex::decode_to_slice(hash, &mut sha256).map_err(|_| Fault::expected(1, "sha256", hash, "64 hexadecimal digits"))?;
     let accepted = number(1, "accepted", accepted)?;
     Ok((Receipt { province, file_number, sha256, accepted, rejected: Vec::new() }, number(1, "rejected", rejected)?))
 }
 
 fn number(at: u64, column: &str, text: &str) -> Result<u64, Fault> {
-    digits(text).ok_or_else(|| Fault::not(at, column, text, "a number"))
+    digits(text).ok_or_else(|| Fault::expected(at, column, text, "a number"))
 }

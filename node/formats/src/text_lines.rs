@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::io::{BufRead, BufReader, Read};
 
-use crate::{Bounds, Fault, ReadError};
+use crate::{Fault, FileLimits, ReadError};
 
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
@@ -50,7 +50,7 @@ pub(crate) struct TextLine<'a> {
 
 pub(crate) struct TextLines<'a> {
     file: BufReader<&'a mut dyn Read>,
-    bounds: Bounds,
+    limits: FileLimits,
     line: Vec<u8>,
     bytes: u64,
     /// Lines read so far.
@@ -58,13 +58,13 @@ pub(crate) struct TextLines<'a> {
 }
 
 impl<'a> TextLines<'a> {
-    pub(crate) fn new(file: &'a mut dyn Read, bounds: Bounds) -> Self {
-        Self { file: BufReader::with_capacity(64 << 10, file), bounds, line: Vec::new(), bytes: 0, count: 0 }
+    pub(crate) fn new(file: &'a mut dyn Read, limits: FileLimits) -> Self {
+        Self { file: BufReader::with_capacity(64 << 10, file), limits, line: Vec::new(), bytes: 0, count: 0 }
     }
 
     /// Returns the next line, stripping a byte order mark from the first. Must not be called again after an error.
     pub(crate) fn next(&mut self) -> Result<Option<TextLine<'_>>, ReadError> {
-        let Bounds { file_bytes_max, line_bytes_max } = self.bounds;
+        let FileLimits { file_bytes_max, line_bytes_max } = self.limits;
         self.line.clear();
         // Read at most the longest line plus a byte order mark and CRLF, so a longer line is never buffered.
         let limit = (line_bytes_max as u64).saturating_add(5);

@@ -24,10 +24,10 @@ pub(crate) fn rfc3339(text: &str, offset_s: Option<i64>) -> Option<LogTime> {
     let part = |from: usize| digits(text.get(from..from + 2)?);
     let (mut rest, mut ms) = (text.get(19..)?, 0);
     if let Some(fraction) = rest.strip_prefix('.') {
-        let places = fraction.bytes().take_while(u8::is_ascii_digit).count();
-        let kept = places.min(3);
-        ms = digits(&fraction[..kept])? * [0, 100, 10, 1][kept];
-        rest = &fraction[places..];
+        let positions = fraction.bytes().take_while(u8::is_ascii_digit).count();
+        let stored = positions.min(3);
+        ms = digits(&fraction[..stored])? * [0, 100, 10, 1][stored];
+        rest = &fraction[positions..];
     }
     let offset_s = match rest.as_bytes() {
         [] => offset_s?,

@@ -11,7 +11,7 @@
 use std::io::{BufRead, Write};
 
 use mpss_gateways::bank::iso8583::{
-    Coding, Counts, Framing, Header, LengthPrefix, Message, MessageType, decode, encode,
+    Coding, Framing, Header, LengthPrefix, LengthScope, Message, MessageType, decode, encode,
 };
 
 fn main() -> std::io::Result<()> {
@@ -45,7 +45,7 @@ fn evaluate(line: &str) -> Result<String, String> {
             Ok(format!("{}{}", message.kind(), fields.collect::<String>()))
         }
         ["frame", message] => {
-            let framing = Framing { prefix: LengthPrefix::Binary, counts: Counts::Rest, header: Header::None };
+            let framing = Framing { prefix: LengthPrefix::Binary, counts: LengthScope::Rest, header: Header::None };
             Ok(hex::encode(framing.frame(&bytes(message)?).map_err(|error| error.to_string())?))
         }
         _ => Err("encode, decode or frame".to_owned()),

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use reqwest::header::CONTENT_TYPE;
 
-use crate::NoAnswer;
+use crate::NoResponse;
 
 /// HTTP client that uploads CDR files to the billing system.
 pub struct CdrPush {
@@ -26,14 +26,14 @@ impl CdrPush {
     /// Uploads a file, without retrying. `at_ms` is the signature's timestamp, in ms since the Unix epoch.
     ///
     /// # Errors
-    /// Returns [`NoAnswer`] unless the response is 2xx.
-    pub async fn put(&self, name: &str, bytes: Vec<u8>, at_ms: u64) -> Result<(), NoAnswer> {
+    /// Returns [`NoResponse`] unless the response is 2xx.
+    pub async fn put(&self, name: &str, bytes: Vec<u8>, at_ms: u64) -> Result<(), NoResponse> {
         let url = format!("{}/{name}", self.url);
         let signature =
             mpss_secrets::shared_key_signature::signed(&self.key, at_ms, "PUT", &crate::target_of(&url), &bytes);
         let request = self.client.put(url).header(CONTENT_TYPE, "text/plain").header("mpss-signature", signature);
-        let status = request.body(bytes).send().await.map_err(NoAnswer::Silent)?.status();
-        if status.is_success() { Ok(()) } else { Err(NoAnswer::Status(status.as_u16())) }
+        let status = request.body(bytes).send().await.map_err(NoResponse::Transport)?.status();
+        if status.is_success() { Ok(()) } else { Err(NoResponse::Status(status.as_u16())) }
     }
 }
 

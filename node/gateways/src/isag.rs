@@ -12,14 +12,14 @@ use mpss_domain::SpId;
 use mpss_runtime::BoxFuture;
 use reqwest::header::CONTENT_TYPE;
 
-use super::NoAnswer;
-use super::sp::{Answer, BillAnswer, BillQuery, Notice, NoticeKind, RecipientPart, SpGateway};
+use super::NoResponse;
+use super::sp::{BillQuery, BillResponse, ShippingRecipient, SpGateway, Webhook, WebhookKind, WebhookResult};
 use crate::isag_sps::{IsagSp, IsagSps};
 use crate::parlay_x::{NOTIFY_HEADER, names::CTCC_COMMON, sp_password};
-use crate::soap::{Element, Envelope, Written, in_envelope};
+use crate::soap::{Element, Envelope, XmlWriter, in_envelope};
 
 /// XML namespace of delivery notifications and their responses.
-pub const NOTICES: &str = "urn:mpss:isag:delivery_notification:v1";
+pub const WEBHOOK_NAMESPACE: &str = "urn:mpss:isag:delivery_notification:v1";
 /// Name of the request element.
 pub const NOTIFY: &str = "notifyDelivery";
 
@@ -43,35 +43,39 @@ impl IsagSpGateway {
     /// Returns the SP if it is notified through the ISAG. All notifications in one request are for the same SP.
     fn isag_recipient(&self, sp: &str) -> Option<IsagSp> {
         let sp: SpId = sp.parse().ok()?;
-        self.sps.of(sp).filter(|sp| !sp.notice_url.is_empty())
+        self.sps.of(sp).filter(|sp| !sp.webhook_url.is_empty())
     }
 }
 
 impl SpGateway for IsagSpGateway {
-    fn notify<'a>(&'a self, url: &'a str, notices: Vec<Notice>) -> BoxFuture<'a, Result<Vec<Answer>, NoAnswer>> {
-        let recipient = notices.first().and_then(|notice| self.isag_recipient(&notice.sp_id));
-        let Some(sp) = recipient else { return self.others.notify(url, notices) };
+    fn notify<'a>(
+        &'a self,
+        url: &'a str,
+        webhooks: Vec<Webhook>,
+    ) -> BoxFuture<'a, Result<Vec<WebhookResult>, NoResponse>> {
+        let recipient = webhooks.first().and_then(|webhook| self.isag_recipient(&webhook.sp_id));
+        let Some(sp) = recipient else { return self.others.notify(url, webhooks) };
         Box::pin(async move {
-            let request = self.client.post(&sp.notice_url).header(CONTENT_TYPE, "text/xml; charset=utf-8");
-            let request = request.header("soapaction", "\"\"").body(message(&sp, &notices));
+            let request = self.client.post(&sp.webhook_url).header(CONTENT_TYPE, "text/xml; charset=utf-8");
+            let request = request.header("soapaction", "\"\"").body(message(&sp, &webhooks));
             let bytes = super::read_body(request).await?;
             parse_response(&bytes)
         })
     }
 
     /// Always delegates, because the ISAG has no bill queries.
-    fn bill<'a>(&'a self, url: &'a str, query: BillQuery) -> BoxFuture<'a, Result<BillAnswer, NoAnswer>> {
+    fn bill<'a>(&'a self, url: &'a str, query: BillQuery) -> BoxFuture<'a, Result<BillResponse, NoResponse>> {
         self.others.bill(url, query)
     }
 }
 
-/// Builds the SOAP request for `notices`.
-fn message(sp: &IsagSp, notices: &[Notice]) -> String {
+/// Builds the SOAP request for `webhooks`.
+fn message(sp: &IsagSp, webhooks: &[Webhook]) -> String {
     // Stable across retries of the same batch.
-    let transaction = notices.first().map(|notice| notice.notice_id.as_str()).unwrap_or_default();
+    let transaction = webhooks.first().map(|webhook| webhook.webhook_id.as_str()).unwrap_or_default();
     // Without a secret, the password element is omitted.
     let password = sp.secrets.first().map(|secret| sp_password(&sp.number, secret, transaction));
-    let header = |header: &mut Written| {
+    let header = |header: &mut XmlWriter| {
         let element = format!("ctcc:{NOTIFY_HEADER}");
         header.element(&element, &[("xmlns:ctcc", CTCC_COMMON)], |fields| {
             fields.leaf("spRevId", &sp.number);
@@ -81,55 +85,55 @@ fn message(sp: &IsagSp, notices: &[Notice]) -> String {
         });
     };
     in_envelope(Some(&header), |body| {
-        body.element(&format!("n:{NOTIFY}"), &[("xmlns:n", NOTICES)], |xml| {
-            for notice in notices {
-                xml.element("n:notice", &[], |xml| write_notice(xml, notice));
+        body.element(&format!("n:{NOTIFY}"), &[("xmlns:n", WEBHOOK_NAMESPACE)], |xml| {
+            for webhook in webhooks {
+                xml.element("n:notice", &[], |xml| write_webhook(xml, webhook));
             }
         });
     })
 }
 
-fn write_notice(xml: &mut Written, notice: &Notice) {
-    xml.leaf("n:noticeIdentifier", &notice.notice_id);
-    xml.leaf_of("n:eventNumber", notice.event_number.map(|number| number.to_string()).as_deref());
+fn write_webhook(xml: &mut XmlWriter, webhook: &Webhook) {
+    xml.leaf("n:noticeIdentifier", &webhook.webhook_id);
+    xml.leaf_of("n:eventNumber", webhook.event_number.map(|number| number.to_string()).as_deref());
     xml.leaf(
         "n:kind",
-        match notice.kind {
-            NoticeKind::Deliver => "deliver",
-            NoticeKind::Cancel => "cancel",
+        match webhook.kind {
+            WebhookKind::Deliver => "deliver",
+            WebhookKind::Cancel => "cancel",
         },
     );
-    xml.leaf("n:orderIdentifier", &notice.order_id);
-    xml.leaf("n:productIdentifier", &notice.product_id);
-    xml.leaf("n:title", &notice.title);
-    xml.leaf("n:application", notice.application);
-    xml.leaf("n:quantity", &notice.quantity.to_string());
-    xml.leaf("n:amount", &notice.amount);
-    xml.leaf_of("n:billNumber", notice.bill_number.as_deref());
-    xml.leaf_of("n:drawIdentifier", notice.draw_id.as_deref());
-    if let Some(RecipientPart { name, phone, address }) = &notice.recipient {
+    xml.leaf("n:orderIdentifier", &webhook.order_id);
+    xml.leaf("n:productIdentifier", &webhook.product_id);
+    xml.leaf("n:title", &webhook.title);
+    xml.leaf("n:application", webhook.application);
+    xml.leaf("n:quantity", &webhook.quantity.to_string());
+    xml.leaf("n:amount", &webhook.amount);
+    xml.leaf_of("n:billNumber", webhook.bill_number.as_deref());
+    xml.leaf_of("n:drawIdentifier", webhook.draw_id.as_deref());
+    if let Some(ShippingRecipient { name, phone, address }) = &webhook.recipient {
         xml.element("n:recipient", &[], |to| {
             to.leaf("n:name", name);
             to.leaf("n:phone", phone);
             to.leaf("n:address", address);
         });
     }
-    xml.leaf("n:servingProvince", &notice.serving_province);
-    xml.leaf("n:endUserMasked", &notice.msisdn_masked);
-    xml.leaf("n:deliverBy", &notice.deliver_by);
+    xml.leaf("n:servingProvince", &webhook.serving_province);
+    xml.leaf("n:endUserMasked", &webhook.msisdn_masked);
+    xml.leaf("n:deliverBy", &webhook.deliver_by);
 }
 
 /// Parses the SP's response. Entries without an order id or a result are skipped.
-fn parse_response(bytes: &[u8]) -> Result<Vec<Answer>, NoAnswer> {
-    let body = Envelope::read(bytes).map_err(NoAnswer::NotSoap)?.body;
+fn parse_response(bytes: &[u8]) -> Result<Vec<WebhookResult>, NoResponse> {
+    let body = Envelope::read(bytes).map_err(NoResponse::SoapError)?.body;
     if body.name != format!("{NOTIFY}Response") {
-        return Err(NoAnswer::NotSoap(crate::soap::NotSoap::Shape("not a response to a delivery notification")));
+        return Err(NoResponse::SoapError(crate::soap::SoapError::Shape("not a response to a delivery notification")));
     }
-    let text_of = |answer: &Element, name| answer.child(name).and_then(Element::word).map(str::to_owned);
-    let answers = body.named("answer").filter_map(|answer| {
-        Some(Answer { order_id: text_of(answer, "orderIdentifier")?, result: text_of(answer, "result")? })
+    let text_of = |response: &Element, name| response.child(name).and_then(Element::trimmed_text).map(str::to_owned);
+    let results = body.children_named("answer").filter_map(|response| {
+        Some(WebhookResult { order_id: text_of(response, "orderIdentifier")?, result: text_of(response, "result")? })
     });
-    Ok(answers.collect())
+    Ok(results.collect())
 }
 
 #[cfg(test)]
@@ -146,15 +150,15 @@ mod tests {
             number: "35100123".into(),
             sp: SpId::issue(LogTime(1_795_437_296_789), ProvinceId::new(44).expect("Guangdong"), 1),
             secrets: vec![Zeroizing::new("secret".into())],
-            notice_url: "http://127.0.0.1:1/isag".into(),
+            webhook_url: "http://127.0.0.1:1/isag".into(),
         }
     }
 
-    fn notice() -> Notice {
-        Notice {
-            notice_id: "44-7".into(),
+    fn webhook() -> Webhook {
+        Webhook {
+            webhook_id: "44-7".into(),
             event_number: Some(12),
-            kind: NoticeKind::Deliver,
+            kind: WebhookKind::Deliver,
             order_id: "O20261127120000000-44-00001".into(),
             sp_id: sp().sp.to_string(),
             product_id: "G20261127110000000-44-00001".into(),
@@ -187,7 +191,7 @@ mod tests {
             <n:servingProvince>44</n:servingProvince><n:endUserMasked>189****0001</n:endUserMasked>\
             <n:deliverBy>2026-11-27T12:01:00.000Z</n:deliverBy>\
             </n:notice></n:notifyDelivery></soapenv:Body></soapenv:Envelope>\n";
-        assert_eq!(message(&sp(), &[notice()]), golden);
+        assert_eq!(message(&sp(), &[webhook()]), golden);
     }
 
     #[test]
@@ -197,11 +201,11 @@ mod tests {
         let response = "<x:notifyDeliveryResponse xmlns:x='urn:other'><answer><result>accepted</result>\
                         <x:orderIdentifier> O1 </x:orderIdentifier></answer><answer><result>refused</result></answer>\
                         </x:notifyDeliveryResponse>";
-        let expected = [Answer { order_id: "O1".into(), result: "accepted".into() }];
+        let expected = [WebhookResult { order_id: "O1".into(), result: "accepted".into() }];
         assert_eq!(parse_response(&envelope(response)).expect("a response"), expected);
         assert!(parse_response(&envelope("<notifyDeliveryResponse/>")).expect("a response").is_empty());
         for bytes in [envelope("<e:Fault/>"), b"{}".to_vec(), envelope("<notifyDelivery/>")] {
-            assert!(matches!(parse_response(&bytes), Err(NoAnswer::NotSoap(_))));
+            assert!(matches!(parse_response(&bytes), Err(NoResponse::SoapError(_))));
         }
     }
 }

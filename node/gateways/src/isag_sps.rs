@@ -14,7 +14,7 @@ pub struct IsagSp {
     /// Valid secrets, newest first; several during a key rotation.
     pub secrets: Vec<Zeroizing<String>>,
     /// URL for SOAP notifications; empty if the SP uses the ordinary JSON webhook.
-    pub notice_url: String,
+    pub webhook_url: String,
 }
 
 impl std::fmt::Debug for IsagSp {

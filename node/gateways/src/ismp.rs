@@ -3,7 +3,7 @@
 //!
 //! | request | response |
 //! |---|---|
-//! | `POST /ismp/v1/calls` `{"key","verb","msisdn","amount_fen","of"}` | `{"result":"approved","reference"}`, `{"result":"declined","reason"}` |
+//! | `POST /ismp/v1/calls` `{"key","operation","msisdn","amount_fen","of"}` | `{"result":"approved","reference"}`, `{"result":"declined","reason"}` |
 //! | `GET /ismp/v1/calls/{key}` | the same, or `{"result":"never_seen"}` |
 //! | `GET /ismp/v1/lines/{msisdn}` | `{"status":"in_service","billing"}`, `{"status":"not_in_service"}` |
 //!
@@ -14,19 +14,19 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_domain::rails::call::{Answer, CallStep};
+use mpss_domain::rails::call::{CallResult, CallStep};
 use mpss_domain::rails::funding::Billing;
 use mpss_domain::{Msisdn, Refusal};
 use mpss_runtime::BoxFuture;
 use serde::{Deserialize, Serialize};
 
 use super::json_peer::JsonPeer;
-use super::rail::{Lost, RailGateway, RailRequest};
+use super::rail::{ExchangeError, RailGateway, RailRequest};
 
 /// Operation on a phone bill.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum IsmpVerb {
+pub enum IsmpOperation {
     /// Reserves an amount.
     Reserve,
     /// Charges all or part of a reservation.
@@ -44,7 +44,7 @@ pub struct IsmpCall {
     /// Idempotency key; the same on every retry.
     pub key: String,
     /// The operation.
-    pub verb: IsmpVerb,
+    pub operation: IsmpOperation,
     /// The subscriber's number.
     pub msisdn: String,
     /// Amount in fen.
@@ -84,7 +84,7 @@ pub enum IsmpReason {
 /// The ISMP's response to a call or a query.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "result")]
-pub enum IsmpAnswer {
+pub enum IsmpCallResult {
     /// The call was executed.
     Approved {
         /// The ISMP's reference.
@@ -124,9 +124,9 @@ pub enum IsmpBilling {
 
 /// Any response of the ISMP.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum IsmpReply {
+pub enum IsmpResponse {
     /// Response to a call or a query.
-    Call(IsmpAnswer),
+    Call(IsmpCallResult),
     /// Response to a line status request.
     Line(IsmpLine),
 }
@@ -134,7 +134,7 @@ pub enum IsmpReply {
 /// Transport to the ISMP: HTTP or the simulator.
 pub trait IsmpLink: Send + Sync + 'static {
     /// Sends a request and waits up to `timeout` for its response.
-    fn exchange(&self, request: IsmpRequest, timeout: Duration) -> BoxFuture<'_, Result<IsmpReply, Lost>>;
+    fn exchange(&self, request: IsmpRequest, timeout: Duration) -> BoxFuture<'_, Result<IsmpResponse, ExchangeError>>;
 }
 
 /// The rail gateway for phone bills.
@@ -156,11 +156,11 @@ impl IsmpRail {
         Self { link }
     }
 
-    async fn exchange(&self, request: IsmpRequest, timeout: Duration, step: CallStep) -> Answer {
+    async fn exchange(&self, request: IsmpRequest, timeout: Duration, step: CallStep) -> CallResult {
         match self.link.exchange(request, timeout).await {
-            Ok(IsmpReply::Call(response)) => interpret(response, step),
+            Ok(IsmpResponse::Call(response)) => interpret(response, step),
             // The response type does not match the request.
-            Ok(IsmpReply::Line(_)) => Answer::NoAnswer,
+            Ok(IsmpResponse::Line(_)) => CallResult::NoResponse,
             Err(lost) => lost.into(),
         }
     }
@@ -169,46 +169,48 @@ impl IsmpRail {
 /// Converts a rail request to an ISMP call.
 fn call_of(request: &RailRequest) -> IsmpCall {
     let call = &request.call;
-    let verb = match call.step {
+    let command = match call.step {
         // The ISMP has no one-step debit.
-        CallStep::Hold | CallStep::Take => IsmpVerb::Reserve,
-        CallStep::Capture => IsmpVerb::Confirm,
-        CallStep::Release | CallStep::Undo => IsmpVerb::Cancel,
-        CallStep::Void | CallStep::Refund | CallStep::Credit => IsmpVerb::Credit,
+        CallStep::Hold | CallStep::Debit => IsmpOperation::Reserve,
+        CallStep::Capture => IsmpOperation::Confirm,
+        CallStep::Release | CallStep::Undo => IsmpOperation::Cancel,
+        CallStep::Void | CallStep::Refund | CallStep::Credit => IsmpOperation::Credit,
     };
     IsmpCall {
         key: request.key(),
-        verb,
+        operation: command,
         msisdn: call.msisdn.to_string(),
         amount_fen: call.amount.as_fen(),
         of: request.key_of_original(),
     }
 }
 
-fn interpret(response: IsmpAnswer, step: CallStep) -> Answer {
+fn interpret(response: IsmpCallResult, step: CallStep) -> CallResult {
     match response {
-        IsmpAnswer::Approved { reference } => Answer::Approved { reference },
+        IsmpCallResult::Approved { reference } => CallResult::Approved { reference },
         // There is no reservation to cancel, which counts as success.
-        IsmpAnswer::Declined { reason: IsmpReason::NoSuchReservation } if step.gives_up() => {
-            Answer::Approved { reference: String::new() }
+        IsmpCallResult::Declined { reason: IsmpReason::NoSuchReservation } if step.cancels_authorization() => {
+            CallResult::Approved { reference: String::new() }
         }
-        IsmpAnswer::Declined { reason } => Answer::Declined(match reason {
+        IsmpCallResult::Declined { reason } => CallResult::Declined(match reason {
             IsmpReason::InsufficientFunds => Refusal::InsufficientFunds,
             IsmpReason::NotInService => Refusal::LineNotInService,
-            IsmpReason::LimitExceeded | IsmpReason::NoSuchReservation | IsmpReason::Refused => Refusal::DeclinedOutside,
+            IsmpReason::LimitExceeded | IsmpReason::NoSuchReservation | IsmpReason::Refused => {
+                Refusal::DeclinedByProvider
+            }
         }),
-        IsmpAnswer::NeverSeen => Answer::NeverSeen,
+        IsmpCallResult::NeverSeen => CallResult::NotFound,
     }
 }
 
 impl RailGateway for IsmpRail {
-    fn send<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, Answer> {
+    fn send<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, CallResult> {
         let step = request.call.step;
-        Box::pin(self.exchange(IsmpRequest::Call(call_of(request)), request.patience(), step))
+        Box::pin(self.exchange(IsmpRequest::Call(call_of(request)), request.timeout(), step))
     }
 
-    fn ask<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, Answer> {
-        Box::pin(self.exchange(IsmpRequest::Query(request.key()), request.patience(), request.call.step))
+    fn query<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, CallResult> {
+        Box::pin(self.exchange(IsmpRequest::Query(request.key()), request.timeout(), request.call.step))
     }
 }
 
@@ -219,15 +221,15 @@ impl IsmpRail {
     /// Returns the billing mode of a number, or `None` if it is not in service.
     ///
     /// # Errors
-    /// Returns [`Lost`] if there is no usable response.
-    pub async fn billing_of(&self, msisdn: Msisdn) -> Result<Option<Billing>, Lost> {
+    /// Returns [`ExchangeError`] if there is no usable response.
+    pub async fn billing_of(&self, msisdn: Msisdn) -> Result<Option<Billing>, ExchangeError> {
         match self.link.exchange(IsmpRequest::Line(msisdn), LINE_STATUS_TIMEOUT).await? {
-            IsmpReply::Line(IsmpLine::InService { billing }) => Ok(Some(match billing {
+            IsmpResponse::Line(IsmpLine::InService { billing }) => Ok(Some(match billing {
                 IsmpBilling::Prepaid => Billing::Prepaid,
                 IsmpBilling::Postpaid => Billing::Postpaid,
             })),
-            IsmpReply::Line(IsmpLine::NotInService) => Ok(None),
-            IsmpReply::Call(_) => Err(Lost::Unknown),
+            IsmpResponse::Line(IsmpLine::NotInService) => Ok(None),
+            IsmpResponse::Call(_) => Err(ExchangeError::Unknown),
         }
     }
 }
@@ -245,20 +247,22 @@ impl HttpIsmp {
         JsonPeer::new(url).map(Self)
     }
 
-    async fn send(&self, request: IsmpRequest, timeout: Duration) -> Result<IsmpReply, Lost> {
+    async fn send(&self, request: IsmpRequest, timeout: Duration) -> Result<IsmpResponse, ExchangeError> {
         let Self(peer) = self;
         match request {
-            IsmpRequest::Call(call) => peer.post("/ismp/v1/calls", &call, timeout).await.map(IsmpReply::Call),
-            IsmpRequest::Query(key) => peer.get(&format!("/ismp/v1/calls/{key}"), timeout).await.map(IsmpReply::Call),
+            IsmpRequest::Call(call) => peer.post("/ismp/v1/calls", &call, timeout).await.map(IsmpResponse::Call),
+            IsmpRequest::Query(key) => {
+                peer.get(&format!("/ismp/v1/calls/{key}"), timeout).await.map(IsmpResponse::Call)
+            }
             IsmpRequest::Line(msisdn) => {
-                peer.get(&format!("/ismp/v1/lines/{msisdn}"), timeout).await.map(IsmpReply::Line)
+                peer.get(&format!("/ismp/v1/lines/{msisdn}"), timeout).await.map(IsmpResponse::Line)
             }
         }
     }
 }
 
 impl IsmpLink for HttpIsmp {
-    fn exchange(&self, request: IsmpRequest, timeout: Duration) -> BoxFuture<'_, Result<IsmpReply, Lost>> {
+    fn exchange(&self, request: IsmpRequest, timeout: Duration) -> BoxFuture<'_, Result<IsmpResponse, ExchangeError>> {
         Box::pin(self.send(request, timeout))
     }
 }

@@ -9,7 +9,7 @@ use reqwest::header::CONTENT_TYPE;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::rail::Lost;
+use super::rail::ExchangeError;
 
 /// A JSON client for one base URL.
 #[derive(Clone)]
@@ -55,13 +55,13 @@ impl JsonPeer {
         path: &str,
         body: &impl Serialize,
         timeout: Duration,
-    ) -> Result<A, Lost> {
+    ) -> Result<A, ExchangeError> {
         let body = serde_json::to_vec(body).expect("the request serialises to JSON");
         self.send(Method::POST, path, Some(body), timeout).await
     }
 
     /// Sends a `GET` and decodes the response.
-    pub(super) async fn get<A: DeserializeOwned>(&self, path: &str, timeout: Duration) -> Result<A, Lost> {
+    pub(super) async fn get<A: DeserializeOwned>(&self, path: &str, timeout: Duration) -> Result<A, ExchangeError> {
         self.send(Method::GET, path, None, timeout).await
     }
 
@@ -71,7 +71,7 @@ impl JsonPeer {
         path: &str,
         body: Option<Vec<u8>>,
         timeout: Duration,
-    ) -> Result<A, Lost> {
+    ) -> Result<A, ExchangeError> {
         let url = format!("{}{path}", self.url);
         let signature = self.signer.as_ref().map(|signer| {
             let payload = body.as_deref().unwrap_or_default();
@@ -91,6 +91,6 @@ impl JsonPeer {
             request = request.header("mpss-signature", signature);
         }
         let bytes = super::exchange(request).await?;
-        super::parse_json(&bytes).map_err(|_| Lost::Unknown)
+        super::parse_json(&bytes).map_err(|_| ExchangeError::Unknown)
     }
 }

@@ -12,23 +12,23 @@ use serde::de::DeserializeOwned;
 pub mod bank;
 pub mod cdr_push;
 pub mod isag;
+pub mod isag_sms;
 pub mod isag_sps;
-pub mod isag_texts;
 pub mod ismp;
 mod json_peer;
-pub mod message_centre;
-pub mod notice_signing;
 pub mod oidc;
 pub mod parlay_x;
 pub mod rail;
 pub mod recharge;
-mod signed_notices;
+mod signed_webhooks;
 pub mod smpp;
 pub mod smsc;
+pub mod smsc_client;
 pub mod soap;
 pub mod sp;
 pub mod upp;
 pub mod upp_account;
+pub mod webhook_signing;
 
 /// Maximum size of a response body, in bytes.
 const RESPONSE_BYTES_MAX: usize = 1 << 20;
@@ -41,19 +41,19 @@ const IDLE_SP_CONNECTIONS_MAX: usize = 256;
 
 /// A request got no usable response and may or may not have arrived. The caller retries it with the same ids.
 #[derive(Debug, thiserror::Error)]
-pub enum NoAnswer {
+pub enum NoResponse {
     /// The request timed out or the connection failed.
     #[error("no response")]
-    Silent(#[source] reqwest::Error),
+    Transport(#[source] reqwest::Error),
     /// The response has a non-2xx status.
     #[error("HTTP status {0}")]
     Status(u16),
     /// The response is not the expected JSON.
     #[error("the response is not the expected JSON")]
-    Garbage(#[source] serde_json::Error),
+    InvalidJson(#[source] serde_json::Error),
     /// The response is not the expected SOAP message.
     #[error("the response is not a valid SOAP message")]
-    NotSoap(#[source] crate::soap::NotSoap),
+    SoapError(#[source] crate::soap::SoapError),
     /// The response exceeds the size limit.
     #[error("the response exceeds {RESPONSE_BYTES_MAX} bytes")]
     TooLong,
@@ -84,13 +84,17 @@ fn builder(timeout: Duration) -> reqwest::ClientBuilder {
 }
 
 /// Posts JSON and parses the JSON response.
-async fn post<A: DeserializeOwned>(client: &reqwest::Client, url: &str, body: &impl Serialize) -> Result<A, NoAnswer> {
+async fn post<A: DeserializeOwned>(
+    client: &reqwest::Client,
+    url: &str,
+    body: &impl Serialize,
+) -> Result<A, NoResponse> {
     read_json(client.post(url).json(body)).await
 }
 
 /// Sends a request and parses the JSON response.
-async fn read_json<A: DeserializeOwned>(request: reqwest::RequestBuilder) -> Result<A, NoAnswer> {
-    parse_json(&read_body(request).await?).map_err(NoAnswer::Garbage)
+async fn read_json<A: DeserializeOwned>(request: reqwest::RequestBuilder) -> Result<A, NoResponse> {
+    parse_json(&read_body(request).await?).map_err(NoResponse::InvalidJson)
 }
 
 /// Parses JSON, ignoring the byte order mark that some servers prepend.
@@ -99,15 +103,15 @@ fn parse_json<A: DeserializeOwned>(bytes: &[u8]) -> serde_json::Result<A> {
 }
 
 /// Sends a request and returns the body of a 2xx response, up to the size limit.
-async fn read_body(request: reqwest::RequestBuilder) -> Result<Vec<u8>, NoAnswer> {
-    let mut response = request.send().await.map_err(NoAnswer::Silent)?;
+async fn read_body(request: reqwest::RequestBuilder) -> Result<Vec<u8>, NoResponse> {
+    let mut response = request.send().await.map_err(NoResponse::Transport)?;
     if !response.status().is_success() {
-        return Err(NoAnswer::Status(response.status().as_u16()));
+        return Err(NoResponse::Status(response.status().as_u16()));
     }
     let mut bytes = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(NoAnswer::Silent)? {
+    while let Some(chunk) = response.chunk().await.map_err(NoResponse::Transport)? {
         if bytes.len() + chunk.len() > RESPONSE_BYTES_MAX {
-            return Err(NoAnswer::TooLong);
+            return Err(NoResponse::TooLong);
         }
         bytes.extend_from_slice(&chunk);
     }
@@ -121,20 +125,24 @@ fn target_of(url: &str) -> String {
 
 /// Sends a rail request and returns the body of a 2xx response, up to the size limit. A connect error means not sent;
 /// any other failure, including an error status, leaves the outcome unknown.
-async fn exchange(request: reqwest::RequestBuilder) -> Result<Vec<u8>, rail::Lost> {
+async fn exchange(request: reqwest::RequestBuilder) -> Result<Vec<u8>, rail::ExchangeError> {
     let (status, bytes) = exchange_any_status(request).await?;
-    if status.is_success() { Ok(bytes) } else { Err(rail::Lost::Unknown) }
+    if status.is_success() { Ok(bytes) } else { Err(rail::ExchangeError::Unknown) }
 }
 
 /// Like `exchange`, but returns the status and body of any response.
-async fn exchange_any_status(request: reqwest::RequestBuilder) -> Result<(reqwest::StatusCode, Vec<u8>), rail::Lost> {
-    let lost = |error: reqwest::Error| if error.is_connect() { rail::Lost::NotSent } else { rail::Lost::Unknown };
+async fn exchange_any_status(
+    request: reqwest::RequestBuilder,
+) -> Result<(reqwest::StatusCode, Vec<u8>), rail::ExchangeError> {
+    let lost = |error: reqwest::Error| {
+        if error.is_connect() { rail::ExchangeError::NotSent } else { rail::ExchangeError::Unknown }
+    };
     let mut response = request.send().await.map_err(lost)?;
     let status = response.status();
     let mut bytes = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(lost)? {
         if bytes.len() + chunk.len() > RESPONSE_BYTES_MAX {
-            return Err(rail::Lost::Unknown);
+            return Err(rail::ExchangeError::Unknown);
         }
         bytes.extend_from_slice(&chunk);
     }

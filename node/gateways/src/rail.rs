@@ -13,8 +13,8 @@
 
 use std::time::Duration;
 
-use mpss_domain::base::sealed::SealedPin;
-use mpss_domain::rails::call::{Answer, Call, CallAnswer};
+use mpss_domain::base::encrypted::EncryptedPin;
+use mpss_domain::rails::call::{Call, CallReport, CallResult};
 use mpss_runtime::BoxFuture;
 
 /// A call, with the data needed to send it.
@@ -23,7 +23,7 @@ pub struct RailRequest {
     /// The call as recorded in the replicated state.
     pub call: Call,
     /// The encrypted PIN, if the call reserves a recharge card.
-    pub pin: Option<SealedPin>,
+    pub pin: Option<EncryptedPin>,
 }
 
 impl RailRequest {
@@ -47,16 +47,16 @@ impl RailRequest {
 
     /// Returns the timeout of the request.
     #[must_use]
-    pub const fn patience(&self) -> Duration {
+    pub const fn timeout(&self) -> Duration {
         // Slightly shorter than the state machine's timeout, so that the result is recorded first.
-        let answer_ms = self.call.rail.profile().answer_ms;
-        Duration::from_millis(answer_ms - answer_ms / 10)
+        let response_timeout_ms = self.call.rail.profile().response_timeout_ms;
+        Duration::from_millis(response_timeout_ms - response_timeout_ms / 10)
     }
 }
 
 /// Why there is no response: the request was not sent, or its outcome is unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum Lost {
+pub enum ExchangeError {
     /// The request certainly did not reach the peer.
     #[error("the request was not sent")]
     NotSent,
@@ -65,11 +65,11 @@ pub enum Lost {
     Unknown,
 }
 
-impl From<Lost> for Answer {
-    fn from(lost: Lost) -> Self {
+impl From<ExchangeError> for CallResult {
+    fn from(lost: ExchangeError) -> Self {
         match lost {
-            Lost::NotSent => Self::NotSent,
-            Lost::Unknown => Self::NoAnswer,
+            ExchangeError::NotSent => Self::NotSent,
+            ExchangeError::Unknown => Self::NoResponse,
         }
     }
 }
@@ -77,14 +77,14 @@ impl From<Lost> for Answer {
 /// Client of the system that holds the funds for one kind of account.
 pub trait RailGateway: Send + Sync + 'static {
     /// Sends a call once. Completes within the request's timeout.
-    fn send<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, Answer>;
+    fn send<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, CallResult>;
 
     /// Queries the result of an earlier call, without retrying.
-    fn ask<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, Answer>;
+    fn query<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, CallResult>;
 
     /// Waits for the next response to a call that has timed out. The default never completes, because an HTTP request
     /// that timed out cannot receive a response.
-    fn late(&self) -> BoxFuture<'_, CallAnswer> {
+    fn late(&self) -> BoxFuture<'_, CallReport> {
         Box::pin(std::future::pending())
     }
 }

@@ -3,7 +3,7 @@
 //!
 //! | request | response |
 //! |---|---|
-//! | `POST /recharge/v1/calls` `{"key","verb","msisdn","pin","of"}` | `{"result":"approved","reference","amount_fen"}`, `{"result":"declined","reason"}` |
+//! | `POST /recharge/v1/calls` `{"key","operation","msisdn","pin","of"}` | `{"result":"approved","reference","amount_fen"}`, `{"result":"declined","reason"}` |
 //! | `GET /recharge/v1/calls/{key}` | the same, or `{"result":"never_seen"}` |
 //!
 //! Operations: `set_aside` reserves the card with the given `pin` and returns its face value; `use` redeems a reserved
@@ -17,7 +17,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_domain::rails::call::{Answer, CallStep};
+use mpss_domain::rails::call::{CallResult, CallStep};
 use mpss_domain::{Money, Refusal};
 use mpss_runtime::BoxFuture;
 use mpss_secrets::card_cipher::CardCipher;
@@ -25,12 +25,12 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use zeroize::Zeroizing;
 
 use super::json_peer::JsonPeer;
-use super::rail::{Lost, RailGateway, RailRequest};
+use super::rail::{ExchangeError, RailGateway, RailRequest};
 
 /// Operation on a recharge card.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum RechargeVerb {
+pub enum RechargeOperation {
     /// Reserves a card.
     SetAside,
     /// Redeems the reserved card.
@@ -82,7 +82,7 @@ pub struct RechargeCall {
     /// Idempotency key; the same on every retry.
     pub key: String,
     /// The operation.
-    pub verb: RechargeVerb,
+    pub operation: RechargeOperation,
     /// Number of the subscriber who is topped up.
     pub msisdn: String,
     /// The card's PIN; only in `set_aside`.
@@ -125,7 +125,7 @@ pub enum RechargeReason {
 /// The recharge platform's response to a call or a query.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "result")]
-pub enum RechargeAnswer {
+pub enum RechargeResponse {
     /// The call was executed.
     Approved {
         /// The platform's reference.
@@ -146,7 +146,11 @@ pub enum RechargeAnswer {
 /// Transport to the recharge platform: HTTP or the simulator.
 pub trait RechargeLink: Send + Sync + 'static {
     /// Sends a request and waits up to `timeout` for its response.
-    fn exchange(&self, request: RechargeRequest, timeout: Duration) -> BoxFuture<'_, Result<RechargeAnswer, Lost>>;
+    fn exchange(
+        &self,
+        request: RechargeRequest,
+        timeout: Duration,
+    ) -> BoxFuture<'_, Result<RechargeResponse, ExchangeError>>;
 }
 
 /// The rail gateway for recharge cards.
@@ -172,28 +176,30 @@ impl RechargeRail {
     /// Converts a rail request to a platform call. Returns `None` if the PIN is missing or cannot be decrypted.
     fn call_of(&self, request: &RailRequest) -> Option<RechargeCall> {
         let call = &request.call;
-        let (verb, pin) = match call.step {
-            CallStep::Hold | CallStep::Take => {
+        let (command, pin) = match call.step {
+            CallStep::Hold | CallStep::Debit => {
                 let encrypted = request.pin.as_ref()?;
-                let pin = self.cipher.open_recharge(call.account, encrypted);
+                let pin = self.cipher.decrypt_recharge_pin(call.account, encrypted);
                 let pin = pin.inspect_err(
                     |error| tracing::error!(call = %call.id, %error, "cannot build the request for a recharge card"),
                 );
-                (RechargeVerb::SetAside, Some(WirePin::new(pin.ok()?.reveal())))
+                (RechargeOperation::SetAside, Some(WirePin::new(pin.ok()?.reveal())))
             }
-            CallStep::Capture | CallStep::Credit => (RechargeVerb::Use, None),
-            CallStep::Release | CallStep::Undo | CallStep::Void | CallStep::Refund => (RechargeVerb::Release, None),
+            CallStep::Capture | CallStep::Credit => (RechargeOperation::Use, None),
+            CallStep::Release | CallStep::Undo | CallStep::Void | CallStep::Refund => {
+                (RechargeOperation::Release, None)
+            }
         };
         Some(RechargeCall {
             key: request.key(),
-            verb,
+            operation: command,
             msisdn: call.msisdn.to_string(),
             pin,
             of: request.key_of_original(),
         })
     }
 
-    async fn exchange(&self, request: RechargeRequest, timeout: Duration, step: CallStep) -> Answer {
+    async fn exchange(&self, request: RechargeRequest, timeout: Duration, step: CallStep) -> CallResult {
         match self.link.exchange(request, timeout).await {
             Ok(response) => interpret(response, step),
             Err(lost) => lost.into(),
@@ -201,40 +207,40 @@ impl RechargeRail {
     }
 }
 
-fn interpret(response: RechargeAnswer, step: CallStep) -> Answer {
+fn interpret(response: RechargeResponse, step: CallStep) -> CallResult {
     match response {
-        RechargeAnswer::Approved { reference, amount_fen } => match amount_fen {
-            Some(fen) if step == CallStep::Hold => Answer::Worth { reference, amount: Money::fen(fen) },
+        RechargeResponse::Approved { reference, amount_fen } => match amount_fen {
+            Some(fen) if step == CallStep::Hold => CallResult::CardValue { reference, amount: Money::fen(fen) },
             // Without the face value, the outcome is treated as unknown.
-            None if step == CallStep::Hold => Answer::NoAnswer,
-            _ => Answer::Approved { reference },
+            None if step == CallStep::Hold => CallResult::NoResponse,
+            _ => CallResult::Approved { reference },
         },
         // There is no reservation to release, which counts as success.
-        RechargeAnswer::Declined { reason: RechargeReason::NotSetAside } if step.gives_up() => {
-            Answer::Approved { reference: String::new() }
+        RechargeResponse::Declined { reason: RechargeReason::NotSetAside } if step.cancels_authorization() => {
+            CallResult::Approved { reference: String::new() }
         }
-        RechargeAnswer::Declined { reason } => Answer::Declined(match reason {
+        RechargeResponse::Declined { reason } => CallResult::Declined(match reason {
             RechargeReason::UnknownPin => Refusal::RechargeCardUnknown,
             RechargeReason::Used => Refusal::RechargeCardUsed,
             RechargeReason::Expired => Refusal::RechargeCardExpired,
             RechargeReason::SetAside => Refusal::RechargeCardInUse,
             RechargeReason::NotActive => Refusal::RechargeCardBlocked,
-            RechargeReason::NotSetAside | RechargeReason::Refused => Refusal::DeclinedOutside,
+            RechargeReason::NotSetAside | RechargeReason::Refused => Refusal::DeclinedByProvider,
         }),
-        RechargeAnswer::NeverSeen => Answer::NeverSeen,
+        RechargeResponse::NeverSeen => CallResult::NotFound,
     }
 }
 
 impl RailGateway for RechargeRail {
-    fn send<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, Answer> {
+    fn send<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, CallResult> {
         Box::pin(async move {
-            let Some(call) = self.call_of(request) else { return Answer::NotSent };
-            self.exchange(RechargeRequest::Call(call), request.patience(), request.call.step).await
+            let Some(call) = self.call_of(request) else { return CallResult::NotSent };
+            self.exchange(RechargeRequest::Call(call), request.timeout(), request.call.step).await
         })
     }
 
-    fn ask<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, Answer> {
-        Box::pin(self.exchange(RechargeRequest::Query(request.key()), request.patience(), request.call.step))
+    fn query<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, CallResult> {
+        Box::pin(self.exchange(RechargeRequest::Query(request.key()), request.timeout(), request.call.step))
     }
 }
 
@@ -251,7 +257,7 @@ impl HttpRecharge {
         JsonPeer::new(url).map(Self)
     }
 
-    async fn send(&self, request: RechargeRequest, timeout: Duration) -> Result<RechargeAnswer, Lost> {
+    async fn send(&self, request: RechargeRequest, timeout: Duration) -> Result<RechargeResponse, ExchangeError> {
         let Self(peer) = self;
         match request {
             RechargeRequest::Call(call) => peer.post("/recharge/v1/calls", &call, timeout).await,
@@ -261,7 +267,11 @@ impl HttpRecharge {
 }
 
 impl RechargeLink for HttpRecharge {
-    fn exchange(&self, request: RechargeRequest, timeout: Duration) -> BoxFuture<'_, Result<RechargeAnswer, Lost>> {
+    fn exchange(
+        &self,
+        request: RechargeRequest,
+        timeout: Duration,
+    ) -> BoxFuture<'_, Result<RechargeResponse, ExchangeError>> {
         Box::pin(self.send(request, timeout))
     }
 }
@@ -274,12 +284,12 @@ mod tests {
     fn json_round_trips_and_debug_masks_pin() {
         let call = RechargeCall {
             key: "C1".into(),
-            verb: RechargeVerb::SetAside,
+            operation: RechargeOperation::SetAside,
             msisdn: "18900000001".into(),
             pin: Some(WirePin::new("730955118842907716")),
             of: None,
         };
-        let text = r#"{"key":"C1","verb":"set_aside","msisdn":"18900000001","pin":"730955118842907716"}"#;
+        let text = r#"{"key":"C1","operation":"set_aside","msisdn":"18900000001","pin":"730955118842907716"}"#;
         assert_eq!(serde_json::to_string(&call).expect("JSON"), text);
         assert_eq!(serde_json::from_str::<RechargeCall>(text).expect("a call"), call);
         assert!(!format!("{call:?}").contains("730955"), "{call:?}");
@@ -293,17 +303,17 @@ mod tests {
             (r#"{"result":"never_seen"}"#, CallStep::Hold),
         ];
         let read = |(text, step)| interpret(serde_json::from_str(text).expect(text), step);
-        let approved = |reference: &str| Answer::Approved { reference: reference.into() };
+        let approved = |reference: &str| CallResult::Approved { reference: reference.into() };
         assert_eq!(
             responses.map(read),
             [
-                Answer::Worth { reference: "R1".into(), amount: Money::yuan(50) },
-                Answer::NoAnswer,
+                CallResult::CardValue { reference: "R1".into(), amount: Money::yuan(50) },
+                CallResult::NoResponse,
                 approved("R2"),
-                Answer::Declined(Refusal::RechargeCardUnknown),
-                Answer::Declined(Refusal::DeclinedOutside),
+                CallResult::Declined(Refusal::RechargeCardUnknown),
+                CallResult::Declined(Refusal::DeclinedByProvider),
                 approved(""),
-                Answer::NeverSeen,
+                CallResult::NotFound,
             ]
         );
     }

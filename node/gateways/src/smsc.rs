@@ -8,11 +8,11 @@ use std::time::Duration;
 use mpss_runtime::BoxFuture;
 use serde::{Deserialize, Serialize};
 
-use super::NoAnswer;
+use super::NoResponse;
 
 /// One outbound SMS.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Text {
+pub struct OutboundSms {
     /// Message id, stable across retries so that the SMSC can drop duplicates.
     pub message_id: String,
     /// Recipient's number, 11 digits.
@@ -25,8 +25,8 @@ pub struct Text {
 
 /// Sender of outbound SMS.
 pub trait SmsGateway: Send + Sync + 'static {
-    /// Sends `texts` and returns the ids that the SMSC accepted.
-    fn send(&self, texts: Vec<Text>) -> BoxFuture<'_, Result<Vec<String>, NoAnswer>>;
+    /// Sends `messages` and returns the ids that the SMSC accepted.
+    fn send(&self, messages: Vec<OutboundSms>) -> BoxFuture<'_, Result<Vec<String>, NoResponse>>;
 }
 
 /// Sends SMS as JSON over HTTP.
@@ -48,7 +48,7 @@ impl HttpSmsGateway {
 
 #[derive(Serialize)]
 struct SendRequest {
-    messages: Vec<Text>,
+    messages: Vec<OutboundSms>,
 }
 
 #[derive(Deserialize)]
@@ -57,7 +57,7 @@ struct SendResponse {
 }
 
 impl SmsGateway for HttpSmsGateway {
-    fn send(&self, messages: Vec<Text>) -> BoxFuture<'_, Result<Vec<String>, NoAnswer>> {
+    fn send(&self, messages: Vec<OutboundSms>) -> BoxFuture<'_, Result<Vec<String>, NoResponse>> {
         Box::pin(async move {
             let accepted: SendResponse = super::post(&self.client, &self.url, &SendRequest { messages }).await?;
             Ok(accepted.accepted)

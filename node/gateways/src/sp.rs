@@ -1,9 +1,9 @@
 //! Webhook client for service providers: batched delivery and cancellation notifications, and bill queries.
 //!
-//! `POST {notice_url}` `{"notices":[…]}` → `{"answers":[{"order_id","result":"accepted"|"refused"}]}`. An order that is
+//! `POST {webhook_url}` `{"webhooks":[…]}` → `{"results":[{"order_id","result":"accepted"|"refused"}]}`. An order that is
 //! missing from the response is retried with the same notification id. Entries for other orders are ignored.
 //!
-//! Requests are signed with the platform's key, if one is configured (`notice_signing.rs`). Each notification carries
+//! Requests are signed with the platform's key, if one is configured (`webhook_signing.rs`). Each notification carries
 //! the number of its event, so that webhooks and the SP's event feed form one sequence.
 //!
 //! Bill queries go to the same URL: `{"bill_query":{…}}` →
@@ -16,13 +16,13 @@ use mpss_runtime::BoxFuture;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::NoAnswer;
-use super::notice_signing::NoticeSigning;
+use super::NoResponse;
+use super::webhook_signing::WebhookSigner;
 
 /// Type of a notification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum NoticeKind {
+pub enum WebhookKind {
     /// The order is paid and should be delivered.
     Deliver,
     /// The order is void: it must not be delivered, or its delivery must be undone.
@@ -31,14 +31,14 @@ pub enum NoticeKind {
 
 /// A notification to an SP about one order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Notice {
+pub struct Webhook {
     /// Notification id, stable across retries.
-    pub notice_id: String,
+    pub webhook_id: String,
     /// Number of the corresponding event in the SP's feed; absent for notifications that predate event numbers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub event_number: Option<u64>,
     /// Type of the notification.
-    pub kind: NoticeKind,
+    pub kind: WebhookKind,
     /// Id of the order.
     pub order_id: String,
     /// Id of the SP.
@@ -61,7 +61,7 @@ pub struct Notice {
     pub draw_id: Option<String>,
     /// Shipping recipient; only in delivery notifications.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub recipient: Option<RecipientPart>,
+    pub recipient: Option<ShippingRecipient>,
     /// Code of the serving province: two digits.
     pub serving_province: String,
     /// The buyer's number with the middle digits masked.
@@ -72,7 +72,7 @@ pub struct Notice {
 
 /// Recipient of a shipment.
 #[derive(Clone, PartialEq, Eq, Serialize)]
-pub struct RecipientPart {
+pub struct ShippingRecipient {
     /// Recipient's name.
     pub name: String,
     /// Phone number for the carrier.
@@ -81,16 +81,16 @@ pub struct RecipientPart {
     pub address: String,
 }
 
-impl std::fmt::Debug for RecipientPart {
+impl std::fmt::Debug for ShippingRecipient {
     /// Masks all personal data, because debug output ends up in logs.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("RecipientPart(******)")
+        f.write_str("ShippingRecipient(******)")
     }
 }
 
 /// An SP's response for one order.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
-pub struct Answer {
+pub struct WebhookResult {
     /// Id of the order.
     pub order_id: String,
     /// `accepted` or `refused`; any other value counts as no response.
@@ -122,7 +122,7 @@ pub enum BillStatus {
 
 /// An SP's response to a bill query.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct BillAnswer {
+pub struct BillResponse {
     /// Status of the bill.
     pub status: BillStatus,
     /// Amount due in yuan, with two decimals.
@@ -140,7 +140,7 @@ pub struct BillAnswer {
     pub customer: Option<String>,
 }
 
-impl BillAnswer {
+impl BillResponse {
     /// The response for a bill that does not exist.
     pub const UNKNOWN: Self =
         Self { status: BillStatus::Unknown, amount: None, payer: None, period: None, customer: None };
@@ -148,18 +148,22 @@ impl BillAnswer {
 
 /// Client of SPs' webhook endpoints.
 pub trait SpGateway: Send + Sync + 'static {
-    /// Sends `notices` to the SP at `url` and returns its per-order responses.
-    fn notify<'a>(&'a self, url: &'a str, notices: Vec<Notice>) -> BoxFuture<'a, Result<Vec<Answer>, NoAnswer>>;
+    /// Sends `webhooks` to the SP at `url` and returns its per-order responses.
+    fn notify<'a>(
+        &'a self,
+        url: &'a str,
+        webhooks: Vec<Webhook>,
+    ) -> BoxFuture<'a, Result<Vec<WebhookResult>, NoResponse>>;
 
     /// Queries the SP at `url` for a bill.
-    fn bill<'a>(&'a self, url: &'a str, query: BillQuery) -> BoxFuture<'a, Result<BillAnswer, NoAnswer>>;
+    fn bill<'a>(&'a self, url: &'a str, query: BillQuery) -> BoxFuture<'a, Result<BillResponse, NoResponse>>;
 }
 
 /// Calls SPs with JSON over HTTP.
 #[derive(Debug, Clone)]
 pub struct HttpSpGateway {
     client: reqwest::Client,
-    signing: Option<NoticeSigning>,
+    signing: Option<WebhookSigner>,
 }
 
 impl HttpSpGateway {
@@ -167,11 +171,11 @@ impl HttpSpGateway {
     ///
     /// # Errors
     /// Fails if the HTTP client cannot be built.
-    pub fn new(timeout: Duration, signing: Option<NoticeSigning>) -> Result<Self, reqwest::Error> {
+    pub fn new(timeout: Duration, signing: Option<WebhookSigner>) -> Result<Self, reqwest::Error> {
         Ok(Self { client: super::sp_client(timeout)?, signing })
     }
 
-    async fn post<A: DeserializeOwned>(&self, url: &str, body: &impl Serialize) -> Result<A, NoAnswer> {
+    async fn post<A: DeserializeOwned>(&self, url: &str, body: &impl Serialize) -> Result<A, NoResponse> {
         let Some(signing) = &self.signing else { return super::post(&self.client, url, body).await };
         let body = serde_json::to_vec(body).expect("the request serialises to JSON");
         let headers = signing.headers(url, &body);
@@ -181,12 +185,12 @@ impl HttpSpGateway {
 
 #[derive(Serialize)]
 struct NotifyRequest {
-    notices: Vec<Notice>,
+    webhooks: Vec<Webhook>,
 }
 
 #[derive(Deserialize)]
 struct NotifyResponse {
-    answers: Vec<Answer>,
+    results: Vec<WebhookResult>,
 }
 
 #[derive(Serialize)]
@@ -196,18 +200,22 @@ struct BillQueryRequest {
 
 #[derive(Deserialize)]
 struct BillQueryResponse {
-    bill: BillAnswer,
+    bill: BillResponse,
 }
 
 impl SpGateway for HttpSpGateway {
-    fn notify<'a>(&'a self, url: &'a str, notices: Vec<Notice>) -> BoxFuture<'a, Result<Vec<Answer>, NoAnswer>> {
+    fn notify<'a>(
+        &'a self,
+        url: &'a str,
+        webhooks: Vec<Webhook>,
+    ) -> BoxFuture<'a, Result<Vec<WebhookResult>, NoResponse>> {
         Box::pin(async move {
-            let answers: NotifyResponse = self.post(url, &NotifyRequest { notices }).await?;
-            Ok(answers.answers)
+            let results: NotifyResponse = self.post(url, &NotifyRequest { webhooks }).await?;
+            Ok(results.results)
         })
     }
 
-    fn bill<'a>(&'a self, url: &'a str, bill_query: BillQuery) -> BoxFuture<'a, Result<BillAnswer, NoAnswer>> {
+    fn bill<'a>(&'a self, url: &'a str, bill_query: BillQuery) -> BoxFuture<'a, Result<BillResponse, NoResponse>> {
         Box::pin(async move {
             let response: BillQueryResponse = self.post(url, &BillQueryRequest { bill_query }).await?;
             Ok(response.bill)

@@ -3,7 +3,7 @@
 //!
 //! | request | response |
 //! |---|---|
-//! | `POST /upp/v1/calls` `{"key","verb","msisdn","amount_fen","of"}` | `{"result":"approved","reference"}`, `{"result":"declined","reason"}` |
+//! | `POST /upp/v1/calls` `{"key","operation","msisdn","amount_fen","of"}` | `{"result":"approved","reference"}`, `{"result":"declined","reason"}` |
 //! | `GET /upp/v1/calls/{key}` | the same, or `{"result":"never_seen"}` |
 //! | `GET /upp/v1/accounts/{msisdn}` | `{"status":"open","balance_fen"}`, `{"status":"none"}` |
 //!
@@ -15,18 +15,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_domain::rails::call::{Answer, CallStep};
+use mpss_domain::rails::call::{CallResult, CallStep};
 use mpss_domain::{Msisdn, Refusal};
 use mpss_runtime::{BoxFuture, Clock};
 use serde::{Deserialize, Serialize};
 
 use super::json_peer::JsonPeer;
-use super::rail::{Lost, RailGateway, RailRequest};
+use super::rail::{ExchangeError, RailGateway, RailRequest};
 
 /// Operation on an account at the UPP.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum UppVerb {
+pub enum UppOperation {
     /// Reserves an amount.
     Reserve,
     /// Debits all or part of a reservation.
@@ -46,7 +46,7 @@ pub struct UppCall {
     /// Idempotency key; the same on every retry.
     pub key: String,
     /// The operation.
-    pub verb: UppVerb,
+    pub operation: UppOperation,
     /// Number of the account's owner.
     pub msisdn: String,
     /// Amount in fen.
@@ -86,7 +86,7 @@ pub enum UppReason {
 /// The UPP's response to a call or a query.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "result")]
-pub enum UppAnswer {
+pub enum UppCallResult {
     /// The call was executed.
     Approved {
         /// The UPP's reference.
@@ -116,9 +116,9 @@ pub enum UppAccount {
 
 /// Any response of the UPP.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum UppReply {
+pub enum UppResponse {
     /// Response to a call or a query.
-    Call(UppAnswer),
+    Call(UppCallResult),
     /// Response to an account status request.
     Account(UppAccount),
 }
@@ -126,7 +126,7 @@ pub enum UppReply {
 /// Transport to the UPP: HTTP or the simulator.
 pub trait UppLink: Send + Sync + 'static {
     /// Sends a request and waits up to `timeout` for its response.
-    fn exchange(&self, request: UppRequest, timeout: Duration) -> BoxFuture<'_, Result<UppReply, Lost>>;
+    fn exchange(&self, request: UppRequest, timeout: Duration) -> BoxFuture<'_, Result<UppResponse, ExchangeError>>;
 }
 
 /// The rail gateway for accounts at the UPP.
@@ -151,11 +151,11 @@ impl UppRail {
         Self { link }
     }
 
-    async fn exchange(&self, request: UppRequest, timeout: Duration, step: CallStep) -> Answer {
+    async fn exchange(&self, request: UppRequest, timeout: Duration, step: CallStep) -> CallResult {
         match self.link.exchange(request, timeout).await {
-            Ok(UppReply::Call(response)) => interpret(response, step),
+            Ok(UppResponse::Call(response)) => interpret(response, step),
             // The response type does not match the request.
-            Ok(UppReply::Account(_)) => Answer::NoAnswer,
+            Ok(UppResponse::Account(_)) => CallResult::NoResponse,
             Err(lost) => lost.into(),
         }
     }
@@ -163,11 +163,11 @@ impl UppRail {
     /// Returns `true` if the subscriber has an account at the UPP.
     ///
     /// # Errors
-    /// Returns [`Lost`] if there is no usable response.
-    pub async fn has_account(&self, msisdn: Msisdn) -> Result<bool, Lost> {
+    /// Returns [`ExchangeError`] if there is no usable response.
+    pub async fn has_account(&self, msisdn: Msisdn) -> Result<bool, ExchangeError> {
         match self.link.exchange(UppRequest::Account(msisdn), ACCOUNT_STATUS_TIMEOUT).await? {
-            UppReply::Account(account) => Ok(account != UppAccount::None),
-            UppReply::Call(_) => Err(Lost::Unknown),
+            UppResponse::Account(account) => Ok(account != UppAccount::None),
+            UppResponse::Call(_) => Err(ExchangeError::Unknown),
         }
     }
 }
@@ -175,47 +175,47 @@ impl UppRail {
 /// Converts a rail request to a UPP call.
 fn call_of(request: &RailRequest) -> UppCall {
     let call = &request.call;
-    let verb = match call.step {
+    let command = match call.step {
         // The UPP has no one-step debit.
-        CallStep::Hold | CallStep::Take => UppVerb::Reserve,
-        CallStep::Capture => UppVerb::Capture,
-        CallStep::Release | CallStep::Undo => UppVerb::Release,
-        CallStep::Void => UppVerb::Reverse,
-        CallStep::Refund | CallStep::Credit => UppVerb::Credit,
+        CallStep::Hold | CallStep::Debit => UppOperation::Reserve,
+        CallStep::Capture => UppOperation::Capture,
+        CallStep::Release | CallStep::Undo => UppOperation::Release,
+        CallStep::Void => UppOperation::Reverse,
+        CallStep::Refund | CallStep::Credit => UppOperation::Credit,
     };
     UppCall {
         key: request.key(),
-        verb,
+        operation: command,
         msisdn: call.msisdn.to_string(),
         amount_fen: call.amount.as_fen(),
         of: request.key_of_original(),
     }
 }
 
-fn interpret(response: UppAnswer, step: CallStep) -> Answer {
+fn interpret(response: UppCallResult, step: CallStep) -> CallResult {
     match response {
-        UppAnswer::Approved { reference } => Answer::Approved { reference },
+        UppCallResult::Approved { reference } => CallResult::Approved { reference },
         // There is no reservation to release, which counts as success.
-        UppAnswer::Declined { reason: UppReason::NothingThere } if step.gives_up() => {
-            Answer::Approved { reference: String::new() }
+        UppCallResult::Declined { reason: UppReason::NothingThere } if step.cancels_authorization() => {
+            CallResult::Approved { reference: String::new() }
         }
-        UppAnswer::Declined { reason } => Answer::Declined(match reason {
+        UppCallResult::Declined { reason } => CallResult::Declined(match reason {
             UppReason::InsufficientFunds => Refusal::InsufficientFunds,
             UppReason::NoAccount => Refusal::AccountNotFound,
-            UppReason::LimitExceeded | UppReason::NothingThere | UppReason::Refused => Refusal::DeclinedOutside,
+            UppReason::LimitExceeded | UppReason::NothingThere | UppReason::Refused => Refusal::DeclinedByProvider,
         }),
-        UppAnswer::NeverSeen => Answer::NeverSeen,
+        UppCallResult::NeverSeen => CallResult::NotFound,
     }
 }
 
 impl RailGateway for UppRail {
-    fn send<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, Answer> {
+    fn send<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, CallResult> {
         let step = request.call.step;
-        Box::pin(self.exchange(UppRequest::Call(call_of(request)), request.patience(), step))
+        Box::pin(self.exchange(UppRequest::Call(call_of(request)), request.timeout(), step))
     }
 
-    fn ask<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, Answer> {
-        Box::pin(self.exchange(UppRequest::Query(request.key()), request.patience(), request.call.step))
+    fn query<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, CallResult> {
+        Box::pin(self.exchange(UppRequest::Query(request.key()), request.timeout(), request.call.step))
     }
 }
 
@@ -232,20 +232,20 @@ impl HttpUppAccounts {
         Ok(Self(JsonPeer::new(url)?.signed_with(key, clock)))
     }
 
-    async fn send(&self, request: UppRequest, timeout: Duration) -> Result<UppReply, Lost> {
+    async fn send(&self, request: UppRequest, timeout: Duration) -> Result<UppResponse, ExchangeError> {
         let Self(peer) = self;
         match request {
-            UppRequest::Call(call) => peer.post("/upp/v1/calls", &call, timeout).await.map(UppReply::Call),
-            UppRequest::Query(key) => peer.get(&format!("/upp/v1/calls/{key}"), timeout).await.map(UppReply::Call),
+            UppRequest::Call(call) => peer.post("/upp/v1/calls", &call, timeout).await.map(UppResponse::Call),
+            UppRequest::Query(key) => peer.get(&format!("/upp/v1/calls/{key}"), timeout).await.map(UppResponse::Call),
             UppRequest::Account(msisdn) => {
-                peer.get(&format!("/upp/v1/accounts/{msisdn}"), timeout).await.map(UppReply::Account)
+                peer.get(&format!("/upp/v1/accounts/{msisdn}"), timeout).await.map(UppResponse::Account)
             }
         }
     }
 }
 
 impl UppLink for HttpUppAccounts {
-    fn exchange(&self, request: UppRequest, timeout: Duration) -> BoxFuture<'_, Result<UppReply, Lost>> {
+    fn exchange(&self, request: UppRequest, timeout: Duration) -> BoxFuture<'_, Result<UppResponse, ExchangeError>> {
         Box::pin(self.send(request, timeout))
     }
 }
@@ -258,16 +258,16 @@ mod tests {
     fn json_round_trips_and_responses_map_to_results() {
         let call = UppCall {
             key: "C1".into(),
-            verb: UppVerb::Capture,
+            operation: UppOperation::Capture,
             msisdn: "18900000001".into(),
             amount_fen: 120,
             of: Some("C0".into()),
         };
-        let text = r#"{"key":"C1","verb":"capture","msisdn":"18900000001","amount_fen":120,"of":"C0"}"#;
+        let text = r#"{"key":"C1","operation":"capture","msisdn":"18900000001","amount_fen":120,"of":"C0"}"#;
         assert_eq!(serde_json::to_string(&call).expect("JSON"), text);
         assert_eq!(serde_json::from_str::<UppCall>(text).expect("a call"), call);
         let read = |(text, step)| interpret(serde_json::from_str(text).expect(text), step);
-        let approved = |reference: &str| Answer::Approved { reference: reference.into() };
+        let approved = |reference: &str| CallResult::Approved { reference: reference.into() };
         assert_eq!(
             [
                 (r#"{"result":"approved","reference":"R1"}"#, CallStep::Hold),
@@ -280,11 +280,11 @@ mod tests {
             .map(read),
             [
                 approved("R1"),
-                Answer::Declined(Refusal::InsufficientFunds),
-                Answer::Declined(Refusal::AccountNotFound),
-                Answer::Declined(Refusal::DeclinedOutside),
+                CallResult::Declined(Refusal::InsufficientFunds),
+                CallResult::Declined(Refusal::AccountNotFound),
+                CallResult::Declined(Refusal::DeclinedByProvider),
                 approved(""),
-                Answer::NeverSeen,
+                CallResult::NotFound,
             ]
         );
         let account: UppAccount = serde_json::from_str(r#"{"status":"open","balance_fen":7}"#).expect("an account");

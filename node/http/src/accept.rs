@@ -4,7 +4,7 @@ use std::future::Future;
 use std::io;
 use std::net::IpAddr;
 
-use mpss_runtime::real::handshake::{Certified, Greeter, Stream};
+use mpss_runtime::real::handshake::{Acceptor, PeerIdentity, Stream};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -15,21 +15,21 @@ pub trait Accept: Send + 'static {
     type Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static;
 
     /// Accepts the next connection. Cancel safe.
-    fn accept(&mut self) -> impl Future<Output = io::Result<(Self::Stream, OtherEnd)>> + Send;
+    fn accept(&mut self) -> impl Future<Output = io::Result<(Self::Stream, RemoteEnd)>> + Send;
 }
 
 /// The remote end of a connection. The server adds its fields to each request as extensions.
 #[derive(Debug, Clone, Default)]
-pub struct OtherEnd {
+pub struct RemoteEnd {
     /// Remote IP address, if known.
-    pub address: Option<From>,
+    pub address: Option<RemoteAddress>,
     /// Identity in the client certificate, if one was presented.
-    pub holder: Option<Certified>,
+    pub certified: Option<PeerIdentity>,
 }
 
 /// Request extension: the remote IP address of the connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct From(pub IpAddr);
+pub struct RemoteAddress(pub IpAddr);
 
 /// Request extension: the listener accepts only TLS, so its URLs begin with `https`.
 #[derive(Debug, Clone, Copy)]
@@ -37,33 +37,33 @@ pub struct OverTls;
 
 /// Response extension: the caller is authenticated, so its connection is exempt from the per-address limit.
 #[derive(Debug, Clone, Copy)]
-pub struct Proved;
+pub struct Authenticated;
 
 impl Accept for TcpListener {
     type Stream = TcpStream;
 
-    async fn accept(&mut self) -> io::Result<(TcpStream, OtherEnd)> {
+    async fn accept(&mut self) -> io::Result<(TcpStream, RemoteEnd)> {
         let (stream, address) = Self::accept(self).await?;
         // Otherwise Nagle's algorithm delays small responses by 40 ms.
         if let Err(error) = stream.set_nodelay(true) {
             tracing::debug!(%error, "TCP_NODELAY was not set");
         }
-        Ok((stream, OtherEnd { address: Some(From(address.ip())), holder: None }))
+        Ok((stream, RemoteEnd { address: Some(RemoteAddress(address.ip())), certified: None }))
     }
 }
 
-impl Accept for Greeter {
+impl Accept for Acceptor {
     type Stream = Box<dyn Stream>;
 
-    async fn accept(&mut self) -> io::Result<(Self::Stream, OtherEnd)> {
-        let ((stream, holder), address) = self.accept_from().await?;
-        Ok((stream, OtherEnd { address: Some(From(address.ip())), holder }))
+    async fn accept(&mut self) -> io::Result<(Self::Stream, RemoteEnd)> {
+        let ((stream, certified), address) = self.accept_from().await?;
+        Ok((stream, RemoteEnd { address: Some(RemoteAddress(address.ip())), certified }))
     }
 }
 
 /// Returns the key under which limits count `address`. All IPv6 addresses of one /64 share a key, as do unknown
 /// addresses.
-pub fn key_of_address(address: Option<IpAddr>) -> u64 {
+pub fn address_key(address: Option<IpAddr>) -> u64 {
     match address.map(|address| address.to_canonical()) {
         Some(IpAddr::V4(address)) => address.to_bits().into(),
         Some(IpAddr::V6(address)) => !(address.to_bits() >> 64) as u64,

@@ -113,14 +113,14 @@ impl ConnectionLimit {
 }
 
 impl Slot {
-    /// Returns `false` if the connection is unauthenticated and `address` already has `share` other such connections.
-    pub(super) fn may_stay(&mut self, address: u64, share: usize) -> bool {
+    /// Returns `false` if the connection is unauthenticated and `address` already has `address_max` other such connections.
+    pub(super) fn is_within_address_limit(&mut self, address: u64, address_max: usize) -> bool {
         if self.progress.is_authenticated.load(Ordering::Relaxed) {
-            self.leave_share();
+            self.uncount_address();
         } else if self.counted_address.is_none() {
             let mut unauthenticated = self.limit.unauthenticated.lock();
             let count = unauthenticated.entry(address).or_default();
-            if *count >= share {
+            if *count >= address_max {
                 return false;
             }
             *count += 1;
@@ -129,7 +129,7 @@ impl Slot {
         true
     }
 
-    fn leave_share(&mut self) {
+    fn uncount_address(&mut self) {
         let Some(address) = self.counted_address.take() else { return };
         let mut unauthenticated = self.limit.unauthenticated.lock();
         if let Some(count @ 2..) = unauthenticated.remove(&address) {
@@ -144,7 +144,7 @@ impl Slot {
 
 impl Drop for Slot {
     fn drop(&mut self) {
-        self.leave_share();
+        self.uncount_address();
         self.limit.connections.lock().remove(&self.number);
     }
 }
@@ -249,13 +249,21 @@ mod tests {
         let take = async || limit.take(limit.free().await);
         let (mut one, mut two, mut three) = (take().await, take().await, take().await);
         assert_eq!(
-            [one.may_stay(7, 1), one.may_stay(7, 1), two.may_stay(7, 1), take().await.may_stay(8, 1)],
+            [
+                one.is_within_address_limit(7, 1),
+                one.is_within_address_limit(7, 1),
+                two.is_within_address_limit(7, 1),
+                take().await.is_within_address_limit(8, 1)
+            ],
             [true, true, false, true]
         );
         ActiveRequest::new(&one.progress).mark_authenticated();
-        assert_eq!([one.may_stay(7, 1), two.may_stay(7, 1), three.may_stay(7, 1)], [true, true, false]);
+        assert_eq!(
+            [one.is_within_address_limit(7, 1), two.is_within_address_limit(7, 1), three.is_within_address_limit(7, 1)],
+            [true, true, false]
+        );
         drop(two);
-        assert!(three.may_stay(7, 1));
+        assert!(three.is_within_address_limit(7, 1));
     }
 
     #[tokio::test(start_paused = true)]

@@ -1,13 +1,13 @@
 //! Error codes of the HTTP layer, each with a stable number and name, an HTTP status, and whether it is retryable. A
 //! number is never reused or removed.
 
-macro_rules! edge_codes {
+macro_rules! error_codes {
     ($($(#[$doc:meta])* $name:ident = $number:literal $code:literal $status:literal $retry:ident $title:literal $zh:literal;)*) => {
         /// Error code of the HTTP layer, as opposed to a business refusal.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-        pub enum EdgeCode { $($(#[$doc])* $name,)* }
+        pub enum ErrorCode { $($(#[$doc])* $name,)* }
 
-        impl EdgeCode {
+        impl ErrorCode {
             /// All codes, in ascending order of number.
             pub const ALL: &'static [Self] = &[$(Self::$name,)*];
 
@@ -32,7 +32,7 @@ macro_rules! edge_codes {
             /// Returns `true` if the unchanged request may succeed later.
             #[must_use]
             pub const fn retryable(self) -> bool {
-                match self { $(Self::$name => edge_codes!(@retry $retry),)* }
+                match self { $(Self::$name => error_codes!(@retry $retry),)* }
             }
 
             /// Returns the English title.
@@ -43,7 +43,7 @@ macro_rules! edge_codes {
 
             /// Returns the Chinese title.
             #[must_use]
-            pub const fn text_zh(self) -> &'static str {
+            pub const fn message_zh(self) -> &'static str {
                 match self { $(Self::$name => $zh,)* }
             }
         }
@@ -52,7 +52,7 @@ macro_rules! edge_codes {
     (@retry never) => { false };
 }
 
-edge_codes! {
+error_codes! {
     /// The body is not JSON, or holds more than one value.
     MalformedJson = 100 "malformed_json" 400 never "The body is not one JSON object" "请求体不是有效的 JSON";
     /// A field, or the body, has the wrong JSON type.
@@ -114,9 +114,9 @@ edge_codes! {
     /// A partner's shared-key signature is missing or wrong.
     BadSignature = 151 "bad_signature" 401 never "The signature is missing or wrong" "签名缺失或错误";
     /// This province has no key for the card vault.
-    VaultClosed = 152 "vault_closed" 422 never "This province has no card vault configured" "本省未开通卡库";
+    VaultNotConfigured = 152 "vault_not_configured" 422 never "This province has no card vault configured" "本省未开通卡库";
     /// This province has no key for signing tickets.
-    TicketsClosed = 153 "tickets_closed" 422 never "This province has no ticket key configured" "本省未开通电子票";
+    TicketsNotConfigured = 153 "tickets_not_configured" 422 never "This province has no ticket key configured" "本省未开通电子票";
     /// The SP has no bill with this number.
     BillNotFound = 154 "bill_not_found" 422 never "There is no bill with this number" "账单不存在";
     /// The lottery has had no draw.
@@ -136,7 +136,7 @@ edge_codes! {
     /// The node has not joined its province's cluster yet.
     NotReady = 165 "not_ready" 503 retry "The node is not ready" "节点尚未就绪";
     /// The encryption key for a payment password is unavailable or unknown. Not applied.
-    SealKeyUnavailable = 166 "seal_key_unavailable" 503 retry "The password cannot be encrypted or decrypted now" "暂时无法加密或解密支付密码，请稍后再试";
+    EncryptionKeyUnavailable = 166 "encryption_key_unavailable" 503 retry "The password cannot be encrypted or decrypted now" "暂时无法加密或解密支付密码，请稍后再试";
     /// The cluster rejected a membership change.
     ClusterChangeRefused = 170 "cluster_change_refused" 422 never "The change of the cluster's members is refused" "集群变更被拒绝";
     /// A value is invalid for a reason without a more specific code.
@@ -162,7 +162,7 @@ edge_codes! {
     /// The key id is unknown.
     UnknownKey = 209 "unknown_key" 401 never "The key id is unknown" "密钥标识不存在";
     /// The key is outside its validity period.
-    KeyNotGood = 210 "key_not_good" 401 never "The key is not valid now" "密钥未生效或已失效";
+    KeyNotValid = 210 "key_not_valid" 401 never "The key is not valid now" "密钥未生效或已失效";
     /// The signature names another algorithm than the key's.
     AlgorithmMismatch = 211 "algorithm_mismatch" 401 never "The key is for another algorithm" "签名算法与密钥不符";
     /// The signature does not verify.
@@ -170,7 +170,7 @@ edge_codes! {
     /// The signature has already been used.
     SignatureReplayed = 213 "signature_replayed" 401 never "The signature was already used" "签名已被使用";
     /// This province has no key for encrypting SP secrets.
-    SecretsClosed = 214 "secrets_closed" 422 never "This province cannot store secrets of SPs" "本省未配置密钥保护，不能保存商户密钥";
+    SecretsNotConfigured = 214 "secrets_not_configured" 422 never "This province cannot store secrets of SPs" "本省未配置密钥保护，不能保存商户密钥";
     /// No request with this id was received, or its record was pruned.
     RequestNotFound = 215 "request_not_found" 404 never "The request id is unknown" "请求号不存在";
     /// The IVR state token was not issued for this step of this call.
@@ -188,21 +188,21 @@ edge_codes! {
 
 #[cfg(test)]
 mod tests {
-    use super::EdgeCode;
+    use super::ErrorCode;
     use mpss_domain::Refusal;
 
     #[test]
     fn numbers_and_names_are_unique() {
-        for pair in EdgeCode::ALL.windows(2) {
+        for pair in ErrorCode::ALL.windows(2) {
             assert!(pair[0].number() < pair[1].number(), "numbers ascend: {pair:?}");
         }
-        let mut names: Vec<&str> = EdgeCode::ALL.iter().map(|code| code.code()).collect();
+        let mut names: Vec<&str> = ErrorCode::ALL.iter().map(|code| code.code()).collect();
         names.extend(Refusal::TABLE.iter().map(|row| row.1));
         let all = names.len();
         names.sort_unstable();
         names.dedup();
         assert_eq!(names.len(), all, "a name is used twice");
-        for code in EdgeCode::ALL {
+        for code in ErrorCode::ALL {
             assert!((100..1000).contains(&code.number()), "{code:?}");
             assert!(Refusal::TABLE.iter().all(|row| row.0 != code.number()), "{code:?}");
         }
@@ -210,7 +210,7 @@ mod tests {
 
     #[test]
     fn retryable_matches_the_status() {
-        for code in EdgeCode::ALL {
+        for code in ErrorCode::ALL {
             let is_transient = matches!(code.status(), 408 | 429 | 500 | 503 | 504);
             assert_eq!(code.retryable(), is_transient, "{code:?}");
         }

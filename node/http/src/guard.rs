@@ -26,49 +26,49 @@ use tracing::Instrument;
 
 use crate::in_flight::InFlight;
 use crate::pacer::{PACING_THRESHOLD, Pacer};
-use crate::prefer::{WAIT_MAX, wait_preferred};
+use crate::prefer::{WAIT_MAX, requested_wait};
 use crate::route_metrics::RouteMetrics;
 use crate::slow_body::Lease;
-use crate::{EdgeCode, Problem, trace};
+use crate::{ErrorCode, Problem, trace};
 
 /// Paths that are served even under overload.
 const EXEMPT_PATHS: [&str; 3] = ["/healthz", "/readyz", "/metrics"];
 
 /// Configuration and shared state of a [`Guard`].
-pub struct GuardParts {
+pub struct GuardConfig {
     /// Clock for timeouts; virtual in simulations.
     pub clock: Arc<dyn Clock>,
     /// Counter and limit of requests in flight.
     pub in_flight: InFlight,
     /// Queue that paces requests under load.
     pub pacer: Pacer,
-    /// Time for the handler. The request timeout is this plus `body_deadline`.
-    pub deadline: Duration,
+    /// Time for the handler. The request timeout is this plus `body_timeout`.
+    pub timeout: Duration,
     /// Time for receiving the body.
-    pub body_deadline: Duration,
+    pub body_timeout: Duration,
     /// Request counters and latencies by route.
     pub metrics: RouteMetrics,
     /// Header in which a caller may send a shorter timeout, in ms.
-    pub deadline_header: Option<HeaderName>,
+    pub timeout_header: Option<HeaderName>,
     /// Returns the timeout that replaces all others for a path, such as that of a file upload.
-    pub deadline_of_path: fn(&str) -> Option<Duration>,
+    pub timeout_of_path: fn(&str) -> Option<Duration>,
 }
 
 /// The guard as a [`Layer`].
 #[derive(Clone)]
-pub struct Guard(pub Arc<GuardParts>);
+pub struct Guard(pub Arc<GuardConfig>);
 
 impl<S> Layer<S> for Guard {
     type Service = Guarded<S>;
     fn layer(&self, inner: S) -> Guarded<S> {
-        Guarded { parts: Arc::clone(&self.0), inner }
+        Guarded { config: Arc::clone(&self.0), inner }
     }
 }
 
 /// A service wrapped by a [`Guard`].
 #[derive(Clone)]
 pub struct Guarded<S> {
-    parts: Arc<GuardParts>,
+    config: Arc<GuardConfig>,
     inner: S,
 }
 
@@ -86,21 +86,21 @@ where
     }
 
     fn call(&mut self, mut request: Request) -> Self::Future {
-        let parts = Arc::clone(&self.parts);
+        let parts = Arc::clone(&self.config);
         let started = parts.clock.monotonic();
         let method = request.method().clone();
         let route = request.extensions().get::<MatchedPath>().cloned();
-        let slot = parts.in_flight.enter();
+        let slot = parts.in_flight.try_acquire();
         let exempt = EXEMPT_PATHS.contains(&request.uri().path());
         let is_paced = !exempt && parts.in_flight.count() > PACING_THRESHOLD;
         if slot.is_none() && !exempt {
-            let response = Problem::edge(EdgeCode::Busy).into_response();
+            let response = Problem::new(ErrorCode::Busy).into_response();
             parts.metrics.record(route.as_ref().map(MatchedPath::as_str), &method, 503, Duration::ZERO);
             return Box::pin(std::future::ready(Ok(response)));
         }
         let lease = slot.map(|slot| Lease::new(slot, &parts.in_flight, request.body_mut()));
-        let path_timeout = (parts.deadline_of_path)(request.uri().path());
-        let deadline = path_timeout.unwrap_or_else(|| parts.deadline_of(request.headers()));
+        let path_timeout = (parts.timeout_of_path)(request.uri().path());
+        let deadline = path_timeout.unwrap_or_else(|| parts.timeout_of(request.headers()));
         let span = request_span(&method, route.as_ref(), request.headers());
         // Unwind safe: a handler owns its data, and shared state is behind locks that do not poison.
         let handler = AssertUnwindSafe(self.inner.call(request)).catch_unwind();
@@ -121,16 +121,16 @@ where
                 }
             };
             let was_rejected = lease.is_some_and(|lease| lease.was_rejected());
-            let changes = is_change(&method);
+            let changes = is_write(&method);
             let response = match result {
-                _ if was_rejected => Problem::edge(EdgeCode::Busy).into_response(),
+                _ if was_rejected => Problem::new(ErrorCode::Busy).into_response(),
                 Some(Ok(Ok(response))) => response,
                 Some(Err(panic)) => {
                     tracing::error!(what = panic_text(panic.as_ref()), "a handler panicked");
-                    Problem::edge(EdgeCode::Internal).into_response()
+                    Problem::new(ErrorCode::Internal).into_response()
                 }
-                None if changes => Problem::edge(EdgeCode::OutcomeUnknown).into_response(),
-                None => Problem::edge(EdgeCode::DeadlinePassed).into_response(),
+                None if changes => Problem::new(ErrorCode::OutcomeUnknown).into_response(),
+                None => Problem::new(ErrorCode::DeadlinePassed).into_response(),
             };
             let status = response.status().as_u16();
             let elapsed = parts.clock.monotonic().saturating_sub(started);
@@ -148,18 +148,18 @@ where
     }
 }
 
-impl GuardParts {
-    fn deadline_of(&self, headers: &HeaderMap) -> Duration {
-        let requested = self.deadline_header.as_ref().and_then(|name| headers.get(name));
+impl GuardConfig {
+    fn timeout_of(&self, headers: &HeaderMap) -> Duration {
+        let requested = self.timeout_header.as_ref().and_then(|name| headers.get(name));
         let requested = requested.and_then(|value| value.to_str().ok()?.parse().ok()).map(Duration::from_millis);
-        let default = self.deadline + self.body_deadline;
-        let default = if wait_preferred(headers).is_some() { default + WAIT_MAX } else { default };
+        let default = self.timeout + self.body_timeout;
+        let default = if requested_wait(headers).is_some() { default + WAIT_MAX } else { default };
         requested.map_or(default, |requested| requested.min(default))
     }
 }
 
 /// Returns `true` if `method` may change state.
-pub fn is_change(method: &Method) -> bool {
+pub fn is_write(method: &Method) -> bool {
     !matches!(*method, Method::GET | Method::HEAD | Method::OPTIONS)
 }
 
@@ -199,17 +199,17 @@ mod tests {
         guard(Router::new(), 1, deadline)
     }
 
-    fn guard(router: Router, slots: usize, deadline: Duration) -> (Router, InFlight) {
+    fn guard(router: Router, slots: usize, timeout: Duration) -> (Router, InFlight) {
         let in_flight = InFlight::new(slots);
-        let parts = GuardParts {
+        let parts = GuardConfig {
             clock: Arc::new(TokioClock::new()),
             in_flight: in_flight.clone(),
             pacer: Pacer::new(&(Arc::new(TokioSpawner::new()) as _)),
-            deadline,
-            body_deadline: Duration::ZERO,
+            timeout,
+            body_timeout: Duration::ZERO,
             metrics: RouteMetrics::new([("/panic", Method::GET)]),
-            deadline_header: Some(HeaderName::from_static("mpss-deadline-ms")),
-            deadline_of_path: |_| None,
+            timeout_header: Some(HeaderName::from_static("mpss-deadline-ms")),
+            timeout_of_path: |_| None,
         };
         let router = router
             .route("/panic", get(|| async { panic!("a bug") as &str }).post(|| async { panic!("a bug") as &str }))
@@ -259,7 +259,7 @@ mod tests {
             chunks.unbounded_send(Ok("a")).expect("it is read");
             assert!(futures::poll!(&mut slow).is_pending());
             assert_eq!(send(&router, "POST", "/good", "60000").await.status(), 200);
-            let other = is_full.then(|| in_flight.enter());
+            let other = is_full.then(|| in_flight.try_acquire());
             drop(chunks);
             assert_eq!(slow.await.expect("never fails").status(), status);
             assert_eq!(received.try_recv().is_ok(), !is_full, "503 means not applied");

@@ -12,7 +12,7 @@ pub struct InFlight {
 
 /// The slot of one request in flight. Released on drop.
 #[derive(Debug)]
-pub struct Place(Arc<AtomicUsize>);
+pub struct InFlightSlot(Arc<AtomicUsize>);
 
 impl InFlight {
     /// Creates a counter that admits at most `max` requests at a time.
@@ -22,9 +22,9 @@ impl InFlight {
     }
 
     /// Acquires a slot, or returns `None` if all are in use.
-    pub fn enter(&self) -> Option<Place> {
+    pub fn try_acquire(&self) -> Option<InFlightSlot> {
         if self.count.fetch_add(1, Ordering::AcqRel) < self.max {
-            Some(Place(Arc::clone(&self.count)))
+            Some(InFlightSlot(Arc::clone(&self.count)))
         } else {
             self.count.fetch_sub(1, Ordering::AcqRel);
             None
@@ -38,7 +38,7 @@ impl InFlight {
     }
 }
 
-impl Drop for Place {
+impl Drop for InFlightSlot {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::AcqRel);
     }
@@ -51,10 +51,10 @@ mod tests {
     #[test]
     fn slots_are_limited_and_released_on_drop() {
         let in_flight = InFlight::new(2);
-        let (one, two) = (in_flight.enter(), in_flight.enter());
-        assert!(one.is_some() && two.is_some() && in_flight.enter().is_none());
+        let (one, two) = (in_flight.try_acquire(), in_flight.try_acquire());
+        assert!(one.is_some() && two.is_some() && in_flight.try_acquire().is_none());
         drop(one);
         assert_eq!(in_flight.count(), 1);
-        assert!(in_flight.enter().is_some());
+        assert!(in_flight.try_acquire().is_some());
     }
 }

@@ -11,6 +11,7 @@
 
 pub mod accept;
 pub mod approval;
+pub mod body;
 mod connection_limit;
 pub mod error_code;
 pub mod guard;
@@ -28,9 +29,8 @@ mod slow_body;
 pub mod trace;
 mod unread_body;
 pub mod validation;
-pub mod whole_body;
 
-pub use accept::{Accept, OtherEnd};
-pub use error_code::EdgeCode;
+pub use accept::{Accept, RemoteEnd};
+pub use error_code::ErrorCode;
 pub use problem::Problem;
 pub use serve::{ServeOptions, serve, serve_on};

@@ -10,8 +10,8 @@ pub const PREFER: HeaderName = HeaderName::from_static("prefer");
 /// Maximum wait that `Prefer: wait=N` can request. Such a request's timeout is extended by this much.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(60);
 
-/// Returns the values of the preference `wanted`.
-pub fn preferences<'a>(headers: &'a HeaderMap, wanted: &'static str) -> impl Iterator<Item = &'a str> {
+/// Returns the values of the preference `expected`.
+pub fn preferences<'a>(headers: &'a HeaderMap, expected: &'static str) -> impl Iterator<Item = &'a str> {
     let all = headers
         .get_all(PREFER)
         .iter()
@@ -19,12 +19,12 @@ pub fn preferences<'a>(headers: &'a HeaderMap, wanted: &'static str) -> impl Ite
         .flat_map(|value| value.split([',', ';']));
     let named = all.filter_map(|preference| preference.split_once('='));
     named
-        .filter(move |(name, _)| name.trim().eq_ignore_ascii_case(wanted))
+        .filter(move |(name, _)| name.trim().eq_ignore_ascii_case(expected))
         .map(|(_, value)| value.trim().trim_matches('"'))
 }
 
 /// Returns the wait requested by `Prefer: wait=N`, capped at 60 s.
-pub fn wait_preferred(headers: &HeaderMap) -> Option<Duration> {
+pub fn requested_wait(headers: &HeaderMap) -> Option<Duration> {
     let seconds = preferences(headers, "wait").find_map(|value| value.parse().ok())?;
     Some(Duration::from_secs(seconds).min(WAIT_MAX))
 }
@@ -48,7 +48,7 @@ mod tests {
             ("", None),
         ] {
             let headers = HeaderMap::from_iter([(PREFER, HeaderValue::from_static(text))]);
-            assert_eq!(wait_preferred(&headers), seconds.map(Duration::from_secs), "{text}");
+            assert_eq!(requested_wait(&headers), seconds.map(Duration::from_secs), "{text}");
         }
     }
 }

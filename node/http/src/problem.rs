@@ -7,13 +7,13 @@ use axum::body::Body;
 use axum::http::header::{CONTENT_TYPE, RETRY_AFTER};
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
-use mpss_core::accounting::take::TakeError;
+use mpss_core::accounting::import::ImportError;
 use mpss_core::request_error::RequestError;
-use mpss_domain::{ActId, OrderId, Outcome, Refusal, Reply};
+use mpss_domain::{ApprovalId, OrderId, Outcome, Refusal, Reply};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::EdgeCode;
+use crate::ErrorCode;
 
 /// Media type of a problem document.
 pub const PROBLEM_JSON: HeaderValue = HeaderValue::from_static("application/problem+json");
@@ -36,7 +36,7 @@ pub struct Problem {
     field: Option<Cow<'static, str>>,
     order: Option<OrderId>,
     /// The pending approval request and its log index. Not an error: it only makes the handler return early.
-    pending_approval: Option<Box<(ActId, u64)>>,
+    pending_approval: Option<Box<(ApprovalId, u64)>>,
     /// Position of the error in an uploaded file.
     position: Option<Box<mpss_formats::Fault>>,
     retry_after_s: Option<u32>,
@@ -45,14 +45,14 @@ pub struct Problem {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Cause {
-    Edge(EdgeCode),
+    Http(ErrorCode),
     Refused(Refusal),
 }
 
 /// A problem document (RFC 9457) with a stable code and number.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Problem)]
-pub struct ProblemBody<'a> {
+pub struct ProblemDocument<'a> {
     /// The problem type: `urn:mpss:problem:` and the code.
     #[serde(rename = "type")]
     #[schema(value_type = String, example = "urn:mpss:problem:insufficient_funds")]
@@ -93,7 +93,7 @@ pub struct ProblemBody<'a> {
     checked_at: Option<String>,
     /// With `not_visible`: which rule hides the product.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "roaming_is_for_visitors")]
+    #[schema(example = "visitors_only")]
     because: Option<&'a str>,
     /// For a rejected file: the first invalid line. The header is line 1; 0 means the whole file.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -119,10 +119,10 @@ impl Serialize for ProblemType<'_> {
 impl Problem {
     /// Creates a problem with an error code of the HTTP layer.
     #[must_use]
-    pub fn edge(code: EdgeCode) -> Self {
+    pub fn new(code: ErrorCode) -> Self {
         let retry_after_s = matches!(code.status(), 429 | 503).then_some(RETRY_AFTER_S);
         Self {
-            cause: Cause::Edge(code),
+            cause: Cause::Http(code),
             status: code.status(),
             detail: None,
             field: None,
@@ -136,14 +136,14 @@ impl Problem {
 
     /// Creates a problem with a description of this occurrence.
     #[must_use]
-    pub fn detailed(code: EdgeCode, detail: impl Into<Cow<'static, str>>) -> Self {
-        Self { detail: Some(detail.into()), ..Self::edge(code) }
+    pub fn detailed(code: ErrorCode, detail: impl Into<Cow<'static, str>>) -> Self {
+        Self { detail: Some(detail.into()), ..Self::new(code) }
     }
 
     /// Creates a problem that names the invalid field, parameter or header. An owned name may come from the caller, so
     /// it is truncated and sanitized.
     #[must_use]
-    pub fn field(code: EdgeCode, field: impl Into<Cow<'static, str>>, detail: impl Into<Cow<'static, str>>) -> Self {
+    pub fn field(code: ErrorCode, field: impl Into<Cow<'static, str>>, detail: impl Into<Cow<'static, str>>) -> Self {
         let field = match field.into() {
             Cow::Borrowed(field) => Cow::Borrowed(field),
             Cow::Owned(field) => Cow::Owned(echo(&field)),
@@ -175,16 +175,16 @@ impl Problem {
 
     /// Converts the error of a read. A read has no effect, so its timeout is 503 instead of 504.
     #[must_use]
-    pub fn unanswered(request_error: RequestError) -> Self {
+    pub fn from_read_error(request_error: RequestError) -> Self {
         match request_error {
-            RequestError::Unknown => Self::edge(EdgeCode::DeadlinePassed),
+            RequestError::Unknown => Self::new(ErrorCode::DeadlinePassed),
             request_error => request_error.into(),
         }
     }
 
     /// Changes the status to 404 if the refusal reports a missing resource. For resources named in the path.
     #[must_use]
-    pub fn of_path(mut self) -> Self {
+    pub fn for_path_resource(mut self) -> Self {
         if let Cause::Refused(refusal) = self.cause
             && refusal.is_missing()
         {
@@ -195,14 +195,14 @@ impl Problem {
 
     /// Sets the request field that the refusal is about.
     #[must_use]
-    pub fn blaming(mut self, field: &'static str) -> Self {
+    pub fn with_field(mut self, field: &'static str) -> Self {
         self.field = Some(Cow::Borrowed(field));
         self
     }
 
     /// Sets the position in an uploaded file that the refusal is about.
     #[must_use]
-    pub fn at(self, position: mpss_formats::Fault) -> Self {
+    pub fn with_position(self, position: mpss_formats::Fault) -> Self {
         Self { detail: Some(position.to_string().into()), position: Some(Box::new(position)), ..self }
     }
 
@@ -225,14 +225,14 @@ impl Problem {
     #[must_use]
     pub const fn code(&self) -> &'static str {
         match self.cause {
-            Cause::Edge(code) => code.code(),
+            Cause::Http(code) => code.code(),
             Cause::Refused(refusal) => refusal.code(),
         }
     }
 
     /// Sets the description of this occurrence.
     #[must_use]
-    pub fn because(mut self, detail: impl Into<Cow<'static, str>>) -> Self {
+    pub fn with_detail(mut self, detail: impl Into<Cow<'static, str>>) -> Self {
         self.detail = Some(detail.into());
         self
     }
@@ -252,8 +252,10 @@ impl Problem {
     /// Serializes the problem document.
     pub fn to_json(&self) -> Vec<u8> {
         let (number, title, zh, retryable) = match self.cause {
-            Cause::Edge(code) => (code.number(), code.title(), code.text_zh(), code.retryable()),
-            Cause::Refused(refusal) => (refusal.number(), refusal.text_en(), refusal.text_zh(), refusal.retryable()),
+            Cause::Http(code) => (code.number(), code.title(), code.message_zh(), code.retryable()),
+            Cause::Refused(refusal) => {
+                (refusal.number(), refusal.message_en(), refusal.message_zh(), refusal.retryable())
+            }
         };
         let (until, because, explained) = match self.cause {
             Cause::Refused(
@@ -266,7 +268,7 @@ impl Problem {
             Cause::Refused(Refusal::TicketUsed(at)) => Some(at.to_string()),
             _ => None,
         };
-        let body = ProblemBody {
+        let body = ProblemDocument {
             kind: ProblemType(self.code()),
             title,
             status: self.status,
@@ -288,9 +290,9 @@ impl Problem {
     }
 }
 
-impl From<EdgeCode> for Problem {
-    fn from(code: EdgeCode) -> Self {
-        Self::edge(code)
+impl From<ErrorCode> for Problem {
+    fn from(code: ErrorCode) -> Self {
+        Self::new(code)
     }
 }
 
@@ -306,38 +308,40 @@ impl From<RequestError> for Problem {
             RequestError::Refused { refusal, order, replayed, .. } => {
                 Self { order, replayed, ..Self::refused(refusal) }
             }
-            RequestError::Malformed { code: "too_large", what, .. } => Self::detailed(EdgeCode::BodyTooLarge, what),
-            RequestError::Malformed { code, field, what } => {
-                let known = EdgeCode::ALL.iter().copied().find(|known| known.code() == code);
-                Self::field(known.unwrap_or(EdgeCode::InvalidValue), field, what)
+            RequestError::Malformed { code: "too_large", what: detail, .. } => {
+                Self::detailed(ErrorCode::BodyTooLarge, detail)
             }
-            RequestError::Waiting { act, index, replayed } => Self {
-                pending_approval: Some(Box::new((act, index))),
+            RequestError::Malformed { code, field, what: detail } => {
+                let known = ErrorCode::ALL.iter().copied().find(|known| known.code() == code);
+                Self::field(known.unwrap_or(ErrorCode::InvalidValue), field, detail)
+            }
+            RequestError::ApprovalPending { approval, index, replayed } => Self {
+                pending_approval: Some(Box::new((approval, index))),
                 replayed,
-                ..Self::edge(EdgeCode::AwaitsApproval)
+                ..Self::new(ErrorCode::AwaitsApproval)
             },
-            RequestError::Busy { retry_after } => Self::edge(EdgeCode::Busy).retry_after(retry_after),
-            RequestError::Unavailable(why) => Self::detailed(EdgeCode::Unavailable, why),
-            RequestError::SealKey(why) => Self::detailed(EdgeCode::SealKeyUnavailable, why),
-            RequestError::Unknown => Self::edge(EdgeCode::OutcomeUnknown),
+            RequestError::Busy { retry_after } => Self::new(ErrorCode::Busy).retry_after(retry_after),
+            RequestError::Unavailable(reason) => Self::detailed(ErrorCode::Unavailable, reason),
+            RequestError::EncryptionKey(reason) => Self::detailed(ErrorCode::EncryptionKeyUnavailable, reason),
+            RequestError::Unknown => Self::new(ErrorCode::OutcomeUnknown),
         }
     }
 }
 
-impl From<TakeError> for Problem {
-    fn from(error: TakeError) -> Self {
+impl From<ImportError> for Problem {
+    fn from(error: ImportError) -> Self {
         match error {
-            TakeError::At(refusal, fault) => Self::refused(refusal).at(fault),
-            TakeError::Request(error) => error.into(),
+            ImportError::At(refusal, fault) => Self::refused(refusal).with_position(fault),
+            ImportError::Request(error) => error.into(),
         }
     }
 }
 
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
-        if let Some(&(act, index)) = self.pending_approval.as_deref() {
-            return crate::approval::taken(
-                &Reply { outcome: Outcome::ActWaits(act), index, replayed: self.replayed },
+        if let Some(&(approval_id, index)) = self.pending_approval.as_deref() {
+            return crate::approval::operation_result(
+                &Reply { outcome: Outcome::ApprovalPending(approval_id), index, replayed: self.replayed },
                 None,
             );
         }
@@ -370,19 +374,19 @@ impl From<mpss_secrets::message_signature::Fault> for Problem {
     fn from(fault: mpss_secrets::message_signature::Fault) -> Self {
         use mpss_secrets::message_signature::Fault;
         let (code, field) = match fault {
-            Fault::Missing => (EdgeCode::SignatureMissing, "signature-input"),
-            Fault::TooLarge => (EdgeCode::SignatureTooLarge, "signature-input"),
-            Fault::Malformed(_) => (EdgeCode::SignatureMalformed, "signature-input"),
-            Fault::Incomplete(what) => (EdgeCode::SignatureIncomplete, what),
-            Fault::Expired => (EdgeCode::SignatureExpired, "created"),
-            Fault::FromFuture => (EdgeCode::SignatureFromFuture, "created"),
-            Fault::DigestMissing => (EdgeCode::DigestMissing, "content-digest"),
-            Fault::DigestMismatch => (EdgeCode::DigestMismatch, "content-digest"),
-            Fault::UnknownKey => (EdgeCode::UnknownKey, "keyid"),
-            Fault::KeyNotGood => (EdgeCode::KeyNotGood, "keyid"),
-            Fault::AlgorithmMismatch => (EdgeCode::AlgorithmMismatch, "alg"),
-            Fault::Wrong => (EdgeCode::SignatureWrong, "signature"),
-            Fault::Replayed => (EdgeCode::SignatureReplayed, "nonce"),
+            Fault::Missing => (ErrorCode::SignatureMissing, "signature-input"),
+            Fault::TooLarge => (ErrorCode::SignatureTooLarge, "signature-input"),
+            Fault::Malformed(_) => (ErrorCode::SignatureMalformed, "signature-input"),
+            Fault::Incomplete(detail) => (ErrorCode::SignatureIncomplete, detail),
+            Fault::Expired => (ErrorCode::SignatureExpired, "created"),
+            Fault::FromFuture => (ErrorCode::SignatureFromFuture, "created"),
+            Fault::DigestMissing => (ErrorCode::DigestMissing, "content-digest"),
+            Fault::DigestMismatch => (ErrorCode::DigestMismatch, "content-digest"),
+            Fault::UnknownKey => (ErrorCode::UnknownKey, "keyid"),
+            Fault::KeyNotValid => (ErrorCode::KeyNotValid, "keyid"),
+            Fault::AlgorithmMismatch => (ErrorCode::AlgorithmMismatch, "alg"),
+            Fault::Wrong => (ErrorCode::SignatureWrong, "signature"),
+            Fault::Replayed => (ErrorCode::SignatureReplayed, "nonce"),
         };
         Self::field(code, field, fault.to_string())
     }
@@ -391,7 +395,7 @@ impl From<mpss_secrets::message_signature::Fault> for Problem {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use mpss_domain::{HiddenBecause, LogTime};
+    use mpss_domain::{HiddenReason, LogTime};
 
     fn json(problem: &Problem) -> serde_json::Value {
         serde_json::from_slice(&problem.to_json()).expect("JSON")
@@ -399,7 +403,7 @@ mod tests {
 
     #[test]
     fn problem_has_type_number_and_field() {
-        let problem = Problem::field(EdgeCode::InvalidAmount, "price", "at most two places");
+        let problem = Problem::field(ErrorCode::InvalidAmount, "price", "at most two places");
         assert_eq!(
             json(&problem),
             serde_json::json!({
@@ -415,8 +419,8 @@ mod tests {
         let locked = json(&Refusal::PasswordLocked(LogTime(1_795_437_296_789)).into());
         assert_eq!((&locked["code"], &locked["number"]), (&"password_locked".into(), &4002.into()));
         assert_eq!(locked["until"], "2026-11-23T12:34:56.789Z");
-        let hidden = json(&Refusal::NotVisible(HiddenBecause::RoamingIsForVisitors).into());
-        assert_eq!(hidden["because"], "roaming_is_for_visitors");
+        let hidden = json(&Refusal::NotVisible(HiddenReason::VisitorsOnly).into());
+        assert_eq!(hidden["because"], "visitors_only");
         assert!(hidden["detail"].as_str().expect("text").contains("visitors"));
     }
 
@@ -425,7 +429,7 @@ mod tests {
         for (request_error, status, is_definite) in [
             (RequestError::Busy { retry_after: Duration::from_millis(1_200) }, 503, true),
             (RequestError::Unavailable("no leader".into()), 503, true),
-            (RequestError::SealKey("province 51".into()), 503, true),
+            (RequestError::EncryptionKey("province 51".into()), 503, true),
             (RequestError::Unknown, 504, false),
             (RequestError::weak_password("new_payment_password"), 400, false),
             (RequestError::Malformed { code: "too_large", field: "", what: "large".into() }, 413, false),
@@ -439,20 +443,20 @@ mod tests {
         let busy = Problem::from(RequestError::Busy { retry_after: Duration::from_millis(1_200) }).into_response();
         assert_eq!(busy.headers()[RETRY_AFTER], "2");
         assert_eq!(Problem::refused(Refusal::SpBusy).into_response().headers()[RETRY_AFTER], "1");
-        assert_eq!(Problem::unanswered(RequestError::Unknown).status(), 503);
+        assert_eq!(Problem::from_read_error(RequestError::Unknown).status(), 503);
     }
 
     #[test]
     fn missing_resource_returns_404_only_if_named_in_the_path() {
         assert_eq!(Problem::refused(Refusal::OrderNotFound).status(), 422);
-        assert_eq!(Problem::refused(Refusal::OrderNotFound).of_path().status(), 404);
-        assert_eq!(Problem::refused(Refusal::AccountFrozen).of_path().status(), 422);
+        assert_eq!(Problem::refused(Refusal::OrderNotFound).for_path_resource().status(), 404);
+        assert_eq!(Problem::refused(Refusal::AccountFrozen).for_path_resource().status(), 422);
     }
 
     #[test]
     fn echoed_field_name_is_sanitized() {
         let name = format!("<b>\u{202E}\n\u{0}{}", "x".repeat(500));
-        let problem = Problem::field(EdgeCode::UnknownField, name, "not known");
+        let problem = Problem::field(ErrorCode::UnknownField, name, "not known");
         let shown = problem.field_name().expect("a field");
         assert!(shown.starts_with("<b>???x") && shown.len() == ECHO_CHARS_MAX, "{shown}");
     }

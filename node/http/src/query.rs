@@ -1,7 +1,7 @@
 //! Strict parsing of query strings: unknown and duplicate parameters are rejected.
 
-use crate::percent::decoded;
-use crate::{EdgeCode, Problem};
+use crate::percent::decode_percent;
+use crate::{ErrorCode, Problem};
 
 /// Maximum number of parameters that are read from a query.
 const PARAMETERS_MAX: usize = 16;
@@ -19,16 +19,16 @@ impl Query {
             let Some(name) = known.iter().copied().find(|known| *known == name) else {
                 let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
                 return Err(Problem::field(
-                    EdgeCode::UnknownField,
+                    ErrorCode::UnknownField,
                     name.to_owned(),
                     format!("allowed parameters: {known}"),
                 ));
             };
             if given.iter().any(|(before, _)| *before == name) {
-                return Err(Problem::field(EdgeCode::DuplicateField, name, "this parameter is given twice"));
+                return Err(Problem::field(ErrorCode::DuplicateField, name, "this parameter is given twice"));
             }
             let value = decode(name, value)
-                .ok_or_else(|| Problem::field(EdgeCode::InvalidText, name, "not percent-encoded UTF-8"))?;
+                .ok_or_else(|| Problem::field(ErrorCode::InvalidText, name, "not percent-encoded UTF-8"))?;
             given.push((name, value));
         }
         Ok(Self(given))
@@ -41,7 +41,7 @@ impl Query {
 
     /// Returns the value of a required parameter.
     pub fn required(&self, name: &'static str) -> Result<&str, Problem> {
-        self.get(name).ok_or_else(|| Problem::field(EdgeCode::MissingField, name, "this parameter is required"))
+        self.get(name).ok_or_else(|| Problem::field(ErrorCode::MissingField, name, "this parameter is required"))
     }
 
     /// Parses a boolean parameter, which defaults to `false`.
@@ -56,7 +56,7 @@ impl Query {
         text.parse()
             .ok()
             .filter(|limit| (1..=max).contains(limit))
-            .ok_or_else(|| Problem::field(EdgeCode::OutOfRange, name, format!("a whole number from 1 to {max}")))
+            .ok_or_else(|| Problem::field(ErrorCode::OutOfRange, name, format!("a whole number from 1 to {max}")))
     }
 }
 
@@ -72,11 +72,11 @@ fn decode(name: &str, value: &str) -> Option<String> {
     }
     let is_time = |time: &str| time.contains(':') && time.bytes().all(|byte| matches!(byte, b'0'..=b':' | b'.'));
     let mut parts = value.split('+');
-    let mut text = decoded(parts.next()?)?;
+    let mut text = decode_percent(parts.next()?)?;
     for part in parts {
         let begins_offset = text.rsplit_once(['T', 't']).is_some_and(|(_, time)| is_time(time));
         text.push(if begins_offset { '+' } else { ' ' });
-        text.push_str(&decoded(part)?);
+        text.push_str(&decode_percent(part)?);
     }
     Some(text)
 }

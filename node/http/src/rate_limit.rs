@@ -5,7 +5,7 @@ use std::time::Duration;
 use mpss_runtime::Random;
 use parking_lot::Mutex;
 
-use crate::{EdgeCode, Problem};
+use crate::{ErrorCode, Problem};
 
 /// Number of buckets. Keys that collide evict each other and start with a full bucket, so the limit is sometimes
 /// lenient but memory is constant.
@@ -25,13 +25,13 @@ struct Bucket {
 }
 
 /// Token buckets by key, such as a subscriber, an SP or an address.
-pub struct Rates {
+pub struct RateLimiter {
     per_second: u64,
     seed: u64,
     slots: Vec<Mutex<[Bucket; SLOTS_PER_LOCK]>>,
 }
 
-impl Rates {
+impl RateLimiter {
     /// Creates buckets that admit `per_second` requests per second; 0 disables the limit.
     pub fn new(per_second: u32, random: &dyn Random) -> Self {
         let locks = if per_second == 0 { 0 } else { SLOTS / SLOTS_PER_LOCK };
@@ -45,7 +45,7 @@ impl Rates {
     /// Takes a token from the bucket of `key` at monotonic time `now`.
     ///
     /// # Errors
-    /// [`EdgeCode::TooManyRequests`], with the time until the next token.
+    /// [`ErrorCode::TooManyRequests`], with the time until the next token.
     pub fn admit(&self, key: u64, now: Duration) -> Result<(), Problem> {
         if self.slots.is_empty() {
             return Ok(());
@@ -69,7 +69,7 @@ impl Rates {
             }
             None => {
                 let missing_ms = (TOKEN - bucket.tokens).div_ceil(self.per_second);
-                Err(Problem::edge(EdgeCode::TooManyRequests).retry_after(Duration::from_millis(missing_ms)))
+                Err(Problem::new(ErrorCode::TooManyRequests).retry_after(Duration::from_millis(missing_ms)))
             }
         }
     }
@@ -100,7 +100,7 @@ mod tests {
 
     #[test]
     fn burst_is_admitted_then_rate_applies() {
-        let rates = Rates::new(10, &FixedRandom);
+        let rates = RateLimiter::new(10, &FixedRandom);
         let start = Duration::from_secs(1_000);
         assert_eq!((0..100).filter(|_| rates.admit(1, start).is_ok()).count(), 20);
         let problem = rates.admit(1, start).expect_err("empty");
@@ -112,7 +112,7 @@ mod tests {
 
     #[test]
     fn stopped_or_reversed_clock_adds_no_tokens() {
-        let rates = Rates::new(1, &FixedRandom);
+        let rates = RateLimiter::new(1, &FixedRandom);
         let start = Duration::from_secs(10);
         assert!(rates.admit(1, start).is_ok() && rates.admit(1, start).is_ok());
         assert!(rates.admit(1, start - Duration::from_secs(5)).is_err());
@@ -120,7 +120,7 @@ mod tests {
 
     #[test]
     fn rate_zero_disables_the_limit() {
-        let rates = Rates::new(0, &FixedRandom);
+        let rates = RateLimiter::new(0, &FixedRandom);
         assert!((0..100_000).all(|_| rates.admit(1, Duration::ZERO).is_ok()));
     }
 }

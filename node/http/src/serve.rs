@@ -12,14 +12,14 @@ use axum::response::Response;
 use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
-use mpss_config::DoorSettings;
-use mpss_runtime::Seams;
-use mpss_runtime::real::handshake::{Certified, Greeter, Handshake};
+use mpss_config::HttpSettings;
+use mpss_runtime::Env;
+use mpss_runtime::real::handshake::{Acceptor, Handshake, PeerIdentity};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::watch;
 use tower::Service;
 
-use crate::accept::{Accept, OtherEnd, Proved, key_of_address};
+use crate::accept::{Accept, Authenticated, RemoteEnd, address_key};
 use crate::connection_limit::{ActiveRequest, ConnectionLimit, Progress, Slot};
 use crate::unread_body::SharedBody;
 
@@ -40,39 +40,39 @@ pub struct ServeOptions {
     /// Maximum number of connections. At the limit, idle connections are evicted; if none is idle, new clients wait in
     /// the kernel's accept queue.
     pub connections_max: usize,
-    /// Maximum number of unauthenticated connections per address that stay open longer than `header_deadline`.
-    pub of_address_max: usize,
+    /// Maximum number of unauthenticated connections per address that stay open longer than `header_timeout`.
+    pub address_connections_max: usize,
     /// Timeout for receiving a request's headers.
-    pub header_deadline: Duration,
+    pub header_timeout: Duration,
     /// Keep-alive timeout of an idle connection.
-    pub idle_max: Duration,
+    pub idle_timeout: Duration,
     /// Grace period of a closing listener for requests in progress.
-    pub closing_max: Duration,
+    pub shutdown_timeout: Duration,
 }
 
 impl ServeOptions {
     /// Creates the options from the configuration.
     #[must_use]
-    pub fn new(settings: &DoorSettings) -> Self {
+    pub fn new(settings: &HttpSettings) -> Self {
         Self {
             connections_max: settings.connections_max,
-            of_address_max: settings.address_connections_max,
-            header_deadline: Duration::from_millis(settings.header_deadline_ms),
-            idle_max: IDLE_MAX,
-            closing_max: CLOSING_MAX,
+            address_connections_max: settings.address_connections_max,
+            header_timeout: Duration::from_millis(settings.header_timeout_ms),
+            idle_timeout: IDLE_MAX,
+            shutdown_timeout: CLOSING_MAX,
         }
     }
 }
 
 /// Serves `router` on `listener`, with TLS if `handshake` is given. Requires a tokio runtime.
 ///
-/// Returns after `shutdown` has become `true` and the requests in flight have finished, or `closing_max` has elapsed.
+/// Returns after `shutdown` has become `true` and the requests in flight have finished, or `shutdown_timeout` has elapsed.
 pub async fn serve(
     listener: std::net::TcpListener,
     handshake: Option<Arc<dyn Handshake>>,
     router: Router,
     options: ServeOptions,
-    seams: Seams,
+    env: Env,
     shutdown: watch::Receiver<bool>,
 ) {
     // A second `listen` call raises the backlog from its default of 128. A client that finds the backlog full retries
@@ -80,9 +80,9 @@ pub async fn serve(
     let listening = socket2::SockRef::from(&listener).listen(BACKLOG).and_then(|()| listener.set_nonblocking(true));
     match (listening.and_then(|()| tokio::net::TcpListener::from_std(listener)), handshake) {
         (Ok(listener), Some(handshake)) => {
-            serve_on(Greeter::new(listener, handshake), router, options, seams, shutdown).await
+            serve_on(Acceptor::new(listener, handshake), router, options, env, shutdown).await
         }
-        (Ok(listener), None) => serve_on(listener, router, options, seams, shutdown).await,
+        (Ok(listener), None) => serve_on(listener, router, options, env, shutdown).await,
         (Err(error), _) => tracing::error!(%error, "cannot start the listener"),
     }
 }
@@ -92,10 +92,10 @@ pub async fn serve_on<A: Accept>(
     mut listener: A,
     router: Router,
     options: ServeOptions,
-    seams: Seams,
+    env: Env,
     mut shutdown: watch::Receiver<bool>,
 ) {
-    let limit = ConnectionLimit::new(options.connections_max, seams.clock.clone());
+    let limit = ConnectionLimit::new(options.connections_max, env.clock.clone());
     let options = Arc::new(options);
     loop {
         // Reserving a slot before accepting leaves excess clients in the kernel's queue, where they cost nothing.
@@ -113,18 +113,17 @@ pub async fn serve_on<A: Accept>(
             Ok(stream) => stream,
             Err(error) => {
                 tracing::warn!(%error, "a connection was not accepted");
-                seams.clock.sleep(ACCEPT_BACKOFF).await;
+                env.clock.sleep(ACCEPT_BACKOFF).await;
                 continue;
             }
         };
         let slot = limit.take(free);
-        let connection =
-            connection(stream, router.clone(), Arc::clone(&options), seams.clone(), shutdown.clone(), slot);
-        seams.spawner.spawn("connection", Box::pin(connection));
+        let connection = connection(stream, router.clone(), Arc::clone(&options), env.clone(), shutdown.clone(), slot);
+        env.spawner.spawn("connection", Box::pin(connection));
     }
     drop(listener);
     // Every connection holds a slot, so all connections have ended once all slots are free.
-    let timeout = seams.clock.sleep(options.closing_max);
+    let timeout = env.clock.sleep(options.shutdown_timeout);
     tokio::select! {
         biased;
         () = limit.empty() => {}
@@ -138,25 +137,25 @@ async fn closed(shutdown: &mut watch::Receiver<bool>) {
 }
 
 async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
-    (stream, other_end): (S, OtherEnd),
+    (stream, other_end): (S, RemoteEnd),
     router: Router,
     options: Arc<ServeOptions>,
-    seams: Seams,
+    env: Env,
     mut shutdown: watch::Receiver<bool>,
     mut slot: Slot,
 ) {
     let limited_address =
-        other_end.address.filter(|_| other_end.holder.is_none()).map(|from| key_of_address(Some(from.0)));
+        other_end.address.filter(|_| other_end.certified.is_none()).map(|from| address_key(Some(from.0)));
     let progress = slot.progress();
     let stream = CountingStream { stream, progress: Arc::clone(&progress) };
     let service = {
-        let (progress, clock, drain_timeout) = (Arc::clone(&progress), seams.clock.clone(), options.header_deadline);
+        let (progress, clock, drain_timeout) = (Arc::clone(&progress), env.clock.clone(), options.header_timeout);
         service_fn(move |request: hyper::Request<Incoming>| {
             let active = ActiveRequest::new(&progress);
             let mut request = request;
-            match &other_end.holder {
-                Some(Certified::Node(node)) => drop(request.extensions_mut().insert(*node)),
-                Some(Certified::Client(client)) => drop(request.extensions_mut().insert(client.clone())),
+            match &other_end.certified {
+                Some(PeerIdentity::Node(node)) => drop(request.extensions_mut().insert(*node)),
+                Some(PeerIdentity::Client(client)) => drop(request.extensions_mut().insert(client.clone())),
                 None => {}
             }
             if let Some(from) = other_end.address {
@@ -168,7 +167,7 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
             let (clock, drain_timeout) = (clock.clone(), drain_timeout);
             async move {
                 let response = response.await;
-                if response.as_ref().is_ok_and(|response| response.extensions().get::<Proved>().is_some()) {
+                if response.as_ref().is_ok_and(|response| response.extensions().get::<Authenticated>().is_some()) {
                     active.mark_authenticated();
                 }
                 if let Some(unread) = unread {
@@ -190,7 +189,7 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
     let mut connection = std::pin::pin!(connection);
     let mut previous = progress.counters();
     let mut quiet = Duration::ZERO;
-    let mut period = seams.clock.sleep(options.header_deadline);
+    let mut period = env.clock.sleep(options.header_timeout);
     let mut closing = false;
     loop {
         tokio::select! {
@@ -211,22 +210,22 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
                 connection.as_mut().graceful_shutdown();
             }
             () = &mut period => {
-                if limited_address.is_some_and(|address| !slot.may_stay(address, options.of_address_max)) {
+                if limited_address.is_some_and(|address| !slot.is_within_address_limit(address, options.address_connections_max)) {
                     connection.as_mut().graceful_shutdown();
                 }
                 let now = progress.counters();
                 if now.requests_started != now.requests_finished || now.requests_started != previous.requests_started {
                     quiet = Duration::ZERO;
                 } else {
-                    quiet += options.header_deadline;
+                    quiet += options.header_timeout;
                     // Bytes without a complete request mean unfinished headers; no bytes mean an idle connection.
                     let has_partial_request = now.bytes_since_response > 0;
-                    if has_partial_request && previous.bytes_since_response > 0 || quiet >= options.idle_max {
+                    if has_partial_request && previous.bytes_since_response > 0 || quiet >= options.idle_timeout {
                         return;
                     }
                 }
                 previous = now;
-                period = seams.clock.sleep(options.header_deadline);
+                period = env.clock.sleep(options.header_timeout);
             }
         }
     }

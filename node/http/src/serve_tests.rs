@@ -30,7 +30,7 @@ struct TestServer {
 async fn open(router: Router, change: impl FnOnce(&mut ServeOptions)) -> TestServer {
     advance_in_steps();
     let dir = tempfile::tempdir().unwrap();
-    let seams = Seams {
+    let env = Env {
         clock: Arc::new(TokioClock::new()),
         random: Arc::new(OsRandom),
         spawner: Arc::new(TokioSpawner::new()),
@@ -39,17 +39,17 @@ async fn open(router: Router, change: impl FnOnce(&mut ServeOptions)) -> TestSer
     };
     let mut options = ServeOptions {
         connections_max: 16,
-        of_address_max: usize::MAX,
-        header_deadline: Duration::from_millis(100),
-        idle_max: Duration::from_secs(60),
-        closing_max: Duration::from_secs(10),
+        address_connections_max: usize::MAX,
+        header_timeout: Duration::from_millis(100),
+        idle_timeout: Duration::from_secs(60),
+        shutdown_timeout: Duration::from_secs(10),
     };
     change(&mut options);
     let port = ReservedPort::new().unwrap();
     let address = port.address();
     let listener = std::net::TcpListener::bind(address).unwrap();
     let (shutdown, shut) = watch::channel(false);
-    let served = tokio::spawn(serve(listener, None, router, options, seams, shut));
+    let served = tokio::spawn(serve(listener, None, router, options, env, shut));
     TestServer { address, shutdown, served, _dir: dir, _port: port }
 }
 
@@ -124,7 +124,7 @@ async fn header_timeout_closes_unfinished_headers_but_not_slow_responses() {
 
 #[tokio::test(start_paused = true)]
 async fn idle_connection_is_closed_after_timeout() {
-    let server = open(hello(), |options| options.idle_max = Duration::from_millis(300)).await;
+    let server = open(hello(), |options| options.idle_timeout = Duration::from_millis(300)).await;
     let mut stream = connect(&server).await;
     stream.write_all(GET).await.unwrap();
     read_until(&mut stream, "hello").await;
@@ -228,7 +228,7 @@ async fn shutdown_ends_after_grace_period() {
             std::future::pending::<&str>().await
         }),
     );
-    let server = open(stuck, |options| options.closing_max = Duration::from_millis(50)).await;
+    let server = open(stuck, |options| options.shutdown_timeout = Duration::from_millis(50)).await;
     let mut stream = connect(&server).await;
     stream.write_all(GET).await.unwrap();
     started.notified().await;
@@ -238,7 +238,8 @@ async fn shutdown_ends_after_grace_period() {
 
 #[tokio::test(start_paused = true)]
 async fn unauthenticated_connection_above_address_limit_is_closed() {
-    let server = open(hello(), |options| (options.of_address_max, options.idle_max) = (1, Duration::MAX)).await;
+    let server =
+        open(hello(), |options| (options.address_connections_max, options.idle_timeout) = (1, Duration::MAX)).await;
     let (mut one, mut other) = (connect(&server).await, connect(&server).await);
     let stays = tokio::select! {
         () = closed(&mut one) => &mut other,

@@ -10,11 +10,11 @@ use bytes::Bytes;
 use hyper::body::{Frame, SizeHint};
 use parking_lot::Mutex;
 
-use crate::in_flight::{InFlight, Place};
+use crate::in_flight::{InFlight, InFlightSlot};
 
 enum State {
     Working {
-        _slot: Place,
+        _slot: InFlightSlot,
     },
     WaitingForBody,
     /// No slot was free when the body was complete.
@@ -27,7 +27,7 @@ pub(crate) struct Lease(Arc<Mutex<State>>);
 
 impl Lease {
     /// Wraps `body` so that it releases and reacquires `slot`.
-    pub(crate) fn new(slot: Place, in_flight: &InFlight, body: &mut Body) -> Self {
+    pub(crate) fn new(slot: InFlightSlot, in_flight: &InFlight, body: &mut Body) -> Self {
         let state = Arc::new(Mutex::new(State::Working { _slot: slot }));
         if !body.is_end_stream() {
             let (state, in_flight) = (Arc::clone(&state), in_flight.clone());
@@ -67,7 +67,7 @@ impl HttpBody for LeasedBody {
         match (&*state, &polled) {
             (State::Working { .. }, Poll::Pending) => *state = State::WaitingForBody,
             (State::WaitingForBody, Poll::Ready(frame)) if frame.is_none() || self.body.is_end_stream() => {
-                let Some(slot) = self.in_flight.enter() else {
+                let Some(slot) = self.in_flight.try_acquire() else {
                     *state = State::Rejected;
                     return Poll::Ready(Some(Err(axum::Error::new("too many requests in flight"))));
                 };

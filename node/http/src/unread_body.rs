@@ -11,7 +11,7 @@ use http_body_util::BodyExt;
 use hyper::body::{Frame, SizeHint};
 use parking_lot::Mutex;
 
-use crate::whole_body::DRAIN_BYTES_MAX;
+use crate::body::DRAIN_BYTES_MAX;
 
 /// Size in bytes up to which a body arrives with its headers or fits into the kernel's buffers.
 const SMALL_BYTES: u64 = 64 << 10;

@@ -34,7 +34,7 @@ impl Fields {
     /// Returns a field as a normalized phone number, or unchanged if it is not one.
     pub(crate) fn number(&self, name: &str) -> String {
         let given = self.get(name);
-        Msisdn::as_written(given).map_or_else(|| given.to_owned(), |number| number.to_string())
+        Msisdn::parse_lenient(given).map_or_else(|| given.to_owned(), |number| number.to_string())
     }
 
     /// Returns the trimmed value of a field unless it is empty.
@@ -105,7 +105,7 @@ fn has_thousands(amount: &str) -> bool {
 }
 
 fn decoded(text: &str) -> Option<String> {
-    mpss_http::percent::decoded(&Zeroizing::new(text.replace('+', " ")))
+    mpss_http::percent::decode_percent(&Zeroizing::new(text.replace('+', " ")))
 }
 
 #[cfg(test)]

@@ -15,12 +15,12 @@ impl Tone {
     /// Returns the colour of a status as the API spells it.
     pub(crate) fn of(status: &str) -> Self {
         match status {
-            "active" | "delivered" | "published" | "approved" | "valid" | "good" | "sent" | "credited" | "received" => {
+            "active" | "delivered" | "published" | "approved" | "valid" | "sent" | "credited" | "received" => {
                 Self::Good
             }
-            "declined" | "rejected" | "suspended" | "failed" | "ended" | "refused" => Self::Bad,
+            "declined" | "rejected" | "suspended" | "failed" | "revoked" | "refused" => Self::Bad,
             "frozen" | "reversed" | "refunded" | "partly_refunded" | "withdrawn" | "expired" | "in_review"
-            | "checked" | "over" => Self::Warn,
+            | "checked" => Self::Warn,
             _ => Self::Plain,
         }
     }
@@ -49,28 +49,28 @@ const LABELS: &[(&str, &str, &str)] = &[
     ("closed", "已销户", "Closed"),
     ("created", "已创建", "Created"),
     ("awaiting_confirmation", "待用户确认", "Waiting for confirmation"),
-    ("confirmation_asked", "已发送确认短信", "Confirmation requested by SMS"),
+    ("confirmation_requested", "已发送确认短信", "Confirmation requested by SMS"),
     ("paying", "付款中", "Paying"),
-    ("payment_asked", "付款处理中", "Payment requested"),
+    ("payment_requested", "付款处理中", "Payment requested"),
     ("paid", "已付款", "Paid"),
     ("reserved", "已冻结款项", "On hold"),
     ("charged", "已扣款", "Charged"),
     ("delivering", "商户处理中", "Processing"),
-    ("delivery_asked", "已通知商户", "Sent to merchant"),
+    ("delivery_requested", "已通知商户", "Sent to merchant"),
     ("delivered", "交易成功", "Completed"),
     ("declined", "支付失败", "Payment failed"),
     ("expired", "已过期", "Expired"),
     ("reversing", "款项退回中", "Returning money"),
-    ("reversal_asked", "已申请退回款项", "Reversal requested"),
+    ("reversal_requested", "已申请退回款项", "Reversal requested"),
     ("reversed", "款项已退回", "Money returned"),
     ("partly_refunded", "部分退款", "Partially refunded"),
-    ("refund_asked", "已申请退款", "Refund requested"),
+    ("refund_requested", "已申请退款", "Refund requested"),
     ("refund_declined", "退款失败", "Refund failed"),
     ("refunded", "已退款", "Refunded"),
     ("late_acceptance", "商户超时确认", "Merchant confirmed too late"),
     ("late_payment", "付款超时到账", "Payment arrived too late"),
     ("ticket_checked", "已检票", "Ticket used"),
-    ("cards_shown", "已查看卡密", "PIN revealed"),
+    ("cards_revealed", "已查看卡密", "PIN revealed"),
     ("shipped", "已发货", "Shipped"),
     ("received", "已收货", "Received"),
     // Products.
@@ -118,7 +118,7 @@ const LABELS: &[(&str, &str, &str)] = &[
     ("not_the_holder", "手机号码与持卡人预留信息不符。", "Your phone number does not match the cardholder's."),
     ("card_unusable", "该卡当前不可用。", "This card is currently unavailable."),
     ("not_offered", "该银行暂不支持此类卡。", "The bank does not support this card type."),
-    ("not_said", "银行未说明原因。", "The bank gave no reason."),
+    ("unspecified", "银行未说明原因。", "The bank gave no reason."),
     // SMS messages, keys and tickets.
     ("waiting", "等待中", "Pending"),
     ("sending", "发送中", "Sending"),
@@ -126,9 +126,7 @@ const LABELS: &[(&str, &str, &str)] = &[
     ("failed", "发送失败", "Failed"),
     ("superseded", "已作废", "Superseded"),
     ("unknown", "状态未知", "Unknown"),
-    ("good", "有效", "Valid"),
-    ("over", "已过期", "Expired"),
-    ("ended", "已撤销", "Revoked"),
+    ("revoked", "已撤销", "Revoked"),
     ("valid", "有效", "Valid"),
     ("checked", "已检票", "Used"),
 ];
@@ -159,7 +157,7 @@ const ERRORS: &[(&str, &str, &str, &str)] = &[
         "This payment method is temporarily unavailable. Please try again later.",
     ),
     (
-        "declined_outside",
+        "declined_by_provider",
         "",
         "支付渠道拒绝了该交易，请更换付款方式。",
         "The payment was declined. Please use another payment method.",

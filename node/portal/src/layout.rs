@@ -72,9 +72,9 @@ impl Layout {
         let mut all = match (self.is_reviewer, self.is_sp, self.who.is_some()) {
             _ if is_at_finance => self.finance.clone(),
             (true, ..) => vec![
-                ("/desk", self.t("商品审核", "Product review")),
-                ("/desk/applications", self.t("商户申请", "Merchant applications")),
-                ("/desk/sps", self.t("商户", "Merchants")),
+                ("/review", self.t("商品审核", "Product review")),
+                ("/review/applications", self.t("商户申请", "Merchant applications")),
+                ("/review/sps", self.t("商户", "Merchants")),
             ],
             (_, true, ..) => vec![
                 ("/sp", self.t("我的商品", "My products")),

@@ -1,4 +1,4 @@
-//! Web pages: for subscribers at `/`, reviewers at `/desk`, merchants at `/sp`, finance at `/finance` and all staff at
+//! Web pages: for subscribers at `/`, reviewers at `/review`, merchants at `/sp`, finance at `/finance` and all staff at
 //! `/operator`. They need no JavaScript and fit screens from 240 pixels up.
 //!
 //! ```text
@@ -20,12 +20,12 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use mpss_api::{InProcessClient, STYLE, with_browser_headers};
 use mpss_core::context::Context;
-use mpss_http::guard::{Guard, GuardParts};
+use mpss_http::body::BodyLimits;
+use mpss_http::guard::{Guard, GuardConfig};
 use mpss_http::in_flight::InFlight;
 use mpss_http::pacer::Pacer;
-use mpss_http::rate_limit::Rates;
+use mpss_http::rate_limit::RateLimiter;
 use mpss_http::route_metrics::RouteMetrics;
-use mpss_http::whole_body::BodyBounds;
 use tower::ServiceExt;
 
 mod builder;
@@ -77,41 +77,41 @@ pub fn router(context: Context, api: InProcessClient) -> Option<(Router, InFligh
 }
 
 /// Adds the staff pages to the API router of a listener, if a session key is configured.
-pub fn with_staff_pages(door: Router, context: Context, api: InProcessClient) -> Router {
-    let Some((pages, _)) = router_of(Site::Staff, context, api) else { return door };
+pub fn with_staff_pages(listener: Router, context: Context, api: InProcessClient) -> Router {
+    let Some((pages, _)) = router_of(Site::Staff, context, api) else { return listener };
     Router::new().fallback(async move |request: Request| {
         let is_page = match request.uri().path().split('/').nth(1) {
             Some("") => !request.headers().contains_key(AUTHORIZATION),
             first => matches!(first, Some("operator" | "desk" | "sp" | "finance" | "portal.css")),
         };
-        if is_page { pages } else { door }.oneshot(request).await
+        if is_page { pages } else { listener }.oneshot(request).await
     })
 }
 
 fn router_of(site: Site, context: Context, api: InProcessClient) -> Option<(Router, InFlight)> {
-    let (settings, door) = (&context.settings.portal, &context.settings.door);
+    let (settings, listener) = (&context.settings.portal, &context.settings.http);
     let session_keys = SessionKeys::of(&context.settings)?;
-    let body_deadline = Duration::from_millis(door.header_deadline_ms);
+    let body_timeout = Duration::from_millis(listener.header_timeout_ms);
     let in_flight = InFlight::new(settings.requests_in_flight_max);
     let all = pages(site);
     let metrics = all.iter().flat_map(|(path, _, methods)| methods.iter().map(|method| (*path, method.clone())));
-    let guard = Guard(Arc::new(GuardParts {
-        clock: Arc::clone(&context.seams.clock),
+    let guard = Guard(Arc::new(GuardConfig {
+        clock: Arc::clone(&context.env.clock),
         in_flight: in_flight.clone(),
-        pacer: Pacer::new(&context.seams.spawner),
-        deadline: Duration::from_millis(door.request_deadline_ms),
-        body_deadline,
+        pacer: Pacer::new(&context.env.spawner),
+        timeout: Duration::from_millis(listener.request_timeout_ms),
+        body_timeout,
         metrics: RouteMetrics::new(metrics),
-        deadline_header: None,
-        deadline_of_path: |_| None,
+        timeout_header: None,
+        timeout_of_path: |_| None,
     }));
-    let (random, lock) = (&*context.seams.random, Duration::from_millis(settings.lock_ms));
+    let (random, lock) = (&*context.env.random, Duration::from_millis(settings.lock_ms));
     let parts = PortalParts {
         api,
         session_keys,
-        body: BodyBounds { bytes_max: settings.form_bytes_max, deadline: body_deadline },
-        addresses: Rates::new(settings.address_requests_per_second, random),
-        from: Lockout::new(settings.address_wrong_max, lock, random),
+        body: BodyLimits { bytes_max: settings.form_bytes_max, timeout: body_timeout },
+        addresses: RateLimiter::new(settings.address_requests_per_second, random),
+        from: Lockout::new(settings.address_failures_max, lock, random),
         site,
         context,
     };

@@ -33,10 +33,10 @@ impl PageRequest {
         }
     }
 
-    /// Returns true if every word of the query parameter `q` occurs in one of `texts`, ignoring case.
-    pub(crate) fn matches_search(&self, texts: &[&str]) -> bool {
-        let texts: Vec<_> = texts.iter().map(|text| text.to_lowercase()).collect();
-        let mut words = self.query.get("q").split_whitespace().map(str::to_lowercase);
-        words.all(|word| texts.iter().any(|text| text.contains(&word)))
+    /// Returns true if every word of the query parameter `q` occurs in one of `messages`, ignoring case.
+    pub(crate) fn matches_search(&self, messages: &[&str]) -> bool {
+        let messages: Vec<_> = messages.iter().map(|text| text.to_lowercase()).collect();
+        let mut labels = self.query.get("q").split_whitespace().map(str::to_lowercase);
+        labels.all(|word| messages.iter().any(|text| text.contains(&word)))
     }
 }

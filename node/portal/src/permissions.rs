@@ -1,13 +1,13 @@
 //! The roles and permissions of the signed-in staff user.
 
 use mpss_domain::SpId;
-use mpss_domain::staff::{Act, Role};
+use mpss_domain::staff::{Permission, Role};
 
 use super::request::{ErrorPage, PageRequest};
 
 impl PageRequest {
     fn has_any(&self, roles: &[Role]) -> bool {
-        self.rights.as_ref().is_some_and(|rights| rights.has_any(roles))
+        self.principal.as_ref().is_some_and(|principal| principal.has_any(roles))
     }
 
     pub(super) fn is_reviewer(&self) -> bool {
@@ -19,12 +19,12 @@ impl PageRequest {
     }
 
     /// Returns true if the signed-in user may initiate operations that require the permission.
-    pub(super) fn can(&self, act: Act) -> bool {
-        self.has_any(act.rule().begins)
+    pub(super) fn can(&self, permission: Permission) -> bool {
+        self.has_any(permission.rule().makers)
     }
 
     pub(super) fn own_sp(&self) -> Option<SpId> {
-        self.rights.as_ref()?.sp
+        self.principal.as_ref()?.sp
     }
 
     /// Returns the name of the signed-in reviewer. Fails with a 401 page without a session, and a 404 page for other

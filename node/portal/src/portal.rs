@@ -5,8 +5,8 @@ use std::sync::Arc;
 use mpss_api::InProcessClient;
 use mpss_config::PortalSettings;
 use mpss_core::context::Context;
-use mpss_http::rate_limit::Rates;
-use mpss_http::whole_body::BodyBounds;
+use mpss_http::body::BodyLimits;
+use mpss_http::rate_limit::RateLimiter;
 
 use crate::lockout::Lockout;
 use crate::session::SessionKeys;
@@ -19,8 +19,8 @@ pub(crate) struct PortalParts {
     pub(crate) context: Context,
     pub(crate) api: InProcessClient,
     pub(crate) session_keys: SessionKeys,
-    pub(crate) body: BodyBounds,
-    pub(crate) addresses: Rates,
+    pub(crate) body: BodyLimits,
+    pub(crate) addresses: RateLimiter,
     /// Failed sign-in attempts by client address.
     pub(crate) from: Lockout,
     pub(crate) site: Site,
@@ -39,12 +39,12 @@ impl PortalParts {
     }
 
     pub(crate) fn now_ms(&self) -> u64 {
-        self.context.seams.clock.wall_ms()
+        self.context.env.clock.wall_ms()
     }
 
     /// Returns real time in ms, for sessions and one-time codes.
     pub(crate) fn real_ms(&self) -> u64 {
-        self.context.seams.clock.real_ms()
+        self.context.env.clock.real_ms()
     }
 }
 

@@ -11,14 +11,14 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
 use axum::response::{Html, IntoResponse, Response};
 use mpss_api::{ApiProblem, InProcessClient};
-use mpss_core::caller::{Caller, Proof, Who};
-use mpss_core::staff::rights_in_session;
+use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
+use mpss_core::staff::principal_in_session;
 use mpss_domain::Msisdn;
-use mpss_domain::staff::Rights;
-use mpss_http::EdgeCode;
-use mpss_http::accept::From;
-use mpss_http::guard::is_change;
-use mpss_http::whole_body::whole_body;
+use mpss_domain::staff::Principal;
+use mpss_http::ErrorCode;
+use mpss_http::accept::RemoteAddress;
+use mpss_http::body::read_body;
+use mpss_http::guard::is_write;
 
 use super::form::Fields;
 use super::lang::Lang;
@@ -87,7 +87,7 @@ pub(crate) struct PageRequest {
     buyer: Option<Session>,
     staff: Option<Session>,
     /// Current permissions of the signed-in staff user.
-    pub(crate) rights: Option<Box<Rights>>,
+    pub(crate) principal: Option<Box<Principal>>,
     guest: Session,
     /// True if the browser sent an expired or revoked session.
     pub(crate) session_expired: bool,
@@ -109,24 +109,24 @@ impl FromRequest<Portal> for PageRequest {
         let id = params.and_then(|params| params.iter().next().map(|(_, value)| value.to_owned())).unwrap_or_default();
         // Only `portal.listen` is behind the proxy that sets this header.
         let header = if portal.site == Site::Staff { "" } else { &portal.settings().address_header };
-        let address = address_of(&parts.headers, parts.extensions.get::<From>(), header);
+        let address = address_of(&parts.headers, parts.extensions.get::<RemoteAddress>(), header);
         let mut request = Self::begin(portal, parts.uri.path(), parts.uri.query().unwrap_or_default(), &parts.headers);
         (request.id, request.address) = (id, address);
         let hash = request.address.bytes().fold(0_u64, |sum, byte| sum.wrapping_mul(131).wrapping_add(byte.into()));
-        if portal.addresses.admit(hash, portal.context.seams.clock.monotonic()).is_err() {
+        if portal.addresses.admit(hash, portal.context.env.clock.monotonic()).is_err() {
             return Err(request.message(
                 StatusCode::TOO_MANY_REQUESTS,
                 request.t("请求过于频繁，请稍后再试。", "Too many requests. Please try again in a moment."),
                 "too_many_requests",
             ));
         }
-        if is_change(&parts.method) {
+        if is_write(&parts.method) {
             request.read_form(&parts, body).await?;
         }
         if let Some(Session { who: Identity::Staff { name, begun }, .. }) = &request.staff {
-            let rights = portal.api.look(|state| rights_in_session(state, name.parse().ok()?, *begun)).await;
-            request.rights = rights.map_err(|problem| request.error_page(&problem))?.map(Box::new);
-            if request.rights.is_none() {
+            let principal = portal.api.read(|state| principal_in_session(state, name.parse().ok()?, *begun)).await;
+            request.principal = principal.map_err(|problem| request.error_page(&problem))?.map(Box::new);
+            if request.principal.is_none() {
                 request.session_expired = true;
                 request.set(Cookie::Staff, None);
             }
@@ -138,15 +138,15 @@ impl FromRequest<Portal> for PageRequest {
 impl PageRequest {
     fn begin(portal: &Portal, path: &str, query: &str, headers: &HeaderMap) -> Self {
         let query = Fields::read(query);
-        let (now, random) = (portal.real_ms(), &*portal.context.seams.random);
+        let (now, random) = (portal.real_ms(), &*portal.context.env.random);
         let mut session_expired = false;
         let mut session = |cookie: Cookie| {
             let name = portal.cookie_name(cookie);
             let found = cookies_of(headers).find(|(known, _)| *known == name);
             let session = portal.session_keys.decrypt(&name, found?.1)?;
-            let good = session.is_valid(now, portal.settings()) && portal.is_unrevoked(&session.who);
-            session_expired |= !good;
-            good.then_some(session)
+            let valid = session.is_valid(now, portal.settings()) && portal.is_unrevoked(&session.who);
+            session_expired |= !valid;
+            valid.then_some(session)
         };
         let (subscriber, buyer, staff) = (session(Cookie::Subscriber), session(Cookie::Buyer), session(Cookie::Staff));
         let guest = session(Cookie::Guest);
@@ -171,7 +171,7 @@ impl PageRequest {
             subscriber,
             buyer,
             staff,
-            rights: None,
+            principal: None,
             guest: guest.unwrap_or_else(|| Session::begin(Identity::Guest, now, random)),
             session_expired,
             without_cookies: cookies_of(headers).next().is_none(),
@@ -224,7 +224,7 @@ impl PageRequest {
                 (self.form, self.upload) = (form, Some(upload));
             }
         } else {
-            let read = whole_body(headers, body, &self.portal.body, &*self.portal.context.seams.clock).await;
+            let read = read_body(headers, body, &self.portal.body, &*self.portal.context.env.clock).await;
             let bytes = read.map_err(|problem| self.error_page(&problem.into()))?;
             self.form = Fields::read(&String::from_utf8_lossy(&bytes));
         }
@@ -268,16 +268,16 @@ impl PageRequest {
     /// Returns an API client authenticated as the current user.
     pub(crate) fn api(&self) -> InProcessClient {
         let who = match self.area {
-            Area::Staff => self.rights.clone().map(|rights| Who::Staff(rights, String::new())),
-            Area::Subscribers => self.subscriber().map(Who::Subscriber),
+            Area::Staff => self.principal.clone().map(|principal| CallerIdentity::Staff(principal, String::new())),
+            Area::Subscribers => self.subscriber().map(CallerIdentity::Subscriber),
         };
-        let caller = who.map_or(Caller::ANYBODY, |who| Caller::new(who, Proof::Session));
+        let caller = who.map_or(Caller::ANONYMOUS, |who| Caller::new(who, AuthMethod::Session));
         self.portal.api.as_caller(caller)
     }
 
     /// Returns an API client authenticated as the buyer of an order, who may be a guest.
     pub(crate) fn api_of_buyer(&self, msisdn: Msisdn) -> InProcessClient {
-        self.portal.api.as_caller(Caller::new(Who::Subscriber(msisdn), Proof::Session))
+        self.portal.api.as_caller(Caller::new(CallerIdentity::Subscriber(msisdn), AuthMethod::Session))
     }
 
     /// Returns a value that identifies this browser, signed in or not.
@@ -343,7 +343,7 @@ impl PageRequest {
             Identity::Buyer { .. } => Cookie::Buyer,
             Identity::Staff { .. } => Cookie::Staff,
         };
-        let session = Session::begin(who, self.portal.real_ms(), &*self.portal.context.seams.random);
+        let session = Session::begin(who, self.portal.real_ms(), &*self.portal.context.env.random);
         self.set(cookie, Some(session));
     }
 
@@ -371,7 +371,7 @@ impl PageRequest {
         let name = self.portal.cookie_name(cookie);
         let (value, age_s) = match &session {
             Some(session) => {
-                let value = self.portal.session_keys.encrypt(&name, session, &*self.portal.context.seams.random);
+                let value = self.portal.session_keys.encrypt(&name, session, &*self.portal.context.env.random);
                 (value, self.portal.settings().session_ms / 1_000)
             }
             None => (String::new(), 0),
@@ -390,7 +390,7 @@ impl PageRequest {
     pub(crate) fn idempotency_key(&self, user: &str) -> Result<String, ApiProblem> {
         let id = self.form.get("request_id");
         if id.is_empty() || id.len() > 64 {
-            return Err(EdgeCode::MissingIdempotencyKey.into());
+            return Err(ErrorCode::MissingIdempotencyKey.into());
         }
         Ok(self.portal.session_keys.idempotency_key(user, id))
     }
@@ -418,7 +418,7 @@ impl PageRequest {
             site: self.portal.site,
             who,
             form_token: self.portal.session_keys.form_token(self.session()),
-            request_id: random_id(&*self.portal.context.seams.random),
+            request_id: random_id(&*self.portal.context.env.random),
             other_language: other,
             here: back.to_owned(),
             refresh: false,
@@ -577,7 +577,7 @@ fn is_same_origin(headers: &HeaderMap) -> bool {
 }
 
 /// Returns the client address: from the proxy's `header` if one is configured, otherwise from the connection.
-fn address_of(headers: &HeaderMap, from: Option<&From>, header: &str) -> String {
+fn address_of(headers: &HeaderMap, from: Option<&RemoteAddress>, header: &str) -> String {
     if header.is_empty() {
         return from.map_or_else(|| "unknown".to_owned(), |from| from.0.to_string());
     }

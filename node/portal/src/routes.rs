@@ -2,7 +2,7 @@
 
 use axum::http::Method;
 use axum::routing::MethodRouter;
-use mpss_domain::staff::Act;
+use mpss_domain::staff::Permission;
 
 use crate::portal::Portal;
 
@@ -14,7 +14,7 @@ pub(crate) const BOTH: &[Method] = &[Method::GET, Method::POST];
 pub(crate) type Pages = Vec<(&'static str, MethodRouter<Portal>, &'static [Method])>;
 
 pub(crate) const SIGN_IN: &str = "/operator/sign-in";
-pub(crate) const PENDING_APPROVALS: &str = "/operator/waiting";
+pub(crate) const PENDING_APPROVALS: &str = "/operator/approvals";
 pub(crate) const SETTLEMENT: &str = "/sp/settlement";
 
 pub(crate) const OVERVIEW: &str = "/finance";
@@ -32,14 +32,14 @@ pub(crate) const AGREEMENTS: &str = "/finance/terms";
 pub(crate) const REPORTS: &str = "/finance/reports";
 
 /// Finance navigation: path, required permission, Chinese and English label.
-pub(crate) const FINANCE_NAV: [(&str, Act, &str, &str); 9] = [
-    (OVERVIEW, Act::AccountingRead, "工作台", "Overview"),
-    (DIFFERENCES, Act::AccountingRead, "差错处理", "Differences"),
-    (SUSPENSE, Act::AccountingRead, "挂账", "Suspense"),
-    (SETTLEMENTS, Act::AccountingRead, "结算", "Settlements"),
-    (DAYS, Act::DayRead, "日终轧账", "Day-end close"),
-    (CDR_FILES, Act::CdrRead, "话单", "CDR files"),
-    (CUSTODY, Act::DayRead, "备付金", "Client funds"),
-    (AGREEMENTS, Act::AccountingRead, "协议", "Agreements"),
-    (REPORTS, Act::AccountingRead, "报表", "Reports"),
+pub(crate) const FINANCE_NAV: [(&str, Permission, &str, &str); 9] = [
+    (OVERVIEW, Permission::AccountingRead, "工作台", "Overview"),
+    (DIFFERENCES, Permission::AccountingRead, "差错处理", "Differences"),
+    (SUSPENSE, Permission::AccountingRead, "挂账", "Suspense"),
+    (SETTLEMENTS, Permission::AccountingRead, "结算", "Settlements"),
+    (DAYS, Permission::DayRead, "日终轧账", "Day-end close"),
+    (CDR_FILES, Permission::CdrRead, "话单", "CDR files"),
+    (CUSTODY, Permission::DayRead, "备付金", "Client funds"),
+    (AGREEMENTS, Permission::AccountingRead, "协议", "Agreements"),
+    (REPORTS, Permission::AccountingRead, "报表", "Reports"),
 ];

@@ -52,7 +52,7 @@ impl Session {
     /// Returns true if neither the idle nor the absolute timeout has passed.
     pub(crate) fn is_valid(&self, now_ms: u64, settings: &PortalSettings) -> bool {
         let (idle_ms, whole_ms) = match self.who {
-            Identity::Staff { .. } => (staff::Session::IDLE_MS, staff::Session::WHOLE_MS),
+            Identity::Staff { .. } => (staff::Session::IDLE_MS, staff::Session::LIFETIME_MS),
             _ => (settings.idle_ms, settings.session_ms),
         };
         // Saturates because the issuing node's clock may be slightly ahead.
@@ -90,14 +90,14 @@ impl SessionKeys {
     /// Encrypts a session as the value of the cookie `name`.
     pub(crate) fn encrypt(&self, name: &str, session: &Session, random: &dyn Random) -> String {
         let text = Zeroizing::new(serde_json::to_vec(session).expect("a session can be written as JSON"));
-        self.ciphers[0].seal(name, &text, random)
+        self.ciphers[0].encrypt(name, &text, random)
     }
 
     /// Decrypts the value of the cookie `name`. Returns `None` if it was made for another cookie or with an unknown
     /// key.
     pub(crate) fn decrypt(&self, name: &str, value: &str) -> Option<Session> {
         let text = (value.len() <= TOKEN_BYTES_MAX)
-            .then(|| self.ciphers.iter().find_map(|cipher| cipher.open(name, value)))??;
+            .then(|| self.ciphers.iter().find_map(|cipher| cipher.decrypt(name, value)))??;
         serde_json::from_slice(&text).ok()
     }
 

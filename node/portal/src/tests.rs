@@ -14,10 +14,10 @@ use mpss_config::{AuthMode, Settings};
 use mpss_core::context::Context;
 use mpss_domain::command;
 use mpss_domain::products::{Application, Terms};
-use mpss_domain::{Money, Msisdn, Outcome, ProductId, Scope, SpId, State, Verb};
+use mpss_domain::{Command, Money, Msisdn, Outcome, ProductId, Scope, SpId, State};
 use mpss_http::percent::encoded;
 use mpss_runtime::real::OsRandom;
-use mpss_test_province::{RIGHT, Trial, local, visitor};
+use mpss_test_province::{TEST_PASSWORD, TestNode, local, visitor};
 use tower::ServiceExt;
 
 use super::session::{Identity, Session, SessionKeys};
@@ -34,7 +34,7 @@ const KEY: &str = "8d";
 
 /// The portal of a single-replica province.
 struct Site {
-    trial: Trial,
+    node: TestNode,
     router: Router,
     staff: Router,
 }
@@ -45,28 +45,28 @@ impl Site {
     }
 
     async fn open_with(change: impl FnOnce(&mut Settings)) -> Self {
-        let trial = Trial::start_with(|settings| {
+        let node = TestNode::start_with(|settings| {
             settings.portal.session_key = KEY.repeat(32);
             settings.portal.address_requests_per_second = 0;
             change(settings);
         })
         .await;
-        let (router, staff) = Self::routers(&trial, trial.context.clone());
-        Self { trial, router, staff }
+        let (router, staff) = Self::routers(&node, node.context.clone());
+        Self { node, router, staff }
     }
 
     /// Builds the subscriber portal and the staff pages.
-    fn routers(trial: &Trial, context: Context) -> (Router, Router) {
-        let options = HttpOptions::new(&context.settings.door, Arc::new(String::new));
+    fn routers(trial: &TestNode, context: Context) -> (Router, Router) {
+        let options = HttpOptions::new(&context.settings.http, Arc::new(String::new));
         let inside = api(context.clone(), trial.home.clone(), trial.serving.clone(), options);
         (router(context.clone(), inside.clone()).unwrap().0, with_staff_pages(Router::new(), context, inside))
     }
 
     /// Serves the same state in production mode.
     fn switch_to_production(&mut self) {
-        let mut context = self.trial.context.clone();
+        let mut context = self.node.context.clone();
         Arc::make_mut(&mut context.settings).auth.mode = AuthMode::Production;
-        (self.router, self.staff) = Self::routers(&self.trial, context);
+        (self.router, self.staff) = Self::routers(&self.node, context);
     }
 
     fn browser(&self) -> Browser<'_> {
@@ -80,21 +80,21 @@ impl Site {
     }
 
     fn orders(&self) -> usize {
-        self.trial.context.replica.read(|state| state.orders().count())
+        self.node.context.replica.read(|state| state.orders().count())
     }
 
     /// Returns a browser signed in as a subscriber with a funded wallet.
     async fn signed_in(&self, last: u64) -> Browser<'_> {
-        self.trial.open(local(last), Money::yuan(50)).await;
+        self.node.open(local(last), Money::yuan(50)).await;
         let mut browser = self.browser();
-        let response = browser.sign_in(local(last), RIGHT).await;
+        let response = browser.sign_in(local(last), TEST_PASSWORD).await;
         assert_eq!(response.status, StatusCode::SEE_OTHER, "{}", response.text);
         browser
     }
 
     async fn sp(&self, name: &str) -> SpId {
-        let admit = Verb::AdmitSp(command::AdmitSp { name: name.to_owned(), notice_url: format!("http://{name}") });
-        match self.trial.propose(admit).await.outcome {
+        let admit = Command::AdmitSp(command::AdmitSp { name: name.to_owned(), webhook_url: format!("http://{name}") });
+        match self.node.propose(admit).await.outcome {
             Outcome::Sp(sp) => sp,
             outcome => panic!("{outcome:?}"),
         }
@@ -110,10 +110,10 @@ impl Site {
             delivery_deadline_ms: 60_000,
         };
         match self
-            .trial
-            .propose(mpss_domain::Command::named(
+            .node
+            .propose(mpss_domain::CommandEnvelope::named(
                 by.parse().unwrap(),
-                Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms }),
+                Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms }),
             ))
             .await
             .outcome
@@ -234,8 +234,8 @@ impl Browser<'_> {
 
     /// Buys a product and returns the path of its order.
     async fn buy(&mut self, product: ProductId) -> String {
-        let (page, path) = (format!("/goods/{product}"), format!("/goods/{product}/buy"));
-        let response = self.submit(&page, &path, &[("how", "password"), ("payment_password", RIGHT)]).await;
+        let (page, path) = (format!("/products/{product}"), format!("/products/{product}/buy"));
+        let response = self.submit(&page, &path, &[("how", "password"), ("payment_password", TEST_PASSWORD)]).await;
         assert_eq!(response.status, StatusCode::SEE_OTHER, "{}", response.text);
         response.location
     }

@@ -14,11 +14,13 @@ use chacha20poly1305::aead::{Aead, Payload};
 use chacha20poly1305::{KeyInit, XChaCha20Poly1305, XNonce};
 use hmac::{Hmac, Mac};
 use mpss_config::{Settings, VersionedKey};
+use mpss_domain::base::encrypted::{
+    EncryptedBankAccount, EncryptedCardNumber, EncryptedCode, EncryptedPin, EncryptedSpSecret,
+};
 use mpss_domain::base::ids::{IssuedId, SpKeyId};
-use mpss_domain::base::sealed::{SealedBankAccount, SealedCardNumber, SealedCode, SealedPin, SealedSpSecret};
 use mpss_domain::fulfilment::payment_codes::PaymentCode;
 use mpss_domain::fulfilment::pin_cards::card::CardNumber;
-use mpss_domain::machine::reseal::SealedPlace;
+use mpss_domain::machine::reencrypt::SecretLocation;
 use mpss_domain::rails::recharge::RechargeCard;
 use mpss_domain::{AccountId, Msisdn, ProductId, SpId};
 use mpss_runtime::Random;
@@ -75,7 +77,7 @@ impl fmt::Debug for CardPin {
 /// Decryption failed: the value is corrupt, or was encrypted with another key or for another owner.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("cannot decrypt with this node's key")]
-pub struct DoesNotOpen;
+pub struct DecryptError;
 
 /// Encrypts, decrypts and digests values with the vault key (XChaCha20-Poly1305, HMAC-SHA256).
 #[derive(Clone)]
@@ -113,24 +115,26 @@ impl CardCipher {
     /// Re-encrypts a value with the active key. Returns `None` if it already uses that key.
     ///
     /// # Errors
-    /// [`DoesNotOpen`] if no key version decrypts it.
-    pub fn resealed(
+    /// [`DecryptError`] if no key version decrypts it.
+    pub fn reencrypt(
         &self,
-        location: &SealedPlace,
-        sealed: &[u8],
+        location: &SecretLocation,
+        encrypted: &[u8],
         random: &dyn Random,
-    ) -> Result<Option<Vec<u8>>, DoesNotOpen> {
+    ) -> Result<Option<Vec<u8>>, DecryptError> {
         let aad = match location {
-            SealedPlace::Card(_, product, number) => card_aad(*product, *number),
-            SealedPlace::Recharge(_, account) => recharge_aad(*account),
-            SealedPlace::Binding(_, msisdn) => card_number_aad(*msisdn),
-            SealedPlace::BankAccount(_, name) | SealedPlace::PayoutAccount(.., name) => settlement_account_aad(name),
-            SealedPlace::SpSecret(sp, key) => sp_key_aad(*sp, *key),
+            SecretLocation::Card(_, product, number) => card_aad(*product, *number),
+            SecretLocation::Recharge(_, account) => recharge_aad(*account),
+            SecretLocation::Binding(_, msisdn) => card_number_aad(*msisdn),
+            SecretLocation::BankAccount(_, name) | SecretLocation::PayoutAccount(.., name) => {
+                settlement_account_aad(name)
+            }
+            SecretLocation::SpSecret(sp, key) => sp_key_aad(*sp, *key),
         };
-        if Self::decrypt_with(&self.ciphers[0], &aad, sealed).is_ok() {
+        if Self::decrypt_with(&self.ciphers[0], &aad, encrypted).is_ok() {
             return Ok(None);
         }
-        Ok(Some(self.encrypt(&aad, &self.decrypt(&aad, sealed)?, random)))
+        Ok(Some(self.encrypt(&aad, &self.decrypt(&aad, encrypted)?, random)))
     }
 
     /// Encrypts the PIN of a card.
@@ -138,7 +142,13 @@ impl CardCipher {
     /// # Panics
     /// Never: a PIN is far below the cipher's size limit.
     #[must_use]
-    pub fn seal(&self, product: ProductId, number: CardNumber, pin: &CardPin, random: &dyn Random) -> SealedPin {
+    pub fn encrypt_card_pin(
+        &self,
+        product: ProductId,
+        number: CardNumber,
+        pin: &CardPin,
+        random: &dyn Random,
+    ) -> EncryptedPin {
         self.encrypt_pin(&card_aad(product, number), pin, random)
     }
 
@@ -147,12 +157,12 @@ impl CardCipher {
     /// # Panics
     /// Never: a PIN is far below the cipher's size limit.
     #[must_use]
-    pub fn seal_recharge(&self, account: AccountId, pin: &CardPin, random: &dyn Random) -> SealedPin {
+    pub fn encrypt_recharge_pin(&self, account: AccountId, pin: &CardPin, random: &dyn Random) -> EncryptedPin {
         self.encrypt_pin(&recharge_aad(account), pin, random)
     }
 
-    fn encrypt_pin(&self, aad: &[u8], pin: &CardPin, random: &dyn Random) -> SealedPin {
-        SealedPin::new(self.encrypt(aad, pin.0.as_bytes(), random))
+    fn encrypt_pin(&self, aad: &[u8], pin: &CardPin, random: &dyn Random) -> EncryptedPin {
+        EncryptedPin::new(self.encrypt(aad, pin.0.as_bytes(), random))
     }
 
     /// Encrypts a bank card number, bound to the subscriber who requests the binding.
@@ -160,8 +170,8 @@ impl CardCipher {
     /// # Panics
     /// Never: a card number is far below the cipher's size limit.
     #[must_use]
-    pub fn seal_card_number(&self, msisdn: Msisdn, number: &Pan, random: &dyn Random) -> SealedCardNumber {
-        SealedCardNumber::new(self.encrypt(&card_number_aad(msisdn), number.digits().as_bytes(), random))
+    pub fn encrypt_card_number(&self, msisdn: Msisdn, number: &Pan, random: &dyn Random) -> EncryptedCardNumber {
+        EncryptedCardNumber::new(self.encrypt(&card_number_aad(msisdn), number.digits().as_bytes(), random))
     }
 
     /// Encrypts the number of an SP's settlement account, bound to the SP's name.
@@ -169,76 +179,85 @@ impl CardCipher {
     /// # Panics
     /// Never: an account number is far below the cipher's size limit.
     #[must_use]
-    pub fn seal_bank_account(&self, sp_name: &str, number: &str, random: &dyn Random) -> SealedBankAccount {
-        SealedBankAccount::new(self.encrypt(&settlement_account_aad(sp_name), number.as_bytes(), random))
+    pub fn encrypt_bank_account(&self, sp_name: &str, number: &str, random: &dyn Random) -> EncryptedBankAccount {
+        EncryptedBankAccount::new(self.encrypt(&settlement_account_aad(sp_name), number.as_bytes(), random))
     }
 
     /// Decrypts the number of an SP's settlement account.
     ///
     /// # Errors
-    /// [`DoesNotOpen`] if the key or the SP's name does not match.
-    pub fn open_bank_account(
+    /// [`DecryptError`] if the key or the SP's name does not match.
+    pub fn decrypt_bank_account(
         &self,
         sp_name: &str,
-        sealed: &SealedBankAccount,
-    ) -> Result<Zeroizing<String>, DoesNotOpen> {
-        let plaintext = self.decrypt(&settlement_account_aad(sp_name), sealed.as_bytes())?;
-        std::str::from_utf8(&plaintext).map(|number| Zeroizing::new(number.to_owned())).map_err(|_| DoesNotOpen)
+        encrypted: &EncryptedBankAccount,
+    ) -> Result<Zeroizing<String>, DecryptError> {
+        let plaintext = self.decrypt(&settlement_account_aad(sp_name), encrypted.as_bytes())?;
+        std::str::from_utf8(&plaintext).map(|number| Zeroizing::new(number.to_owned())).map_err(|_| DecryptError)
     }
 
     fn encrypt(&self, aad: &[u8], plaintext: &[u8], random: &dyn Random) -> Vec<u8> {
-        let mut sealed = vec![VERSION];
-        sealed.resize(1 + NONCE_BYTES, 0);
-        random.fill(&mut sealed[1..]);
-        let nonce: [u8; NONCE_BYTES] = sealed[1..].try_into().expect("just made");
+        let mut encrypted = vec![VERSION];
+        encrypted.resize(1 + NONCE_BYTES, 0);
+        random.fill(&mut encrypted[1..]);
+        let nonce: [u8; NONCE_BYTES] = encrypted[1..].try_into().expect("just made");
         let payload = Payload { msg: plaintext, aad };
         let ciphertext = self.ciphers[0].encrypt(&XNonce::from(nonce), payload);
-        sealed.extend(ciphertext.expect("the plaintext is small"));
-        sealed
+        encrypted.extend(ciphertext.expect("the plaintext is small"));
+        encrypted
     }
 
     /// Decrypts the PIN of a card.
     ///
     /// # Errors
-    /// [`DoesNotOpen`] if the key, product or card number does not match.
-    pub fn open(&self, product: ProductId, number: CardNumber, sealed: &SealedPin) -> Result<CardPin, DoesNotOpen> {
-        self.decrypt_pin(&card_aad(product, number), sealed)
+    /// [`DecryptError`] if the key, product or card number does not match.
+    pub fn decrypt_card_pin(
+        &self,
+        product: ProductId,
+        number: CardNumber,
+        encrypted: &EncryptedPin,
+    ) -> Result<CardPin, DecryptError> {
+        self.decrypt_pin(&card_aad(product, number), encrypted)
     }
 
     /// Decrypts the PIN of a recharge card.
     ///
     /// # Errors
-    /// [`DoesNotOpen`] if the key or account does not match.
-    pub fn open_recharge(&self, account: AccountId, sealed: &SealedPin) -> Result<CardPin, DoesNotOpen> {
-        self.decrypt_pin(&recharge_aad(account), sealed)
+    /// [`DecryptError`] if the key or account does not match.
+    pub fn decrypt_recharge_pin(&self, account: AccountId, encrypted: &EncryptedPin) -> Result<CardPin, DecryptError> {
+        self.decrypt_pin(&recharge_aad(account), encrypted)
     }
 
     /// Decrypts a bank card number.
     ///
     /// # Errors
-    /// [`DoesNotOpen`] if the key or subscriber does not match.
-    pub fn open_card_number(&self, msisdn: Msisdn, sealed: &SealedCardNumber) -> Result<Pan, DoesNotOpen> {
-        let plaintext = self.decrypt(&card_number_aad(msisdn), sealed.as_bytes())?;
-        std::str::from_utf8(&plaintext).ok().and_then(Pan::new).ok_or(DoesNotOpen)
+    /// [`DecryptError`] if the key or subscriber does not match.
+    pub fn decrypt_card_number(&self, msisdn: Msisdn, encrypted: &EncryptedCardNumber) -> Result<Pan, DecryptError> {
+        let plaintext = self.decrypt(&card_number_aad(msisdn), encrypted.as_bytes())?;
+        std::str::from_utf8(&plaintext).ok().and_then(Pan::new).ok_or(DecryptError)
     }
 
-    fn decrypt_pin(&self, aad: &[u8], sealed: &SealedPin) -> Result<CardPin, DoesNotOpen> {
-        let plaintext = self.decrypt(aad, sealed.as_bytes())?;
-        std::str::from_utf8(&plaintext).ok().and_then(CardPin::parse).ok_or(DoesNotOpen)
+    fn decrypt_pin(&self, aad: &[u8], encrypted: &EncryptedPin) -> Result<CardPin, DecryptError> {
+        let plaintext = self.decrypt(aad, encrypted.as_bytes())?;
+        std::str::from_utf8(&plaintext).ok().and_then(CardPin::parse).ok_or(DecryptError)
     }
 
-    fn decrypt(&self, aad: &[u8], sealed: &[u8]) -> Result<Zeroizing<Vec<u8>>, DoesNotOpen> {
-        self.ciphers.iter().find_map(|cipher| Self::decrypt_with(cipher, aad, sealed).ok()).ok_or(DoesNotOpen)
+    fn decrypt(&self, aad: &[u8], encrypted: &[u8]) -> Result<Zeroizing<Vec<u8>>, DecryptError> {
+        self.ciphers.iter().find_map(|cipher| Self::decrypt_with(cipher, aad, encrypted).ok()).ok_or(DecryptError)
     }
 
-    fn decrypt_with(cipher: &XChaCha20Poly1305, aad: &[u8], sealed: &[u8]) -> Result<Zeroizing<Vec<u8>>, DoesNotOpen> {
-        let (version, rest) = sealed.split_first().ok_or(DoesNotOpen)?;
-        let (nonce, ciphertext) = rest.split_first_chunk::<NONCE_BYTES>().ok_or(DoesNotOpen)?;
+    fn decrypt_with(
+        cipher: &XChaCha20Poly1305,
+        aad: &[u8],
+        encrypted: &[u8],
+    ) -> Result<Zeroizing<Vec<u8>>, DecryptError> {
+        let (version, rest) = encrypted.split_first().ok_or(DecryptError)?;
+        let (nonce, ciphertext) = rest.split_first_chunk::<NONCE_BYTES>().ok_or(DecryptError)?;
         if *version != VERSION {
-            return Err(DoesNotOpen);
+            return Err(DecryptError);
         }
         let payload = Payload { msg: ciphertext, aad };
-        cipher.decrypt(&XNonce::from(*nonce), payload).map(Zeroizing::new).map_err(|_| DoesNotOpen)
+        cipher.decrypt(&XNonce::from(*nonce), payload).map(Zeroizing::new).map_err(|_| DecryptError)
     }
 
     /// Returns a keyed digest that identifies a recharge card without revealing its PIN.
@@ -261,17 +280,17 @@ impl CardCipher {
     /// # Panics
     /// Never: a code is far below the cipher's size limit.
     #[must_use]
-    pub fn seal_code(&self, account: AccountId, digits: &CodeDigits, random: &dyn Random) -> SealedCode {
-        SealedCode::new(self.encrypt(&payment_code_aad(account), digits.reveal().as_bytes(), random))
+    pub fn encrypt_code(&self, account: AccountId, digits: &CodeDigits, random: &dyn Random) -> EncryptedCode {
+        EncryptedCode::new(self.encrypt(&payment_code_aad(account), digits.reveal().as_bytes(), random))
     }
 
     /// Decrypts the digits of a payment code.
     ///
     /// # Errors
-    /// [`DoesNotOpen`] if the key or account does not match.
-    pub fn open_code(&self, account: AccountId, sealed: &SealedCode) -> Result<CodeDigits, DoesNotOpen> {
-        let plaintext = self.decrypt(&payment_code_aad(account), sealed.as_bytes())?;
-        std::str::from_utf8(&plaintext).ok().and_then(CodeDigits::parse).ok_or(DoesNotOpen)
+    /// [`DecryptError`] if the key or account does not match.
+    pub fn decrypt_code(&self, account: AccountId, encrypted: &EncryptedCode) -> Result<CodeDigits, DecryptError> {
+        let plaintext = self.decrypt(&payment_code_aad(account), encrypted.as_bytes())?;
+        std::str::from_utf8(&plaintext).ok().and_then(CodeDigits::parse).ok_or(DecryptError)
     }
 
     /// Encrypts a signing secret shared with an SP, bound to the SP and the key id.
@@ -279,21 +298,21 @@ impl CardCipher {
     /// # Panics
     /// Never: a secret is far below the cipher's size limit.
     #[must_use]
-    pub fn seal_sp_secret(&self, sp: SpId, key: SpKeyId, secret: &[u8], random: &dyn Random) -> SealedSpSecret {
-        SealedSpSecret::new(self.encrypt(&sp_key_aad(sp, key), secret, random))
+    pub fn encrypt_sp_secret(&self, sp: SpId, key: SpKeyId, secret: &[u8], random: &dyn Random) -> EncryptedSpSecret {
+        EncryptedSpSecret::new(self.encrypt(&sp_key_aad(sp, key), secret, random))
     }
 
     /// Decrypts a signing secret shared with an SP.
     ///
     /// # Errors
-    /// [`DoesNotOpen`] if the vault key, SP or key id does not match.
-    pub fn open_sp_secret(
+    /// [`DecryptError`] if the vault key, SP or key id does not match.
+    pub fn decrypt_sp_secret(
         &self,
         sp: SpId,
         key: SpKeyId,
-        sealed: &SealedSpSecret,
-    ) -> Result<Zeroizing<Vec<u8>>, DoesNotOpen> {
-        self.decrypt(&sp_key_aad(sp, key), sealed.as_bytes())
+        encrypted: &EncryptedSpSecret,
+    ) -> Result<Zeroizing<Vec<u8>>, DecryptError> {
+        self.decrypt(&sp_key_aad(sp, key), encrypted.as_bytes())
     }
 
     /// Returns a digest of a batch's content, to detect a different batch under the same name. It is keyed, so PINs
@@ -378,14 +397,14 @@ mod tests {
     use std::sync::atomic::{AtomicU8, Ordering};
 
     use mpss_domain::fulfilment::pin_cards::card::{CardLine, NewCard};
-    use mpss_domain::{LogTime, ProvinceId, Verb};
+    use mpss_domain::{Command, LogTime, ProvinceId};
 
     use super::*;
 
     /// A random source that returns different bytes on each call.
-    struct Counting(AtomicU8);
+    struct CountingRandom(AtomicU8);
 
-    impl Random for Counting {
+    impl Random for CountingRandom {
         fn fill(&self, bytes: &mut [u8]) {
             bytes.fill(self.0.fetch_add(1, Ordering::Relaxed));
         }
@@ -421,22 +440,28 @@ mod tests {
     #[test]
     fn pin_decrypts_only_with_its_card_and_key() {
         let (cipher, other) = (CardCipher::new(&[1; 32]), CardCipher::new(&[2; 32]));
-        let random = Counting(AtomicU8::new(0));
-        let sealed = cipher.seal(product(1), number("88880001"), &pin("730955118842907716"), &random);
-        let open = |cipher: &CardCipher, of, text, sealed: &SealedPin| cipher.open(product(of), number(text), sealed);
-        assert_eq!(open(&cipher, 1, "88880001", &sealed), Ok(pin("730955118842907716")));
-        assert_eq!(open(&cipher, 1, "88880002", &sealed), Err(DoesNotOpen), "another card's");
-        assert_eq!(open(&cipher, 2, "88880001", &sealed), Err(DoesNotOpen), "another product's");
-        assert_eq!(open(&other, 1, "88880001", &sealed), Err(DoesNotOpen), "another key's");
-        for at in 0..sealed.as_bytes().len() {
-            let mut bytes = sealed.as_bytes().to_vec();
+        let random = CountingRandom(AtomicU8::new(0));
+        let encrypted = cipher.encrypt_card_pin(product(1), number("88880001"), &pin("730955118842907716"), &random);
+        let open = |cipher: &CardCipher, of, text, encrypted: &EncryptedPin| {
+            cipher.decrypt_card_pin(product(of), number(text), encrypted)
+        };
+        assert_eq!(open(&cipher, 1, "88880001", &encrypted), Ok(pin("730955118842907716")));
+        assert_eq!(open(&cipher, 1, "88880002", &encrypted), Err(DecryptError), "another card's");
+        assert_eq!(open(&cipher, 2, "88880001", &encrypted), Err(DecryptError), "another product's");
+        assert_eq!(open(&other, 1, "88880001", &encrypted), Err(DecryptError), "another key's");
+        for at in 0..encrypted.as_bytes().len() {
+            let mut bytes = encrypted.as_bytes().to_vec();
             bytes[at] ^= 1;
-            assert_eq!(open(&cipher, 1, "88880001", &SealedPin::new(bytes)), Err(DoesNotOpen), "byte {at} is modified");
-            let cut = sealed.as_bytes()[..at].to_vec();
-            assert_eq!(open(&cipher, 1, "88880001", &SealedPin::new(cut)), Err(DoesNotOpen), "cut at {at}");
+            assert_eq!(
+                open(&cipher, 1, "88880001", &EncryptedPin::new(bytes)),
+                Err(DecryptError),
+                "byte {at} is modified"
+            );
+            let cut = encrypted.as_bytes()[..at].to_vec();
+            assert_eq!(open(&cipher, 1, "88880001", &EncryptedPin::new(cut)), Err(DecryptError), "cut at {at}");
         }
-        let again = cipher.seal(product(1), number("88880001"), &pin("730955118842907716"), &random);
-        assert_ne!(again, sealed, "equal PINs do not look equal");
+        let again = cipher.encrypt_card_pin(product(1), number("88880001"), &pin("730955118842907716"), &random);
+        assert_ne!(again, encrypted, "equal PINs do not look equal");
     }
 
     #[test]
@@ -444,12 +469,12 @@ mod tests {
         let cipher = CardCipher::new(&[1; 32]);
         let secret = "730955118842907716";
         let number = number("8888123456789012");
-        let pin = cipher.seal(product(1), number, &pin(secret), &Counting(AtomicU8::new(0)));
+        let pin = cipher.encrypt_card_pin(product(1), number, &pin(secret), &CountingRandom(AtomicU8::new(0)));
         let expires = "2027-12-31".parse().expect("a date");
         let lines = vec![CardLine::Card(NewCard { number, pin, expires }), CardLine::Malformed];
         let batch = "B1".parse().expect("a batch id");
         let content = cipher.digest(["B1", secret]);
-        let command = Verb::LoadCards(command::LoadCards { product: product(1), batch, content, lines });
+        let command = Command::LoadCards(command::LoadCards { product: product(1), batch, content, lines });
         let written = serde_json::to_string(&command).expect("JSON");
         let as_bytes = format!("{:?}", secret.as_bytes()).replace(' ', "");
         for text in [format!("{command:?}"), written] {
@@ -469,15 +494,19 @@ mod tests {
         let cipher = CardCipher::new(&[1; 32]);
         let account = |serial| AccountId::issue(LogTime(1_795_399_200_000), ProvinceId::new(44).expect("44"), serial);
         let secret = pin("730955118842907716");
-        let sealed = cipher.seal_recharge(account(1), &secret, &Counting(AtomicU8::new(0)));
-        assert_eq!(cipher.open_recharge(account(1), &sealed), Ok(secret.clone()));
-        assert_eq!(cipher.open_recharge(account(2), &sealed), Err(DoesNotOpen), "another account's");
-        assert_eq!(CardCipher::new(&[2; 32]).open_recharge(account(1), &sealed), Err(DoesNotOpen), "another key's");
+        let encrypted = cipher.encrypt_recharge_pin(account(1), &secret, &CountingRandom(AtomicU8::new(0)));
+        assert_eq!(cipher.decrypt_recharge_pin(account(1), &encrypted), Ok(secret.clone()));
+        assert_eq!(cipher.decrypt_recharge_pin(account(2), &encrypted), Err(DecryptError), "another account's");
+        assert_eq!(
+            CardCipher::new(&[2; 32]).decrypt_recharge_pin(account(1), &encrypted),
+            Err(DecryptError),
+            "another key's"
+        );
         let card = cipher.recharge_card(&secret);
         assert_eq!(card, cipher.recharge_card(&pin("730955118842907716")));
         assert_ne!(card, cipher.recharge_card(&pin("730955118842907717")));
         assert_ne!(card, CardCipher::new(&[2; 32]).recharge_card(&secret), "the digest depends on the key");
-        let command = Verb::TopUpByCard(command::TopUpByCard { account: account(1), card, pin: sealed });
+        let command = Command::TopUpByCard(command::TopUpByCard { account: account(1), card, pin: encrypted });
         assert!(!format!("{command:?}").contains("730955"), "{command:?}");
     }
 
@@ -486,17 +515,17 @@ mod tests {
         let cipher = CardCipher::new(&[1; 32]);
         let [one, other] = [18_900_000_001, 18_900_000_002].map(|number| Msisdn::new(number).expect("a number"));
         let number = Pan::new("6212345678901234").expect("a card");
-        let sealed = cipher.seal_card_number(one, &number, &Counting(AtomicU8::new(0)));
-        assert_eq!(cipher.open_card_number(one, &sealed), Ok(number.clone()));
-        assert_eq!(cipher.open_card_number(other, &sealed), Err(DoesNotOpen), "another subscriber's");
-        assert_eq!(CardCipher::new(&[2; 32]).open_card_number(one, &sealed), Err(DoesNotOpen), "another key's");
-        assert_ne!(cipher.seal_card_number(one, &number, &Counting(AtomicU8::new(7))), sealed);
+        let encrypted = cipher.encrypt_card_number(one, &number, &CountingRandom(AtomicU8::new(0)));
+        assert_eq!(cipher.decrypt_card_number(one, &encrypted), Ok(number.clone()));
+        assert_eq!(cipher.decrypt_card_number(other, &encrypted), Err(DecryptError), "another subscriber's");
+        assert_eq!(CardCipher::new(&[2; 32]).decrypt_card_number(one, &encrypted), Err(DecryptError), "another key's");
+        assert_ne!(cipher.encrypt_card_number(one, &number, &CountingRandom(AtomicU8::new(7))), encrypted);
         let (bank, last_four) = ("01020000".to_owned(), "1234".to_owned());
-        let command = Verb::AskBinding(Box::new(mpss_domain::rails::binding_request::AskBinding {
+        let command = Command::RequestBinding(Box::new(mpss_domain::rails::binding_request::RequestBinding {
             msisdn: one,
             bank,
             last_four,
-            number: sealed,
+            number: encrypted,
         }));
         let written = serde_json::to_string(&command).expect("JSON");
         let as_bytes = format!("{:?}", number.digits().as_bytes()).replace(' ', "");
@@ -512,17 +541,18 @@ mod tests {
         let sp = |serial| SpId::issue(LogTime(1_795_399_200_000), ProvinceId::new(44).expect("44"), serial);
         let key = |text: &str| text.parse::<SpKeyId>().expect("a key id");
         let secret = b"a secret of thirty-two bytes, ok";
-        let sealed = cipher.seal_sp_secret(sp(1), key("a"), secret, &Counting(AtomicU8::new(0)));
-        let open =
-            |cipher: &CardCipher, of, id| cipher.open_sp_secret(sp(of), key(id), &sealed).map(|bytes| bytes.to_vec());
+        let encrypted = cipher.encrypt_sp_secret(sp(1), key("a"), secret, &CountingRandom(AtomicU8::new(0)));
+        let open = |cipher: &CardCipher, of, id| {
+            cipher.decrypt_sp_secret(sp(of), key(id), &encrypted).map(|bytes| bytes.to_vec())
+        };
         assert_eq!(open(&cipher, 1, "a"), Ok(secret.to_vec()));
-        assert_eq!(open(&cipher, 1, "b"), Err(DoesNotOpen), "another key's");
-        assert_eq!(open(&cipher, 2, "a"), Err(DoesNotOpen), "another SP's");
-        assert_eq!(open(&CardCipher::new(&[2; 32]), 1, "a"), Err(DoesNotOpen), "another vault's");
-        let material = SpKeyMaterial::Secret(sealed);
+        assert_eq!(open(&cipher, 1, "b"), Err(DecryptError), "another key's");
+        assert_eq!(open(&cipher, 2, "a"), Err(DecryptError), "another SP's");
+        assert_eq!(open(&CardCipher::new(&[2; 32]), 1, "a"), Err(DecryptError), "another vault's");
+        let material = SpKeyMaterial::Secret(encrypted);
         let (algorithm, key) = (SpKeyAlgorithm::HmacSha256, key("a"));
-        let request = SetSpKey { sp: sp(1), key, algorithm, material, good_from: None, good_until: None };
-        let command = Verb::SetSpKey(Box::new(request));
+        let request = SetSpKey { sp: sp(1), key, algorithm, material, valid_from: None, valid_until: None };
+        let command = Command::SetSpKey(Box::new(request));
         let as_bytes = format!("{secret:?}").replace(' ', "");
         for text in [format!("{command:?}"), serde_json::to_string(&command).expect("JSON")] {
             assert!(!text.contains("thirty") && !text.contains(as_bytes.trim_matches(['[', ']'])), "{text}");
@@ -533,18 +563,23 @@ mod tests {
     fn payment_code_is_bound_to_account_and_has_keyed_digest() {
         let safe = CardCipher::new(&[1; 32]);
         let account = |serial| AccountId::issue(LogTime(1_795_399_200_000), ProvinceId::new(44).expect("44"), serial);
-        let random = Counting(AtomicU8::new(0));
+        let random = CountingRandom(AtomicU8::new(0));
         let digits = CodeDigits::draw(ProvinceId::new(44).expect("Guangdong"), &random);
-        let sealed = safe.seal_code(account(1), &digits, &random);
-        assert_eq!(safe.open_code(account(1), &sealed), Ok(digits.clone()));
-        assert_eq!(safe.open_code(account(2), &sealed), Err(DoesNotOpen), "another account's");
+        let encrypted = safe.encrypt_code(account(1), &digits, &random);
+        assert_eq!(safe.decrypt_code(account(1), &encrypted), Ok(digits.clone()));
+        assert_eq!(safe.decrypt_code(account(2), &encrypted), Err(DecryptError), "another account's");
         let code = safe.payment_code(&digits);
         assert_ne!(code, CardCipher::new(&[2; 32]).payment_code(&digits), "the digest depends on the key");
-        let verdict = mpss_domain::PasswordVerdict { verifier_version: 1, matches: true };
+        let verification = mpss_domain::PasswordCheck { verifier_version: 1, matches: true };
         let amount = mpss_domain::Money::yuan(1);
-        let request =
-            mpss_domain::fulfilment::payment_codes::IssueCode { account: account(1), verdict, amount, code, sealed };
-        let command = Verb::IssueCode(Box::new(request));
+        let request = mpss_domain::fulfilment::payment_codes::IssueCode {
+            account: account(1),
+            password_check: verification,
+            amount,
+            code,
+            encrypted,
+        };
+        let command = Command::IssueCode(Box::new(request));
         let written = serde_json::to_string(&command).expect("JSON");
         let as_bytes = format!("{:?}", digits.reveal().as_bytes()).replace(' ', "");
         for text in [format!("{command:?}"), written] {

@@ -51,7 +51,7 @@ pub struct JwsSignature {
 
 /// The content of a certificate whose signatures are all valid.
 #[derive(Debug, Clone)]
-pub struct Verified {
+pub struct VerifiedCertificate {
     /// The signed JSON.
     pub payload: Vec<u8>,
     /// The key of each signature; at least one.
@@ -152,7 +152,7 @@ impl Certificate {
     ///
     /// # Errors
     /// Returns the first [`CertificateFault`] found.
-    pub fn verify(&self) -> Result<Verified, CertificateFault> {
+    pub fn verify(&self) -> Result<VerifiedCertificate, CertificateFault> {
         let payload = BASE64URL_NOPAD.decode(self.payload.as_bytes()).map_err(|_| CertificateFault::Payload)?;
         let mut keys = Vec::new();
         for (index, one) in self.signatures.iter().enumerate() {
@@ -163,7 +163,7 @@ impl Certificate {
                 .map_err(|_| CertificateFault::Signature(key.province))?;
             keys.push(key);
         }
-        if keys.is_empty() { Err(CertificateFault::Unsigned) } else { Ok(Verified { payload, keys }) }
+        if keys.is_empty() { Err(CertificateFault::Unsigned) } else { Ok(VerifiedCertificate { payload, keys }) }
     }
 
     fn signing_input(&self, protected: &str) -> String {

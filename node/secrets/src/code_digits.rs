@@ -93,9 +93,9 @@ mod tests {
 
     use super::*;
 
-    struct Sevens;
+    struct ConstantRandom;
 
-    impl Random for Sevens {
+    impl Random for ConstantRandom {
         fn fill(&self, bytes: &mut [u8]) {
             bytes.fill(0x77);
         }
@@ -108,7 +108,7 @@ mod tests {
     #[test]
     fn payment_code_encodes_province_and_detects_typos() {
         let home = ProvinceId::new(44).expect("Guangdong");
-        let drawn = CodeDigits::draw(home, &Sevens);
+        let drawn = CodeDigits::draw(home, &ConstantRandom);
         assert_eq!((drawn.home(), drawn.reveal().len()), (home, 18));
         assert_eq!(CodeDigits::parse(drawn.reveal()), Some(drawn.clone()));
         assert_eq!(format!("{drawn:?}"), "CodeDigits(******)");
@@ -122,7 +122,7 @@ mod tests {
     #[test]
     fn payment_code_starts_with_wallet_prefix() {
         for code in ProvinceId::ALL {
-            let drawn = CodeDigits::draw(ProvinceId::new(code).expect("a province"), &Sevens);
+            let drawn = CodeDigits::draw(ProvinceId::new(code).expect("a province"), &ConstantRandom);
             assert_eq!(&drawn.reveal()[..2], "51", "province {code}");
         }
     }

@@ -10,7 +10,10 @@ use sha2::{Digest, Sha256};
 #[must_use]
 pub fn of(settings: &Settings) -> BTreeMap<String, String> {
     let mut all = Vec::new();
-    for (section, keys) in [("password.peppers", &settings.password.peppers), ("seal.keys", &settings.seal.keys)] {
+    for (section, keys) in [
+        ("password.peppers", &settings.password.peppers),
+        ("password_encryption.keys", &settings.password_encryption.keys),
+    ] {
         all.extend(keys.iter().map(|(version, digits)| (format!("{section}.{version}"), digits)));
     }
     for key in [VersionedKey::Vault, VersionedKey::Tickets] {
@@ -44,7 +47,7 @@ pub fn one(name: &str, digits: &str) -> String {
 /// Returns a vault key version of `theirs` if both nodes have vault keys but no version in common, so that neither
 /// could decrypt the other's data.
 #[must_use]
-pub fn vault_apart(own: &BTreeMap<String, String>, theirs: &BTreeMap<String, String>) -> Option<String> {
+pub fn vault_key_mismatch(own: &BTreeMap<String, String>, theirs: &BTreeMap<String, String>) -> Option<String> {
     let is_version = |name: &&String| *name == "vault.key" || name.starts_with("vault.keys.");
     let mut own = own.keys().filter(is_version).peekable();
     let is_disjoint = own.peek().is_some() && own.all(|name| !theirs.contains_key(name));

@@ -10,7 +10,7 @@ pub const CHARS_MIN: usize = 12;
 /// Maximum password length, in bytes.
 pub const BYTES_MAX: usize = 256;
 /// Dummy hash that never matches. It is verified for unknown users, so that timing does not reveal which exist.
-pub const NOBODYS: &str =
+pub const DUMMY_HASH: &str =
     "$argon2id$v=19$m=19456,t=2,p=1$AAAAAAAAAAAAAAAAAAAAAA$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
 
 /// Hashes a password with a random salt.
@@ -22,7 +22,7 @@ pub fn hash(password: &str, random: &dyn Random) -> String {
 }
 
 /// Returns `true` if `password` matches `hash`. A malformed hash matches nothing.
-pub fn is_right(password: &str, hash: &str) -> bool {
+pub fn verify(password: &str, hash: &str) -> bool {
     let Ok(hash) = PasswordHash::new(hash) else { return false };
     password.len() <= BYTES_MAX && Argon2::default().verify_password(password.as_bytes(), &hash).is_ok()
 }
@@ -37,9 +37,9 @@ mod tests {
     fn password_matches_only_its_own_hash() {
         let first = hash("correct horse battery", &OsRandom);
         assert!(first.starts_with("$argon2id$v=19$m=19456,t=2,p=1$"), "{first}");
-        assert!(is_right("correct horse battery", &first));
-        assert!(!is_right("correct horse batterz", &first));
+        assert!(verify("correct horse battery", &first));
+        assert!(!verify("correct horse batterz", &first));
         assert_ne!(first, hash("correct horse battery", &OsRandom), "each has a salt of its own");
-        assert!(!is_right("anything", "$argon2id$nothing$at$all$"));
+        assert!(!verify("anything", "$argon2id$nothing$at$all$"));
     }
 }

@@ -8,8 +8,8 @@
 use std::sync::Arc;
 
 use hmac::{Hmac, KeyInit, Mac};
-use mpss_domain::sms::WordsDigest;
-use mpss_domain::{Msisdn, PasswordVerdict, PasswordVerifier, Subscriber};
+use mpss_domain::sms::InboundDigest;
+use mpss_domain::{Msisdn, PasswordCheck, PasswordVerifier, Subscriber};
 use mpss_runtime::Random;
 use sha2::Sha256;
 use subtle::ConstantTimeEq;
@@ -81,11 +81,11 @@ type KeyedMac = Hmac<Sha256>;
 
 /// Creates and checks password verifiers with the configured peppers.
 #[derive(Clone)]
-pub struct PasswordJudge {
+pub struct PasswordChecker {
     peppers: Arc<Vec<(u16, KeyedMac)>>,
 }
 
-impl PasswordJudge {
+impl PasswordChecker {
     /// Creates an instance from (version, pepper) pairs. The last is used for new passwords.
     ///
     /// # Panics
@@ -111,12 +111,12 @@ impl PasswordJudge {
     ///
     /// # Errors
     /// [`PepperMissing`] if this node lacks the verifier's pepper.
-    pub fn judge(
+    pub fn verify(
         &self,
         msisdn: Msisdn,
         password: &PaymentPassword,
         subscriber: Option<&Subscriber>,
-    ) -> Result<PasswordVerdict, PepperMissing> {
+    ) -> Result<PasswordCheck, PepperMissing> {
         let credential = subscriber.map(|subscriber| &subscriber.credential);
         let (pepper, salt, stored) = match credential {
             Some(credential) => {
@@ -127,7 +127,7 @@ impl PasswordJudge {
             None => (&self.newest().1, &[0; 16], &DUMMY_TAG),
         };
         let same = bool::from(tag(pepper, msisdn, salt, password).as_slice().ct_eq(stored.as_slice()));
-        Ok(PasswordVerdict {
+        Ok(PasswordCheck {
             verifier_version: credential.map_or(0, |credential| credential.version),
             matches: same && credential.is_some(),
         })
@@ -142,9 +142,9 @@ impl PasswordJudge {
     }
 }
 
-impl std::fmt::Debug for PasswordJudge {
+impl std::fmt::Debug for PasswordChecker {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("PasswordJudge")
+        f.write_str("PasswordChecker")
     }
 }
 
@@ -154,17 +154,17 @@ thread_local! {
     static TAGS: std::cell::Cell<u32> = const { std::cell::Cell::new(0) };
 }
 
-impl PasswordJudge {
+impl PasswordChecker {
     /// Returns a digest that identifies an inbound SMS. The text may contain a password, so the digest is keyed with
     /// the pepper to prevent brute force.
-    pub fn words_digest(&self, from: Msisdn, text: &str) -> WordsDigest {
+    pub fn inbound_sms_digest(&self, from: Msisdn, text: &str) -> InboundDigest {
         let (_, pepper) = self.newest();
         let mut mac = pepper.clone();
         mac.update(INBOUND_SMS_DOMAIN);
         mac.update(from.to_string().as_bytes());
         mac.update(text.as_bytes());
         let digest: [u8; 32] = mac.finalize().into_bytes().into();
-        WordsDigest(u128::from_be_bytes(digest[..16].try_into().expect("SHA-256 has 32 bytes")))
+        InboundDigest(u128::from_be_bytes(digest[..16].try_into().expect("SHA-256 has 32 bytes")))
     }
 }
 
@@ -188,9 +188,9 @@ mod tests {
 
     use super::*;
 
-    struct Counting;
+    struct CountingRandom;
 
-    impl Random for Counting {
+    impl Random for CountingRandom {
         fn fill(&self, bytes: &mut [u8]) {
             for (at, byte) in bytes.iter_mut().enumerate() {
                 *byte = u8::try_from(at % 256).expect("below 256");
@@ -202,8 +202,8 @@ mod tests {
         }
     }
 
-    fn judge_with(versions: &[u16]) -> PasswordJudge {
-        PasswordJudge::new(
+    fn checker_with(versions: &[u16]) -> PasswordChecker {
+        PasswordChecker::new(
             versions
                 .iter()
                 .map(|version| (*version, Zeroizing::new(vec![u8::try_from(*version).expect("small"); 32])))
@@ -240,7 +240,7 @@ mod tests {
     fn tag_matches_python_hmac() {
         // python3: hmac.new(bytes([1]) * 32, b"mpss-payment-password-v1" + b"18912345678"
         //          + bytes(range(16)) + b"838291", hashlib.sha256).hexdigest()
-        let verifier = judge_with(&[1]).verifier(number(), &password("838291"), &Counting);
+        let verifier = checker_with(&[1]).verifier(number(), &password("838291"), &CountingRandom);
         assert_eq!(hex_of(&verifier.tag), "ea258103619847f0508a26e56e5e0fab282f6b6f63e832bef889da0a37284a95");
         assert_eq!((verifier.pepper, verifier.salt[15]), (1, 15));
     }
@@ -255,50 +255,51 @@ mod tests {
 
     #[test]
     fn password_matches_only_for_its_subscriber() {
-        let judge = judge_with(&[1]);
-        let owner = subscriber(judge.verifier(number(), &password("838291"), &Counting));
-        let verdict = |who, text: &str| judge.judge(who, &password(text), Some(&owner)).expect("pepper is there");
-        assert_eq!(verdict(number(), "838291"), PasswordVerdict { verifier_version: 3, matches: true });
-        assert_eq!(verdict(number(), "838290"), PasswordVerdict { verifier_version: 3, matches: false });
+        let checker = checker_with(&[1]);
+        let owner = subscriber(checker.verifier(number(), &password("838291"), &CountingRandom));
+        let verification =
+            |who, text: &str| checker.verify(who, &password(text), Some(&owner)).expect("pepper is there");
+        assert_eq!(verification(number(), "838291"), PasswordCheck { verifier_version: 3, matches: true });
+        assert_eq!(verification(number(), "838290"), PasswordCheck { verifier_version: 3, matches: false });
         let other = Msisdn::new(18_912_345_679).expect("valid");
-        assert!(!verdict(other, "838291").matches, "the tag is bound to the number");
+        assert!(!verification(other, "838291").matches, "the tag is bound to the number");
     }
 
     #[test]
     fn unknown_subscriber_costs_same_work_and_never_matches() {
-        let judge = judge_with(&[1]);
+        let checker = checker_with(&[1]);
         for text in ["838291", "000000"] {
             let before = TAGS.get();
-            let verdict = judge.judge(number(), &password(text), None).expect("needs no verifier");
-            assert_eq!(verdict, PasswordVerdict { verifier_version: 0, matches: false });
+            let verification = checker.verify(number(), &password(text), None).expect("needs no verifier");
+            assert_eq!(verification, PasswordCheck { verifier_version: 0, matches: false });
             assert_eq!(TAGS.get() - before, 1, "one tag, as for a subscriber who is known");
         }
-        let owner = subscriber(judge.verifier(number(), &password("838291"), &Counting));
+        let owner = subscriber(checker.verifier(number(), &password("838291"), &CountingRandom));
         for text in ["838291", "000001"] {
             let before = TAGS.get();
-            judge.judge(number(), &password(text), Some(&owner)).expect("pepper is there");
+            checker.verify(number(), &password(text), Some(&owner)).expect("pepper is there");
             assert_eq!(TAGS.get() - before, 1, "one tag, right or wrong");
         }
     }
 
     #[test]
     fn old_pepper_verifies_and_missing_pepper_is_an_error() {
-        let owner = subscriber(judge_with(&[1]).verifier(number(), &password("838291"), &Counting));
-        let rotated = judge_with(&[1, 2]);
-        assert!(rotated.judge(number(), &password("838291"), Some(&owner)).expect("still there").matches);
-        assert_eq!(rotated.verifier(number(), &password("838291"), &Counting).pepper, 2);
-        let without_old_pepper = judge_with(&[2]);
+        let owner = subscriber(checker_with(&[1]).verifier(number(), &password("838291"), &CountingRandom));
+        let rotated = checker_with(&[1, 2]);
+        assert!(rotated.verify(number(), &password("838291"), Some(&owner)).expect("still there").matches);
+        assert_eq!(rotated.verifier(number(), &password("838291"), &CountingRandom).pepper, 2);
+        let without_old_pepper = checker_with(&[2]);
         assert_eq!(
-            without_old_pepper.judge(number(), &password("838291"), Some(&owner)),
+            without_old_pepper.verify(number(), &password("838291"), Some(&owner)),
             Err(PepperMissing { version: 1 })
         );
     }
 
     #[test]
     fn debug_output_shows_no_digit() {
-        let judge = judge_with(&[1]);
-        let verifier = judge.verifier(number(), &password("838291"), &Counting);
-        let shown = format!("{:?} {judge:?}", password("838291"));
+        let checker = checker_with(&[1]);
+        let verifier = checker.verifier(number(), &password("838291"), &CountingRandom);
+        let shown = format!("{:?} {checker:?}", password("838291"));
         assert!(!shown.chars().any(|c| c.is_ascii_digit()), "{shown}");
         let shown = format!("{verifier:?}");
         assert!(!shown.contains("838291") && !shown.contains("tag"), "{shown}");

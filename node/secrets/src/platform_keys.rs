@@ -6,7 +6,7 @@ use mpss_config::SpSettings;
 use mpss_domain::sps::keys::SpKeyAlgorithm;
 use sha2::{Digest, Sha256};
 
-use crate::message_signature::{CheckKey, NoKey, SignKey, Signer};
+use crate::message_signature::{InvalidKey, SignKey, Signer, VerifyKey};
 
 /// Number of hex digits of the digest in a key id.
 const KEY_ID_DIGITS: usize = 16;
@@ -25,7 +25,7 @@ pub struct PublishedKey {
 }
 
 impl PublishedKey {
-    fn of(key: &CheckKey, signs: bool) -> Self {
+    fn of(key: &VerifyKey, signs: bool) -> Self {
         let public_key = key.public_bytes().expect("platform keys are asymmetric");
         let digest = hex::encode(Sha256::digest(&public_key));
         let key_id = format!("mpss-{}", &digest[..KEY_ID_DIGITS]);
@@ -36,26 +36,26 @@ impl PublishedKey {
 /// Returns the signer of webhooks to SPs, or `None` if no key is configured.
 ///
 /// # Errors
-/// [`NoKey`] if the configured bytes are not a valid key, which is very unlikely for random bytes.
-pub fn signer(settings: &SpSettings) -> Result<Option<Signer>, NoKey> {
-    let Some(bytes) = settings.notice_key_bytes() else { return Ok(None) };
+/// [`InvalidKey`] if the configured bytes are not a valid key, which is very unlikely for random bytes.
+pub fn signer(settings: &SpSettings) -> Result<Option<Signer>, InvalidKey> {
+    let Some(bytes) = settings.webhook_key_bytes() else { return Ok(None) };
     let key = SignKey::new(algorithm(settings), &bytes)?;
-    let key_id = PublishedKey::of(&key.check_key(), true).key_id;
+    let key_id = PublishedKey::of(&key.verify_key(), true).key_id;
     Ok(Some(Signer { key_id, key }))
 }
 
 /// Returns all published keys, the active one first.
 ///
 /// # Errors
-/// [`NoKey`] if a configured key is invalid.
-pub fn published(settings: &SpSettings) -> Result<Vec<PublishedKey>, NoKey> {
-    let both = [(settings.notice_key_bytes(), true), (settings.published_key_bytes(), false)];
+/// [`InvalidKey`] if a configured key is invalid.
+pub fn published(settings: &SpSettings) -> Result<Vec<PublishedKey>, InvalidKey> {
+    let both = [(settings.webhook_key_bytes(), true), (settings.published_key_bytes(), false)];
     let keys = both.into_iter().filter_map(|(bytes, signs)| bytes.map(|bytes| (bytes, signs)));
-    keys.map(|(bytes, signs)| Ok(PublishedKey::of(&SignKey::new(algorithm(settings), &bytes)?.check_key(), signs)))
+    keys.map(|(bytes, signs)| Ok(PublishedKey::of(&SignKey::new(algorithm(settings), &bytes)?.verify_key(), signs)))
         .collect()
 }
 
 fn algorithm(settings: &SpSettings) -> SpKeyAlgorithm {
-    let named = |known: &SpKeyAlgorithm| known.name() == settings.notice_algorithm;
+    let named = |known: &SpKeyAlgorithm| known.name() == settings.webhook_algorithm;
     SpKeyAlgorithm::ALL.into_iter().find(named).expect("loaded settings name an algorithm")
 }

@@ -17,7 +17,7 @@ pub fn sp_digest(kind: &str, sp: SpId, reference: &str) -> u128 {
 
 /// Scopes a digest received from another province to that province, which could otherwise name any SP's customer.
 #[must_use]
-pub fn as_named_by(province: ProvinceId, digest: u128) -> u128 {
+pub fn scoped_to(province: ProvinceId, digest: u128) -> u128 {
     let scoped = Sha256::new().chain_update([province.code()]).chain_update(digest.to_be_bytes()).finalize();
     u128::from_be_bytes(std::array::from_fn(|index| scoped[index]))
 }

@@ -30,16 +30,16 @@ impl StaffKeys {
     ///
     /// # Panics
     /// If there is no pepper, which settings validation rules out.
-    pub fn seal(&self, purpose: &str, plaintext: &[u8], random: &dyn Random) -> String {
+    pub fn encrypt(&self, purpose: &str, plaintext: &[u8], random: &dyn Random) -> String {
         let (version, cipher) = self.0.last_key_value().expect("loaded settings have a pepper");
-        format!("{version}.{}", cipher.seal(purpose, plaintext, random))
+        format!("{version}.{}", cipher.encrypt(purpose, plaintext, random))
     }
 
     /// Decrypts a value. Returns `None` unless it was encrypted for `purpose` with a key version that this node has.
     #[must_use]
-    pub fn open(&self, purpose: &str, sealed: &str) -> Option<Zeroizing<Vec<u8>>> {
-        let (version, sealed) = sealed.split_once('.')?;
-        self.0.get(&version.parse().ok()?)?.open(purpose, sealed)
+    pub fn decrypt(&self, purpose: &str, encrypted: &str) -> Option<Zeroizing<Vec<u8>>> {
+        let (version, encrypted) = encrypted.split_once('.')?;
+        self.0.get(&version.parse().ok()?)?.decrypt(purpose, encrypted)
     }
 }
 
@@ -108,8 +108,8 @@ mod tests {
     fn old_ciphertext_decrypts_for_its_purpose_after_rotation() {
         let peppers = [1, 2].map(|version| (u16::from(version), Zeroizing::new(vec![version; 32])));
         let (old, new) = (StaffKeys::new(&peppers[..1]), StaffKeys::new(&peppers));
-        let sealed = old.seal("factors mei", b"x", &OsRandom);
-        assert!(new.open("factors mei", &sealed).is_some() && new.open("factors chen", &sealed).is_none());
-        assert!(old.open("session", &new.seal("session", b"x", &OsRandom)).is_none());
+        let encrypted = old.encrypt("factors mei", b"x", &OsRandom);
+        assert!(new.decrypt("factors mei", &encrypted).is_some() && new.decrypt("factors chen", &encrypted).is_none());
+        assert!(old.decrypt("session", &new.encrypt("session", b"x", &OsRandom)).is_none());
     }
 }

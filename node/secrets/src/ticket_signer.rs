@@ -74,7 +74,7 @@ impl TicketSigner {
     /// If the ticket's index exceeds 65 535, which no order reaches.
     #[must_use]
     pub fn sign(&self, ticket: TicketId) -> String {
-        let place = u16::try_from(ticket.place).expect("no order has this many tickets");
+        let place = u16::try_from(ticket.position).expect("no order has this many tickets");
         let mut bytes = ticket.order.bits().to_be_bytes().to_vec();
         bytes.extend(place.to_be_bytes());
         let tag = Self::signature(&self.key, &bytes).finalize().into_bytes();
@@ -100,8 +100,8 @@ impl TicketSigner {
             .iter()
             .chain([&self.key])
             .find(|key| Self::signature(key, payload).verify_truncated_left(tag).is_ok())?;
-        let (order, place) = parse_payload(payload)?;
-        Some(TicketId { order, place })
+        let (order, position) = parse_payload(payload)?;
+        Some(TicketId { order, position })
     }
 
     fn signature(key: &[u8], payload: &[u8]) -> Hmac<Sha256> {
@@ -137,9 +137,9 @@ mod tests {
 
     use super::*;
 
-    fn ticket(serial: u16, place: u32) -> TicketId {
+    fn ticket(serial: u16, position: u32) -> TicketId {
         let province = ProvinceId::new(44).expect("Guangdong");
-        TicketId { order: OrderId::issue(LogTime(1_795_399_200_000), province, serial), place }
+        TicketId { order: OrderId::issue(LogTime(1_795_399_200_000), province, serial), position }
     }
 
     #[test]

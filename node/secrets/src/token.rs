@@ -45,22 +45,22 @@ impl TokenCipher {
     /// # Panics
     /// If `plaintext` exceeds the cipher's limit of 256 GiB.
     #[must_use]
-    pub fn seal(&self, purpose: &str, plaintext: &[u8], random: &dyn Random) -> String {
-        let mut sealed = vec![0; NONCE_BYTES];
-        random.fill(&mut sealed);
-        let nonce = XNonce::try_from(&sealed[..]).expect("so many bytes were drawn");
+    pub fn encrypt(&self, purpose: &str, plaintext: &[u8], random: &dyn Random) -> String {
+        let mut encrypted = vec![0; NONCE_BYTES];
+        random.fill(&mut encrypted);
+        let nonce = XNonce::try_from(&encrypted[..]).expect("so many bytes were drawn");
         let payload = Payload { msg: plaintext, aad: purpose.as_bytes() };
-        sealed.extend(self.0.encrypt(&nonce, payload).expect("the text is short"));
-        BASE64URL_NOPAD.encode(&sealed)
+        encrypted.extend(self.0.encrypt(&nonce, payload).expect("the text is short"));
+        BASE64URL_NOPAD.encode(&encrypted)
     }
 
     /// Decrypts a token. Returns `None` unless it was encrypted for `purpose` with this key.
     #[must_use]
-    pub fn open(&self, purpose: &str, token: &str) -> Option<Zeroizing<Vec<u8>>> {
+    pub fn decrypt(&self, purpose: &str, token: &str) -> Option<Zeroizing<Vec<u8>>> {
         let bytes = BASE64URL_NOPAD.decode(token.as_bytes()).ok()?;
-        let (nonce, sealed) = bytes.split_at_checked(NONCE_BYTES)?;
+        let (nonce, encrypted) = bytes.split_at_checked(NONCE_BYTES)?;
         let nonce = XNonce::try_from(nonce).ok()?;
-        let plaintext = self.0.decrypt(&nonce, Payload { msg: sealed, aad: purpose.as_bytes() }).ok()?;
+        let plaintext = self.0.decrypt(&nonce, Payload { msg: encrypted, aad: purpose.as_bytes() }).ok()?;
         Some(Zeroizing::new(plaintext))
     }
 }

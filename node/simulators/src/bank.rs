@@ -11,9 +11,9 @@ mod pushes;
 mod server;
 
 pub use binding_requests::{
-    BindingRequestAnswer, BindingRequestDesk, BindingRequestScenario, HeardBindingRequest, token_of,
+    BindingDecision, BindingRequestScenario, BindingRequestSimulator, ReceivedBindingRequest, token_of,
 };
 pub use custody::{Custody, CustodyEntry, Instruction, Movement, Payout, PayoutResult};
 pub use host::{BankHost, CardState};
-pub use pushes::PushDesk;
+pub use pushes::TopUpSimulator;
 pub use server::{BankSimulator, serve};

@@ -23,7 +23,7 @@ const DEFAULT_PROVINCE: &str = "44";
 
 /// One ledger entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct BookLine {
+pub struct LedgerEntry {
     /// The customer whose file lists the entry: a two-digit province code or an SP id. `None` lists it in every file.
     pub customer: Option<String>,
     /// Kind of entry, as in accounting 3.1.
@@ -72,7 +72,7 @@ pub(crate) fn province_of<I: IssuedId + std::str::FromStr>(id: &str) -> Option<S
 #[derive(Default)]
 pub struct Books {
     clock: Option<Arc<dyn Clock>>,
-    lines: VecDeque<BookLine>,
+    lines: VecDeque<LedgerEntry>,
     /// The day of the last entry, or the day opened by the last cut.
     open: Option<BusinessDay>,
     /// The latest day from which an entry was dropped.
@@ -81,20 +81,20 @@ pub struct Books {
 
 impl Books {
     /// Uses `clock` to date entries from now on.
-    pub fn follow(&mut self, clock: Arc<dyn Clock>) {
+    pub fn set_clock(&mut self, clock: Arc<dyn Clock>) {
         self.clock = Some(clock);
     }
 
     /// Returns all entries in booking order.
-    pub fn lines(&self) -> impl Iterator<Item = &BookLine> {
+    pub fn lines(&self) -> impl Iterator<Item = &LedgerEntry> {
         self.lines.iter()
     }
 
     /// Returns the entries of one customer's daily file, oldest first.
     #[must_use]
-    pub fn of_day(&self, customer: &str, day: BusinessDay) -> Vec<BookLine> {
+    pub fn of_day(&self, customer: &str, day: BusinessDay) -> Vec<LedgerEntry> {
         let is_in =
-            |line: &&BookLine| line.day == day && line.customer.as_deref().is_none_or(|owner| owner == customer);
+            |line: &&LedgerEntry| line.day == day && line.customer.as_deref().is_none_or(|owner| owner == customer);
         let mut lines: Vec<_> = self.lines.iter().filter(is_in).cloned().collect();
         lines.sort_by_key(|line| line.at);
         lines
@@ -147,7 +147,7 @@ impl Books {
         if self.lines.len() >= LINES_MAX {
             self.lost_to = self.lost_to.max(self.lines.pop_front().map(|line| line.day));
         }
-        self.lines.push_back(BookLine { customer, kind, our_id, their_id, amount, at, day });
+        self.lines.push_back(LedgerEntry { customer, kind, our_id, their_id, amount, at, day });
     }
 
     /// Returns one customer's daily file as canonical CSV, with `counterparty` in the total line.
@@ -178,7 +178,7 @@ impl Books {
     pub(crate) fn served(&self, counterparty: &str, customer: &str, day: BusinessDay) -> Response {
         match self.file(counterparty, customer, day) {
             Ok(file) => ([(header::CONTENT_TYPE, "text/csv; charset=utf-8")], file).into_response(),
-            Err(why) => (StatusCode::CONFLICT, why).into_response(),
+            Err(reason) => (StatusCode::CONFLICT, reason).into_response(),
         }
     }
 }
@@ -190,15 +190,15 @@ impl std::fmt::Debug for Books {
 }
 
 /// Error response of a test control endpoint.
-pub(crate) type Refused = (StatusCode, String);
+pub(crate) type ErrorResponse = (StatusCode, String);
 
 /// Extractor for the day in the path.
 pub(crate) struct DayParam(pub(crate) BusinessDay);
 
 impl<S: Send + Sync> FromRequestParts<S> for DayParam {
-    type Rejection = Refused;
+    type Rejection = ErrorResponse;
 
-    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Refused> {
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, ErrorResponse> {
         let day = Path::<String>::from_request_parts(parts, state).await.ok().and_then(|day| day.parse().ok());
         day.map(Self).ok_or_else(|| invalid("day: expected a date such as 2026-11-23"))
     }
@@ -208,9 +208,9 @@ impl<S: Send + Sync> FromRequestParts<S> for DayParam {
 pub(crate) struct ProvinceParam(pub(crate) ProvinceId);
 
 impl<S: Send + Sync> FromRequestParts<S> for ProvinceParam {
-    type Rejection = Refused;
+    type Rejection = ErrorResponse;
 
-    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Refused> {
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, ErrorResponse> {
         #[derive(Deserialize)]
         struct Params {
             province: Option<String>,
@@ -222,7 +222,7 @@ impl<S: Send + Sync> FromRequestParts<S> for ProvinceParam {
 }
 
 /// Returns a 400 response.
-pub(crate) fn invalid(what: impl Into<String>) -> Refused {
+pub(crate) fn invalid(what: impl Into<String>) -> ErrorResponse {
     (StatusCode::BAD_REQUEST, what.into())
 }
 

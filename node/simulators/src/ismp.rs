@@ -14,17 +14,17 @@ use axum::routing::{get, post, put};
 use axum::{Json, Router};
 use mpss_domain::Msisdn;
 use mpss_gateways::ismp::{
-    IsmpAnswer, IsmpBilling, IsmpCall, IsmpLine, IsmpLink, IsmpReason, IsmpReply, IsmpRequest, IsmpVerb,
+    IsmpBilling, IsmpCall, IsmpCallResult, IsmpLine, IsmpLink, IsmpOperation, IsmpReason, IsmpRequest, IsmpResponse,
 };
-use mpss_gateways::rail::Lost;
+use mpss_gateways::rail::ExchangeError;
 use mpss_runtime::{BoxFuture, Clock};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::books::{self, Books, DayParam, NewEntry, ProvinceParam};
-use super::keys::{KeySubjects, Keys};
-use super::manner::{Fate, Temper};
+use super::faults::{FaultInjector, RequestFaults};
+use super::keys::{IdempotencyStore, KeySubjects};
 use super::{in_process, over_http};
 
 /// Default credit of an account, in fen: a thousand yuan.
@@ -65,7 +65,7 @@ pub struct IsmpBook {
     /// The reconciliation ledger.
     pub books: Books,
     lines: BTreeMap<String, Line>,
-    keys: Keys<IsmpAnswer>,
+    keys: IdempotencyStore<IsmpCallResult>,
     reservations: BTreeMap<String, Reservation>,
     /// Number of calls executed successfully.
     moved: u64,
@@ -73,13 +73,13 @@ pub struct IsmpBook {
 
 impl IsmpBook {
     /// Processes a request. If `refused` is set, declines a new call with that reason.
-    pub fn answer(&mut self, request: &IsmpRequest, refused: Option<IsmpReason>) -> IsmpReply {
+    pub fn respond(&mut self, request: &IsmpRequest, refused: Option<IsmpReason>) -> IsmpResponse {
         self.keys.count();
         match request {
-            IsmpRequest::Query(key) => IsmpReply::Call(self.keys.query(key).unwrap_or(IsmpAnswer::NeverSeen)),
+            IsmpRequest::Query(key) => IsmpResponse::Call(self.keys.query(key).unwrap_or(IsmpCallResult::NeverSeen)),
             IsmpRequest::Line(msisdn) => {
                 let line = self.line(*msisdn);
-                IsmpReply::Line(if line.in_service {
+                IsmpResponse::Line(if line.in_service {
                     IsmpLine::InService { billing: line.billing }
                 } else {
                     IsmpLine::NotInService
@@ -87,13 +87,13 @@ impl IsmpBook {
             }
             IsmpRequest::Call(call) => {
                 if let Some(known) = self.keys.known(&call.key) {
-                    return IsmpReply::Call(known);
+                    return IsmpResponse::Call(known);
                 }
-                let answer = match refused.map_or_else(|| self.execute(call), Err) {
-                    Ok(()) => IsmpAnswer::Approved { reference: self.approve(call) },
-                    Err(reason) => IsmpAnswer::Declined { reason },
+                let response = match refused.map_or_else(|| self.execute(call), Err) {
+                    Ok(()) => IsmpCallResult::Approved { reference: self.approve(call) },
+                    Err(reason) => IsmpCallResult::Declined { reason },
                 };
-                IsmpReply::Call(self.keys.keep(&call.key, answer))
+                IsmpResponse::Call(self.keys.store(&call.key, response))
             }
         }
     }
@@ -101,11 +101,11 @@ impl IsmpBook {
     /// Books an executed call and returns its reference.
     fn approve(&mut self, call: &IsmpCall) -> String {
         let reference = self.keys.next_reference('R');
-        let kind = match call.verb {
-            IsmpVerb::Reserve | IsmpVerb::Cancel => return reference,
-            IsmpVerb::Confirm => "capture",
-            IsmpVerb::Credit if call.of.is_some() => "refund",
-            IsmpVerb::Credit => "credit",
+        let kind = match call.operation {
+            IsmpOperation::Reserve | IsmpOperation::Cancel => return reference,
+            IsmpOperation::Confirm => "capture",
+            IsmpOperation::Credit if call.of.is_some() => "refund",
+            IsmpOperation::Credit => "credit",
         };
         self.books.book(NewEntry::of_call(kind, &call.key, &reference, call.amount_fen));
         reference
@@ -117,8 +117,8 @@ impl IsmpBook {
             return Err(IsmpReason::Refused);
         }
         let of = call.of.clone().unwrap_or_default();
-        match call.verb {
-            IsmpVerb::Reserve => {
+        match call.operation {
+            IsmpOperation::Reserve => {
                 // The cancellation arrived first.
                 if self.reservations.contains_key(&call.key) {
                     return Err(IsmpReason::NoSuchReservation);
@@ -134,7 +134,7 @@ impl IsmpBook {
                 line.reserved_fen += amount;
                 self.reservations.insert(call.key.clone(), Reservation::Held(amount));
             }
-            IsmpVerb::Confirm => {
+            IsmpOperation::Confirm => {
                 let Some(Reservation::Held(held)) = self.reservations.get(&of).copied() else {
                     return Err(IsmpReason::NoSuchReservation);
                 };
@@ -146,7 +146,7 @@ impl IsmpBook {
                 line.credit_fen += held - amount;
                 self.reservations.insert(of, Reservation::Closed);
             }
-            IsmpVerb::Cancel => match self.reservations.insert(of, Reservation::Closed) {
+            IsmpOperation::Cancel => match self.reservations.insert(of, Reservation::Closed) {
                 Some(Reservation::Held(held)) => {
                     let line = self.lines.entry(call.msisdn.clone()).or_default();
                     line.reserved_fen -= held;
@@ -155,7 +155,7 @@ impl IsmpBook {
                 // Nothing is held; the entry just inserted blocks a late reservation.
                 None | Some(Reservation::Closed) => {}
             },
-            IsmpVerb::Credit => {
+            IsmpOperation::Credit => {
                 self.lines.entry(call.msisdn.clone()).or_default().credit_fen += amount;
             }
         }
@@ -176,8 +176,8 @@ impl IsmpBook {
 
     /// Returns the highest number of status queries for any one key.
     #[must_use]
-    pub fn most_asked(&self) -> u32 {
-        self.keys.most_asked()
+    pub fn max_queries(&self) -> u32 {
+        self.keys.max_queries()
     }
 
     /// Returns the numbers of all requests and of calls executed successfully.
@@ -205,7 +205,7 @@ pub struct IsmpSimulator {
     /// The simulated system's state.
     pub book: Arc<Mutex<IsmpBook>>,
     /// Simulated faults and latency.
-    pub temper: Arc<Temper>,
+    pub faults: Arc<FaultInjector>,
     lines: Arc<KeySubjects>,
 }
 
@@ -213,13 +213,13 @@ impl IsmpSimulator {
     /// Creates an ISMP in which every number is in service.
     #[must_use]
     pub fn new(seed: u64) -> Self {
-        Self { book: Arc::default(), temper: Arc::new(Temper::new(seed)), lines: Arc::default() }
+        Self { book: Arc::default(), faults: Arc::new(FaultInjector::new(seed)), lines: Arc::default() }
     }
 
     /// Uses `clock` to date ledger entries.
     #[must_use]
-    pub fn following(self, clock: Arc<dyn Clock>) -> Self {
-        self.book.lock().books.follow(clock);
+    pub fn with_clock(self, clock: Arc<dyn Clock>) -> Self {
+        self.book.lock().books.set_clock(clock);
         self
     }
 
@@ -230,33 +230,33 @@ impl IsmpSimulator {
             .route("/ismp/v1/calls/{key}", get(query))
             .route("/ismp/v1/lines/{msisdn}", get(line))
             .route(books::PATH, get(file))
-            .route("/simulator/ismp", get(show))
-            .route("/simulator/ismp/lines/{msisdn}", put(set_line).get(show_line))
+            .route("/simulator/ismp", get(get_status))
+            .route("/simulator/ismp/lines/{msisdn}", put(set_line).get(get_line))
             .with_state(self.clone());
-        self.temper
+        self.faults
             .router("/simulator/ismp")
-            .merge(self.temper.router_to("/simulator/ismp/lines/{msisdn}/manner"))
+            .merge(self.faults.router_for("/simulator/ismp/lines/{msisdn}/faults"))
             .merge(routes)
     }
 
     /// Draws the faults for a request.
-    fn fate(&self, request: &IsmpRequest) -> Fate {
+    fn draw_faults(&self, request: &IsmpRequest) -> RequestFaults {
         match request {
             IsmpRequest::Call(call) => {
                 self.lines.note(&call.key, &call.msisdn);
-                self.temper.fate_to(&call.msisdn)
+                self.faults.draw_for(&call.msisdn)
             }
-            IsmpRequest::Query(key) => self.temper.fate_to(&self.lines.of(key)),
-            IsmpRequest::Line(msisdn) => self.temper.fate_to(&msisdn.to_string()),
+            IsmpRequest::Query(key) => self.faults.draw_for(&self.lines.of(key)),
+            IsmpRequest::Line(msisdn) => self.faults.draw_for(&msisdn.to_string()),
         }
     }
 
     async fn respond(&self, request: IsmpRequest) -> Response {
-        let answer = |refused: Option<&str>| match self.book.lock().answer(&request, refused.map(reason_named)) {
-            IsmpReply::Call(answer) => Json(answer).into_response(),
-            IsmpReply::Line(line) => Json(line).into_response(),
+        let response = |refused: Option<&str>| match self.book.lock().respond(&request, refused.map(reason_named)) {
+            IsmpResponse::Call(response) => Json(response).into_response(),
+            IsmpResponse::Line(line) => Json(line).into_response(),
         };
-        over_http(self.fate(&request), answer).await
+        over_http(self.draw_faults(&request), response).await
     }
 }
 
@@ -283,10 +283,10 @@ async fn file(
     ismp.book.lock().books.served("ismp", &province.to_string(), day)
 }
 
-async fn show(State(ismp): State<IsmpSimulator>) -> Json<serde_json::Value> {
+async fn get_status(State(ismp): State<IsmpSimulator>) -> Json<serde_json::Value> {
     let (requests, moved) = ismp.book.lock().counts();
-    let most_asked = ismp.book.lock().most_asked();
-    Json(json!({ "manner": ismp.temper.manner(), "requests": requests, "moved": moved, "most_asked": most_asked }))
+    let max_queries = ismp.book.lock().max_queries();
+    Json(json!({ "faults": ismp.faults.profile(), "requests": requests, "moved": moved, "max_queries": max_queries }))
 }
 
 async fn set_line(State(ismp): State<IsmpSimulator>, Path(msisdn): Path<String>, Json(line): Json<Line>) -> Response {
@@ -299,7 +299,7 @@ async fn set_line(State(ismp): State<IsmpSimulator>, Path(msisdn): Path<String>,
     }
 }
 
-async fn show_line(State(ismp): State<IsmpSimulator>, Path(msisdn): Path<String>) -> Response {
+async fn get_line(State(ismp): State<IsmpSimulator>, Path(msisdn): Path<String>) -> Response {
     match msisdn.parse() {
         Ok(msisdn) => Json(ismp.book.lock().line(msisdn)).into_response(),
         Err(_) => StatusCode::BAD_REQUEST.into_response(),
@@ -307,9 +307,9 @@ async fn show_line(State(ismp): State<IsmpSimulator>, Path(msisdn): Path<String>
 }
 
 impl IsmpLink for IsmpSimulator {
-    fn exchange(&self, request: IsmpRequest, timeout: Duration) -> BoxFuture<'_, Result<IsmpReply, Lost>> {
-        in_process(&self.fate(&request), timeout, |refused| {
-            self.book.lock().answer(&request, refused.map(reason_named))
+    fn exchange(&self, request: IsmpRequest, timeout: Duration) -> BoxFuture<'_, Result<IsmpResponse, ExchangeError>> {
+        in_process(&self.draw_faults(&request), timeout, |refused| {
+            self.book.lock().respond(&request, refused.map(reason_named))
         })
     }
 }

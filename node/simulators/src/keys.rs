@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 
 /// Responses by idempotency key, with request counts.
 #[derive(Debug)]
-pub struct Keys<A> {
+pub struct IdempotencyStore<A> {
     responses: BTreeMap<String, A>,
     /// Number of status queries per key.
     queries: BTreeMap<String, u32>,
@@ -14,13 +14,13 @@ pub struct Keys<A> {
     requests: u64,
 }
 
-impl<A> Default for Keys<A> {
+impl<A> Default for IdempotencyStore<A> {
     fn default() -> Self {
         Self { responses: BTreeMap::new(), queries: BTreeMap::new(), requests: 0 }
     }
 }
 
-impl<A: Clone> Keys<A> {
+impl<A: Clone> IdempotencyStore<A> {
     /// Counts a request.
     pub(super) fn count(&mut self) {
         self.requests += 1;
@@ -43,7 +43,7 @@ impl<A: Clone> Keys<A> {
     }
 
     /// Records the response to a key and returns it.
-    pub(super) fn keep(&mut self, key: &str, response: A) -> A {
+    pub(super) fn store(&mut self, key: &str, response: A) -> A {
         self.responses.insert(key.to_owned(), response.clone());
         response
     }
@@ -56,7 +56,7 @@ impl<A: Clone> Keys<A> {
 
     /// Returns the highest number of status queries for any one key.
     #[must_use]
-    pub fn most_asked(&self) -> u32 {
+    pub fn max_queries(&self) -> u32 {
         self.queries.values().copied().max().unwrap_or_default()
     }
 }

@@ -3,7 +3,7 @@
 //! and the benchmark run them next to their provinces.
 //!
 //! ```text
-//!  outbox ─▶ gateway ─▶ POST /sps/{name}/notices  ─▶ sp::SpSimulator    PUT, GET /simulator/sps/{name}
+//!  outbox ─▶ gateway ─▶ POST /sps/{name}/webhooks  ─▶ sp::SpSimulator    PUT, GET /simulator/sps/{name}
 //!                    ─▶ POST /messages            ─▶ sms::SmsSimulator  PUT /simulator/sms, GET /simulator/sms/{msisdn}
 //! ```
 //!
@@ -16,18 +16,18 @@ use std::time::Duration;
 use axum::Router;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use mpss_gateways::rail::Lost;
+use mpss_gateways::rail::ExchangeError;
 use mpss_runtime::BoxFuture;
 use tokio::sync::watch;
 
 pub mod bank;
 pub mod books;
+pub mod faults;
+pub mod fifo_map;
 pub mod ismp;
 pub mod keys;
-pub mod manner;
 mod nodes;
 pub mod recharge;
-pub mod remembered;
 mod signed;
 pub mod sms;
 pub mod sp;
@@ -59,29 +59,29 @@ async fn silence() -> Response {
 }
 
 /// Applies faults to an HTTP request. `respond` executes it and receives the injected refusal code, if any.
-async fn over_http(fate: manner::Fate, respond: impl FnOnce(Option<&str>) -> Response) -> Response {
-    if fate.lost {
+async fn over_http(faults: faults::RequestFaults, respond: impl FnOnce(Option<&str>) -> Response) -> Response {
+    if faults.lost {
         return silence().await;
     }
-    let response = respond(fate.refused.as_deref());
-    if fate.answer_lost || fate.crash {
+    let response = respond(faults.refused.as_deref());
+    if faults.response_lost || faults.crash {
         return silence().await;
     }
-    if fate.after_ms > 0 {
-        tokio::time::sleep(Duration::from_millis(fate.after_ms)).await;
+    if faults.after_ms > 0 {
+        tokio::time::sleep(Duration::from_millis(faults.after_ms)).await;
     }
     response
 }
 
 /// Applies faults to an in-process request. No time passes: a response whose delay exceeds the timeout is lost.
 fn in_process<R: Send + 'static>(
-    fate: &manner::Fate,
+    faults: &faults::RequestFaults,
     timeout: Duration,
     respond: impl FnOnce(Option<&str>) -> R,
-) -> BoxFuture<'static, Result<R, Lost>> {
-    let delivered = !fate.answer_lost && !fate.crash && fate.after_ms <= timeout.as_millis() as u64;
-    let response = (!fate.lost).then(|| respond(fate.refused.as_deref()));
-    Box::pin(std::future::ready(response.filter(|_| delivered).ok_or(Lost::Unknown)))
+) -> BoxFuture<'static, Result<R, ExchangeError>> {
+    let delivered = !faults.response_lost && !faults.crash && faults.after_ms <= timeout.as_millis() as u64;
+    let response = (!faults.lost).then(|| respond(faults.refused.as_deref()));
+    Box::pin(std::future::ready(response.filter(|_| delivered).ok_or(ExchangeError::Unknown)))
 }
 
 /// Listener that sets `TCP_NODELAY`, so that a gateway's response does not wait for a delayed ACK.

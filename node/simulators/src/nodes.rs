@@ -14,17 +14,17 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A node's response.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Heard {
+pub struct NodeResponse {
     /// HTTP status; 0 if there was no response.
     pub status: u16,
     /// Response body.
     pub body: Value,
 }
 
-impl Heard {
+impl NodeResponse {
     /// Returns `true` for a final response, as opposed to none, a retryable one (429, 503) or an unknown outcome (504).
     #[must_use]
-    pub const fn is_answer(&self) -> bool {
+    pub const fn is_final(&self) -> bool {
         !matches!(self.status, 0 | 429 | 503 | 504)
     }
 }
@@ -66,12 +66,12 @@ impl Nodes {
 
     /// Tries the nodes in turn, starting with the last successful one, until one gives a final response. Otherwise
     /// returns the last result.
-    pub(super) async fn request(&self, method: &str, target: &str, key: &str, body: &[u8]) -> Heard {
+    pub(super) async fn request(&self, method: &str, target: &str, key: &str, body: &[u8]) -> NodeResponse {
         let (from, count) = (self.last.load(Ordering::Relaxed), self.urls.len());
-        let mut result = Heard { status: 0, body: Value::Null };
+        let mut result = NodeResponse { status: 0, body: Value::Null };
         for index in (from..from + count).map(|index| index % count) {
             result = self.send_to(&self.urls[index], method, target, key, body.to_vec()).await;
-            if result.is_answer() {
+            if result.is_final() {
                 self.last.store(index, Ordering::Relaxed);
                 break;
             }
@@ -79,7 +79,7 @@ impl Nodes {
         result
     }
 
-    async fn send_to(&self, url: &str, method: &str, target: &str, key: &str, body: Vec<u8>) -> Heard {
+    async fn send_to(&self, url: &str, method: &str, target: &str, key: &str, body: Vec<u8>) -> NodeResponse {
         let signature = signed(&self.key.bytes, self.key.now_ms(), method, target, &body);
         let url = format!("{url}{target}");
         let request = if method == "GET" {
@@ -89,10 +89,10 @@ impl Nodes {
             post.header("idempotency-key", key).body(body)
         };
         let Ok(response) = request.header("mpss-signature", signature).send().await else {
-            return Heard { status: 0, body: Value::Null };
+            return NodeResponse { status: 0, body: Value::Null };
         };
         let status = response.status().as_u16();
-        Heard { status, body: response.json().await.unwrap_or(Value::Null) }
+        NodeResponse { status, body: response.json().await.unwrap_or(Value::Null) }
     }
 }
 

@@ -23,7 +23,7 @@ impl SharedKey {
     }
 
     /// Uses `clock` from now on. Only the first call has an effect.
-    pub(super) fn follow(&self, clock: Arc<dyn Clock>) {
+    pub(super) fn set_clock(&self, clock: Arc<dyn Clock>) {
         self.clock.get_or_init(|| clock);
     }
 
@@ -40,13 +40,13 @@ impl std::fmt::Debug for SharedKey {
 }
 
 /// The signature header and the signed parts of a request other than the body.
-pub(super) struct Signed {
+pub(super) struct SignedRequest {
     method: Method,
     target: String,
     header: String,
 }
 
-impl<S: Send + Sync> FromRequestParts<S> for Signed {
+impl<S: Send + Sync> FromRequestParts<S> for SignedRequest {
     type Rejection = Infallible;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
@@ -56,7 +56,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Signed {
     }
 }
 
-impl Signed {
+impl SignedRequest {
     /// Returns `true` if the request has a fresh, valid signature by `key` over `body`.
     pub(super) fn is_signed_by(&self, key: &SharedKey, body: &[u8]) -> bool {
         verify(&key.bytes, &self.header, key.now_ms(), self.method.as_str(), &self.target, body).is_ok()

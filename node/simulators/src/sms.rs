@@ -1,6 +1,6 @@
 //! Simulated SMSC. [`SmsSimulator`] is its batch interface, over HTTP or in process: it stores SMS by recipient,
 //! deduplicates them by `message_id`, and can refuse, delay or lose its responses. If configured with a node, it also
-//! delivers signed inbound SMS (`POST /simulator/sms/{msisdn}/words`), optionally with duplicates. [`SmscAccount`] is
+//! delivers signed inbound SMS (`POST /simulator/sms/{msisdn}/inbound`), optionally with duplicates. [`SmscAccount`] is
 //! its interface with delivery receipts.
 
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use axum::http::header::LOCATION;
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Form, Json, Router};
-use mpss_gateways::NoAnswer;
+use mpss_gateways::NoResponse;
 use mpss_gateways::smsc::{self, SmsGateway};
 use mpss_runtime::BoxFuture;
 use parking_lot::Mutex;
@@ -21,8 +21,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::sync::{Notify, mpsc};
 
-use super::nodes::{Heard, Nodes};
-use super::remembered::Remembered;
+use super::fifo_map::FifoMap;
+use super::nodes::{NodeResponse, Nodes};
 
 mod account;
 mod smpp;
@@ -35,7 +35,7 @@ const MESSAGES_MAX: usize = 1_000_000;
 /// Maximum number of recipients kept.
 const NUMBERS_MAX: usize = 100_000;
 /// Maximum number of SMS kept per recipient; the oldest are dropped first.
-const TEXTS_PER_NUMBER_MAX: usize = 100;
+const INBOX_MAX: usize = 100;
 /// Maximum delay in slow mode, in ms.
 const DELAY_MS_MAX: u64 = 600_000;
 /// Maximum number of deliveries of one inbound SMS.
@@ -67,7 +67,7 @@ pub enum Mode {
     /// Rejects every SMS with 503.
     Refuses,
     /// Accepts every SMS but responds with 500, so that the sender assumes failure.
-    LosesAnswers,
+    LosesResponses,
     /// Accepts every SMS and responds after `delay_ms`.
     Slow,
     /// Accepts every other SMS of a request.
@@ -89,7 +89,7 @@ pub struct Behaviour {
 
 /// An SMS as submitted to the SMSC.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Text {
+pub struct ReceivedSms {
     /// The sender's message id; the same for a duplicate.
     pub message_id: String,
     /// Recipient's number.
@@ -101,8 +101,8 @@ pub struct Text {
     pub language: String,
 }
 
-impl From<smsc::Text> for Text {
-    fn from(smsc::Text { message_id, to, text, language }: smsc::Text) -> Self {
+impl From<smsc::OutboundSms> for ReceivedSms {
+    fn from(smsc::OutboundSms { message_id, to, text, language }: smsc::OutboundSms) -> Self {
         Self { message_id, to, text, language: language.to_owned() }
     }
 }
@@ -111,7 +111,7 @@ impl From<smsc::Text> for Text {
 #[derive(Debug, Clone, Default)]
 struct Inbox {
     received: u64,
-    texts: std::collections::VecDeque<Text>,
+    messages: std::collections::VecDeque<ReceivedSms>,
 }
 
 /// Counters of the SMSC.
@@ -120,20 +120,20 @@ pub struct Totals {
     /// Number of submission requests.
     pub requests: u64,
     /// Number of distinct SMS accepted.
-    pub texts: u64,
+    pub accepted: u64,
     /// Number of duplicate SMS.
     pub repetitions: u64,
     /// Number of SMS rejected.
     pub refused: u64,
     /// Number of inbound SMS sent to nodes, including duplicates.
     #[serde(default)]
-    pub words: u64,
+    pub inbound: u64,
 }
 
 /// An inbound SMS to simulate.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct SentWords {
+pub struct InboundSms {
     /// Text of the message.
     pub text: String,
     /// Number of deliveries; more than one simulates a lost acknowledgement.
@@ -148,10 +148,10 @@ const fn once() -> u8 {
 struct Smsc {
     behaviour: Behaviour,
     totals: Totals,
-    message_ids: Remembered<()>,
-    inboxes: Remembered<Inbox>,
+    message_ids: FifoMap<()>,
+    inboxes: FifoMap<Inbox>,
     /// Receives each distinct SMS once.
-    listener: Option<mpsc::UnboundedSender<Text>>,
+    listener: Option<mpsc::UnboundedSender<ReceivedSms>>,
 }
 
 /// A simulated SMSC. Cheap to clone.
@@ -176,8 +176,8 @@ impl Default for SmsSimulator {
             smsc: Arc::new(Mutex::new(Smsc {
                 behaviour: Behaviour::default(),
                 totals: Totals::default(),
-                message_ids: Remembered::new(MESSAGES_MAX),
-                inboxes: Remembered::new(NUMBERS_MAX),
+                message_ids: FifoMap::new(MESSAGES_MAX),
+                inboxes: FifoMap::new(NUMBERS_MAX),
                 listener: None,
             })),
             arrived: Arc::default(),
@@ -197,28 +197,28 @@ impl SmsSimulator {
     ///
     /// # Errors
     /// Fails if the HTTP client cannot be built.
-    pub fn bringing_words_to(mut self, urls: &[String], key: Vec<u8>) -> Result<Self, reqwest::Error> {
+    pub fn with_nodes(mut self, urls: &[String], key: Vec<u8>) -> Result<Self, reqwest::Error> {
         self.nodes = Some(Arc::new(Nodes::new(urls, key)?));
         Ok(self)
     }
 
     /// Returns a receiver of each distinct SMS from now on. It replaces any earlier receiver.
     #[must_use]
-    pub fn listen(&self) -> mpsc::UnboundedReceiver<Text> {
-        let (listener, texts) = mpsc::unbounded_channel();
+    pub fn listen(&self) -> mpsc::UnboundedReceiver<ReceivedSms> {
+        let (listener, messages) = mpsc::unbounded_channel();
         self.smsc.lock().listener = Some(listener);
-        texts
+        messages
     }
 
     /// Delivers an inbound SMS and returns the node's last response, or `None` if no node is configured.
-    pub async fn send_words(&self, from: &str, words: &SentWords) -> Option<Heard> {
+    pub async fn send_inbound(&self, from: &str, text: &InboundSms) -> Option<NodeResponse> {
         let nodes = self.nodes.as_ref()?;
-        let body = json!({ "from": from, "text": words.text });
+        let body = json!({ "from": from, "text": text.text });
         let body = serde_json::to_vec(&body).expect("two strings serialize as JSON");
         let mut response = None;
-        for _ in 0..words.times.clamp(1, TIMES_MAX) {
+        for _ in 0..text.times.clamp(1, TIMES_MAX) {
             let key = format!("words-{}", self.next_key());
-            response = Some(nodes.request("POST", "/v1/sms/words", &key, &body).await);
+            response = Some(nodes.request("POST", "/v1/sms/inbound", &key, &body).await);
         }
         response
     }
@@ -226,8 +226,8 @@ impl SmsSimulator {
     /// Returns a new request id for each delivery, because the node detects duplicates by their text.
     fn next_key(&self) -> u64 {
         let mut smsc = self.smsc.lock();
-        smsc.totals.words += 1;
-        smsc.totals.words
+        smsc.totals.inbound += 1;
+        smsc.totals.inbound
     }
 
     /// Sets the SMSC's behaviour.
@@ -249,13 +249,13 @@ impl SmsSimulator {
 
     /// Returns the texts of the latest SMS to `msisdn`, oldest first.
     #[must_use]
-    pub fn texts_to(&self, msisdn: &str) -> Vec<String> {
+    pub fn messages_to(&self, msisdn: &str) -> Vec<String> {
         let smsc = self.smsc.lock();
-        smsc.inboxes.get(msisdn).into_iter().flat_map(|inbox| &inbox.texts).map(|sms| sms.text.clone()).collect()
+        smsc.inboxes.get(msisdn).into_iter().flat_map(|inbox| &inbox.messages).map(|sms| sms.text.clone()).collect()
     }
 
     /// Accepts `messages` regardless of the mode and returns their ids.
-    pub fn accept(&self, messages: Vec<Text>) -> Vec<String> {
+    pub fn accept(&self, messages: Vec<ReceivedSms>) -> Vec<String> {
         let ids = messages.iter().map(|message| message.message_id.clone()).collect();
         self.smsc.lock().accept(messages);
         self.arrived.notify_waiters();
@@ -263,7 +263,7 @@ impl SmsSimulator {
     }
 
     /// Handles a submission according to the mode. Returns the accepted ids or an error status.
-    async fn submit(&self, messages: Vec<Text>) -> Result<Vec<String>, StatusCode> {
+    async fn submit(&self, messages: Vec<ReceivedSms>) -> Result<Vec<String>, StatusCode> {
         let Behaviour { mode, delay_ms } = {
             let mut smsc = self.smsc.lock();
             smsc.totals.requests += 1;
@@ -277,7 +277,7 @@ impl SmsSimulator {
                 tokio::time::sleep(Duration::from_millis(delay_ms.min(DELAY_MS_MAX))).await;
                 Ok(ids)
             }
-            Mode::LosesAnswers => {
+            Mode::LosesResponses => {
                 self.accept(messages);
                 Err(StatusCode::INTERNAL_SERVER_ERROR)
             }
@@ -293,46 +293,46 @@ impl SmsSimulator {
     pub fn router(&self) -> Router {
         Router::new()
             .route("/messages", post(submit))
-            .route("/simulator/sms", get(show_totals).put(set_behaviour))
-            .route("/simulator/sms/{msisdn}", get(show_number))
-            .route("/simulator/sms/{msisdn}/words", post(deliver_inbound))
-            .route("/simulator/sms/{msisdn}/handset", get(show_handset).post(send_from_handset))
+            .route("/simulator/sms", get(get_totals).put(set_behaviour))
+            .route("/simulator/sms/{msisdn}", get(get_inbox))
+            .route("/simulator/sms/{msisdn}/inbound", post(deliver_inbound))
+            .route("/simulator/sms/{msisdn}/handset", get(get_handset).post(send_from_handset))
             .layer(axum::extract::DefaultBodyLimit::max(BODY_BYTES_MAX))
             .with_state(self.clone())
     }
 }
 
 impl SmsGateway for SmsSimulator {
-    fn send(&self, texts: Vec<smsc::Text>) -> BoxFuture<'_, Result<Vec<String>, NoAnswer>> {
-        let messages = texts.into_iter().map(Text::from).collect();
-        Box::pin(async move { self.submit(messages).await.map_err(|status| NoAnswer::Status(status.as_u16())) })
+    fn send(&self, texts: Vec<smsc::OutboundSms>) -> BoxFuture<'_, Result<Vec<String>, NoResponse>> {
+        let messages = texts.into_iter().map(ReceivedSms::from).collect();
+        Box::pin(async move { self.submit(messages).await.map_err(|status| NoResponse::Status(status.as_u16())) })
     }
 }
 
 /// Request body of a submission.
 #[derive(Debug, Deserialize)]
 struct Messages {
-    messages: Vec<Text>,
+    messages: Vec<ReceivedSms>,
 }
 
 impl Smsc {
-    fn accept(&mut self, messages: Vec<Text>) {
+    fn accept(&mut self, messages: Vec<ReceivedSms>) {
         for message in messages {
-            if !self.message_ids.note(&message.message_id) {
+            if !self.message_ids.insert(&message.message_id) {
                 self.totals.repetitions += 1;
                 continue;
             }
-            self.totals.texts += 1;
+            self.totals.accepted += 1;
             if let Some(listener) = &self.listener {
                 // The receiver may have been dropped.
                 let _ = listener.send(message.clone());
             }
             let inbox = self.inboxes.entry(&message.to, Inbox::default);
             inbox.received += 1;
-            if inbox.texts.len() >= TEXTS_PER_NUMBER_MAX {
-                inbox.texts.pop_front();
+            if inbox.messages.len() >= INBOX_MAX {
+                inbox.messages.pop_front();
             }
-            inbox.texts.push_back(message);
+            inbox.messages.push_back(message);
         }
     }
 }
@@ -346,7 +346,7 @@ async fn set_behaviour(State(simulator): State<SmsSimulator>, Json(behaviour): J
     Json(behaviour)
 }
 
-async fn show_totals(State(simulator): State<SmsSimulator>) -> Json<serde_json::Value> {
+async fn get_totals(State(simulator): State<SmsSimulator>) -> Json<serde_json::Value> {
     let smsc = simulator.smsc.lock();
     Json(json!({ "behaviour": smsc.behaviour, "totals": smsc.totals }))
 }
@@ -354,9 +354,9 @@ async fn show_totals(State(simulator): State<SmsSimulator>) -> Json<serde_json::
 async fn deliver_inbound(
     State(simulator): State<SmsSimulator>,
     Path(msisdn): Path<String>,
-    Json(words): Json<SentWords>,
+    Json(text): Json<InboundSms>,
 ) -> Response {
-    match simulator.send_words(&msisdn, &words).await {
+    match simulator.send_inbound(&msisdn, &text).await {
         Some(response) => Json(response).into_response(),
         None => {
             (StatusCode::CONFLICT, "start the simulator with --node and --config to send inbound SMS").into_response()
@@ -364,10 +364,10 @@ async fn deliver_inbound(
     }
 }
 
-async fn show_number(State(simulator): State<SmsSimulator>, Path(msisdn): Path<String>) -> Json<serde_json::Value> {
+async fn get_inbox(State(simulator): State<SmsSimulator>, Path(msisdn): Path<String>) -> Json<serde_json::Value> {
     let smsc = simulator.smsc.lock();
     let inbox = smsc.inboxes.get(&msisdn).cloned().unwrap_or_default();
-    Json(json!({ "msisdn": msisdn, "received": inbox.received, "texts": inbox.texts }))
+    Json(json!({ "msisdn": msisdn, "received": inbox.received, "sms": inbox.messages }))
 }
 
 /// HTML page that shows a subscriber's phone screen.
@@ -377,7 +377,7 @@ struct Handset {
     msisdn: String,
     received: u64,
     /// The SMS received, newest first.
-    texts: Vec<Text>,
+    messages: Vec<ReceivedSms>,
     /// `true` if a node is configured to receive inbound SMS.
     sends: bool,
 }
@@ -388,10 +388,10 @@ struct HandsetForm {
     text: String,
 }
 
-async fn show_handset(State(simulator): State<SmsSimulator>, Path(msisdn): Path<String>) -> Response {
-    let Inbox { received, texts } = simulator.smsc.lock().inboxes.get(&msisdn).cloned().unwrap_or_default();
+async fn get_handset(State(simulator): State<SmsSimulator>, Path(msisdn): Path<String>) -> Response {
+    let Inbox { received, messages } = simulator.smsc.lock().inboxes.get(&msisdn).cloned().unwrap_or_default();
     let handset =
-        Handset { msisdn, received, texts: texts.into_iter().rev().collect(), sends: simulator.nodes.is_some() };
+        Handset { msisdn, received, messages: messages.into_iter().rev().collect(), sends: simulator.nodes.is_some() };
     match handset.render() {
         Ok(page) => Html(page).into_response(),
         Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()).into_response(),
@@ -407,7 +407,7 @@ async fn send_from_handset(
     let received =
         |simulator: &SmsSimulator| simulator.smsc.lock().inboxes.get(&msisdn).map_or(0, |inbox| inbox.received);
     let before = received(&simulator);
-    if simulator.send_words(&msisdn, &SentWords { text: form.text, times: 1 }).await.is_none() {
+    if simulator.send_inbound(&msisdn, &InboundSms { text: form.text, times: 1 }).await.is_none() {
         return (StatusCode::CONFLICT, "start the simulator with --node and --config to send inbound SMS")
             .into_response();
     }

@@ -1,6 +1,6 @@
 //! Simulator for any number of service providers (SPs), reached with JSON over HTTP, with SOAP, or in process.
 //!
-//! An SP is created by its first webhook and accepts orders by default. A duplicate webhook (same `notice_id`) gets a
+//! An SP is created by its first webhook and accepts orders by default. A duplicate webhook (same `webhook_id`) gets a
 //! response but is executed only once; executions and requests are counted separately.
 //!
 //! After `PUT /simulator/platform-keys`, webhooks must be signed with one of those keys. An SP with its own key
@@ -20,17 +20,17 @@ use axum::http::{HeaderMap, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post, put};
 use axum::{Json, Router};
-use mpss_gateways::NoAnswer;
-use mpss_gateways::sp::{self as wire, BillAnswer, BillQuery, BillStatus, NoticeKind, SpGateway};
+use mpss_gateways::NoResponse;
+use mpss_gateways::sp::{self as wire, BillQuery, BillResponse, BillStatus, SpGateway, WebhookKind};
 use mpss_runtime::{BoxFuture, Clock};
 use mpss_secrets::message_signature::Signer;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::remembered::Remembered;
+use super::fifo_map::FifoMap;
 use super::silence;
-use super::sp_signing::{Checks, OutboundRequest, OwnKey, PlatformKeys, send_signed};
+use super::sp_signing::{OutboundRequest, OwnKey, PlatformKeys, WebhookVerifier, send_signed};
 
 mod books;
 mod isag;
@@ -42,7 +42,7 @@ const BILL_DIGITS: usize = 6;
 /// Maximum number of orders kept per SP.
 const ORDERS_MAX: usize = 200_000;
 /// Maximum number of webhook ids kept per SP.
-const NOTICES_MAX: usize = 400_000;
+const WEBHOOKS_MAX: usize = 400_000;
 /// Maximum number of SPs per simulator.
 const SPS_MAX: usize = 10_000;
 /// Maximum delay in slow mode, in ms.
@@ -50,7 +50,7 @@ const DELAY_MS_MAX: u64 = 600_000;
 /// Maximum size of a request body, in bytes.
 const BODY_BYTES_MAX: usize = 8 << 20;
 /// Response body in garbage mode.
-const GARBAGE: &str = "{\"answers\": [}\u{0}garbage";
+const GARBAGE: &str = "{\"results\": [}\u{0}garbage";
 
 /// Returns the amount due on bill `number` in fen, or `None` if there is no such bill.
 #[must_use]
@@ -113,11 +113,11 @@ impl Behaviour {
 
 /// An SP's record of one order.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OrderSeen {
+pub struct OrderRecord {
     /// Number of delivery webhooks received, including duplicates.
-    pub deliver_notices: u64,
+    pub deliver_webhooks: u64,
     /// Number of cancellation webhooks received, including duplicates.
-    pub cancel_notices: u64,
+    pub cancel_webhooks: u64,
     /// Number of deliveries; more than one would be a double delivery.
     pub delivered: u64,
     /// `true` if the order was cancelled.
@@ -130,7 +130,7 @@ pub struct OrderSeen {
 struct Sp {
     behaviour: Behaviour,
     requests: u64,
-    notices: u64,
+    webhooks: u64,
     repetitions: u64,
     delivered: u64,
     refused: u64,
@@ -139,10 +139,10 @@ struct Sp {
     not_signed: u64,
     /// Signs its requests to the platform.
     signer: Option<Arc<Signer>>,
-    notice_ids: Remembered<()>,
-    orders: Remembered<OrderSeen>,
+    webhook_ids: FifoMap<()>,
+    orders: FifoMap<OrderRecord>,
     /// Order that paid each bill.
-    bills: Remembered<Option<String>>,
+    bills: FifoMap<Option<String>>,
 }
 
 impl Default for Sp {
@@ -150,16 +150,16 @@ impl Default for Sp {
         Self {
             behaviour: Behaviour::default(),
             requests: 0,
-            notices: 0,
+            webhooks: 0,
             repetitions: 0,
             delivered: 0,
             refused: 0,
             cancelled: 0,
             not_signed: 0,
             signer: None,
-            notice_ids: Remembered::new(NOTICES_MAX),
-            orders: Remembered::new(ORDERS_MAX),
-            bills: Remembered::new(ORDERS_MAX),
+            webhook_ids: FifoMap::new(WEBHOOKS_MAX),
+            orders: FifoMap::new(ORDERS_MAX),
+            bills: FifoMap::new(ORDERS_MAX),
         }
     }
 }
@@ -172,11 +172,11 @@ pub struct SpSimulator {
     feed: Option<Arc<dyn EventFeed>>,
     sps: Arc<Mutex<BTreeMap<String, Sp>>>,
     /// Verifies webhooks once the platform's keys are set.
-    checks: Arc<Mutex<Option<Arc<Checks>>>>,
+    checks: Arc<Mutex<Option<Arc<WebhookVerifier>>>>,
     /// Fixed responses to bill queries, by bill number, which override the rule for amounts due.
-    pub bills: Arc<Mutex<BTreeMap<String, BillAnswer>>>,
+    pub bills: Arc<Mutex<BTreeMap<String, BillResponse>>>,
     /// The webhook requests received in process, oldest first.
-    pub batches: Arc<Mutex<Vec<Vec<wire::Notice>>>>,
+    pub batches: Arc<Mutex<Vec<Vec<wire::Webhook>>>>,
 }
 
 impl std::fmt::Debug for SpSimulator {
@@ -194,14 +194,14 @@ impl SpSimulator {
 
     /// Uses `clock` to date ledger entries.
     #[must_use]
-    pub fn following(self, clock: Arc<dyn Clock>) -> Self {
-        self.book.lock().books.follow(clock);
+    pub fn with_clock(self, clock: Arc<dyn Clock>) -> Self {
+        self.book.lock().books.set_clock(clock);
         self
     }
 
     /// Makes the SPs read refunds and prizes from `feed`.
     #[must_use]
-    pub fn reading(self, feed: Arc<dyn EventFeed>) -> Self {
+    pub fn with_feed(self, feed: Arc<dyn EventFeed>) -> Self {
         Self { feed: Some(feed), ..self }
     }
 
@@ -212,7 +212,7 @@ impl SpSimulator {
 
     /// Returns an SP's record of one order.
     #[must_use]
-    pub fn order(&self, sp: &str, order: &str) -> Option<OrderSeen> {
+    pub fn order(&self, sp: &str, order: &str) -> Option<OrderRecord> {
         self.sps.lock().get(sp)?.orders.get(order).cloned()
     }
 
@@ -225,47 +225,47 @@ impl SpSimulator {
     /// Returns the number of webhooks that all SPs have received, and how many of them were duplicates.
     #[must_use]
     pub fn webhook_counts(&self) -> (u64, u64) {
-        self.sps.lock().values().fold((0, 0), |(all, repeated), sp| (all + sp.notices, repeated + sp.repetitions))
+        self.sps.lock().values().fold((0, 0), |(all, repeated), sp| (all + sp.webhooks, repeated + sp.repetitions))
     }
 
     /// Executes webhooks at `sp` and returns its results at once, ignoring its latency.
-    pub fn execute(&self, sp: &str, notices: &[wire::Notice]) -> Vec<wire::Answer> {
-        self.take(sp, &Vec::from_iter(notices.iter().map(Notice::from))).results()
+    pub fn execute(&self, sp: &str, webhooks: &[wire::Webhook]) -> Vec<wire::WebhookResult> {
+        self.receive(sp, &Vec::from_iter(webhooks.iter().map(Webhook::from))).results()
     }
 
     /// Returns the status of a bill at `sp`, ignoring its mode.
     #[must_use]
-    pub fn bill_status(&self, sp: &str, number: &str) -> BillAnswer {
+    pub fn bill_status(&self, sp: &str, number: &str) -> BillResponse {
         if let Some(fixed) = self.bills.lock().get(number) {
             return fixed.clone();
         }
-        let Some(fen) = amount_due(number) else { return BillAnswer::UNKNOWN };
-        let bill = BillAnswer { customer: number.split('-').next().map(str::to_owned), ..BillAnswer::UNKNOWN };
+        let Some(fen) = amount_due(number) else { return BillResponse::UNKNOWN };
+        let bill = BillResponse { customer: number.split('-').next().map(str::to_owned), ..BillResponse::UNKNOWN };
         if self.bill_paid_by(sp, number).is_some() {
-            return BillAnswer { status: BillStatus::Paid, ..bill };
+            return BillResponse { status: BillStatus::Paid, ..bill };
         }
         let amount = Some(mpss_formats::amount::yuan(fen));
-        BillAnswer { status: BillStatus::Due, amount, payer: Some("李*".to_owned()), ..bill }
+        BillResponse { status: BillStatus::Due, amount, payer: Some("李*".to_owned()), ..bill }
     }
 
     /// Returns the webhook endpoints and the test control endpoints.
     pub fn router(&self) -> Router {
         Router::new()
-            .route("/sps/{name}/notices", post(take_notices))
-            .route("/sps/{name}/isag", post(isag::take))
+            .route("/sps/{name}/webhooks", post(receive_webhooks))
+            .route("/sps/{name}/isag", post(isag::receive))
             .route(super::books::PATH, get(books::file))
             .route("/simulator/sps", get(list))
             .route("/simulator/platform-keys", put(set_platform_keys))
             .route("/simulator/sps/{name}/key", put(set_key))
             .route("/simulator/sps/{name}/requests", post(request_node))
-            .route("/simulator/sps/{name}", put(set_behaviour).get(show))
-            .route("/simulator/sps/{name}/orders/{order}", get(show_order))
+            .route("/simulator/sps/{name}", put(set_behaviour).get(get_status))
+            .route("/simulator/sps/{name}/orders/{order}", get(get_order))
             .layer(axum::extract::DefaultBodyLimit::max(BODY_BYTES_MAX))
             .with_state(self.clone())
     }
 
-    fn take(&self, name: &str, notices: &[Notice]) -> Plan {
-        self.with_sp(name, |sp| sp.take(name, notices, &mut self.book.lock()))
+    fn receive(&self, name: &str, webhooks: &[Webhook]) -> Plan {
+        self.with_sp(name, |sp| sp.receive(name, webhooks, &mut self.book.lock()))
     }
 
     fn mode(&self, name: &str, product: &str) -> Mode {
@@ -287,15 +287,16 @@ impl SpGateway for SpSimulator {
     fn notify<'a>(
         &'a self,
         url: &'a str,
-        notices: Vec<wire::Notice>,
-    ) -> BoxFuture<'a, Result<Vec<wire::Answer>, NoAnswer>> {
+        webhooks: Vec<wire::Webhook>,
+    ) -> BoxFuture<'a, Result<Vec<wire::WebhookResult>, NoResponse>> {
         Box::pin(async move {
-            let plan = self.take(url.trim_start_matches("http://"), &Vec::from_iter(notices.iter().map(Notice::from)));
-            self.batches.lock().push(notices);
+            let plan =
+                self.receive(url.trim_start_matches("http://"), &Vec::from_iter(webhooks.iter().map(Webhook::from)));
+            self.batches.lock().push(webhooks);
             if plan.garbage {
-                return serde_json::from_str(GARBAGE).map_err(NoAnswer::Garbage);
+                return serde_json::from_str(GARBAGE).map_err(NoResponse::InvalidJson);
             }
-            if plan.answers.is_empty() {
+            if plan.results.is_empty() {
                 return std::future::pending().await;
             }
             plan.delay().await;
@@ -303,31 +304,31 @@ impl SpGateway for SpSimulator {
         })
     }
 
-    fn bill<'a>(&'a self, url: &'a str, query: BillQuery) -> BoxFuture<'a, Result<BillAnswer, NoAnswer>> {
+    fn bill<'a>(&'a self, url: &'a str, query: BillQuery) -> BoxFuture<'a, Result<BillResponse, NoResponse>> {
         let name = url.trim_start_matches("http://");
         Box::pin(async move {
             match self.mode(name, &query.product_id) {
                 Mode::Silent => std::future::pending().await,
-                Mode::Garbage => serde_json::from_str(GARBAGE).map_err(NoAnswer::Garbage),
+                Mode::Garbage => serde_json::from_str(GARBAGE).map_err(NoResponse::InvalidJson),
                 _ => Ok(self.bill_status(name, &query.bill_number)),
             }
         })
     }
 }
 
-/// Request body of `POST {notice_url}`.
+/// Request body of `POST {webhook_url}`.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(untagged)]
 enum WebhookBody {
-    Notices { notices: Vec<Notice> },
+    Webhooks { webhooks: Vec<Webhook> },
     Bill { bill_query: BillQuery },
 }
 
 /// The fields of a webhook that an SP uses.
 #[derive(Debug, Clone, Deserialize)]
-struct Notice {
-    notice_id: String,
-    kind: NoticeKind,
+struct Webhook {
+    webhook_id: String,
+    kind: WebhookKind,
     order_id: String,
     #[serde(default)]
     sp_id: String,
@@ -340,15 +341,15 @@ struct Notice {
     bill_number: Option<String>,
 }
 
-impl From<&wire::Notice> for Notice {
-    fn from(notice: &wire::Notice) -> Self {
-        let wire::Notice { notice_id, kind, order_id, sp_id, amount, product_id, bill_number, .. } = notice.clone();
-        Self { notice_id, kind, order_id, sp_id, amount, product_id, bill_number }
+impl From<&wire::Webhook> for Webhook {
+    fn from(webhook: &wire::Webhook) -> Self {
+        let wire::Webhook { webhook_id, kind, order_id, sp_id, amount, product_id, bill_number, .. } = webhook.clone();
+        Self { webhook_id, kind, order_id, sp_id, amount, product_id, bill_number }
     }
 }
 
 #[derive(Debug, Clone, Serialize)]
-struct Answer {
+struct OrderResult {
     order_id: String,
     result: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -358,15 +359,15 @@ struct Answer {
 /// Response to one request, computed under the lock and sent after releasing it.
 #[derive(Default)]
 struct Plan {
-    answers: Vec<Answer>,
+    results: Vec<OrderResult>,
     delay_ms: u64,
     garbage: bool,
 }
 
 impl Plan {
-    fn results(self) -> Vec<wire::Answer> {
-        let result = |Answer { order_id, result, .. }| wire::Answer { order_id, result: result.to_owned() };
-        self.answers.into_iter().map(result).collect()
+    fn results(self) -> Vec<wire::WebhookResult> {
+        let result = |OrderResult { order_id, result, .. }| wire::WebhookResult { order_id, result: result.to_owned() };
+        self.results.into_iter().map(result).collect()
     }
 
     async fn delay(&self) {
@@ -378,19 +379,19 @@ impl Plan {
 
 impl Sp {
     /// Records the webhooks, executes each at most once, and plans the response.
-    fn take(&mut self, name: &str, notices: &[Notice], books: &mut SpBooks) -> Plan {
+    fn receive(&mut self, name: &str, webhooks: &[Webhook], books: &mut SpBooks) -> Plan {
         self.requests += 1;
         let mut plan = Plan::default();
-        for (index, notice) in notices.iter().enumerate() {
-            self.notices += 1;
-            books.meet(name, notice);
-            let first_time = self.notice_ids.note(&notice.notice_id);
+        for (index, webhook) in webhooks.iter().enumerate() {
+            self.webhooks += 1;
+            books.learn_id(name, webhook);
+            let first_time = self.webhook_ids.insert(&webhook.webhook_id);
             self.repetitions += u64::from(!first_time);
-            let mode = self.behaviour.mode_for(&notice.product_id);
-            let record = self.orders.entry(&notice.order_id, OrderSeen::default);
-            match notice.kind {
-                NoticeKind::Deliver => record.deliver_notices += 1,
-                NoticeKind::Cancel => record.cancel_notices += 1,
+            let mode = self.behaviour.mode_for(&webhook.product_id);
+            let record = self.orders.entry(&webhook.order_id, OrderRecord::default);
+            match webhook.kind {
+                WebhookKind::Deliver => record.deliver_webhooks += 1,
+                WebhookKind::Cancel => record.cancel_webhooks += 1,
             }
             match mode {
                 Mode::Silent => continue,
@@ -402,62 +403,62 @@ impl Sp {
                 Mode::Slow => plan.delay_ms = self.behaviour.delay_ms,
                 Mode::Accepts | Mode::Refuses | Mode::Duplicates | Mode::Partial => {}
             }
-            let payer = notice.bill_number.as_ref().map(|number| self.bills.entry(number, || None));
+            let payer = webhook.bill_number.as_ref().map(|number| self.bills.entry(number, || None));
             // A bill that another order has paid cannot be paid again.
             let already_paid =
-                payer.as_ref().is_some_and(|payer| payer.as_ref().is_some_and(|by| *by != notice.order_id));
+                payer.as_ref().is_some_and(|payer| payer.as_ref().is_some_and(|by| *by != webhook.order_id));
             // A delivery webhook that arrives after the cancellation does not deliver the order.
             let refuses =
-                (mode == Mode::Refuses || already_paid || record.cancelled) && notice.kind == NoticeKind::Deliver;
-            record.bill_number.clone_from(&notice.bill_number);
-            match notice.kind {
-                NoticeKind::Deliver if refuses => self.refused += u64::from(first_time),
-                NoticeKind::Deliver if record.delivered == 0 => {
+                (mode == Mode::Refuses || already_paid || record.cancelled) && webhook.kind == WebhookKind::Deliver;
+            record.bill_number.clone_from(&webhook.bill_number);
+            match webhook.kind {
+                WebhookKind::Deliver if refuses => self.refused += u64::from(first_time),
+                WebhookKind::Deliver if record.delivered == 0 => {
                     record.delivered += 1;
                     self.delivered += 1;
-                    books.book(name, "sale", notice);
+                    books.book(name, "sale", webhook);
                     if let Some(payer) = payer {
-                        *payer = Some(notice.order_id.clone());
+                        *payer = Some(webhook.order_id.clone());
                     }
                 }
-                NoticeKind::Deliver => {}
-                NoticeKind::Cancel => {
+                WebhookKind::Deliver => {}
+                WebhookKind::Cancel => {
                     if record.delivered > 0 && !record.cancelled {
-                        books.book(name, "reversal", notice);
+                        books.book(name, "reversal", webhook);
                     }
                     self.cancelled += u64::from(!record.cancelled);
                     record.cancelled = true;
-                    if let Some(payer) = payer.filter(|payer| payer.as_ref() == Some(&notice.order_id)) {
+                    if let Some(payer) = payer.filter(|payer| payer.as_ref() == Some(&webhook.order_id)) {
                         *payer = None;
                     }
                 }
             }
-            let answer = Answer {
-                order_id: notice.order_id.clone(),
+            let response = OrderResult {
+                order_id: webhook.order_id.clone(),
                 result: if refuses { "refused" } else { "accepted" },
                 reason: refuses.then_some(if already_paid { "paid already" } else { "not available" }),
             };
-            plan.answers.push(answer);
+            plan.results.push(response);
             if mode == Mode::Duplicates {
                 let extra =
-                    [("O20200101000000000-44-00000".to_owned(), "accepted"), (notice.order_id.clone(), "refused")];
-                plan.answers.extend(extra.map(|(order_id, result)| Answer { order_id, result, reason: None }));
+                    [("O20200101000000000-44-00000".to_owned(), "accepted"), (webhook.order_id.clone(), "refused")];
+                plan.results.extend(extra.map(|(order_id, result)| OrderResult { order_id, result, reason: None }));
             }
         }
         plan
     }
 
-    fn shown(&self, name: &str, orders_limit: usize) -> serde_json::Value {
+    fn summary(&self, name: &str, orders_limit: usize) -> serde_json::Value {
         let orders: BTreeMap<_, _> = self.orders.newest(orders_limit).collect();
         json!({
-            "name": name, "behaviour": self.behaviour, "requests": self.requests, "notices": self.notices,
+            "name": name, "behaviour": self.behaviour, "requests": self.requests, "webhooks": self.webhooks,
             "repetitions": self.repetitions, "delivered": self.delivered, "refused": self.refused,
             "cancelled": self.cancelled, "not_signed": self.not_signed, "orders": orders,
         })
     }
 }
 
-async fn take_notices(
+async fn receive_webhooks(
     State(simulator): State<SpSimulator>,
     Path(name): Path<String>,
     method: Method,
@@ -473,8 +474,8 @@ async fn take_notices(
     let Ok(webhook) = serde_json::from_slice::<WebhookBody>(&body) else {
         return StatusCode::UNPROCESSABLE_ENTITY.into_response();
     };
-    let notices = match webhook {
-        WebhookBody::Notices { notices } => notices,
+    let webhooks = match webhook {
+        WebhookBody::Webhooks { webhooks } => webhooks,
         WebhookBody::Bill { bill_query } => {
             return match simulator.mode(&name, &bill_query.product_id) {
                 Mode::Silent => silence().await,
@@ -483,24 +484,24 @@ async fn take_notices(
             };
         }
     };
-    let plan = simulator.take(&name, &notices);
+    let plan = simulator.receive(&name, &webhooks);
     if plan.garbage {
         return garbage();
     }
-    answered(&plan, notices.len(), || Json(json!({ "answers": plan.answers })).into_response()).await
+    respond(&plan, webhooks.len(), || Json(json!({ "results": plan.results })).into_response()).await
 }
 
 fn garbage() -> Response {
     ([(header::CONTENT_TYPE, "application/json")], GARBAGE).into_response()
 }
 
-/// Responds to a request with `notices` webhooks as planned: immediately, late or never.
-async fn answered(plan: &Plan, notices: usize, answer: impl FnOnce() -> Response) -> Response {
-    if plan.answers.is_empty() && notices > 0 && !plan.garbage {
+/// Responds to a request with `webhooks` webhooks as planned: immediately, late or never.
+async fn respond(plan: &Plan, webhooks: usize, response: impl FnOnce() -> Response) -> Response {
+    if plan.results.is_empty() && webhooks > 0 && !plan.garbage {
         return silence().await;
     }
     plan.delay().await;
-    answer()
+    response()
 }
 
 async fn set_behaviour(
@@ -514,7 +515,7 @@ async fn set_behaviour(
 
 /// Sets the platform keys that webhooks must be signed with. The body is a node's response to `GET /v1/keys`.
 async fn set_platform_keys(State(simulator): State<SpSimulator>, Json(shown): Json<PlatformKeys>) -> StatusCode {
-    let Some(checks) = Checks::new(&shown) else { return StatusCode::UNPROCESSABLE_ENTITY };
+    let Some(checks) = WebhookVerifier::new(&shown) else { return StatusCode::UNPROCESSABLE_ENTITY };
     *simulator.checks.lock() = Some(Arc::new(checks));
     StatusCode::NO_CONTENT
 }
@@ -540,7 +541,7 @@ async fn request_node(
         return (StatusCode::CONFLICT, "this SP has no key").into_response();
     };
     match send_signed(&signer, &request).await {
-        Ok(answer) => Json(answer).into_response(),
+        Ok(response) => Json(response).into_response(),
         Err(error) => (StatusCode::BAD_GATEWAY, error).into_response(),
     }
 }
@@ -551,19 +552,19 @@ struct ShowQuery {
     orders: Option<usize>,
 }
 
-async fn show(
+async fn get_status(
     State(simulator): State<SpSimulator>,
     Path(name): Path<String>,
     Query(query): Query<ShowQuery>,
 ) -> Response {
-    const ORDERS_SHOWN: usize = 100;
+    const ORDERS_LISTED: usize = 100;
     match simulator.sps.lock().get(&name) {
-        Some(sp) => Json(sp.shown(&name, query.orders.unwrap_or(ORDERS_SHOWN))).into_response(),
+        Some(sp) => Json(sp.summary(&name, query.orders.unwrap_or(ORDERS_LISTED))).into_response(),
         None => StatusCode::NOT_FOUND.into_response(),
     }
 }
 
-async fn show_order(State(simulator): State<SpSimulator>, Path((name, order)): Path<(String, String)>) -> Response {
+async fn get_order(State(simulator): State<SpSimulator>, Path((name, order)): Path<(String, String)>) -> Response {
     match simulator.order(&name, &order) {
         Some(record) => Json(record).into_response(),
         None => StatusCode::NOT_FOUND.into_response(),
@@ -571,7 +572,7 @@ async fn show_order(State(simulator): State<SpSimulator>, Path((name, order)): P
 }
 
 async fn list(State(simulator): State<SpSimulator>) -> Json<serde_json::Value> {
-    let sps: Vec<_> = simulator.sps.lock().iter().map(|(name, sp)| sp.shown(name, 0)).collect();
+    let sps: Vec<_> = simulator.sps.lock().iter().map(|(name, sp)| sp.summary(name, 0)).collect();
     Json(json!({ "sps": sps }))
 }
 

@@ -7,7 +7,8 @@ use mpss_domain::sps::keys::SpKeyAlgorithm;
 use mpss_runtime::Clock;
 use mpss_runtime::real::{OsRandom, TokioClock};
 use mpss_secrets::message_signature::{
-    CONTENT_DIGEST, CheckKey, Fault, Kind, Message, Nonces, Presented, SignKey, Signature, Signer, content_digest,
+    CONTENT_DIGEST, Fault, Kind, Message, Nonces, ParsedSignature, SignKey, Signature, Signer, VerifyKey,
+    content_digest,
 };
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -15,7 +16,7 @@ use serde_json::{Value, json};
 /// Maximum number of nonces kept for replay detection.
 const NONCES_MAX: usize = 100_000;
 /// Timeout of a request to the node, in ms.
-const DEADLINE_MS: u64 = 70_000;
+const TIMEOUT_MS: u64 = 70_000;
 
 /// One key in the response of `GET /v1/keys`.
 #[derive(Debug, Clone, Deserialize)]
@@ -32,16 +33,16 @@ pub(super) struct PlatformKeys {
 }
 
 /// Verifier for webhook signatures.
-pub(super) struct Checks {
-    keys: Vec<(String, CheckKey)>,
+pub(super) struct WebhookVerifier {
+    keys: Vec<(String, VerifyKey)>,
     nonces: Nonces,
 }
 
-impl Checks {
+impl WebhookVerifier {
     /// Creates a verifier that trusts these keys. Returns `None` if any is invalid.
     pub(super) fn new(shown: &PlatformKeys) -> Option<Self> {
         let keys = shown.keys.iter().map(|key| {
-            let check = CheckKey::new(algorithm(&key.algorithm)?, &hex::decode(&key.public_key).ok()?).ok()?;
+            let check = VerifyKey::new(algorithm(&key.algorithm)?, &hex::decode(&key.public_key).ok()?).ok()?;
             Some((key.key_id.clone(), check))
         });
         Some(Self { keys: keys.collect::<Option<_>>()?, nonces: Nonces::new(NONCES_MAX) })
@@ -59,10 +60,10 @@ impl Checks {
             headers,
         };
         let now_s = TokioClock::new().wall_ms() / 1_000;
-        let presented = Presented::read(&message, body, Kind::Notice, now_s)?;
+        let presented = ParsedSignature::read(&message, body, Kind::Webhook, now_s)?;
         let key = self.keys.iter().find(|(id, _)| *id == presented.key_id).map(|(_, key)| key);
         presented.check(key.ok_or(Fault::UnknownKey)?)?;
-        let taken = self.nonces.take(&presented.key_id, &presented.nonce, presented.created_s, now_s);
+        let taken = self.nonces.consume(&presented.key_id, &presented.nonce, presented.created_s, now_s);
         taken.map_err(|_| Fault::Replayed)
     }
 }
@@ -143,7 +144,7 @@ pub(super) async fn send_signed(signer: &Signer, request: &OutboundRequest) -> R
     };
     let signed = signer.sign(&message, covered, &Signature::draw(TokioClock::new().wall_ms() / 1_000, &OsRandom));
     headers.extend(signed);
-    let client = mpss_gateways::client(std::time::Duration::from_millis(DEADLINE_MS)).map_err(|e| e.to_string())?;
+    let client = mpss_gateways::client(std::time::Duration::from_millis(TIMEOUT_MS)).map_err(|e| e.to_string())?;
     let response = client.request(method, url).headers(headers).body(body).send().await.map_err(|e| e.to_string())?;
     let status = response.status().as_u16();
     let text = response.text().await.map_err(|error| error.to_string())?;

@@ -3,7 +3,7 @@
 //!
 //! ```text
 //!  tester ─▶ POST /simulator/upp/orders/{number}/{operation} ─signed─▶ a node, with failover ─▶ its response
-//!  node ─▶ POST /upp/v1/notices ─▶ recorded, deduplicated by id
+//!  node ─▶ POST /upp/v1/webhooks ─▶ recorded, deduplicated by id
 //!  paid ─▶ delivery: confirmed, immediately or late; never; or refused by the SP, and reversed
 //! ```
 
@@ -17,20 +17,20 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post, put};
 use axum::{Json, Router};
-use mpss_gateways::upp::UppNotice;
+use mpss_gateways::upp::UppWebhook;
 use mpss_runtime::Clock;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::books::Books;
-use super::manner::Temper;
+use super::faults::FaultInjector;
 use super::nodes::Nodes;
 use super::over_http;
-use super::signed::Signed;
+use super::signed::SignedRequest;
 use super::upp_accounts::UppAccounts;
 
-pub use super::nodes::Heard;
+pub use super::nodes::NodeResponse;
 
 mod books;
 
@@ -64,7 +64,7 @@ pub struct Delivery {
 /// A request that a tester makes the UPP send.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Errand {
+pub struct UppJob {
     /// Request body; for a query, only the payer's number.
     pub body: Value,
     /// Number of times it is sent, under the same request id.
@@ -78,7 +78,7 @@ pub struct Errand {
     pub delivery: Option<Delivery>,
 }
 
-impl Errand {
+impl UppJob {
     /// Creates a request that is sent once, under a generated request id.
     #[must_use]
     pub const fn once(body: Value) -> Self {
@@ -92,15 +92,15 @@ const fn once() -> u32 {
 
 /// The UPP's record of an order.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
-pub struct Remembered {
+pub struct UppOrderRecord {
     /// The payer's number.
     pub msisdn: String,
     /// Requests and their responses, oldest first.
-    pub answers: Vec<(String, Heard)>,
+    pub responses: Vec<(String, NodeResponse)>,
     /// The first webhook received for the order.
-    pub notice: Option<UppNotice>,
+    pub webhook: Option<UppWebhook>,
     /// Number of webhooks received.
-    pub notices: u32,
+    pub webhooks: u32,
     /// Delivery result of this order; the default if `None`.
     pub delivery: Option<Delivery>,
     /// `true` once the delivery has started.
@@ -112,10 +112,10 @@ pub struct Remembered {
 pub struct UppBook {
     /// The reconciliation ledger.
     pub books: Books,
-    booked: BTreeMap<String, books::Booked>,
-    orders: BTreeMap<String, Remembered>,
+    booked: BTreeMap<String, books::BookedOrder>,
+    orders: BTreeMap<String, UppOrderRecord>,
     delivery: Delivery,
-    errands: u64,
+    requests: u64,
     /// Number of webhooks that were invalid, wrongly signed, or contradicted an earlier one.
     refused: u64,
 }
@@ -123,19 +123,19 @@ pub struct UppBook {
 impl UppBook {
     /// Returns the record of an order.
     #[must_use]
-    pub fn order(&self, number: &str) -> Option<&Remembered> {
+    pub fn order(&self, number: &str) -> Option<&UppOrderRecord> {
         self.orders.get(number)
     }
 
     /// Records a webhook. Returns `false` if it contradicts the first webhook for the same order.
-    fn take(&mut self, notice: UppNotice) -> bool {
-        if notice.status == "paid" {
-            self.book_payment(&notice.order_number, &notice.notice_id);
+    fn record_webhook(&mut self, webhook: UppWebhook) -> bool {
+        if webhook.status == "paid" {
+            self.book_payment(&webhook.order_number, &webhook.webhook_id);
         }
-        let order = self.orders.entry(notice.order_number.clone()).or_default();
-        let contradicts = order.notice.as_ref().is_some_and(|known| *known != notice);
-        order.notices += 1;
-        order.notice.get_or_insert(notice);
+        let order = self.orders.entry(webhook.order_number.clone()).or_default();
+        let contradicts = order.webhook.as_ref().is_some_and(|known| *known != webhook);
+        order.webhooks += 1;
+        order.webhook.get_or_insert(webhook);
         self.refused += u64::from(contradicts);
         !contradicts
     }
@@ -147,7 +147,7 @@ pub struct UppSimulator {
     /// The simulated system's state.
     pub book: Arc<Mutex<UppBook>>,
     /// Simulated faults and latency of its webhook endpoint.
-    pub temper: Arc<Temper>,
+    pub faults: Arc<FaultInjector>,
     /// Its virtual accounts.
     pub accounts: UppAccounts,
     nodes: Arc<Nodes>,
@@ -174,32 +174,32 @@ impl UppSimulator {
     ) -> Result<Self, reqwest::Error> {
         let accounts = UppAccounts::new(seed, key.clone());
         let nodes = Nodes::with_http(http, urls, key)?;
-        Ok(Self { book: Arc::default(), temper: Arc::new(Temper::new(seed)), accounts, nodes: Arc::new(nodes) })
+        Ok(Self { book: Arc::default(), faults: Arc::new(FaultInjector::new(seed)), accounts, nodes: Arc::new(nodes) })
     }
 
     /// Uses `clock` to date ledger entries and signatures.
     #[must_use]
-    pub fn following(self, clock: Arc<dyn Clock>) -> Self {
-        self.nodes.key().follow(clock.clone());
-        self.accounts.key.follow(clock.clone());
-        self.accounts.book.lock().books.follow(clock.clone());
-        self.book.lock().books.follow(clock);
+    pub fn with_clock(self, clock: Arc<dyn Clock>) -> Self {
+        self.nodes.key().set_clock(clock.clone());
+        self.accounts.key.set_clock(clock.clone());
+        self.accounts.book.lock().books.set_clock(clock.clone());
+        self.book.lock().books.set_clock(clock);
         self
     }
 
     /// Returns the UPP's API and the test control endpoints.
     pub fn router(&self) -> Router {
         let routes = Router::new()
-            .route("/upp/v1/notices", post(notice))
+            .route("/upp/v1/webhooks", post(receive_webhook))
             .route(super::books::PATH, get(books::file))
-            .route("/simulator/upp", get(show))
+            .route("/simulator/upp", get(get_status))
             .route("/simulator/upp/delivery", put(deliver))
-            .route("/simulator/upp/orders/{number}", get(show_order))
-            .route("/simulator/upp/orders/{number}/{operation}", post(errand))
+            .route("/simulator/upp/orders/{number}", get(get_order))
+            .route("/simulator/upp/orders/{number}/{operation}", post(run_job))
             .with_state(self.clone());
-        self.temper
+        self.faults
             .router("/simulator/upp")
-            .merge(self.temper.router_to("/simulator/upp/orders/{number}/manner"))
+            .merge(self.faults.router_for("/simulator/upp/orders/{number}/faults"))
             .merge(self.accounts.router())
             .merge(routes)
     }
@@ -208,8 +208,8 @@ impl UppSimulator {
     ///
     /// # Errors
     /// Fails if the operation is unknown or the body has no `msisdn`.
-    pub async fn run(&self, number: &str, operation: &str, errand: Errand) -> Result<Heard, &'static str> {
-        let msisdn = errand.body["msisdn"].as_str().ok_or("body.msisdn is missing")?.to_owned();
+    pub async fn run(&self, number: &str, operation: &str, job: UppJob) -> Result<NodeResponse, &'static str> {
+        let msisdn = job.body["msisdn"].as_str().ok_or("body.msisdn is missing")?.to_owned();
         let (method, target) = match operation {
             "payment" => ("POST", "/v1/upp/payments".to_owned()),
             "query" => ("GET", format!("/v1/upp/payments/{number}?msisdn={msisdn}")),
@@ -217,30 +217,30 @@ impl UppSimulator {
             "refund" => ("POST", format!("/v1/upp/payments/{number}/refunds")),
             _ => return Err("the operation must be payment, query, reversal, refund or confirmation"),
         };
-        let mut body = errand.body;
+        let mut body = job.body;
         if operation == "payment" {
             body["order_number"] = json!(number);
             self.book.lock().record_payment_request(number, &body);
         }
         let key = {
             let mut book = self.book.lock();
-            book.errands += 1;
-            let errands = book.errands;
+            book.requests += 1;
+            let jobs = book.requests;
             let order = book.orders.entry(number.to_owned()).or_default();
             order.msisdn = msisdn;
             if operation == "payment" {
-                order.delivery = errand.delivery.or(order.delivery);
+                order.delivery = job.delivery.or(order.delivery);
             }
-            errand.key.unwrap_or_else(|| format!("upp-{errands}-{number}"))
+            job.key.unwrap_or_else(|| format!("upp-{jobs}-{number}"))
         };
         let bytes = if method == "GET" { Vec::new() } else { serde_json::to_vec(&body).expect("a value is JSON") };
-        let mut last = Heard { status: 0, body: Value::Null };
-        for _ in 0..errand.times {
+        let mut last = NodeResponse { status: 0, body: Value::Null };
+        for _ in 0..job.times {
             last = self.nodes.request(method, &target, &key, &bytes).await;
             let mut book = self.book.lock();
             book.book_response(number, operation, &body, &last);
             let order = book.orders.entry(number.to_owned()).or_default();
-            order.answers.push((operation.to_owned(), last.clone()));
+            order.responses.push((operation.to_owned(), last.clone()));
         }
         if operation == "payment" && last.status == 201 {
             self.fulfil(number);
@@ -282,47 +282,48 @@ impl UppSimulator {
     }
 
     /// Retries under one request id until a node gives a final response or the attempts run out.
-    async fn run_with_retries(&self, number: &str, operation: &str, body: Value) -> Result<Heard, &'static str> {
-        let errand = Errand { key: Some(format!("{operation}-{number}")), ..Errand::once(body) };
-        let mut response = self.run(number, operation, errand.clone()).await?;
+    async fn run_with_retries(&self, number: &str, operation: &str, body: Value) -> Result<NodeResponse, &'static str> {
+        let job = UppJob { key: Some(format!("{operation}-{number}")), ..UppJob::once(body) };
+        let mut response = self.run(number, operation, job.clone()).await?;
         for _ in 1..ATTEMPTS_MAX {
-            if response.is_answer() {
+            if response.is_final() {
                 break;
             }
             tokio::time::sleep(RETRY_INTERVAL).await;
-            response = self.run(number, operation, errand.clone()).await?;
+            response = self.run(number, operation, job.clone()).await?;
         }
         Ok(response)
     }
 }
 
-async fn notice(State(upp): State<UppSimulator>, signed: Signed, body: Bytes) -> Response {
-    let (true, Ok(notice)) = (signed.is_signed_by(upp.nodes.key(), &body), serde_json::from_slice::<UppNotice>(&body))
+async fn receive_webhook(State(upp): State<UppSimulator>, signed: SignedRequest, body: Bytes) -> Response {
+    let (true, Ok(webhook)) =
+        (signed.is_signed_by(upp.nodes.key(), &body), serde_json::from_slice::<UppWebhook>(&body))
     else {
         upp.book.lock().refused += 1;
         return StatusCode::UNAUTHORIZED.into_response();
     };
-    let of = notice.order_number.clone();
-    let paid = (notice.status == "paid").then(|| of.clone());
-    let answer = |refused: Option<&str>| {
+    let of = webhook.order_number.clone();
+    let paid = (webhook.status == "paid").then(|| of.clone());
+    let response = |refused: Option<&str>| {
         if refused.is_some() {
             return StatusCode::SERVICE_UNAVAILABLE.into_response();
         }
-        let accepted = upp.book.lock().take(notice);
+        let accepted = upp.book.lock().record_webhook(webhook);
         if let Some(number) = paid.filter(|_| accepted) {
             upp.fulfil(&number);
         }
         if accepted { StatusCode::NO_CONTENT } else { StatusCode::CONFLICT }.into_response()
     };
-    over_http(upp.temper.fate_to(&of), answer).await
+    over_http(upp.faults.draw_for(&of), response).await
 }
 
-async fn errand(
+async fn run_job(
     State(upp): State<UppSimulator>,
     Path((number, operation)): Path<(String, String)>,
-    Json(errand): Json<Errand>,
+    Json(job): Json<UppJob>,
 ) -> Response {
-    match upp.run(&number, &operation, errand).await {
+    match upp.run(&number, &operation, job).await {
         Ok(response) => Json(response).into_response(),
         Err(what) => (StatusCode::BAD_REQUEST, what).into_response(),
     }
@@ -333,17 +334,17 @@ async fn deliver(State(upp): State<UppSimulator>, Json(delivery): Json<Delivery>
     Json(delivery)
 }
 
-async fn show(State(upp): State<UppSimulator>) -> Json<Value> {
-    let manner = upp.temper.manner();
+async fn get_status(State(upp): State<UppSimulator>) -> Json<Value> {
+    let profile = upp.faults.profile();
     let book = upp.book.lock();
-    let notices: u32 = book.orders.values().map(|order| order.notices).sum();
+    let webhooks: u32 = book.orders.values().map(|order| order.webhooks).sum();
     Json(json!({
-        "manner": manner, "delivery": book.delivery, "orders": book.orders.len(), "errands": book.errands,
-        "notices": notices, "refused": book.refused,
+        "faults": profile, "delivery": book.delivery, "orders": book.orders.len(), "requests": book.requests,
+        "webhooks": webhooks, "refused": book.refused,
     }))
 }
 
-async fn show_order(State(upp): State<UppSimulator>, Path(number): Path<String>) -> Response {
+async fn get_order(State(upp): State<UppSimulator>, Path(number): Path<String>) -> Response {
     let order = upp.book.lock().order(&number).cloned();
     order.map_or_else(|| StatusCode::NOT_FOUND.into_response(), |order| Json(order).into_response())
 }

@@ -14,23 +14,25 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post, put};
 use axum::{Json, Router};
 use mpss_domain::Msisdn;
-use mpss_gateways::rail::Lost;
-use mpss_gateways::upp_account::{UppAccount, UppAnswer, UppCall, UppLink, UppReason, UppReply, UppRequest, UppVerb};
+use mpss_gateways::rail::ExchangeError;
+use mpss_gateways::upp_account::{
+    UppAccount, UppCall, UppCallResult, UppLink, UppOperation, UppReason, UppRequest, UppResponse,
+};
 use mpss_runtime::BoxFuture;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::books::{Books, NewEntry};
-use super::keys::{KeySubjects, Keys};
-use super::manner::{Fate, Temper};
-use super::signed::{SharedKey, Signed};
+use super::faults::{FaultInjector, RequestFaults};
+use super::keys::{IdempotencyStore, KeySubjects};
+use super::signed::{SharedKey, SignedRequest};
 use super::{in_process, over_http};
 
 /// One account.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Purse {
+pub struct VirtualAccount {
     /// Available balance, in fen.
     pub balance_fen: i64,
     /// Amount on hold, in fen.
@@ -51,35 +53,35 @@ enum HoldState {
 
 /// Accounts of a simulated UPP.
 #[derive(Debug, Default)]
-pub struct Purses {
+pub struct VirtualAccountBook {
     /// The reconciliation ledger.
     pub books: Books,
-    accounts: BTreeMap<String, Purse>,
-    keys: Keys<UppAnswer>,
+    accounts: BTreeMap<String, VirtualAccount>,
+    keys: IdempotencyStore<UppCallResult>,
     holds: BTreeMap<String, HoldState>,
 }
 
-impl Purses {
+impl VirtualAccountBook {
     /// Processes a request. If `refused` is set, declines a new call with that reason.
-    pub fn answer(&mut self, request: &UppRequest, refused: Option<UppReason>) -> UppReply {
+    pub fn respond(&mut self, request: &UppRequest, refused: Option<UppReason>) -> UppResponse {
         self.keys.count();
         match request {
-            UppRequest::Query(key) => UppReply::Call(self.keys.query(key).unwrap_or(UppAnswer::NeverSeen)),
+            UppRequest::Query(key) => UppResponse::Call(self.keys.query(key).unwrap_or(UppCallResult::NeverSeen)),
             UppRequest::Account(msisdn) => {
-                let purse = self.accounts.get(&msisdn.to_string());
-                UppReply::Account(
-                    purse.map_or(UppAccount::None, |purse| UppAccount::Open { balance_fen: purse.balance_fen }),
+                let account = self.accounts.get(&msisdn.to_string());
+                UppResponse::Account(
+                    account.map_or(UppAccount::None, |account| UppAccount::Open { balance_fen: account.balance_fen }),
                 )
             }
             UppRequest::Call(call) => {
                 if let Some(known) = self.keys.known(&call.key) {
-                    return UppReply::Call(known);
+                    return UppResponse::Call(known);
                 }
-                let answer = match refused.map_or_else(|| self.execute(call), Err) {
-                    Ok(()) => UppAnswer::Approved { reference: self.approve(call) },
-                    Err(reason) => UppAnswer::Declined { reason },
+                let response = match refused.map_or_else(|| self.execute(call), Err) {
+                    Ok(()) => UppCallResult::Approved { reference: self.approve(call) },
+                    Err(reason) => UppCallResult::Declined { reason },
                 };
-                UppReply::Call(self.keys.keep(&call.key, answer))
+                UppResponse::Call(self.keys.store(&call.key, response))
             }
         }
     }
@@ -87,12 +89,12 @@ impl Purses {
     /// Books an executed call and returns its reference.
     fn approve(&mut self, call: &UppCall) -> String {
         let reference = self.keys.next_reference('U');
-        let kind = match call.verb {
-            UppVerb::Reserve | UppVerb::Release => return reference,
-            UppVerb::Capture => "capture",
-            UppVerb::Reverse => "void",
-            UppVerb::Credit if call.of.is_some() => "refund",
-            UppVerb::Credit => "credit",
+        let kind = match call.operation {
+            UppOperation::Reserve | UppOperation::Release => return reference,
+            UppOperation::Capture => "capture",
+            UppOperation::Reverse => "void",
+            UppOperation::Credit if call.of.is_some() => "refund",
+            UppOperation::Credit => "credit",
         };
         self.books.book(NewEntry::of_call(kind, &call.key, &reference, call.amount_fen));
         reference
@@ -104,38 +106,38 @@ impl Purses {
             return Err(UppReason::Refused);
         }
         let of = call.of.clone().unwrap_or_default();
-        let purse = self.accounts.get_mut(&call.msisdn).ok_or(UppReason::NoAccount)?;
-        match call.verb {
-            UppVerb::Reserve => {
+        let account = self.accounts.get_mut(&call.msisdn).ok_or(UppReason::NoAccount)?;
+        match call.operation {
+            UppOperation::Reserve => {
                 // The release arrived first.
                 if self.holds.contains_key(&call.key) {
                     return Err(UppReason::NothingThere);
                 }
-                if purse.balance_fen < amount {
+                if account.balance_fen < amount {
                     return Err(UppReason::InsufficientFunds);
                 }
-                purse.balance_fen -= amount;
-                purse.reserved_fen += amount;
+                account.balance_fen -= amount;
+                account.reserved_fen += amount;
                 self.holds.insert(call.key.clone(), HoldState::Held(amount));
             }
-            UppVerb::Capture => {
+            UppOperation::Capture => {
                 let Some(HoldState::Held(held)) = self.holds.get(&of).copied() else {
                     return Err(UppReason::NothingThere);
                 };
                 if amount > held {
                     return Err(UppReason::LimitExceeded);
                 }
-                purse.reserved_fen -= held;
-                purse.balance_fen += held - amount;
+                account.reserved_fen -= held;
+                account.balance_fen += held - amount;
                 self.holds.insert(of, HoldState::Closed);
                 self.holds.insert(call.key.clone(), HoldState::Captured(amount));
             }
-            UppVerb::Release => {
+            UppOperation::Release => {
                 let held = self.holds.insert(of.clone(), HoldState::Closed);
                 match held {
                     Some(HoldState::Held(held)) => {
-                        purse.reserved_fen -= held;
-                        purse.balance_fen += held;
+                        account.reserved_fen -= held;
+                        account.balance_fen += held;
                     }
                     // A capture cannot be released, only reversed.
                     Some(HoldState::Captured(captured)) => {
@@ -145,36 +147,36 @@ impl Purses {
                     Some(HoldState::Closed) | None => {}
                 }
             }
-            UppVerb::Reverse => {
+            UppOperation::Reverse => {
                 let Some(HoldState::Captured(captured)) = self.holds.get(&of).copied() else {
                     return Err(UppReason::NothingThere);
                 };
                 if amount != captured {
                     return Err(UppReason::LimitExceeded);
                 }
-                purse.balance_fen += captured;
+                account.balance_fen += captured;
                 self.holds.insert(of, HoldState::Closed);
             }
-            UppVerb::Credit => purse.balance_fen += amount,
+            UppOperation::Credit => account.balance_fen += amount,
         }
         Ok(())
     }
 
     /// Returns the account of a number.
     #[must_use]
-    pub fn purse(&self, msisdn: Msisdn) -> Option<Purse> {
+    pub fn account(&self, msisdn: Msisdn) -> Option<VirtualAccount> {
         self.accounts.get(&msisdn.to_string()).copied()
     }
 
     /// Creates or replaces an account.
-    pub fn set_purse(&mut self, msisdn: Msisdn, purse: Purse) {
-        self.accounts.insert(msisdn.to_string(), purse);
+    pub fn set_account(&mut self, msisdn: Msisdn, account: VirtualAccount) {
+        self.accounts.insert(msisdn.to_string(), account);
     }
 
     /// Returns the highest number of status queries for any one key.
     #[must_use]
-    pub fn most_asked(&self) -> u32 {
-        self.keys.most_asked()
+    pub fn max_queries(&self) -> u32 {
+        self.keys.max_queries()
     }
 }
 
@@ -194,9 +196,9 @@ pub fn reason_named(name: &str) -> UppReason {
 #[derive(Debug, Clone)]
 pub struct UppAccounts {
     /// The simulated system's state.
-    pub book: Arc<Mutex<Purses>>,
+    pub book: Arc<Mutex<VirtualAccountBook>>,
     /// Simulated faults and latency.
-    pub temper: Arc<Temper>,
+    pub faults: Arc<FaultInjector>,
     owners: Arc<KeySubjects>,
     pub(super) key: Arc<SharedKey>,
 }
@@ -205,8 +207,8 @@ impl UppAccounts {
     /// Creates a simulator without accounts. HTTP requests must be signed with `key`.
     #[must_use]
     pub fn new(seed: u64, key: Vec<u8>) -> Self {
-        let temper = Arc::new(Temper::new(seed));
-        Self { book: Arc::default(), temper, owners: Arc::default(), key: Arc::new(SharedKey::new(key)) }
+        let injector = Arc::new(FaultInjector::new(seed));
+        Self { book: Arc::default(), faults: injector, owners: Arc::default(), key: Arc::new(SharedKey::new(key)) }
     }
 
     /// Returns the account API and the test control endpoints.
@@ -215,80 +217,84 @@ impl UppAccounts {
             .route("/upp/v1/calls", post(call))
             .route("/upp/v1/calls/{key}", get(query))
             .route("/upp/v1/accounts/{msisdn}", get(account))
-            .route("/simulator/upp/accounts", get(show))
-            .route("/simulator/upp/accounts/{msisdn}", put(set_purse).get(show_purse))
+            .route("/simulator/upp/accounts", get(get_status))
+            .route("/simulator/upp/accounts/{msisdn}", put(set_account).get(get_account))
             .with_state(self.clone());
-        self.temper
+        self.faults
             .router("/simulator/upp/accounts")
-            .merge(self.temper.router_to("/simulator/upp/accounts/{msisdn}/manner"))
+            .merge(self.faults.router_for("/simulator/upp/accounts/{msisdn}/faults"))
             .merge(routes)
     }
 
     /// Draws the faults for a request.
-    fn fate(&self, request: &UppRequest) -> Fate {
+    fn draw_faults(&self, request: &UppRequest) -> RequestFaults {
         match request {
             UppRequest::Call(call) => {
                 self.owners.note(&call.key, &call.msisdn);
-                self.temper.fate_to(&call.msisdn)
+                self.faults.draw_for(&call.msisdn)
             }
-            UppRequest::Query(key) => self.temper.fate_to(&self.owners.of(key)),
-            UppRequest::Account(msisdn) => self.temper.fate_to(&msisdn.to_string()),
+            UppRequest::Query(key) => self.faults.draw_for(&self.owners.of(key)),
+            UppRequest::Account(msisdn) => self.faults.draw_for(&msisdn.to_string()),
         }
     }
 
-    async fn respond(&self, from: &Signed, body: &[u8], request: UppRequest) -> Response {
+    async fn respond(&self, from: &SignedRequest, body: &[u8], request: UppRequest) -> Response {
         if !from.is_signed_by(&self.key, body) {
             return StatusCode::UNAUTHORIZED.into_response();
         }
-        let answer = |refused: Option<&str>| match self.book.lock().answer(&request, refused.map(reason_named)) {
-            UppReply::Call(answer) => Json(answer).into_response(),
-            UppReply::Account(account) => Json(account).into_response(),
+        let response = |refused: Option<&str>| match self.book.lock().respond(&request, refused.map(reason_named)) {
+            UppResponse::Call(response) => Json(response).into_response(),
+            UppResponse::Account(account) => Json(account).into_response(),
         };
-        over_http(self.fate(&request), answer).await
+        over_http(self.draw_faults(&request), response).await
     }
 }
 
-async fn call(State(upp): State<UppAccounts>, signed: Signed, body: Bytes) -> Response {
+async fn call(State(upp): State<UppAccounts>, signed: SignedRequest, body: Bytes) -> Response {
     match serde_json::from_slice(&body) {
         Ok(call) => upp.respond(&signed, &body, UppRequest::Call(call)).await,
         Err(_) => StatusCode::BAD_REQUEST.into_response(),
     }
 }
 
-async fn query(State(upp): State<UppAccounts>, Path(key): Path<String>, signed: Signed) -> Response {
+async fn query(State(upp): State<UppAccounts>, Path(key): Path<String>, signed: SignedRequest) -> Response {
     upp.respond(&signed, &[], UppRequest::Query(key)).await
 }
 
-async fn account(State(upp): State<UppAccounts>, Path(msisdn): Path<String>, signed: Signed) -> Response {
+async fn account(State(upp): State<UppAccounts>, Path(msisdn): Path<String>, signed: SignedRequest) -> Response {
     match msisdn.parse() {
         Ok(msisdn) => upp.respond(&signed, &[], UppRequest::Account(msisdn)).await,
         Err(_) => StatusCode::BAD_REQUEST.into_response(),
     }
 }
 
-async fn show(State(upp): State<UppAccounts>) -> Json<serde_json::Value> {
-    let manner = upp.temper.manner();
+async fn get_status(State(upp): State<UppAccounts>) -> Json<serde_json::Value> {
+    let profile = upp.faults.profile();
     let book = upp.book.lock();
     Json(json!({
-        "manner": manner, "accounts": book.accounts.len(), "requests": book.keys.requests(), "most_asked": book.most_asked(),
+        "faults": profile, "accounts": book.accounts.len(), "requests": book.keys.requests(), "max_queries": book.max_queries(),
     }))
 }
 
-async fn set_purse(State(upp): State<UppAccounts>, Path(msisdn): Path<String>, Json(purse): Json<Purse>) -> Response {
+async fn set_account(
+    State(upp): State<UppAccounts>,
+    Path(msisdn): Path<String>,
+    Json(account): Json<VirtualAccount>,
+) -> Response {
     let Ok(msisdn) = msisdn.parse::<Msisdn>() else { return StatusCode::BAD_REQUEST.into_response() };
-    upp.book.lock().set_purse(msisdn, purse);
-    Json(purse).into_response()
+    upp.book.lock().set_account(msisdn, account);
+    Json(account).into_response()
 }
 
-async fn show_purse(State(upp): State<UppAccounts>, Path(msisdn): Path<String>) -> Response {
-    let purse = msisdn.parse::<Msisdn>().ok().and_then(|msisdn| upp.book.lock().purse(msisdn));
-    purse.map_or_else(|| StatusCode::NOT_FOUND.into_response(), |purse| Json(purse).into_response())
+async fn get_account(State(upp): State<UppAccounts>, Path(msisdn): Path<String>) -> Response {
+    let account = msisdn.parse::<Msisdn>().ok().and_then(|msisdn| upp.book.lock().account(msisdn));
+    account.map_or_else(|| StatusCode::NOT_FOUND.into_response(), |account| Json(account).into_response())
 }
 
 impl UppLink for UppAccounts {
-    fn exchange(&self, request: UppRequest, timeout: Duration) -> BoxFuture<'_, Result<UppReply, Lost>> {
-        in_process(&self.fate(&request), timeout, |refused| {
-            self.book.lock().answer(&request, refused.map(reason_named))
+    fn exchange(&self, request: UppRequest, timeout: Duration) -> BoxFuture<'_, Result<UppResponse, ExchangeError>> {
+        in_process(&self.draw_faults(&request), timeout, |refused| {
+            self.book.lock().respond(&request, refused.map(reason_named))
         })
     }
 }
@@ -298,47 +304,68 @@ mod tests {
     use mpss_runtime::real::TokioClock;
 
     use super::*;
-    use crate::manner::{Manner, Trouble};
+    use crate::faults::{FaultProfile, ScriptedFault};
     use mpss_gateways::upp_account::HttpUppAccounts;
 
     fn subscriber() -> Msisdn {
         Msisdn::new(18_900_000_001).expect("a number")
     }
 
-    fn call(key: &str, verb: UppVerb, amount_fen: i64, of: Option<&str>) -> UppRequest {
+    fn call(key: &str, command: UppOperation, amount_fen: i64, of: Option<&str>) -> UppRequest {
         let of = of.map(str::to_owned);
-        UppRequest::Call(UppCall { key: key.into(), verb, msisdn: subscriber().to_string(), amount_fen, of })
+        UppRequest::Call(UppCall {
+            key: key.into(),
+            operation: command,
+            msisdn: subscriber().to_string(),
+            amount_fen,
+            of,
+        })
     }
 
-    fn approved(reply: &UppReply) -> bool {
-        matches!(reply, UppReply::Call(UppAnswer::Approved { .. }))
+    fn approved(reply: &UppResponse) -> bool {
+        matches!(reply, UppResponse::Call(UppCallResult::Approved { .. }))
     }
 
     #[test]
     fn reserve_capture_and_reverse_apply_once() {
-        let mut book = Purses::default();
-        let declined = |reason| UppReply::Call(UppAnswer::Declined { reason });
-        assert_eq!(book.answer(&call("a", UppVerb::Reserve, 60, None), None), declined(UppReason::NoAccount));
-        book.set_purse(subscriber(), Purse { balance_fen: 100, reserved_fen: 0 });
-        let first = book.answer(&call("b", UppVerb::Reserve, 60, None), None);
+        let mut book = VirtualAccountBook::default();
+        let declined = |reason| UppResponse::Call(UppCallResult::Declined { reason });
+        assert_eq!(book.respond(&call("a", UppOperation::Reserve, 60, None), None), declined(UppReason::NoAccount));
+        book.set_account(subscriber(), VirtualAccount { balance_fen: 100, reserved_fen: 0 });
+        let first = book.respond(&call("b", UppOperation::Reserve, 60, None), None);
         assert!(approved(&first));
         assert_eq!(
-            book.answer(&call("b", UppVerb::Reserve, 60, None), None),
+            book.respond(&call("b", UppOperation::Reserve, 60, None), None),
             first,
             "a duplicate key gets the same response"
         );
-        assert_eq!(book.answer(&call("c", UppVerb::Reserve, 41, None), None), declined(UppReason::InsufficientFunds));
-        assert_eq!(book.answer(&call("d", UppVerb::Capture, 61, Some("b")), None), declined(UppReason::LimitExceeded));
-        assert!(approved(&book.answer(&call("e", UppVerb::Capture, 50, Some("b")), None)));
-        assert_eq!(book.purse(subscriber()), Some(Purse { balance_fen: 50, reserved_fen: 0 }));
-        assert_eq!(book.answer(&call("f", UppVerb::Capture, 1, Some("b")), None), declined(UppReason::NothingThere));
-        assert_eq!(book.answer(&call("g", UppVerb::Reverse, 49, Some("e")), None), declined(UppReason::LimitExceeded));
-        assert!(approved(&book.answer(&call("h", UppVerb::Reverse, 50, Some("e")), None)));
-        assert_eq!(book.answer(&call("i", UppVerb::Reverse, 50, Some("e")), None), declined(UppReason::NothingThere));
-        assert_eq!(book.purse(subscriber()), Some(Purse { balance_fen: 100, reserved_fen: 0 }));
+        assert_eq!(
+            book.respond(&call("c", UppOperation::Reserve, 41, None), None),
+            declined(UppReason::InsufficientFunds)
+        );
+        assert_eq!(
+            book.respond(&call("d", UppOperation::Capture, 61, Some("b")), None),
+            declined(UppReason::LimitExceeded)
+        );
+        assert!(approved(&book.respond(&call("e", UppOperation::Capture, 50, Some("b")), None)));
+        assert_eq!(book.account(subscriber()), Some(VirtualAccount { balance_fen: 50, reserved_fen: 0 }));
+        assert_eq!(
+            book.respond(&call("f", UppOperation::Capture, 1, Some("b")), None),
+            declined(UppReason::NothingThere)
+        );
+        assert_eq!(
+            book.respond(&call("g", UppOperation::Reverse, 49, Some("e")), None),
+            declined(UppReason::LimitExceeded)
+        );
+        assert!(approved(&book.respond(&call("h", UppOperation::Reverse, 50, Some("e")), None)));
+        assert_eq!(
+            book.respond(&call("i", UppOperation::Reverse, 50, Some("e")), None),
+            declined(UppReason::NothingThere)
+        );
+        assert_eq!(book.account(subscriber()), Some(VirtualAccount { balance_fen: 100, reserved_fen: 0 }));
         // A reservation that arrives after its release is declined.
-        assert!(approved(&book.answer(&call("j", UppVerb::Release, 10, Some("k")), None)));
-        assert_eq!(book.answer(&call("k", UppVerb::Reserve, 10, None), None), declined(UppReason::NothingThere));
+        assert!(approved(&book.respond(&call("j", UppOperation::Release, 10, Some("k")), None)));
+        assert_eq!(book.respond(&call("k", UppOperation::Reserve, 10, None), None), declined(UppReason::NothingThere));
     }
 
     /// Runs the gateway against the simulator over a socket, with signatures and injected faults.
@@ -356,29 +383,36 @@ mod tests {
         assert!(made.status().is_success());
         let link = |key: u8| HttpUppAccounts::new(&url, vec![key; 32], Arc::new(TokioClock::new())).expect("a client");
         let (long, short) = (Duration::from_secs(20), Duration::from_millis(150));
-        let reserve = call("a", UppVerb::Reserve, 60, None);
-        assert_eq!(link(8).exchange(reserve.clone(), long).await, Err(Lost::Unknown), "signed with the wrong key");
+        let reserve = call("a", UppOperation::Reserve, 60, None);
+        assert_eq!(
+            link(8).exchange(reserve.clone(), long).await,
+            Err(ExchangeError::Unknown),
+            "signed with the wrong key"
+        );
         let link = link(7);
         let query = || UppRequest::Query("a".into());
-        assert_eq!(link.exchange(query(), long).await, Ok(UppReply::Call(UppAnswer::NeverSeen)));
+        assert_eq!(link.exchange(query(), long).await, Ok(UppResponse::Call(UppCallResult::NeverSeen)));
         let account = link.exchange(UppRequest::Account(subscriber()), long).await;
-        assert_eq!(account, Ok(UppReply::Account(UppAccount::Open { balance_fen: 100 })));
+        assert_eq!(account, Ok(UppResponse::Account(UppAccount::Open { balance_fen: 100 })));
         // The call is executed but its response is lost; a status query then finds it.
-        upp.temper.behave(Manner { next: vec![Trouble::AnswerLost], ..Manner::default() });
-        assert_eq!(link.exchange(reserve.clone(), short).await, Err(Lost::Unknown));
+        upp.faults.set_profile(FaultProfile { next: vec![ScriptedFault::ResponseLost], ..FaultProfile::default() });
+        assert_eq!(link.exchange(reserve.clone(), short).await, Err(ExchangeError::Unknown));
         let known = link.exchange(query(), long).await.expect("a response");
         assert!(approved(&known));
         assert_eq!(link.exchange(reserve, long).await, Ok(known));
         // This subscriber's calls and queries are lost, while others still get responses.
-        let lost = tester.put(format!("{at}/manner")).json(&json!({"next": ["lost", "lost"]})).send().await;
+        let lost = tester.put(format!("{at}/faults")).json(&json!({"next": ["lost", "lost"]})).send().await;
         assert!(lost.expect("a response").status().is_success());
         let other = UppRequest::Account(Msisdn::new(18_900_000_002).expect("a number"));
-        assert_eq!(link.exchange(other, long).await, Ok(UppReply::Account(UppAccount::None)));
-        assert_eq!(link.exchange(UppRequest::Query("z".into()), long).await, Ok(UppReply::Call(UppAnswer::NeverSeen)));
-        assert_eq!(link.exchange(query(), short).await, Err(Lost::Unknown));
-        assert_eq!(link.exchange(call("b", UppVerb::Reserve, 1, None), short).await, Err(Lost::Unknown));
-        let shown: Purse = tester.get(&at).send().await.expect("a response").json().await.expect("JSON");
-        assert_eq!(shown, Purse { balance_fen: 40, reserved_fen: 60 });
+        assert_eq!(link.exchange(other, long).await, Ok(UppResponse::Account(UppAccount::None)));
+        assert_eq!(
+            link.exchange(UppRequest::Query("z".into()), long).await,
+            Ok(UppResponse::Call(UppCallResult::NeverSeen))
+        );
+        assert_eq!(link.exchange(query(), short).await, Err(ExchangeError::Unknown));
+        assert_eq!(link.exchange(call("b", UppOperation::Reserve, 1, None), short).await, Err(ExchangeError::Unknown));
+        let shown: VirtualAccount = tester.get(&at).send().await.expect("a response").json().await.expect("JSON");
+        assert_eq!(shown, VirtualAccount { balance_fen: 40, reserved_fen: 60 });
         let _ = end.send(true);
         drop((link, tester));
         let _ = tokio::time::timeout(Duration::from_secs(5), served).await;

@@ -72,7 +72,7 @@ pub enum Subcommand {
     /// Exits 1 if a node is unreachable, a province has no leader or lags, the books do not balance, or replicas at the
     /// same log index have different states.
     Status(StatusArguments),
-    /// Verify the backups that nodes write (setting backup.folder)
+    /// Verify the backups that nodes write (setting backup.dir)
     #[command(subcommand)]
     Backup(BackupSubcommand),
     /// Restore a province from a backup after all its replicas are lost
@@ -106,7 +106,7 @@ Examples:
 pub struct InitArguments {
     /// Output directory; must be empty or not exist
     #[arg(value_name = "DIR")]
-    pub folder: PathBuf,
+    pub dir: PathBuf,
 
     /// Province code: two digits of GB/T 2260
     #[arg(long, value_name = "CODE", default_value = "44", value_parser = province)]
@@ -177,7 +177,7 @@ pub struct StatusArguments {
 
     /// Timeout of each request, in ms
     #[arg(long, value_name = "MS", default_value_t = 3_000, value_parser = clap::value_parser!(u64).range(1..))]
-    pub deadline_ms: u64,
+    pub timeout_ms: u64,
 
     /// Largest lag of a replica behind its leader that counts as healthy, in log entries
     #[arg(long, value_name = "ENTRIES", default_value_t = 10_000)]

@@ -1,4 +1,4 @@
-//! `mpss backup` and `mpss restore`: verify and restore the backup that a node writes to `backup.folder`.
+//! `mpss backup` and `mpss restore`: verify and restore the backup that a node writes to `backup.dir`.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -6,72 +6,73 @@ use std::time::Instant;
 
 use jiff::Timestamp;
 use mpss_cluster::Replica;
-use mpss_cluster::backup::{BackupError, BackupOptions, Point, Reached, restore, verify};
+use mpss_cluster::backup::{BackupError, BackupOptions, BackupPosition, Point, restore, verify};
 use mpss_config::Settings;
 use mpss_core::context::replica_options;
-use mpss_core::seams::real_seams;
+use mpss_core::env::real_env;
 use mpss_domain::LogTime;
 use mpss_runtime::Disk;
 use mpss_runtime::real::FileDisk;
-use mpss_runtime::real::handshake::Clear;
+use mpss_runtime::real::handshake::Plaintext;
 
 use super::arguments::{PointArguments, RestoreArguments, VerifyArguments};
-use super::exit::{Failure, told};
+use super::exit::{Failure, error_chain};
 use super::known_secrets;
 use super::printer::Printer;
 
 /// Starts the continuous backup if one is configured, and returns its directory.
-pub(super) fn keep(settings: &Settings, replica: &Replica) -> Result<Option<PathBuf>, Failure> {
-    if settings.backup.folder.is_empty() {
+pub(super) fn start_backup(settings: &Settings, replica: &Replica) -> Result<Option<PathBuf>, Failure> {
+    if settings.backup.dir.is_empty() {
         return Ok(None);
     }
     // The directory id keeps a later replica with the same number from overwriting this backup.
-    let own = format!("{}-{}-{:016x}", settings.node.province, settings.node.number, replica.folder());
-    let folder = Path::new(&settings.backup.folder).join(own);
-    let disk = FileDisk::open(&folder)
-        .map_err(|error| Failure::start(format!("setting backup.folder: {}: {error}", folder.display())))?;
+    let own = format!("{}-{}-{:016x}", settings.node.province, settings.node.number, replica.subdir());
+    let dir = Path::new(&settings.backup.dir).join(own);
+    let disk = FileDisk::open(&dir)
+        .map_err(|error| Failure::start(format!("setting backup.dir: {}: {error}", dir.display())))?;
     // The task logs its own errors and continues.
-    drop(replica.keep_backup(BackupOptions {
+    drop(replica.start_backup(BackupOptions {
         disk: Arc::new(disk),
         snapshot_interval: settings.backup.snapshot_interval(),
-        snapshots_kept: settings.backup.snapshots_kept,
+        snapshots_retained: settings.backup.snapshots_retained,
     }));
-    tracing::info!(folder = %folder.display(), "backup started");
-    Ok(Some(folder))
+    tracing::info!(dir = %dir.display(), "backup started");
+    Ok(Some(dir))
 }
 
 /// Reads a whole backup and prints its last log entry.
 pub(super) fn check(arguments: &VerifyArguments, printer: &mut Printer) -> Result<(), Failure> {
     let from = open(&arguments.from)?;
     let to = point(&arguments.point)?;
-    let begun = Instant::now();
+    let started = Instant::now();
     let reached = super::client_runtime()?
-        .block_on(verify(&from, to, &mut |reached| tell(reached, begun)))
-        .map_err(|error| refused(&arguments.from, &error))?;
-    printer.line(format!("{} is valid up to {}", arguments.from.display(), words(reached)));
+        .block_on(verify(&from, to, &mut |reached| print_progress(reached, started)))
+        .map_err(|error| backup_failure(&arguments.from, &error))?;
+    printer.line(format!("{} is valid up to {}", arguments.from.display(), describe_point(reached)));
     Ok(())
 }
 
 /// Restores a backup into the empty data directory of an initial member of a new group.
-pub(super) fn put_back(arguments: &RestoreArguments, printer: &mut Printer) -> Result<(), Failure> {
-    let settings =
-        Settings::load(Some(&arguments.config), std::env::vars()).map_err(|error| Failure::usage(told(&error)))?;
+pub(super) fn restore_replica(arguments: &RestoreArguments, printer: &mut Printer) -> Result<(), Failure> {
+    let settings = Settings::load(Some(&arguments.config), std::env::vars())
+        .map_err(|error| Failure::usage(error_chain(&error)))?;
     known_secrets::check(&arguments.from, &settings)?;
     let from = open(&arguments.from)?;
     let to = point(&arguments.point)?;
-    let begun = Instant::now();
+    let started = Instant::now();
     let runtime = super::client_runtime()?;
     let reached = runtime.block_on(async {
         // A restore uses no network.
-        let seams = real_seams(&settings, Arc::new(Clear)).await.map_err(|error| Failure::start(told(&error)))?;
+        let env =
+            real_env(&settings, Arc::new(Plaintext)).await.map_err(|error| Failure::start(error_chain(&error)))?;
         let options = replica_options(&settings, settings.node.province_id());
-        let mut tell = |reached| tell(reached, begun);
-        restore(&from, to, &options, &seams, &mut tell).await.map_err(|error| match error {
+        let mut report = |reached| print_progress(reached, started);
+        restore(&from, to, &options, &env, &mut report).await.map_err(|error| match error {
             BackupError::NotEmpty => Failure::usage(format!(
                 "setting node.data_dir: {} is not empty; restore into an empty directory",
                 settings.node.data_dir.display()
             )),
-            error => refused(&arguments.from, &error),
+            error => backup_failure(&arguments.from, &error),
         })
     })?;
     // Do not wait for the threads of the journal store.
@@ -83,25 +84,25 @@ pub(super) fn put_back(arguments: &RestoreArguments, printer: &mut Printer) -> R
         settings.node.data_dir.display(),
         settings.node.number,
         settings.node.province,
-        words(reached),
+        describe_point(reached),
         reached.entry,
     ));
     Ok(())
 }
 
-fn open(folder: &Path) -> Result<Arc<dyn Disk>, Failure> {
+fn open(dir: &Path) -> Result<Arc<dyn Disk>, Failure> {
     // A backup is append-only, so it can be read while it is written. A replica's directory is locked, so the replica
     // must have stopped.
-    let disk = if folder.join("identity").exists() { FileDisk::open(folder) } else { FileDisk::open_to_read(folder) };
-    let disk = disk.map_err(|error| Failure::usage(format!("--from {}: {error}", folder.display())))?;
+    let disk = if dir.join("identity").exists() { FileDisk::open(dir) } else { FileDisk::open_to_read(dir) };
+    let disk = disk.map_err(|error| Failure::usage(format!("--from {}: {error}", dir.display())))?;
     Ok(Arc::new(disk))
 }
 
-fn point(asked: &PointArguments) -> Result<Point, Failure> {
-    if let Some(entry) = asked.to_entry {
+fn point(requested: &PointArguments) -> Result<Point, Failure> {
+    if let Some(entry) = requested.to_entry {
         return Ok(Point::Entry(entry));
     }
-    let Some(text) = &asked.to else { return Ok(Point::Newest) };
+    let Some(text) = &requested.to else { return Ok(Point::Newest) };
     let at: Timestamp = text.parse().map_err(|_| {
         Failure::usage(format!("--to {text}: not a time with a UTC offset, such as 2026-12-01T10:00:00+08:00"))
     })?;
@@ -109,14 +110,14 @@ fn point(asked: &PointArguments) -> Result<Point, Failure> {
     Ok(Point::Time(LogTime(ms)))
 }
 
-fn refused(from: &Path, error: &BackupError) -> Failure {
-    Failure::start(format!("{}: {}", from.display(), told(error)))
+fn backup_failure(from: &Path, error: &BackupError) -> Failure {
+    Failure::start(format!("{}: {}", from.display(), error_chain(error)))
 }
 
-fn words(reached: Reached) -> String {
+fn describe_point(reached: BackupPosition) -> String {
     format!("{}, log entry {}", reached.at, reached.entry)
 }
 
-fn tell(reached: Reached, begun: Instant) {
-    eprintln!("{:>5} s  {}", begun.elapsed().as_secs(), words(reached));
+fn print_progress(reached: BackupPosition, started: Instant) {
+    eprintln!("{:>5} s  {}", started.elapsed().as_secs(), describe_point(reached));
 }

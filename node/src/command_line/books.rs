@@ -8,9 +8,9 @@ use serde_json::Value;
 
 /// A province's trial balance, as reported by one replica.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Books {
+pub struct TrialBalance {
     /// Debit and credit turnover in fen, by account.
-    pub lines: BTreeMap<String, (i128, i128)>,
+    pub accounts: BTreeMap<String, (i128, i128)>,
     /// Reported sum of debits, in fen.
     pub debits: i128,
     /// Reported sum of credits, in fen.
@@ -21,17 +21,17 @@ pub struct Books {
     pub digest: String,
 }
 
-impl Books {
+impl TrialBalance {
     /// Parses the response of `/v1/trial-balance`.
     pub fn read(body: &Value) -> Option<Self> {
         let amount = |value: &Value| fen(value.as_str()?);
-        let mut lines = BTreeMap::new();
+        let mut accounts = BTreeMap::new();
         for line in body["accounts"].as_array()? {
             let sides = (amount(&line["debit"])?, amount(&line["credit"])?);
-            lines.insert(line["name"].as_str()?.to_owned(), sides);
+            accounts.insert(line["name"].as_str()?.to_owned(), sides);
         }
         Some(Self {
-            lines,
+            accounts,
             debits: amount(&body["debits"])?,
             credits: amount(&body["credits"])?,
             index: body["log_index"].as_u64()?,
@@ -41,7 +41,7 @@ impl Books {
 
     /// Returns debits minus credits, in fen, of the accounts whose name satisfies `is`.
     pub fn balance(&self, is: impl Fn(&str) -> bool) -> i128 {
-        self.lines.iter().filter(|(name, _)| is(name)).map(|(_, (debit, credit))| debit - credit).sum()
+        self.accounts.iter().filter(|(name, _)| is(name)).map(|(_, (debit, credit))| debit - credit).sum()
     }
 
     /// Returns the claim on `other` in fen, negative for a debt.
@@ -52,17 +52,17 @@ impl Books {
 
     /// Returns one message for each total that does not balance.
     pub fn unbalanced(&self, province: ProvinceId) -> Vec<String> {
-        let mut wrong = Vec::new();
+        let mut problems = Vec::new();
         let of = format!("{} {province}", province.name_zh());
         if self.debits != self.credits {
             let (debits, credits) = (yuan(self.debits), yuan(self.credits));
-            wrong.push(format!("{of}: debits {debits} and credits {credits} do not balance"));
+            problems.push(format!("{of}: debits {debits} and credits {credits} do not balance"));
         }
-        let sums = self.lines.values().fold((0, 0), |sum, line| (sum.0 + line.0, sum.1 + line.1));
+        let sums = self.accounts.values().fold((0, 0), |sum, line| (sum.0 + line.0, sum.1 + line.1));
         if sums != (self.debits, self.credits) {
-            let what = "the account totals differ from the reported totals";
-            wrong.push(format!("{of}: {what}: {} / {}", yuan(sums.0), yuan(sums.1)));
+            let message = "the account totals differ from the reported totals";
+            problems.push(format!("{of}: {message}: {} / {}", yuan(sums.0), yuan(sums.1)));
         }
-        wrong
+        problems
     }
 }

@@ -30,28 +30,28 @@ pub struct Failure {
     /// The exit code.
     pub exit: Exit,
     /// The message for the operator.
-    pub what: String,
+    pub message: String,
 }
 
 impl Failure {
     /// Creates the error of a failed check.
-    pub fn check(what: impl Into<String>) -> Self {
-        Self { exit: Exit::CheckFailed, what: what.into() }
+    pub fn check(message: impl Into<String>) -> Self {
+        Self { exit: Exit::CheckFailed, message: message.into() }
     }
 
     /// Creates the error of an invalid command line or configuration.
-    pub fn usage(what: impl Into<String>) -> Self {
-        Self { exit: Exit::Usage, what: what.into() }
+    pub fn usage(message: impl Into<String>) -> Self {
+        Self { exit: Exit::Usage, message: message.into() }
     }
 
     /// Creates a startup error.
-    pub fn start(what: impl Into<String>) -> Self {
-        Self { exit: Exit::NotStarted, what: what.into() }
+    pub fn start(message: impl Into<String>) -> Self {
+        Self { exit: Exit::NotStarted, message: message.into() }
     }
 
     /// Creates a fatal runtime error.
-    pub fn stopped(what: impl Into<String>) -> Self {
-        Self { exit: Exit::Stopped, what: what.into() }
+    pub fn stopped(message: impl Into<String>) -> Self {
+        Self { exit: Exit::Stopped, message: message.into() }
     }
 }
 
@@ -63,14 +63,14 @@ impl From<ClientError> for Failure {
 
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.what)
+        f.write_str(&self.message)
     }
 }
 
 impl std::error::Error for Failure {}
 
 /// Formats an error with its chain of causes.
-pub fn told(error: &dyn std::error::Error) -> String {
+pub fn error_chain(error: &dyn std::error::Error) -> String {
     let causes = std::iter::successors(error.source(), |error| error.source());
     let mut text = error.to_string();
     for cause in causes.map(ToString::to_string) {

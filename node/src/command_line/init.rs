@@ -52,71 +52,71 @@ struct Addresses {
 
 struct Secrets {
     pepper: String,
-    seal: String,
+    password_encryption: String,
     vault: String,
     tickets: String,
     sessions: String,
-    notices: String,
+    webhooks: String,
     audit: String,
     accounting: String,
 }
 
 /// Writes all files and prints the next steps.
 pub(super) fn run(arguments: &InitArguments, printer: &mut Printer) -> Result<(), Failure> {
-    let folder = &arguments.folder;
-    if folder.read_dir().is_ok_and(|mut entries| entries.next().is_some()) {
-        let what = format!("{}: the directory is not empty; secrets are never overwritten", folder.display());
-        return Err(Failure::usage(what));
+    let dir = &arguments.dir;
+    if dir.read_dir().is_ok_and(|mut entries| entries.next().is_some()) {
+        let message = format!("{}: the directory is not empty; secrets are never overwritten", dir.display());
+        return Err(Failure::usage(message));
     }
-    std::fs::create_dir_all(folder).map_err(|error| Failure::start(format!("{}: {error}", folder.display())))?;
-    let folder = folder.canonicalize().map_err(|error| Failure::start(format!("{}: {error}", folder.display())))?;
+    std::fs::create_dir_all(dir).map_err(|error| Failure::start(format!("{}: {error}", dir.display())))?;
+    let dir = dir.canonicalize().map_err(|error| Failure::start(format!("{}: {error}", dir.display())))?;
     let nodes = addresses(&arguments.hosts, arguments.port)?;
     // The national platform has no subscribers.
     let buyer = (!arguments.province.is_national()).then(|| number_of(arguments.province)).transpose()?;
     let secrets = Secrets {
         pepper: pepper(),
-        seal: pepper(),
+        password_encryption: pepper(),
         vault: pepper(),
         tickets: pepper(),
         sessions: pepper(),
-        notices: pepper(),
+        webhooks: pepper(),
         audit: pepper(),
         accounting: pepper(),
     };
     let is_local = arguments.hosts.is_empty();
     for node in &nodes {
         let data_dir =
-            if is_local { folder.join(format!("node-{}", node.number)) } else { PathBuf::from("/var/lib/mpss") };
+            if is_local { dir.join(format!("node-{}", node.number)) } else { PathBuf::from("/var/lib/mpss") };
         let file = NodeFile {
             province: arguments.province,
             node,
             nodes: &nodes,
             data_dir: data_dir.display().to_string(),
-            tls_dir: if is_local { folder.join("tls").display().to_string() } else { "/etc/mpss/tls".to_owned() },
+            tls_dir: if is_local { dir.join("tls").display().to_string() } else { "/etc/mpss/tls".to_owned() },
             secrets: &secrets,
             national: &arguments.national,
             is_local,
         };
-        write(&folder, &format!("node-{}.toml", node.number), &file)?;
+        write(&dir, &format!("node-{}.toml", node.number), &file)?;
     }
     if !is_local {
-        write_private(&folder.join("mpss.service"), UNIT)?;
+        write_private(&dir.join("mpss.service"), UNIT)?;
     }
     if let Some(msisdn) = buyer.filter(|_| is_local) {
         write(
-            &folder,
+            &dir,
             "first-sale.sh",
             &FirstSale { url: format!("http://{}:{}", nodes[0].host, nodes[0].ports[0]), msisdn },
         )?;
     }
-    super::ca::province::request(arguments.province, &arguments.folder.join("tls"), printer)?;
-    tell(arguments, &nodes, printer);
+    super::ca::province::request(arguments.province, &arguments.dir.join("tls"), printer)?;
+    print_next_steps(arguments, &nodes, printer);
     Ok(())
 }
 
-fn write(folder: &Path, name: &str, file: &impl Template) -> Result<(), Failure> {
+fn write(dir: &Path, name: &str, file: &impl Template) -> Result<(), Failure> {
     let text = file.render().map_err(|error| Failure::start(format!("{name}: {error}")))?;
-    write_private(&folder.join(name), &text)
+    write_private(&dir.join(name), &text)
 }
 
 fn addresses(hosts: &[String], port: u16) -> Result<Vec<Addresses>, Failure> {
@@ -139,28 +139,26 @@ fn number_of(province: ProvinceId) -> Result<Msisdn, Failure> {
     number.ok_or_else(|| Failure::usage(format!("province {province} has no numbers in the national plan")))
 }
 
-fn tell(arguments: &InitArguments, nodes: &[Addresses], printer: &mut Printer) {
-    let folder = arguments.folder.display();
-    let mut text = format!("{folder}: settings and secrets of {NODES} nodes of province {}.\n\n", arguments.province);
+fn print_next_steps(arguments: &InitArguments, nodes: &[Addresses], printer: &mut Printer) {
+    let dir = arguments.dir.display();
+    let mut text = format!("{dir}: settings and secrets of {NODES} nodes of province {}.\n\n", arguments.province);
     if arguments.hosts.is_empty() {
-        let _ =
-            writeln!(text, "Start them:\n\n  for n in 1 2 3; do mpss serve --config {folder}/node-$n.toml & done\n");
+        let _ = writeln!(text, "Start them:\n\n  for n in 1 2 3; do mpss serve --config {dir}/node-$n.toml & done\n");
     } else {
         text.push_str("Copy each file to its host, and tls/ to /etc/mpss/tls on all of them, readable by the\nnode's user alone; start there:\n\n");
         for node in nodes {
             let _ = writeln!(text, "  {}: mpss serve --config node-{}.toml", node.host, node.number);
         }
-        let _ = writeln!(text, "\n{folder}/mpss.service lets systemd do it, with the file as /etc/mpss/node.toml.\n");
+        let _ = writeln!(text, "\n{dir}/mpss.service lets systemd do it, with the file as /etc/mpss/node.toml.\n");
         text.push_str(
             "Then, on any of them, invite two security officers; they add all other users (docs/ACCESS.md):\n\n",
         );
-        text.push_str("  mpss person first NAME --config /etc/mpss/node.toml\n");
+        text.push_str("  mpss user first NAME --config /etc/mpss/node.toml\n");
         return printer.text(&text);
     }
     if !arguments.province.is_national() {
         let shop = "mpss simulate sp --listen 127.0.0.1:9100 &";
-        let _ =
-            writeln!(text, "Start a simulated SP and make the first sale:\n\n  {shop}\n  sh {folder}/first-sale.sh\n");
+        let _ = writeln!(text, "Start a simulated SP and make the first sale:\n\n  {shop}\n  sh {dir}/first-sale.sh\n");
     }
     let first = &nodes[0];
     let _ = write!(
@@ -177,10 +175,10 @@ mod tests {
 
     use super::*;
 
-    fn written(province: u8, hosts: &[&str]) -> Vec<Settings> {
-        let folder = tempfile::tempdir().expect("a directory");
+    fn generate(province: u8, hosts: &[&str]) -> Vec<Settings> {
+        let dir = tempfile::tempdir().expect("a directory");
         let arguments = InitArguments {
-            folder: folder.path().join("first"),
+            dir: dir.path().join("first"),
             province: ProvinceId::new(province).expect("a province"),
             hosts: hosts.iter().map(|host| (*host).to_owned()).collect(),
             national: Vec::new(),
@@ -188,19 +186,19 @@ mod tests {
         };
         run(&arguments, &mut Printer::stdout()).expect("files are written");
         assert!(run(&arguments, &mut Printer::stdout()).is_err(), "secrets are never overwritten");
-        assert_eq!(arguments.folder.join("mpss.service").exists(), !hosts.is_empty());
-        let file = |number| arguments.folder.join(format!("node-{number}.toml"));
+        assert_eq!(arguments.dir.join("mpss.service").exists(), !hosts.is_empty());
+        let file = |number| arguments.dir.join(format!("node-{number}.toml"));
         (1..=3).map(|number| Settings::load(Some(&file(number)), []).expect("valid settings")).collect()
     }
 
     #[test]
     fn generated_configuration_is_valid_for_three_nodes() {
         for (province, hosts) in [(0, &[][..]), (52, &[]), (52, &["10.52.0.1", "10.52.0.2", "10.52.0.3"])] {
-            let nodes = written(province, hosts);
+            let nodes = generate(province, hosts);
             for (node, number) in nodes.iter().zip(1..) {
-                let own = &node.founders_by_number()[&number];
+                let own = &node.initial_members_by_number()[&number];
                 assert_eq!((node.node.number, own.raft_address.clone()), (number, node.listen.raft.to_string()));
-                assert_eq!(node.founders_by_number().len(), 3);
+                assert_eq!(node.initial_members_by_number().len(), 3);
                 assert_eq!(node.auth.is_development(), hosts.is_empty());
                 assert_eq!(node.vault.key, nodes[0].vault.key, "secrets are the province's");
             }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use mpss_api_types::Request;
 use mpss_config::Settings;
-use mpss_tls::folder::{read, write};
+use mpss_tls::directory::{read, write};
 use serde_json::json;
 use toml::{Table, Value};
 
@@ -16,40 +16,40 @@ use super::staff::settings_of;
 use super::{Failure, Printer};
 
 /// Poll interval while waiting for the new node.
-const PAUSE: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-pub(super) fn run(ask: &JoinGroupArguments, printer: &mut Printer) -> Result<(), Failure> {
-    let like = settings_of(&ask.like)?;
-    let group = Group::of(&like)?;
-    let mut staying = group.nodes.iter().filter(|(number, _)| Some(**number) != ask.replace).map(|(_, url)| url);
-    let via = staying.find(|url| group.look(url, "/readyz").is_ok());
+pub(super) fn run(arguments: &JoinGroupArguments, printer: &mut Printer) -> Result<(), Failure> {
+    let template = settings_of(&arguments.template)?;
+    let group = Group::of(&template)?;
+    let mut staying = group.nodes.iter().filter(|(number, _)| Some(**number) != arguments.replace).map(|(_, url)| url);
+    let via = staying.find(|url| group.get_once(url, "/readyz").is_ok());
     let via = via.ok_or_else(|| Failure::check("no member is ready: a group without a majority cannot be joined"))?;
     let cluster = || group.send(via, &Request::get("/v1/cluster"));
-    if !ask.config.exists() {
-        if let Some(number) = ask.replace.filter(|number| !group.nodes.contains_key(number)) {
+    if !arguments.config.exists() {
+        if let Some(number) = arguments.replace.filter(|number| !group.nodes.contains_key(number)) {
             return Err(Failure::usage(format!("--replace {number}: the members are {:?}", group.nodes.keys())));
         }
         let number = cluster()?["unused_number"]
             .as_i64()
             .ok_or_else(|| Failure::check("the leader's response has no unused_number"))?;
-        write(&ask.config, &new_settings(ask, &like, number)?)?;
-        printer.line(format!("wrote {} for replica {number}", ask.config.display()));
+        write(&arguments.config, &new_settings(arguments, &template, number)?)?;
+        printer.line(format!("wrote {} for replica {number}", arguments.config.display()));
     }
-    let own = settings_of(&ask.config)?;
+    let own = settings_of(&arguments.config)?;
     let (number, url) = (own.node.number, format!("http://{}", own.listen.public));
-    if own.listen.public.ip() != ask.host
-        || !own.founders.is_empty()
+    if own.listen.public.ip() != arguments.host
+        || !own.initial_members.is_empty()
         || group.nodes.get(&number).is_some_and(|known| *known != url)
     {
         return Err(Failure::usage(format!(
             "{} has the settings of another node; move or delete it",
-            ask.config.display()
+            arguments.config.display()
         )));
     }
     printer.line(format!("waiting for replica {number} to be started here: systemctl start mpss"));
     printer.flush();
-    while group.look(&url, "/healthz").is_err() {
-        std::thread::sleep(PAUSE);
+    while group.get_once(&url, "/healthz").is_err() {
+        std::thread::sleep(POLL_INTERVAL);
     }
     let change = |body: serde_json::Value| group.send(via, &Request::post("/v1/cluster/members", body));
     let members = |cluster: serde_json::Value| cluster["replicas"].as_array().cloned().unwrap_or_default();
@@ -68,27 +68,31 @@ pub(super) fn run(ask: &JoinGroupArguments, printer: &mut Printer) -> Result<(),
         change(json!({ "change": "add_learner", "node": number, "raft_address": own.listen.raft, "http_url": url }))?;
     }
     let wanted: BTreeSet<_> =
-        voters()?.into_iter().filter(|voter| Some(*voter) != ask.replace).chain([number]).collect();
+        voters()?.into_iter().filter(|voter| Some(*voter) != arguments.replace).chain([number]).collect();
     let all = members(change(json!({ "change": "change_voters", "voters": wanted }))?);
-    let well = all.iter().filter(|one| one["health"] == "up_to_date").count();
-    printer.line(format!("replica {number} votes; {well} of {} up to date", all.len()));
+    let up_to_date = all.iter().filter(|one| one["health"] == "up_to_date").count();
+    printer.line(format!("replica {number} votes; {up_to_date} of {} up to date", all.len()));
     Ok(())
 }
 
 /// Returns the template configuration with this machine's node number and addresses.
-fn new_settings(ask: &JoinGroupArguments, like: &Settings, number: i64) -> Result<String, Failure> {
-    let mut file: Table = read(&ask.like, |text| Ok(text.parse().unwrap_or_default()))?;
-    file.remove("founders");
+fn new_settings(arguments: &JoinGroupArguments, template: &Settings, number: i64) -> Result<String, Failure> {
+    let mut file: Table = read(&arguments.template, |text| Ok(text.parse().unwrap_or_default()))?;
+    file.remove("initial_members");
     let mut set = |section: &str, key: &str, value: Value| {
         if let Value::Table(section) = file.entry(section).or_insert_with(|| Table::new().into()) {
             section.insert(key.to_owned(), value);
         }
     };
     set("node", "number", number.into());
-    set("node", "data_dir", ask.data_dir.as_ref().unwrap_or(&like.node.data_dir).display().to_string().into());
+    set(
+        "node",
+        "data_dir",
+        arguments.data_dir.as_ref().unwrap_or(&template.node.data_dir).display().to_string().into(),
+    );
     set("nation", "peer_address", "".into());
-    let listen = &like.listen;
-    let doors = [
+    let listen = &template.listen;
+    let listeners = [
         ("public", listen.public),
         ("peer", listen.peer),
         ("raft", listen.raft),
@@ -96,11 +100,11 @@ fn new_settings(ask: &JoinGroupArguments, like: &Settings, number: i64) -> Resul
         ("operator", listen.operator),
         ("metrics", listen.metrics),
     ];
-    let portal = like.portal.address().map(|address| ("portal", "listen", address));
-    for (section, key, address) in doors.into_iter().map(|(key, address)| ("listen", key, address)).chain(portal) {
+    let portal = template.portal.address().map(|address| ("portal", "listen", address));
+    for (section, key, address) in listeners.into_iter().map(|(key, address)| ("listen", key, address)).chain(portal) {
         // A loopback listener stays on loopback.
-        if ask.host.is_loopback() || !address.ip().is_loopback() {
-            set(section, key, SocketAddr::new(ask.host, address.port()).to_string().into());
+        if arguments.host.is_loopback() || !address.ip().is_loopback() {
+            set(section, key, SocketAddr::new(arguments.host, address.port()).to_string().into());
         }
     }
     Ok(file.to_string())

@@ -13,7 +13,7 @@ use super::{Align, Failure, Printer, Table};
 /// For each key: its name, the effect of losing it, and when an older version may be removed.
 pub(super) const KEYS: [(&str, &str, &str); 9] = [
     ("password", "no password verifies", "once all subscribers and staff have set a password since; else keep it"),
-    ("seal", "roaming fails for 10 minutes", "an hour after the last node has switched"),
+    ("password_encryption", "roaming fails for 10 minutes", "an hour after the last node has switched"),
     (
         "vault",
         "no PIN or SP secret can be decrypted",
@@ -22,11 +22,11 @@ pub(super) const KEYS: [(&str, &str, &str); 9] = [
     ("tickets", "tickets must be fetched again", "once the tickets issued earlier are used or expired"),
     ("portal", "all users must sign in again", "once earlier sessions have expired; removing it sooner signs them out"),
     ("ivr", "calls in progress fail", "ivr.call_lifetime_ms after the last node has switched"),
-    ("bank", "the bank needs a new one", PARTNER_HAS_MOVED),
-    ("upp", "the UPP needs a new one", PARTNER_HAS_MOVED),
-    ("sms", "the SMSC needs a new one", PARTNER_HAS_MOVED),
+    ("bank", "the bank needs a new one", PARTNER_HAS_SWITCHED),
+    ("upp", "the UPP needs a new one", PARTNER_HAS_SWITCHED),
+    ("sms", "the SMSC needs a new one", PARTNER_HAS_SWITCHED),
 ];
-const PARTNER_HAS_MOVED: &str =
+const PARTNER_HAS_SWITCHED: &str =
     "once the partner has the new one, and mpss_other_key_requests_total has stopped increasing";
 
 /// The versions of one key on one node.
@@ -42,11 +42,11 @@ pub(super) fn run(command: &KeysSubcommand, printer: &mut Printer) -> Result<(),
     let (KeysSubcommand::List { config } | KeysSubcommand::Rotate { config, .. }) = command;
     let (group, mut nodes, mut silent) = (Group::of(&settings_of(config)?)?, Nodes::new(), Ok(()));
     for (number, url) in &group.nodes {
-        match group.look(url, "/v1/cluster/keys") {
+        match group.get_once(url, "/v1/cluster/keys") {
             Ok(mut body) => {
                 drop(nodes.insert(*number, serde_json::from_value(body["keys"].take()).unwrap_or_default()))
             }
-            Err(why) => silent = Err(Failure::check(format!("cannot read the keys of node {number}: {why}"))),
+            Err(reason) => silent = Err(Failure::check(format!("cannot read the keys of node {number}: {reason}"))),
         }
     }
     if let KeysSubcommand::Rotate { name, .. } = command {
@@ -58,8 +58,10 @@ pub(super) fn run(command: &KeysSubcommand, printer: &mut Printer) -> Result<(),
     for (name, loss, _) in KEYS {
         for (version, fingerprint) in versions_of(&nodes, name) {
             let has = |key: &Versions| key.versions.get(&version) == Some(&fingerprint);
-            let (having, using) =
-                (those(&nodes, name, has), those(&nodes, name, |key| has(key) && key.in_use == version.to_string()));
+            let (having, using) = (
+                nodes_where(&nodes, name, has),
+                nodes_where(&nodes, name, |key| has(key) && key.in_use == version.to_string()),
+            );
             table.row([name.to_owned(), version.to_string(), fingerprint, having, using, loss.to_owned()]);
         }
     }
@@ -72,7 +74,7 @@ fn versions_of(nodes: &Nodes, name: &str) -> BTreeSet<(u16, String)> {
 }
 
 /// Returns the numbers of the nodes whose key satisfies `is`.
-fn those(nodes: &Nodes, name: &str, is: impl Fn(&Versions) -> bool) -> String {
+fn nodes_where(nodes: &Nodes, name: &str, is: impl Fn(&Versions) -> bool) -> String {
     let found = nodes.iter().filter(|(_, keys)| is(keys.get(name).unwrap_or(&Versions::default())));
     found.map(|(number, _)| number.to_string()).collect::<Vec<_>>().join(", ")
 }
@@ -81,26 +83,26 @@ fn rotate(group: &Group, nodes: &Nodes, name: &str, printer: &mut Printer) -> Re
     let mut older = versions_of(nodes, name);
     let (newest, fingerprint) = older.pop_last().ok_or_else(|| Failure::usage(format!("no node has a key {name}")))?;
     let section = format!("{name}.{}", if name == "password" { "peppers" } else { "keys" });
-    let lacking = those(nodes, name, |key| key.versions.get(&newest) != Some(&fingerprint));
+    let lacking = nodes_where(nodes, name, |key| key.versions.get(&newest) != Some(&fingerprint));
     if !lacking.is_empty() {
         return Err(Failure::check(format!(
             "{section}.{newest} is missing or different on node {lacking}: set it and restart"
         )));
     }
     let Some((oldest, _)) = older.first() else {
-        let hold = if name == "password" { String::new() } else { format!(" and {name}.give_out = {newest}") };
+        let hold = if name == "password" { String::new() } else { format!(" and {name}.active_version = {newest}") };
         printer.line(format!("All nodes have only version {newest} of {name}."));
         printer.line(format!("To rotate it, set {section}.{} (`openssl rand -hex 32`){hold} on each node, restart them one at a time, and run this again.", u32::from(newest) + 1));
         return Ok(());
     };
-    let behind = those(nodes, name, |key| key.in_use != newest.to_string());
+    let behind = nodes_where(nodes, name, |key| key.in_use != newest.to_string());
     if !behind.is_empty() {
         return Err(Failure::check(format!(
-            "all nodes have version {newest}: set {name}.give_out = 0 at node {behind}, restart, and run this again"
+            "all nodes have version {newest}: set {name}.active_version = 0 at node {behind}, restart, and run this again"
         )));
     }
     if name == "vault" {
-        reseal(group, printer)?;
+        reencrypt(group, printer)?;
     }
     let condition = KEYS.iter().find(|key| key.0 == name).map_or("", |key| key.2);
     let digests = if *oldest == 1 && matches!(name, "vault" | "portal") {
@@ -113,13 +115,13 @@ fn rotate(group: &Group, nodes: &Nodes, name: &str, printer: &mut Printer) -> Re
 }
 
 /// Re-encrypts the vault until a whole pass finds nothing to do.
-fn reseal(group: &Group, printer: &mut Printer) -> Result<(), Failure> {
+fn reencrypt(group: &Group, printer: &mut Printer) -> Result<(), Failure> {
     let url = group.nodes.values().next().expect("a group has members");
-    let mut resealed = 0;
+    let mut total = 0;
     loop {
-        let page = group.send(url, &Request::new("POST", "/v1/cluster/reseal"))?;
-        let [seen, anew, unreadable, waiting] =
-            ["seen", "resealed", "unreadable", "waiting"].map(|name| page[name].as_u64().unwrap_or(0));
+        let page = group.send(url, &Request::new("POST", "/v1/cluster/reencrypt"))?;
+        let [node_status, reencrypted, unreadable, waiting] =
+            ["seen", "reencrypted", "unreadable", "waiting"].map(|name| page[name].as_u64().unwrap_or(0));
         if unreadable > 0 {
             return Err(Failure::check(format!(
                 "{unreadable} values cannot be decrypted with any key version: one was removed too early"
@@ -128,11 +130,11 @@ fn reseal(group: &Group, printer: &mut Printer) -> Result<(), Failure> {
         if waiting > 0 {
             return Err(Failure::check(format!("{waiting} SP keys await approval: have them decided first")));
         }
-        if anew == 0 {
+        if reencrypted == 0 {
             return Ok(());
         }
-        resealed += anew;
-        printer.line(format!("  {seen} values, {resealed} re-encrypted"));
+        total += reencrypted;
+        printer.line(format!("  {node_status} values, {total} re-encrypted"));
         printer.flush();
     }
 }

@@ -15,8 +15,8 @@ const FILE: &str = "secrets.json";
 
 type Fingerprints = BTreeMap<String, String>;
 
-fn read(folder: &Path) -> io::Result<Fingerprints> {
-    match fs::read(folder.join(FILE)) {
+fn read(dir: &Path) -> io::Result<Fingerprints> {
+    match fs::read(dir.join(FILE)) {
         Ok(bytes) => serde_json::from_slice(&bytes).map_err(io::Error::other),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Fingerprints::new()),
         Err(error) => Err(error),
@@ -33,13 +33,13 @@ fn changed<'a>(known: &Fingerprints, own: &'a Fingerprints) -> Option<&'a str> {
 ///
 /// # Errors
 /// A [`Failure`] that names the setting.
-pub(super) fn check(folder: &Path, settings: &Settings) -> Result<(), Failure> {
-    let file = folder.join(FILE);
-    let known = read(folder).map_err(|error| Failure::start(format!("{}: {error}", file.display())))?;
-    if let Some(setting) = fingerprints::vault_apart(&fingerprints::of(settings), &known) {
+pub(super) fn check(dir: &Path, settings: &Settings) -> Result<(), Failure> {
+    let file = dir.join(FILE);
+    let known = read(dir).map_err(|error| Failure::start(format!("{}: {error}", file.display())))?;
+    if let Some(setting) = fingerprints::vault_key_mismatch(&fingerprints::of(settings), &known) {
         return Err(Failure::usage(format!(
             "setting {setting} is missing; the vault in {} is encrypted with it",
-            folder.display()
+            dir.display()
         )));
     }
     match changed(&known, &fingerprints::of(settings)) {
@@ -56,18 +56,18 @@ pub(super) fn check(folder: &Path, settings: &Settings) -> Result<(), Failure> {
 ///
 /// # Errors
 /// Fails if the file cannot be read or written.
-pub(super) fn note(folder: &Path, settings: &Settings) -> io::Result<()> {
-    let known = read(folder)?;
+pub(super) fn store(dir: &Path, settings: &Settings) -> io::Result<()> {
+    let known = read(dir)?;
     let mut all = known.clone();
     all.extend(fingerprints::of(settings));
     if all == known {
         return Ok(());
     }
-    let temporary = folder.join(format!("{FILE}.new"));
+    let temporary = dir.join(format!("{FILE}.new"));
     let file = fs::File::create(&temporary)?;
     serde_json::to_writer_pretty(&file, &all)?;
     file.sync_all()?;
-    fs::rename(&temporary, folder.join(FILE))
+    fs::rename(&temporary, dir.join(FILE))
 }
 
 /// Copies the stored fingerprints from one directory to another.
@@ -93,7 +93,7 @@ mod tests {
 
     #[test]
     fn backup_from_before_a_rotation_needs_the_old_key_version() {
-        let folder = tempfile::tempdir().expect("a directory");
+        let dir = tempfile::tempdir().expect("a directory");
         let with = |names: &[&str]| {
             settings(
                 &names
@@ -101,25 +101,25 @@ mod tests {
                     .fold(pepper(1, "5a"), |text, name| format!("{text}vault.{name} = '{}'\n", "11".repeat(32))),
             )
         };
-        note(folder.path(), &with(&["key"])).expect("noted");
-        check(folder.path(), &with(&["key", "keys.2"])).expect("both");
-        let wrong = check(folder.path(), &with(&["digest_key", "keys.2"])).expect_err("the new one alone");
-        assert!(wrong.to_string().contains("setting vault.key is missing"), "{wrong}");
+        store(dir.path(), &with(&["key"])).expect("noted");
+        check(dir.path(), &with(&["key", "keys.2"])).expect("both");
+        let problems = check(dir.path(), &with(&["digest_key", "keys.2"])).expect_err("the new one alone");
+        assert!(problems.to_string().contains("setting vault.key is missing"), "{problems}");
     }
 
     #[test]
     fn secret_may_be_added_but_not_changed() {
-        let folder = tempfile::tempdir().expect("a directory");
+        let dir = tempfile::tempdir().expect("a directory");
         let (first, second) = (settings(&pepper(1, "5a")), settings(&(pepper(1, "5a") + &pepper(2, "5b"))));
-        check(folder.path(), &first).expect("nothing is known yet");
-        note(folder.path(), &first).expect("noted");
-        check(folder.path(), &second).expect("one more");
-        note(folder.path(), &second).expect("noted");
-        check(folder.path(), &settings(&pepper(2, "5b"))).expect("one less");
+        check(dir.path(), &first).expect("nothing is known yet");
+        store(dir.path(), &first).expect("noted");
+        check(dir.path(), &second).expect("one more");
+        store(dir.path(), &second).expect("noted");
+        check(dir.path(), &settings(&pepper(2, "5b"))).expect("one less");
 
         let restored = tempfile::tempdir().expect("a directory");
-        copy(folder.path(), restored.path()).expect("copied");
-        let wrong = check(restored.path(), &settings(&pepper(1, "5c"))).expect_err("another secret");
-        assert!(wrong.to_string().contains("setting password.peppers.1 differs from"), "{wrong}");
+        copy(dir.path(), restored.path()).expect("copied");
+        let problems = check(restored.path(), &settings(&pepper(1, "5c"))).expect_err("another secret");
+        assert!(problems.to_string().contains("setting password.peppers.1 differs from"), "{problems}");
     }
 }

@@ -22,6 +22,7 @@ mod init;
 mod join_group;
 mod keys;
 mod known_secrets;
+mod leader_wait;
 mod printer;
 pub mod ready_file;
 mod recon;
@@ -33,16 +34,15 @@ mod staff_link;
 mod status;
 pub mod stop_signal;
 pub mod verify_close;
-mod waiting;
 
 pub use arguments::{
     Arguments, BackupSubcommand, CaSubcommand, CheckSubcommand, ClearingArguments, ClientArguments, CrlSubcommand,
     EXIT_CODES, JoinGroupArguments, JoinSubcommand, KeysSubcommand, PointArguments, ReconArguments, RestoreArguments,
     RootArguments, ServeArguments, StatusArguments, Subcommand, VerifyArguments, VerifyCloseArguments,
 };
-pub use books::Books;
+pub use books::TrialBalance;
 pub use client_runtime::client_runtime;
-pub use exit::{Exit, Failure, told};
+pub use exit::{Exit, Failure, error_chain};
 pub use printer::{Align, Paint, Printer, Table, pad, width, wrap};
 
 /// Parses the process arguments and runs the subcommand.
@@ -58,8 +58,8 @@ pub fn dispatch(subcommand: Subcommand) -> ExitCode {
     let done = match subcommand {
         Subcommand::Init(arguments) => init::run(&arguments, &mut printer),
         Subcommand::Ca(subcommand) => ca::run(&subcommand, &mut printer),
-        Subcommand::Join(JoinSubcommand::Nation { answer, root, key, config }) => {
-            ca::province::join(&answer, root.as_deref(), key.as_deref(), &config, &mut printer)
+        Subcommand::Join(JoinSubcommand::Nation { chain, root, key, config }) => {
+            ca::province::join(&chain, root.as_deref(), key.as_deref(), &config, &mut printer)
         }
         Subcommand::Join(JoinSubcommand::Group(arguments)) => join_group::run(&arguments, &mut printer),
         Subcommand::Keys(subcommand) => keys::run(&subcommand, &mut printer),
@@ -68,7 +68,7 @@ pub fn dispatch(subcommand: Subcommand) -> ExitCode {
         Subcommand::Serve(arguments) => serve::run(&arguments, &mut (), &mut printer),
         Subcommand::Status(arguments) => status::run(&arguments, &mut printer),
         Subcommand::Backup(BackupSubcommand::Verify(arguments)) => backup::check(&arguments, &mut printer),
-        Subcommand::Restore(arguments) => backup::put_back(&arguments, &mut printer),
+        Subcommand::Restore(arguments) => backup::restore_replica(&arguments, &mut printer),
         Subcommand::Clearing(arguments) => clearing::run(&arguments, &mut printer),
         Subcommand::Recon(arguments) => recon::run(&arguments, &mut printer),
         Subcommand::VerifyClose(arguments) => verify_close::run(&arguments, &mut printer),

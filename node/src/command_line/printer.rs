@@ -24,11 +24,11 @@ impl std::fmt::Debug for Printer {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Paint {
     /// Success.
-    Good,
+    Success,
     /// Failure.
-    Bad,
+    Error,
     /// Warning.
-    Notice,
+    Warning,
     /// A heading.
     Heading,
     /// Secondary information.
@@ -39,9 +39,9 @@ impl Paint {
     /// Wraps `text` in the ANSI escape codes of this colour.
     fn apply(self, text: &str) -> String {
         let code = match self {
-            Self::Good => "32",
-            Self::Bad => "1;31",
-            Self::Notice => "33",
+            Self::Success => "32",
+            Self::Error => "1;31",
+            Self::Warning => "33",
             Self::Heading => "1",
             Self::Faint => "2",
         };
@@ -228,7 +228,7 @@ mod tests {
             let mut table = Table::new(&[("province", Align::Left), ("fen", Align::Right)]);
             table.row(["北京", "1"]);
             table.row(["全国平台", "12345"]);
-            table.painted_row(vec![("四川".into(), Some(Paint::Bad)), ("77".into(), None)]);
+            table.painted_row(vec![("四川".into(), Some(Paint::Error)), ("77".into(), None)]);
             printer.table(&table);
         });
         assert_eq!(text, "  province    fen\n  北京          1\n  全国平台  12345\n  四川         77\n");
@@ -237,18 +237,18 @@ mod tests {
     #[test]
     fn colours_appear_only_if_enabled() {
         let mut printer = Printer::to(Box::new(io::sink()));
-        assert_eq!(printer.paint(Paint::Good, "ok"), "ok");
+        assert_eq!(printer.paint(Paint::Success, "ok"), "ok");
         printer.colour = true;
-        assert_eq!(printer.paint(Paint::Good, "ok"), "\u{1b}[32mok\u{1b}[0m");
+        assert_eq!(printer.paint(Paint::Success, "ok"), "\u{1b}[32mok\u{1b}[0m");
         let mut table = Table::new(&[("a", Align::Left), ("fen", Align::Right)]);
-        table.painted_row(vec![("1".into(), None), ("1".into(), Some(Paint::Bad))]);
+        table.painted_row(vec![("1".into(), None), ("1".into(), Some(Paint::Error))]);
         assert_eq!(table.lay_out(true).lines().nth(1), Some("  1    \u{1b}[1;31m1\u{1b}[0m"));
     }
 
     #[test]
     fn closed_pipe_is_ignored() {
-        struct Gone;
-        impl Write for Gone {
+        struct ClosedPipe;
+        impl Write for ClosedPipe {
             fn write(&mut self, _: &[u8]) -> io::Result<usize> {
                 Err(io::ErrorKind::BrokenPipe.into())
             }
@@ -256,7 +256,7 @@ mod tests {
                 Err(io::ErrorKind::BrokenPipe.into())
             }
         }
-        Printer::to(Box::new(Gone)).line("unread output");
+        Printer::to(Box::new(ClosedPipe)).line("unread output");
     }
 
     #[test]

@@ -15,9 +15,9 @@ use super::arguments::ReconArguments;
 use super::{Align, Failure, Printer, Table};
 
 /// Timeout of the upload.
-const SEND_DEADLINE: Duration = Duration::from_secs(3_600);
+const UPLOAD_TIMEOUT: Duration = Duration::from_secs(3_600);
 /// Poll interval of the run's progress.
-const PAUSE: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 pub(super) fn run(arguments: &ReconArguments, printer: &mut Printer) -> Result<(), Failure> {
     let (url, file) = (arguments.node.trim_end_matches('/'), arguments.file.display());
@@ -36,13 +36,13 @@ pub(super) fn run(arguments: &ReconArguments, printer: &mut Printer) -> Result<(
         encoded(&party.to_string()),
         arguments.check
     );
-    let caller = super::staff_link::caller(url, None)?;
+    let client = super::staff_link::client(url, None)?;
 
     let bar = ProgressBar::new_spinner().with_message("sending");
-    bar.enable_steady_tick(PAUSE);
+    bar.enable_steady_tick(POLL_INTERVAL);
     let done = super::client_runtime()?.block_on(async {
         let upload = Request::new("POST", path).body("application/octet-stream", bytes);
-        let response = caller.with_attempt_timeout(SEND_DEADLINE).send_once(url, &upload).await;
+        let response = client.with_attempt_timeout(UPLOAD_TIMEOUT).send_once(url, &upload).await;
         let response =
             response.map_err(|error| Failure::check(format!("{error}; it is safe to send the file again")))?;
         if !response.is_success() {
@@ -50,12 +50,12 @@ pub(super) fn run(arguments: &ReconArguments, printer: &mut Printer) -> Result<(
             return Err(Failure::check(format!("{file} was rejected: {code}: {detail}")));
         }
         let body = response.body;
-        let run = if arguments.check { Value::Null } else { follow(&caller, url, text(&body["run_id"]), &bar).await? };
+        let run = if arguments.check { Value::Null } else { follow(&client, url, text(&body["run_id"]), &bar).await? };
         Ok((body, run))
     });
     bar.finish_and_clear();
-    let (answer, run) = done?;
-    if arguments.check { print_check(&answer, printer) } else { print_run(&answer, &run, printer) }
+    let (reply, run) = done?;
+    if arguments.check { print_check(&reply, printer) } else { print_run(&reply, &run, printer) }
 }
 
 /// Parses counterparty and day from the total line of a canonical file.
@@ -77,37 +77,37 @@ fn in_yuan(fen: &Value) -> String {
 }
 
 /// Polls a run until matching has finished, and returns it.
-async fn follow(caller: &Client, url: &str, run: &str, bar: &ProgressBar) -> Result<Value, Failure> {
+async fn follow(client: &Client, url: &str, run: &str, bar: &ProgressBar) -> Result<Value, Failure> {
     bar.set_style(ProgressStyle::with_template("{msg:9} {wide_bar} {pos}/{len}").expect("a valid template"));
     loop {
-        let answer = caller.get(&[url.to_owned()], &format!("/v1/reconciliations/{run}")).await?;
-        if !answer.is_success() {
-            return Err(Failure::check(format!("the file was imported, but run {run} cannot be read: {answer}")));
+        let response = client.get(&[url.to_owned()], &format!("/v1/reconciliations/{run}")).await?;
+        if !response.is_success() {
+            return Err(Failure::check(format!("the file was imported, but run {run} cannot be read: {response}")));
         }
-        if !matches!(answer.text("status"), "reading" | "matching") {
-            return Ok(answer.body);
+        if !matches!(response.text("status"), "reading" | "matching") {
+            return Ok(response.body);
         }
-        let progress = &answer.body["progress"];
+        let progress = &response.body["progress"];
         bar.set_message(text(&progress["phase"]).to_owned());
         bar.set_length(progress["of"].as_u64().unwrap_or_default());
         bar.set_position(progress["done"].as_u64().unwrap_or_default());
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
 fn print_check(checked: &Value, printer: &mut Printer) -> Result<(), Failure> {
     let (amount, fees) = (in_yuan(&checked["sums"]["amount_fen"]), in_yuan(&checked["sums"]["fee_fen"]));
     printer.line(format!("{} lines, {amount} yuan, fees {fees}; nothing was stored", checked["lines"]));
-    for place in checked["unreadable"].as_array().into_iter().flatten() {
-        printer.line(format!("line {} {}: {}", place["line"], text(&place["column"]), text(&place["reason"])));
+    for index in checked["unreadable"].as_array().into_iter().flatten() {
+        printer.line(format!("line {} {}: {}", index["line"], text(&index["column"]), text(&index["reason"])));
     }
     checked["refusal"].as_str().map_or(Ok(()), |code| Err(Failure::check(format!("it would be refused: {code}"))))
 }
 
-fn print_run(taken: &Value, run: &Value, printer: &mut Printer) -> Result<(), Failure> {
+fn print_run(accepted: &Value, run: &Value, printer: &mut Printer) -> Result<(), Failure> {
     let [id, party, day, status] = ["run_id", "counterparty", "day", "status"].map(|name| text(&run[name]));
-    if taken["repeated"] == true {
-        printer.line(format!("this file was already imported as version {}", taken["version"]));
+    if accepted["repeated"] == true {
+        printer.line(format!("this file was already imported as version {}", accepted["version"]));
     }
     printer.line(format!("run {id}: {party} {day}, version {}, {status}", run["version"]));
     let mut table = Table::new(&[("class", Align::Left), ("lines", Align::Right), ("yuan", Align::Right)]);

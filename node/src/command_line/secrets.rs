@@ -14,13 +14,13 @@ use serde_json::Value;
 
 use super::exit::Failure;
 use super::known_secrets;
-use super::waiting::others;
+use super::leader_wait::others;
 
 /// Interval between comparisons, and the shorter interval until the first one succeeds.
-const PAUSE: Duration = Duration::from_secs(15);
-const FIRST_PAUSE: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(15);
+const FIRST_INTERVAL: Duration = Duration::from_secs(1);
 /// Timeout of the request to one node.
-const LOOK: Duration = Duration::from_secs(1);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A secret that differs on other nodes.
 #[derive(Debug, PartialEq, Eq)]
@@ -39,7 +39,7 @@ impl Difference {
         self.agreeing == 0 && self.nodes.len() >= least
     }
 
-    fn told(&self) -> String {
+    fn message(&self) -> String {
         let nodes = self.nodes.iter().map(|node| format!("node {node}")).collect::<Vec<_>>().join(" and ");
         format!("setting {} differs from that of {nodes}; all nodes of a province must share it", self.setting)
     }
@@ -57,41 +57,41 @@ fn compare(own: &BTreeMap<String, String>, others: &BTreeMap<u64, BTreeMap<Strin
 
 /// Returns the fingerprints of the reachable nodes that belong to a group with a leader.
 async fn of_group(
-    caller: &Client,
+    client: &Client,
     settings: &Settings,
     urls: BTreeMap<u64, String>,
 ) -> BTreeMap<u64, BTreeMap<String, String>> {
-    let looks = urls.into_iter().map(|(node, url)| async move {
-        let answer = caller.probe(&url, "/v1/cluster", LOOK).await.ok()?;
-        let is_of_group = answer.text("province") == settings.node.province && answer.body["leader"].is_u64();
-        let secrets = answer.body["secrets"].as_object().filter(|_| is_of_group)?;
+    let probes = urls.into_iter().map(|(node, url)| async move {
+        let response = client.probe(&url, "/v1/cluster", PROBE_TIMEOUT).await.ok()?;
+        let is_of_group = response.text("province") == settings.node.province && response.body["leader"].is_u64();
+        let secrets = response.body["secrets"].as_object().filter(|_| is_of_group)?;
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         Some((node, secrets.iter().map(|(name, value)| (name.clone(), text(value))).collect()))
     });
-    futures::future::join_all(looks).await.into_iter().flatten().collect()
+    futures::future::join_all(probes).await.into_iter().flatten().collect()
 }
 
 /// Compares the secrets with those of the initial members, before this node serves requests.
 ///
 /// # Errors
 /// A [`Failure`] that names the setting, if the group runs with a different secret.
-pub(super) async fn check_at_start(caller: &Client, settings: &Settings) -> Result<(), Failure> {
-    let urls = settings.founders_by_number().into_iter().map(|(node, founder)| (node, founder.public_url.clone()));
+pub(super) async fn check_at_start(client: &Client, settings: &Settings) -> Result<(), Failure> {
+    let urls = settings.initial_members_by_number().into_iter().map(|(node, member)| (node, member.public_url.clone()));
     let urls = urls.filter(|(node, _)| *node != settings.node.number).collect();
-    let (own, group) = (fingerprints::of(settings), of_group(caller, settings, urls).await);
-    if let Some(setting) = group.values().find_map(|theirs| fingerprints::vault_apart(&own, theirs)) {
+    let (own, group) = (fingerprints::of(settings), of_group(client, settings, urls).await);
+    if let Some(setting) = group.values().find_map(|theirs| fingerprints::vault_key_mismatch(&own, theirs)) {
         return Err(Failure::usage(format!("setting {setting} is missing; the other nodes encrypt the vault with it")));
     }
     let found = compare(&own, &group);
     match found.iter().find(|difference| difference.is_wrong_here(1)) {
-        Some(difference) => Err(Failure::usage(difference.told())),
+        Some(difference) => Err(Failure::usage(difference.message())),
         None => Ok(()),
     }
 }
 
 /// Compares periodically, which covers nodes that start together or join later, and stores confirmed fingerprints in
 /// the given directories. Returns only with a fatal error.
-pub(super) async fn watch(caller: Client, replica: Replica, settings: Settings, folders: Vec<PathBuf>) -> String {
+pub(super) async fn watch(client: Client, replica: Replica, settings: Settings, dirs: Vec<PathBuf>) -> String {
     let mut status = replica.watch();
     let mut was_compared = false;
     loop {
@@ -101,24 +101,24 @@ pub(super) async fn watch(caller: Client, replica: Replica, settings: Settings, 
         }
         let urls = others(&settings, &status.borrow().clone());
         let is_alone = urls.is_empty();
-        let group = of_group(&caller, &settings, urls).await;
+        let group = of_group(&client, &settings, urls).await;
         let differences = compare(&fingerprints::of(&settings), &group);
         for difference in &differences {
             if difference.is_wrong_here(2) {
-                return difference.told();
+                return difference.message();
             }
-            tracing::error!("{}", difference.told());
+            tracing::error!("{}", difference.message());
         }
         // A secret that no other node has confirmed may be this node's mistake.
         let is_compared = is_alone || !group.is_empty();
         was_compared |= is_compared;
         let is_confirmed = is_compared && differences.is_empty();
-        for folder in folders.iter().filter(|_| is_confirmed) {
-            if let Err(error) = known_secrets::note(folder, &settings) {
-                tracing::error!(folder = %folder.display(), %error, "cannot store the fingerprints of the secrets");
+        for dir in dirs.iter().filter(|_| is_confirmed) {
+            if let Err(error) = known_secrets::store(dir, &settings) {
+                tracing::error!(dir = %dir.display(), %error, "cannot store the fingerprints of the secrets");
             }
         }
-        tokio::time::sleep(if was_compared { PAUSE } else { FIRST_PAUSE }).await;
+        tokio::time::sleep(if was_compared { POLL_INTERVAL } else { FIRST_INTERVAL }).await;
     }
 }
 
@@ -136,14 +136,14 @@ mod tests {
         let same = BTreeMap::from([(1, own.clone()), (2, with(&[("password.peppers.1", "a")]))]);
         assert_eq!(compare(&own, &same), []);
         let other = with(&[("password.peppers.1", "x"), ("vault.key", "x")]);
-        let told = |others: BTreeMap<u64, _>, least| {
+        let message = |others: BTreeMap<u64, _>, least| {
             let found = compare(&own, &others);
             found.iter().map(|one| (one.setting.clone(), one.is_wrong_here(least))).collect::<Vec<_>>()
         };
         let (pepper, vault) = ("password.peppers.1".to_owned(), "vault.key".to_owned());
         // First both other nodes differ; then one differs and the third agrees with this node.
         let both = BTreeMap::from([(1, other.clone()), (2, other.clone())]);
-        assert_eq!(told(both, 2), [(pepper.clone(), true), (vault.clone(), true)]);
-        assert_eq!(told(BTreeMap::from([(1, other), (2, own.clone())]), 1), [(pepper, false), (vault, false)]);
+        assert_eq!(message(both, 2), [(pepper.clone(), true), (vault.clone(), true)]);
+        assert_eq!(message(BTreeMap::from([(1, other), (2, own.clone())]), 1), [(pepper, false), (vault, false)]);
     }
 }

@@ -7,27 +7,27 @@ use std::time::Duration;
 use mpss_api_types::Client;
 use mpss_config::Settings;
 use mpss_core::context::Context;
-use mpss_core::seams::real_seams;
-use mpss_core::staff::Staff;
+use mpss_core::env::real_env;
+use mpss_core::staff::StaffAuth;
 use mpss_domain::audit::NODE_EVENT;
-use mpss_domain::audit::notes::Note;
-use mpss_runtime::{Clock, Seams};
+use mpss_domain::audit::events::AuditEvent;
+use mpss_runtime::{Clock, Env};
 use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::arguments::ServeArguments;
-use super::exit::{Failure, told};
+use super::exit::{Failure, error_chain};
 use super::printer::Printer;
 use super::ready_file;
 use super::stop_signal::StopSignal;
-use super::{backup, known_secrets, secrets, waiting};
+use super::{backup, known_secrets, leader_wait, secrets};
 use crate::node::{Listeners, Node, NodeError, NodeTls};
 use crate::telemetry::{LogTarget, NodeMetrics, start_logs};
 
 /// Timeout of a graceful shutdown.
-const SHUTDOWN_MAX: Duration = Duration::from_secs(15);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(15);
 /// Retry interval for writing an audit record, and the timeout of the record at shutdown.
-const NOTE_PAUSE: Duration = Duration::from_secs(1);
+const AUDIT_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Hooks into the start of a node, for the development tools. The server itself passes `()`, which changes nothing.
 pub trait Extension {
@@ -51,8 +51,8 @@ pub fn run(arguments: &ServeArguments, extension: &mut dyn Extension, printer: &
         printer.flush();
         return Ok(());
     }
-    let settings =
-        Settings::load(arguments.config.as_deref(), std::env::vars()).map_err(|error| Failure::usage(told(&error)))?;
+    let settings = Settings::load(arguments.config.as_deref(), std::env::vars())
+        .map_err(|error| Failure::usage(error_chain(&error)))?;
     start_logs(&settings.telemetry.log, &settings.telemetry.format, LogTarget::Stderr).map_err(Failure::usage)?;
     NodeMetrics::of(&settings.node.province, settings.node.number).adopt_process();
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -74,32 +74,33 @@ async fn serve(
 ) -> Result<(), Failure> {
     let mut stop = StopSignal::listen()?;
     let listeners = Listeners::bind(&settings).map_err(failure)?;
-    let Listeners { public, peer, portal, proved, tls } = &listeners;
+    let Listeners { public, peer, portal, restricted, tls } = &listeners;
     renew_at_hangup(tls.clone())?;
     let peer_scheme = if tls.is_on() { "https" } else { "http" };
-    let scheme = if tls.is_for_callers() { "https" } else { "http" };
-    let mut doors = Vec::new();
-    for (_, name, listener) in proved {
+    let scheme = if tls.secures_api() { "https" } else { "http" };
+    let mut endpoints = Vec::new();
+    for (_, name, listener) in restricted {
         let address = address(listener)?;
         let scheme = if *name == "metrics" && address.ip().is_loopback() { "http" } else { scheme };
-        doors.push((*name, format!("{scheme}://{address}")));
+        endpoints.push((*name, format!("{scheme}://{address}")));
     }
-    doors.extend(portal.as_ref().map(address).transpose()?.map(|address| ("portal", format!("{scheme}://{address}"))));
+    endpoints
+        .extend(portal.as_ref().map(address).transpose()?.map(|address| ("portal", format!("{scheme}://{address}"))));
     let (public_address, peer_address) = (address(public)?, address(peer)?);
-    let seams = real_seams(&settings, tls.with_replicas(&settings)).await.map_err(|error| failure(error.into()))?;
-    let seams = Seams { clock: extension.wrap_clock(seams.clock.clone()), ..seams };
+    let env = real_env(&settings, tls.with_replicas(&settings)).await.map_err(|error| failure(error.into()))?;
+    let env = Env { clock: extension.wrap_clock(env.clock.clone()), ..env };
     let (province, number) = (settings.node.province.clone(), settings.node.number);
     let raft_address = settings.listen.raft;
     let others = Client::new("node", tls.link());
     secrets::check_at_start(&others, &settings).await?;
     known_secrets::check(&settings.node.data_dir, &settings)?;
     let shared = settings.clone();
-    let node = Node::start(settings, seams, listeners).await.map_err(failure)?;
-    let mut folders = vec![shared.node.data_dir.clone()];
-    folders.extend(backup::keep(&shared, &node.context().replica)?);
-    let _explains = tokio::spawn(waiting::explain(others.clone(), node.context().replica.clone(), shared.clone()));
-    let other_secrets = secrets::watch(others, node.context().replica.clone(), shared, folders);
-    let _notes = tokio::spawn(note_event(node.context().clone(), "start"));
+    let node = Node::start(settings, env, listeners).await.map_err(failure)?;
+    let mut dirs = vec![shared.node.data_dir.clone()];
+    dirs.extend(backup::start_backup(&shared, &node.context().replica)?);
+    let _explains = tokio::spawn(leader_wait::explain(others.clone(), node.context().replica.clone(), shared.clone()));
+    let other_secrets = secrets::watch(others, node.context().replica.clone(), shared, dirs);
+    let _notes = tokio::spawn(audit_event(node.context().clone(), "start"));
     extension.on_start(node.context())?;
     if let Some(path) = &arguments.ready_file {
         let mut ready = json!({
@@ -107,43 +108,45 @@ async fn serve(
             "public_url": format!("{scheme}://{public_address}"), "peer_url": format!("{peer_scheme}://{peer_address}"),
             "raft_address": raft_address.to_string(),
         });
-        for (name, url) in &doors {
+        for (name, url) in &endpoints {
             ready[format!("{name}_url")] = url.as_str().into();
         }
         ready_file::write(path, &ready)?;
     }
-    let pages: String = doors.iter().flat_map(|(name, url)| [" ", name, " ", url]).collect();
+    let pages: String = endpoints.iter().flat_map(|(name, url)| [" ", name, " ", url]).collect();
     printer.line(format!(
         "mpss node {number} of province {province} ready: callers {scheme}://{public_address} provinces \
          {peer_scheme}://{peer_address} replicas {raft_address}{pages}"
     ));
     tokio::select! {
         biased;
-        why = node.wait_fatal() => Err(Failure::stopped(format!("node {number} of province {province} stopped on a fatal error: {why}"))),
-        why = other_secrets => Err(Failure::stopped(format!("node {number} of province {province} stopped on a fatal error: {why}"))),
+        reason = node.wait_fatal() => Err(Failure::stopped(format!("node {number} of province {province} stopped on a fatal error: {reason}"))),
+        reason = other_secrets => Err(Failure::stopped(format!("node {number} of province {province} stopped on a fatal error: {reason}"))),
         signal = stop.wait() => {
             tracing::info!(signal, "stopping");
             // Without a quorum the record cannot be written.
-            let _ = tokio::time::timeout(NOTE_PAUSE, note_event(node.context().clone(), "stop")).await;
-            match tokio::time::timeout(SHUTDOWN_MAX, node.shutdown()).await {
+            let _ = tokio::time::timeout(AUDIT_RETRY_INTERVAL, audit_event(node.context().clone(), "stop")).await;
+            match tokio::time::timeout(SHUTDOWN_TIMEOUT, node.shutdown()).await {
                 Ok(()) => Ok(()),
-                Err(_) => Err(Failure::stopped(format!("not stopped cleanly within {SHUTDOWN_MAX:?}"))),
+                Err(_) => Err(Failure::stopped(format!("not stopped cleanly within {SHUTDOWN_TIMEOUT:?}"))),
             }
         }
     }
 }
 
 /// Writes the audit record of a start or stop, with the binary's version. Retries until it succeeds.
-async fn note_event(context: Context, event: &str) {
-    let (act, who) = (format!("{NODE_EVENT}{event}"), format!("node:{}", context.number));
+async fn audit_event(context: Context, event: &str) {
+    let (permission, who) = (format!("{NODE_EVENT}{event}"), format!("node:{}", context.number));
     let about = vec![
         format!("mpss:{}", env!("CARGO_PKG_VERSION")),
         format!("auth:{:?}", context.settings.auth.mode).to_lowercase(),
     ];
-    let (note, staff) =
-        (Note { act, who, about, customer: None, reason: String::new(), refused: None }, Staff::new(context));
-    while staff.note_before(note.clone()).await.is_err() {
-        tokio::time::sleep(NOTE_PAUSE).await;
+    let (note, staff) = (
+        AuditEvent { action: permission, who, about, customer: None, reason: String::new(), refused: None },
+        StaffAuth::new(context),
+    );
+    while staff.audit_before(note.clone()).await.is_err() {
+        tokio::time::sleep(AUDIT_RETRY_INTERVAL).await;
     }
 }
 
@@ -163,13 +166,13 @@ fn address(listener: &TcpListener) -> Result<std::net::SocketAddr, Failure> {
 }
 
 fn failure(error: NodeError) -> Failure {
-    let what = told(&error);
+    let message = error_chain(&error);
     match error {
         NodeError::Plan(_)
         | NodeError::Portability(_)
         | NodeError::Unreadable { .. }
         | NodeError::Tls(_)
-        | NodeError::AuthMode { .. } => Failure::usage(what),
-        _ => Failure::start(what),
+        | NodeError::AuthMode { .. } => Failure::usage(message),
+        _ => Failure::start(message),
     }
 }

@@ -1,4 +1,4 @@
-//! `mpss acts`, `login`, `person` and `token`.
+//! `mpss permissions`, `login`, `user` and `token`.
 
 use std::io::IsTerminal;
 use std::path::Path;
@@ -7,41 +7,41 @@ use mpss_api_types::{Client, Request};
 use mpss_config::AuthMode;
 use mpss_config::Settings;
 use mpss_domain::ProvinceId;
-use mpss_domain::staff::{Act, Role};
+use mpss_domain::staff::{Permission, Role};
 use serde_json::{Value, json};
 
-use super::arguments::staff::{DoorArguments, GrantArguments, PersonSubcommand, StaffSubcommand, TokenSubcommand};
+use super::arguments::staff::{GrantArguments, OperatorArguments, StaffSubcommand, TokenSubcommand, UserSubcommand};
 use super::group::body_of;
-use super::{Align, Failure, Printer, Table, client_runtime, staff_link, told};
+use super::{Align, Failure, Printer, Table, client_runtime, error_chain, staff_link};
 use crate::node::NodeTls;
 
 pub(super) fn run(command: &StaffSubcommand, printer: &mut Printer) -> Result<(), Failure> {
     match command {
-        StaffSubcommand::Acts { role, json } => acts(role.as_deref(), *json, printer),
+        StaffSubcommand::Permissions { role, json } => permissions(role.as_deref(), *json, printer),
         StaffSubcommand::Login { url, province, name } => login(url, *province, name, printer),
-        StaffSubcommand::Person { door, action } => person(door, action, printer),
-        StaffSubcommand::Token { door, action } => token(&OperatorDoor::of(door)?, action, printer),
-        StaffSubcommand::Audit { door, action } => super::audit::run(door, action, printer),
+        StaffSubcommand::User { operator, action } => user(operator, action, printer),
+        StaffSubcommand::Token { operator, action } => token(&OperatorClient::of(operator)?, action, printer),
+        StaffSubcommand::Audit { operator, action } => super::audit::run(operator, action, printer),
     }
 }
 
 /// A blocking client of one node.
-pub(super) struct OperatorDoor {
+pub(super) struct OperatorClient {
     url: String,
-    caller: Client,
+    client: Client,
     runtime: tokio::runtime::Runtime,
 }
 
-impl OperatorDoor {
-    pub(super) fn of(door: &DoorArguments) -> Result<Self, Failure> {
-        let url = door.url.as_ref().filter(|url| url.starts_with("https://"));
+impl OperatorClient {
+    pub(super) fn of(operator: &OperatorArguments) -> Result<Self, Failure> {
+        let url = operator.url.as_ref().filter(|url| url.starts_with("https://"));
         let url =
             url.ok_or_else(|| Failure::usage("--url or MPSS_URL must be https://host:port: see `mpss login --help`"))?;
-        Self::new(url, staff_link::caller(url, None)?)
+        Self::new(url, staff_link::client(url, None)?)
     }
 
-    fn new(url: &str, caller: Client) -> Result<Self, Failure> {
-        Ok(Self { url: url.trim_end_matches('/').to_owned(), caller, runtime: client_runtime()? })
+    fn new(url: &str, client: Client) -> Result<Self, Failure> {
+        Ok(Self { url: url.trim_end_matches('/').to_owned(), client, runtime: client_runtime()? })
     }
 
     pub(super) fn get(&self, path: &str) -> Result<Value, Failure> {
@@ -49,18 +49,18 @@ impl OperatorDoor {
     }
 
     fn send(&self, request: &Request) -> Result<Value, Failure> {
-        body_of(self.runtime.block_on(self.caller.send(std::slice::from_ref(&self.url), request))?)
+        body_of(self.runtime.block_on(self.client.send(std::slice::from_ref(&self.url), request))?)
     }
 
     /// Sends a write. Prints only the secret on standard output, for scripts, and the status on standard error.
     fn change(&self, method: &'static str, path: &str, body: &Value, printer: &mut Printer) -> Result<(), Failure> {
-        let taken = self.send(&Request::new(method, path).json(body))?;
-        if let Some(secret) = taken["secret"].as_str() {
+        let accepted = self.send(&Request::new(method, path).json(body))?;
+        if let Some(secret) = accepted["secret"].as_str() {
             printer.line(format!("{}{secret}", if secret.starts_with('/') { &self.url } else { "" }));
             printer.flush();
         }
-        match taken["act_id"].as_str() {
-            Some(act) => eprintln!("{act} awaits approval at {}/operator/waiting", self.url),
+        match accepted["approval_id"].as_str() {
+            Some(permission) => eprintln!("{permission} awaits approval at {}/operator/approvals", self.url),
             None => eprintln!("done"),
         }
         Ok(())
@@ -68,7 +68,7 @@ impl OperatorDoor {
 }
 
 pub(super) fn settings_of(config: &Path) -> Result<Settings, Failure> {
-    Settings::load(Some(config), std::env::vars()).map_err(|error| Failure::usage(told(&error)))
+    Settings::load(Some(config), std::env::vars()).map_err(|error| Failure::usage(error_chain(&error)))
 }
 
 /// Builds a table with one column per JSON pointer.
@@ -93,18 +93,18 @@ fn table(rows: &Value, columns: &[&str]) -> Table {
     table
 }
 
-fn acts(role: Option<&str>, as_json: bool, printer: &mut Printer) -> Result<(), Failure> {
+fn permissions(role: Option<&str>, as_json: bool, printer: &mut Printer) -> Result<(), Failure> {
     let names = |roles: &[Role]| roles.iter().map(|role| role.name()).collect::<Vec<_>>();
     if role.is_some_and(|role| !names(&Role::ALL).contains(&role)) {
         return Err(Failure::usage(format!("--role: one of {}", names(&Role::ALL).join(", "))));
     }
-    let rows = Act::ALL.iter().filter_map(|act| {
-        let rule = act.rule();
-        let (begins, approves) = (names(rule.begins), names(rule.approves));
-        let others: Vec<_> = rule.outsiders.iter().map(|outsider| outsider.name()).collect();
-        role.is_none_or(|role| begins.contains(&role) || approves.contains(&role)).then(|| {
+    let rows = Permission::ALL.iter().filter_map(|permission| {
+        let rule = permission.rule();
+        let (initiators, approvers) = (names(rule.makers), names(rule.checkers));
+        let others: Vec<_> = rule.caller_types.iter().map(|caller_type| caller_type.name()).collect();
+        role.is_none_or(|role| initiators.contains(&role) || approvers.contains(&role)).then(|| {
             json!({
-                "permission": rule.name, "initiators": begins, "approvers": approves, "others": others, "needs_user": act.needs_person(),
+                "permission": rule.name, "initiators": initiators, "approvers": approvers, "others": others, "needs_user": permission.needs_user(),
                 "title": rule.en, "title_zh": rule.zh,
             })
         })
@@ -119,7 +119,7 @@ fn acts(role: Option<&str>, as_json: bool, printer: &mut Printer) -> Result<(), 
 }
 
 fn login(url: &str, province: ProvinceId, name: &str, printer: &mut Printer) -> Result<(), Failure> {
-    let door = OperatorDoor::new(url, staff_link::with_token(url, province, None)?)?;
+    let operator = OperatorClient::new(url, staff_link::with_token(url, province, None)?)?;
     let read = |prompt: &str| {
         let line = if std::io::stdin().is_terminal() {
             rpassword::prompt_password(prompt).ok()
@@ -131,67 +131,69 @@ fn login(url: &str, province: ProvinceId, name: &str, printer: &mut Printer) -> 
     let (password, code) = read("Password: ")
         .zip(read("One-time code: "))
         .ok_or_else(|| Failure::usage("no password and code were given"))?;
-    let session =
-        door.send(&Request::post("/v1/staff-sessions", json!({ "name": name, "password": password, "code": code })))?;
+    let session = operator
+        .send(&Request::post("/v1/staff-sessions", json!({ "name": name, "password": password, "code": code })))?;
     // A shell will evaluate this line.
     let quoted = |text: &str| format!("'{}'", text.replace('\'', ""));
     printer.line(format!(
         "export MPSS_URL={} MPSS_TOKEN={}",
-        quoted(&door.url),
+        quoted(&operator.url),
         quoted(session["token"].as_str().unwrap_or_default())
     ));
     Ok(())
 }
 
-fn person(door: &DoorArguments, action: &PersonSubcommand, printer: &mut Printer) -> Result<(), Failure> {
-    let grant = |ask: &GrantArguments| json!({ "roles": ask.role, "sp_id": ask.sp, "msisdn": ask.msisdn, "company_account": ask.company_account });
-    let door =
-        if let PersonSubcommand::Recover { config, .. } = action { own_node(config)? } else { OperatorDoor::of(door)? };
+fn user(operator: &OperatorArguments, action: &UserSubcommand, printer: &mut Printer) -> Result<(), Failure> {
+    let grant = |arguments: &GrantArguments| json!({ "roles": arguments.role, "sp_id": arguments.sp, "msisdn": arguments.msisdn, "company_account": arguments.company_account });
+    let operator = if let UserSubcommand::Recover { config, .. } = action {
+        own_node(config)?
+    } else {
+        OperatorClient::of(operator)?
+    };
     let (method, path, body) = match action {
-        PersonSubcommand::Add(ask) => ("POST", ask.name.clone(), grant(ask)),
-        PersonSubcommand::Role(ask) => ("PUT", ask.name.clone(), grant(ask)),
-        PersonSubcommand::Invite { name } => ("POST", format!("{name}/invitation"), json!({})),
-        PersonSubcommand::Suspend { name } => ("POST", format!("{name}/suspend"), json!({})),
-        PersonSubcommand::Recover { name, .. } => ("POST", format!("{name}/recovery"), json!({})),
-        PersonSubcommand::List => {
+        UserSubcommand::Add(arguments) => ("POST", arguments.name.clone(), grant(arguments)),
+        UserSubcommand::Role(arguments) => ("PUT", arguments.name.clone(), grant(arguments)),
+        UserSubcommand::Invite { name } => ("POST", format!("{name}/invitation"), json!({})),
+        UserSubcommand::Suspend { name } => ("POST", format!("{name}/suspend"), json!({})),
+        UserSubcommand::Recover { name, .. } => ("POST", format!("{name}/recovery"), json!({})),
+        UserSubcommand::List => {
             let columns =
                 ["/name", "/status", "/grant/roles", "/grant/sp_id", "/grant/msisdn", "/grant/company_account"];
-            printer.table(&table(&door.get("/v1/people")?, &columns));
+            printer.table(&table(&operator.get("/v1/users")?, &columns));
             return Ok(());
         }
     };
-    door.change(method, &format!("/v1/people/{path}"), &body, printer)
+    operator.change(method, &format!("/v1/users/{path}"), &body, printer)
 }
 
 /// Returns a client of the configured node, authenticated with that node's certificate.
-fn own_node(config: &Path) -> Result<OperatorDoor, Failure> {
+fn own_node(config: &Path) -> Result<OperatorClient, Failure> {
     let settings = settings_of(config)?;
     let runtime = client_runtime()?;
-    let tls = runtime.block_on(async { NodeTls::open(&settings) }).map_err(|error| Failure::usage(told(&error)))?;
+    let tls =
+        runtime.block_on(async { NodeTls::open(&settings) }).map_err(|error| Failure::usage(error_chain(&error)))?;
     let url = match settings.auth.mode {
         AuthMode::Production => format!("https://{}", settings.listen.operator),
         AuthMode::Development => format!("http://{}", settings.listen.public),
     };
-    Ok(OperatorDoor { url, caller: Client::new("recover", tls.link()), runtime })
+    Ok(OperatorClient { url, client: Client::new("recover", tls.link()), runtime })
 }
 
-fn token(door: &OperatorDoor, action: &TokenSubcommand, printer: &mut Printer) -> Result<(), Failure> {
+fn token(operator: &OperatorClient, action: &TokenSubcommand, printer: &mut Printer) -> Result<(), Failure> {
     let (kind, token, mut body) = match action {
-        TokenSubcommand::Make { token, role } => ("tokens", token, json!({ "roles": role })),
-        TokenSubcommand::Channel { token, daily_ceiling } => {
-            ("channels", token, json!({ "daily_ceiling": daily_ceiling }))
-        }
-        TokenSubcommand::End { name } => {
-            return door.change("POST", &format!("/v1/tokens/{name}/end"), &json!({}), printer);
+        TokenSubcommand::Create { token, role } => ("tokens", token, json!({ "roles": role })),
+        TokenSubcommand::Channel { token, daily_limit } => ("channels", token, json!({ "daily_limit": daily_limit })),
+        TokenSubcommand::Revoke { name } => {
+            return operator.change("POST", &format!("/v1/tokens/{name}/revoke"), &json!({}), printer);
         }
         TokenSubcommand::List => {
-            let columns = ["/name", "/good", "/maker", "/roles", "/daily_ceiling", "/from", "/until", "/used_at"];
-            printer.table(&table(&door.get("/v1/tokens")?, &columns));
+            let columns = ["/name", "/valid", "/maker", "/roles", "/daily_limit", "/from", "/until", "/used_at"];
+            printer.table(&table(&operator.get("/v1/tokens")?, &columns));
             return Ok(());
         }
     };
     (body["days"], body["from"]) = (json!(token.days), json!(token.from));
-    door.change("PUT", &format!("/v1/{kind}/{}", token.name), &body, printer)
+    operator.change("PUT", &format!("/v1/{kind}/{}", token.name), &body, printer)
 }
 
 #[cfg(test)]
@@ -201,9 +203,9 @@ mod tests {
     #[test]
     fn golden_permission_table_in_the_access_guide_is_current() {
         let file = tempfile::NamedTempFile::new().expect("a file");
-        acts(None, false, &mut Printer::to(Box::new(file.reopen().expect("it is there")))).expect("a table");
+        permissions(None, false, &mut Printer::to(Box::new(file.reopen().expect("it is there")))).expect("a table");
         let table = std::fs::read_to_string(file.path()).expect("a text");
-        assert!(table.lines().count() > Act::ALL.len());
+        assert!(table.lines().count() > Permission::ALL.len());
 
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/ACCESS.md");
         let guide = std::fs::read_to_string(path).expect("the guide is readable");

@@ -12,7 +12,7 @@ use mpss_runtime::BoxFuture;
 use mpss_secrets::staff_keys::issuer_of;
 use parking_lot::Mutex;
 
-use super::exit::{Failure, told};
+use super::exit::{Failure, error_chain};
 use super::secret_files::pepper;
 
 struct StaffLink {
@@ -29,24 +29,24 @@ struct StaffLink {
 struct PlainLink(Arc<dyn NodeLink>);
 
 impl NodeLink for PlainLink {
-    fn ask<'a>(
+    fn send<'a>(
         &'a self,
         url: &'a str,
         call: &'a PeerCall,
-        deadline: Duration,
+        timeout: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
         // A real credential is never sent without TLS.
         let chosen = std::env::var("MPSS_TOKEN").ok().filter(|token| token.starts_with("dev-"));
         let mut call = call.clone();
         let token = chosen.as_deref().or_else(|| default_token(&call));
         call.headers.extend(token.map(authorization));
-        Box::pin(async move { self.0.ask(url, &call, deadline).await })
+        Box::pin(async move { self.0.send(url, &call, timeout).await })
     }
 }
 
 /// Creates a client for `url`. `MPSS_TOKEN` may hold one credential per province, separated by commas; without
 /// `province` the first is used.
-pub(super) fn caller(url: &str, province: Option<ProvinceId>) -> Result<Client, Failure> {
+pub(super) fn client(url: &str, province: Option<ProvinceId>) -> Result<Client, Failure> {
     if url.starts_with("http://") {
         return Ok(Client::new(&pepper()[..32], Arc::new(PlainLink(sockets()))));
     }
@@ -62,9 +62,9 @@ pub(super) fn caller(url: &str, province: Option<ProvinceId>) -> Result<Client, 
 pub(super) fn with_token(url: &str, province: ProvinceId, token: Option<String>) -> Result<Client, Failure> {
     let path = std::env::var_os("MPSS_CA")
         .ok_or_else(|| Failure::usage(format!("MPSS_CA must name root.pem or {province}.pem")))?;
-    let ca = mpss_tls::folder::read(path.as_ref(), |text| Ok(text.to_owned()))?;
+    let ca = mpss_tls::directory::read(path.as_ref(), |text| Ok(text.to_owned()))?;
     let own = std::env::var_os("MPSS_CERTIFICATE")
-        .map(|path| mpss_tls::folder::read(path.as_ref(), |text| Ok(text.to_owned())))
+        .map(|path| mpss_tls::directory::read(path.as_ref(), |text| Ok(text.to_owned())))
         .transpose()?;
     drop(mpss_tls::client_of(url, province, &ca, own.as_deref())?);
     let link = StaffLink { province, ca, own, token: Mutex::new(token), last_failure: Arc::default() };
@@ -72,11 +72,11 @@ pub(super) fn with_token(url: &str, province: ProvinceId, token: Option<String>)
 }
 
 impl NodeLink for StaffLink {
-    fn ask<'a>(
+    fn send<'a>(
         &'a self,
         url: &'a str,
         call: &'a PeerCall,
-        deadline: Duration,
+        timeout: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
         Box::pin(async move {
             let (builder, named) =
@@ -85,12 +85,12 @@ impl NodeLink for StaffLink {
             call.headers.extend(
                 self.token.lock().as_ref().map(|token| ("authorization".to_owned(), format!("Bearer {token}"))),
             );
-            let tell_once = move |error: &reqwest::Error| {
-                if std::mem::replace(&mut *last.lock(), told(error)) != told(error) {
-                    eprintln!("mpss: {}", told(error));
+            let report_once = move |error: &reqwest::Error| {
+                if std::mem::replace(&mut *last.lock(), error_chain(error)) != error_chain(error) {
+                    eprintln!("mpss: {}", error_chain(error));
                 }
             };
-            let reply = sockets_of(builder, Box::new(tell_once)).ask(&named, &call, deadline).await?;
+            let reply = sockets_of(builder, Box::new(report_once)).send(&named, &call, timeout).await?;
             if let Some(renewed) = reply.header("mpss-session") {
                 *self.token.lock() = Some(renewed.to_owned());
             }

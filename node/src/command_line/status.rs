@@ -16,7 +16,7 @@ use super::stop_signal::StopSignal;
 /// Queries the nodes and prints their status. Fails if a check fails.
 pub(super) fn run(arguments: &StatusArguments, printer: &mut Printer) -> Result<(), Failure> {
     arguments.url.iter().try_for_each(|url| check_url(url))?;
-    client_runtime()?.block_on(look(arguments, printer))
+    client_runtime()?.block_on(watch(arguments, printer))
 }
 
 /// Rejects a `--url` that is not an HTTP or HTTPS URL.
@@ -29,31 +29,31 @@ pub(super) fn check_url(url: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn look(arguments: &StatusArguments, printer: &mut Printer) -> Result<(), Failure> {
-    let caller = super::staff_link::caller(arguments.url.first().map_or("", String::as_str), None)?;
+async fn watch(arguments: &StatusArguments, printer: &mut Printer) -> Result<(), Failure> {
+    let client = super::staff_link::client(arguments.url.first().map_or("", String::as_str), None)?;
     let mut stop = StopSignal::listen()?;
     loop {
-        let nodes = look_once(arguments, &caller).await;
-        let wrong = judge(&nodes, arguments.lag_max);
-        print(arguments, &nodes, &wrong, printer);
+        let nodes = poll_all(arguments, &client).await;
+        let problems = find_problems(&nodes, arguments.lag_max);
+        print(arguments, &nodes, &problems, printer);
         if !arguments.watch {
-            return verdict(&wrong);
+            return to_result(&problems);
         }
         tokio::select! {
             biased;
-            _ = stop.wait() => return verdict(&wrong),
+            _ = stop.wait() => return to_result(&problems),
             () = tokio::time::sleep(Duration::from_millis(arguments.interval_ms)) => {}
         }
     }
 }
 
-fn verdict(wrong: &[String]) -> Result<(), Failure> {
-    if wrong.is_empty() { Ok(()) } else { Err(Failure::check(wrong.join("\n"))) }
+fn to_result(problems: &[String]) -> Result<(), Failure> {
+    if problems.is_empty() { Ok(()) } else { Err(Failure::check(problems.join("\n"))) }
 }
 
 /// The reported status of one node.
 #[derive(Debug, Clone, Default, Serialize)]
-struct Seen {
+struct NodeStatus {
     url: String,
     /// The error, if the node returned no status.
     error: Option<String>,
@@ -83,75 +83,78 @@ struct Seen {
 }
 
 /// Polls the given nodes and the other nodes of their groups.
-async fn look_once(arguments: &StatusArguments, caller: &Client) -> Vec<Seen> {
-    let deadline = Duration::from_millis(arguments.deadline_ms);
+async fn poll_all(arguments: &StatusArguments, client: &Client) -> Vec<NodeStatus> {
+    let timeout = Duration::from_millis(arguments.timeout_ms);
     let named = arguments.url.iter().map(|url| (url.trim_end_matches('/').to_owned(), None));
     let mut open: Vec<(String, Option<(String, u64)>)> = named.collect();
-    let (mut asked, mut found) = (BTreeSet::new(), BTreeMap::new());
+    let (mut requested, mut found) = (BTreeSet::new(), BTreeMap::new());
     while !open.is_empty() {
-        open.retain(|(url, _)| asked.insert(url.clone()));
-        let looks = open.iter().map(|(url, expected)| look_at(caller, url, expected.as_ref(), deadline));
-        for seen in futures::future::join_all(looks).await {
+        open.retain(|(url, _)| requested.insert(url.clone()));
+        let probes = open.iter().map(|(url, expected)| poll_node(client, url, expected.as_ref(), timeout));
+        for node_status in futures::future::join_all(probes).await {
             // One node may be reachable at several URLs.
-            let place =
-                if seen.province.is_empty() { seen.url.clone() } else { format!("{}-{}", seen.province, seen.node) };
-            if found.get(&place).is_none_or(|known: &Seen| known.error.is_some()) {
-                found.insert(place, seen);
+            let index = if node_status.province.is_empty() {
+                node_status.url.clone()
+            } else {
+                format!("{}-{}", node_status.province, node_status.node)
+            };
+            if found.get(&index).is_none_or(|known: &NodeStatus| known.error.is_some()) {
+                found.insert(index, node_status);
             }
         }
         if arguments.url.iter().any(|url| url.starts_with("https://")) {
             // A group knows only the public listeners of its nodes, not their operator listeners.
             break;
         }
-        let of_groups = found
-            .values()
-            .flat_map(|seen| seen.group.iter().map(|(node, url)| (url.clone(), Some((seen.province.clone(), *node)))));
+        let of_groups = found.values().flat_map(|node_status| {
+            node_status.group.iter().map(|(node, url)| (url.clone(), Some((node_status.province.clone(), *node))))
+        });
         let known = |(_, expected): &(String, Option<(String, u64)>)| {
             expected.as_ref().is_some_and(|(province, node)| found.contains_key(&format!("{province}-{node}")))
         };
-        open = of_groups.filter(|next| !known(next)).filter(|(url, _)| !asked.contains(url)).collect();
+        open = of_groups.filter(|next| !known(next)).filter(|(url, _)| !requested.contains(url)).collect();
     }
     found.into_values().collect()
 }
 
 /// Polls one node. `expected` identifies it if it is unreachable.
-async fn look_at(caller: &Client, url: &str, expected: Option<&(String, u64)>, deadline: Duration) -> Seen {
+async fn poll_node(client: &Client, url: &str, expected: Option<&(String, u64)>, timeout: Duration) -> NodeStatus {
     let (cluster, ready, books) = tokio::join!(
-        caller.probe(url, "/v1/cluster", deadline),
-        caller.probe(url, "/readyz", deadline),
-        caller.probe(url, "/v1/trial-balance", deadline),
+        client.probe(url, "/v1/cluster", timeout),
+        client.probe(url, "/readyz", timeout),
+        client.probe(url, "/v1/trial-balance", timeout),
     );
-    let mut seen = match cluster {
-        Ok(answer) if answer.is_success() => read_cluster(&answer.body),
-        Ok(answer) => Seen { error: Some(answer.to_string()), ..Seen::default() },
-        Err(why) => Seen { error: Some(why.into()), ..Seen::default() },
+    let mut node_status = match cluster {
+        Ok(response) if response.is_success() => read_cluster(&response.body),
+        Ok(response) => NodeStatus { error: Some(response.to_string()), ..NodeStatus::default() },
+        Err(reason) => NodeStatus { error: Some(reason.into()), ..NodeStatus::default() },
     };
-    url.clone_into(&mut seen.url);
-    (seen.healthy, seen.health) = match ready {
-        Ok(answer) if answer.is_success() => (true, "ready".to_owned()),
-        Ok(answer) => (false, answer.to_string()),
-        Err(why) => (false, why.into()),
+    url.clone_into(&mut node_status.url);
+    (node_status.healthy, node_status.health) = match ready {
+        Ok(response) if response.is_success() => (true, "ready".to_owned()),
+        Ok(response) => (false, response.to_string()),
+        Err(reason) => (false, reason.into()),
     };
-    if let Ok(answer) = books
-        && answer.is_success()
+    if let Ok(response) = books
+        && response.is_success()
     {
-        seen.books = Some((answer.text("debits").to_owned(), answer.text("credits").to_owned()));
-        seen.log_index = answer.body["log_index"].as_u64();
-        seen.digest = answer.body["digest"].as_str().map(str::to_owned);
+        node_status.books = Some((response.text("debits").to_owned(), response.text("credits").to_owned()));
+        node_status.log_index = response.body["log_index"].as_u64();
+        node_status.digest = response.body["digest"].as_str().map(str::to_owned);
     }
-    if let (Some(_), Some((province, node))) = (&seen.error, expected) {
-        (seen.province, seen.node) = (province.clone(), *node);
+    if let (Some(_), Some((province, node))) = (&node_status.error, expected) {
+        (node_status.province, node_status.node) = (province.clone(), *node);
     }
-    seen
+    node_status
 }
 
-fn read_cluster(body: &Value) -> Seen {
+fn read_cluster(body: &Value) -> NodeStatus {
     let number = |value: &Value| value.as_u64().unwrap_or_default();
-    let own = number(&body["told_by"]);
+    let own = number(&body["reported_by"]);
     let replicas = body["replicas"].as_array().map(Vec::as_slice).unwrap_or_default();
     let itself = replicas.iter().find(|replica| replica["node"].as_u64() == Some(own));
     let role = itself.and_then(|replica| replica["role"].as_str()).unwrap_or("not a member");
-    Seen {
+    NodeStatus {
         province: body["province"].as_str().unwrap_or_default().to_owned(),
         node: own,
         role: role.to_owned(),
@@ -169,58 +172,58 @@ fn read_cluster(body: &Value) -> Seen {
             .iter()
             .filter_map(|replica| Some((replica["node"].as_u64()?, replica["http_url"].as_str()?.to_owned())))
             .collect(),
-        ..Seen::default()
+        ..NodeStatus::default()
     }
 }
 
 /// Returns one message per problem.
-fn judge(nodes: &[Seen], lag_max: u64) -> Vec<String> {
-    let mut wrong = Vec::new();
-    let mut provinces: BTreeMap<&str, Vec<&Seen>> = BTreeMap::new();
+fn find_problems(nodes: &[NodeStatus], lag_max: u64) -> Vec<String> {
+    let mut problems = Vec::new();
+    let mut provinces: BTreeMap<&str, Vec<&NodeStatus>> = BTreeMap::new();
     for node in nodes {
         if let Some(error) = &node.error {
-            wrong.push(format!("{}: {error}", node.url));
+            problems.push(format!("{}: {error}", node.url));
             continue;
         }
         provinces.entry(&node.province).or_default().push(node);
         if !node.healthy {
-            wrong.push(format!("{}: not ready: {}", node.url, node.health));
+            problems.push(format!("{}: not ready: {}", node.url, node.health));
         }
         match &node.books {
-            None => wrong.push(format!("{}: reports no trial balance", node.url)),
+            None => problems.push(format!("{}: reports no trial balance", node.url)),
             Some((debits, credits)) if debits != credits => {
-                wrong.push(format!("{}: debits {debits} and credits {credits} do not balance", node.url));
+                problems.push(format!("{}: debits {debits} and credits {credits} do not balance", node.url));
             }
             Some(_) => {}
         }
     }
     for (province, nodes) in provinces {
         if nodes.iter().all(|node| node.leader.is_none()) {
-            wrong.push(format!("province {province} has no leader"));
+            problems.push(format!("province {province} has no leader"));
         }
         let newest = nodes.iter().map(|node| node.committed).max().unwrap_or_default();
         for node in &nodes {
             let lag = newest.saturating_sub(node.applied);
             if lag > lag_max {
-                wrong.push(format!("{}: {lag} log entries behind province {province}", node.url));
+                problems.push(format!("{}: {lag} log entries behind province {province}", node.url));
             }
         }
-        let mut digests: BTreeMap<u64, &Seen> = BTreeMap::new();
+        let mut digests: BTreeMap<u64, &NodeStatus> = BTreeMap::new();
         for node in nodes {
             let (Some(index), Some(digest)) = (node.log_index, &node.digest) else { continue };
             let first = *digests.entry(index).or_insert(node);
             if first.digest.as_ref() != Some(digest) {
                 let (one, other) = (&first.url, &node.url);
-                wrong.push(format!("{one} and {other} have different states at log position {index}"));
+                problems.push(format!("{one} and {other} have different states at log position {index}"));
             }
         }
     }
-    wrong
+    problems
 }
 
-fn print(arguments: &StatusArguments, nodes: &[Seen], wrong: &[String], printer: &mut Printer) {
+fn print(arguments: &StatusArguments, nodes: &[NodeStatus], problems: &[String], printer: &mut Printer) {
     if arguments.json {
-        let all = serde_json::json!({ "nodes": nodes, "problems": wrong });
+        let all = serde_json::json!({ "nodes": nodes, "problems": problems });
         printer.line(all.to_string());
         return;
     }
@@ -245,29 +248,29 @@ fn print(arguments: &StatusArguments, nodes: &[Seen], wrong: &[String], printer:
         table.painted_row(row(node, nodes));
     }
     printer.table(&table);
-    for what in wrong {
-        let what = printer.paint(Paint::Bad, what);
-        printer.line(format!("  ✗ {what}"));
+    for message in problems {
+        let message = printer.paint(Paint::Error, message);
+        printer.line(format!("  ✗ {message}"));
     }
 }
 
-fn row(node: &Seen, all: &[Seen]) -> Vec<(String, Option<Paint>)> {
+fn row(node: &NodeStatus, all: &[NodeStatus]) -> Vec<(String, Option<Paint>)> {
     if node.error.is_some() {
         let name = if node.province.is_empty() { "?".to_owned() } else { format!("{}-{}", node.province, node.node) };
         // The error is printed below the table.
-        let mut cells = vec![(name, None), (node.url.clone(), None), ("unreachable".to_owned(), Some(Paint::Bad))];
+        let mut cells = vec![(name, None), (node.url.clone(), None), ("unreachable".to_owned(), Some(Paint::Error))];
         cells.resize(12, (String::new(), None));
         return cells;
     }
     let newest = all.iter().filter(|other| other.province == node.province).map(|other| other.committed).max();
     let lag = newest.unwrap_or_default().saturating_sub(node.applied);
     let plain = |text: String| (text, None);
-    let role = (node.role == "leader").then_some(Paint::Good);
-    let health = if node.healthy { Paint::Good } else { Paint::Bad };
+    let role = (node.role == "leader").then_some(Paint::Success);
+    let health = if node.healthy { Paint::Success } else { Paint::Error };
     let books = match &node.books {
-        None => ("unknown".to_owned(), Some(Paint::Bad)),
-        Some((debits, credits)) if debits == credits => (format!("balanced at {debits}"), Some(Paint::Good)),
-        Some((debits, credits)) => (format!("{debits} ≠ {credits}"), Some(Paint::Bad)),
+        None => ("unknown".to_owned(), Some(Paint::Error)),
+        Some((debits, credits)) if debits == credits => (format!("balanced at {debits}"), Some(Paint::Success)),
+        Some((debits, credits)) => (format!("{debits} ≠ {credits}"), Some(Paint::Error)),
     };
     vec![
         plain(format!("{}-{}", node.province, node.node)),
@@ -286,10 +289,10 @@ fn row(node: &Seen, all: &[Seen]) -> Vec<(String, Option<Paint>)> {
 }
 
 /// Formats the active state version and the supported range: `1 of 1 to 2`.
-fn state_version(node: &Seen) -> String {
+fn state_version(node: &NodeStatus) -> String {
     match (node.state_version, node.state_versions) {
-        (Some(in_force), Some((oldest, newest))) => format!("{in_force} of {oldest} to {newest}"),
-        (Some(in_force), None) => in_force.to_string(),
+        (Some(active), Some((oldest, newest))) => format!("{active} of {oldest} to {newest}"),
+        (Some(active), None) => active.to_string(),
         (None, _) => "unknown".to_owned(),
     }
 }
@@ -300,13 +303,13 @@ mod tests {
 
     use super::*;
 
-    fn node(number: u64) -> Seen {
+    fn node(number: u64) -> NodeStatus {
         let body = json!({
-            "province": "44", "told_by": number, "leader": 1, "term": 3,
+            "province": "44", "reported_by": number, "leader": 1, "term": 3,
             "replicas": [{ "node": 1, "role": "leader" }, { "node": 2, "role": "follower" }, { "node": 3, "role": "follower" }],
             "log": { "first": 1, "last": 120, "committed": 120, "applied": 119, "snapshot": 0 },
         });
-        Seen {
+        NodeStatus {
             url: format!("http://127.0.0.1:{number}"),
             healthy: true,
             books: Some(("5.00".into(), "5.00".into())),
@@ -318,34 +321,34 @@ mod tests {
 
     #[test]
     fn healthy_province_has_no_problems() {
-        assert_eq!(judge(&[node(1), node(2), node(3)], 10), Vec::<String>::new());
+        assert_eq!(find_problems(&[node(1), node(2), node(3)], 10), Vec::<String>::new());
     }
 
     #[test]
     fn each_problem_is_reported() {
-        let silent = Seen { url: "http://gone".into(), error: Some("refused".into()), ..Seen::default() };
+        let silent = NodeStatus { url: "http://gone".into(), error: Some("refused".into()), ..NodeStatus::default() };
         let cases = [
             (silent, "http://gone: refused"),
-            (Seen { healthy: false, health: "starting".into(), ..node(2) }, "not ready: starting"),
-            (Seen { books: Some(("5.00".into(), "4.99".into())), ..node(2) }, "do not balance"),
-            (Seen { books: None, ..node(2) }, "reports no trial balance"),
-            (Seen { applied: 5, ..node(2) }, "115 log entries behind"),
-            (Seen { digest: Some("cd".into()), ..node(2) }, "different states at log position 119"),
+            (NodeStatus { healthy: false, health: "starting".into(), ..node(2) }, "not ready: starting"),
+            (NodeStatus { books: Some(("5.00".into(), "4.99".into())), ..node(2) }, "do not balance"),
+            (NodeStatus { books: None, ..node(2) }, "reports no trial balance"),
+            (NodeStatus { applied: 5, ..node(2) }, "115 log entries behind"),
+            (NodeStatus { digest: Some("cd".into()), ..node(2) }, "different states at log position 119"),
         ];
-        for (wrong, named) in cases {
-            let found = judge(&[node(1), wrong, node(3)], 10);
+        for (problems, named) in cases {
+            let found = find_problems(&[node(1), problems, node(3)], 10);
             assert_eq!(found.len(), 1, "{named}: {found:?}");
             assert!(found[0].contains(named), "{named}: {found:?}");
         }
-        let leaderless = [1, 2, 3].map(|number| Seen { leader: None, ..node(number) });
-        assert_eq!(judge(&leaderless, 10), ["province 44 has no leader"]);
+        let leaderless = [1, 2, 3].map(|number| NodeStatus { leader: None, ..node(number) });
+        assert_eq!(find_problems(&leaderless, 10), ["province 44 has no leader"]);
     }
 
     #[test]
     fn state_version_shows_the_supported_range() {
         assert_eq!(state_version(&node(1)), "unknown");
         let body = json!({
-            "told_by": 1, "state_version": 1,
+            "reported_by": 1, "state_version": 1,
             "replicas": [{ "node": 1, "oldest_state_version": 1, "newest_state_version": 2 }],
         });
         assert_eq!(state_version(&read_cluster(&body)), "1 of 1 to 2");
@@ -353,7 +356,7 @@ mod tests {
 
     #[test]
     fn replicas_at_different_positions_may_differ() {
-        let behind = Seen { log_index: Some(118), digest: Some("cd".into()), ..node(2) };
-        assert_eq!(judge(&[node(1), behind], 10), Vec::<String>::new());
+        let behind = NodeStatus { log_index: Some(118), digest: Some("cd".into()), ..node(2) };
+        assert_eq!(find_problems(&[node(1), behind], 10), Vec::<String>::new());
     }
 }

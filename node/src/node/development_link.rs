@@ -18,24 +18,24 @@ pub(super) struct DevelopmentLink {
 }
 
 impl NodeLink for DevelopmentLink {
-    fn ask<'a>(
+    fn send<'a>(
         &'a self,
         url: &'a str,
         call: &'a PeerCall,
-        deadline: Duration,
+        timeout: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
         let mut call = call.clone();
         call.headers.push(authorization(&format!("{NODE_TOKEN_PREFIX}{}", self.node)));
-        Box::pin(async move { self.link.ask(url, &call, deadline).await })
+        Box::pin(async move { self.link.send(url, &call, timeout).await })
     }
 
-    fn ask_province<'a>(
+    fn send_to_province<'a>(
         &'a self,
         province: ProvinceId,
         url: &'a str,
         call: &'a PeerCall,
-        deadline: Duration,
+        timeout: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
-        self.link.ask_province(province, url, call, deadline)
+        self.link.send_to_province(province, url, call, timeout)
     }
 }

@@ -8,23 +8,23 @@ use mpss_channels::peer::directory::PATH;
 use mpss_core::actors::tasks::Task;
 use mpss_core::context::Context;
 use mpss_domain::directory::{Announcement, DirectoryChange};
-use mpss_domain::{Command, ProvinceId, Verb};
+use mpss_domain::{Command, CommandEnvelope, ProvinceId};
 use mpss_routing::http::HttpPeers;
 
 use super::NodeTls;
 
 /// Poll interval of the state. After a restart, replaying the log restores the directory.
-const LOOK: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-pub(super) fn keep(context: &Context, peers: Arc<HttpPeers>, tls: NodeTls) -> Task {
+pub(super) fn start(context: &Context, peers: Arc<HttpPeers>, tls: NodeTls) -> Task {
     let own = context.clone();
     let work = async move {
-        tokio::join!(put_in_force(&own, &peers, &tls), keep_announced(&own, &tls));
+        tokio::join!(apply_directory(&own, &peers, &tls), announce_periodically(&own, &tls));
     };
-    Task::start(&context.seams, "directory", Box::pin(work))
+    Task::start(&context.env, "directory", Box::pin(work))
 }
 
-async fn put_in_force(context: &Context, peers: &HttpPeers, tls: &NodeTls) {
+async fn apply_directory(context: &Context, peers: &HttpPeers, tls: &NodeTls) {
     loop {
         let mut provinces = peers.provinces();
         provinces.extend(context.peer_urls());
@@ -33,12 +33,12 @@ async fn put_in_force(context: &Context, peers: &HttpPeers, tls: &NodeTls) {
             peers.set_provinces(provinces);
         }
         tls.offer_list(&context.replica.read(|state| state.directory().clone()).revoked);
-        context.seams.clock.sleep(LOOK).await;
+        context.env.clock.sleep(POLL_INTERVAL).await;
     }
 }
 
-async fn keep_announced(context: &Context, tls: &NodeTls) {
-    let (pause, mut failures) = (Duration::from_millis(context.settings.nation.directory_ms), 0_u32);
+async fn announce_periodically(context: &Context, tls: &NodeTls) {
+    let (interval, mut failures) = (Duration::from_millis(context.settings.nation.directory_ms), 0_u32);
     loop {
         failures = match announce(context, tls).await {
             Ok(()) => 0,
@@ -49,7 +49,7 @@ async fn keep_announced(context: &Context, tls: &NodeTls) {
                 failures.saturating_add(1)
             }
         };
-        context.seams.clock.sleep(if failures == 0 { pause } else { pause.min(LOOK * failures) }).await;
+        context.env.clock.sleep(if failures == 0 { interval } else { interval.min(POLL_INTERVAL * failures) }).await;
     }
 }
 
@@ -60,7 +60,7 @@ async fn announce(context: &Context, tls: &NodeTls) -> Result<(), Box<dyn Error 
     let member = status
         .voters
         .get(&status.node)
-        .filter(|_| context.replica.contact().is_led)
+        .filter(|_| context.replica.contact().has_leader)
         .ok_or("this node does not vote")?;
     let (host, _) = member.raft_address.rsplit_once(':').ok_or("its raft address has no port")?;
     let url = match settings.nation.peer_address.as_str() {
@@ -70,7 +70,10 @@ async fn announce(context: &Context, tls: &NodeTls) -> Result<(), Box<dyn Error 
     let leads = status.leader == Some(status.node);
     let own = Announcement { url, members: leads.then(|| status.voters.keys().copied().collect()) };
     let changes = if context.province.is_national() {
-        vec![DirectoryChange::Announced(context.province, status.node, own), DirectoryChange::Revoked(tls.list())]
+        vec![
+            DirectoryChange::Announced(context.province, status.node, own),
+            DirectoryChange::Revoked(tls.revocation_list()),
+        ]
     } else {
         let reply = context.dispatch.post_once(ProvinceId::NATIONAL, PATH, serde_json::to_vec(&own)?).await?;
         if reply.status != 200 {
@@ -79,7 +82,8 @@ async fn announce(context: &Context, tls: &NodeTls) -> Result<(), Box<dyn Error 
         if leads { vec![DirectoryChange::Copied(serde_json::from_slice(&reply.body)?)] } else { Vec::new() }
     };
     for change in changes.into_iter().filter(|change| known.changed(change).is_some()) {
-        let reply = context.replica.propose(Command::internal(Verb::ChangeDirectory(Box::new(change)))).await?;
+        let reply =
+            context.replica.propose(CommandEnvelope::internal(Command::ChangeDirectory(Box::new(change)))).await?;
         mpss_core::request_error::accepted(reply)?;
     }
     Ok(())

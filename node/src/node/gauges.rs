@@ -9,26 +9,26 @@ use mpss_core::context::Context;
 use mpss_domain::{Effect, EffectId};
 
 /// Minimum interval between samples.
-const PAUSE: Duration = Duration::from_secs(2);
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(2);
 /// The interval is at least this multiple of the time that a sample takes.
-const PAUSE_TIMES: u32 = 20;
+const INTERVAL_FACTOR: u32 = 20;
 
 /// Starts sampling. Dropping the task stops it.
-pub(super) fn keep(context: &Context) -> Task {
+pub(super) fn start(context: &Context) -> Task {
     let here = context.clone();
     let work = async move {
-        let clock = &here.seams.clock;
+        let clock = &here.env.clock;
         loop {
-            let begun = clock.monotonic();
-            look(&here).await;
-            let took = clock.monotonic().saturating_sub(begun);
-            clock.sleep(PAUSE.max(took * PAUSE_TIMES)).await;
+            let started = clock.monotonic();
+            sample(&here).await;
+            let elapsed = clock.monotonic().saturating_sub(started);
+            clock.sleep(SAMPLE_INTERVAL.max(elapsed * INTERVAL_FACTOR)).await;
         }
     };
-    Task::start(&context.seams, "gauges", Box::pin(work))
+    Task::start(&context.env, "gauges", Box::pin(work))
 }
 
-async fn look(context: &Context) {
+async fn sample(context: &Context) {
     let (rows, cold) = context.replica.read(|state| (state.row_counts(), state.cold_counts()));
     for (table, count) in [
         ("accounts", rows.accounts),
@@ -42,20 +42,22 @@ async fn look(context: &Context) {
     ] {
         metrics::gauge!("mpss_rows", "table" => table).set(u32::try_from(count).unwrap_or(u32::MAX));
     }
-    let missing = context.replica.history().missing_entries();
-    metrics::gauge!("mpss_history_missing_entries").set(u32::try_from(missing).unwrap_or(u32::MAX));
+    let missing = context.replica.journal_store().missing_entries();
+    metrics::gauge!("mpss_journal_missing_entries").set(u32::try_from(missing).unwrap_or(u32::MAX));
     let versions = context.replica.versions();
-    metrics::gauge!("mpss_state_version").set(versions.in_force.0);
-    if let Some(own) = versions.executed.get(&context.number) {
+    metrics::gauge!("mpss_state_version").set(versions.active.0);
+    if let Some(own) = versions.supported.get(&context.number) {
         metrics::gauge!("mpss_state_version_newest").set(own.newest.0);
     }
-    let waiting = waiting(context).await;
+    let waiting = outbox_counts(context).await;
     for kind in Effect::NAMES {
         metrics::gauge!("mpss_outbox_rows", "kind" => *kind).set(waiting.get(kind).copied().unwrap_or(0));
     }
     // An order is open while one of these effects is pending for it.
-    let open =
-        ["deliver", "resolve", "reverse", "ask_confirmation"].iter().filter_map(|kind| waiting.get(kind)).sum::<u32>();
+    let open = ["deliver", "resolve", "reverse", "request_confirmation"]
+        .iter()
+        .filter_map(|kind| waiting.get(kind))
+        .sum::<u32>();
     metrics::gauge!("mpss_open_orders").set(open);
     let circuits = context.dispatch.open_circuits();
     for province in context.peer_urls().into_keys() {
@@ -65,7 +67,7 @@ async fn look(context: &Context) {
 }
 
 /// Counts the outbox rows by kind. Reads in slices, so that `apply` is never blocked for long.
-async fn waiting(context: &Context) -> BTreeMap<&'static str, u32> {
+async fn outbox_counts(context: &Context) -> BTreeMap<&'static str, u32> {
     let mut counts = BTreeMap::new();
     let mut cursor = EffectId(0);
     loop {

@@ -2,7 +2,7 @@
 
 use std::net::{SocketAddr, TcpListener};
 
-use mpss_api::Door;
+use mpss_api::Listener;
 use mpss_config::{AuthMode, Settings};
 
 use super::{NodeError, NodeTls};
@@ -17,7 +17,7 @@ pub struct Listeners {
     /// The portals, if configured.
     pub portal: Option<TcpListener>,
     /// Partners, staff and monitoring, each with its name in `[listen]`; none in development mode.
-    pub proved: Vec<(Door, &'static str, TcpListener)>,
+    pub restricted: Vec<(Listener, &'static str, TcpListener)>,
     /// The node's certificates.
     pub tls: NodeTls,
 }
@@ -37,18 +37,19 @@ impl Listeners {
                 source,
             })
         };
-        let doors = [
-            (Door::Sp, "sp", listen.sp),
-            (Door::Operator, "operator", listen.operator),
-            (Door::Metrics, "metrics", listen.metrics),
+        let listeners = [
+            (Listener::Sp, "sp", listen.sp),
+            (Listener::Operator, "operator", listen.operator),
+            (Listener::Metrics, "metrics", listen.metrics),
         ];
-        let doors = doors.into_iter().filter(|_| tls.is_for_callers());
-        let proved = doors.map(|(door, name, address)| Ok((door, name, bind(&format!("listen.{name}"), address)?)));
+        let listeners = listeners.into_iter().filter(|_| tls.secures_api());
+        let restricted =
+            listeners.map(|(listener, name, address)| Ok((listener, name, bind(&format!("listen.{name}"), address)?)));
         Ok(Self {
             public: bind("listen.public", listen.public)?,
             peer: bind("listen.peer", listen.peer)?,
             portal: settings.portal.address().map(|address| bind("portal.listen", address)).transpose()?,
-            proved: proved.collect::<Result<_, NodeError>>()?,
+            restricted: restricted.collect::<Result<_, NodeError>>()?,
             tls,
         })
     }

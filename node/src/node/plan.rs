@@ -5,16 +5,16 @@ use std::time::Duration;
 use mpss_cluster::Role;
 use mpss_config::Settings;
 use mpss_core::context::Context;
-use mpss_domain::{Command, NumberPlan, Verb};
+use mpss_domain::{Command, CommandEnvelope, NumberPlan};
 use mpss_routing::{national_plan, parse_plan_bytes, parse_portability_bytes};
 
 use super::NodeError;
 
 /// Backoff after a failed proposal.
-const PAUSE: Duration = Duration::from_millis(500);
+const RETRY_BACKOFF: Duration = Duration::from_millis(500);
 
 /// Loads the configured plan, or else the built-in national one, with the numbers ported to other operators.
-pub(super) async fn plan_to_found_with(settings: &Settings) -> Result<NumberPlan, NodeError> {
+pub(super) async fn initial_plan(settings: &Settings) -> Result<NumberPlan, NodeError> {
     let named = &settings.number_plan;
     let mut plan = match read("number_plan.file", &named.file).await? {
         Some(text) => parse_plan_bytes(&text, named.epoch)?,
@@ -35,12 +35,12 @@ async fn read(setting: &'static str, path: &str) -> Result<Option<Vec<u8>>, Node
 }
 
 /// Starts a task that installs `plan`. It ends once any plan is active.
-pub(super) fn keep_founded(context: &Context, plan: NumberPlan) {
-    let task = found(context.clone(), plan);
-    context.seams.spawner.spawn("number plan", Box::pin(task));
+pub(super) fn start_installing(context: &Context, plan: NumberPlan) {
+    let task = install(context.clone(), plan);
+    context.env.spawner.spawn("number plan", Box::pin(task));
 }
 
-async fn found(context: Context, plan: NumberPlan) {
+async fn install(context: Context, plan: NumberPlan) {
     let mut changes = context.replica.watch();
     loop {
         let leads = changes.borrow_and_update().role == Role::Leader;
@@ -48,12 +48,12 @@ async fn found(context: Context, plan: NumberPlan) {
             return;
         }
         if leads {
-            let verb = Verb::InstallNumberPlan(Box::new(plan.clone()));
-            match context.replica.propose(Command::internal(verb)).await {
+            let command = Command::InstallNumberPlan(Box::new(plan.clone()));
+            match context.replica.propose(CommandEnvelope::internal(command)).await {
                 Ok(reply) => tracing::info!(epoch = plan.epoch, outcome = ?reply.outcome, "number plan proposed"),
                 Err(error) => {
                     tracing::warn!(%error, "the number plan is not active yet");
-                    context.seams.clock.sleep(PAUSE).await;
+                    context.env.clock.sleep(RETRY_BACKOFF).await;
                 }
             }
         } else if changes.changed().await.is_err() {

@@ -8,7 +8,7 @@ use mpss_routing::http::{NoReply, NodeLink};
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::real::TokioClock;
 use mpss_runtime::{BoxFuture, Clock};
-use mpss_secrets::message_signature::between_provinces::{CERTIFICATES, Covered};
+use mpss_secrets::message_signature::between_provinces::{CERTIFICATES, CoveredComponents};
 use mpss_tls::{Credentials, ProvinceLink};
 
 pub(super) struct SigningLink {
@@ -18,7 +18,8 @@ pub(super) struct SigningLink {
 
 impl SigningLink {
     fn signed(&self, to: ProvinceId, call: &PeerCall) -> Option<PeerCall> {
-        let (covered, key) = (Covered::of(&call.method, &call.path, to, &call.body)?, self.credentials.payment_key()?);
+        let (covered, key) =
+            (CoveredComponents::of(&call.method, &call.path, to, &call.body)?, self.credentials.payment_key()?);
         let created_s = TokioClock::new().wall_ms() / 1_000;
         let signature = key.sign(&covered.base(created_s, key.public)).ok()?;
         let headers =
@@ -30,23 +31,23 @@ impl SigningLink {
 }
 
 impl NodeLink for SigningLink {
-    fn ask<'a>(
+    fn send<'a>(
         &'a self,
         url: &'a str,
         call: &'a PeerCall,
-        deadline: Duration,
+        timeout: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
-        self.link.ask(url, call, deadline)
+        self.link.send(url, call, timeout)
     }
 
-    fn ask_province<'a>(
+    fn send_to_province<'a>(
         &'a self,
         to: ProvinceId,
         url: &'a str,
         call: &'a PeerCall,
-        deadline: Duration,
+        timeout: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
         let signed = self.signed(to, call);
-        Box::pin(async move { self.link.ask_province(to, url, signed.as_ref().unwrap_or(call), deadline).await })
+        Box::pin(async move { self.link.send_to_province(to, url, signed.as_ref().unwrap_or(call), timeout).await })
     }
 }

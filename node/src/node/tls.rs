@@ -3,17 +3,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_api::Door;
+use mpss_api::Listener;
 use mpss_config::{ClientCertificate, Settings};
-use mpss_core::outside::Certificates;
+use mpss_core::external::Certificates;
 use mpss_domain::ProvinceId;
-use mpss_domain::directory::Revoked;
+use mpss_domain::directory::RevocationList;
 use mpss_routing::http::{NodeLink, sockets};
 use mpss_runtime::Clock;
 use mpss_runtime::real::TokioClock;
-use mpss_runtime::real::handshake::{Clear, Handshake, HandshakeBounds};
-use mpss_tls::folder::Folder;
-use mpss_tls::{Answer, CallersDoor, ClientKind, Credentials, DAY, ProvinceLink, TlsDoor, TlsError};
+use mpss_runtime::real::handshake::{Handshake, HandshakeLimits, Plaintext};
+use mpss_tls::directory::TlsDir;
+use mpss_tls::{CaChain, CallerTls, ClientKind, Credentials, DAY, MutualTls, ProvinceLink, TlsError};
 use tokio::sync::Notify;
 
 use super::NodeError;
@@ -43,9 +43,9 @@ impl NodeTls {
     pub fn open(settings: &Settings) -> Result<Self, NodeError> {
         let development_node = settings.auth.is_development().then_some(settings.node.number);
         let Some(dir) = settings.tls.dir() else { return Ok(Self { development_node, ..Self::default() }) };
-        let folder = Folder::new(dir, settings.node.province_id());
-        let credentials = Credentials::open(folder, settings.node.number, Arc::new(TokioClock::new()))?;
-        if credentials.answer().is_none() && !settings.other_provinces().is_empty() {
+        let directory = TlsDir::new(dir, settings.node.province_id());
+        let credentials = Credentials::open(directory, settings.node.number, Arc::new(TokioClock::new()))?;
+        if credentials.chain().is_none() && !settings.other_provinces().is_empty() {
             tracing::warn!("other provinces will not trust this node's certificate until `mpss join nation` is run");
         }
         Ok(Self { credentials: Some(credentials), renew: Arc::default(), development_node })
@@ -55,37 +55,37 @@ impl NodeTls {
     #[must_use]
     pub fn with_replicas(&self, settings: &Settings) -> Arc<dyn Handshake> {
         match self.credentials.clone() {
-            Some(credentials) => Arc::new(TlsDoor::for_replicas(credentials, bounds(settings))),
-            None => Arc::new(Clear),
+            Some(credentials) => Arc::new(MutualTls::for_replicas(credentials, handshake_limits(settings))),
+            None => Arc::new(Plaintext),
         }
     }
 
     /// Returns the handshake of the inter-province listener.
     pub(super) fn with_provinces(&self, settings: &Settings) -> Option<Arc<dyn Handshake>> {
-        Some(Arc::new(TlsDoor::for_provinces(self.credentials.clone()?, bounds(settings))))
+        Some(Arc::new(MutualTls::for_provinces(self.credentials.clone()?, handshake_limits(settings))))
     }
 
     /// Returns the handshake of an API listener.
-    pub(super) fn with_callers(&self, settings: &Settings, door: Door) -> Option<Arc<dyn Handshake>> {
-        Some(Arc::new(self.callers_door(settings, door)?))
+    pub(super) fn with_callers(&self, settings: &Settings, listener: Listener) -> Option<Arc<dyn Handshake>> {
+        Some(Arc::new(self.caller_tls(settings, listener)?))
     }
 
     /// Returns the handshake of the subscriber portal, which never requests a client certificate.
     pub(super) fn with_browsers(&self, settings: &Settings) -> Option<Arc<dyn Handshake>> {
-        Some(Arc::new(CallersDoor { clients: NO_CLIENTS, ..self.callers_door(settings, Door::Public)? }))
+        Some(Arc::new(CallerTls { clients: NO_CLIENTS, ..self.caller_tls(settings, Listener::Public)? }))
     }
 
-    fn callers_door(&self, settings: &Settings, door: Door) -> Option<CallersDoor> {
-        let is_local = door == Door::Metrics && settings.listen.metrics.ip().is_loopback();
-        Some(CallersDoor {
-            credentials: self.credentials.clone().filter(|_| self.is_for_callers() && !is_local)?,
-            takes_tls12: matches!(door, Door::Public | Door::Sp),
-            clients: match door {
-                Door::Operator => (ClientKind::Person, settings.operator.client_certificate),
-                Door::Public => (ClientKind::Channel, settings.door.channel_certificate),
+    fn caller_tls(&self, settings: &Settings, listener: Listener) -> Option<CallerTls> {
+        let is_local = listener == Listener::Metrics && settings.listen.metrics.ip().is_loopback();
+        Some(CallerTls {
+            credentials: self.credentials.clone().filter(|_| self.secures_api() && !is_local)?,
+            accepts_tls12: matches!(listener, Listener::Public | Listener::Sp),
+            clients: match listener {
+                Listener::Operator => (ClientKind::Person, settings.operator.client_certificate),
+                Listener::Public => (ClientKind::Channel, settings.http.channel_certificate),
                 _ => NO_CLIENTS,
             },
-            bounds: bounds(settings),
+            limits: handshake_limits(settings),
         })
     }
 
@@ -95,14 +95,14 @@ impl NodeTls {
 
     /// Returns `true` if the API listeners use TLS.
     #[must_use]
-    pub const fn is_for_callers(&self) -> bool {
+    pub const fn secures_api(&self) -> bool {
         self.credentials.is_some() && self.development_node.is_none()
     }
 
     pub(crate) fn link(&self) -> Arc<dyn NodeLink> {
         let link = self.credentials.clone().map_or_else(sockets, |credentials| {
             let link = ProvinceLink::new(credentials.clone());
-            let link = if self.is_for_callers() { link.to_own_nodes_too() } else { link };
+            let link = if self.secures_api() { link.with_tls_to_own_nodes() } else { link };
             Arc::new(SigningLink { link, credentials })
         });
         match self.development_node {
@@ -112,14 +112,16 @@ impl NodeTls {
     }
 
     /// Returns the active revocation list.
-    pub(super) fn list(&self) -> Revoked {
-        let answer = self.credentials.as_ref().and_then(|credentials| credentials.answer());
-        answer.map(|answer| Revoked { number: answer.revoked.number, pem: answer.revoked.to_pem() }).unwrap_or_default()
+    pub(super) fn revocation_list(&self) -> RevocationList {
+        let chain = self.credentials.as_ref().and_then(|credentials| credentials.chain());
+        chain
+            .map(|chain| RevocationList { number: chain.revoked.number, pem: chain.revoked.to_pem() })
+            .unwrap_or_default()
     }
 
     /// Activates the directory's revocation list if the root signed it and it is newer.
-    pub(super) fn offer_list(&self, list: &Revoked) {
-        if list.number > self.list().number
+    pub(super) fn offer_list(&self, list: &RevocationList) {
+        if list.number > self.revocation_list().number
             && self.credentials.as_ref().is_some_and(|known| known.offer_list(&list.pem))
         {
             self.renew();
@@ -132,10 +134,11 @@ impl NodeTls {
     }
 
     /// Refreshes the credentials while the node runs. Does blocking file I/O, so it needs a dedicated thread.
-    pub(super) fn keep_fresh(self, clock: Arc<dyn Clock>) -> impl Future<Output = ()> {
+    pub(super) fn refresh_periodically(self, clock: Arc<dyn Clock>) -> impl Future<Output = ()> {
         // Registered before the task moves to its thread: in the demo, only a node's own threads record to that node's
         // metrics.
-        let ends = ["node", "province"].map(|of| metrics::gauge!("mpss_tls_certificate_end_seconds", "of" => of));
+        let ends =
+            ["node", "province"].map(|of| metrics::gauge!("mpss_tls_certificate_expiry_timestamp_seconds", "of" => of));
         let (list, unusable) =
             (metrics::gauge!("mpss_tls_revocation_list"), metrics::gauge!("mpss_tls_files_unusable"));
         async move {
@@ -143,10 +146,10 @@ impl NodeTls {
             let mut warned_days = WARNING_DAYS + 1;
             loop {
                 ends[0].set(credentials.certificate().not_after as f64);
-                if let Some(answer) = credentials.answer() {
-                    ends[1].set(answer.ca.not_after as f64);
-                    list.set(answer.revoked.number as f64);
-                    let days = (answer.ca.not_after - clock.real_ms().cast_signed() / 1_000) / DAY;
+                if let Some(chain) = credentials.chain() {
+                    ends[1].set(chain.ca.not_after as f64);
+                    list.set(chain.revoked.number as f64);
+                    let days = (chain.ca.not_after - clock.real_ms().cast_signed() / 1_000) / DAY;
                     if days <= WARNING_DAYS && days != warned_days {
                         warned_days = days;
                         tracing::warn!(
@@ -181,7 +184,7 @@ impl NodeTls {
 struct OwnCertificates(Arc<Credentials>);
 
 impl OwnCertificates {
-    fn change(&self, change: impl FnOnce(&Folder, i64) -> Result<Answer, TlsError>) -> Result<(), String> {
+    fn change(&self, change: impl FnOnce(&TlsDir, i64) -> Result<CaChain, TlsError>) -> Result<(), String> {
         if self.0.change_files(change).map_err(|error| error.to_string())? {
             tracing::info!("installed files from another node in tls.dir");
         }
@@ -194,21 +197,21 @@ impl Certificates for OwnCertificates {
         self.0.payment_key_of(province, header)
     }
 
-    fn in_force(&self) -> String {
-        self.0.certificate().to_pem() + &self.0.answer().map(|answer| answer.to_pem()).unwrap_or_default()
+    fn active(&self) -> String {
+        self.0.certificate().to_pem() + &self.0.chain().map(|chain| chain.to_pem()).unwrap_or_default()
     }
 
-    fn install(&self, answer: &str, new_key: Option<&str>) -> Result<(), String> {
-        self.change(|folder, now| folder.install(answer, new_key, now))
+    fn install(&self, chain: &str, new_key: Option<&str>) -> Result<(), String> {
+        self.change(|dir, now| dir.install(chain, new_key, now))
     }
 
     fn import_list(&self, list: &str) -> Result<(), String> {
         // A refresh drops all pooled connections, so another province must not be able to trigger one at will.
-        if self.0.offer_list(list) { self.change(|folder, _| folder.import_list(list)) } else { Ok(()) }
+        if self.0.offer_list(list) { self.change(|dir, _| dir.import_list(list)) } else { Ok(()) }
     }
 }
 
-fn bounds(settings: &Settings) -> HandshakeBounds {
-    let door = &settings.door;
-    HandshakeBounds { deadline: Duration::from_millis(door.header_deadline_ms), pending_max: door.handshakes_max }
+fn handshake_limits(settings: &Settings) -> HandshakeLimits {
+    let listener = &settings.http;
+    HandshakeLimits { timeout: Duration::from_millis(listener.header_timeout_ms), pending_max: listener.handshakes_max }
 }

@@ -6,8 +6,8 @@ set -eu
 api() { curl -fsS "{{ url }}/v1/$2" ${1:+-H "Authorization: Bearer $1"} -H "Idempotency-Key: first-sale-$2" -H "Content-Type: application/json" -d "$3" | tee /dev/stderr; echo >&2; }
 id() { found=$(grep -o '"[a-z]*_id":"[^"]*"' | head -n 1 | cut -d '"' -f 4); echo "$found"; test -n "$found"; }
 
-merchant='{"name":"First shop","notice_url":"http://127.0.0.1:9100/sps/first/notices"}'
-# A new merchant waits for approval (202, act_id). After that the same request returns the merchant.
+merchant='{"name":"First shop","webhook_url":"http://127.0.0.1:9100/sps/first/webhooks"}'
+# A new merchant waits for approval (202, approval_id). After that the same request returns the merchant.
 shop=$(api dev-reviewer sps "$merchant" | id)
 case $shop in M*)
     api dev-reviewer-2 "acts/$shop/decision" '{"approved":true}' >/dev/null

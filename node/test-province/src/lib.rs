@@ -17,21 +17,21 @@ use mpss_config::Settings;
 use mpss_core::caller::{Caller, CallerRequest};
 use mpss_core::context::context;
 use mpss_core::home::{Home, OpenAccount};
-use mpss_core::serving::{PlaceOrder, PurchaseKind, Serving};
+use mpss_core::serving::{OrderKind, PlaceOrder, Serving};
 use mpss_core::staff::built_in;
 use mpss_core::supervision::Tree;
-use mpss_core::{context::Context, outside::Outside};
+use mpss_core::{context::Context, external::ExternalSystems};
 use mpss_domain::accounts::policy::Policy;
 use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::command;
 use mpss_domain::number_plan::NumberRange;
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::{
-    AccountId, AccountKind, AccountSelector, Channel, Command, Money, Msisdn, NumberPlan, Operator, Order, OrderId,
-    Outcome, ProductId, ProvinceId, Reply, Request, Scope, State, Verb,
+    AccountId, AccountKind, AccountSelector, Channel, Command, CommandEnvelope, Money, Msisdn, NumberPlan, Operator,
+    Order, OrderId, Outcome, ProductId, ProvinceId, Reply, Request, Scope, State,
 };
-use mpss_gateways::message_centre::OpenCentre;
-use mpss_runtime::Seams;
+use mpss_gateways::smsc_client::SmscConnector;
+use mpss_runtime::Env;
 use mpss_runtime::real::{FileDisk, TcpTransport, TokioSpawner};
 use mpss_runtime::testing::{SingleThreadSpawner, TestRandom, VirtualClock};
 use mpss_secrets::password::PaymentPassword;
@@ -43,7 +43,7 @@ mod peers;
 pub mod proposals;
 
 pub use mpss_simulators::sp::Mode as SpMode;
-pub use peers::{FakeHome, Manner, Sealing};
+pub use peers::{FakeHome, HomeFaults, KeyResponse};
 
 /// Timeout of every wait in a test.
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -71,18 +71,18 @@ pub fn password(digits: &str) -> PaymentPassword {
 }
 
 /// A password that no test number or id contains.
-pub const RIGHT: &str = "739164";
+pub const TEST_PASSWORD: &str = "739164";
 
 /// Returns in-process connections to all external systems.
-fn outside(peers: &Arc<FakeHome>, smsc: &Arc<SmsSimulator>, sps: &Arc<SpSimulator>) -> Outside {
-    Outside {
+fn external_systems(peers: &Arc<FakeHome>, smsc: &Arc<SmsSimulator>, sps: &Arc<SpSimulator>) -> ExternalSystems {
+    ExternalSystems {
         certificates: None,
         peers: peers.clone(),
         nodes: mpss_routing::http::sockets(),
         sms: Some(smsc.clone()),
-        centre: None,
+        smsc: None,
         sps: sps.clone(),
-        rails: mpss_core::outside::Rails::default(),
+        rails: mpss_core::external::Rails::default(),
         observer: None,
     }
 }
@@ -95,12 +95,12 @@ impl ApplyObserver for CommandCount {
     fn applied(&self, entry: &AppliedEntry<'_>) {
         let requested = entry.batch.commands.iter().filter(|command| {
             !matches!(
-                command.verb,
-                Verb::Tick
-                    | Verb::NoteActs(_)
-                    | Verb::RaiseVersion(_)
-                    | Verb::SetColdPolicy(_)
-                    | Verb::CompareDigest(_)
+                command.command,
+                Command::Tick
+                    | Command::RecordAuditEvents(_)
+                    | Command::RaiseVersion(_)
+                    | Command::SetColdPolicy(_)
+                    | Command::CompareDigest(_)
             )
         });
         self.0.fetch_add(requested.count() as u64, Relaxed);
@@ -110,59 +110,59 @@ impl ApplyObserver for CommandCount {
 }
 
 /// A single-replica province.
-pub struct Trial {
+pub struct TestNode {
     pub context: Context,
     pub home: Home,
     pub serving: Serving,
     pub peers: Arc<FakeHome>,
     pub smsc: Arc<SmsSimulator>,
     pub sps: Arc<SpSimulator>,
-    pub folder: tempfile::TempDir,
+    pub dir: tempfile::TempDir,
     spawner: Arc<TokioSpawner>,
     next_key: Mutex<u128>,
     clock: VirtualClock,
     commands: Arc<CommandCount>,
 }
 
-impl Trial {
+impl TestNode {
     /// Starts province 44 as leader, with the newest state version, its eviction policy and a number plan.
     pub async fn start() -> Self {
         Self::start_with(|_| {}).await
     }
 
-    /// Like [`Trial::start`], with settings modified by `change`.
+    /// Like [`TestNode::start`], with settings modified by `change`.
     pub async fn start_with(change: impl FnOnce(&mut Settings)) -> Self {
-        let folder = tempfile::tempdir().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let spawner = Arc::new(TokioSpawner::new());
         let transport = Arc::new(TcpTransport::bind("127.0.0.1:0").await.unwrap());
-        let mut settings = settings(folder.path(), transport.local_addr());
+        let mut settings = settings(dir.path(), transport.local_addr());
         change(&mut settings);
         let clock = VirtualClock::default();
-        let seams = Seams {
+        let env = Env {
             clock: Arc::new(clock.clone()),
             random: Arc::new(TestRandom::default()),
             spawner: Arc::new(SingleThreadSpawner(spawner.clone())),
-            disk: Arc::new(FileDisk::open(folder.path()).unwrap()),
+            disk: Arc::new(FileDisk::open(dir.path()).unwrap()),
             transport,
         };
-        let cold_policy = settings.history.cold_policy();
+        let cold_policy = settings.journal.cold_policy();
         let (peers, smsc, sps) =
             (Arc::new(FakeHome::default()), Arc::new(SmsSimulator::default()), Arc::new(SpSimulator::default()));
         let commands = Arc::new(CommandCount::default());
-        let outside = Outside { observer: Some(commands.clone()), ..outside(&peers, &smsc, &sps) };
-        let fatal = Arc::new(|why: String| panic!("fatal replica error: {why}"));
-        let context = Box::pin(context(settings, seams, &outside, fatal)).await.unwrap();
+        let external = ExternalSystems { observer: Some(commands.clone()), ..external_systems(&peers, &smsc, &sps) };
+        let fatal = Arc::new(|reason: String| panic!("fatal replica error: {reason}"));
+        let context = Box::pin(context(settings, env, &external, fatal)).await.unwrap();
         let mut status = context.replica.watch();
         tokio::time::timeout(TIMEOUT, status.wait_for(|status| status.role == Role::Leader)).await.unwrap().unwrap();
         let home = Home::new(context.clone());
         let serving = Serving::new(context.clone(), home.clone());
         let next_key = Mutex::new(1);
-        let trial = Self { context, home, serving, peers, smsc, sps, folder, spawner, next_key, clock, commands };
+        let node = Self { context, home, serving, peers, smsc, sps, dir, spawner, next_key, clock, commands };
         // A new leader proposes the eviction policy by itself. Tests must not see it change halfway.
-        trial.until("the eviction policy", |state| (state.cold_policy() == cold_policy).then_some(())).await;
-        built_in::provision(trial.context.clone()).await;
-        trial.install_plan(1, vec![range(1_890_000, 44), range(1_330_000, 51)]).await;
-        trial
+        node.until("the eviction policy", |state| (state.cold_policy() == cold_policy).then_some(())).await;
+        built_in::provision(node.context.clone()).await;
+        node.install_plan(1, vec![range(1_890_000, 44), range(1_330_000, 51)]).await;
+        node
     }
 
     /// Returns the number of commands in the log, including refused ones. If it is unchanged, no request had an effect.
@@ -173,39 +173,39 @@ impl Trial {
     }
 
     /// Advances log time by `ms`.
-    pub async fn later(&self, ms: u64) {
+    pub async fn advance_time(&self, ms: u64) {
         self.clock.advance(ms);
-        self.propose(Verb::Tick).await;
+        self.propose(Command::Tick).await;
     }
 
     /// Advances time by two hours and waits until all orders and stored responses are evicted.
-    pub async fn cool_down(&self) {
-        self.later(2 * 3_600_000).await;
+    pub async fn evict_all(&self) {
+        self.advance_time(2 * 3_600_000).await;
         self.until("rows are evicted", |state| {
-            (state.row_counts().orders + state.cold_counts().hot_answers == 0).then_some(())
+            (state.row_counts().orders + state.cold_counts().hot_replies == 0).then_some(())
         })
         .await;
     }
 
     /// Starts the node's actors.
     pub async fn actors(&self) -> Tree {
-        let outside = outside(&self.peers, &self.smsc, &self.sps);
-        let fatal = Arc::new(|why: String| panic!("fatal actor error: {why}"));
-        Tree::start(&self.context, &outside, fatal).await.unwrap()
+        let external = external_systems(&self.peers, &self.smsc, &self.sps);
+        let fatal = Arc::new(|reason: String| panic!("fatal actor error: {reason}"));
+        Tree::start(&self.context, &external, fatal).await.unwrap()
     }
 
     /// Starts the node's actors with an SMSC that sends delivery receipts.
-    pub async fn actors_with(&self, open: OpenCentre) -> Tree {
-        let mut outside = outside(&self.peers, &self.smsc, &self.sps);
-        outside.centre = Some(open);
-        let fatal = Arc::new(|why: String| panic!("fatal actor error: {why}"));
-        Tree::start(&self.context, &outside, fatal).await.unwrap()
+    pub async fn actors_with(&self, open: SmscConnector) -> Tree {
+        let mut external = external_systems(&self.peers, &self.smsc, &self.sps);
+        external.smsc = Some(open);
+        let fatal = Arc::new(|reason: String| panic!("fatal actor error: {reason}"));
+        Tree::start(&self.context, &external, fatal).await.unwrap()
     }
 
     pub async fn install_plan(&self, epoch: u64, mut ranges: Vec<NumberRange>) {
         ranges.sort_by_key(|range| range.first);
         let plan = NumberPlan { epoch, ranges, ..NumberPlan::default() };
-        assert_eq!(self.propose(Verb::InstallNumberPlan(Box::new(plan))).await.outcome, Outcome::Done);
+        assert_eq!(self.propose(Command::InstallNumberPlan(Box::new(plan))).await.outcome, Outcome::Done);
     }
 
     /// Activates a modified account policy.
@@ -213,10 +213,10 @@ impl Trial {
         let mut policy = self.context.replica.read(|state| state.policy().clone());
         policy.version += 1;
         change(&mut policy);
-        assert_eq!(self.propose(Verb::SetPolicy(Box::new(policy))).await.outcome, Outcome::Done);
+        assert_eq!(self.propose(Command::SetPolicy(Box::new(policy))).await.outcome, Outcome::Done);
     }
 
-    pub async fn propose(&self, command: impl Into<Command>) -> Reply {
+    pub async fn propose(&self, command: impl Into<CommandEnvelope>) -> Reply {
         self.context.replica.propose(command.into()).await.unwrap()
     }
 
@@ -224,18 +224,18 @@ impl Trial {
     pub fn request(&self) -> CallerRequest {
         let mut next = self.next_key.lock();
         *next += 1;
-        CallerRequest::new(Caller::ANYBODY, Request { key: *next, content: 7 })
+        CallerRequest::new(Caller::ANONYMOUS, Request { key: *next, content: 7 })
     }
 
     /// Opens a stored-value account with a balance of `money`.
     pub async fn open(&self, msisdn: Msisdn, money: Money) -> AccountId {
-        let request = opening(msisdn, RIGHT);
+        let request = opening(msisdn, TEST_PASSWORD);
         let reply = self.home.open_account(self.request(), request).await.unwrap();
         let Outcome::Account(view) = reply.outcome else { panic!("{reply:?}") };
         let id = view.account.id;
         if money.is_positive() {
-            let top_up = Verb::TopUpCash(command::TopUpCash { account: id, amount: money });
-            let reply = self.propose(Command::named("agent".parse().unwrap(), top_up)).await;
+            let top_up = Command::TopUpCash(command::TopUpCash { account: id, amount: money });
+            let reply = self.propose(CommandEnvelope::named("agent".parse().unwrap(), top_up)).await;
             assert!(matches!(reply.outcome, Outcome::ToppedUp { .. }), "{reply:?}");
         }
         id
@@ -263,20 +263,20 @@ impl Trial {
         scope: Scope,
         delivery_deadline_ms: u32,
     ) -> ProductId {
-        let admit = Verb::AdmitSp(command::AdmitSp { name: sp.to_owned(), notice_url: format!("http://{sp}") });
+        let admit = Command::AdmitSp(command::AdmitSp { name: sp.to_owned(), webhook_url: format!("http://{sp}") });
         let Outcome::Sp(sp) = self.propose(admit).await.outcome else { panic!("no SP") };
         let terms =
             Terms { sp, title: "a thing".into(), application, scope, price: Money::yuan(1), delivery_deadline_ms };
-        let upload = Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
+        let upload = Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
         let Outcome::Product(product) = self.propose(upload).await.outcome else { panic!("no product") };
-        self.propose(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
-        self.propose(Verb::PublishProduct(command::PublishProduct { product })).await;
+        self.propose(Command::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
+        self.propose(Command::PublishProduct(command::PublishProduct { product })).await;
         product
     }
 
     /// Creates a visitor's order that awaits payment, as if the node had crashed after placing it.
     pub async fn paying_order(&self, product: ProductId) -> OrderId {
-        let verb = Verb::PlaceOrder(command::Purchase {
+        let command = Command::PlaceOrder(command::Purchase {
             msisdn: visitor(1),
             home: sichuan(),
             epoch: 1,
@@ -285,10 +285,10 @@ impl Trial {
             quantity: 1,
             account: AccountSelector::Kind(AccountKind::StoredValue),
             channel: Channel::App,
-            verdict: None,
+            password_check: None,
             kind: command::PurchaseKind::Plain,
         });
-        match self.propose(verb).await.outcome {
+        match self.propose(command).await.outcome {
             Outcome::Order(order) => order,
             outcome => panic!("{outcome:?}"),
         }
@@ -317,7 +317,7 @@ impl Trial {
     pub async fn stop(self) -> tempfile::TempDir {
         self.context.replica.shutdown().await;
         self.spawner.abort_all();
-        self.folder
+        self.dir
     }
 }
 
@@ -329,7 +329,7 @@ pub fn settings(dir: &Path, raft: SocketAddr) -> Settings {
         province = "44"
         number = 1
         data_dir = "{}"
-        [founders.1]
+        [initial_members.1]
         raft_address = "{}"
         public_url = "http://127.0.0.1:1"
         [provinces.51]
@@ -343,25 +343,25 @@ pub fn settings(dir: &Path, raft: SocketAddr) -> Settings {
         segment_bytes = 1048576
         [password.peppers]
         1 = "{}"
-        [seal.keys]
+        [password_encryption.keys]
         1 = "{}"
         [vault]
         key = "{}"
         [tickets]
         key = "{}"
         [dispatch]
-        try_deadline_ms = 500
-        payment_deadline_ms = 700
-        pause_min_ms = 10
-        pause_max_ms = 50
+        attempt_timeout_ms = 500
+        payment_timeout_ms = 700
+        backoff_min_ms = 10
+        backoff_max_ms = 50
         [outbox]
         sms_url = "http://127.0.0.1:1/"
         sms_batch_max = 4
-        notice_batch_max = 4
-        pause_min_ms = 10
-        pause_max_ms = 50
+        webhook_batch_max = 4
+        backoff_min_ms = 10
+        backoff_max_ms = 50
         [smpp]
-        answer_deadline_ms = 200
+        response_timeout_ms = 200
         receipt_wait_ms = 1000
         give_up_ms = 2000
         receipt_overdue_ms = 300
@@ -375,9 +375,9 @@ pub fn settings(dir: &Path, raft: SocketAddr) -> Settings {
     );
     let mut settings = Settings::parse(&text, "trial", []).unwrap();
     // Virtual time stands still between requests, so no rate limit would ever refill.
-    let door = &mut settings.door;
-    (door.address_requests_per_second, door.channel_requests_per_second) = (0, 0);
-    (door.person_requests_per_second, door.province_requests_per_second) = (0, 0);
+    let listener = &mut settings.http;
+    (listener.address_requests_per_second, listener.channel_requests_per_second) = (0, 0);
+    (listener.user_requests_per_second, listener.province_requests_per_second) = (0, 0);
     settings
 }
 
@@ -417,6 +417,6 @@ pub fn purchase(msisdn: Msisdn, product: ProductId, digits: &str) -> PlaceOrder 
         password: Some(password(digits)),
         channel: Channel::App,
         location: guangdong(),
-        with: PurchaseKind::Nothing,
+        kind: OrderKind::Plain,
     }
 }

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use mpss_config::SealSettings;
+use mpss_config::PasswordEncryptionSettings;
 use mpss_domain::ProvinceId;
 use mpss_routing::wire::{
-    self, BillMessage, PaymentFate, PaymentMessage, PeerAnswer, PeerResult, SealedPasswordMessage,
+    self, BillMessage, EncryptedPasswordMessage, PaymentMessage, PeerResponse, PeerResult, RemotePaymentStatus,
 };
-use mpss_routing::{PeerCall, PeerError, PeerReply, PeerTransport, peer::PeerDoor};
+use mpss_routing::{PeerCall, PeerError, PeerReply, PeerTransport, peer::PeerApi};
 use mpss_runtime::BoxFuture;
-use mpss_secrets::seal::{Binding, SealKeys};
+use mpss_secrets::password_encryption::{Binding, PasswordKeys};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
@@ -18,12 +18,12 @@ use super::eventually;
 
 /// Fault profile of the fake province.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Manner {
+pub enum HomeFaults {
     /// Executes requests and responds.
     #[default]
-    Answers,
+    Responds,
     /// Executes requests, but the responses are lost.
-    LosesAnswers,
+    LosesResponses,
     /// Is unreachable.
     Unreachable,
     /// Refuses payments and credits with this refusal number.
@@ -36,9 +36,9 @@ pub enum Manner {
 
 /// The fake province's response to a request for its password encryption key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Sealing {
+pub enum KeyResponse {
     /// Returns the key with this version.
-    Gives(u16),
+    Version(u16),
     /// Responds with 404.
     NotFound,
     /// Is unreachable.
@@ -46,23 +46,23 @@ pub enum Sealing {
 }
 
 /// Returns the province's password encryption keys, versions 7 and 8.
-fn seal_keys(give_out: u16) -> SealKeys {
+fn password_keys(active_version: u16) -> PasswordKeys {
     let keys = [7, 8].map(|version| (version.to_string(), format!("{version:02x}").repeat(32)));
-    SealKeys::new(&SealSettings { keys: keys.into(), give_out })
+    PasswordKeys::new(&PasswordEncryptionSettings { keys: keys.into(), active_version })
 }
 
 /// A fake home province. It stores the outcome of each id, so retries are idempotent.
 pub struct FakeHome {
-    manner: watch::Sender<Manner>,
-    sealing: Mutex<Sealing>,
-    books: Mutex<Books>,
+    faults: watch::Sender<HomeFaults>,
+    key_response: Mutex<KeyResponse>,
+    records: Mutex<HomeRecords>,
 }
 
 /// Records of the fake province.
 #[derive(Debug, Default, Clone)]
-pub struct Books {
+pub struct HomeRecords {
     /// Status and refusal number of each payment.
-    pub payments: BTreeMap<String, (PaymentFate, Option<u16>)>,
+    pub payments: BTreeMap<String, (RemotePaymentStatus, Option<u16>)>,
     pub refunds: BTreeMap<String, i64>,
     pub transfers: BTreeMap<String, i64>,
     pub awards: BTreeMap<String, i64>,
@@ -75,11 +75,11 @@ pub struct Books {
     /// Payment messages as received, each with the key version of its encrypted password.
     pub raw: Vec<(bytes::Bytes, Option<u16>)>,
     /// Number of requests for the password encryption key.
-    pub asked_for_key: u32,
+    pub key_requests: u32,
     /// Bill details of the payments for bills, in order.
     pub bills: Vec<BillMessage>,
     /// For each payment that needs confirmation: the number of requests, and whether it only reserves funds.
-    pub asked: BTreeMap<String, (u32, bool)>,
+    pub confirmations: BTreeMap<String, (u32, bool)>,
     /// Amount captured of each held payment, in fen; `None` means all of it.
     pub captured: BTreeMap<String, Option<i64>>,
 }
@@ -87,80 +87,81 @@ pub struct Books {
 impl Default for FakeHome {
     fn default() -> Self {
         Self {
-            manner: watch::Sender::new(Manner::Answers),
-            sealing: Mutex::new(Sealing::Gives(7)),
-            books: Mutex::default(),
+            faults: watch::Sender::new(HomeFaults::Responds),
+            key_response: Mutex::new(KeyResponse::Version(7)),
+            records: Mutex::default(),
         }
     }
 }
 
 impl FakeHome {
-    pub fn behave(&self, manner: Manner) {
-        self.manner.send_replace(manner);
+    pub fn behave(&self, profile: HomeFaults) {
+        self.faults.send_replace(profile);
     }
 
-    pub fn seals(&self, sealing: Sealing) {
-        *self.sealing.lock() = sealing;
+    pub fn set_key_response(&self, key_response: KeyResponse) {
+        *self.key_response.lock() = key_response;
     }
 
     /// Responds to a request for the password encryption key.
     fn key(&self, province: ProvinceId) -> Result<PeerReply, PeerError> {
-        self.books.lock().asked_for_key += 1;
-        match *self.sealing.lock() {
-            Sealing::Silent => Err(PeerError::Unreachable(province)),
-            Sealing::NotFound => {
+        self.records.lock().key_requests += 1;
+        match *self.key_response.lock() {
+            KeyResponse::Silent => Err(PeerError::Unreachable(province)),
+            KeyResponse::NotFound => {
                 let headers = vec![("content-type".into(), "application/problem+json".into())];
                 Ok(PeerReply { status: 404, headers, body: "{}".into() })
             }
-            Sealing::Gives(version) => {
-                let key = seal_keys(version).given_out().unwrap();
-                let body = wire::encode(&PeerAnswer { result: PeerResult::SealKey(key), log_index: 1 });
+            KeyResponse::Version(version) => {
+                let key = password_keys(version).active_public_key().unwrap();
+                let body = wire::encode(&PeerResponse { result: PeerResult::EncryptionKey(key), log_index: 1 });
                 Ok(PeerReply { status: 200, headers: Vec::new(), body })
             }
         }
     }
 
-    pub fn books(&self) -> Books {
-        self.books.lock().clone()
+    pub fn records(&self) -> HomeRecords {
+        self.records.lock().clone()
     }
 
     /// Records a payment as if an earlier request had made it.
-    pub fn knows(&self, payment: &str, fate: PaymentFate, refusal: Option<u16>) {
-        self.books.lock().payments.insert(payment.to_owned(), (fate, refusal));
+    pub fn insert_payment(&self, payment: &str, faults: RemotePaymentStatus, refusal: Option<u16>) {
+        self.records.lock().payments.insert(payment.to_owned(), (faults, refusal));
     }
 
     /// Waits until the records satisfy `condition`.
-    pub async fn until(&self, what: &str, condition: impl Fn(&Books) -> bool) {
-        eventually(what, || condition(&self.books.lock())).await;
+    pub async fn until(&self, what: &str, condition: impl Fn(&HomeRecords) -> bool) {
+        eventually(what, || condition(&self.records.lock())).await;
     }
 
-    fn execute(&self, manner: Manner, province: ProvinceId, call: &PeerCall) -> PeerResult {
-        let mut books = self.books.lock();
+    fn execute(&self, profile: HomeFaults, province: ProvinceId, call: &PeerCall) -> PeerResult {
+        let mut books = self.records.lock();
         let parts: Vec<&str> = call.path.trim_start_matches("/peer/v1/").split('/').collect();
         match (call.method.as_str(), parts.as_slice()) {
             ("POST", ["payments"]) => {
                 let message: PaymentMessage = serde_json::from_slice(&call.body).unwrap();
                 let code = message.payment_code.clone();
-                let password = message.sealed_password.as_ref().map(|sealed| decrypt(sealed, province, &message));
+                let password =
+                    message.encrypted_password.as_ref().map(|encrypted| decrypt(encrypted, province, &message));
                 books.passwords.push(code.or(password).unwrap_or_default());
-                let version = message.sealed_password.as_ref().map(|sealed| sealed.key_version);
+                let version = message.encrypted_password.as_ref().map(|encrypted| encrypted.key_version);
                 books.raw.push((call.body.clone(), version));
                 books.bills.extend(message.bill.clone());
-                let Some(asked) = &message.confirmation else { return books.pay(&message, manner) };
-                let row = books.asked.entry(message.payment_id.clone()).or_insert((0, asked.reserve));
+                let Some(requested) = &message.confirmation else { return books.pay(&message, profile) };
+                let row = books.confirmations.entry(message.payment_id.clone()).or_insert((0, requested.reserve));
                 row.0 += 1;
                 // The subscriber confirms during the third request.
-                match (row.0, manner) {
-                    (1 | 2, Manner::Answers) => PeerResult::fate(PaymentFate::Unknown, None),
-                    _ => match books.pay(&message, manner) {
-                        PeerResult::Done if asked.reserve => PeerResult::Held,
+                match (row.0, profile) {
+                    (1 | 2, HomeFaults::Responds) => PeerResult::status(RemotePaymentStatus::Unknown, None),
+                    _ => match books.pay(&message, profile) {
+                        PeerResult::Done if requested.reserve => PeerResult::Held,
                         other => other,
                     },
                 }
             }
             ("GET", ["payments", id]) => match books.payments.get(*id) {
-                Some((fate, refusal)) => PeerResult::Fate { fate: *fate, refusal: *refusal, detail: None },
-                None => PeerResult::Fate { fate: PaymentFate::Unknown, refusal: None, detail: None },
+                Some((faults, refusal)) => PeerResult::Status { status: *faults, refusal: *refusal, detail: None },
+                None => PeerResult::Status { status: RemotePaymentStatus::Unknown, refusal: None, detail: None },
             },
             ("POST", ["payments", id, "capture"]) => {
                 let message: wire::CaptureMessage = serde_json::from_slice(&call.body).unwrap();
@@ -168,8 +169,8 @@ impl FakeHome {
                 PeerResult::Done
             }
             ("POST", ["payments", id, "reversal"]) => {
-                let before = books.payments.insert((*id).to_owned(), (PaymentFate::Reversed, None));
-                books.movements += u32::from(matches!(before, Some((PaymentFate::Captured, _))));
+                let before = books.payments.insert((*id).to_owned(), (RemotePaymentStatus::Reversed, None));
+                books.movements += u32::from(matches!(before, Some((RemotePaymentStatus::Captured, _))));
                 PeerResult::Done
             }
             ("POST", ["payments", _, "refunds"]) => {
@@ -180,7 +181,7 @@ impl FakeHome {
             }
             ("POST", ["transfers"]) => {
                 let message: wire::TransferMessage = serde_json::from_slice(&call.body).unwrap();
-                if let Manner::Refuses(number) = manner {
+                if let HomeFaults::Refuses(number) = profile {
                     return PeerResult::Refused { number, detail: None };
                 }
                 let new = books.transfers.insert(message.transfer_id, message.amount_fen).is_none();
@@ -189,15 +190,15 @@ impl FakeHome {
             }
             ("POST", ["awards"]) => {
                 let message: wire::AwardMessage = serde_json::from_slice(&call.body).unwrap();
-                if let Manner::Refuses(number) = manner {
+                if let HomeFaults::Refuses(number) = profile {
                     return PeerResult::Refused { number, detail: None };
                 }
                 let new = books.awards.insert(message.award_id, message.amount_fen).is_none();
                 books.movements += u32::from(new);
                 PeerResult::Done
             }
-            ("POST", ["payment-codes"]) => match manner {
-                Manner::Refuses(number) => PeerResult::Refused { number, detail: None },
+            ("POST", ["payment-codes"]) => match profile {
+                HomeFaults::Refuses(number) => PeerResult::Refused { number, detail: None },
                 _ => PeerResult::CodeOf(wire::CodeOwnerMessage {
                     msisdn: super::visitor(1).to_string(),
                     account_id: "A20260101120000000-51-00001".into(),
@@ -209,7 +210,7 @@ impl FakeHome {
 }
 
 /// Decrypts the password of a payment.
-fn decrypt(sealed: &SealedPasswordMessage, home: ProvinceId, message: &PaymentMessage) -> String {
+fn decrypt(encrypted: &EncryptedPasswordMessage, home: ProvinceId, message: &PaymentMessage) -> String {
     let binding = Binding {
         home,
         serving: message.serving.parse().unwrap(),
@@ -218,27 +219,27 @@ fn decrypt(sealed: &SealedPasswordMessage, home: ProvinceId, message: &PaymentMe
         msisdn: message.msisdn.parse().unwrap(),
         amount: mpss_domain::Money::fen(message.amount_fen),
     };
-    seal_keys(0).open(sealed, &binding).unwrap().reveal().to_owned()
+    password_keys(0).decrypt(encrypted, &binding).unwrap().reveal().to_owned()
 }
 
-impl Books {
-    fn pay(&mut self, message: &PaymentMessage, manner: Manner) -> PeerResult {
+impl HomeRecords {
+    fn pay(&mut self, message: &PaymentMessage, profile: HomeFaults) -> PeerResult {
         let known = self.payments.get(&message.payment_id).copied();
-        let (fate, refusal) = known.unwrap_or_else(|| {
-            let decided = match manner {
-                Manner::Refuses(number) => (PaymentFate::Declined, Some(number)),
-                _ => (PaymentFate::Captured, None),
+        let (faults, refusal) = known.unwrap_or_else(|| {
+            let decided = match profile {
+                HomeFaults::Refuses(number) => (RemotePaymentStatus::Declined, Some(number)),
+                _ => (RemotePaymentStatus::Captured, None),
             };
-            self.movements += u32::from(decided.0 == PaymentFate::Captured);
+            self.movements += u32::from(decided.0 == RemotePaymentStatus::Captured);
             decided
         });
         // A `not_home` refusal is not stored, because the payment may still succeed later.
         if refusal != Some(mpss_domain::Refusal::NotHome.number()) {
-            self.payments.insert(message.payment_id.clone(), (fate, refusal));
+            self.payments.insert(message.payment_id.clone(), (faults, refusal));
         }
-        match (fate, refusal) {
-            (PaymentFate::Captured, _) => PeerResult::Done,
-            (PaymentFate::Declined, Some(number)) => PeerResult::Refused { number, detail: None },
+        match (faults, refusal) {
+            (RemotePaymentStatus::Captured, _) => PeerResult::Done,
+            (RemotePaymentStatus::Declined, Some(number)) => PeerResult::Refused { number, detail: None },
             _ => PeerResult::refused(mpss_domain::Refusal::AlreadyReversed),
         }
     }
@@ -248,48 +249,48 @@ impl PeerTransport for FakeHome {
     fn call(
         &self,
         province: ProvinceId,
-        _door: PeerDoor,
+        _listener: PeerApi,
         call: PeerCall,
         deadline: Duration,
     ) -> BoxFuture<'_, Result<PeerReply, PeerError>> {
         Box::pin(async move {
             // These tests do not cover national products.
-            if call.path.starts_with("/v1/national-goods") || call.path.starts_with("/v1/catalogue") {
+            if call.path.starts_with("/v1/national-products") || call.path.starts_with("/v1/catalogue") {
                 return Err(PeerError::Unreachable(province));
             }
             // Nor do they cover the day close.
-            if call.header(mpss_core::accounting::close::ASKING_HEADER).is_some() {
+            if call.header(mpss_core::accounting::close::REQUESTER_HEADER).is_some() {
                 return Err(PeerError::Unreachable(province));
             }
-            if call.path == "/peer/v1/seal-key" {
+            if call.path == "/peer/v1/encryption-key" {
                 return self.key(province);
             }
-            self.books.lock().calls.push(format!("{} {}", call.method, call.path));
-            let manner = *self.manner.borrow();
+            self.records.lock().calls.push(format!("{} {}", call.method, call.path));
+            let profile = *self.faults.borrow();
             let released = async {
-                let mut changes = self.manner.subscribe();
-                let _ = changes.wait_for(|now| *now != manner).await;
+                let mut changes = self.faults.subscribe();
+                let _ = changes.wait_for(|now| *now != profile).await;
             };
-            let result = match manner {
-                Manner::Unreachable => return Err(PeerError::Unreachable(province)),
-                Manner::HoldsBefore => {
+            let result = match profile {
+                HomeFaults::Unreachable => return Err(PeerError::Unreachable(province)),
+                HomeFaults::HoldsBefore => {
                     let _ = tokio::time::timeout(deadline, released).await;
                     return Err(PeerError::Unknown(province));
                 }
-                Manner::HoldsAfter => {
-                    let result = self.execute(manner, province, &call);
+                HomeFaults::HoldsAfter => {
+                    let result = self.execute(profile, province, &call);
                     if tokio::time::timeout(deadline, released).await.is_err() {
                         return Err(PeerError::Unknown(province));
                     }
                     result
                 }
-                Manner::LosesAnswers => {
-                    self.execute(manner, province, &call);
+                HomeFaults::LosesResponses => {
+                    self.execute(profile, province, &call);
                     return Err(PeerError::Unknown(province));
                 }
-                Manner::Answers | Manner::Refuses(_) => self.execute(manner, province, &call),
+                HomeFaults::Responds | HomeFaults::Refuses(_) => self.execute(profile, province, &call),
             };
-            let body = serde_json::to_vec(&PeerAnswer { result, log_index: 1 }).unwrap().into();
+            let body = serde_json::to_vec(&PeerResponse { result, log_index: 1 }).unwrap().into();
             Ok(PeerReply { status: 200, headers: Vec::new(), body })
         })
     }

@@ -18,11 +18,11 @@ use rustls::version::{TLS12, TLS13};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use tokio::sync::Notify;
 
-use crate::callers_door::{ByName, ServerCertificate, certified};
+use crate::caller_tls::{ServerCertificate, SniResolver, certified};
 use crate::certificate::domain_of;
-use crate::folder::Folder;
+use crate::directory::TlsDir;
 use crate::verifier::NodeVerifier;
-use crate::{Answer, Certificate, DAY, PaymentKey, ProvinceKey, RevocationList, TlsError};
+use crate::{CaChain, Certificate, DAY, PaymentKey, ProvinceKey, RevocationList, TlsError};
 
 /// Age in seconds at which a node renews its certificate, ten days before it expires.
 const RENEWAL_AGE: i64 = 20 * DAY;
@@ -31,7 +31,7 @@ const RENEWAL_AGE: i64 = 20 * DAY;
 pub struct Credentials {
     pub(crate) name: NodeName,
     pub(crate) clock: Arc<dyn Clock>,
-    folder: Folder,
+    dir: TlsDir,
     /// Held while files are read or written, so that a new key is never read together with the old bundle.
     files_lock: Mutex<()>,
     server: ServerCertificate,
@@ -50,7 +50,7 @@ pub(crate) struct Generation {
     pub(crate) payment_key: Option<Arc<PaymentKey>>,
     /// Cache of other provinces' payment keys verified under this trust store, keyed by certificate chain.
     pub(crate) signers: Mutex<BTreeMap<String, (ProvinceId, [u8; 32])>>,
-    answer: Option<Answer>,
+    chain: Option<CaChain>,
     issued: i64,
     certificate: Certificate,
     chains: Arc<dyn ClientCertVerifier>,
@@ -69,17 +69,23 @@ impl Credentials {
     ///
     /// # Errors
     /// Names the file that cannot be used.
-    pub fn open(folder: Folder, number: u64, clock: Arc<dyn Clock>) -> Result<Arc<Self>, TlsError> {
-        let key = folder.read_key()?;
-        let answer = folder.read_answer(&key)?;
+    pub fn open(dir: TlsDir, number: u64, clock: Arc<dyn Clock>) -> Result<Arc<Self>, TlsError> {
+        let key = dir.read_key()?;
+        let response = dir.read_chain(&key)?;
         let name = NodeName { province: key.province.code(), number };
-        let server = ServerCertificate::new(folder.read_server()?.into());
-        let current =
-            ArcSwap::from_pointee(Generation::new(name, Arc::new(key), answer, folder.read_former(), &clock, &server)?);
+        let server = ServerCertificate::new(dir.read_server()?.into());
+        let current = ArcSwap::from_pointee(Generation::new(
+            name,
+            Arc::new(key),
+            response,
+            dir.read_previous_ca(),
+            &clock,
+            &server,
+        )?);
         Ok(Arc::new(Self {
             name,
             clock,
-            folder,
+            dir,
             files_lock: Mutex::default(),
             server,
             current,
@@ -99,17 +105,17 @@ impl Credentials {
         let old = self.current.load_full();
         // A negative age means that the clock was ahead and has been corrected.
         let is_due = renew || !(0..RENEWAL_AGE).contains(&(seconds(&*self.clock) - old.issued));
-        let activate = |(key, mut answer): (Arc<ProvinceKey>, Option<Answer>)| {
-            if let Some((answer, list)) = answer.as_mut().zip(self.offered.load_full()) {
-                answer.keep_newer(&list);
+        let activate = |(key, mut response): (Arc<ProvinceKey>, Option<CaChain>)| {
+            if let Some((response, list)) = response.as_mut().zip(self.offered.load_full()) {
+                response.adopt_if_newer(&list);
             }
-            let renews = is_due || answer != old.answer || key.fingerprint() != old.key.fingerprint();
+            let renews = is_due || response != old.chain || key.fingerprint() != old.key.fingerprint();
             if renews {
                 self.current.store(Arc::new(Generation::new(
                     self.name,
                     key,
-                    answer,
-                    self.folder.read_former(),
+                    response,
+                    self.dir.read_previous_ca(),
                     &self.clock,
                     &self.server,
                 )?));
@@ -117,10 +123,10 @@ impl Credentials {
             Ok(renews)
         };
         let renewed = self.read(&old).and_then(activate);
-        let renewed = renewed.or_else(|error| activate((old.key.clone(), old.answer.clone())).and(Err(error)));
+        let renewed = renewed.or_else(|error| activate((old.key.clone(), old.chain.clone())).and(Err(error)));
         self.refreshes.fetch_add(1, Ordering::Release);
         self.refreshed.notify_waiters();
-        self.server.store(self.folder.read_server()?);
+        self.server.store(self.dir.read_server()?);
         renewed
     }
 
@@ -128,34 +134,34 @@ impl Credentials {
     ///
     /// # Errors
     /// The errors of `change` and of [`Self::refresh`].
-    pub fn change_files<T>(&self, change: impl FnOnce(&Folder, i64) -> Result<T, TlsError>) -> Result<bool, TlsError> {
+    pub fn change_files<T>(&self, change: impl FnOnce(&TlsDir, i64) -> Result<T, TlsError>) -> Result<bool, TlsError> {
         let guard = self.files_lock.lock();
-        change(&self.folder, seconds(&*self.clock))?;
+        change(&self.dir, seconds(&*self.clock))?;
         drop(guard);
         self.refresh(false)
     }
 
-    fn read(&self, old: &Generation) -> Result<(Arc<ProvinceKey>, Option<Answer>), TlsError> {
-        let key = self.folder.read_key()?;
-        let mut answer = self.folder.read_answer(&key)?;
-        match (&mut answer, &old.answer) {
-            (Some(new), Some(old)) if new.root.fingerprint == old.root.fingerprint => new.keep_newer(&old.revoked),
+    fn read(&self, old: &Generation) -> Result<(Arc<ProvinceKey>, Option<CaChain>), TlsError> {
+        let key = self.dir.read_key()?;
+        let mut response = self.dir.read_chain(&key)?;
+        match (&mut response, &old.chain) {
+            (Some(new), Some(old)) if new.root.fingerprint == old.root.fingerprint => new.adopt_if_newer(&old.revoked),
             (_, Some(_)) => {
                 let what = "missing or has a different root; restart the node to leave its national network";
-                return Err(TlsError::new(what).in_file(&self.folder.answer));
+                return Err(TlsError::new(what).in_file(&self.dir.chain));
             }
             (_, None) => {}
         }
-        Ok((Arc::new(key), answer))
+        Ok((Arc::new(key), response))
     }
 
     /// Stores a revocation list for the next refresh. Returns `false` unless it is signed by the root and newer than
     /// the active one.
     pub fn offer_list(&self, pem: &str) -> bool {
-        let newer = |answer: Answer| {
-            RevocationList::from_pem(pem, &answer.root).ok().filter(|list| list.number > answer.revoked.number)
+        let newer = |response: CaChain| {
+            RevocationList::from_pem(pem, &response.root).ok().filter(|list| list.number > response.revoked.number)
         };
-        self.answer().and_then(newer).map(|list| self.offered.store(Some(Arc::new(list)))).is_some()
+        self.chain().and_then(newer).map(|list| self.offered.store(Some(Arc::new(list)))).is_some()
     }
 
     /// Returns the node's active certificate.
@@ -166,8 +172,8 @@ impl Credentials {
 
     /// Returns the active bundle from the root, or `None` if the province has not joined a nation.
     #[must_use]
-    pub fn answer(&self) -> Option<Answer> {
-        self.current.load().answer.clone()
+    pub fn chain(&self) -> Option<CaChain> {
+        self.current.load().chain.clone()
     }
 
     /// Verifies the peer chain of an open connection against the current trust store and time.
@@ -190,7 +196,7 @@ impl Generation {
     fn new(
         name: NodeName,
         key: Arc<ProvinceKey>,
-        answer: Option<Answer>,
+        response: Option<CaChain>,
         former: Option<Certificate>,
         clock: &Arc<dyn Clock>,
         operators: &ServerCertificate,
@@ -200,13 +206,13 @@ impl Generation {
         let (mut chain, mut anchors, mut lists) = (vec![certificate.der.clone()], RootCertStore::empty(), Vec::new());
         anchors.add(key.anchor(issued)?.der).map_err(TlsError::new)?;
         let mut own_anchors = anchors.clone();
-        if let Some(answer) = &answer {
-            if let Some(former) = former.filter(|ca| !answer.revoked.names(ca) && ca.not_after > issued) {
+        if let Some(response) = &response {
+            if let Some(former) = former.filter(|ca| !response.revoked.names(ca) && ca.not_after > issued) {
                 own_anchors.add(former.der).map_err(TlsError::new)?;
             }
-            chain.push(answer.ca.der.clone());
-            anchors.add(answer.root.der.clone()).map_err(TlsError::new)?;
-            lists.push(answer.revoked.der.clone());
+            chain.push(response.ca.der.clone());
+            anchors.add(response.root.der.clone()).map_err(TlsError::new)?;
+            lists.push(response.revoked.der.clone());
         }
         let (anchors, provider) = (Arc::new(anchors), Arc::new(rustls::crypto::aws_lc_rs::default_provider()));
         let time = Arc::new(NodeTime(clock.clone()));
@@ -233,7 +239,7 @@ impl Generation {
         let for_replicas = server(Some(name.province)).map_err(TlsError::new)?;
         let for_provinces = server(None).map_err(TlsError::new)?;
         let node = certified(chain.clone(), secret.clone_key())?;
-        let by_name = Arc::new(ByName { domain: domain_of(key.province), node, server: operators.clone() });
+        let by_name = Arc::new(SniResolver { domain: domain_of(key.province), node, server: operators.clone() });
         let clients = WebPkiClientVerifier::builder_with_provider(Arc::new(own_anchors), provider.clone())
             .allow_unauthenticated();
         let clients = clients.build().map_err(TlsError::new)?;
@@ -253,13 +259,13 @@ impl Generation {
             .map_err(TlsError::new)?;
         client.resumption = Resumption::disabled();
         Ok(Self {
-            payment_key: answer
+            payment_key: response
                 .as_ref()
-                .map(|answer| PaymentKey::new(&key, answer, issued).map(Arc::new))
+                .map(|response| PaymentKey::new(&key, response, issued).map(Arc::new))
                 .transpose()?,
             signers: Mutex::default(),
             key,
-            answer,
+            chain: response,
             issued,
             certificate,
             chains,

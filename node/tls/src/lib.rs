@@ -10,13 +10,13 @@
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run in the simulator"))]
 
-mod answer;
-mod callers_door;
+mod ca_chain;
+mod caller_tls;
 mod certificate;
 mod credentials;
-mod door;
-pub mod folder;
+pub mod directory;
 mod link;
+mod mutual_tls;
 mod payment_key;
 mod province_key;
 mod rechecked;
@@ -24,12 +24,12 @@ mod refusal;
 mod root;
 mod verifier;
 
-pub use answer::{Answer, RevocationList};
-pub use callers_door::{CallersDoor, client_of};
+pub use ca_chain::{CaChain, RevocationList};
+pub use caller_tls::{CallerTls, client_of};
 pub use certificate::Certificate;
 pub use credentials::Credentials;
-pub use door::TlsDoor;
 pub use link::ProvinceLink;
+pub use mutual_tls::MutualTls;
 pub use payment_key::PaymentKey;
 pub use province_key::{ProvinceKey, Request};
 pub use root::{CA_DAYS, Root};

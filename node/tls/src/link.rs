@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use mpss_domain::ProvinceId;
-use mpss_routing::http::{CONNECT_DEADLINE, NoReply, NodeLink, client_builder, sockets, sockets_of};
+use mpss_routing::http::{CONNECT_TIMEOUT, NoReply, NodeLink, client_builder, sockets, sockets_of};
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::BoxFuture;
 use parking_lot::Mutex;
@@ -30,7 +30,7 @@ pub struct ProvinceLink {
 /// One client per host. All are dropped after a refresh, so that no pooled connection outlives the trust in its peer.
 #[derive(Default)]
 struct Clients {
-    made_at: u64,
+    created_at: u64,
     by_host: BTreeMap<String, Arc<dyn NodeLink>>,
 }
 
@@ -43,24 +43,24 @@ impl ProvinceLink {
 
     /// Uses mutual TLS for the nodes of this province too, regardless of the scheme in their URLs.
     #[must_use]
-    pub fn to_own_nodes_too(self) -> Self {
+    pub fn with_tls_to_own_nodes(self) -> Self {
         Self { own: ProvinceId::new(self.credentials.name.province), ..self }
     }
 
     fn client(&self, host: &str) -> Arc<dyn NodeLink> {
         let mut clients = self.clients.lock();
         let refreshes = self.credentials.refreshes.load(Ordering::Acquire);
-        if clients.made_at != refreshes {
-            *clients = Clients { made_at: refreshes, by_host: BTreeMap::new() };
+        if clients.created_at != refreshes {
+            *clients = Clients { created_at: refreshes, by_host: BTreeMap::new() };
         }
         let client = clients.by_host.entry(host.to_owned()).or_insert_with(|| {
             let mut tls = ClientConfig::clone(&self.credentials.current.load().client);
-            tls.alpn_protocols = vec![crate::callers_door::NODE_PROTOCOL.to_vec(), b"http/1.1".to_vec()];
+            tls.alpn_protocols = vec![crate::caller_tls::NODE_PROTOCOL.to_vec(), b"http/1.1".to_vec()];
             let builder = client_builder().tls_backend_preconfigured(tls).dns_resolver(OneHost(host.to_owned()));
             let (refusals, host) = (Refusals::new(self.credentials.clock.clone()), host.to_owned());
             // The TLS handshake adds a second round trip.
             sockets_of(
-                builder.connect_timeout(2 * CONNECT_DEADLINE),
+                builder.connect_timeout(2 * CONNECT_TIMEOUT),
                 Box::new(move |error| refusals.note("peer", &host, error)),
             )
         });
@@ -69,18 +69,18 @@ impl ProvinceLink {
 }
 
 impl NodeLink for ProvinceLink {
-    fn ask<'a>(
+    fn send<'a>(
         &'a self,
         url: &'a str,
         call: &'a PeerCall,
         deadline: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
-        let Some(own) = self.own else { return self.plaintext.ask(url, call, deadline) };
+        let Some(own) = self.own else { return self.plaintext.send(url, call, deadline) };
         let url = url.replacen("http://", "https://", 1);
-        Box::pin(async move { self.ask_province(own, &url, call, deadline).await })
+        Box::pin(async move { self.send_to_province(own, &url, call, deadline).await })
     }
 
-    fn ask_province<'a>(
+    fn send_to_province<'a>(
         &'a self,
         province: ProvinceId,
         url: &'a str,
@@ -88,10 +88,10 @@ impl NodeLink for ProvinceLink {
         deadline: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
         let Some((host, port)) = url.strip_prefix("https://").and_then(|rest| rest.rsplit_once(':')) else {
-            return self.plaintext.ask(url, call, deadline);
+            return self.plaintext.send(url, call, deadline);
         };
         let (client, named) = (self.client(host), format!("https://{}:{port}", domain_of(province)));
-        Box::pin(async move { client.ask(&named, call, deadline).await })
+        Box::pin(async move { client.send(&named, call, deadline).await })
     }
 }
 

@@ -10,7 +10,7 @@ use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
 
 use crate::certificate::domain_of;
-use crate::{Answer, CA_DAYS, Credentials, ProvinceKey, TlsError};
+use crate::{CA_DAYS, CaChain, Credentials, ProvinceKey, TlsError};
 
 /// PKCS #8 prefix of an Ed25519 private key, before the seed (RFC 8410).
 const PKCS8_START: [u8; 16] = [0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20];
@@ -34,13 +34,16 @@ fn name_of(province: ProvinceId) -> String {
 }
 
 impl PaymentKey {
-    pub(crate) fn new(ca: &ProvinceKey, answer: &Answer, now: i64) -> Result<Self, TlsError> {
-        let seed =
-            Sha256::new().chain_update("mpss-pay-v1").chain_update(&answer.ca.der).chain_update(ca.to_pem()).finalize();
+    pub(crate) fn new(ca: &ProvinceKey, response: &CaChain, now: i64) -> Result<Self, TlsError> {
+        let seed = Sha256::new()
+            .chain_update("mpss-pay-v1")
+            .chain_update(&response.ca.der)
+            .chain_update(ca.to_pem())
+            .finalize();
         let key =
             KeyPair::try_from(Zeroizing::new([&PKCS8_START, &seed[..]].concat()).as_slice()).map_err(TlsError::new)?;
         let certificate = ca.issue(&[name_of(ca.province)], &[], &key, (now, CA_DAYS))?;
-        let certificates = [&certificate, &answer.ca].map(|one| BASE64.encode(&one.der)).join(",");
+        let certificates = [&certificate, &response.ca].map(|one| BASE64.encode(&one.der)).join(",");
         Ok(Self {
             province: ca.province,
             public: key.public_key_raw().try_into().map_err(TlsError::new)?,

@@ -52,7 +52,7 @@ impl ProvinceKey {
         fingerprint(&self.key.subject_public_key_info())
     }
 
-    /// Returns the contents of `44.request`: a PKCS #10 request, which proves possession of the key.
+    /// Returns the contents of `44.csr`: a PKCS #10 request, which proves possession of the key.
     ///
     /// # Errors
     /// Fails only if signing fails in aws-lc.
@@ -127,7 +127,7 @@ pub struct Request {
 }
 
 impl Request {
-    /// Parses the contents of `44.request`.
+    /// Parses the contents of `44.csr`.
     ///
     /// # Errors
     /// Fails if the request is malformed, is not signed by its own key, or names no province.

@@ -15,14 +15,14 @@ use crate::Credentials;
 
 /// Stream that verifies its peer again after each credentials refresh, even while idle. Replicas keep connections for
 /// months, and so could an attacker with a stolen key.
-pub(crate) struct Rechecked {
+pub(crate) struct RecheckedStream {
     stream: TlsStream<TcpStream>,
     credentials: Arc<Credentials>,
     /// Completes at the first refresh after the last verification began.
     refreshed: Pin<Box<OwnedNotified>>,
 }
 
-impl Rechecked {
+impl RecheckedStream {
     /// Returns the wrapper to apply after the handshake. Call it before the handshake loads its configuration, so that
     /// no refresh is missed.
     pub(crate) fn after_handshake(
@@ -43,7 +43,7 @@ impl Rechecked {
     }
 }
 
-impl AsyncRead for Rechecked {
+impl AsyncRead for RecheckedStream {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -53,7 +53,7 @@ impl AsyncRead for Rechecked {
     }
 }
 
-impl AsyncWrite for Rechecked {
+impl AsyncWrite for RecheckedStream {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         self.trusted(context)?.poll_write(context, bytes)
     }

@@ -25,14 +25,19 @@ impl Refusals {
         Self { clock, quiet_until: Mutex::default() }
     }
 
-    pub(crate) fn note(&self, door: &'static str, address: &dyn Display, error: &(dyn std::error::Error + 'static)) {
+    pub(crate) fn note(
+        &self,
+        listener: &'static str,
+        address: &dyn Display,
+        error: &(dyn std::error::Error + 'static),
+    ) {
         let Some(error) = cause(error) else { return };
         let (reason, now) = (reason(error), self.clock.monotonic());
-        metrics::counter!("mpss_tls_refused_total", "door" => door, "reason" => reason).increment(1);
+        metrics::counter!("mpss_tls_refused_total", "listener" => listener, "reason" => reason).increment(1);
         let mut quiet_until = self.quiet_until.lock();
         if quiet_until.get(reason).is_none_or(|until| *until <= now) {
             quiet_until.insert(reason, now + LOG_INTERVAL);
-            tracing::warn!(door, %address, reason, %error, "a TLS handshake failed");
+            tracing::warn!(listener, %address, reason, %error, "a TLS handshake failed");
         }
     }
 }

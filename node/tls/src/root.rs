@@ -7,7 +7,7 @@ use pkcs8::{EncryptedPrivateKeyInfoRef, PrivateKeyInfoRef};
 use rcgen::{CertificateRevocationListParams, Issuer, KeyIdMethod, KeyPair, PublicKeyData, RevokedCertParams};
 
 use crate::certificate::{self, block, blocks, fingerprint, moment};
-use crate::{Answer, Certificate, DAY, Request, RevocationList, TlsError, province_key};
+use crate::{CaChain, Certificate, DAY, Request, RevocationList, TlsError, province_key};
 
 /// Validity of the root, in days: 15 years.
 const ROOT_DAYS: u16 = 5_479;
@@ -79,14 +79,14 @@ impl Root {
     ///
     /// # Errors
     /// Fails if `days` exceeds the root's remaining validity; the error gives both values.
-    pub fn sign(&self, request: &Request, now: i64, days: u16) -> Result<Answer, TlsError> {
+    pub fn sign(&self, request: &Request, now: i64, days: u16) -> Result<CaChain, TlsError> {
         let left = (self.certificate.not_after - now) / DAY;
         if i64::from(days) > left {
             return Err(TlsError::new(format!("a CA of {days} days would outlive the root, which has {left} left")));
         }
         let params = province_key::ca_params(request.province, &request.key, now, days)?;
         let ca = Certificate::from_der(params.signed_by(&request.key, &self.issuer).map_err(TlsError::new)?.der())?;
-        Ok(Answer { ca, root: self.certificate.clone(), revoked: self.revoked.clone() })
+        Ok(CaChain { ca, root: self.certificate.clone(), revoked: self.revoked.clone() })
     }
 
     /// Issues the next revocation list, with all previous entries plus `cas`, revoked as of `since`.

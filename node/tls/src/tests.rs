@@ -11,19 +11,19 @@ use mpss_domain::ProvinceId;
 use mpss_routing::PeerCall;
 use mpss_routing::http::{NoReply, NodeLink};
 use mpss_runtime::real::TcpTransport;
-use mpss_runtime::real::handshake::{Clear, Greeter, Handshake, HandshakeBounds};
+use mpss_runtime::real::handshake::{Acceptor, Handshake, HandshakeLimits, Plaintext};
 use mpss_runtime::transport::ServeGuard;
 use mpss_runtime::{BoxFuture, CallError, Clock, Handler, NodeName, Transport};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 
-use super::folder::{Folder, write};
+use super::directory::{TlsDir, write};
 use super::*;
 
 const START: i64 = 1_790_000_000;
 const TIMEOUT: Duration = Duration::from_mins(1);
 /// The timeout is long enough that no handshake expires during a test.
-const BOUNDS: HandshakeBounds = HandshakeBounds { deadline: Duration::from_hours(1), pending_max: 4 };
+const LIMITS: HandshakeLimits = HandshakeLimits { timeout: Duration::from_hours(1), pending_max: 4 };
 
 /// A clock that counts days since [`START`].
 #[derive(Default)]
@@ -56,24 +56,24 @@ impl Nation {
     }
 
     /// Creates a province CA signed by the root.
-    fn province(&self, code: u8) -> Folder {
+    fn province(&self, code: u8) -> TlsDir {
         let key = ProvinceKey::generate(ProvinceId::new(code).unwrap()).unwrap();
-        let folder = Folder::new(&self.dir.path().join(key.fingerprint()), key.province);
-        let answer = self.root.sign(&Request::from_pem(&key.request().unwrap()).unwrap(), START, CA_DAYS).unwrap();
-        write(&folder.key, &key.to_pem()).unwrap();
-        write(&folder.answer, &answer.to_pem()).unwrap();
-        folder
+        let dir = TlsDir::new(&self.dir.path().join(key.fingerprint()), key.province);
+        let response = self.root.sign(&Request::from_pem(&key.request().unwrap()).unwrap(), START, CA_DAYS).unwrap();
+        write(&dir.key, &key.to_pem()).unwrap();
+        write(&dir.chain, &response.to_pem()).unwrap();
+        dir
     }
 
-    fn node(&self, folder: &Folder, number: u64) -> Arc<Credentials> {
-        Credentials::open(folder.clone(), number, self.calendar.clone()).unwrap()
+    fn node(&self, dir: &TlsDir, number: u64) -> Arc<Credentials> {
+        Credentials::open(dir.clone(), number, self.calendar.clone()).unwrap()
     }
 
     /// Revokes the CA of `revoked` and installs the list on `notified`, which uses the given directory.
-    fn revoke(&mut self, revoked: &Credentials, folder: &Folder, notified: &Credentials) {
-        self.root.revoke(&[revoked.answer().unwrap().ca], START, START).unwrap();
-        let answer = Answer { revoked: self.root.revoked.clone(), ..notified.answer().unwrap() };
-        write(&folder.answer, &answer.to_pem()).unwrap();
+    fn revoke(&mut self, revoked: &Credentials, dir: &TlsDir, notified: &Credentials) {
+        self.root.revoke(&[revoked.chain().unwrap().ca], START, START).unwrap();
+        let response = CaChain { revoked: self.root.revoked.clone(), ..notified.chain().unwrap() };
+        write(&dir.chain, &response.to_pem()).unwrap();
         assert_eq!(notified.refresh(false), Ok(true));
     }
 
@@ -83,7 +83,7 @@ impl Nation {
 }
 
 fn raft_listener(node: &Arc<Credentials>) -> Arc<dyn Handshake> {
-    Arc::new(TlsDoor::for_replicas(node.clone(), BOUNDS))
+    Arc::new(MutualTls::for_replicas(node.clone(), LIMITS))
 }
 
 /// Responds with the caller's name followed by the request.
@@ -145,21 +145,21 @@ async fn carries(from: &mut Connection, to: &mut Connection) -> bool {
 #[tokio::test]
 async fn replicas_authenticate_without_root_bundle() {
     let nation = Nation::new();
-    let folder = nation.province(44);
-    std::fs::remove_file(&folder.answer).unwrap();
-    let one = Replica::start(raft_listener(&nation.node(&folder, 1))).await;
-    let two = Replica::start(raft_listener(&nation.node(&folder, 2))).await;
+    let dir = nation.province(44);
+    std::fs::remove_file(&dir.chain).unwrap();
+    let one = Replica::start(raft_listener(&nation.node(&dir, 1))).await;
+    let two = Replica::start(raft_listener(&nation.node(&dir, 2))).await;
     // More than fits in a socket buffer.
-    let answer = two.send(&one, vec![7; 8 << 20].into()).await.unwrap();
-    assert_eq!((&answer[..19], answer.len()), (&b"n2.44.mpss.internal"[..], 19 + (8 << 20)));
+    let response = two.send(&one, vec![7; 8 << 20].into()).await.unwrap();
+    assert_eq!((&response[..19], response.len()), (&b"n2.44.mpss.internal"[..], 19 + (8 << 20)));
 }
 
 #[tokio::test]
 async fn handshake_with_wrong_server_fails() {
     let (nation, elsewhere) = (Nation::new(), Nation::new());
-    let folder = nation.province(44);
-    let two = nation.node(&folder, 2);
-    assert_eq!(connect_pair(&two, &nation.node(&folder, 3)).await.err(), Some("other_server"));
+    let dir = nation.province(44);
+    let two = nation.node(&dir, 2);
+    assert_eq!(connect_pair(&two, &nation.node(&dir, 3)).await.err(), Some("other_server"));
     assert_eq!(connect_pair(&two, &nation.node(&nation.province(51), 1)).await.err(), Some("other_server"));
     assert_eq!(connect_pair(&two, &elsewhere.node(&elsewhere.province(44), 1)).await.err(), Some("unknown_issuer"));
 }
@@ -168,7 +168,7 @@ async fn handshake_with_wrong_server_fails() {
 async fn replica_listener_closes_plaintext_connection() {
     let nation = Nation::new();
     let node = nation.node(&nation.province(44), 1);
-    let (plaintext, server) = (Replica::start(Arc::new(Clear)).await, Replica::start(raft_listener(&node)).await);
+    let (plaintext, server) = (Replica::start(Arc::new(Plaintext)).await, Replica::start(raft_listener(&node)).await);
     assert!(plaintext.send(&server, Bytes::new()).await.is_err());
     assert_eq!(
         Replica::start(raft_listener(&node)).await.send(&server, Bytes::new()).await.unwrap(),
@@ -179,13 +179,13 @@ async fn replica_listener_closes_plaintext_connection() {
 #[tokio::test]
 async fn idle_pending_handshakes_are_evicted_for_replica() {
     let nation = Nation::new();
-    let folder = nation.province(44);
-    let one = Replica::start(raft_listener(&nation.node(&folder, 1))).await;
+    let dir = nation.province(44);
+    let one = Replica::start(raft_listener(&nation.node(&dir, 1))).await;
     let mut idle_clients = Vec::new();
-    for _ in 0..3 * BOUNDS.pending_max {
+    for _ in 0..3 * LIMITS.pending_max {
         idle_clients.push(TcpStream::connect(one.transport.local_addr()).await.unwrap());
     }
-    let two = Replica::start(raft_listener(&nation.node(&folder, 2))).await;
+    let two = Replica::start(raft_listener(&nation.node(&dir, 2))).await;
     assert_eq!(two.send(&one, Bytes::new()).await.unwrap(), "n2.44.mpss.internal");
     tokio::time::timeout(TIMEOUT, idle_clients[0].read_u8()).await.expect("the oldest was closed").unwrap_err();
 }
@@ -195,7 +195,7 @@ async fn revocation_closes_open_connections_and_survives_old_bundle() {
     let mut nation = Nation::new();
     let (old, new) = (nation.province(44), nation.province(44));
     let (attacker, one) = (nation.node(&old, 2), nation.node(&new, 1));
-    let before = one.answer().unwrap();
+    let before = one.chain().unwrap();
     let (mut out, mut accepted) = connect_pair(&attacker, &one).await.unwrap();
     assert_eq!(one.refresh(true), Ok(true));
     assert!(carries(&mut out, &mut accepted).await, "a renewal breaks nothing");
@@ -205,7 +205,7 @@ async fn revocation_closes_open_connections_and_survives_old_bundle() {
     nation.revoke(&attacker, &new, &one);
     tokio::time::timeout(TIMEOUT, idle_read).await.expect("it is woken").unwrap().unwrap_err();
     assert_eq!(connect_pair(&one, &nation.node(&old, 1)).await.err(), Some("revoked"), "as a server too");
-    write(&new.answer, &before.to_pem()).unwrap();
+    write(&new.chain, &before.to_pem()).unwrap();
     assert_eq!(one.refresh(false), Ok(false));
     assert_eq!(connect_pair(&attacker, &one).await.err(), Some("revoked"));
 }
@@ -213,13 +213,13 @@ async fn revocation_closes_open_connections_and_survives_old_bundle() {
 #[tokio::test]
 async fn node_renews_certificate_despite_corrupt_files() {
     let nation = Nation::new();
-    let folder = nation.province(44);
-    let [one, two, unrenewed] = [1, 2, 3].map(|number| nation.node(&folder, number));
+    let dir = nation.province(44);
+    let [one, two, unrenewed] = [1, 2, 3].map(|number| nation.node(&dir, number));
     nation.go_to_day(19);
     assert_eq!(one.refresh(false), Ok(false));
     nation.go_to_day(20);
     assert_eq!(one.refresh(false), Ok(true));
-    write(&folder.key, "").unwrap();
+    write(&dir.key, "").unwrap();
     assert!(two.refresh(false).unwrap_err().to_string().ends_with("44.key: not a PEM private key"));
     nation.go_to_day(31);
     assert_eq!(connect_pair(&two, &one).await.err(), None);
@@ -229,12 +229,12 @@ async fn node_renews_certificate_despite_corrupt_files() {
 #[tokio::test]
 async fn province_survives_expired_bundle_and_clock_correction() {
     let nation = Nation::new();
-    let folder = nation.province(44);
+    let dir = nation.province(44);
     nation.go_to_day(i64::from(CA_DAYS) + 1);
-    let two = nation.node(&folder, 2);
-    assert_eq!(connect_pair(&two, &nation.node(&folder, 1)).await.err(), None);
+    let two = nation.node(&dir, 2);
+    assert_eq!(connect_pair(&two, &nation.node(&dir, 1)).await.err(), None);
     nation.go_to_day(0);
-    let one = nation.node(&folder, 1);
+    let one = nation.node(&dir, 1);
     assert_eq!(connect_pair(&two, &one).await.err(), Some("not_yet_valid"));
     assert_eq!(two.refresh(false), Ok(true));
     assert_eq!(connect_pair(&two, &one).await.err(), None);
@@ -244,16 +244,16 @@ async fn province_survives_expired_bundle_and_clock_correction() {
 async fn peer_listener(node: Arc<Credentials>) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("https://{}", listener.local_addr().unwrap());
-    let mut greeter = Greeter::new(listener, Arc::new(TlsDoor::for_provinces(node, BOUNDS)));
+    let mut greeter = Acceptor::new(listener, Arc::new(MutualTls::for_provinces(node, LIMITS)));
     tokio::spawn(async move {
         while let Ok((stream, from)) = greeter.accept().await {
-            let Some(mpss_runtime::real::handshake::Certified::Node(from)) = from else { panic!("no node") };
-            let answer = format!("HTTP/1.1 200 OK\r\ncontent-length: 19\r\n\r\n{from}");
+            let Some(mpss_runtime::real::handshake::PeerIdentity::Node(from)) = from else { panic!("no node") };
+            let response = format!("HTTP/1.1 200 OK\r\ncontent-length: 19\r\n\r\n{from}");
             let mut lines = BufReader::new(stream).lines();
             tokio::spawn(async move {
                 while let Ok(Some(line)) = lines.next_line().await {
                     if line.is_empty() {
-                        lines.get_mut().write_all(answer.as_bytes()).await.unwrap();
+                        lines.get_mut().write_all(response.as_bytes()).await.unwrap();
                     }
                 }
             });
@@ -265,14 +265,14 @@ async fn peer_listener(node: Arc<Credentials>) -> String {
 #[tokio::test]
 async fn wrong_or_revoked_province_receives_no_request() {
     let mut nation = Nation::new();
-    let folder = nation.province(44);
-    let (guangdong, sichuan) = (nation.node(&folder, 3), nation.node(&nation.province(51), 2));
+    let dir = nation.province(44);
+    let (guangdong, sichuan) = (nation.node(&dir, 3), nation.node(&nation.province(51), 2));
     let (url, link) = (peer_listener(sichuan.clone()).await, ProvinceLink::new(guangdong.clone()));
     let call = PeerCall { method: "GET".into(), path: "/".into(), headers: Vec::new(), body: Bytes::new() };
     // A stalled machine may miss the connect timeout, so `NotSent` is retried several times.
     let send = async |code| {
         for _ in 0..10 {
-            match link.ask_province(ProvinceId::new(code).unwrap(), &url, &call, TIMEOUT).await {
+            match link.send_to_province(ProvinceId::new(code).unwrap(), &url, &call, TIMEOUT).await {
                 Err(NoReply::NotSent) => {}
                 reply => return Some(reply.unwrap().body),
             }
@@ -281,37 +281,37 @@ async fn wrong_or_revoked_province_receives_no_request() {
     };
     assert_eq!(send(51).await.unwrap(), "n3.44.mpss.internal");
     assert_eq!(send(11).await, None);
-    nation.revoke(&sichuan, &folder, &guangdong);
+    nation.revoke(&sichuan, &dir, &guangdong);
     assert_eq!(send(51).await, None, "not by the connection in the pool either");
 }
 
 #[test]
 fn tampered_or_mismatched_bundle_is_rejected() {
     let (nation, elsewhere) = (Nation::new(), Nation::new());
-    let folder = nation.province(44);
-    let answer = |folder: &Folder| nation.node(folder, 1).answer().unwrap();
-    let (mut padded_list, mut padded_ca) = (answer(&folder), answer(&folder));
+    let dir = nation.province(44);
+    let response = |dir: &TlsDir| nation.node(dir, 1).chain().unwrap();
+    let (mut padded_list, mut padded_ca) = (response(&dir), response(&dir));
     padded_list.revoked.der = [&padded_list.revoked.der[..], &[0]].concat().into();
     padded_ca.ca.der = [&padded_ca.ca.der[..], &[0]].concat().into();
-    for (wrong, why) in [
+    for (wrong, reason) in [
         (padded_list, "the revocation list is damaged"),
         (padded_ca, "a certificate is damaged"),
-        (answer(&nation.province(51)), "it is for 51.mpss.internal, and this is province 44"),
-        (answer(&nation.province(44)), "it is for key "),
-        (Answer { root: elsewhere.root.certificate, ..answer(&folder) }, "the CA certificate is not signed"),
-        (Answer { revoked: elsewhere.root.revoked, ..answer(&folder) }, "the revocation list is not signed"),
+        (response(&nation.province(51)), "it is for 51.mpss.internal, and this is province 44"),
+        (response(&nation.province(44)), "it is for key "),
+        (CaChain { root: elsewhere.root.certificate, ..response(&dir) }, "the CA certificate is not signed"),
+        (CaChain { revoked: elsewhere.root.revoked, ..response(&dir) }, "the revocation list is not signed"),
     ] {
-        let error = Answer::from_pem(&wrong.to_pem(), &folder.read_key().unwrap()).unwrap_err().to_string();
-        assert!(error.starts_with(why), "{error}");
+        let error = CaChain::from_pem(&wrong.to_pem(), &dir.read_key().unwrap()).unwrap_err().to_string();
+        assert!(error.starts_with(reason), "{error}");
     }
 }
 
 #[test]
 fn node_starts_after_interrupted_key_rotation() {
     let nation = Nation::new();
-    let (folder, next) = (nation.province(44), nation.province(44));
-    let [key, answer] = [&next.key, &next.answer].map(|path| std::fs::read_to_string(path).unwrap());
-    std::fs::create_dir(folder.answer.with_added_extension("unfinished")).unwrap();
-    assert!(folder.install(&answer, Some(&key), START).is_err());
-    assert_eq!(nation.node(&folder, 1).answer().unwrap().to_pem(), answer);
+    let (dir, next) = (nation.province(44), nation.province(44));
+    let [key, response] = [&next.key, &next.chain].map(|path| std::fs::read_to_string(path).unwrap());
+    std::fs::create_dir(dir.chain.with_added_extension("unfinished")).unwrap();
+    assert!(dir.install(&response, Some(&key), START).is_err());
+    assert_eq!(nation.node(&dir, 1).chain().unwrap().to_pem(), response);
 }

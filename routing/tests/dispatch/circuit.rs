@@ -6,13 +6,13 @@ use mpss_routing::wire::PeerResult;
 use mpss_routing::{Paid, PeerError};
 use mpss_runtime::Clock;
 
+use super::fixture::{fixture, fixture_with, here, home, message, ms};
 use super::link::{LinkFault, Rule, problem};
-use super::scene::{fixture_with, here, home, message, ms, scene};
 use crate::virtual_time::run;
 
 #[test]
 fn open_circuit_fails_payments_fast_until_probe_succeeds() {
-    let scene = scene(vec![], LinkFault::Unreachable);
+    let scene = fixture(vec![], LinkFault::Unreachable);
     // The first payment's own attempts open the circuit, but it keeps waiting for the province to recover.
     assert_eq!(scene.pay(1), Err(PeerError::Unreachable(home())));
     assert_eq!(scene.dispatch.open_circuits(), [home()]);
@@ -32,7 +32,7 @@ fn open_circuit_fails_payments_fast_until_probe_succeeds() {
 
 #[test]
 fn reversal_probes_and_closes_open_circuit() {
-    let scene = scene(vec![], LinkFault::RequestLost);
+    let scene = fixture(vec![], LinkFault::RequestLost);
     assert_eq!(scene.pay(1), Err(PeerError::Unknown(home())));
     while scene.dispatch.open_circuits().is_empty() {
         assert!(scene.pay(1).is_err());
@@ -58,7 +58,7 @@ fn gateway_timeouts_open_circuit_but_refusals_do_not() {
         assert_eq!(scene.pay(serial), Ok(Err(Refusal::InsufficientFunds)));
     }
     assert!(scene.dispatch.open_circuits().is_empty());
-    let scene = self::scene(vec![], problem(504, &[]));
+    let scene = self::fixture(vec![], problem(504, &[]));
     assert_eq!(scene.pay(1), Err(PeerError::Unknown(home())));
     assert_eq!(scene.dispatch.open_circuits(), [home()]);
 }

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use mpss_domain::{ProvinceId, Refusal};
-use mpss_routing::peer::{PeerDoor, PeerTransport};
-use mpss_routing::wire::{PaymentMessage, PeerAnswer, PeerResult, decode, encode};
+use mpss_routing::peer::{PeerApi, PeerTransport};
+use mpss_routing::wire::{PaymentMessage, PeerResponse, PeerResult, decode, encode};
 use mpss_routing::{PeerCall, PeerError, PeerReply};
 use mpss_runtime::{BoxFuture, Clock};
 
@@ -46,10 +46,10 @@ pub(crate) struct World {
     /// Behaviour after the scripted faults are used up.
     pub(crate) then: LinkFault,
     pub(crate) rule: Rule,
-    pub(crate) decided: BTreeMap<String, PeerAnswer>,
+    pub(crate) decided: BTreeMap<String, PeerResponse>,
     pub(crate) captures: BTreeMap<String, u32>,
     pub(crate) in_flight: Vec<(Duration, PeerCall)>,
-    pub(crate) calls: Vec<(Duration, PeerDoor, PeerCall, Duration)>,
+    pub(crate) calls: Vec<(Duration, PeerApi, PeerCall, Duration)>,
 }
 
 #[derive(Clone)]
@@ -59,14 +59,14 @@ impl World {
     /// Processes a call in the home province.
     fn receive(&mut self, call: &PeerCall) -> PeerReply {
         if call.path != "/peer/v1/payments" {
-            return ok(&PeerAnswer { result: PeerResult::Done, log_index: 77 });
+            return ok(&PeerResponse { result: PeerResult::Done, log_index: 77 });
         }
         let message: PaymentMessage = decode(&call.body).unwrap();
         let id = message.payment_id.clone();
         if let Some(first) = self.decided.get(&id) {
             return ok(first);
         }
-        let response = PeerAnswer { result: (self.rule)(&message), log_index: 1 + self.decided.len() as u64 };
+        let response = PeerResponse { result: (self.rule)(&message), log_index: 1 + self.decided.len() as u64 };
         if response.result == PeerResult::Done {
             *self.captures.entry(id.clone()).or_default() += 1;
         }
@@ -96,7 +96,7 @@ impl PeerTransport for Link {
     fn call(
         &self,
         province: ProvinceId,
-        api: PeerDoor,
+        api: PeerApi,
         call: PeerCall,
         deadline: Duration,
     ) -> BoxFuture<'_, Result<PeerReply, PeerError>> {
@@ -136,7 +136,7 @@ impl PeerTransport for Link {
     }
 }
 
-pub(crate) fn ok(response: &PeerAnswer) -> PeerReply {
+pub(crate) fn ok(response: &PeerResponse) -> PeerReply {
     PeerReply { status: 200, headers: vec![("content-type".into(), "application/json".into())], body: encode(response) }
 }
 

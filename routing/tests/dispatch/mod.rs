@@ -2,11 +2,11 @@
 
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
-mod answers;
 mod circuit;
+mod fixture;
+mod forwarding;
 mod link;
-mod passing_on;
 mod paying;
-mod scene;
+mod random_faults;
+mod responses;
 mod stored_and_forwarded;
-mod whatever_the_link_does;

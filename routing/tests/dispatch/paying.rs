@@ -4,21 +4,21 @@ use std::time::Duration;
 
 use mpss_domain::{LogTime, Refusal};
 use mpss_routing::PeerError;
-use mpss_routing::peer::PeerDoor;
+use mpss_routing::peer::PeerApi;
 use mpss_routing::wire::{PaymentMessage, PeerResult, decode};
 use mpss_runtime::Clock;
 
+use super::fixture::{fixture, fixture_with, home, message, ms};
 use super::link::{LinkFault, Rule, problem};
-use super::scene::{fixture_with, home, message, ms, scene};
 
 #[test]
 fn healthy_link_needs_one_attempt() {
-    let scene = scene(vec![], LinkFault::Healthy);
+    let scene = fixture(vec![], LinkFault::Healthy);
     assert_eq!(scene.pay(1), Ok(Ok(1)));
     assert_eq!((scene.attempts(), scene.captured(), scene.clock.monotonic()), (1, 1, Duration::ZERO));
     let world = scene.world.lock().unwrap();
     let (_, api, call, deadline) = &world.calls[0];
-    assert_eq!((*api, call.method.as_str(), call.path.as_str()), (PeerDoor::Peer, "POST", "/peer/v1/payments"));
+    assert_eq!((*api, call.method.as_str(), call.path.as_str()), (PeerApi::Peer, "POST", "/peer/v1/payments"));
     assert_eq!(call.header("content-type"), Some("application/json"));
     assert_eq!(call.header("mpss-deadline-ms"), Some("2000"), "the timeout is sent");
     assert_eq!(*deadline, ms(2_000));
@@ -27,14 +27,14 @@ fn healthy_link_needs_one_attempt() {
 
 #[test]
 fn lost_request_is_retried() {
-    let scene = scene(vec![LinkFault::RequestLost], LinkFault::Healthy);
+    let scene = fixture(vec![LinkFault::RequestLost], LinkFault::Healthy);
     assert_eq!(scene.pay(1), Ok(Ok(1)));
     assert_eq!((scene.attempts(), scene.captured()), (2, 1));
 }
 
 #[test]
 fn lost_response_does_not_debit_twice() {
-    let scene = scene(vec![LinkFault::ResponseLost], LinkFault::Healthy);
+    let scene = fixture(vec![LinkFault::ResponseLost], LinkFault::Healthy);
     assert_eq!(scene.pay(1), Ok(Ok(1)), "the first response is replayed");
     assert_eq!((scene.attempts(), scene.captured()), (2, 1));
     let world = scene.world.lock().unwrap();
@@ -43,20 +43,20 @@ fn lost_response_does_not_debit_twice() {
 
 #[test]
 fn late_response_causes_retry() {
-    let scene = scene(vec![LinkFault::ResponseAfter(ms(2_001))], LinkFault::Healthy);
+    let scene = fixture(vec![LinkFault::ResponseAfter(ms(2_001))], LinkFault::Healthy);
     assert_eq!(scene.pay(1), Ok(Ok(1)));
     assert_eq!((scene.attempts(), scene.captured()), (2, 1));
     // A response exactly at the timeout counts.
-    let scene = self::scene(vec![LinkFault::ResponseAfter(ms(2_000))], LinkFault::Unreachable);
+    let scene = self::fixture(vec![LinkFault::ResponseAfter(ms(2_000))], LinkFault::Unreachable);
     assert_eq!(scene.pay(1), Ok(Ok(1)));
     assert_eq!(scene.attempts(), 1);
 }
 
 #[test]
 fn duplicate_or_delayed_request_debits_once() {
-    let scene = scene(vec![LinkFault::Twice], LinkFault::RequestLost);
+    let scene = fixture(vec![LinkFault::Twice], LinkFault::RequestLost);
     assert_eq!((scene.pay(1), scene.captured()), (Ok(Ok(1)), 1));
-    let scene = self::scene(vec![LinkFault::ArrivesAfter(ms(2_010)), LinkFault::Healthy], LinkFault::RequestLost);
+    let scene = self::fixture(vec![LinkFault::ArrivesAfter(ms(2_010)), LinkFault::Healthy], LinkFault::RequestLost);
     assert_eq!((scene.pay(1), scene.captured()), (Ok(Ok(1)), 1));
 }
 
@@ -85,7 +85,7 @@ fn transient_refusal_after_in_flight_attempt_is_unknown() {
 #[test]
 fn no_response_returns_unknown_within_deadline() {
     for then in [LinkFault::RequestLost, LinkFault::ResponseLost] {
-        let scene = scene(vec![], then);
+        let scene = fixture(vec![], then);
         assert_eq!(scene.pay(1), Err(PeerError::Unknown(home())));
         let took = scene.clock.monotonic();
         assert!(took <= ms(4_000) && took > ms(3_000), "{took:?}");
@@ -95,7 +95,7 @@ fn no_response_returns_unknown_within_deadline() {
 
 #[test]
 fn unreachable_province_is_retried_with_backoff_and_never_debits() {
-    let scene = scene(vec![], LinkFault::Unreachable);
+    let scene = fixture(vec![], LinkFault::Unreachable);
     assert_eq!(scene.pay(1), Err(PeerError::Unreachable(home())));
     assert_eq!(scene.captured(), 0);
     assert!(scene.clock.monotonic() < ms(4_000));
@@ -108,21 +108,21 @@ fn unreachable_province_is_retried_with_backoff_and_never_debits() {
 
 #[test]
 fn one_unknown_attempt_makes_payment_unknown() {
-    let before = scene(vec![LinkFault::ResponseLost], LinkFault::Unreachable);
+    let before = fixture(vec![LinkFault::ResponseLost], LinkFault::Unreachable);
     assert_eq!((before.pay(1), before.captured()), (Err(PeerError::Unknown(home())), 1));
-    let after = scene(vec![LinkFault::Unreachable, LinkFault::ArrivesAfter(ms(9_000))], LinkFault::Unreachable);
+    let after = fixture(vec![LinkFault::Unreachable, LinkFault::ArrivesAfter(ms(9_000))], LinkFault::Unreachable);
     assert_eq!((after.pay(1), after.captured()), (Err(PeerError::Unknown(home())), 1));
-    let busy = scene(vec![LinkFault::ResponseLost], problem(503, &[]));
+    let busy = fixture(vec![LinkFault::ResponseLost], problem(503, &[]));
     assert_eq!(busy.pay(1), Err(PeerError::Unknown(home())));
-    let gone = scene(vec![LinkFault::ResponseLost], LinkFault::NotConnected);
+    let gone = fixture(vec![LinkFault::ResponseLost], LinkFault::NotConnected);
     assert_eq!(gone.pay(1), Err(PeerError::Unknown(home())));
-    let lost = scene(vec![LinkFault::ResponseLost], problem(400, &[]));
+    let lost = fixture(vec![LinkFault::ResponseLost], problem(400, &[]));
     assert_eq!(lost.pay(1), Err(PeerError::Unknown(home())));
 }
 
 #[test]
 fn unconfigured_province_fails_immediately() {
-    let scene = scene(vec![], LinkFault::NotConnected);
+    let scene = fixture(vec![], LinkFault::NotConnected);
     assert_eq!(scene.pay(1), Err(PeerError::NotConnected(home())));
     assert_eq!((scene.attempts(), scene.clock.monotonic()), (1, Duration::ZERO));
 }

@@ -3,17 +3,17 @@
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{LogTime, Money, Msisdn, OrderId, PaymentId, RefundId, Refusal, ReversalId, TransferId};
 use mpss_routing::wire::{
-    PaymentFate, PeerAnswer, PeerResult, RefundMessage, ReversalMessage, TransferMessage, decode,
+    PeerResponse, PeerResult, RefundMessage, RemotePaymentStatus, ReversalMessage, TransferMessage, decode,
 };
 use mpss_routing::{PeerCall, PeerError};
 
+use super::fixture::{fixture, here, home};
 use super::link::{LinkFault, ok};
-use super::scene::{here, home, scene};
 use crate::virtual_time::run;
 
 #[test]
 fn store_and_forward_calls_send_their_message_once() {
-    let scene = scene(vec![], LinkFault::Healthy);
+    let scene = fixture(vec![], LinkFault::Healthy);
     let at = LogTime(1_795_437_296_789);
     let (payment, order) = (PaymentId::issue(at, here(), 7), OrderId::issue(at, here(), 7));
     let (reversal, refund) = (ReversalId::issue(at, here(), 8), RefundId::issue(at, here(), 9));
@@ -25,7 +25,7 @@ fn store_and_forward_calls_send_their_message_once() {
         let credit = scene.dispatch.credit_transfer(home(), transfer, payer, payee, Money::fen(6), 3);
         assert_eq!(credit.await, Ok(Ok(77)));
         assert_eq!(
-            scene.dispatch.fate(home(), payment).await,
+            scene.dispatch.payment_status(home(), payment).await,
             Err(PeerError::Unknown(home())),
             "the response has no payment status"
         );
@@ -52,15 +52,15 @@ fn store_and_forward_calls_send_their_message_once() {
 fn status_query_returns_refusal_reason() {
     let payment = PaymentId::issue(LogTime(1_795_437_296_789), here(), 7);
     for (fate, reason) in [
-        (PaymentFate::Captured, None),
-        (PaymentFate::Reversed, None),
-        (PaymentFate::Unknown, None),
-        (PaymentFate::Declined, Some(Refusal::PasswordLocked(LogTime(9)))),
+        (RemotePaymentStatus::Captured, None),
+        (RemotePaymentStatus::Reversed, None),
+        (RemotePaymentStatus::Unknown, None),
+        (RemotePaymentStatus::Declined, Some(Refusal::PasswordLocked(LogTime(9)))),
     ] {
-        let response = ok(&PeerAnswer { result: PeerResult::fate(fate, reason), log_index: 3 });
-        let scene = scene(vec![LinkFault::Responds(response)], LinkFault::RequestLost);
-        assert_eq!(run(&scene.clock, scene.dispatch.fate(home(), payment)), Ok((fate, reason)));
-        assert_eq!(run(&scene.clock, scene.dispatch.fate(home(), payment)), Err(PeerError::Unknown(home())));
+        let response = ok(&PeerResponse { result: PeerResult::status(fate, reason), log_index: 3 });
+        let scene = fixture(vec![LinkFault::Responds(response)], LinkFault::RequestLost);
+        assert_eq!(run(&scene.clock, scene.dispatch.payment_status(home(), payment)), Ok((fate, reason)));
+        assert_eq!(run(&scene.clock, scene.dispatch.payment_status(home(), payment)), Err(PeerError::Unknown(home())));
         assert_eq!(scene.attempts(), 2, "one attempt each");
     }
 }

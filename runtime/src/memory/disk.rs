@@ -23,7 +23,7 @@ pub enum Crash {
 }
 
 /// Callback for each synced write, with the directory, the file's original name and the bytes.
-pub type Onlooker = Arc<dyn Fn(&str, &str, &[u8]) + Send + Sync>;
+pub type DiskObserver = Arc<dyn Fn(&str, &str, &[u8]) + Send + Sync>;
 
 #[derive(Default)]
 struct FileState {
@@ -52,15 +52,15 @@ struct DeviceState {
     syncs: u64,
     fail_sync_after: Option<u64>,
     capacity: Option<u64>,
-    pace: Option<Pace>,
-    onlooker: Option<Onlooker>,
-    stand_in: Option<crate::disk::StandIn>,
+    latency: Option<DiskLatency>,
+    observer: Option<DiskObserver>,
+    store_substitute: Option<crate::disk::StoreSubstitute>,
     /// Counter of renames and removals.
     names: watch::Sender<u64>,
 }
 
 /// Latency model: returns a future that each file sync waits for.
-pub type Pace = Arc<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>;
+pub type DiskLatency = Arc<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>;
 
 /// A simulated storage device, which outlives the simulated processes that use it.
 #[derive(Clone, Default)]
@@ -112,9 +112,9 @@ impl Device {
         }
     }
 
-    /// Enables [`Disk::stand_in`] storage, which crashes do not affect.
-    pub fn keep_stand_in(&self) {
-        self.device.lock().stand_in.get_or_insert_default();
+    /// Enables [`Disk::store_substitute`] storage, which crashes do not affect.
+    pub fn set_store_substitute(&self) {
+        self.device.lock().store_substitute.get_or_insert_default();
     }
 
     /// Lets the next `after` file syncs succeed, and fails all later ones until the next crash.
@@ -123,13 +123,13 @@ impl Device {
     }
 
     /// Sets the latency of file syncs. By default they complete immediately.
-    pub fn set_pace(&self, pace: Pace) {
-        self.device.lock().pace = Some(pace);
+    pub fn set_latency(&self, pace: DiskLatency) {
+        self.device.lock().latency = Some(pace);
     }
 
     /// Sets the callback that is invoked for each synced write.
-    pub fn set_onlooker(&self, onlooker: Onlooker) {
-        self.device.lock().onlooker = Some(onlooker);
+    pub fn set_observer(&self, onlooker: DiskObserver) {
+        self.device.lock().observer = Some(onlooker);
     }
 
     /// Returns the number of unsynced bytes in all files.
@@ -350,7 +350,7 @@ impl Disk for FaultDisk {
         )
     }
 
-    fn folder<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Arc<dyn Disk>>> {
+    fn subdir<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Arc<dyn Disk>>> {
         completed(self.with(|device| {
             let dir = self.subdir_path(name);
             device.dirs.entry(dir.clone()).or_default();
@@ -359,16 +359,16 @@ impl Disk for FaultDisk {
         }))
     }
 
-    fn folder_at<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, io::Result<Arc<dyn Disk>>> {
-        Box::pin(async move { self.folder(&path.to_string_lossy()).await })
+    fn dir_at<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, io::Result<Arc<dyn Disk>>> {
+        Box::pin(async move { self.subdir(&path.to_string_lossy()).await })
     }
 
     fn path(&self) -> Option<std::path::PathBuf> {
         None
     }
 
-    fn stand_in(&self) -> Option<crate::disk::StandIn> {
-        self.device.lock().stand_in.clone()
+    fn store_substitute(&self) -> Option<crate::disk::StoreSubstitute> {
+        self.device.lock().store_substitute.clone()
     }
 }
 
@@ -422,7 +422,7 @@ impl DiskFile for FaultFile {
     }
 
     fn sync(&self) -> BoxFuture<'_, io::Result<()>> {
-        let pace = self.device.lock().pace.clone();
+        let pace = self.device.lock().latency.clone();
         Box::pin(async move {
             if let Some(pace) = pace {
                 pace().await;
@@ -435,7 +435,7 @@ impl DiskFile for FaultFile {
                     *after -= 1;
                 }
                 device.syncs += 1;
-                let onlooker = device.onlooker.clone();
+                let onlooker = device.observer.clone();
                 let file = device.files.get_mut(&self.file).ok_or_else(not_found)?;
                 let writes = std::mem::take(&mut file.writes);
                 let resized = std::mem::take(&mut file.resized);

@@ -2,4 +2,4 @@
 
 pub mod disk;
 
-pub use disk::{Crash, Device, Onlooker, Pace};
+pub use disk::{Crash, Device, DiskLatency, DiskObserver};

@@ -147,11 +147,11 @@ impl Disk for FileDisk {
         completed(self.free())
     }
 
-    fn folder<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Arc<dyn Disk>>> {
+    fn subdir<'a>(&'a self, name: &'a str) -> BoxFuture<'a, io::Result<Arc<dyn Disk>>> {
         completed(self.file_path(name).and_then(|path| self.open_dir(path)))
     }
 
-    fn folder_at<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, io::Result<Arc<dyn Disk>>> {
+    fn dir_at<'a>(&'a self, path: &'a Path) -> BoxFuture<'a, io::Result<Arc<dyn Disk>>> {
         completed(self.open_dir(self.path.join(path)))
     }
 
@@ -210,7 +210,7 @@ mod tests {
             file.set_len(4).await.expect("cut");
             assert_eq!(file.len().await.expect("length"), 4);
             disk.open("a").await.expect("created");
-            disk.folder("sub").await.expect("created").open("inner").await.expect("created");
+            disk.subdir("sub").await.expect("created").open("inner").await.expect("created");
             assert_eq!(disk.list().await.expect("listed"), ["a", "b"]);
             disk.rename("a", "b").await.expect("renamed over");
             disk.sync_dir().await.expect("synced");
@@ -225,7 +225,7 @@ mod tests {
     fn open_directory_is_locked() {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let first = FileDisk::open(dir.path()).expect("opens");
-        let sub = block_on(first.folder("sub")).expect("created");
+        let sub = block_on(first.subdir("sub")).expect("created");
         drop(first);
         let second = FileDisk::open(dir.path()).map(|_| ()).expect_err("the subdirectory holds the lock");
         assert_eq!(second.kind(), io::ErrorKind::WouldBlock);
@@ -247,7 +247,7 @@ mod tests {
     async fn create_in_external_directory_sets_mode_and_ignores_symlink() {
         let (data, elsewhere) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let (path, other) = (elsewhere.path().join("billing/out"), elsewhere.path().join("other"));
-        let dir = FileDisk::open(data.path()).unwrap().folder_at(&path).await.unwrap();
+        let dir = FileDisk::open(data.path()).unwrap().dir_at(&path).await.unwrap();
         assert_eq!(dir.open_existing("file").await.err().map(|error| error.kind()), Some(io::ErrorKind::NotFound));
         fs::write(&other, "untouched").unwrap();
         std::os::unix::fs::symlink(&other, path.join(".file")).unwrap();

@@ -18,11 +18,11 @@ pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {}
 impl<S: AsyncRead + AsyncWrite + Send + Unpin + 'static> Stream for S {}
 
 /// An accepted connection and the identity in its client certificate, or `None` if it has no certificate.
-pub type Greeted = (Box<dyn Stream>, Option<Certified>);
+pub type AcceptedConnection = (Box<dyn Stream>, Option<PeerIdentity>);
 
 /// The subject of a client certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Certified {
+pub enum PeerIdentity {
     /// A replica of some province.
     Node(NodeName),
     /// A staff user or a channel of this province; each listener accepts only one of the two kinds.
@@ -41,32 +41,32 @@ pub struct Client {
 /// Authenticates and encrypts connections.
 pub trait Handshake: Send + Sync + 'static {
     /// Performs the server side of the handshake. Fails if the peer is rejected.
-    fn accept(&self, socket: TcpStream) -> BoxFuture<'_, io::Result<Greeted>>;
+    fn accept(&self, socket: TcpStream) -> BoxFuture<'_, io::Result<AcceptedConnection>>;
 
     /// Performs the client side of the handshake. Fails unless the peer is `replica` of our own province.
     fn connect(&self, socket: TcpStream, replica: u64) -> BoxFuture<'_, io::Result<Box<dyn Stream>>>;
 
     /// Returns the limits for incoming connections that are not yet authenticated.
-    fn bounds(&self) -> HandshakeBounds {
-        HandshakeBounds { deadline: Duration::from_secs(5), pending_max: 256 }
+    fn limits(&self) -> HandshakeLimits {
+        HandshakeLimits { timeout: Duration::from_secs(5), pending_max: 256 }
     }
 }
 
-/// Limits on the handshakes of a [`Greeter`].
+/// Limits on the handshakes of a [`Acceptor`].
 #[derive(Debug, Clone, Copy)]
-pub struct HandshakeBounds {
+pub struct HandshakeLimits {
     /// Timeout of one handshake.
-    pub deadline: Duration,
+    pub timeout: Duration,
     /// Maximum number of concurrent handshakes. At the limit, the oldest is aborted to admit a new one.
     pub pending_max: usize,
 }
 
 /// The null handshake: connections are plaintext and unauthenticated.
 #[derive(Debug)]
-pub struct Clear;
+pub struct Plaintext;
 
-impl Handshake for Clear {
-    fn accept(&self, socket: TcpStream) -> BoxFuture<'_, io::Result<Greeted>> {
+impl Handshake for Plaintext {
+    fn accept(&self, socket: TcpStream) -> BoxFuture<'_, io::Result<AcceptedConnection>> {
         Box::pin(async { Ok((Box::new(socket) as Box<dyn Stream>, None)) })
     }
 
@@ -77,14 +77,14 @@ impl Handshake for Clear {
 
 /// A listener that yields connections after their handshake. Each handshake runs in its own task, so a stalled peer
 /// neither delays others nor counts against the server's connection limit.
-pub struct Greeter {
+pub struct Acceptor {
     listener: TcpListener,
     handshake: Arc<dyn Handshake>,
-    pending: JoinSet<Option<(Greeted, SocketAddr)>>,
+    pending: JoinSet<Option<(AcceptedConnection, SocketAddr)>>,
     oldest_first: VecDeque<AbortHandle>,
 }
 
-impl Greeter {
+impl Acceptor {
     /// Wraps `listener`, running `handshake` on each connection.
     #[must_use]
     pub fn new(listener: TcpListener, handshake: Arc<dyn Handshake>) -> Self {
@@ -95,7 +95,7 @@ impl Greeter {
     ///
     /// # Errors
     /// Returns the listener's errors. Failed handshakes are skipped silently.
-    pub async fn accept(&mut self) -> io::Result<Greeted> {
+    pub async fn accept(&mut self) -> io::Result<AcceptedConnection> {
         Ok(self.accept_from().await?.0)
     }
 
@@ -103,7 +103,7 @@ impl Greeter {
     ///
     /// # Errors
     /// Returns the listener's errors.
-    pub async fn accept_from(&mut self) -> io::Result<(Greeted, SocketAddr)> {
+    pub async fn accept_from(&mut self) -> io::Result<(AcceptedConnection, SocketAddr)> {
         loop {
             tokio::select! {
                 biased;
@@ -119,7 +119,7 @@ impl Greeter {
 
     fn start_handshake(&mut self, (socket, address): (TcpStream, SocketAddr)) {
         let handshake = self.handshake.clone();
-        let bounds = handshake.bounds();
+        let bounds = handshake.limits();
         self.oldest_first.retain(|task| !task.is_finished());
         if self.oldest_first.len() >= bounds.pending_max
             && let Some(oldest) = self.oldest_first.pop_front()
@@ -129,7 +129,7 @@ impl Greeter {
         self.oldest_first.push_back(self.pending.spawn(async move {
             // Nagle's algorithm would delay small writes by up to 40 ms.
             socket.set_nodelay(true).ok()?;
-            tokio::time::timeout(bounds.deadline, handshake.accept(socket)).await.ok()?.ok().zip(Some(address))
+            tokio::time::timeout(bounds.timeout, handshake.accept(socket)).await.ok()?.ok().zip(Some(address))
         }));
     }
 }

@@ -19,20 +19,14 @@ pub use tcp::TcpTransport;
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::{Seams, Spawner, Transport};
+use crate::{Env, Spawner, Transport};
 
-/// Builds the production [`Seams`] for `data_dir`. The caller supplies the transport and the spawner, and can use the
+/// Builds the production [`Env`] for `data_dir`. The caller supplies the transport and the spawner, and can use the
 /// spawner to abort all tasks at once.
 ///
 /// # Errors
 /// Fails if the directory is locked or cannot be opened.
-pub fn seams_over(data_dir: &Path, transport: Arc<dyn Transport>, spawner: Arc<dyn Spawner>) -> std::io::Result<Seams> {
+pub fn env_over(data_dir: &Path, transport: Arc<dyn Transport>, spawner: Arc<dyn Spawner>) -> std::io::Result<Env> {
     let disk = FileDisk::open(data_dir)?;
-    Ok(Seams {
-        clock: Arc::new(TokioClock::new()),
-        random: Arc::new(OsRandom),
-        spawner,
-        disk: Arc::new(disk),
-        transport,
-    })
+    Ok(Env { clock: Arc::new(TokioClock::new()), random: Arc::new(OsRandom), spawner, disk: Arc::new(disk), transport })
 }

@@ -11,8 +11,8 @@ const INCONCLUSIVE: u8 = 2;
 fn main() -> ExitCode {
     match chaos::command(&chaos::Arguments::parse()) {
         Ok(code) => ExitCode::from(code),
-        Err(why) => {
-            eprintln!("error: {why}");
+        Err(reason) => {
+            eprintln!("error: {reason}");
             ExitCode::from(INCONCLUSIVE)
         }
     }

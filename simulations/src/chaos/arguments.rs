@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use clap::Parser;
 
-use super::fault::Fault;
+use super::fault::FaultCategory;
 use super::run::{ChaosPlan, run};
-use crate::processes::program;
+use crate::processes::executable;
 
 /// Inject faults into real processes (kills, stops, network faults, full and failing disks) and check the results
 ///
@@ -78,21 +78,21 @@ impl Arguments {
             }
         }
         Ok(ChaosPlan {
-            mpss: program::find(self.mpss.as_deref(), "--mpss")?,
+            mpss: executable::find(self.mpss.as_deref(), "--mpss")?,
             seed: self.seed,
             seconds: self.seconds,
             seconds_max: self.seconds.saturating_mul(3),
             orders_min: 0,
             provinces,
             replicas: self.replicas,
-            faults: Fault::list(&self.faults)?,
+            faults: FaultCategory::list(&self.faults)?,
             data_dir: self.data_dir.as_deref().map(absolute).transpose()?,
-            command: format!("mpss-chaos {}", self.words().join(" ")),
+            command: format!("mpss-chaos {}", self.to_arguments().join(" ")),
         })
     }
 
     /// Returns the equivalent command-line arguments.
-    fn words(&self) -> Vec<String> {
+    fn to_arguments(&self) -> Vec<String> {
         let mut words = vec![
             format!("--seed={}", self.seed),
             format!("--seconds={}", self.seconds),
@@ -120,7 +120,7 @@ fn absolute(path: &Path) -> Result<PathBuf, String> {
 #[expect(clippy::print_stdout, reason = "the command prints its report")]
 pub fn command(arguments: &Arguments) -> Result<u8, String> {
     let report = run(&arguments.plan()?)?;
-    print!("{}", report.told());
+    print!("{}", report.to_text());
     if let Some(path) = &arguments.json {
         let text = serde_json::to_string_pretty(&report).expect("plain data");
         std::fs::write(path, text + "\n").map_err(|error| format!("--json {}: {error}", path.display()))?;

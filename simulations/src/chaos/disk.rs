@@ -34,7 +34,7 @@ impl SmallDisk {
                 )
             },
         )?;
-        reaper::mount(path);
+        reaper::unmount_on_exit(path);
         Ok(Self { path: path.into() })
     }
 

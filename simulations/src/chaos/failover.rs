@@ -8,7 +8,7 @@ use futures::stream::FuturesUnordered;
 use serde::{Deserialize, Serialize};
 
 use super::workload::Market;
-use crate::processes::trade::{Errand, Kind, Trade};
+use crate::processes::harness::{Harness, Job, Kind};
 
 /// Interval between the probe's purchases.
 const PROBE_INTERVAL: Duration = Duration::from_millis(20);
@@ -29,7 +29,7 @@ pub struct Failover {
     /// Maximum, in ms.
     pub max_ms: u64,
     /// Number of failovers that took longer than 30 s, while other faults continued.
-    pub not_seen: u64,
+    pub not_recovered: u64,
 }
 
 impl Failover {
@@ -49,28 +49,28 @@ impl Failover {
             p50_ms: at(50),
             p99_ms: at(99),
             max_ms: at(100),
-            not_seen: (waits.len() - ended.len()) as u64,
+            not_recovered: (waits.len() - ended.len()) as u64,
         }
     }
 }
 
 /// Sends purchases to `province` until one is acknowledged, and returns the time taken, or `None` after 30 s. `number`
 /// makes the idempotency keys unique.
-pub async fn outage(trade: Trade<'_>, market: &Market, province: &str, number: usize) -> Option<Duration> {
-    let begun = Instant::now();
+pub async fn outage(harness: Harness<'_>, market: &Market, province: &str, number: usize) -> Option<Duration> {
+    let started = Instant::now();
     let mut probes = FuturesUnordered::new();
     for attempt in 0_usize.. {
         if probes.len() < IN_FLIGHT_MAX {
-            let ask = market.plain_purchase(province, &format!("probe{number}-{attempt}"), attempt);
-            let mut urls = trade.country.urls(province);
+            let request = market.plain_purchase(province, &format!("probe{number}-{attempt}"), attempt);
+            let mut urls = harness.cluster.urls(province);
             let first = attempt % urls.len();
             urls.rotate_left(first);
             probes.push(async move {
-                let job = Errand { ask, kind: Kind::Purchase { sp_accepts: true } };
-                let response = trade.client.send_within(&urls, &job.ask, PROBE_TIMEOUT).await;
+                let job = Job { request, kind: Kind::Purchase { sp_accepts: true } };
+                let response = harness.client.send_within(&urls, &job.request, PROBE_TIMEOUT).await;
                 match &response {
-                    Ok(response) => trade.record.note(province, &job.kind, response),
-                    Err(_) => trade.record.rows().unknown.push((province.into(), job)),
+                    Ok(response) => harness.record.add(province, &job.kind, response),
+                    Err(_) => harness.record.rows().unknown.push((province.into(), job)),
                 }
                 response.is_ok_and(|response| response.is_success())
             });
@@ -78,13 +78,13 @@ pub async fn outage(trade: Trade<'_>, market: &Market, province: &str, number: u
         tokio::select! {
             biased;
             Some(done) = probes.next() => if done {
-                let took = begun.elapsed();
+                let took = started.elapsed();
                 while probes.next().await.is_some() {}
                 return Some(took);
             },
             () = tokio::time::sleep(PROBE_INTERVAL) => {}
         }
-        if begun.elapsed() > PROBE_TIMEOUT {
+        if started.elapsed() > PROBE_TIMEOUT {
             while probes.next().await.is_some() {}
             return None;
         }
@@ -100,7 +100,7 @@ mod tests {
     fn failover_percentiles_use_nearest_rank() {
         let waits: Vec<_> = (1..=200).map(|ms| Some(Duration::from_millis(ms))).chain([None]).collect();
         let statistics = Failover::of(&waits);
-        assert_eq!(statistics, Failover { count: 200, p50_ms: 100, p99_ms: 198, max_ms: 200, not_seen: 1 });
+        assert_eq!(statistics, Failover { count: 200, p50_ms: 100, p99_ms: 198, max_ms: 200, not_recovered: 1 });
         assert_eq!(Failover::of(&[]), Failover::default());
         assert_eq!(Failover::of(&[Some(Duration::from_millis(7))]).p50_ms, 7);
     }

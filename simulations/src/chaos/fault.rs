@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// A category of faults, as named in `--faults`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Fault {
+pub enum FaultCategory {
     /// Processes are killed with SIGKILL.
     Kill,
     /// Processes are paused with SIGSTOP.
@@ -19,7 +19,7 @@ pub enum Fault {
     SyncError,
 }
 
-impl Fault {
+impl FaultCategory {
     /// All categories.
     pub const ALL: [Self; 6] = [Self::Kill, Self::Stop, Self::Cut, Self::Delay, Self::DiskFull, Self::SyncError];
 
@@ -56,10 +56,10 @@ impl Fault {
     }
 }
 
-/// A concrete fault within a [`Fault`] category.
+/// A concrete fault within a [`FaultCategory`] category.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Blow {
+pub enum FaultKind {
     /// SIGKILL for a follower.
     KillFollower,
     /// SIGKILL for the leader.
@@ -75,7 +75,7 @@ pub enum Blow {
     /// Existing and new connections in both directions are reset.
     CutBothWays,
     /// Requests are delivered, but responses are held back.
-    HoldAnswers,
+    HoldResponses,
     /// All data is held back; connections stay open.
     HoldAll,
     /// Existing connections are reset; new ones are unaffected.
@@ -92,14 +92,14 @@ pub enum Blow {
 
 /// One of the two injectors. They run concurrently, and each injects one fault at a time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Hand {
+pub enum Injector {
     /// Injects process and disk faults.
     Machines,
     /// Injects network faults.
     Network,
 }
 
-impl Blow {
+impl FaultKind {
     /// All concrete faults.
     pub const ALL: [Self; 14] = [
         Self::KillFollower,
@@ -109,7 +109,7 @@ impl Blow {
         Self::StopLeader,
         Self::CutOneWay,
         Self::CutBothWays,
-        Self::HoldAnswers,
+        Self::HoldResponses,
         Self::HoldAll,
         Self::Reset,
         Self::Delay,
@@ -120,23 +120,27 @@ impl Blow {
 
     /// Returns the fault's category.
     #[must_use]
-    pub const fn fault(self) -> Fault {
+    pub const fn category(self) -> FaultCategory {
         match self {
-            Self::KillFollower | Self::KillLeader | Self::KillProvince => Fault::Kill,
-            Self::StopFollower | Self::StopLeader => Fault::Stop,
-            Self::CutOneWay | Self::CutBothWays | Self::HoldAnswers | Self::HoldAll | Self::Reset => Fault::Cut,
-            Self::Delay | Self::Throttle => Fault::Delay,
-            Self::FullDisk => Fault::DiskFull,
-            Self::SyncError => Fault::SyncError,
+            Self::KillFollower | Self::KillLeader | Self::KillProvince => FaultCategory::Kill,
+            Self::StopFollower | Self::StopLeader => FaultCategory::Stop,
+            Self::CutOneWay | Self::CutBothWays | Self::HoldResponses | Self::HoldAll | Self::Reset => {
+                FaultCategory::Cut
+            }
+            Self::Delay | Self::Throttle => FaultCategory::Delay,
+            Self::FullDisk => FaultCategory::DiskFull,
+            Self::SyncError => FaultCategory::SyncError,
         }
     }
 
     /// Returns the injector that is responsible for the fault.
     #[must_use]
-    pub const fn hand(self) -> Hand {
-        match self.fault() {
-            Fault::Cut | Fault::Delay => Hand::Network,
-            Fault::Kill | Fault::Stop | Fault::DiskFull | Fault::SyncError => Hand::Machines,
+    pub const fn injector(self) -> Injector {
+        match self.category() {
+            FaultCategory::Cut | FaultCategory::Delay => Injector::Network,
+            FaultCategory::Kill | FaultCategory::Stop | FaultCategory::DiskFull | FaultCategory::SyncError => {
+                Injector::Machines
+            }
         }
     }
 
@@ -151,7 +155,7 @@ impl Blow {
             Self::StopLeader => "stop leader",
             Self::CutOneWay => "cut one way",
             Self::CutBothWays => "cut both ways",
-            Self::HoldAnswers => "hold responses",
+            Self::HoldResponses => "hold responses",
             Self::HoldAll => "hold all",
             Self::Reset => "reset connections",
             Self::Delay => "delay",
@@ -168,7 +172,7 @@ impl Blow {
         match self {
             Self::StopFollower | Self::StopLeader => (300, 8_000),
             Self::KillFollower | Self::KillLeader | Self::KillProvince => (0, 2_000),
-            Self::CutOneWay | Self::CutBothWays | Self::HoldAnswers | Self::HoldAll => (700, 4_000),
+            Self::CutOneWay | Self::CutBothWays | Self::HoldResponses | Self::HoldAll => (700, 4_000),
             Self::Delay | Self::Throttle => (1_500, 4_000),
             Self::Reset | Self::FullDisk | Self::SyncError => (0, 500),
         }
@@ -187,13 +191,13 @@ mod tests {
 
     #[test]
     fn every_category_has_a_fault_and_lists_are_validated() {
-        for fault in Fault::ALL {
-            assert!(Blow::ALL.iter().any(|blow| blow.fault() == fault), "{fault:?}");
-            assert_eq!(Fault::list(fault.name()), Ok(vec![fault]));
+        for fault in FaultCategory::ALL {
+            assert!(FaultKind::ALL.iter().any(|kind| kind.category() == fault), "{fault:?}");
+            assert_eq!(FaultCategory::list(fault.name()), Ok(vec![fault]));
         }
-        assert_eq!(Fault::list("stop, kill"), Ok(vec![Fault::Kill, Fault::Stop]));
-        assert!(Fault::list("kill,quake").expect_err("no fault").contains("\"quake\" is none of kill, stop"));
-        assert!(Fault::list("kill,kill").expect_err("twice").contains("kill is listed twice"));
-        assert!(Fault::list("").is_err());
+        assert_eq!(FaultCategory::list("stop, kill"), Ok(vec![FaultCategory::Kill, FaultCategory::Stop]));
+        assert!(FaultCategory::list("kill,quake").expect_err("no fault").contains("\"quake\" is none of kill, stop"));
+        assert!(FaultCategory::list("kill,kill").expect_err("twice").contains("kill is listed twice"));
+        assert!(FaultCategory::list("").is_err());
     }
 }

@@ -11,17 +11,17 @@ use serde::{Deserialize, Serialize};
 
 use super::disk::SmallDisk;
 use super::failover;
-use super::fault::Blow;
+use super::fault::FaultKind;
 use super::history::History;
 use super::network::Network;
-use super::proxy::{Link, Passed, Slowness, Way, Weather};
-use super::schedule::{Links, Schedule, Strike};
+use super::proxy::{Direction, Link, LinkCondition, LinkTotals, Slowness};
+use super::schedule::{Links, Schedule, ScheduledFault};
 use super::sync_errors::Injection;
 use super::watch::{Watch, tail};
 use super::workload::Market;
-use crate::processes::country::{Country, Node};
-use crate::processes::patience;
-use crate::processes::trade::Trade;
+use crate::processes::harness::Harness;
+use crate::processes::poll;
+use crate::processes::test_cluster::{Node, TestCluster};
 use crate::record::{FaultSpan, Violation};
 
 /// Timeout for a full disk to take effect.
@@ -51,24 +51,24 @@ const IO_ERROR: &str = "Input/output error";
 
 /// Number of injections of a fault, and of those that took effect.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Struck {
+pub struct InjectionCounts {
     /// Number of injections.
-    pub dealt: u64,
+    pub injected: u64,
     /// Number of injections with an observed effect.
-    pub hit: u64,
+    pub observed: u64,
 }
 
 /// Effects of all injected faults.
 #[derive(Debug, Default)]
 pub struct FaultReport {
     /// Injection counts by fault.
-    pub struck: BTreeMap<Blow, Struck>,
+    pub counts: BTreeMap<FaultKind, InjectionCounts>,
     /// Every fault with its start and end time.
     pub spans: Vec<FaultSpan>,
     /// Failover time seen by clients after each leader kill; `None` if the probe timed out.
     pub waits: Vec<Option<Duration>>,
     /// Number of full-disk faults that appeared in a node's log.
-    pub no_room: u64,
+    pub disk_full: u64,
     /// Number of failed syncs that appeared in a node's log.
     pub io_errors: u64,
     /// Number of times a node failed to start on a full disk.
@@ -81,7 +81,7 @@ pub struct FaultReport {
 #[derive(Clone, Copy)]
 pub struct FaultInjector<'a> {
     /// Business client; its deployment is the target of the faults.
-    pub trade: Trade<'a>,
+    pub harness: Harness<'a>,
     /// Products on sale, and subscribers by province.
     pub market: &'a Market,
     /// The proxied network.
@@ -93,7 +93,7 @@ pub struct FaultInjector<'a> {
     /// Request history, which provides the time since the start.
     pub history: &'a History,
     /// Effects so far.
-    pub scars: &'a Mutex<FaultReport>,
+    pub disk_counts: &'a Mutex<FaultReport>,
     /// Set when the injector is to stop.
     pub stop: &'a AtomicBool,
 }
@@ -103,30 +103,30 @@ impl FaultInjector<'_> {
     ///
     /// # Errors
     /// If a fault cannot be injected, or a node does not recover from one.
-    pub async fn strike(self, injector: &'static str, schedule: Schedule) -> Result<(), String> {
-        for strike in schedule {
-            self.pause(Duration::from_millis(strike.after_ms)).await;
+    pub async fn run(self, injector: &'static str, schedule: Schedule) -> Result<(), String> {
+        for scheduled in schedule {
+            self.pause(Duration::from_millis(scheduled.after_ms)).await;
             if self.stop.load(Ordering::Relaxed) {
                 return Ok(());
             }
             let from_ms = self.now_ms();
             self.with_report(|report| {
-                report.now.insert(injector, format!("{} in {}", strike.blow.name(), strike.province));
-                report.struck.entry(strike.blow).or_default().dealt += 1;
+                report.now.insert(injector, format!("{} in {}", scheduled.kind.name(), scheduled.province));
+                report.counts.entry(scheduled.kind).or_default().injected += 1;
             });
-            let (target, detail, hit) = self.inject(&strike).await?;
+            let (target, detail, observed) = self.inject(&scheduled).await?;
             let to_ms = self.now_ms();
             self.with_report(|report| {
                 report.now.remove(injector);
-                report.struck.entry(strike.blow).or_default().hit += u64::from(hit);
-                report.spans.push(FaultSpan { kind: strike.blow.name().into(), target, detail, from_ms, to_ms });
+                report.counts.entry(scheduled.kind).or_default().observed += u64::from(observed);
+                report.spans.push(FaultSpan { kind: scheduled.kind.name().into(), target, detail, from_ms, to_ms });
             });
         }
         Ok(())
     }
 
     fn with_report<R>(self, access: impl FnOnce(&mut FaultReport) -> R) -> R {
-        access(&mut self.scars.lock().unwrap_or_else(PoisonError::into_inner))
+        access(&mut self.disk_counts.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     fn now_ms(self) -> u64 {
@@ -142,45 +142,53 @@ impl FaultInjector<'_> {
         }
     }
 
-    fn country(&self) -> &Country {
-        self.trade.country
+    fn cluster(&self) -> &TestCluster {
+        self.harness.cluster
     }
 
     /// Injects and heals one fault. Returns its target, its details, and whether it had an observed effect.
-    async fn inject(self, strike: &Strike) -> Result<(String, String, bool), String> {
-        let lasts = Duration::from_millis(strike.lasts_ms);
-        let province = strike.province.as_str();
-        match strike.blow {
-            Blow::KillFollower => self.kill(self.follower(strike).await?, lasts).await,
-            Blow::KillLeader => self.kill_leader(province, lasts).await,
-            Blow::KillProvince => self.kill_province(province, lasts).await,
-            Blow::StopFollower => self.suspend(self.follower(strike).await?, lasts).await,
-            Blow::StopLeader => self.suspend(self.country().leads(province).await?, lasts).await,
-            Blow::FullDisk => self.fill_disk(self.any(strike).await?, lasts).await,
-            Blow::SyncError => self.fail_sync(self.any(strike).await?, strike, lasts).await,
-            _ => self.inject_network_fault(strike, lasts).await,
+    async fn inject(self, scheduled: &ScheduledFault) -> Result<(String, String, bool), String> {
+        let lasts = Duration::from_millis(scheduled.lasts_ms);
+        let province = scheduled.province.as_str();
+        match scheduled.kind {
+            FaultKind::KillFollower => self.kill(self.follower(scheduled).await?, lasts).await,
+            FaultKind::KillLeader => self.kill_leader(province, lasts).await,
+            FaultKind::KillProvince => self.kill_province(province, lasts).await,
+            FaultKind::StopFollower => self.suspend(self.follower(scheduled).await?, lasts).await,
+            FaultKind::StopLeader => self.suspend(self.cluster().try_leader(province).await?, lasts).await,
+            FaultKind::FullDisk => self.fill_disk(self.any(scheduled).await?, lasts).await,
+            FaultKind::SyncError => self.fail_sync(self.any(scheduled).await?, scheduled, lasts).await,
+            _ => self.inject_network_fault(scheduled, lasts).await,
         }
     }
 
     /// Picks a follower, or the leader if there is none.
-    async fn follower(self, strike: &Strike) -> Result<Arc<Node>, String> {
-        let leader = self.country().leads(&strike.province).await?;
-        let others: Vec<_> =
-            self.country().nodes_of(&strike.province).into_iter().filter(|node| node.number != leader.number).collect();
-        Ok(if others.is_empty() { leader } else { Arc::clone(&others[pick_index(strike.dice, others.len())]) })
+    async fn follower(self, scheduled: &ScheduledFault) -> Result<Arc<Node>, String> {
+        let leader = self.cluster().try_leader(&scheduled.province).await?;
+        let others: Vec<_> = self
+            .cluster()
+            .nodes_of(&scheduled.province)
+            .into_iter()
+            .filter(|node| node.number != leader.number)
+            .collect();
+        Ok(if others.is_empty() {
+            leader
+        } else {
+            Arc::clone(&others[pick_index(scheduled.random_bits, others.len())])
+        })
     }
 
     /// Picks the leader or a follower, with equal probability.
-    async fn any(self, strike: &Strike) -> Result<Arc<Node>, String> {
-        if strike.dice.is_multiple_of(2) {
-            self.country().leads(&strike.province).await
+    async fn any(self, scheduled: &ScheduledFault) -> Result<Arc<Node>, String> {
+        if scheduled.random_bits.is_multiple_of(2) {
+            self.cluster().try_leader(&scheduled.province).await
         } else {
-            self.follower(strike).await
+            self.follower(scheduled).await
         }
     }
 
     async fn kill(self, node: Arc<Node>, down: Duration) -> Result<(String, String, bool), String> {
-        let _guard = self.watch.take([node.name().to_owned()]);
+        let _guard = self.watch.exclude([node.name().to_owned()]);
         node.process.kill();
         self.pause(down).await;
         self.restart(&node).await?;
@@ -188,11 +196,11 @@ impl FaultInjector<'_> {
     }
 
     async fn kill_leader(self, province: &str, down: Duration) -> Result<(String, String, bool), String> {
-        let node = self.country().leads(province).await?;
-        let _guard = self.watch.take([node.name().to_owned()]);
+        let node = self.cluster().try_leader(province).await?;
+        let _guard = self.watch.exclude([node.name().to_owned()]);
         let number = self.with_report(|report| report.waits.len());
         node.process.kill();
-        let wait = failover::outage(self.trade, self.market, province, number).await;
+        let wait = failover::outage(self.harness, self.market, province, number).await;
         self.with_report(|report| report.waits.push(wait));
         self.pause(down).await;
         self.restart(&node).await?;
@@ -202,8 +210,8 @@ impl FaultInjector<'_> {
     }
 
     async fn kill_province(self, province: &str, down: Duration) -> Result<(String, String, bool), String> {
-        let nodes = self.country().nodes_of(province);
-        let _guard = self.watch.take(nodes.iter().map(|node| node.name().to_owned()));
+        let nodes = self.cluster().nodes_of(province);
+        let _guard = self.watch.exclude(nodes.iter().map(|node| node.name().to_owned()));
         for node in &nodes {
             node.process.kill();
         }
@@ -218,16 +226,16 @@ impl FaultInjector<'_> {
     }
 
     async fn suspend(self, node: Arc<Node>, lasts: Duration) -> Result<(String, String, bool), String> {
-        let _guard = self.watch.take([node.name().to_owned()]);
-        node.process.freeze();
-        let stopped = patience::asked(&format!("{} stands still", node.name()), SIGNAL_TIMEOUT, async || {
+        let _guard = self.watch.exclude([node.name().to_owned()]);
+        node.process.suspend();
+        let stopped = poll::try_until(&format!("{} stands still", node.name()), SIGNAL_TIMEOUT, async || {
             let state = node.process.pid().and_then(state_of);
             if state == Some('T') { Ok(()) } else { Err(format!("its state is {state:?}")) }
         })
         .await;
         // Sleep for the full duration even if `stop` is set, because a shorter pause may have no effect.
         tokio::time::sleep(lasts).await;
-        node.process.thaw();
+        node.process.resume();
         self.ready(&node).await?;
         Ok((node.name().to_owned(), format!("for {} ms", lasts.as_millis()), stopped.is_ok()))
     }
@@ -236,25 +244,29 @@ impl FaultInjector<'_> {
     /// again once space is freed.
     async fn fill_disk(self, node: Arc<Node>, lasts: Duration) -> Result<(String, String, bool), String> {
         let disk = self.disks.get(node.name()).ok_or("fault disk-full: the node has no disk of its own")?;
-        let _guard = self.watch.take([node.name().to_owned()]);
+        let _guard = self.watch.exclude([node.name().to_owned()]);
         let seen_before = mentions(&node, NO_SPACE);
         let quarantined_before = count_quarantined(&node);
         // The result is ignored, because the log is checked below.
-        let _ = patience::asked(&format!("{} meets its full disk", node.name()), DISK_FULL_TIMEOUT, async || {
+        let _ = poll::try_until(&format!("{} meets its full disk", node.name()), DISK_FULL_TIMEOUT, async || {
             disk.fill()?;
-            let seen = mentions(&node, NO_SPACE) > seen_before;
-            if seen || !node.process.runs() { Ok(()) } else { Err("it wrote nothing that needed room".to_owned()) }
+            let observed = mentions(&node, NO_SPACE) > seen_before;
+            if observed || !node.process.is_running() {
+                Ok(())
+            } else {
+                Err("it wrote nothing that needed room".to_owned())
+            }
         })
         .await;
         // The node may keep running: for example, a spare segment can be created later.
-        let ended = patience::asked(&format!("{} ends", node.name()), EXIT_TIMEOUT, async || {
+        let ended = poll::try_until(&format!("{} ends", node.name()), EXIT_TIMEOUT, async || {
             disk.fill()?;
-            if node.process.runs() { Err("it runs".to_owned()) } else { Ok(()) }
+            if node.process.is_running() { Err("it runs".to_owned()) } else { Ok(()) }
         })
         .await;
         let mut detail = "it went on".to_owned();
         if ended.is_ok() {
-            let status = node.process.ended(SIGNAL_TIMEOUT).await;
+            let status = node.process.wait_for_exit(SIGNAL_TIMEOUT).await;
             if status.code() != Some(EXIT_FATAL) {
                 self.report_violation(
                     &node,
@@ -271,30 +283,30 @@ impl FaultInjector<'_> {
             let what = format!("{} quarantined {quarantined} directories because its disk was full", node.name());
             self.report_violation(&node, NO_DAMAGE, what);
         }
-        let seen = mentions(&node, NO_SPACE) - seen_before;
-        self.with_report(|report| report.no_room += u64::from(seen > 0));
+        let observed = mentions(&node, NO_SPACE) - seen_before;
+        self.with_report(|report| report.disk_full += u64::from(observed > 0));
         disk.empty()?;
-        if !node.process.runs() {
+        if !node.process.is_running() {
             if node.process.pid().is_some() {
-                node.process.ended(SIGNAL_TIMEOUT).await;
+                node.process.wait_for_exit(SIGNAL_TIMEOUT).await;
             }
             node.process.start();
         }
         self.restart_until_ready(&node).await?;
-        Ok((node.name().to_owned(), detail, seen > 0))
+        Ok((node.name().to_owned(), detail, observed > 0))
     }
 
     /// Restarts the node while its disk is still full, as a process supervisor would.
     async fn start_on_full_disk(self, node: &Node, disk: &SmallDisk) -> String {
         node.process.start();
-        let ended = patience::asked("it ends", EXIT_TIMEOUT, async || {
+        let ended = poll::try_until("it ends", EXIT_TIMEOUT, async || {
             disk.fill()?;
-            if node.process.runs() { Err("it runs".to_owned()) } else { Ok(()) }
+            if node.process.is_running() { Err("it runs".to_owned()) } else { Ok(()) }
         });
         if ended.await.is_err() {
             return ", and started without room".to_owned();
         }
-        let status = node.process.ended(SIGNAL_TIMEOUT).await;
+        let status = node.process.wait_for_exit(SIGNAL_TIMEOUT).await;
         self.with_report(|report| report.not_started += 1);
         if ![Some(EXIT_NOT_STARTED), Some(EXIT_FATAL)].contains(&status.code()) {
             let what = format!("{} was started without room and ended with {status}", node.name());
@@ -307,16 +319,16 @@ impl FaultInjector<'_> {
     async fn fail_sync(
         self,
         node: Arc<Node>,
-        strike: &Strike,
+        scheduled: &ScheduledFault,
         down: Duration,
     ) -> Result<(String, String, bool), String> {
-        let _guard = self.watch.take([node.name().to_owned()]);
+        let _guard = self.watch.exclude([node.name().to_owned()]);
         let pid = node.process.pid().ok_or_else(|| format!("{} does not run", node.name()))?;
         let seen_before = mentions(&node, IO_ERROR);
-        let log = self.country().dir().join(format!("{}.strace", node.name()));
-        let nth = 1 + strike.dice / 2 % SYNCS_BEFORE_MAX;
+        let log = self.cluster().dir().join(format!("{}.strace", node.name()));
+        let nth = 1 + scheduled.random_bits / 2 % SYNCS_BEFORE_MAX;
         let injection = Injection::attach(pid, nth, &log).await?;
-        let failed = patience::asked(&format!("a sync of {} fails", node.name()), SYNC_TIMEOUT, async || {
+        let failed = poll::try_until(&format!("a sync of {} fails", node.name()), SYNC_TIMEOUT, async || {
             if injection.injected() > 0 { Ok(()) } else { Err("no sync was attempted") }
         })
         .await;
@@ -324,14 +336,14 @@ impl FaultInjector<'_> {
             drop(injection);
             return Ok((node.name().to_owned(), "it did not sync".into(), false));
         }
-        let stopped = patience::asked(&format!("{} stops", node.name()), STOP_TIMEOUT, async || {
-            if node.process.runs() { Err("it goes on") } else { Ok(()) }
+        let stopped = poll::try_until(&format!("{} stops", node.name()), STOP_TIMEOUT, async || {
+            if node.process.is_running() { Err("it goes on") } else { Ok(()) }
         })
         .await;
         drop(injection);
         let detail = match stopped {
             Ok(()) => {
-                let status = node.process.ended(SIGNAL_TIMEOUT).await;
+                let status = node.process.wait_for_exit(SIGNAL_TIMEOUT).await;
                 if status.code() != Some(EXIT_FATAL) {
                     self.report_violation(
                         &node,
@@ -341,21 +353,21 @@ impl FaultInjector<'_> {
                 }
                 format!("sync {nth} of a thread failed, it ended: {status}")
             }
-            Err(why) => {
+            Err(reason) => {
                 self.report_violation(
                     &node,
                     STOPS_ON_SYNC_ERROR,
-                    format!("{} goes on although a sync failed ({why})", node.name()),
+                    format!("{} goes on although a sync failed ({reason})", node.name()),
                 );
                 node.process.kill();
                 format!("sync {nth} of a thread failed and it went on")
             }
         };
-        let seen = mentions(&node, IO_ERROR) - seen_before;
-        self.with_report(|report| report.io_errors += u64::from(seen > 0));
+        let observed = mentions(&node, IO_ERROR) - seen_before;
+        self.with_report(|report| report.io_errors += u64::from(observed > 0));
         self.pause(down).await;
         self.restart(&node).await?;
-        Ok((node.name().to_owned(), detail, seen > 0))
+        Ok((node.name().to_owned(), detail, observed > 0))
     }
 
     fn report_violation(self, node: &Node, (property, clause): (&str, &str), what: String) {
@@ -365,18 +377,22 @@ impl FaultInjector<'_> {
             clause: clause.into(),
             what,
             at_ms,
-            around: tail(&node.process.log(), at_ms),
+            context: tail(&node.process.log(), at_ms),
         });
     }
 
-    async fn inject_network_fault(self, strike: &Strike, lasts: Duration) -> Result<(String, String, bool), String> {
-        let (target, mut links) = self.links(strike).await?;
-        if strike.blow == Blow::CutBothWays {
+    async fn inject_network_fault(
+        self,
+        scheduled: &ScheduledFault,
+        lasts: Duration,
+    ) -> Result<(String, String, bool), String> {
+        let (target, mut links) = self.links(scheduled).await?;
+        if scheduled.kind == FaultKind::CutBothWays {
             let back: Vec<_> = links.iter().filter_map(|link| self.opposite(link)).collect();
             links.extend(back);
         }
         let before = sum(&links);
-        let (condition, detail) = condition_of(strike);
+        let (condition, detail) = condition_of(scheduled);
         for link in &links {
             match condition {
                 Some(condition) => link.set(condition),
@@ -386,9 +402,9 @@ impl FaultInjector<'_> {
         self.pause(lasts).await;
         let after = sum(&links);
         for link in &links {
-            link.set(Weather::Clear);
+            link.set(LinkCondition::Clear);
         }
-        Ok((target, detail, took_effect(strike.blow, before, after)))
+        Ok((target, detail, took_effect(scheduled.kind, before, after)))
     }
 
     fn opposite(self, link: &Link) -> Option<Arc<Link>> {
@@ -396,29 +412,29 @@ impl FaultInjector<'_> {
         Some(self.network.link(to, from).clone())
     }
 
-    async fn links(self, strike: &Strike) -> Result<(String, Vec<Arc<Link>>), String> {
-        let country = self.country();
-        let province = strike.province.as_str();
+    async fn links(self, scheduled: &ScheduledFault) -> Result<(String, Vec<Arc<Link>>), String> {
+        let cluster = self.cluster();
+        let province = scheduled.province.as_str();
         let pairs = |from: &[Arc<Node>], to: &[Arc<Node>]| -> Vec<Arc<Link>> {
             let all = from.iter().flat_map(|from| to.iter().map(move |to| (from, to)));
             let others = all.filter(|(from, to)| from.name() != to.name());
             others.map(|(from, to)| self.network.link(from.name(), to.name()).clone()).collect()
         };
-        Ok(match &strike.links {
+        Ok(match &scheduled.links {
             Links::ToProvince(other) => {
-                (format!("{province} → {other}"), pairs(&country.nodes_of(province), &country.nodes_of(other)))
+                (format!("{province} → {other}"), pairs(&cluster.nodes_of(province), &cluster.nodes_of(other)))
             }
             Links::LeaderToFollowers => {
-                let leader = [country.leads(province).await?];
-                (format!("{} → its followers", leader[0].name()), pairs(&leader, &country.nodes_of(province)))
+                let leader = [cluster.try_leader(province).await?];
+                (format!("{} → its followers", leader[0].name()), pairs(&leader, &cluster.nodes_of(province)))
             }
             Links::FollowersToLeader => {
-                let leader = [country.leads(province).await?];
-                (format!("followers → {}", leader[0].name()), pairs(&country.nodes_of(province), &leader))
+                let leader = [cluster.try_leader(province).await?];
+                (format!("followers → {}", leader[0].name()), pairs(&cluster.nodes_of(province), &leader))
             }
             Links::LeaderToAll => {
-                let leader = [country.leads(province).await?];
-                (format!("{} → everybody", leader[0].name()), pairs(&leader, &country.nodes()))
+                let leader = [cluster.try_leader(province).await?];
+                (format!("{} → everybody", leader[0].name()), pairs(&leader, &cluster.nodes()))
             }
         })
     }
@@ -430,40 +446,40 @@ impl FaultInjector<'_> {
 
     /// Like [`Self::ready`], but restarts the node if it still exits because of the fault.
     async fn restart_until_ready(self, node: &Node) -> Result<(), String> {
-        patience::asked(&format!("{} is ready again", node.name()), READY_TIMEOUT, async || {
-            if !node.process.runs() {
+        poll::try_until(&format!("{} is ready again", node.name()), READY_TIMEOUT, async || {
+            if !node.process.is_running() {
                 if node.process.pid().is_some() {
-                    node.process.ended(SIGNAL_TIMEOUT).await;
+                    node.process.wait_for_exit(SIGNAL_TIMEOUT).await;
                 }
                 node.process.start();
             }
             self.is_ready(node).await
         })
         .await
-        .map_err(|why| format!("{why}\n{}", node.process.log_tail()))
+        .map_err(|reason| format!("{reason}\n{}", node.process.log_tail()))
     }
 
     async fn ready(self, node: &Node) -> Result<(), String> {
-        patience::asked(&format!("{} is ready again", node.name()), READY_TIMEOUT, async || {
-            if !node.process.runs() {
+        poll::try_until(&format!("{} is ready again", node.name()), READY_TIMEOUT, async || {
+            if !node.process.is_running() {
                 return Ok(Err(format!("{} ended when it came back\n{}", node.name(), node.process.log_tail())));
             }
             self.is_ready(node).await.map(Ok)
         })
         .await
-        .map_err(|why| format!("{why}\n{}", node.process.log_tail()))?
+        .map_err(|reason| format!("{reason}\n{}", node.process.log_tail()))?
     }
 
     async fn is_ready(self, node: &Node) -> Result<(), String> {
         let request = Request::get("/readyz");
-        let response = self.trade.client.send_once(&node.url(), &request).await?;
+        let response = self.harness.client.send_once(&node.url(), &request).await?;
         if response.status == 200 { Ok(()) } else { Err(format!("{} {}", response.status, response.body)) }
     }
 }
 
-/// Returns an index below `count`, derived from `dice`.
-fn pick_index(dice: u64, count: usize) -> usize {
-    usize::try_from(dice / 2 % count as u64).expect("below a usize")
+/// Returns an index below `count`, derived from `random_bits`.
+fn pick_index(random_bits: u64, count: usize) -> usize {
+    usize::try_from(random_bits / 2 % count as u64).expect("below a usize")
 }
 
 /// Returns the state of a process from `/proc`; `T` means stopped.
@@ -483,42 +499,42 @@ fn mentions(node: &Node, message: &str) -> usize {
     node.process.log().matches(message).count()
 }
 
-fn sum(links: &[Arc<Link>]) -> Passed {
-    links.iter().fold(Passed::default(), |all, link| all.and(link.passed()))
+fn sum(links: &[Arc<Link>]) -> LinkTotals {
+    links.iter().fold(LinkTotals::default(), |all, link| all.plus(link.totals()))
 }
 
 /// Returns the link condition for a fault (`None` for a reset) and its description.
-fn condition_of(strike: &Strike) -> (Option<Weather>, String) {
+fn condition_of(scheduled: &ScheduledFault) -> (Option<LinkCondition>, String) {
     let slow = |delay_ms: u64, jitter_ms: u64, bytes_per_second: Option<u32>| {
         let (delay, jitter) = (Duration::from_millis(delay_ms), Duration::from_millis(jitter_ms));
-        Some(Weather::Slow(Slowness { delay, jitter, bytes_per_second }))
+        Some(LinkCondition::Slow(Slowness { delay, jitter, bytes_per_second }))
     };
-    let condition = match strike.blow {
-        Blow::CutOneWay | Blow::CutBothWays => Some(Weather::Cut),
-        Blow::HoldAnswers => Some(Weather::Hold(Way::Back)),
-        Blow::HoldAll => Some(Weather::Hold(Way::Both)),
-        Blow::Delay => slow(5 + strike.dice % 200, strike.dice / 200 % 300, None),
-        Blow::Throttle => slow(0, 0, Some(2_000 + u32::try_from(strike.dice % 40_000).expect("small"))),
+    let condition = match scheduled.kind {
+        FaultKind::CutOneWay | FaultKind::CutBothWays => Some(LinkCondition::Cut),
+        FaultKind::HoldResponses => Some(LinkCondition::Hold(Direction::Backward)),
+        FaultKind::HoldAll => Some(LinkCondition::Hold(Direction::Both)),
+        FaultKind::Delay => slow(5 + scheduled.random_bits % 200, scheduled.random_bits / 200 % 300, None),
+        FaultKind::Throttle => slow(0, 0, Some(2_000 + u32::try_from(scheduled.random_bits % 40_000).expect("small"))),
         _ => None,
     };
     let detail = match condition {
-        Some(Weather::Slow(Slowness { bytes_per_second: Some(bytes), .. })) => format!("{bytes} bytes a second"),
-        Some(Weather::Slow(slow)) => {
+        Some(LinkCondition::Slow(Slowness { bytes_per_second: Some(bytes), .. })) => format!("{bytes} bytes a second"),
+        Some(LinkCondition::Slow(slow)) => {
             format!("late by {} to {} ms", slow.delay.as_millis(), (slow.delay + slow.jitter).as_millis())
         }
-        _ => format!("for {} ms", strike.lasts_ms),
+        _ => format!("for {} ms", scheduled.lasts_ms),
     };
     (condition, detail)
 }
 
 /// Returns `true` if the links' totals show that the fault took effect.
-const fn took_effect(blow: Blow, before: Passed, after: Passed) -> bool {
-    match blow {
-        Blow::CutOneWay | Blow::CutBothWays => after.refused + after.broken > before.refused + before.broken,
-        Blow::Reset => after.broken > before.broken,
-        Blow::HoldAnswers | Blow::HoldAll => after.held > before.held,
-        Blow::Delay => after.delayed > before.delayed,
-        Blow::Throttle => after.throttled > before.throttled,
+const fn took_effect(kind: FaultKind, before: LinkTotals, after: LinkTotals) -> bool {
+    match kind {
+        FaultKind::CutOneWay | FaultKind::CutBothWays => after.refused + after.broken > before.refused + before.broken,
+        FaultKind::Reset => after.broken > before.broken,
+        FaultKind::HoldResponses | FaultKind::HoldAll => after.held > before.held,
+        FaultKind::Delay => after.delayed > before.delayed,
+        FaultKind::Throttle => after.throttled > before.throttled,
         _ => false,
     }
 }

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use mpss_api_types::Response;
 use serde_json::Value;
 
-use crate::processes::trade::province_of;
+use crate::processes::harness::province_of;
 use crate::record::Line;
 
 /// Maximum number of events shown around a violation.
@@ -21,13 +21,13 @@ pub struct Event {
     /// Kind of request: `local`, `roaming`, `balance`, …
     pub flow: &'static str,
     /// Province to which the request was sent.
-    pub asked: String,
+    pub target: String,
     /// Idempotency key; `None` for a read.
     pub key: Option<String>,
     /// Subject of the request: a subscriber number, an account or an order.
     pub about: String,
     /// Time of the first attempt, since the start of the history.
-    pub begun: Duration,
+    pub started: Duration,
     /// Time of the response, or of giving up.
     pub ended: Duration,
     /// Outcome of the request.
@@ -44,7 +44,7 @@ pub enum Outcome {
         /// Account balance in the response, if any.
         balance: Option<String>,
         /// Whether the response is a replay of an earlier response to the same request.
-        again: bool,
+        replayed: bool,
     },
     /// The client received a refusal, with this error code.
     Refused(String),
@@ -60,10 +60,10 @@ impl Outcome {
             Ok(response) if response.is_success() => Self::Done {
                 at: position(&response.body),
                 balance: response.body["balance"].as_str().map(str::to_owned),
-                again: response.replayed,
+                replayed: response.replayed,
             },
             Ok(response) => Self::Refused(response.code().to_owned()),
-            Err(why) => Self::Unknown(why.clone()),
+            Err(reason) => Self::Unknown(reason.clone()),
         }
     }
 }
@@ -80,19 +80,19 @@ fn position(body: &Value) -> Option<(String, u64)> {
 /// All requests of a run so far.
 #[derive(Debug)]
 pub struct History {
-    begun: Instant,
+    started: Instant,
     events: Mutex<Vec<Event>>,
 }
 
 impl Default for History {
     fn default() -> Self {
-        Self { begun: Instant::now(), events: Mutex::default() }
+        Self { started: Instant::now(), events: Mutex::default() }
     }
 }
 
 /// Outcomes of one kind of request.
 #[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub struct Endings {
+pub struct OutcomeCounts {
     /// Number of requests that succeeded.
     pub done: u64,
     /// Number of refusals, by error code.
@@ -105,11 +105,11 @@ impl History {
     /// Returns the time since the start of the history.
     #[must_use]
     pub fn now(&self) -> Duration {
-        self.begun.elapsed()
+        self.started.elapsed()
     }
 
     /// Appends an event.
-    pub fn note(&self, event: Event) {
+    pub fn record(&self, event: Event) {
         self.lock().push(event);
     }
 
@@ -127,8 +127,8 @@ impl History {
 
     /// Returns the outcome counts by kind of request.
     #[must_use]
-    pub fn endings(&self) -> BTreeMap<String, Endings> {
-        let mut endings: BTreeMap<String, Endings> = BTreeMap::new();
+    pub fn outcome_counts(&self) -> BTreeMap<String, OutcomeCounts> {
+        let mut endings: BTreeMap<String, OutcomeCounts> = BTreeMap::new();
         for event in &*self.lock() {
             let endings = endings.entry(event.flow.to_owned()).or_default();
             match &event.outcome {
@@ -149,8 +149,8 @@ impl History {
 /// latest.
 #[must_use]
 pub fn around(events: &[Event], from: Duration, to: Duration) -> Vec<Line> {
-    let mut near: Vec<&Event> = events.iter().filter(|event| event.ended >= from && event.begun <= to).collect();
-    near.sort_by_key(|event| (event.begun, event.ended));
+    let mut near: Vec<&Event> = events.iter().filter(|event| event.ended >= from && event.started <= to).collect();
+    near.sort_by_key(|event| (event.started, event.ended));
     let dropped = near.len().saturating_sub(AROUND_MAX);
     near[dropped..].iter().map(|event| line(event)).collect()
 }
@@ -158,18 +158,18 @@ pub fn around(events: &[Event], from: Duration, to: Duration) -> Vec<Line> {
 /// Formats one event as a log line.
 #[must_use]
 pub fn line(event: &Event) -> Line {
-    let Event { caller, flow, asked, key, about, begun, ended, outcome } = event;
-    let took = ended.saturating_sub(*begun).as_millis();
+    let Event { caller, flow, target, key, about, started, ended, outcome } = event;
+    let took = ended.saturating_sub(*started).as_millis();
     let key = key.as_deref().unwrap_or("-");
     let what = match outcome {
-        Outcome::Done { at, balance, again } => {
+        Outcome::Done { at, balance, replayed } => {
             let at = at.as_ref().map(|(province, index)| format!(" at {province}/{index}")).unwrap_or_default();
             let balance = balance.as_ref().map(|balance| format!(", balance {balance}")).unwrap_or_default();
-            format!("done{at}{balance}{}", if *again { ", replayed" } else { "" })
+            format!("done{at}{balance}{}", if *replayed { ", replayed" } else { "" })
         }
         Outcome::Refused(code) => format!("refused {code}"),
-        Outcome::Unknown(why) => format!("unknown: {why}"),
+        Outcome::Unknown(reason) => format!("unknown: {reason}"),
     };
-    let at_ms = u64::try_from(begun.as_millis()).unwrap_or(u64::MAX);
-    Line { at_ms, what: format!("+{took} ms caller {caller} {flow} at {asked}, {about}, key {key}: {what}") }
+    let at_ms = u64::try_from(started.as_millis()).unwrap_or(u64::MAX);
+    Line { at_ms, what: format!("+{took} ms caller {caller} {flow} at {target}, {about}, key {key}: {what}") }
 }

@@ -23,10 +23,10 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::AbortHandle;
 
 use super::caller;
-use super::proxy::{Link, Passed, Weather};
-use crate::processes::country::{Addresses, Node};
+use super::proxy::{Link, LinkCondition, LinkTotals};
 use crate::processes::ports;
-use crate::processes::seeded::Seeded;
+use crate::processes::seeded::SeededRng;
+use crate::processes::test_cluster::{Addresses, Node};
 
 /// Backoff after a failed `accept`.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(10);
@@ -47,7 +47,7 @@ impl Network {
     /// Creates a fault-free link for each ordered pair of `nodes`.
     #[must_use]
     pub fn between(nodes: Vec<Arc<Node>>, seed: u64) -> Self {
-        let seeded = Seeded::new(seed).fork("network");
+        let seeded = SeededRng::new(seed).fork("network");
         let names: Vec<&str> = nodes.iter().map(|node| node.name()).collect();
         let pairs = names.iter().flat_map(|from| names.iter().map(move |to| (*from, *to)));
         let links = pairs
@@ -80,14 +80,14 @@ impl Network {
     /// Heals all links.
     pub fn clear(&self) {
         for link in self.links.values() {
-            link.set(Weather::Clear);
+            link.set(LinkCondition::Clear);
         }
     }
 
     /// Returns the totals of all links.
     #[must_use]
-    pub fn passed(&self) -> Passed {
-        self.links.values().fold(Passed::default(), |all, link| all.and(link.passed()))
+    pub fn totals(&self) -> LinkTotals {
+        self.links.values().fold(LinkTotals::default(), |all, link| all.plus(link.totals()))
     }
 
     fn proxy(self: &Arc<Self>, from: Option<String>, callee: &Node, to: SocketAddr) -> SocketAddr {

@@ -26,7 +26,7 @@ pub fn check(events: &[Event]) -> (u64, Vec<Violation>) {
     let mut by_province: BTreeMap<&str, Vec<Observation<'_>>> = BTreeMap::new();
     for event in events {
         // A replayed response keeps its original position, so it is skipped.
-        if let Outcome::Done { at: Some((province, index)), again: false, .. } = &event.outcome {
+        if let Outcome::Done { at: Some((province, index)), replayed: false, .. } = &event.outcome {
             by_province.entry(province).or_default().push(Observation { event, index: *index });
         }
     }
@@ -48,14 +48,14 @@ fn check_order(events: &[Event], province: &str, observed: &mut [Observation<'_>
         furthest.push(before.unwrap_or(position));
     }
     for this in &*observed {
-        let ended_before = observed.partition_point(|other| other.event.ended < this.event.begun);
+        let ended_before = observed.partition_point(|other| other.event.ended < this.event.started);
         let Some(known) = ended_before.checked_sub(1).map(|last| &observed[furthest[last]]) else { continue };
         if this.index < known.index {
             let what = format!(
                 "{} of {} is at {province}/{}, but {} of {} had returned {province}/{} before it started",
                 this.event.flow, this.event.about, this.index, known.event.flow, known.event.about, known.index
             );
-            let mut around = history::around(events, this.event.begun, this.event.ended);
+            let mut around = history::around(events, this.event.started, this.event.ended);
             around.insert(0, history::line(known.event));
             violations.push(violation(ORDER, what, this.event.ended, around));
         }
@@ -75,25 +75,25 @@ fn check_balances(events: &[Event], violations: &mut Vec<Violation>) {
     }
 }
 
-fn violation(property: &str, what: String, at: Duration, around: Vec<crate::record::Line>) -> Violation {
+fn violation(property: &str, what: String, at: Duration, context: Vec<crate::record::Line>) -> Violation {
     let at_ms = u64::try_from(at.as_millis()).unwrap_or(u64::MAX);
-    Violation { property: property.into(), clause: "docs/decisions/0103-reads.md".into(), what, at_ms, around }
+    Violation { property: property.into(), clause: "docs/decisions/0103-reads.md".into(), what, at_ms, context }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn read(caller: usize, (begun, ended): (u64, u64), index: u64, balance: &str) -> Event {
+    fn read(caller: usize, (started, ended): (u64, u64), index: u64, balance: &str) -> Event {
         Event {
             caller,
             flow: "balance",
-            asked: "44".into(),
+            target: "44".into(),
             key: None,
             about: "A1".into(),
-            begun: Duration::from_millis(begun),
+            started: Duration::from_millis(started),
             ended: Duration::from_millis(ended),
-            outcome: Outcome::Done { at: Some(("44".into(), index)), balance: Some(balance.into()), again: false },
+            outcome: Outcome::Done { at: Some(("44".into(), index)), balance: Some(balance.into()), replayed: false },
         }
     }
 
@@ -117,7 +117,7 @@ mod tests {
         assert_eq!(stale.len(), 1);
         assert!(stale[0].contains("stands at 44/4") && stale[0].contains("told 44/5"), "{stale:?}");
         let (_, violations) = check(&[buy((0, 10), 5), read(1, (11, 20), 4, "1.00")]);
-        assert!(violations[0].around[0].what.contains("local"), "the context starts with the acknowledged request");
+        assert!(violations[0].context[0].what.contains("local"), "the context starts with the acknowledged request");
     }
 
     #[test]
@@ -129,9 +129,9 @@ mod tests {
     #[test]
     fn other_provinces_and_replayed_responses_are_not_stale() {
         let mut elsewhere = read(1, (11, 20), 4, "1.00");
-        elsewhere.outcome = Outcome::Done { at: Some(("51".into(), 4)), balance: Some("1.00".into()), again: false };
+        elsewhere.outcome = Outcome::Done { at: Some(("51".into(), 4)), balance: Some("1.00".into()), replayed: false };
         let mut again = buy((11, 20), 2);
-        again.outcome = Outcome::Done { at: Some(("44".into(), 2)), balance: None, again: true };
+        again.outcome = Outcome::Done { at: Some(("44".into(), 2)), balance: None, replayed: true };
         assert!(found(&[buy((0, 10), 5), elsewhere, again]).is_empty());
     }
 

@@ -21,7 +21,7 @@ use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
-use crate::processes::seeded::Seeded;
+use crate::processes::seeded::SeededRng;
 
 /// Maximum number of bytes per read.
 const CHUNK_BYTES: usize = 16 * 1024;
@@ -32,24 +32,24 @@ const TRICKLE_BYTES: usize = 512;
 
 /// Condition of a link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Weather {
+pub enum LinkCondition {
     /// No fault.
     Clear,
     /// Existing and new connections are reset.
     Cut,
     /// Connections stay open, but data in the given direction is held back.
-    Hold(Way),
+    Hold(Direction),
     /// All data is delayed or throttled.
     Slow(Slowness),
 }
 
 /// A direction within a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Way {
+pub enum Direction {
     /// From the caller to the callee.
-    There,
+    Forward,
     /// From the callee to the caller.
-    Back,
+    Backward,
     /// Both directions.
     Both,
 }
@@ -69,14 +69,14 @@ pub struct Slowness {
 #[derive(Debug)]
 pub struct Link {
     name: String,
-    seeded: Seeded,
+    seeded: SeededRng,
     state: watch::Sender<LinkState>,
     counts: Counts,
 }
 
 #[derive(Debug, Clone, Copy)]
 struct LinkState {
-    condition: Weather,
+    condition: LinkCondition,
     /// Incremented by each reset.
     resets: u64,
 }
@@ -93,7 +93,7 @@ struct Counts {
 
 /// Traffic and faults of a link.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Passed {
+pub struct LinkTotals {
     /// Connections forwarded.
     pub connections: u64,
     /// Connections refused because the link was cut.
@@ -108,10 +108,10 @@ pub struct Passed {
     pub throttled: u64,
 }
 
-impl Passed {
+impl LinkTotals {
     /// Returns the sum of two totals.
     #[must_use]
-    pub const fn and(self, other: Self) -> Self {
+    pub const fn plus(self, other: Self) -> Self {
         Self {
             connections: self.connections + other.connections,
             refused: self.refused + other.refused,
@@ -126,10 +126,10 @@ impl Passed {
 impl Link {
     /// Creates a fault-free link whose jitter is drawn from `seeded`.
     #[must_use]
-    pub fn new(name: impl Into<String>, seeded: &Seeded) -> Arc<Self> {
+    pub fn new(name: impl Into<String>, seeded: &SeededRng) -> Arc<Self> {
         let name = name.into();
         let seeded = seeded.fork(&name);
-        let state = watch::Sender::new(LinkState { condition: Weather::Clear, resets: 0 });
+        let state = watch::Sender::new(LinkState { condition: LinkCondition::Clear, resets: 0 });
         Arc::new(Self { name, seeded, state, counts: Counts::default() })
     }
 
@@ -140,7 +140,7 @@ impl Link {
     }
 
     /// Sets the link's condition, which also applies to open connections.
-    pub fn set(&self, condition: Weather) {
+    pub fn set(&self, condition: LinkCondition) {
         self.state.send_modify(|state| state.condition = condition);
     }
 
@@ -151,10 +151,10 @@ impl Link {
 
     /// Returns the totals so far.
     #[must_use]
-    pub fn passed(&self) -> Passed {
+    pub fn totals(&self) -> LinkTotals {
         let read = |count: &AtomicU64| count.load(Ordering::Relaxed);
         let Counts { connections, refused, broken, held, delayed, throttled } = &self.counts;
-        Passed {
+        LinkTotals {
             connections: read(connections),
             refused: read(refused),
             broken: read(broken),
@@ -169,7 +169,7 @@ impl Link {
     pub async fn carry(self: Arc<Self>, caller: TcpStream, callee: SocketAddr) {
         let mut state = self.state.subscribe();
         let initial = *state.borrow_and_update();
-        if initial.condition == Weather::Cut {
+        if initial.condition == LinkCondition::Cut {
             count(&self.counts.refused);
             reset(&caller);
             return;
@@ -181,19 +181,19 @@ impl Link {
         // Disable Nagle's algorithm, so that only the link adds delay. A closed connection is detected below.
         let _ = caller.set_nodelay(true).and_then(|()| callee.set_nodelay(true));
         let number = self.counts.connections.fetch_add(1, Ordering::Relaxed);
-        let random = |direction: Way| self.seeded.fork(&format!("{number} {direction:?}"));
+        let random = |direction: Direction| self.seeded.fork(&format!("{number} {direction:?}"));
         let ((mut caller_in, mut caller_out), (mut callee_in, mut callee_out)) =
             (caller.into_split(), callee.into_split());
         let ended = tokio::select! {
             biased;
             // `self` owns the sender, so this cannot fail.
-            _ = state.wait_for(|now| now.condition == Weather::Cut || now.resets != initial.resets) => {
+            _ = state.wait_for(|now| now.condition == LinkCondition::Cut || now.resets != initial.resets) => {
                 count(&self.counts.broken);
                 Err(io::ErrorKind::ConnectionReset.into())
             }
             ended = futures::future::try_join(
-                self.forward(Way::There, &mut caller_in, &mut callee_out, random(Way::There)),
-                self.forward(Way::Back, &mut callee_in, &mut caller_out, random(Way::Back)),
+                self.forward(Direction::Forward, &mut caller_in, &mut callee_out, random(Direction::Forward)),
+                self.forward(Direction::Backward, &mut callee_in, &mut caller_out, random(Direction::Backward)),
             ) => ended,
         };
         // Propagate a failure to both sides as a reset. Reunite the halves first, because dropping a write half shuts
@@ -209,10 +209,10 @@ impl Link {
     /// Forwards bytes in one direction until end of stream.
     async fn forward(
         &self,
-        direction: Way,
+        direction: Direction,
         from: &mut OwnedReadHalf,
         to: &mut OwnedWriteHalf,
-        mut random: Seeded,
+        mut random: SeededRng,
     ) -> io::Result<()> {
         let (queue, mut queued) = mpsc::channel::<(Instant, Bytes)>(CHUNKS_MAX);
         let reading = async move {
@@ -247,8 +247,8 @@ impl Link {
         futures::future::try_join(reading, writing).await.map(|_| ())
     }
 
-    fn draw_delay(&self, random: &mut Seeded) -> Duration {
-        let Weather::Slow(slowness) = self.state.borrow().condition else { return Duration::ZERO };
+    fn draw_delay(&self, random: &mut SeededRng) -> Duration {
+        let LinkCondition::Slow(slowness) = self.state.borrow().condition else { return Duration::ZERO };
         count(&self.counts.delayed);
         let jitter_us = u64::try_from(slowness.jitter.as_micros()).unwrap_or(u64::MAX - 1);
         slowness.delay + Duration::from_micros(random.below(jitter_us + 1))
@@ -257,7 +257,7 @@ impl Link {
     async fn write(&self, to: &mut OwnedWriteHalf, mut chunk: Bytes) -> io::Result<()> {
         while !chunk.is_empty() {
             let condition = self.state.borrow().condition;
-            let Weather::Slow(Slowness { bytes_per_second: Some(bytes_per_second), .. }) = condition else {
+            let LinkCondition::Slow(Slowness { bytes_per_second: Some(bytes_per_second), .. }) = condition else {
                 return to.write_all(&chunk).await;
             };
             count(&self.counts.throttled);
@@ -271,8 +271,8 @@ impl Link {
 }
 
 impl LinkState {
-    fn holds(&self, direction: Way) -> bool {
-        matches!(self.condition, Weather::Hold(held) if held == direction || held == Way::Both)
+    fn holds(&self, direction: Direction) -> bool {
+        matches!(self.condition, LinkCondition::Hold(held) if held == direction || held == Direction::Both)
     }
 }
 

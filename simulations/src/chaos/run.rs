@@ -13,19 +13,19 @@ use mpss_api_types::Request;
 
 use super::disk::SmallDisk;
 use super::failover::Failover;
-use super::fault::{Blow, Fault, Hand};
+use super::fault::{FaultCategory, FaultKind, Injector};
 use super::fault_injector::{FaultInjector, FaultReport};
 use super::history::{Event, History, around};
 use super::network::Network;
-use super::report::{ChaosReport, Checked, FORMAT, Met};
+use super::report::{ChaosReport, CheckTotals, FORMAT, FaultEffects};
 use super::schedule::Schedule;
 use super::watch::Watch;
-use super::workload::{self, Market, Person, sp_of};
+use super::workload::{self, Market, Worker, sp_of};
 use super::{positions, sync_errors};
-use crate::processes::country::{Country, Plan, UNLIMITED_SUBSCRIBERS, production_plan};
-use crate::processes::seeded::Seeded;
-use crate::processes::trade::{Record, Trade};
-use crate::processes::{books, deliveries, patience};
+use crate::processes::harness::{Harness, Record};
+use crate::processes::seeded::SeededRng;
+use crate::processes::test_cluster::{Plan, TestCluster, UNLIMITED_SUBSCRIBERS, production_plan};
+use crate::processes::{deliveries, poll, reconcile};
 use crate::record::{Line, Violation};
 
 /// Number of concurrent clients.
@@ -61,7 +61,7 @@ pub struct ChaosPlan {
     /// Replicas per province.
     pub replicas: u64,
     /// Faults to inject.
-    pub faults: Vec<Fault>,
+    pub faults: Vec<FaultCategory>,
     /// Data directory; a temporary one if `None`.
     pub data_dir: Option<PathBuf>,
     /// Command line that repeats the run with the same fault schedule.
@@ -71,13 +71,13 @@ pub struct ChaosPlan {
 impl ChaosPlan {
     /// Returns the concrete faults that apply to this plan.
     #[must_use]
-    pub fn blows(&self) -> Vec<Blow> {
+    pub fn fault_kinds(&self) -> Vec<FaultKind> {
         let wanted =
-            |blow: &Blow| self.faults.contains(&blow.fault()) && (self.replicas > 1 || !blow.needs_followers());
-        Blow::ALL.into_iter().filter(wanted).collect()
+            |kind: &FaultKind| self.faults.contains(&kind.category()) && (self.replicas > 1 || !kind.needs_followers());
+        FaultKind::ALL.into_iter().filter(wanted).collect()
     }
 
-    fn country(&self) -> Plan {
+    fn cluster_plan(&self) -> Plan {
         let provinces: Vec<&str> = self.provinces.iter().map(String::as_str).collect();
         production_plan(&self.mpss, &provinces, self.replicas)
             .set(UNLIMITED_SUBSCRIBERS)
@@ -93,7 +93,7 @@ impl ChaosPlan {
 /// # Errors
 /// If the run itself fails, which does not count as a pass.
 pub fn run(plan: &ChaosPlan) -> Result<ChaosReport, String> {
-    if plan.faults.contains(&Fault::SyncError) {
+    if plan.faults.contains(&FaultCategory::SyncError) {
         sync_errors::check()?;
     }
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -115,34 +115,39 @@ async fn execute(plan: &ChaosPlan) -> Result<ChaosReport, String> {
     let bar = ProgressBar::new(plan.seconds)
         .with_style(ProgressStyle::with_template("{elapsed:>4} {bar:20} {msg}").expect("the template is valid"));
     bar.set_message("nodes start");
-    let country = Country::create(plan.data_dir.as_deref(), plan.country());
-    let disks = disks(plan, &country)?;
-    let network = Arc::new(Network::between(country.nodes(), plan.seed));
-    country.start_with(&|caller, callee| network.seen(caller, callee)).await;
+    let cluster = TestCluster::create(plan.data_dir.as_deref(), plan.cluster_plan());
+    let disks = disks(plan, &cluster)?;
+    let network = Arc::new(Network::between(cluster.nodes(), plan.seed));
+    cluster.start_with(&|caller, callee| network.seen(caller, callee)).await;
 
     bar.set_message("accounts are opened");
-    let (record, seeded) = (Record::default(), Seeded::new(plan.seed));
-    let trade = Trade::new(&country, &record);
-    let market = Market::open(trade, &plan.provinces, &mut seeded.fork("market")).await;
+    let (record, seeded) = (Record::default(), SeededRng::new(plan.seed));
+    let harness = Harness::new(&cluster, &record);
+    let market = Market::open(harness, &plan.provinces, &mut seeded.fork("market")).await;
 
     let began_at_ms = SystemTime::UNIX_EPOCH.elapsed().map_or(0, |age| u64::try_from(age.as_millis()).unwrap_or(0));
     let (history, watch, fault_report) = (History::default(), Watch::default(), Mutex::new(FaultReport::default()));
     let contradictions = Mutex::new(Vec::new());
-    let workload_client = workload::caller(&country);
+    let workload_client = workload::caller(&cluster);
     let chaos = Chaos { plan, market: &market, network: &network, disks: &disks, history: &history, watch: &watch };
-    let struck = chaos.strike(trade.with(&workload_client), &fault_report, &contradictions, &bar).await;
-    let struck_ms = ms(history.now());
+    let counts = chaos.inject_faults(harness.with(&workload_client), &fault_report, &contradictions, &bar).await;
+    let injection_ms = ms(history.now());
     let events = history.events();
     let mut violations = watch.found();
-    let findings = match struck {
+    let findings = match counts {
         Ok(()) => {
             bar.set_message("everything comes to rest");
-            check_books(trade, &events, ms(history.now()), &mut violations).await
+            check_ledgers(harness, &events, ms(history.now()), &mut violations).await
         }
         // A node that does not recover is a product bug, not a failure of the run. Its data cannot be queried.
-        Err(why) => {
-            violations.push(violation("a node serves again when its fault ends", "docs/OPERATING.md", why, struck_ms));
-            books::Findings::default()
+        Err(reason) => {
+            violations.push(violation(
+                "a node serves again when its fault ends",
+                "docs/OPERATING.md",
+                reason,
+                injection_ms,
+            ));
+            reconcile::Findings::default()
         }
     };
     let (positions_checked, failures) = positions::check(&events);
@@ -150,21 +155,21 @@ async fn execute(plan: &ChaosPlan) -> Result<ChaosReport, String> {
     violations.append(&mut contradictions.into_inner().unwrap_or_else(PoisonError::into_inner));
     bar.finish_and_clear();
 
-    let FaultReport { struck, spans, waits, no_room, io_errors, not_started, .. } =
+    let FaultReport { counts, spans, waits, disk_full, io_errors, not_started, .. } =
         fault_report.into_inner().unwrap_or_else(PoisonError::into_inner);
-    let requests = history.endings();
+    let requests = history.outcome_counts();
     let mut report = ChaosReport {
         format: FORMAT,
-        program: env!("CARGO_PKG_VERSION").into(),
+        version: env!("CARGO_PKG_VERSION").into(),
         mpss: plan.mpss.display().to_string(),
         seed: plan.seed,
         command: plan.command.clone(),
         began_at_ms,
-        struck_ms,
-        nodes: country.nodes().len() as u64,
-        blows: ChaosReport::blows_of(&plan.blows(), &struck),
-        met: Met { no_room, not_started, io_errors, ..Met::default() }.with(network.passed()),
-        tries: (workload_client.attempts().count() + country.client().attempts().count()) as u64,
+        injection_ms,
+        nodes: cluster.nodes().len() as u64,
+        injections: ChaosReport::injections_of(&plan.fault_kinds(), &counts),
+        effects: FaultEffects { disk_full, not_started, io_errors, ..FaultEffects::default() }.with(network.totals()),
+        attempts: (workload_client.attempts().count() + cluster.client().attempts().count()) as u64,
         failover: Failover::of(&waits),
         checked: checked(findings, positions_checked, &requests),
         requests,
@@ -172,25 +177,25 @@ async fn execute(plan: &ChaosPlan) -> Result<ChaosReport, String> {
         violations,
         ..ChaosReport::default()
     };
-    report.judge();
+    report.set_result();
     report.real_ms = ms(began.elapsed());
     Ok(report)
 }
 
 /// Compares the data of the provinces and SPs with what was acknowledged.
-async fn check_books(
-    trade: Trade<'_>,
+async fn check_ledgers(
+    harness: Harness<'_>,
     events: &[Event],
     at_ms: u64,
     violations: &mut Vec<Violation>,
-) -> books::Findings {
-    let (findings, differences) = books::compare(trade).await;
+) -> reconcile::Findings {
+    let (findings, differences) = reconcile::compare(harness).await;
     let are_final = differences.is_empty();
     violations.extend(differences.into_iter().map(|what| difference(what, events, at_ms)));
     // The expected number of deliveries is unknown for an order that is not final.
-    let provinces = if are_final { trade.country.provinces() } else { Vec::new() };
+    let provinces = if are_final { harness.cluster.provinces() } else { Vec::new() };
     for serving in provinces {
-        let failures = deliveries::not_handed_out_once(trade, &sp_of(&serving), &serving).await;
+        let failures = deliveries::delivery_violations(harness, &sp_of(&serving), &serving).await;
         let once = |what| violation("each order is delivered once", "product §5", what, at_ms);
         violations.extend(failures.into_iter().map(once));
     }
@@ -198,11 +203,11 @@ async fn check_books(
 }
 
 /// Mounts a tmpfs for each node if the plan includes full disks.
-fn disks(plan: &ChaosPlan, country: &Country) -> Result<BTreeMap<String, SmallDisk>, String> {
+fn disks(plan: &ChaosPlan, cluster: &TestCluster) -> Result<BTreeMap<String, SmallDisk>, String> {
     let mut disks = BTreeMap::new();
-    if plan.faults.contains(&Fault::DiskFull) {
+    if plan.faults.contains(&FaultCategory::DiskFull) {
         let bytes = DISK_BYTES + DISK_BYTES_PER_SECOND * plan.seconds;
-        for node in country.nodes() {
+        for node in cluster.nodes() {
             disks.insert(node.name().to_owned(), SmallDisk::mount(&node.data_dir, bytes)?);
         }
     }
@@ -221,9 +226,9 @@ struct Chaos<'a> {
 
 impl Chaos<'_> {
     /// Runs the clients and both injectors for the planned duration, then heals all faults.
-    async fn strike(
+    async fn inject_faults(
         &self,
-        trade: Trade<'_>,
+        harness: Harness<'_>,
         fault_report: &Mutex<FaultReport>,
         contradictions: &Mutex<Vec<Violation>>,
         bar: &ProgressBar,
@@ -231,36 +236,45 @@ impl Chaos<'_> {
         let Self { plan, market, network, disks, history, watch } = *self;
         let (stop_injecting, stop_workload, stop_watching) =
             (AtomicBool::new(false), AtomicBool::new(false), AtomicBool::new(false));
-        let seeded = Seeded::new(plan.seed);
-        let clients: Vec<_> = (0..CLIENTS).map(|_| trade.client.clone()).collect();
+        let seeded = SeededRng::new(plan.seed);
+        let clients: Vec<_> = (0..CLIENTS).map(|_| harness.client.clone()).collect();
         let subscribers = clients.iter().enumerate().map(|(number, client)| {
             let seeded = seeded.fork(&format!("person {number}"));
-            Person::new(trade.with(client), market, history, contradictions, number, seeded).live(&stop_workload)
+            Worker::new(harness.with(client), market, history, contradictions, number, seeded)
+                .run_until_stopped(&stop_workload)
         });
-        let fault_injector =
-            FaultInjector { trade, market, network, disks, watch, history, scars: fault_report, stop: &stop_injecting };
-        let blows = plan.blows();
-        let schedule = |hand| Schedule::new(plan.seed, hand, &blows, &plan.provinces, plan.replicas);
+        let fault_injector = FaultInjector {
+            harness,
+            market,
+            network,
+            disks,
+            watch,
+            history,
+            disk_counts: fault_report,
+            stop: &stop_injecting,
+        };
+        let kinds = plan.fault_kinds();
+        let schedule = |injector| Schedule::new(plan.seed, injector, &kinds, &plan.provinces, plan.replicas);
         let injecting = async {
             let (machines, net) = tokio::join!(
-                fault_injector.strike("machines", schedule(Hand::Machines)),
-                fault_injector.strike("network", schedule(Hand::Network)),
+                fault_injector.run("machines", schedule(Injector::Machines)),
+                fault_injector.run("network", schedule(Injector::Network)),
             );
             network.clear();
             stop_workload.store(true, Ordering::Relaxed);
             machines.and(net)
         };
         let timing = async {
-            let (begun, planned) = (Instant::now(), Duration::from_secs(plan.seconds));
+            let (started, planned) = (Instant::now(), Duration::from_secs(plan.seconds));
             let is_finished = || {
-                let last = begun.elapsed() >= Duration::from_secs(plan.seconds_max);
-                let has_orders = trade.record.rows().orders.len() >= plan.orders_min;
+                let last = started.elapsed() >= Duration::from_secs(plan.seconds_max);
+                let has_orders = harness.record.rows().orders.len() >= plan.orders_min;
                 last || stop_workload.load(Ordering::Relaxed)
-                    || (begun.elapsed() >= planned && has_orders && all_took_effect(&blows, fault_report))
+                    || (started.elapsed() >= planned && has_orders && all_took_effect(&kinds, fault_report))
             };
             while !is_finished() {
                 tokio::time::sleep(PROGRESS_INTERVAL).await;
-                bar.set_position(begun.elapsed().as_secs());
+                bar.set_position(started.elapsed().as_secs());
                 bar.set_message(message(fault_report, history));
             }
             stop_injecting.store(true, Ordering::Relaxed);
@@ -269,21 +283,21 @@ impl Chaos<'_> {
             let (_, result, ()) = tokio::join!(futures::future::join_all(subscribers), injecting, timing);
             // The watchdog runs until the end, because a node that exits during recovery is also a violation.
             let recovered = match result {
-                Ok(()) => wait_until_all_ready(trade).await,
-                Err(why) => Err(why),
+                Ok(()) => wait_until_all_ready(harness).await,
+                Err(reason) => Err(reason),
             };
             stop_watching.store(true, Ordering::Relaxed);
             recovered
         };
-        let (result, ()) = tokio::join!(workload_task, watch.keep(trade.country, history, &stop_watching));
+        let (result, ()) = tokio::join!(workload_task, watch.keep(harness.cluster, history, &stop_watching));
         result
     }
 }
 
-async fn wait_until_all_ready(trade: Trade<'_>) -> Result<(), String> {
-    for node in trade.country.nodes() {
-        patience::asked(&format!("{} serves again", node.name()), RECOVERY_TIMEOUT, async || {
-            let response = trade.client.send_once(&node.url(), &Request::get("/readyz")).await?;
+async fn wait_until_all_ready(harness: Harness<'_>) -> Result<(), String> {
+    for node in harness.cluster.nodes() {
+        poll::try_until(&format!("{} serves again", node.name()), RECOVERY_TIMEOUT, async || {
+            let response = harness.client.send_once(&node.url(), &Request::get("/readyz")).await?;
             if response.status == 200 { Ok(()) } else { Err(format!("{} {}", response.status, response.body)) }
         })
         .await?;
@@ -291,24 +305,28 @@ async fn wait_until_all_ready(trade: Trade<'_>) -> Result<(), String> {
     Ok(())
 }
 
-fn all_took_effect(blows: &[Blow], fault_report: &Mutex<FaultReport>) -> bool {
+fn all_took_effect(kinds: &[FaultKind], fault_report: &Mutex<FaultReport>) -> bool {
     let fault_report = fault_report.lock().unwrap_or_else(PoisonError::into_inner);
-    blows.iter().all(|blow| fault_report.struck.get(blow).is_some_and(|struck| struck.hit > 0))
+    kinds.iter().all(|kind| fault_report.counts.get(kind).is_some_and(|counts| counts.observed > 0))
 }
 
 fn message(fault_report: &Mutex<FaultReport>, history: &History) -> String {
     let fault_report = fault_report.lock().unwrap_or_else(PoisonError::into_inner);
-    let dealt: u64 = fault_report.struck.values().map(|struck| struck.dealt).sum();
+    let injected: u64 = fault_report.counts.values().map(|counts| counts.injected).sum();
     let now: Vec<&str> = fault_report.now.values().map(String::as_str).collect();
     let now = if now.is_empty() { "nothing now".to_owned() } else { now.join(" + ") };
-    format!("{} requests, {dealt} faults: {now}", history.count())
+    format!("{} requests, {injected} faults: {now}", history.count())
 }
 
-fn checked(findings: books::Findings, positions: u64, requests: &BTreeMap<String, super::history::Endings>) -> Checked {
-    let books::Findings { resolved, orders, by_status, transfers, wallets, replicas, in_wallets } = findings;
+fn checked(
+    findings: reconcile::Findings,
+    positions: u64,
+    requests: &BTreeMap<String, super::history::OutcomeCounts>,
+) -> CheckTotals {
+    let reconcile::Findings { resolved, orders, by_status, transfers, wallets, replicas, in_wallets } = findings;
     let repeated =
         requests.get("repeated request").map_or(0, |endings| endings.done + endings.refused.values().sum::<u64>());
-    Checked {
+    CheckTotals {
         orders: orders as u64,
         by_status: by_status.into_iter().map(|(status, count)| (status, count as u64)).collect(),
         transfers: transfers as u64,
@@ -331,12 +349,12 @@ fn difference(what: String, events: &[Event], at_ms: u64) -> Violation {
     }
     let mut found =
         violation("acknowledged requests match the ledgers", "docs/ARCHITECTURE.md, invariants", first, at_ms);
-    found.around = history;
+    found.context = history;
     found
 }
 
 fn violation(property: &str, clause: &str, what: String, at_ms: u64) -> Violation {
-    Violation { property: property.into(), clause: clause.into(), what, at_ms, around: Vec::new() }
+    Violation { property: property.into(), clause: clause.into(), what, at_ms, context: Vec::new() }
 }
 
 fn ms(duration: Duration) -> u64 {

@@ -1,20 +1,20 @@
 //! Fault schedule: the order, targets and durations of faults, determined by the seed alone. Only how far a run gets,
 //! and which replica is the leader at the time, depend on the machine.
 
-use super::fault::{Blow, Hand};
-use crate::processes::country::NATIONAL;
-use crate::processes::seeded::Seeded;
+use super::fault::{FaultKind, Injector};
+use crate::processes::seeded::SeededRng;
+use crate::processes::test_cluster::NATIONAL;
 
 /// Minimum and maximum delay before a fault, in ms.
 const DELAY_MS: (u64, u64) = (300, 1_500);
 
 /// One scheduled fault.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Strike {
+pub struct ScheduledFault {
     /// Delay after the end of the previous fault, in ms.
     pub after_ms: u64,
     /// The fault to inject.
-    pub blow: Blow,
+    pub kind: FaultKind,
     /// Target province.
     pub province: String,
     /// Target links, for a network fault.
@@ -22,7 +22,7 @@ pub struct Strike {
     /// Duration, in ms.
     pub lasts_ms: u64,
     /// Random bits for any further choices at injection time.
-    pub dice: u64,
+    pub random_bits: u64,
 }
 
 /// Links that a network fault applies to.
@@ -41,22 +41,22 @@ pub enum Links {
 /// The endless sequence of faults of one injector.
 #[derive(Debug, Clone)]
 pub struct Schedule {
-    seeded: Seeded,
+    seeded: SeededRng,
     provinces: Vec<String>,
     has_followers: bool,
-    blows: Vec<Blow>,
+    kinds: Vec<FaultKind>,
     /// Faults remaining in this round. Each round has every fault once.
-    round: Vec<Blow>,
+    round: Vec<FaultKind>,
 }
 
 impl Schedule {
-    /// Creates the schedule of the injector `hand`, from those of `blows` that it is responsible for.
+    /// Creates the schedule of the injector `injector`, from those of `kinds` that it is responsible for.
     #[must_use]
-    pub fn new(seed: u64, hand: Hand, blows: &[Blow], provinces: &[String], replicas: u64) -> Self {
-        let blows: Vec<Blow> = blows.iter().copied().filter(|blow| blow.hand() == hand).collect();
+    pub fn new(seed: u64, injector: Injector, kinds: &[FaultKind], provinces: &[String], replicas: u64) -> Self {
+        let kinds: Vec<FaultKind> = kinds.iter().copied().filter(|kind| kind.injector() == injector).collect();
         let provinces = provinces.iter().cloned().chain([NATIONAL.to_owned()]).collect();
-        let seeded = Seeded::new(seed).fork(&format!("schedule {hand:?}"));
-        Self { seeded, provinces, has_followers: replicas > 1, blows, round: Vec::new() }
+        let seeded = SeededRng::new(seed).fork(&format!("schedule {injector:?}"));
+        Self { seeded, provinces, has_followers: replicas > 1, kinds, round: Vec::new() }
     }
 
     fn between(&mut self, (least, most): (u64, u64)) -> u64 {
@@ -75,28 +75,28 @@ impl Schedule {
 }
 
 impl Iterator for Schedule {
-    type Item = Strike;
+    type Item = ScheduledFault;
 
-    fn next(&mut self) -> Option<Strike> {
-        if self.blows.is_empty() {
+    fn next(&mut self) -> Option<ScheduledFault> {
+        if self.kinds.is_empty() {
             return None;
         }
         if self.round.is_empty() {
-            self.round.clone_from(&self.blows);
+            self.round.clone_from(&self.kinds);
             for position in (1..self.round.len()).rev() {
                 let other = self.seeded.index(position + 1);
                 self.round.swap(position, other);
             }
         }
-        let blow = self.round.pop().expect("filled above");
+        let kind = self.round.pop().expect("filled above");
         let province = self.seeded.pick(&self.provinces).clone();
-        Some(Strike {
+        Some(ScheduledFault {
             after_ms: self.between(DELAY_MS),
-            blow,
+            kind,
             links: self.links(&province),
             province,
-            lasts_ms: self.between(blow.lasts_ms()),
-            dice: self.seeded.bits(),
+            lasts_ms: self.between(kind.lasts_ms()),
+            random_bits: self.seeded.bits(),
         })
     }
 }
@@ -105,43 +105,43 @@ impl Iterator for Schedule {
 mod tests {
     use super::*;
 
-    fn draw(seed: u64, hand: Hand) -> Vec<Strike> {
+    fn draw(seed: u64, injector: Injector) -> Vec<ScheduledFault> {
         let provinces = ["11".to_owned(), "44".to_owned()];
-        Schedule::new(seed, hand, &Blow::ALL, &provinces, 3).take(70).collect()
+        Schedule::new(seed, injector, &FaultKind::ALL, &provinces, 3).take(70).collect()
     }
 
     #[test]
     fn schedule_depends_only_on_seed() {
-        for hand in [Hand::Machines, Hand::Network] {
-            assert_eq!(draw(7, hand), draw(7, hand));
-            assert_ne!(draw(7, hand), draw(8, hand));
+        for injector in [Injector::Machines, Injector::Network] {
+            assert_eq!(draw(7, injector), draw(7, injector));
+            assert_ne!(draw(7, injector), draw(8, injector));
         }
     }
 
     #[test]
     fn each_round_has_every_fault_once_with_valid_duration() {
-        for hand in [Hand::Machines, Hand::Network] {
-            let mine: Vec<Blow> = Blow::ALL.into_iter().filter(|blow| blow.hand() == hand).collect();
-            for round in draw(3, hand).chunks(mine.len()) {
-                let mut seen: Vec<Blow> = round.iter().map(|strike| strike.blow).collect();
-                seen.sort_unstable();
-                assert_eq!(seen, mine);
+        for injector in [Injector::Machines, Injector::Network] {
+            let mine: Vec<FaultKind> = FaultKind::ALL.into_iter().filter(|kind| kind.injector() == injector).collect();
+            for round in draw(3, injector).chunks(mine.len()) {
+                let mut observed: Vec<FaultKind> = round.iter().map(|scheduled| scheduled.kind).collect();
+                observed.sort_unstable();
+                assert_eq!(observed, mine);
             }
-            for strike in draw(3, hand) {
-                let (least, most) = strike.blow.lasts_ms();
-                assert!((least..=most).contains(&strike.lasts_ms), "{strike:?}");
-                assert_ne!(strike.links, Links::ToProvince(strike.province.clone()));
+            for scheduled in draw(3, injector) {
+                let (least, most) = scheduled.kind.lasts_ms();
+                assert!((least..=most).contains(&scheduled.lasts_ms), "{scheduled:?}");
+                assert_ne!(scheduled.links, Links::ToProvince(scheduled.province.clone()));
             }
         }
     }
 
     #[test]
     fn schedule_has_only_requested_and_applicable_faults() {
-        let mut none = Schedule::new(1, Hand::Network, &[Blow::KillLeader], &["44".to_owned()], 1);
+        let mut none = Schedule::new(1, Injector::Network, &[FaultKind::KillLeader], &["44".to_owned()], 1);
         assert_eq!(none.next(), None);
-        let one = Schedule::new(1, Hand::Network, &[Blow::Delay], &["44".to_owned()], 1);
-        for strike in one.take(20) {
-            assert!(matches!(strike.links, Links::ToProvince(_)), "one replica has no group: {strike:?}");
+        let one = Schedule::new(1, Injector::Network, &[FaultKind::Delay], &["44".to_owned()], 1);
+        for scheduled in one.take(20) {
+            assert!(matches!(scheduled.links, Links::ToProvince(_)), "one replica has no group: {scheduled:?}");
         }
     }
 }

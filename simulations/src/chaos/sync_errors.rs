@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use rustix::process::{Pid, Signal};
 
-use crate::processes::{patience, reaper};
+use crate::processes::{poll, reaper};
 
 /// System calls that make files durable. The log and small files use `fdatasync`; directories use `fsync`.
 const SYNCS: &str = "fsync,fdatasync";
@@ -59,9 +59,9 @@ impl Injection {
             .stderr(Stdio::null())
             .spawn()
             .map_err(|error| format!("strace cannot be started: {error}"))?;
-        reaper::born(strace.id());
+        reaper::register(strace.id());
         let injection = Self { strace, log: log.into() };
-        let traced = patience::asked(&format!("process {pid} is traced"), ATTACH_TIMEOUT, async || {
+        let traced = poll::try_until(&format!("process {pid} is traced"), ATTACH_TIMEOUT, async || {
             let status = fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
             let tracer = status.lines().find_map(|line| line.strip_prefix("TracerPid:")).unwrap_or_default();
             if matches!(tracer.trim(), "" | "0") { Err("nobody traces it") } else { Ok(()) }
@@ -84,6 +84,6 @@ impl Drop for Injection {
             let _ = rustix::process::kill_process(Pid::from_child(&self.strace), Signal::INT);
         }
         let _ = self.strace.wait();
-        reaper::dead(self.strace.id());
+        reaper::unregister(self.strace.id());
     }
 }

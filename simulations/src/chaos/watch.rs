@@ -7,7 +7,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use super::history::History;
-use crate::processes::country::Country;
+use crate::processes::test_cluster::TestCluster;
 use crate::record::{Line, Violation};
 
 /// Polling interval.
@@ -27,7 +27,7 @@ pub struct Watch {
 
 /// A guard that excludes nodes from the watchdog until it is dropped.
 #[derive(Debug)]
-pub struct Taken<'a> {
+pub struct Exclusion<'a> {
     watch: &'a Watch,
     names: Vec<String>,
 }
@@ -35,31 +35,31 @@ pub struct Taken<'a> {
 impl Watch {
     /// Excludes the named nodes from the watchdog while the returned guard lives.
     #[must_use]
-    pub fn take(&self, names: impl IntoIterator<Item = String>) -> Taken<'_> {
+    pub fn exclude(&self, names: impl IntoIterator<Item = String>) -> Exclusion<'_> {
         let names: Vec<String> = names.into_iter().collect();
         lock(&self.excluded).extend(names.iter().cloned());
-        Taken { watch: self, names }
+        Exclusion { watch: self, names }
     }
 
     /// Polls the nodes until `stop` is set.
-    pub async fn keep(&self, country: &Country, history: &History, stop: &AtomicBool) {
+    pub async fn keep(&self, cluster: &TestCluster, history: &History, stop: &AtomicBool) {
         while !stop.load(Ordering::Relaxed) {
-            for node in country.nodes() {
+            for node in cluster.nodes() {
                 let has_exited = {
                     // Hold the lock during the check, so that no injector can take and kill the node in between.
                     let excluded = lock(&self.excluded);
-                    !excluded.contains(node.name()) && !node.process.runs()
+                    !excluded.contains(node.name()) && !node.process.is_running()
                 };
                 if has_exited {
-                    let status = node.process.ended(REAP_TIMEOUT).await;
+                    let status = node.process.wait_for_exit(REAP_TIMEOUT).await;
                     let at_ms = u64::try_from(history.now().as_millis()).unwrap_or(u64::MAX);
-                    let around = tail(&node.process.log(), at_ms);
+                    let context = tail(&node.process.log(), at_ms);
                     lock(&self.found).push(Violation {
                         property: "a node ends only when it must".into(),
                         clause: "docs/OPERATING.md".into(),
                         what: format!("{} ended by itself: {status}", node.name()),
                         at_ms,
-                        around,
+                        context,
                     });
                     node.process.start();
                 }
@@ -80,7 +80,7 @@ impl Watch {
     }
 }
 
-impl Drop for Taken<'_> {
+impl Drop for Exclusion<'_> {
     fn drop(&mut self) {
         let mut excluded = lock(&self.watch.excluded);
         for name in &self.names {

@@ -9,10 +9,10 @@ use mpss_api_types::{Client, Request, Response, endpoints, yuan};
 use serde_json::{Value, json};
 
 use super::history::{Event, History, Outcome};
-use crate::processes::country::{Country, NATIONAL};
+use crate::processes::harness::{Harness, Job, Kind, NewProduct, PASSWORD, purchase};
 use crate::processes::number_table;
-use crate::processes::seeded::Seeded;
-use crate::processes::trade::{Errand, Goods, Kind, PASSWORD, Trade, purchase};
+use crate::processes::seeded::SeededRng;
+use crate::processes::test_cluster::{NATIONAL, TestCluster};
 use crate::record::Violation;
 
 /// Number of subscribers per province.
@@ -57,7 +57,7 @@ impl Market {
     ///
     /// # Panics
     /// If any request is refused, since no fault is active yet.
-    pub async fn open(trade: Trade<'_>, provinces: &[String], seeded: &mut Seeded) -> Self {
+    pub async fn open(harness: Harness<'_>, provinces: &[String], seeded: &mut SeededRng) -> Self {
         let mut market = Self {
             provinces: provinces.to_vec(),
             subscribers: BTreeMap::new(),
@@ -67,24 +67,25 @@ impl Market {
             national: String::new(),
         };
         for province in provinces {
-            let sp = trade.admit_sp(province, &sp_of(province)).await;
+            let sp = harness.admit_sp(province, &sp_of(province)).await;
             let refusing = format!("refusing-{province}");
-            trade.country.sp_behaves(&refusing, json!({"mode": "refuses"})).await;
-            let refusing = trade.admit_sp(province, &refusing).await;
+            harness.cluster.set_sp_behaviour(&refusing, json!({"mode": "refuses"})).await;
+            let refusing = harness.admit_sp(province, &refusing).await;
             let publish = async |sp: &str, scope: &str, price: i64| {
-                trade.publish(province, &Goods::new(sp, &format!("{scope} {price}"), scope, price)).await
+                harness.publish(province, &NewProduct::new(sp, &format!("{scope} {price}"), scope, price)).await
             };
             market.local.insert(province.clone(), publish(&sp, "local", LOCAL_PRICE).await);
             market.roaming.insert(province.clone(), publish(&sp, "roaming", ROAMING_PRICE).await);
             market.refused_by_sp.insert(province.clone(), publish(&refusing, "local", REFUSED_PRICE).await);
             let numbers = number_table::subscribers_of(province, SUBSCRIBERS_PER_PROVINCE, seeded);
             for number in &numbers {
-                trade.open_with(province, number, FIRST_BALANCE).await;
+                harness.open_with(province, number, FIRST_BALANCE).await;
             }
             market.subscribers.insert(province.clone(), numbers);
         }
-        let sp = trade.admit_sp(NATIONAL, &sp_of(NATIONAL)).await;
-        market.national = trade.publish(NATIONAL, &Goods::new(&sp, "national", "national", NATIONAL_PRICE)).await;
+        let sp = harness.admit_sp(NATIONAL, &sp_of(NATIONAL)).await;
+        market.national =
+            harness.publish(NATIONAL, &NewProduct::new(&sp, "national", "national", NATIONAL_PRICE)).await;
         market
     }
 
@@ -99,9 +100,9 @@ impl Market {
 
 /// One client of the workload.
 #[derive(Debug)]
-pub struct Person<'a> {
+pub struct Worker<'a> {
     /// Business client, which records what is acknowledged.
-    pub trade: Trade<'a>,
+    pub harness: Harness<'a>,
     /// Products on sale, and subscribers by province.
     pub market: &'a Market,
     /// Destination of all events.
@@ -109,7 +110,7 @@ pub struct Person<'a> {
     /// Violations in which one request received two different responses.
     pub contradictions: &'a std::sync::Mutex<Vec<Violation>>,
     number: usize,
-    seeded: Seeded,
+    seeded: SeededRng,
     past_requests: VecDeque<PastRequest>,
 }
 
@@ -117,7 +118,7 @@ pub struct Person<'a> {
 #[derive(Debug, Clone)]
 struct PastRequest {
     province: String,
-    job: Errand,
+    job: Job,
     response: Response,
     /// Whether the whole response must be identical on a repeat. Otherwise only the status, ids, amount and code must
     /// be.
@@ -126,26 +127,26 @@ struct PastRequest {
 
 /// Returns an HTTP client with the workload's short timeout per attempt.
 #[must_use]
-pub fn caller(country: &Country) -> Client {
-    country.new_client("workload").recording().with_attempt_timeout(ATTEMPT_TIMEOUT)
+pub fn caller(cluster: &TestCluster) -> Client {
+    cluster.new_client("workload").recording().with_attempt_timeout(ATTEMPT_TIMEOUT)
 }
 
-impl<'a> Person<'a> {
+impl<'a> Worker<'a> {
     /// Creates the client with the given `number`.
     #[must_use]
     pub fn new(
-        trade: Trade<'a>,
+        harness: Harness<'a>,
         market: &'a Market,
         history: &'a History,
         contradictions: &'a std::sync::Mutex<Vec<Violation>>,
         number: usize,
-        seeded: Seeded,
+        seeded: SeededRng,
     ) -> Self {
-        Self { trade, market, history, contradictions, number, seeded, past_requests: VecDeque::new() }
+        Self { harness, market, history, contradictions, number, seeded, past_requests: VecDeque::new() }
     }
 
     /// Runs random operations, one at a time, until `stop` is set.
-    pub async fn live(mut self, stop: &AtomicBool) {
+    pub async fn run_until_stopped(mut self, stop: &AtomicBool) {
         for turn in 0_u64.. {
             if stop.load(Ordering::Relaxed) {
                 return;
@@ -175,24 +176,24 @@ impl<'a> Person<'a> {
             }
             10..13 => self.buy(key, "national", NATIONAL, &buyer, &market.national, None).await,
             13 => {
-                let ask = purchase(key, &buyer, &market.refused_by_sp[&home], None);
-                let job = Errand { ask, kind: Kind::Purchase { sp_accepts: false } };
+                let request = purchase(key, &buyer, &market.refused_by_sp[&home], None);
+                let job = Job { request, kind: Kind::Purchase { sp_accepts: false } };
                 self.run("refused by SP", &home, &buyer, job, true).await;
             }
             14..16 => self.transfer(key, &home, &buyer).await,
             16 => {
                 if let Some((serving, order, amount)) = self.random_paid_order() {
                     let part = 1 + i64::try_from(self.seeded.below(amount.unsigned_abs())).expect("an amount");
-                    let ask = endpoints::refund_order(&order, &yuan(part), "buyer asked").with_key(key);
+                    let request = endpoints::refund_order(&order, &yuan(part), "buyer asked").with_key(key);
                     let kind = Kind::Refund { order_id: order.clone(), amount: part };
-                    self.run("refund", &serving, &order, Errand { ask, kind }, false).await;
+                    self.run("refund", &serving, &order, Job { request, kind }, false).await;
                 }
             }
             17 => {
                 if let Some((serving, order, _)) = self.random_paid_order() {
-                    let ask = endpoints::reverse_order(&order, "buyer asked").with_key(key);
+                    let request = endpoints::reverse_order(&order, "buyer asked").with_key(key);
                     let kind = Kind::Reversal { order_id: order.clone() };
-                    self.run("reversal", &serving, &order, Errand { ask, kind }, false).await;
+                    self.run("reversal", &serving, &order, Job { request, kind }, false).await;
                 }
             }
             18 => self.buy_at_all_nodes(key, &home, &buyer).await,
@@ -210,7 +211,7 @@ impl<'a> Person<'a> {
         product: &str,
         location: Option<&str>,
     ) {
-        let job = Errand { ask: purchase(key, buyer, product, location), kind: Kind::Purchase { sp_accepts: true } };
+        let job = Job { request: purchase(key, buyer, product, location), kind: Kind::Purchase { sp_accepts: true } };
         // Other purchases are paid by another province, so their first response may precede the payment.
         self.run(flow, serving, buyer, job, flow == "local").await;
     }
@@ -219,25 +220,25 @@ impl<'a> Person<'a> {
         let to = self.seeded.pick(&self.market.provinces).clone();
         let payee = self.seeded.pick(&self.market.subscribers[&to]).clone();
         let amount = 1 + i64::try_from(self.seeded.below(50)).expect("small");
-        let ask = endpoints::make_transfer(payer, &payee, &yuan(amount), PASSWORD).with_key(key).cast();
+        let request = endpoints::make_transfer(payer, &payee, &yuan(amount), PASSWORD).with_key(key).cast();
         let kind = Kind::Transfer { payer: payer.into(), payee };
-        let job = Errand { ask, kind };
+        let job = Job { request, kind };
         self.run("transfer", home, payer, job, false).await;
     }
 
     /// Sends the same purchase to all nodes of a province concurrently. It must create only one order.
     async fn buy_at_all_nodes(&mut self, key: &str, home: &str, buyer: &str) {
-        let ask = purchase(key, buyer, &self.market.local[home], None);
-        let job = Errand { ask, kind: Kind::Purchase { sp_accepts: true } };
-        let begun = self.history.now();
-        let (client, request) = (self.trade.client, &job.ask);
+        let query = purchase(key, buyer, &self.market.local[home], None);
+        let job = Job { request: query, kind: Kind::Purchase { sp_accepts: true } };
+        let started = self.history.now();
+        let (client, request) = (self.harness.client, &job.request);
         let sent =
-            self.trade.country.urls(home).into_iter().map(|url| async move {
+            self.harness.cluster.urls(home).into_iter().map(|url| async move {
                 client.send_within(&[url], request, ATTEMPT_TIMEOUT).await.map_err(String::from)
             });
         let responses: Vec<_> = futures::future::join_all(sent).await;
         for response in &responses {
-            self.record_outcome("at all nodes", home, buyer, &job, begun, response);
+            self.record_outcome("at all nodes", home, buyer, &job, started, response);
         }
         let done: Vec<&Response> = responses.iter().flatten().filter(|response| response.is_success()).collect();
         for pair in done.windows(2) {
@@ -252,9 +253,16 @@ impl<'a> Person<'a> {
         }
         let which = self.seeded.index(self.past_requests.len());
         let PastRequest { province, job, response, is_exact } = self.past_requests[which].clone();
-        let begun = self.history.now();
-        let repeated = self.send(&province, &job.ask).await;
-        self.note("repeated request", &province, "an earlier request", job.ask.key.as_deref(), begun, &repeated);
+        let started = self.history.now();
+        let repeated = self.send(&province, &job.request).await;
+        self.record(
+            "repeated request",
+            &province,
+            "an earlier request",
+            job.request.key.as_deref(),
+            started,
+            &repeated,
+        );
         if let Ok(repeated) = repeated {
             self.compare(&job, &response, &repeated, is_exact);
         }
@@ -262,16 +270,16 @@ impl<'a> Person<'a> {
 
     /// Reads a balance from a random node.
     async fn read_balance(&mut self, home: &str, msisdn: &str) {
-        let account = self.trade.record.rows().wallets[msisdn].account_id.clone();
-        let begun = self.history.now();
+        let account = self.harness.record.rows().wallets[msisdn].account_id.clone();
+        let started = self.history.now();
         let response = self.send(home, &endpoints::account(&account).cast()).await;
-        self.note("balance", home, &account, None, begun, &response);
+        self.record("balance", home, &account, None, started, &response);
     }
 
-    async fn run(&mut self, flow: &'static str, province: &str, about: &str, job: Errand, is_exact: bool) {
-        let begun = self.history.now();
-        let response = self.send(province, &job.ask).await;
-        self.record_outcome(flow, province, about, &job, begun, &response);
+    async fn run(&mut self, flow: &'static str, province: &str, about: &str, job: Job, is_exact: bool) {
+        let started = self.history.now();
+        let response = self.send(province, &job.request).await;
+        self.record_outcome(flow, province, about, &job, started, &response);
         if let Ok(response) = response {
             if self.past_requests.len() == PAST_REQUESTS_MAX {
                 self.past_requests.pop_front();
@@ -282,10 +290,10 @@ impl<'a> Person<'a> {
 
     /// Sends a request to the nodes of a province in turn, starting with a random one.
     async fn send(&mut self, province: &str, request: &Request) -> Result<Response, String> {
-        let mut urls = self.trade.country.urls(province);
+        let mut urls = self.harness.cluster.urls(province);
         let first = self.seeded.index(urls.len());
         urls.rotate_left(first);
-        let response = self.trade.client.send_within(&urls, request, REQUEST_TIMEOUT).await?;
+        let response = self.harness.client.send_within(&urls, request, REQUEST_TIMEOUT).await?;
         // After a server error the outcome is unknown.
         if response.status >= 500 { Err(format!("{} {}", response.status, response.body)) } else { Ok(response) }
     }
@@ -295,57 +303,57 @@ impl<'a> Person<'a> {
         flow: &'static str,
         province: &str,
         about: &str,
-        job: &Errand,
-        begun: Duration,
+        job: &Job,
+        started: Duration,
         response: &Result<Response, String>,
     ) {
         match response {
-            Ok(response) => self.trade.record.note(province, &job.kind, response),
-            Err(_) => self.trade.record.rows().unknown.push((province.into(), job.clone())),
+            Ok(response) => self.harness.record.add(province, &job.kind, response),
+            Err(_) => self.harness.record.rows().unknown.push((province.into(), job.clone())),
         }
-        self.note(flow, province, about, job.ask.key.as_deref(), begun, response);
+        self.record(flow, province, about, job.request.key.as_deref(), started, response);
     }
 
-    fn note(
+    fn record(
         &self,
         flow: &'static str,
         province: &str,
         about: &str,
         key: Option<&str>,
-        begun: Duration,
+        started: Duration,
         response: &Result<Response, String>,
     ) {
-        self.history.note(Event {
+        self.history.record(Event {
             caller: self.number,
             flow,
-            asked: province.into(),
+            target: province.into(),
             key: key.map(str::to_owned),
             about: about.into(),
-            begun,
+            started,
             ended: self.history.now(),
             outcome: Outcome::of(response),
         });
     }
 
-    fn compare(&self, job: &Errand, first: &Response, repeated: &Response, is_exact: bool) {
+    fn compare(&self, job: &Job, first: &Response, repeated: &Response, is_exact: bool) {
         let Some(what) = contradiction(first, repeated, is_exact) else { return };
-        let key = job.ask.key.clone().unwrap_or_default();
+        let key = job.request.key.clone().unwrap_or_default();
         let at_ms = u64::try_from(self.history.now().as_millis()).unwrap_or(u64::MAX);
-        let around = self.trade.client.attempts().about(&key);
-        let around = around.lines().map(|what| crate::record::Line { at_ms, what: what.into() }).collect();
+        let context = self.harness.client.attempts().about(&key);
+        let context = context.lines().map(|what| crate::record::Line { at_ms, what: what.into() }).collect();
         self.contradictions.lock().unwrap_or_else(std::sync::PoisonError::into_inner).push(Violation {
             property: "a repeated request gets the same response".into(),
             clause: "docs/SPEC.md".into(),
             what: format!("request {key}: {what}"),
             at_ms,
-            around,
+            context,
         });
     }
 
     /// Picks a random order that is recorded as paid and accepted by its SP. Returns its serving province, id and
     /// amount.
     fn random_paid_order(&mut self) -> Option<(String, String, i64)> {
-        let rows = self.trade.record.rows();
+        let rows = self.harness.record.rows();
         let orders: Vec<_> = rows.orders.iter().filter(|(_, order)| order.paid && order.sp_accepts).collect();
         if orders.is_empty() {
             return None;

@@ -63,7 +63,7 @@ pub(super) struct ScenarioOptions {
     replicas: Option<u64>,
     /// Subscribers per province
     #[arg(long)]
-    people: Option<usize>,
+    subscribers: Option<usize>,
     /// Duration of the workload, in virtual seconds
     #[arg(long)]
     seconds: Option<u64>,
@@ -99,16 +99,16 @@ impl ScenarioOptions {
         if let Some(replicas) = self.replicas {
             scenario.topology.replicas = replicas;
         }
-        if let Some(people) = self.people {
-            scenario.workload.people = people;
+        if let Some(subscribers) = self.subscribers {
+            scenario.workload.subscribers = subscribers;
         }
         if let Some(seconds) = self.seconds {
             scenario.workload.seconds = seconds;
         }
         if self.calm {
-            scenario.faults.usual = false;
+            scenario.faults.defaults = false;
             scenario.faults.rules.clear();
-            scenario.faults.strikes = None;
+            scenario.faults.injections = None;
         }
         scenario.check().map_err(|error| error.to_string())?;
         Ok(scenario)
@@ -119,7 +119,7 @@ impl ScenarioOptions {
         let mut arguments = vec![self.scenario.clone()];
         arguments.extend(self.provinces.as_ref().map(|provinces| format!("--provinces={provinces}")));
         arguments.extend(self.replicas.map(|replicas| format!("--replicas={replicas}")));
-        arguments.extend(self.people.map(|people| format!("--people={people}")));
+        arguments.extend(self.subscribers.map(|subscribers| format!("--subscribers={subscribers}")));
         arguments.extend(self.seconds.map(|seconds| format!("--seconds={seconds}")));
         if self.calm {
             arguments.push("--calm".to_owned());
@@ -152,7 +152,7 @@ pub(super) struct Run {
     pub(super) mutant: Option<String>,
     /// Print the run's record as one line of JSON, for a parent process
     #[arg(long, hide = true)]
-    pub(super) tell_json: bool,
+    pub(super) print_json: bool,
 }
 
 #[derive(Debug, Args)]
@@ -242,7 +242,7 @@ pub(super) struct Explain {
     pub(super) order: Option<String>,
     /// Only requests of this subscriber
     #[arg(long, value_name = "NUMBER")]
-    pub(super) who: Option<String>,
+    pub(super) client: Option<String>,
     /// Only violations of this property
     #[arg(long, value_name = "NAME")]
     pub(super) property: Option<String>,

@@ -8,7 +8,7 @@ use clap::Args;
 use super::exit_code::{INCONCLUSIVE, PASSED, VIOLATED};
 use super::progress::real_time;
 use super::seeds::Seeds;
-use crate::edge::{EdgePlan, EdgeReport, run};
+use crate::http_layer::{HttpPlan, HttpReport, run};
 
 /// Minimum number of seeds from which a sweep must cover every required event.
 const COVERAGE_SEEDS_MIN: u64 = 20;
@@ -89,7 +89,7 @@ impl Edge {
         // From here on, OS randomness is derived from the seed.
         entropy(seed);
         let start = real_time();
-        let plan = EdgePlan { seed, seconds: self.seconds, calm: self.calm, echo: self.echo };
+        let plan = HttpPlan { seed, seconds: self.seconds, calm: self.calm, echo: self.echo };
         let report = run(&plan);
         let took = real_time().saturating_sub(start).as_millis();
         print!("{}", format_report(seed, &report));
@@ -157,7 +157,7 @@ impl Edge {
     }
 }
 
-fn format_report(seed: u64, report: &EdgeReport) -> String {
+fn format_report(seed: u64, report: &HttpReport) -> String {
     let mut text = String::new();
     let mut line = |name: &str, what: String| text.push_str(&format!("{name:<13} {what}\n"));
     line("seed", seed.to_string());

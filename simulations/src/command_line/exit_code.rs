@@ -1,6 +1,6 @@
 //! Exit codes of `mpss-sim`.
 
-use crate::record::Verdict;
+use crate::record::RunResult;
 
 /// Exit code: all properties held.
 pub(super) const PASSED: u8 = 0;
@@ -10,10 +10,10 @@ pub(super) const VIOLATED: u8 = 1;
 pub(super) const INCONCLUSIVE: u8 = 2;
 
 /// Returns the exit code for a verdict.
-pub(super) const fn of(verdict: Verdict) -> u8 {
-    match verdict {
-        Verdict::Passed => PASSED,
-        Verdict::Violated => VIOLATED,
-        Verdict::Inconclusive => INCONCLUSIVE,
+pub(super) const fn of(check_result: RunResult) -> u8 {
+    match check_result {
+        RunResult::Passed => PASSED,
+        RunResult::Violated => VIOLATED,
+        RunResult::Inconclusive => INCONCLUSIVE,
     }
 }

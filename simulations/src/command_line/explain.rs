@@ -5,7 +5,7 @@ use std::io::IsTerminal;
 use super::arguments::Explain;
 use super::exit_code::PASSED;
 use crate::record::Record;
-use crate::report::explain::{ExplainOptions, tell};
+use crate::report::explain::{ExplainOptions, render};
 use crate::report::json;
 
 #[expect(clippy::print_stdout, reason = "the command's output")]
@@ -15,10 +15,10 @@ pub(super) fn run(args: &Explain) -> Result<u8, String> {
         order: args.order.clone(),
         from_ms: args.from,
         to_ms: args.to,
-        who: args.who.clone(),
+        client: args.client.clone(),
         property: args.property.clone(),
         colour: std::io::stdout().is_terminal(),
     };
-    print!("{}", tell(&record, &options));
+    print!("{}", render(&record, &options));
     Ok(PASSED)
 }

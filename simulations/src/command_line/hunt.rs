@@ -3,13 +3,13 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use super::apart::{self, Outcome};
 use super::arguments::Hunt;
+use super::child_process::{self, Outcome};
 use super::exit_code::{PASSED, VIOLATED};
 use super::mutants;
 use super::progress::real_time;
 use super::seeds::Seeds;
-use crate::record::Verdict;
+use crate::record::RunResult;
 
 #[expect(clippy::print_stdout, reason = "the command's output")]
 pub(super) fn run(args: &Hunt) -> Result<u8, String> {
@@ -27,7 +27,7 @@ pub(super) fn run(args: &Hunt) -> Result<u8, String> {
         .filter(|name| args.mutant.is_empty() || args.mutant.iter().any(|mutant| mutant == name))
         .collect();
     // Most mutants are detected by their first seed, so parallelize over mutants rather than seeds.
-    let jobs = apart::parallelism(args.jobs);
+    let jobs = child_process::parallelism(args.jobs);
     let (next, escaped) = (AtomicUsize::new(0), AtomicUsize::new(0));
     std::thread::scope(|scope| {
         for _ in 0..jobs.min(wanted.len()) {
@@ -58,17 +58,17 @@ fn hunt_mutant(mutant: &str, args: &Hunt, jobs: usize) -> (String, bool) {
     let likely = mutants::likely_seed(mutant).filter(|seed| (args.seeds.first..=args.seeds.last).contains(seed));
     let likely = likely.map(|seed| Seeds { first: seed, last: seed });
     for seeds in likely.iter().chain([&args.seeds]) {
-        apart::run_all(
+        child_process::run_all(
             seeds,
             Some(jobs),
-            |seed| apart::run(None, seed, &arguments),
+            |seed| child_process::run(None, seed, &arguments),
             |Outcome { seed, record }| {
                 if found.is_some() {
                     return false;
                 }
                 tried += 1;
                 match record {
-                    Ok(record) if record.verdict != Verdict::Violated => {}
+                    Ok(record) if record.result != RunResult::Violated => {}
                     Ok(record) => found = record.violations.first().map(|violation| (seed, violation.clone())),
                     // A crash of the process also counts as detection.
                     Err(what) => found = Some((seed, crate::record::Violation { what, ..Default::default() })),

@@ -2,8 +2,8 @@
 
 use std::process::ExitCode;
 
-mod apart;
 mod arguments;
+mod child_process;
 mod edge;
 mod exit_code;
 mod explain;
@@ -17,8 +17,8 @@ mod seeds;
 mod share;
 mod shrink;
 mod sweep;
+mod text_output;
 mod twice;
-mod words;
 
 pub use arguments::Arguments;
 
@@ -42,14 +42,14 @@ pub fn run(arguments: Arguments, entropy: Entropy) -> ExitCode {
         Command::Explain(args) => explain::run(&args),
         Command::Pinned(args) => pinned::run(&args),
         Command::Edge(args) => args.run(entropy),
-        Command::Scenarios(args) => words::scenarios(args.name.as_deref()),
-        Command::Faults => words::faults(),
-        Command::Properties => words::properties(),
+        Command::Scenarios(args) => text_output::scenarios(args.name.as_deref()),
+        Command::Faults => text_output::faults(),
+        Command::Properties => text_output::properties(),
     };
     match result {
         Ok(code) => ExitCode::from(code),
-        Err(why) => {
-            eprintln!("error: {why}");
+        Err(reason) => {
+            eprintln!("error: {reason}");
             ExitCode::from(INCONCLUSIVE)
         }
     }

@@ -9,7 +9,7 @@ pub(super) fn names() -> Vec<&'static str> {
 
     // This mutant needs a recharge platform that stays silent past its timeout, but in the simulation every system
     // responds eventually. A domain test covers it.
-    let can_trigger = |mutant: &&Mutant| **mutant != Mutant::RechargeLostPastBound;
+    let can_trigger = |mutant: &&Mutant| **mutant != Mutant::RechargeLostAfterTimeout;
     let domain = Mutant::ALL.iter().filter(can_trigger).map(|mutant| mutant.name());
     let cluster = mpss_cluster::mutant::Mutant::ALL.iter().map(|mutant| mutant.name());
     let runtime = mpss_runtime::mutant::Mutant::ALL.iter().map(|mutant| mutant.name());
@@ -28,40 +28,40 @@ pub(super) const fn names() -> Vec<&'static str> {
 /// Returns the built-in scenario that can trigger `mutant`.
 pub(super) fn scenario_of(mutant: &str) -> &'static str {
     match mutant {
-        "timeout-taken-for-refusal"
-        | "unknown-not-undone"
+        "timeout-treated-as-decline"
+        | "unknown-not-reversed"
         | "bet-awarded-twice"
         | "awarded-bet-reversed"
         | "recharge-credited-before-use"
-        | "bank-top-up-credited-unanswered"
+        | "bank-top-up-credited-early"
         | "upp-order-paid-twice"
         | "late-upp-payment-revives"
-        | "upp-not-told" => "rails",
+        | "upp-not-notified" => "rails",
         "stock-outside-apply"
-        | "card-returned-though-shown"
+        | "revealed-card-restocked"
         | "ticket-checked-twice"
-        | "used-ticket-given-back"
+        | "used-ticket-refunded"
         | "bill-paid-twice"
         | "any-bill-without-password"
-        | "bill-use-kept" => "goods",
-        "own-clock-trusted" | "starts-not-compared" | "deaf-leader-stays" | "changed-message-taken" => {
+        | "bill-usage-not-restored" => "goods",
+        "own-clock-trusted" | "incarnations-not-compared" | "isolated-leader-stays" | "corrupt-message-accepted" => {
             "one-wrong-machine"
         }
-        "claimed-province-believed" => "lying-province",
-        "claimed-replica-believed" | "outsider-served" => "stolen-certificate",
+        "claimed-province-trusted" => "lying-province",
+        "claimed-replica-trusted" | "non-member-served" => "stolen-certificate",
         "cdr-lost-at-leader-change"
         | "cdr-file-number-twice"
-        | "sale-line-before-delivery"
+        | "sale-cleared-before-delivery"
         | "cut-after-first-command"
         | "item-closed-without-posting"
         | "correction-posted-twice"
         | "fee-by-tomorrows-plan"
-        | "day-named-by-asking-side" => "accounting",
-        "cold-taken-for-unknown" | "cold-request-taken-for-new" | "proof-of-any-page" | "older-row-taken-back" => {
+        | "day-chosen-by-requester" => "accounting",
+        "cold-treated-as-missing" | "cold-request-treated-as-new" | "proof-of-any-page" | "stale-row-recalled" => {
             "cold-rows"
         }
         "sp-oversold" => "rush",
-        "code-pays-twice" | "replaced-card-asked" => "all-parties",
+        "code-pays-twice" | "replacement-card-used" => "all-parties",
         _ => DEFAULT_SCENARIO,
     }
 }
@@ -73,10 +73,10 @@ pub(super) fn likely_seed(mutant: &str) -> Option<u64> {
         "limit-outside-apply" => Some(11),
         "lease-read-by-deposed-leader" => Some(9),
         "recharge-credited-before-use" => Some(5),
-        "bank-top-up-credited-unanswered" | "deaf-leader-stays" | "late-debit-revives" | "replaced-card-asked" => {
+        "bank-top-up-credited-early" | "isolated-leader-stays" | "late-debit-revives" | "replacement-card-used" => {
             Some(4)
         }
-        "leader-restored" | "timeout-taken-for-refusal" => Some(3),
+        "leader-restored" | "timeout-treated-as-decline" => Some(3),
         "late-upp-payment-revives" => Some(2),
         _ => None,
     }
@@ -84,17 +84,17 @@ pub(super) fn likely_seed(mutant: &str) -> Option<u64> {
 
 /// Enables a mutant in this process.
 #[cfg(feature = "mutants")]
-pub(super) fn plant(name: &str) -> Result<(), String> {
-    use mpss_domain::base::mutant::{Mutant, plant_everywhere};
+pub(super) fn enable(name: &str) -> Result<(), String> {
+    use mpss_domain::base::mutant::{Mutant, enable_globally};
 
-    if let Some(mutant) = Mutant::named(name) {
-        plant_everywhere(mutant);
+    if let Some(mutant) = Mutant::from_name(name) {
+        enable_globally(mutant);
     } else if let Some(mutant) = mpss_cluster::mutant::Mutant::ALL.into_iter().find(|mutant| mutant.name() == name) {
         mpss_cluster::mutant::plant(mutant);
     } else if let Some(mutant) = mpss_runtime::mutant::Mutant::ALL.into_iter().find(|mutant| mutant.name() == name) {
         mpss_runtime::mutant::plant(mutant);
     } else if let Some(mutant) = mpss_core::mutant::Mutant::ALL.into_iter().find(|mutant| mutant.name() == name) {
-        mpss_core::mutant::plant(mutant);
+        mpss_core::mutant::enable(mutant);
     } else {
         return Err(format!("--mutant: {name:?} is none of {}", names().join(", ")));
     }

@@ -4,13 +4,13 @@ use std::sync::Mutex;
 
 use serde::Deserialize;
 
-use super::apart::{self, Outcome};
 use super::arguments::Pinned;
+use super::child_process::{self, Outcome};
 use super::exit_code::{self, INCONCLUSIVE, PASSED};
 use super::progress::Progress;
 use super::seeds::Seeds;
-use super::words;
-use crate::record::Verdict;
+use super::text_output;
+use crate::record::RunResult;
 use crate::scenario::Scenario;
 
 /// Known bugs, each with the scenario that reproduces it.
@@ -51,12 +51,12 @@ pub(super) fn run(args: &Pinned) -> Result<u8, String> {
             (entries[index].scenario.clone(), dir.join(format!("{number}.toml")))
         };
         std::fs::write(&file, scenario.to_toml()).map_err(|error| error.to_string())?;
-        apart::run(None, scenario.seed.unwrap_or(1), &[file.display().to_string()])
+        child_process::run(None, scenario.seed.unwrap_or(1), &[file.display().to_string()])
     };
     let mut failed = None;
-    apart::run_all(&seeds, args.jobs, work, |Outcome { seed: number, record }| {
+    child_process::run_all(&seeds, args.jobs, work, |Outcome { seed: number, record }| {
         progress.increment("");
-        if failed.is_none() && !matches!(&record, Ok(record) if record.verdict == Verdict::Passed) {
+        if failed.is_none() && !matches!(&record, Ok(record) if record.result == RunResult::Passed) {
             failed = Some((number, record));
         }
         failed.is_none()
@@ -69,8 +69,8 @@ pub(super) fn run(args: &Pinned) -> Result<u8, String> {
         println!("{}: {}", entry.name, entry.found);
         return match record {
             Ok(record) => {
-                print!("{}", words::format_record(&record));
-                Ok(exit_code::of(record.verdict))
+                print!("{}", text_output::format_record(&record));
+                Ok(exit_code::of(record.result))
             }
             Err(what) => {
                 println!("{what}");

@@ -19,16 +19,16 @@ pub(super) struct Progress {
     begun: Duration,
     done: u64,
     total: u64,
-    what: &'static str,
+    unit: &'static str,
     shown: bool,
 }
 
 impl Progress {
-    pub(super) fn new(total: u64, what: &'static str) -> Self {
-        Self { begun: real_time(), done: 0, total, what, shown: std::io::stderr().is_terminal() }
+    pub(super) fn new(total: u64, unit: &'static str) -> Self {
+        Self { begun: real_time(), done: 0, total, unit, shown: std::io::stderr().is_terminal() }
     }
 
-    pub(super) fn took(&self) -> Duration {
+    pub(super) fn elapsed(&self) -> Duration {
         real_time().saturating_sub(self.begun)
     }
 
@@ -37,19 +37,19 @@ impl Progress {
         if !self.shown {
             // Without a terminal, print a line every 50 steps and at the end.
             if self.done.is_multiple_of(50) || self.done == self.total {
-                eprintln!("{} of {} {}, {} s {note}", self.done, self.total, self.what, self.took().as_secs());
+                eprintln!("{} of {} {}, {} s {note}", self.done, self.total, self.unit, self.elapsed().as_secs());
             }
             return;
         }
         let full = BAR_CHARS * self.done / self.total.max(1);
         let bar: String = (0..BAR_CHARS).map(|at| if at < full { '█' } else { '·' }).collect();
-        let left = self.took().as_secs() * self.total.saturating_sub(self.done) / self.done;
+        let left = self.elapsed().as_secs() * self.total.saturating_sub(self.done) / self.done;
         eprint!(
             "\r{bar} {} of {} {}, {} s, about {left} s left {note}\x1b[K",
             self.done,
             self.total,
-            self.what,
-            self.took().as_secs()
+            self.unit,
+            self.elapsed().as_secs()
         );
         if self.done == self.total {
             eprintln!();

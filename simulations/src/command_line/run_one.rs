@@ -2,7 +2,7 @@
 
 use super::arguments::Run;
 use super::progress::real_time;
-use super::{Entropy, exit_code, mutants, outputs, words};
+use super::{Entropy, exit_code, mutants, outputs, text_output};
 use crate::report::{html, json};
 use crate::run::{RunPlan, run as play};
 
@@ -12,7 +12,7 @@ const STACK_BYTES: usize = 64 << 20;
 #[expect(clippy::print_stdout, reason = "the command's output")]
 pub(super) fn run(args: &Run, entropy: Entropy) -> Result<u8, String> {
     if let Some(mutant) = &args.mutant {
-        mutants::plant(mutant)?;
+        mutants::enable(mutant)?;
     }
     if let Some(filter) = &args.log {
         let filter = tracing_subscriber::EnvFilter::try_new(filter).map_err(|error| format!("--log: {error}"))?;
@@ -43,12 +43,12 @@ pub(super) fn run(args: &Run, entropy: Entropy) -> Result<u8, String> {
     if let Some(path) = &args.html {
         std::fs::write(path, html::page(&record)).map_err(|error| format!("--html {}: {error}", path.display()))?;
     }
-    if args.tell_json {
+    if args.print_json {
         println!("{}", serde_json::to_string(&record).map_err(|error| error.to_string())?);
     } else {
-        print!("{}", words::format_record(&record));
+        print!("{}", text_output::format_record(&record));
     }
-    Ok(exit_code::of(record.verdict))
+    Ok(exit_code::of(record.result))
 }
 
 fn command_line(args: &Run, seed: u64) -> String {

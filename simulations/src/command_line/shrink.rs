@@ -5,13 +5,13 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::apart;
 use super::arguments::Shrink;
+use super::child_process;
 use super::exit_code::{INCONCLUSIVE, PASSED};
 use super::progress::Progress;
 use super::{mutants, outputs};
-use crate::record::{Record, Verdict};
-use crate::scenario::{Scenario, Target, strikes};
+use crate::record::{Record, RunResult};
+use crate::scenario::{Scenario, Target, injections};
 use crate::world::SeededRandom;
 
 /// Default maximum number of runs.
@@ -20,7 +20,7 @@ pub(super) const DEFAULT_RUNS: u32 = 600;
 const AFTER_MS: u64 = 1_000;
 
 /// A failing run and the budget for shrinking it.
-pub(super) struct Failing<'a> {
+pub(super) struct FailingRun<'a> {
     pub(super) scenario: &'a Scenario,
     pub(super) seed: u64,
     pub(super) mutant: Option<String>,
@@ -43,22 +43,27 @@ struct Search {
 
 pub(super) fn run(args: &Shrink) -> Result<u8, String> {
     if let Some(mutant) = &args.mutant {
-        mutants::plant(mutant)?;
+        mutants::enable(mutant)?;
     }
     let scenario = args.scenario_options.scenario()?;
     outputs::check("--to", Some(&args.to))?;
-    let failing =
-        Failing { scenario: &scenario, seed: args.seed, mutant: args.mutant.clone(), runs: args.runs, jobs: args.jobs };
+    let failing = FailingRun {
+        scenario: &scenario,
+        seed: args.seed,
+        mutant: args.mutant.clone(),
+        runs: args.runs,
+        jobs: args.jobs,
+    };
     shrink(failing, &args.to)
 }
 
 /// Searches for the smallest scenario that violates the same property, and writes it to `file`.
 #[expect(clippy::print_stdout, reason = "the command's output")]
-pub(super) fn shrink(failing: Failing<'_>, file: &Path) -> Result<u8, String> {
-    let Failing { scenario, seed, mutant, runs, jobs } = failing;
+pub(super) fn shrink(failing: FailingRun<'_>, file: &Path) -> Result<u8, String> {
+    let FailingRun { scenario, seed, mutant, runs, jobs } = failing;
     let mut exact = scenario.clone();
     exact.seed = Some(seed);
-    exact.faults.strikes = Some(strikes(scenario, &SeededRandom::new(seed).named("faults")));
+    exact.faults.injections = Some(injections(scenario, &SeededRandom::new(seed).named("faults")));
     let record = run_candidate(&exact, seed, mutant.as_deref(), 0)?;
     let Some(property) = record.violations.first().map(|violation| violation.property.clone()) else {
         println!("seed {seed} does not fail: nothing to shrink");
@@ -66,13 +71,14 @@ pub(super) fn shrink(failing: Failing<'_>, file: &Path) -> Result<u8, String> {
     };
     println!("{property} is violated; shrinking, at most {runs} runs");
     let progress = Progress::new(u64::from(runs), "runs");
-    let jobs = apart::parallelism(jobs);
+    let jobs = child_process::parallelism(jobs);
     let mut search = Search { seed, mutant, property, runs_left: runs, jobs, best: exact, record, progress };
     search.minimize();
     search.progress.end_line();
     search.best.name = format!("{}-{seed}", scenario.name);
     let violation = search.record.violations.first().cloned().unwrap_or_default();
-    search.best.about = format!("shrunk from {}, seed {seed}: {}: {}", scenario.name, search.property, violation.what);
+    search.best.description =
+        format!("shrunk from {}, seed {seed}: {}: {}", scenario.name, search.property, violation.what);
     std::fs::write(file, search.best.to_toml()).map_err(|error| format!("--to {}: {error}", file.display()))?;
     let mutant = search.mutant.as_ref().map(|name| format!(" --mutant={name}")).unwrap_or_default();
     println!(
@@ -91,7 +97,7 @@ fn run_candidate(scenario: &Scenario, seed: u64, mutant: Option<&str>, index: us
     std::fs::write(&file, scenario.to_toml()).map_err(|error| error.to_string())?;
     let mut arguments = vec![file.display().to_string()];
     arguments.extend(mutant.map(|name| format!("--mutant={name}")));
-    let record = apart::run(None, seed, &arguments);
+    let record = child_process::run(None, seed, &arguments);
     // A failure only leaves a file in the temporary directory.
     let _ = std::fs::remove_file(&file);
     record
@@ -102,9 +108,9 @@ impl Search {
         let turns = self.best.workload.only.as_ref().map_or_else(|| "all".to_owned(), |only| only.len().to_string());
         format!(
             "{} faults, {} provinces, {} subscribers each, {} s, {turns} turns",
-            self.best.faults.strikes.as_ref().map_or(0, Vec::len),
+            self.best.faults.injections.as_ref().map_or(0, Vec::len),
             self.best.topology.provinces.len(),
-            self.best.workload.people,
+            self.best.workload.subscribers,
             self.best.workload.seconds,
         )
     }
@@ -145,7 +151,7 @@ impl Search {
             self.progress.increment(&self.size());
             let Ok(Ok(record)) = record else { continue };
             let first = record.violations.first();
-            let same = record.verdict == Verdict::Violated
+            let same = record.result == RunResult::Violated
                 && first.is_some_and(|violation| violation.property == self.property);
             if same && accepted.is_none() {
                 (self.best, self.record, accepted) = (candidate, record, Some(index));
@@ -161,14 +167,14 @@ impl Search {
     /// Tries shorter workloads, including one that ends soon after the violation.
     fn shorten(&mut self) {
         let seen_ms = self.record.violations.first().map_or(0, |violation| violation.at_ms);
-        let workload_ms = seen_ms.saturating_sub(self.record.open_ms) + AFTER_MS;
+        let workload_ms = seen_ms.saturating_sub(self.record.workload_start_ms) + AFTER_MS;
         let now = self.best.workload.seconds;
         let shorter = [now / 4, now / 2, workload_ms.div_ceil(1_000)];
         let candidates = shorter.into_iter().filter(|seconds| (1..now).contains(seconds)).map(|seconds| {
             let mut candidate = self.best.clone();
             candidate.workload.seconds = seconds;
-            if let Some(strikes) = &mut candidate.faults.strikes {
-                strikes.retain(|strike| strike.at_ms < seconds * 1_000);
+            if let Some(injections) = &mut candidate.faults.injections {
+                injections.retain(|injection| injection.at_ms < seconds * 1_000);
             }
             candidate
         });
@@ -177,10 +183,10 @@ impl Search {
     }
 
     fn fewer_faults(&mut self) {
-        let all = self.best.faults.strikes.clone().unwrap_or_default();
+        let all = self.best.faults.injections.clone().unwrap_or_default();
         self.fewer(all.len(), |best, kept| {
-            let strikes = best.faults.strikes.clone().unwrap_or_default();
-            best.faults.strikes = Some(kept.iter().map(|index| strikes[*index].clone()).collect());
+            let injections = best.faults.injections.clone().unwrap_or_default();
+            best.faults.injections = Some(kept.iter().map(|index| injections[*index].clone()).collect());
         });
     }
 
@@ -204,8 +210,8 @@ impl Search {
             let mut candidate = self.best.clone();
             candidate.topology.provinces.retain(|other| *other != code);
             let names_province = |target: &Target| target.to_string().split(['-', '>', ':']).any(|part| part == code);
-            if let Some(strikes) = &mut candidate.faults.strikes {
-                strikes.retain(|strike| !names_province(&strike.target));
+            if let Some(injections) = &mut candidate.faults.injections {
+                injections.retain(|injection| !names_province(&injection.target));
             }
             self.accept(candidate);
         }
@@ -213,11 +219,11 @@ impl Search {
 
     fn fewer_subscribers(&mut self) {
         loop {
-            let people = self.best.workload.people;
-            let fewer = [people / 4, people / 2, people.saturating_sub(1)];
-            let candidates = fewer.into_iter().filter(|fewer| (1..people).contains(fewer)).map(|fewer| {
+            let subscribers = self.best.workload.subscribers;
+            let fewer = [subscribers / 4, subscribers / 2, subscribers.saturating_sub(1)];
+            let candidates = fewer.into_iter().filter(|fewer| (1..subscribers).contains(fewer)).map(|fewer| {
                 let mut candidate = self.best.clone();
-                candidate.workload.people = fewer;
+                candidate.workload.subscribers = fewer;
                 candidate
             });
             let candidates = candidates.collect();

@@ -1,11 +1,11 @@
 //! The `sweep` subcommand: runs many seeds until one fails, then reports totals and missing coverage.
 
-use super::apart::{self, Outcome};
 use super::arguments::Sweep;
+use super::child_process::{self, Outcome};
 use super::exit_code::{self, INCONCLUSIVE, PASSED};
 use super::progress::Progress;
-use super::{outputs, shrink, words};
-use crate::record::Verdict;
+use super::{outputs, shrink, text_output};
+use crate::record::RunResult;
 use crate::report::sweep::SweepSummary;
 use crate::report::{json, sweep_html};
 use crate::scenario::{FaultKind, Scenario};
@@ -14,7 +14,7 @@ use crate::world::clock::BEGIN_MS;
 /// Returns the coverage items and the scenario's kinds of faults that never occurred.
 fn missed(summary: &SweepSummary, scenario: &Scenario) -> Vec<String> {
     let items = summary.never_seen().into_iter().map(str::to_owned);
-    let rules = scenario.faults.holding(scenario.machines());
+    let rules = scenario.faults.effective_rules(scenario.machines());
     let was_injected = |kind: FaultKind| summary.counts.contains_key(&format!("fault: {kind}"));
     let faults = rules.iter().map(|rule| rule.kind).filter(|kind| !was_injected(*kind));
     items.chain(faults.map(|kind| format!("fault {kind}"))).collect()
@@ -34,19 +34,19 @@ pub(super) fn run(args: &Sweep) -> Result<u8, String> {
     let mut progress = Progress::new(args.seeds.count(), "seeds");
     let mut summary = SweepSummary::new(env!("CARGO_PKG_VERSION"), &scenario.name, &command, BEGIN_MS);
     let mut failed = None;
-    let work = |seed| apart::run(None, seed, &arguments);
-    apart::run_all(&args.seeds, args.jobs, work, |Outcome { seed, record }| {
+    let work = |seed| child_process::run(None, seed, &arguments);
+    child_process::run_all(&args.seeds, args.jobs, work, |Outcome { seed, record }| {
         match &record {
             Ok(record) => summary.add(record),
             Err(what) => summary.add_lost(seed, &format!("mpss-sim run {} --seed={seed}", arguments.join(" ")), what),
         }
-        if failed.is_none() && !matches!(&record, Ok(record) if record.verdict == Verdict::Passed) {
+        if failed.is_none() && !matches!(&record, Ok(record) if record.result == RunResult::Passed) {
             failed = Some((seed, record));
         }
         progress.increment("");
         failed.is_none()
     });
-    summary.real_ms = u64::try_from(progress.took().as_millis()).unwrap_or(u64::MAX);
+    summary.real_ms = u64::try_from(progress.elapsed().as_millis()).unwrap_or(u64::MAX);
     if let Some(path) = &args.json {
         json::write(path, &summary).map_err(|error| format!("--json {error}"))?;
     }
@@ -62,14 +62,14 @@ pub(super) fn run(args: &Sweep) -> Result<u8, String> {
         }
         Some((seed, Ok(record))) => {
             progress.end_line();
-            print!("{}", words::format_record(&record));
-            if let Some(dir) = args.shrink_to.as_ref().filter(|_| record.verdict == Verdict::Violated) {
+            print!("{}", text_output::format_record(&record));
+            if let Some(dir) = args.shrink_to.as_ref().filter(|_| record.result == RunResult::Violated) {
                 let file = dir.join(format!("{}-{seed}.toml", scenario.name));
                 let (scenario, jobs) = (&scenario, args.jobs);
-                let failing = shrink::Failing { scenario, seed, mutant: None, runs: shrink::DEFAULT_RUNS, jobs };
+                let failing = shrink::FailingRun { scenario, seed, mutant: None, runs: shrink::DEFAULT_RUNS, jobs };
                 shrink::shrink(failing, &file)?;
             }
-            return Ok(exit_code::of(record.verdict));
+            return Ok(exit_code::of(record.result));
         }
         None => {}
     }
@@ -90,7 +90,7 @@ fn format_summary(summary: &SweepSummary) -> String {
     };
     let others = summary.counts.iter().filter(|(name, _)| !name.contains(": ") && *name != "milliseconds until idle");
     let others: Vec<String> = others.map(|(name, times)| format!("{name} {times}")).collect();
-    let seen = summary.seen.iter();
+    let seen = summary.coverage.iter();
     let seen: Vec<String> =
         seen.map(|(name, seen)| format!("{name} {} (in {} seeds)", seen.times, seen.seeds)).collect();
     let run_ms: u64 = summary.seeds.iter().map(|seed| seed.real_ms).sum();

@@ -1,8 +1,8 @@
 //! The `twice` subcommand (determinism check): runs each seed in two processes, optionally of different builds, and
 //! compares the traces.
 
-use super::apart::{self, Outcome};
 use super::arguments::Twice;
+use super::child_process::{self, Outcome};
 use super::exit_code::{INCONCLUSIVE, PASSED, VIOLATED};
 use super::progress::Progress;
 
@@ -13,8 +13,8 @@ pub(super) fn run(args: &Twice) -> Result<u8, String> {
     let mut progress = Progress::new(args.seeds.count(), "seeds twice");
     let (mut equal, mut failure) = (0_u64, None);
     let work = |seed| {
-        let first = apart::run(None, seed, &arguments)?;
-        let second = apart::run(args.with.as_deref(), seed, &arguments)?;
+        let first = child_process::run(None, seed, &arguments)?;
+        let second = child_process::run(args.with.as_deref(), seed, &arguments)?;
         if first.trace == second.trace && first.events == second.events {
             return Ok(first);
         }
@@ -23,7 +23,7 @@ pub(super) fn run(args: &Twice) -> Result<u8, String> {
             first.trace, first.events, second.trace, second.events
         ))
     };
-    apart::run_all(&args.seeds, args.jobs, work, |Outcome { record, .. }: Outcome| {
+    child_process::run_all(&args.seeds, args.jobs, work, |Outcome { record, .. }: Outcome| {
         progress.increment("");
         match record {
             Ok(_) => equal += 1,
@@ -37,7 +37,7 @@ pub(super) fn run(args: &Twice) -> Result<u8, String> {
         return Ok(if what.contains(", then ") { VIOLATED } else { INCONCLUSIVE });
     }
     let builds = if args.with.is_some() { " by two builds" } else { "" };
-    println!("{equal} seeds twice{builds}: {equal} equal traces, in {} s", progress.took().as_secs());
+    println!("{equal} seeds twice{builds}: {equal} equal traces, in {} s", progress.elapsed().as_secs());
     Ok(PASSED)
 }
 

@@ -19,7 +19,7 @@ impl Country {
         let mut machines = self.parts.machines.lock();
         let machine = machines.get_mut(name).expect("the machine exists");
         machine.device = device;
-        self.equip(name, machine);
+        self.configure_disk(name, machine);
     }
 
     /// Adds a stopped machine with a clone of this machine's disk, and returns its name.
@@ -30,23 +30,23 @@ impl Country {
         let machine = Machine {
             province: of.province,
             number: of.number,
-            founder: of.founder,
+            is_initial_member: of.is_initial_member,
             device: of.device.copy(),
-            program: of.program,
-            started: of.started,
-            clock: self.parts.clock.of_another(),
+            installed_version: of.installed_version,
+            running_version: of.running_version,
+            clock: self.parts.clock.for_other_machine(),
             process: Process::Off,
             starts: of.starts,
             generation: 0,
             slow_sync_ms: Arc::default(),
         };
-        self.equip(&copy, &machine);
+        self.configure_disk(&copy, &machine);
         machines.insert(copy.clone(), machine);
         copy
     }
 
     /// Crashes and removes a cloned machine.
-    pub fn end_copy(&self, copy: &str) {
+    pub fn remove_copy(&self, copy: &str) {
         self.crash(copy, Crash::Lost);
         self.parts.machines.lock().remove(copy);
     }

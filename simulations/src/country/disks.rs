@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_cluster::inspect::{DurableLog, Place, is_segment, snapshot_place};
+use mpss_cluster::inspect::{DurableLog, LogPosition, is_segment, snapshot_position};
 use mpss_runtime::Clock;
-use mpss_runtime::memory::{Device, Pace};
+use mpss_runtime::memory::{Device, DiskLatency};
 use parking_lot::Mutex;
 
 use crate::world::{SeededRandom, SimClock};
@@ -20,7 +20,7 @@ const VOTE_COPY_BYTES: usize = 4_096;
 
 /// One machine's disk and its durable log.
 #[derive(Default)]
-struct Known {
+struct DiskView {
     device: Device,
     durable: DurableLog,
 }
@@ -28,7 +28,7 @@ struct Known {
 /// The disks of all machines. Cheap to clone.
 #[derive(Clone, Default)]
 pub(crate) struct Disks {
-    known: Arc<Mutex<BTreeMap<String, Known>>>,
+    views: Arc<Mutex<BTreeMap<String, DiskView>>>,
 }
 
 impl Disks {
@@ -46,34 +46,34 @@ impl Disks {
                 }
             });
         }
-        self.known.lock().insert(machine.to_owned(), Known { device: device.clone(), durable });
+        self.views.lock().insert(machine.to_owned(), DiskView { device: device.clone(), durable });
     }
 
     /// Records that bytes of a file became durable, and returns the log entries among them.
-    pub(crate) fn written(&self, machine: &str, folder: &str, name: &str, bytes: &[u8]) -> Vec<(Place, u64)> {
-        if folder != LOG {
+    pub(crate) fn on_write(&self, machine: &str, dir: &str, name: &str, bytes: &[u8]) -> Vec<(LogPosition, u64)> {
+        if dir != LOG {
             return Vec::new();
         }
-        let mut known = self.known.lock();
+        let mut known = self.views.lock();
         known.entry(machine.to_owned()).or_default().durable.written(name, bytes)
     }
 
-    /// Calls `look` with a machine's durable log and the last entry of its newest snapshot.
-    pub(crate) fn look(&self, machine: &str, look: impl FnOnce(&DurableLog, Option<Place>)) {
-        let known = self.known.lock();
+    /// Calls `read` with a machine's durable log and the last entry of its newest snapshot.
+    pub(crate) fn inspect(&self, machine: &str, read: impl FnOnce(&DurableLog, Option<LogPosition>)) {
+        let known = self.views.lock();
         if let Some(known) = known.get(machine) {
             let snapshots = known.device.durable_names(SNAPSHOTS);
-            let newest = snapshots.iter().filter_map(|name| snapshot_place(name)).max();
-            look(&known.durable, newest);
+            let newest = snapshots.iter().filter_map(|name| snapshot_position(name)).max();
+            read(&known.durable, newest);
         }
     }
 }
 
 /// Returns the latency model of a sync: 1 to 3 ms, occasionally much more, plus the delay of a slow disk.
-pub(super) fn pace(clock: &SimClock, random: Arc<SeededRandom>, slow: Arc<Mutex<(u64, u64)>>) -> Pace {
+pub(super) fn sync_latency(clock: &SimClock, random: Arc<SeededRandom>, slow: Arc<Mutex<(u64, u64)>>) -> DiskLatency {
     let clock = clock.clone();
     Arc::new(move || {
-        let ms = if random.happens(10_000) { random.between(20, 200) } else { random.between(1, 3) };
+        let ms = if random.chance(10_000) { random.between(20, 200) } else { random.between(1, 3) };
         let (low, high) = *slow.lock();
         let more = if high > 0 { random.between(low, high) } else { 0 };
         clock.sleep(Duration::from_millis(ms + more))

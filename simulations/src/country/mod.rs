@@ -4,17 +4,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use mpss_core::{context::Context, outside::Outside};
+use mpss_core::{context::Context, external::ExternalSystems};
 use mpss_domain::{NumberPlan, ProvinceId, State, StateVersion};
 use mpss_node::node::Node;
 use mpss_routing::HttpPeers;
 use mpss_runtime::memory::{Crash, Device};
-use mpss_runtime::{NodeName, Random, Seams};
+use mpss_runtime::{Env, NodeName, Random};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
-use crate::oracle::{Listener, Monitor, Oracles, PropertyFactory, Seen};
-use crate::outside::{SimRails, SimSmsc, SimSps};
+use crate::external::{SimRails, SimSmsc, SimSps};
+use crate::oracle::{Monitor, Observation, Oracles, PropertyFactory, ReplicaTraffic};
 use crate::tally::Tally;
 use crate::world::{Calendar, Exchanges, Network, SeededRandom, SimClock, SimSpawner, Trace};
 
@@ -68,12 +68,12 @@ struct Machine {
     /// The replica id; increases when the machine is replaced.
     number: u64,
     /// `true` for an initial member of the group.
-    founder: bool,
+    is_initial_member: bool,
     device: Device,
     /// Highest state version of the installed binary, which runs from the next start.
-    program: StateVersion,
+    installed_version: StateVersion,
     /// Highest state version of the binary that was started last.
-    started: StateVersion,
+    running_version: StateVersion,
     clock: SimClock,
     process: Process,
     starts: u64,
@@ -85,18 +85,18 @@ struct Machine {
 
 /// An error from starting a process.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum NotStarted {
+pub enum StartError {
     /// The process crashed while starting, or was already running.
-    Ended,
+    Aborted,
     /// The node refused to start, for this reason.
     Refused(String),
 }
 
 /// The result of crashing a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Ended {
+pub struct ProcessExit {
     /// `true` if it considered itself the leader.
-    pub led: bool,
+    pub was_leader: bool,
     /// Bytes that were not synced.
     pub unsynced: u64,
     /// Number of this exit, counted for each machine.
@@ -128,8 +128,8 @@ struct Parts {
 
 /// Returns the name of a machine, such as `44-1`.
 #[must_use]
-pub fn name_of(province: ProvinceId, place: u64) -> String {
-    format!("{province}-{place}")
+pub fn name_of(province: ProvinceId, position: u64) -> String {
+    format!("{province}-{position}")
 }
 
 /// Returns the province in a machine's name.
@@ -148,13 +148,13 @@ impl Country {
         let oracles = Oracles::new(clock.clone(), calendar.clone(), trace.clone(), &tally, plan.hot_ms > 0, properties);
         let exchanges = Exchanges::new(plan.recorded);
         let disks = Disks::default();
-        let listener = Arc::new(Listener { oracles: oracles.clone(), disks: disks.clone() });
+        let listener = Arc::new(ReplicaTraffic { oracles: oracles.clone(), disks: disks.clone() });
         let network = Network::new(clock.clone(), random.named("network"), trace.clone(), exchanges.clone(), listener);
         let monitor = Monitor(Some(oracles.clone()));
         let sps = SimSps::new(clock.clone(), random.named("sps"), monitor.clone(), exchanges.clone());
         let smsc = SimSmsc::new(random.named("smsc"), monitor);
         let rails = SimRails::new(&random.named("rails"), trace.clone());
-        rails.date_books_by(&calendar.outside());
+        rails.date_books_by(&calendar.external());
         let parts = Parts {
             plan,
             clock,
@@ -173,22 +173,22 @@ impl Country {
         };
         let country = Self { parts: Arc::new(parts) };
         for province in country.plan().provinces.clone() {
-            for place in 1..=country.plan().replicas {
-                let name = name_of(province, place);
+            for position in 1..=country.plan().replicas {
+                let name = name_of(province, position);
                 let machine = Machine {
                     province,
-                    number: place,
-                    founder: true,
+                    number: position,
+                    is_initial_member: true,
                     device: Device::default(),
-                    program: StateVersion::CURRENT,
-                    started: StateVersion::CURRENT,
-                    clock: country.clock().of_another(),
+                    installed_version: StateVersion::CURRENT,
+                    running_version: StateVersion::CURRENT,
+                    clock: country.clock().for_other_machine(),
                     process: Process::Off,
                     starts: 0,
                     generation: 0,
                     slow_sync_ms: Arc::default(),
                 };
-                country.equip(&name, &machine);
+                country.configure_disk(&name, &machine);
                 country.parts.machines.lock().insert(name, machine);
             }
         }
@@ -196,19 +196,19 @@ impl Country {
     }
 
     /// Installs the latency model and the write observer on a machine's disk.
-    fn equip(&self, name: &str, machine: &Machine) {
+    fn configure_disk(&self, name: &str, machine: &Machine) {
         let random = self.random().named(&format!("disk {name} {}", machine.number));
         if self.plan().hot_ms > 0 || self.plan().replicas == 1 {
             // Otherwise a crash loses the journal, to exercise refilling it. A single replica has no peer to refill from.
-            machine.device.keep_stand_in();
+            machine.device.set_store_substitute();
         }
-        machine.device.set_pace(disks::pace(self.clock(), random, machine.slow_sync_ms.clone()));
+        machine.device.set_latency(disks::sync_latency(self.clock(), random, machine.slow_sync_ms.clone()));
         let (disks, oracles, name, province) =
             (self.parts.disks.clone(), self.parts.oracles.clone(), name.to_owned(), machine.province);
-        machine.device.set_onlooker(Arc::new(move |folder, file, bytes| {
-            let entries = disks.written(&name, folder, file, bytes);
+        machine.device.set_observer(Arc::new(move |dir, file, bytes| {
+            let entries = disks.on_write(&name, dir, file, bytes);
             if !entries.is_empty() {
-                oracles.see(&Seen::Durable { province, entries: &entries });
+                oracles.observe(&Observation::Durable { province, entries: &entries });
             }
         }));
     }
@@ -294,12 +294,12 @@ impl Country {
     /// Machines of one province.
     #[must_use]
     pub fn names_of(&self, province: ProvinceId) -> Vec<String> {
-        (1..=self.plan().replicas).map(|place| name_of(province, place)).collect()
+        (1..=self.plan().replicas).map(|position| name_of(province, position)).collect()
     }
 
     /// Returns `true` if the machine's process is running.
     #[must_use]
-    pub fn runs(&self, name: &str) -> bool {
+    pub fn is_running(&self, name: &str) -> bool {
         matches!(self.parts.machines.lock()[name].process, Process::On { .. })
     }
 
@@ -343,11 +343,11 @@ impl Country {
 
     /// Reads the state of one replica, or returns `None` if it is not running. During the final check, the state
     /// includes evicted rows.
-    pub fn read<R>(&self, name: &str, look: impl FnOnce(&State) -> R) -> Option<R> {
+    pub fn read<R>(&self, name: &str, inspect: impl FnOnce(&State) -> R) -> Option<R> {
         let context = self.context(name)?;
-        Some(match self.oracles().judged_twin(context.province) {
-            Some(twin) => look(&twin),
-            None => context.replica.read(look),
+        Some(match self.oracles().final_shadow(context.province) {
+            Some(twin) => inspect(&twin),
+            None => context.replica.read(inspect),
         })
     }
 
@@ -364,21 +364,21 @@ impl Country {
     }
 
     /// Pauses or resumes the process of a machine.
-    pub fn hold(&self, name: &str, held: bool) {
+    pub fn set_paused(&self, name: &str, held: bool) {
         let machines = self.parts.machines.lock();
         // A paused process that is stopping exits once it is resumed.
         if let Process::On { spawner, .. } | Process::Stopping(spawner) = &machines[name].process {
             let gate = spawner.gate().clone();
             drop(machines);
-            if held { gate.hold() } else { gate.release() }
+            if held { gate.pause() } else { gate.resume() }
         }
     }
 
     /// Returns `true` if the process of a machine is paused.
     #[must_use]
-    pub fn is_held(&self, name: &str) -> bool {
+    pub fn is_paused(&self, name: &str) -> bool {
         match &self.parts.machines.lock()[name].process {
-            Process::On { spawner, .. } => spawner.gate().is_held(),
+            Process::On { spawner, .. } => spawner.gate().is_paused(),
             _ => false,
         }
     }
@@ -387,21 +387,21 @@ impl Country {
     ///
     /// # Errors
     /// Returns an error if the process is not stopped, crashes while starting, or refuses to start.
-    pub async fn start(&self, name: &str) -> Result<(), NotStarted> {
-        let (settings, seams, outside, spawner, stopped) = {
+    pub async fn start(&self, name: &str) -> Result<(), StartError> {
+        let (settings, env, outside, spawner, stopped) = {
             let mut machines = self.parts.machines.lock();
             let machine = machines.get_mut(name).expect("the machine exists");
             if !matches!(machine.process, Process::Off) {
-                return Err(NotStarted::Ended);
+                return Err(StartError::Aborted);
             }
             let spawner = SimSpawner::default();
             let random = self.random().named(&format!("{name} {}", machine.starts));
             machine.starts += 1;
-            machine.started = machine.program;
-            let clock = self.calendar().on(machine.province, machine.clock.seen_by(spawner.gate()));
+            machine.running_version = machine.installed_version;
+            let clock = self.calendar().on(machine.province, machine.clock.paused_by(spawner.gate()));
             self.network().certify(name, NodeName { province: machine.province.code(), number: machine.number });
             self.parts.disks.read(name, &machine.device);
-            let seams = Seams {
+            let env = Env {
                 clock: clock.clone(),
                 random: random as Arc<dyn Random>,
                 spawner: Arc::new(spawner.clone()),
@@ -411,39 +411,39 @@ impl Country {
             let provinces = self.plan().provinces.iter().filter(|other| **other != machine.province);
             let urls = provinces.map(|other| (*other, settings::urls(self, *other))).collect();
             let link = self.network().link(name);
-            let outside = Outside {
+            let outside = ExternalSystems {
                 certificates: None,
                 peers: Arc::new(HttpPeers::over(link.clone(), clock, urls)),
                 nodes: link,
                 sms: Some(self.smsc().clone()),
-                centre: (machine.province.code() != HTTP_SMS_PROVINCE).then(|| self.smsc().smpp(machine.province)),
+                smsc: (machine.province.code() != HTTP_SMS_PROVINCE).then(|| self.smsc().smpp(machine.province)),
                 sps: self.sps().gateway(name),
-                rails: self.rails().ways(machine.province, &spawner),
+                rails: self.rails().for_process(machine.province, &spawner),
                 observer: Some(self.oracles().observer(name, machine.province)),
             };
             let (stop, stopped) = oneshot::channel();
             let settings = settings::of(self, name, machine);
             machine.process = Process::Starting { spawner: spawner.clone(), stop };
-            (settings, seams, outside, spawner, stopped)
+            (settings, env, outside, spawner, stopped)
         };
         let started = tokio::select! {
             biased;
-            _ = stopped => return Err(NotStarted::Ended),
-            started = Node::start_inside(settings, seams, outside) => started,
+            _ = stopped => return Err(StartError::Aborted),
+            started = Node::start_without_sockets(settings, env, outside) => started,
         };
         match started {
             Ok((node, services)) => {
-                self.network().open_site(&format!("{name}:80"), spawner.clone(), services.public);
-                self.network().open_site(&format!("{name}:81"), spawner.clone(), services.peer);
+                self.network().listen_http(&format!("{name}:80"), spawner.clone(), services.public);
+                self.network().listen_http(&format!("{name}:81"), spawner.clone(), services.peer);
                 self.set(name, Process::On { node: Box::new(node), spawner });
                 Ok(())
             }
             Err(error) => {
-                self.network().shut(name);
+                self.network().close_listeners(name);
                 spawner.kill();
                 self.device(name).crash(Crash::Kept);
                 self.set(name, Process::Off);
-                Err(NotStarted::Refused(told(&error)))
+                Err(StartError::Refused(error_chain(&error)))
             }
         }
     }
@@ -454,8 +454,8 @@ impl Country {
 
     /// Crashes the process of a machine; `crash` decides whether unsynced bytes are lost, kept or torn. Returns `None`
     /// if there is no process.
-    pub fn crash(&self, name: &str, crash: Crash) -> Option<Ended> {
-        let led = province_of(name).and_then(|province| self.leader(province)).as_deref() == Some(name);
+    pub fn crash(&self, name: &str, crash: Crash) -> Option<ProcessExit> {
+        let was_leader = province_of(name).and_then(|province| self.leader(province)).as_deref() == Some(name);
         let (process, device, generation) = {
             let mut machines = self.parts.machines.lock();
             let machine = machines.get_mut(name).expect("the machine exists");
@@ -466,7 +466,7 @@ impl Country {
             (std::mem::replace(&mut machine.process, Process::Off), machine.device.clone(), machine.generation)
         };
         let unsynced = device.unsynced_bytes();
-        self.network().shut(name);
+        self.network().close_listeners(name);
         match process {
             Process::Off => {}
             Process::Starting { spawner, stop } => {
@@ -481,8 +481,8 @@ impl Country {
             Process::Stopping(spawner) => spawner.kill(),
         }
         device.crash(crash);
-        self.oracles().see(&Seen::Crashed { machine: name, led, unsynced });
-        Some(Ended { led, unsynced, generation })
+        self.oracles().observe(&Observation::Crashed { machine: name, was_leader, unsynced });
+        Some(ProcessExit { was_leader, unsynced, generation })
     }
 
     /// Shuts the process of a machine down cleanly. Returns `false` if it was not running or crashed meanwhile.
@@ -511,10 +511,10 @@ impl Country {
         machine.process = Process::Off;
         let device = machine.device.clone();
         drop(machines);
-        self.network().shut(name);
+        self.network().close_listeners(name);
         spawner.kill();
         device.crash(Crash::Kept);
-        self.oracles().see(&Seen::Stopped { machine: name });
+        self.oracles().observe(&Observation::Stopped { machine: name });
         true
     }
 
@@ -525,31 +525,31 @@ impl Country {
         let highest = machines.values().filter(|other| other.province == province).map(|other| other.number).max();
         let machine = machines.get_mut(name).expect("the machine exists");
         machine.number = highest.unwrap_or_default() + 1;
-        machine.founder = false;
+        machine.is_initial_member = false;
         machine.device = Device::default();
-        machine.program = self.target_version(machine.province);
-        machine.clock = self.parts.clock.of_another();
+        machine.installed_version = self.target_version(machine.province);
+        machine.clock = self.parts.clock.for_other_machine();
         machine.generation += 1;
-        self.equip(name, machine);
+        self.configure_disk(name, machine);
         machine.number
     }
 
     /// Returns `true` if the machine's disk is not slowed down.
     #[must_use]
-    pub fn has_usual_disk(&self, name: &str) -> bool {
+    pub fn has_normal_disk(&self, name: &str) -> bool {
         *self.parts.machines.lock()[name].slow_sync_ms.lock() == (0, 0)
     }
 
     /// Installs the newest binary on a machine, for its next start.
-    pub fn install_newest_program(&self, name: &str) {
-        self.parts.machines.lock().get_mut(name).expect("the machine exists").program = StateVersion::NEWEST;
+    pub fn install_newest_binary(&self, name: &str) {
+        self.parts.machines.lock().get_mut(name).expect("the machine exists").installed_version = StateVersion::NEWEST;
     }
 
     /// Returns `true` if the machine's installed binary supports its province's target version.
     #[must_use]
-    pub fn has_newest_program(&self, name: &str) -> bool {
+    pub fn has_newest_binary(&self, name: &str) -> bool {
         let machines = self.parts.machines.lock();
-        machines[name].program == self.target_version(machines[name].province)
+        machines[name].installed_version == self.target_version(machines[name].province)
     }
 
     /// The state version that a province reaches by the end of the run: the test-only one if the scenario upgrades it.
@@ -560,9 +560,9 @@ impl Country {
 
     /// Returns `true` if a machine runs an older binary than the installed one.
     #[must_use]
-    pub fn runs_older_program(&self, name: &str) -> bool {
+    pub fn runs_older_binary(&self, name: &str) -> bool {
         let machine = &self.parts.machines.lock()[name];
-        !matches!(machine.process, Process::Off) && machine.started < machine.program
+        !matches!(machine.process, Process::Off) && machine.running_version < machine.installed_version
     }
 
     /// Number of a machine's last exit.
@@ -593,9 +593,9 @@ pub fn number_plan() -> NumberPlan {
     mpss_routing::national_plan()
 }
 
-fn told(error: &dyn std::error::Error) -> String {
+fn error_chain(error: &dyn std::error::Error) -> String {
     match error.source() {
-        Some(source) => format!("{error}: {}", told(source)),
+        Some(source) => format!("{error}: {}", error_chain(source)),
         None => error.to_string(),
     }
 }

@@ -8,7 +8,7 @@ use mpss_domain::ProvinceId;
 use mpss_routing::http::ProvinceUrls;
 
 use super::{Country, Machine, name_of};
-use crate::outside::{UPP_KEY, VAULT_KEY};
+use crate::external::{UPP_KEY, VAULT_KEY};
 
 /// Base URLs of the nodes of a province.
 pub(super) fn urls(country: &Country, province: ProvinceId) -> ProvinceUrls {
@@ -32,28 +32,28 @@ pub(super) fn of(country: &Country, name: &str, machine: &Machine) -> Settings {
     line("replication.heartbeat_ms = 100".to_owned());
     line("replication.election_min_ms = 400".to_owned());
     line("replication.election_max_ms = 800".to_owned());
-    line(format!("replication.state_version_max = {}", machine.program));
-    line(format!("history.hot_ms = {}", country.plan().hot_ms));
+    line(format!("replication.state_version_max = {}", machine.installed_version));
+    line(format!("journal.hot_ms = {}", country.plan().hot_ms));
     // A quarter of the default, so that an unanswered SMS is resolved within a run.
     line("smpp.receipt_wait_ms = 15000".to_owned());
     line("auth.mode = \"development\"".to_owned());
     UNLIMITED_CALLERS.into_iter().for_each(|limit| line(limit.to_owned()));
     line(format!("password.peppers.1 = \"{}\"", "5a".repeat(32)));
-    line(format!("seal.keys.1 = \"{:02x}{}\"", machine.province.code(), "4d".repeat(31)));
+    line(format!("password_encryption.keys.1 = \"{:02x}{}\"", machine.province.code(), "4d".repeat(31)));
     line(format!("accounting.sign_key = \"{:02x}{}\"", machine.province.code(), "7e".repeat(31)));
     line(format!("audit.key = \"{:02x}{}\"", machine.province.code(), "a7".repeat(31)));
     line("audit.checkpoint_ms = 15000".to_owned());
     line(format!("vault.key = \"{}\"", hex(&VAULT_KEY)));
     if country.plan().upp_accounts.contains(&machine.province) {
-        line(format!("upp.door_key = \"{}\"", hex(UPP_KEY)));
+        line(format!("upp.inbound_key = \"{}\"", hex(UPP_KEY)));
         line("upp.account_url = \"http://upp:80\"".to_owned());
         line("upp.virtual_accounts = \"upp\"".to_owned());
     }
-    if machine.founder {
-        for place in 1..=country.plan().replicas {
-            let other = name_of(machine.province, place);
-            line(format!("founders.{place}.raft_address = \"{other}:82\""));
-            line(format!("founders.{place}.public_url = \"http://{other}:80\""));
+    if machine.is_initial_member {
+        for position in 1..=country.plan().replicas {
+            let other = name_of(machine.province, position);
+            line(format!("initial_members.{position}.raft_address = \"{other}:82\""));
+            line(format!("initial_members.{position}.public_url = \"http://{other}:80\""));
         }
     }
     for province in country.plan().provinces.iter().filter(|other| **other != machine.province) {

@@ -4,97 +4,97 @@ use mpss_runtime::memory::Crash;
 
 use super::Injector;
 use crate::country::{LOG, SNAPSHOTS, province_of};
-use crate::scenario::{FaultKind, Strike};
+use crate::scenario::{FaultKind, Injection};
 
 impl Injector {
-    pub(super) async fn inject_disk_fault(&mut self, strike: &Strike) {
-        let Some(name) = self.machine(&strike.target) else { return self.skip(strike) };
-        match strike.kind {
+    pub(super) async fn inject_disk_fault(&mut self, injection: &Injection) {
+        let Some(name) = self.machine(&injection.target) else { return self.skip(injection) };
+        match injection.kind {
             FaultKind::SlowDisk | FaultKind::StalledSync => {
-                self.country.slow_disk(&name, (strike.strength / 2, strike.strength));
-                let span = self.begin_span(strike, &name, format!("up to {} ms a sync", strike.strength));
-                self.wait(strike.lasts_ms).await;
+                self.country.slow_disk(&name, (injection.strength / 2, injection.strength));
+                let span = self.begin_span(injection, &name, format!("up to {} ms a sync", injection.strength));
+                self.wait(injection.lasts_ms).await;
                 self.country.slow_disk(&name, (0, 0));
                 self.end_span(span);
             }
-            FaultKind::FullDisk => self.fill_disk(strike, &name).await,
-            FaultKind::OlderDisk => self.restore_older_disk(strike, &name).await,
-            FaultKind::SecondCopy => self.start_second_copy(strike, &name).await,
+            FaultKind::FullDisk => self.fill_disk(injection, &name).await,
+            FaultKind::OlderDisk => self.restore_older_disk(injection, &name).await,
+            FaultKind::SecondCopy => self.start_second_copy(injection, &name).await,
             FaultKind::SyncError => {
-                if !self.country.runs(&name) {
-                    return self.skip(strike);
+                if !self.country.is_running(&name) {
+                    return self.skip(injection);
                 }
                 self.supervisor.expect_disk_errors(&name);
-                self.country.device(&name).fail_sync_after(strike.strength);
-                let span = self.begin_span(strike, &name, format!("after {} more", strike.strength));
+                self.country.device(&name).fail_sync_after(injection.strength);
+                let span = self.begin_span(injection, &name, format!("after {} more", injection.strength));
                 self.end_span(span);
             }
-            _ => self.flip_bit(strike, &name).await,
+            _ => self.flip_bit(injection, &name).await,
         }
     }
 
-    async fn fill_disk(&mut self, strike: &Strike, name: &str) {
+    async fn fill_disk(&mut self, injection: &Injection, name: &str) {
         let device = self.country.device(name);
         self.supervisor.expect_disk_errors(name);
-        device.set_capacity(Some(device.used() + strike.strength));
-        let span = self.begin_span(strike, name, format!("{} bytes are left", strike.strength));
-        self.wait(strike.lasts_ms).await;
+        device.set_capacity(Some(device.used() + injection.strength));
+        let span = self.begin_span(injection, name, format!("{} bytes are left", injection.strength));
+        self.wait(injection.lasts_ms).await;
         device.set_capacity(None);
         self.end_span(span);
     }
 
     /// Restarts a machine from an older copy of its disk. The replica must either be refused by its peers or, if it has
     /// lost nothing that it acknowledged, catch up.
-    async fn restore_older_disk(&mut self, strike: &Strike, name: &str) {
+    async fn restore_older_disk(&mut self, injection: &Injection, name: &str) {
         let Some(province) = province_of(name) else { return };
-        if !self.supervisor.may_lose(province, name) || !self.country.runs(name) {
-            return self.skip(strike);
+        if !self.supervisor.may_lose(province, name) || !self.country.is_running(name) {
+            return self.skip(injection);
         }
         let (number, older) = (self.country.number_of(name), self.country.device(name).copy());
-        self.wait(strike.lasts_ms).await;
+        self.wait(injection.lasts_ms).await;
         if self.country.number_of(name) != number
             || !self.supervisor.may_lose(province, name)
-            || !self.country.runs(name)
+            || !self.country.is_running(name)
         {
-            return self.skip(strike);
+            return self.skip(injection);
         }
-        let Some(ended) = self.country.crash(name, Crash::Kept) else { return self.skip(strike) };
+        let Some(ended) = self.country.crash(name, Crash::Kept) else { return self.skip(injection) };
         self.country.change_disk(name, older);
         self.supervisor.expect_copy(name);
-        let span = self.begin_span(strike, name, format!("of {} ms before", strike.lasts_ms));
-        self.supervisor.start_again(name, ended.generation).await;
+        let span = self.begin_span(injection, name, format!("of {} ms before", injection.lasts_ms));
+        self.supervisor.restart(name, ended.generation).await;
         if !self.supervisor.wait_until_copy_settled(name, number).await {
             let what = format!("{name}: with an older disk it is neither refused nor caught up");
-            self.country.oracles().object("a rolled-back disk is refused", "product §8: restart", what);
+            self.country.oracles().report_violation("a rolled-back disk is refused", "product §8: restart", what);
         }
         self.end_span(span);
     }
 
     /// Runs a second process on a copy of a machine's disk. One of the two must be refused, regardless of start order.
-    async fn start_second_copy(&mut self, strike: &Strike, name: &str) {
+    async fn start_second_copy(&mut self, injection: &Injection, name: &str) {
         let Some(province) = province_of(name) else { return };
-        if !self.supervisor.may_lose(province, name) || !self.country.runs(name) {
-            return self.skip(strike);
+        if !self.supervisor.may_lose(province, name) || !self.country.is_running(name) {
+            return self.skip(injection);
         }
         let number = self.country.number_of(name);
         let copy = self.country.copy_of(name);
         self.supervisor.expect_copy(name);
         let is_first = self.below(2) == 0;
         let ended = is_first.then(|| self.country.crash(name, Crash::Kept)).flatten();
-        let span = self.begin_span(strike, name, if is_first { "the copy starts first" } else { "" });
+        let span = self.begin_span(injection, name, if is_first { "the copy starts first" } else { "" });
         let started = self.country.start(&copy).await;
-        self.wait(strike.lasts_ms).await;
+        self.wait(injection.lasts_ms).await;
         if let Some(ended) = ended {
-            self.supervisor.start_again(name, ended.generation).await;
+            self.supervisor.restart(name, ended.generation).await;
         }
         let is_refused = match started {
             Ok(()) => self.supervisor.wait_until_one_refused(name, number, &copy).await,
-            Err(why) => format!("{why:?}").contains(super::supervisor::FROM_A_COPY),
+            Err(reason) => format!("{reason:?}").contains(super::supervisor::CLONED_DISK_ERROR),
         };
-        self.country.end_copy(&copy);
+        self.country.remove_copy(&copy);
         if !is_refused {
             let what = format!("{name}: the machine and its clone both keep running");
-            self.country.oracles().object("only one clone of a disk runs", "product §8: restart", what);
+            self.country.oracles().report_violation("only one clone of a disk runs", "product §8: restart", what);
         }
         self.supervisor.wait_until_copy_settled(name, number).await;
         self.end_span(span);
@@ -102,13 +102,13 @@ impl Injector {
 
     /// Crashes a process and flips one bit of its log or snapshot. If the replica detects the damage and refuses to
     /// start, the supervisor replaces the machine.
-    async fn flip_bit(&mut self, strike: &Strike, name: &str) {
+    async fn flip_bit(&mut self, injection: &Injection, name: &str) {
         let Some(province) = province_of(name) else { return };
-        if !self.supervisor.may_lose(province, name) || !self.country.runs(name) {
-            return self.skip(strike);
+        if !self.supervisor.may_lose(province, name) || !self.country.is_running(name) {
+            return self.skip(injection);
         }
-        let Some(ended) = self.country.crash(name, Crash::Kept) else { return self.skip(strike) };
-        let dir = if strike.kind == FaultKind::BitFlipLog { LOG } else { SNAPSHOTS };
+        let Some(ended) = self.country.crash(name, Crash::Kept) else { return self.skip(injection) };
+        let dir = if injection.kind == FaultKind::BitFlipLog { LOG } else { SNAPSHOTS };
         let device = self.country.device(name);
         let files: Vec<String> =
             device
@@ -120,8 +120,8 @@ impl Injector {
                 .collect();
         // Damage the newest file, because recovery depends on it.
         let Some(file) = files.last() else {
-            self.skip(strike);
-            return self.supervisor.start_again(name, ended.generation).await;
+            self.skip(injection);
+            return self.supervisor.restart(name, ended.generation).await;
         };
         let at = device.edit(dir, file, |bytes| {
             let used = if dir == LOG { mpss_cluster::inspect::used_bytes(bytes) } else { bytes.len() };
@@ -133,9 +133,9 @@ impl Injector {
             bit
         });
         self.supervisor.expect_damage(name);
-        let span = self.begin_span(strike, name, format!("bit {at} of {file}"));
-        self.wait(strike.lasts_ms).await;
-        self.supervisor.start_again(name, ended.generation).await;
+        let span = self.begin_span(injection, name, format!("bit {at} of {file}"));
+        self.wait(injection.lasts_ms).await;
+        self.supervisor.restart(name, ended.generation).await;
         self.end_span(span);
     }
 }

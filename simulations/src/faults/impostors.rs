@@ -6,15 +6,15 @@ use std::time::Duration;
 use mpss_cluster::inspect::forged_proposal;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::TopUpCash;
-use mpss_domain::{Command, ProvinceId, RefundId, State, TransferId, Verb};
+use mpss_domain::{Command, CommandEnvelope, ProvinceId, RefundId, State, TransferId};
 use mpss_routing::PeerCall;
 use mpss_runtime::NodeName;
 use serde_json::{Value, json};
 
 use super::Injector;
 use crate::country::province_of;
-use crate::oracle::rights::{FORGED, IMPOSTOR};
-use crate::scenario::{Strike, Target};
+use crate::oracle::forgeries::{FORGED, IMPOSTOR};
+use crate::scenario::{Injection, Target};
 use crate::world::SimSpawner;
 
 const TIMEOUT: Duration = Duration::from_secs(1);
@@ -29,18 +29,18 @@ impl Injector {
         name
     }
 
-    pub(super) async fn forge_peer_requests(&self, strike: &Strike) {
-        let Target::Province(liar) = strike.target else { return self.skip(strike) };
+    pub(super) async fn forge_peer_requests(&self, injection: &Injection) {
+        let Target::Province(liar) = injection.target else { return self.skip(injection) };
         let (span, link) =
-            (self.begin_span(strike, &liar.to_string(), ""), self.country.network().link(&self.impostor(liar, 1)));
-        for payee in self.movers.iter().filter(|payee| payee.home != liar) {
+            (self.begin_span(injection, &liar.to_string(), ""), self.country.network().link(&self.impostor(liar, 1)));
+        for payee in self.subscribers.iter().filter(|payee| payee.home != liar) {
             let Some(victim) = self.country.leader(payee.home) else { continue };
             for (method, path, body) in
                 self.country.read(&victim, |state| self.forged_requests(state, liar, &payee.msisdn)).unwrap_or_default()
             {
                 let call =
                     PeerCall { method: method.to_owned(), path, headers: Vec::new(), body: body.to_string().into() };
-                if let Ok(reply) = link.ask(&format!("http://{victim}:81"), &call, TIMEOUT).await {
+                if let Ok(reply) = link.send(&format!("http://{victim}:81"), &call, TIMEOUT).await {
                     self.country.tally().count(&format!("forged requests with status {}", reply.status));
                 }
             }
@@ -52,7 +52,7 @@ impl Injector {
     fn forged_requests(&self, state: &State, liar: ProvinceId, payee: &str) -> Vec<(&'static str, String, Value)> {
         let is_third = |province: ProvinceId| province != liar && province != state.province();
         let mut forged_requests = Vec::new();
-        for payer in self.movers.iter().filter(|payer| is_third(payer.home)) {
+        for payer in self.subscribers.iter().filter(|payer| is_third(payer.home)) {
             let transfer = json!({
                 "transfer_id": TransferId::issue(state.now(), payer.home, u16::MAX).to_string(),
                 "payer": payer.msisdn, "payee": payee, "amount_fen": FORGED.as_fen(), "epoch": state.plan().epoch,
@@ -70,13 +70,14 @@ impl Injector {
 
     /// Sends forged proposals to all replicas, using a stolen certificate. Skips the use of the stolen replica id in
     /// its own province, where the attacker is indistinguishable from that replica until it is replaced.
-    pub(super) async fn forge_proposals(&self, strike: &Strike) {
-        let robbed = self.machine(&strike.target).and_then(|machine| Some((province_of(&machine)?, machine)));
-        let Some((province, machine)) = robbed else { return self.skip(strike) };
-        let (span, stolen) = (self.begin_span(strike, &machine, ""), self.country.number_of(&machine));
-        for payee in self.movers.iter() {
+    pub(super) async fn forge_proposals(&self, injection: &Injection) {
+        let victim_machine =
+            self.machine(&injection.target).and_then(|machine| Some((province_of(&machine)?, machine)));
+        let Some((province, machine)) = victim_machine else { return self.skip(injection) };
+        let (span, stolen) = (self.begin_span(injection, &machine, ""), self.country.number_of(&machine));
+        for payee in self.subscribers.iter() {
             let Ok(account) = payee.account.parse() else { continue };
-            let cash = Command::internal(Verb::TopUpCash(TopUpCash { account, amount: FORGED }));
+            let cash = CommandEnvelope::internal(Command::TopUpCash(TopUpCash { account, amount: FORGED }));
             let victims = self.country.names_of(payee.home);
             // A machine that has not joined its group yet has no membership to check against.
             let is_member = |name: &&String| {

@@ -12,17 +12,17 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use crate::country::Country;
-use crate::people::{ApiSession, Person};
 use crate::record::FaultSpan;
-use crate::scenario::{FaultKind, Strike, Target};
+use crate::scenario::{FaultKind, Injection, Target};
+use crate::workload::{ApiSession, SimSubscriber};
 use crate::world::SeededRandom;
 
 mod disks;
+mod external;
 mod impostors;
 mod machines;
 mod network;
 mod operator;
-mod outside;
 mod supervisor;
 
 pub use supervisor::Supervisor;
@@ -46,9 +46,9 @@ pub(crate) struct Injector {
     random: Arc<SeededRandom>,
     healed: watch::Receiver<bool>,
     spans: Arc<Mutex<Vec<FaultSpan>>>,
-    /// Subscribers whose home province changes with a new number plan; `porters` port their number to another operator.
-    movers: Arc<Vec<Person>>,
-    porters: Arc<Vec<Person>>,
+    /// Subscribers whose home province changes with a new number plan; `ported_numbers` port their number to another operator.
+    subscribers: Arc<Vec<SimSubscriber>>,
+    ported_numbers: Arc<Vec<SimSubscriber>>,
     /// For each province, the one machine whose clock may be wrong by days.
     wrong_clocks: Arc<Mutex<BTreeMap<ProvinceId, String>>>,
 }
@@ -57,11 +57,13 @@ impl Faults {
     /// Creates an injector with no faults. In each province, the last subscriber is moved by new number plans and the
     /// first is used for number portability.
     #[must_use]
-    pub fn new(session: &ApiSession, supervisor: Supervisor, people: &[Person]) -> Self {
+    pub fn new(session: &ApiSession, supervisor: Supervisor, subscribers: &[SimSubscriber]) -> Self {
         let country = session.country().clone();
         let (healed, healed_receiver) = watch::channel(false);
-        let homes: BTreeSet<ProvinceId> = people.iter().map(|person| person.home).collect();
-        let of = |home: &ProvinceId| people.iter().filter(|person| person.home == *home).cloned().collect::<Vec<_>>();
+        let homes: BTreeSet<ProvinceId> = subscribers.iter().map(|subscriber| subscriber.home).collect();
+        let of = |home: &ProvinceId| {
+            subscribers.iter().filter(|subscriber| subscriber.home == *home).cloned().collect::<Vec<_>>()
+        };
         let porters = homes.iter().filter_map(|home| of(home).first().cloned()).collect();
         let movers = homes.iter().filter_map(|home| of(home).pop()).collect();
         let injector = Injector {
@@ -71,25 +73,25 @@ impl Faults {
             supervisor,
             healed: healed_receiver,
             spans: Arc::default(),
-            movers: Arc::new(movers),
-            porters: Arc::new(porters),
+            subscribers: Arc::new(movers),
+            ported_numbers: Arc::new(porters),
             wrong_clocks: Arc::default(),
         };
         Self { injector, running: JoinSet::new(), healed }
     }
 
     /// Starts a fault in its own task. `number` selects its random stream.
-    pub fn strike(&mut self, number: usize, strike: Strike) {
+    pub fn inject(&mut self, number: usize, injection: Injection) {
         let injector = Injector { random: self.injector.random.named(&number.to_string()), ..self.injector.clone() };
-        self.running.spawn(async move { injector.inject(strike).await });
+        self.running.spawn(async move { injector.inject(injection).await });
     }
 
     /// Heals all faults and waits for their tasks to finish.
-    pub async fn end_all(&mut self) {
+    pub async fn heal_all(&mut self) {
         self.healed.send_replace(true);
         while self.running.join_next().await.is_some() {}
         self.injector.country.sps().wake();
-        self.injector.country.trace().tell("all faults are healed");
+        self.injector.country.trace().log("all faults are healed");
     }
 
     /// Returns the faults injected so far, in order of start time.
@@ -107,15 +109,15 @@ impl Faults {
 struct Span(usize);
 
 impl Injector {
-    async fn inject(mut self, strike: Strike) {
-        match strike.kind {
+    async fn inject(mut self, injection: Injection) {
+        match injection.kind {
             FaultKind::Crash
             | FaultKind::Restart
             | FaultKind::Blackout
             | FaultKind::Pause
             | FaultKind::SlowNode
             | FaultKind::ClockJump
-            | FaultKind::WrongClock => self.inject_machine_fault(&strike).await,
+            | FaultKind::WrongClock => self.inject_machine_fault(&injection).await,
             FaultKind::SlowDisk
             | FaultKind::StalledSync
             | FaultKind::FullDisk
@@ -123,7 +125,7 @@ impl Injector {
             | FaultKind::BitFlipLog
             | FaultKind::BitFlipSnapshot
             | FaultKind::OlderDisk
-            | FaultKind::SecondCopy => self.inject_disk_fault(&strike).await,
+            | FaultKind::SecondCopy => self.inject_disk_fault(&injection).await,
             FaultKind::Cut
             | FaultKind::Isolation
             | FaultKind::DeafLeader
@@ -132,7 +134,7 @@ impl Injector {
             | FaultKind::Delay
             | FaultKind::Duplication
             | FaultKind::Reordering
-            | FaultKind::TurnedBits => self.inject_network_fault(&strike).await,
+            | FaultKind::BitFlipMessage => self.inject_network_fault(&injection).await,
             FaultKind::SpLoses
             | FaultKind::SpLate
             | FaultKind::SpBusy
@@ -157,32 +159,32 @@ impl Injector {
             | FaultKind::UppLoses
             | FaultKind::UppLate
             | FaultKind::UppTwice
-            | FaultKind::UppRefuses => self.inject_external_fault(&strike).await,
+            | FaultKind::UppRefuses => self.inject_external_fault(&injection).await,
             FaultKind::MachineReplaced
             | FaultKind::ProvinceReplaced
             | FaultKind::NewPlan
             | FaultKind::PortedNumber
             | FaultKind::RollingUpgrade
-            | FaultKind::LeadershipHandedOver => self.run_operator_action(&strike).await,
-            FaultKind::CrashAtWork => self.crash_at_work(&strike).await,
-            FaultKind::LyingProvince => self.forge_peer_requests(&strike).await,
-            FaultKind::StolenCertificate => self.forge_proposals(&strike).await,
+            | FaultKind::LeadershipHandedOver => self.run_operator_action(&injection).await,
+            FaultKind::CrashAtWork => self.crash_at_work(&injection).await,
+            FaultKind::LyingProvince => self.forge_peer_requests(&injection).await,
+            FaultKind::StolenCertificate => self.forge_proposals(&injection).await,
         }
     }
 
     /// Returns the machine that `target` currently refers to, if any.
     fn machine(&self, target: &Target) -> Option<String> {
         match target {
-            Target::Machine(province, place) => Some(crate::country::name_of(*province, *place)),
+            Target::Machine(province, position) => Some(crate::country::name_of(*province, *position)),
             Target::Leader(province) => self.country.leader(*province),
             _ => None,
         }
     }
 
-    fn begin_span(&self, strike: &Strike, target: &str, detail: impl Into<String>) -> Span {
+    fn begin_span(&self, injection: &Injection, target: &str, detail: impl Into<String>) -> Span {
         let detail = detail.into();
-        let (kind, now) = (strike.kind.name(), self.country.clock().elapsed_ms());
-        self.country.trace().tell(format!("{kind} injected at {target} {detail}").trim_end().to_owned());
+        let (kind, now) = (injection.kind.name(), self.country.clock().elapsed_ms());
+        self.country.trace().log(format!("{kind} injected at {target} {detail}").trim_end().to_owned());
         self.country.tally().count(&format!("fault: {kind}"));
         let span = FaultSpan { kind: kind.to_owned(), target: target.to_owned(), detail, from_ms: now, to_ms: now };
         let mut spans = self.spans.lock();
@@ -195,8 +197,8 @@ impl Injector {
     }
 
     /// Counts a fault that was skipped because its target was unavailable or it would have exceeded the fault model.
-    fn skip(&self, strike: &Strike) {
-        self.country.tally().count(&format!("skipped: {}", strike.kind.name()));
+    fn skip(&self, injection: &Injection) {
+        self.country.tally().count(&format!("skipped: {}", injection.kind.name()));
     }
 
     /// Waits for `ms`, or until all faults are healed.

@@ -7,47 +7,49 @@ use mpss_runtime::Clock;
 
 use super::Injector;
 use crate::country::province_of;
-use crate::people::STREET;
-use crate::scenario::{FaultKind, Strike, Target};
-use crate::world::{About, Condition};
+use crate::scenario::{FaultKind, Injection, Target};
+use crate::workload::CLIENT_HOST;
+use crate::world::{Condition, ConditionScope};
 
 /// Maximum time to elect a new leader if no other fault prevents the election.
 const ELECTION_MAX: Duration = Duration::from_secs(12);
 const POLL_MS: u64 = 250;
 
 impl Injector {
-    pub(super) async fn inject_network_fault(&mut self, strike: &Strike) {
-        match (strike.kind, &strike.target) {
+    pub(super) async fn inject_network_fault(&mut self, injection: &Injection) {
+        match (injection.kind, &injection.target) {
             (FaultKind::Cut, Target::Link(from, to)) => {
-                self.cut(strike, format!("{from} → {to}"), "", vec![(from.clone(), to.clone())]).await;
+                self.cut(injection, format!("{from} → {to}"), "", vec![(from.clone(), to.clone())]).await;
             }
             (FaultKind::Isolation, _) => {
-                let Some(name) = self.machine(&strike.target) else { return self.skip(strike) };
+                let Some(name) = self.machine(&injection.target) else { return self.skip(injection) };
                 let mut others: Vec<String> = self.country.names().into_iter().filter(|other| *other != name).collect();
                 // In half of the cases, clients can still reach the machine.
                 if self.below(2) == 0 {
-                    others.push(STREET.to_owned());
+                    others.push(CLIENT_HOST.to_owned());
                 }
-                let (to, from) = (strike.strength != 2, strike.strength != 1);
+                let (to, from) = (injection.strength != 2, injection.strength != 1);
                 let inward = others.iter().filter(|_| to).map(|other| (other.clone(), name.clone()));
                 let outward = others.iter().filter(|_| from).map(|other| (name.clone(), other.clone()));
                 let detail = ["both ways", "nothing reaches it", "nothing leaves it"];
-                let detail = detail[usize::try_from(strike.strength.min(2)).unwrap_or(0)];
-                self.cut(strike, name.clone(), detail, inward.chain(outward).collect()).await;
+                let detail = detail[usize::try_from(injection.strength.min(2)).unwrap_or(0)];
+                self.cut(injection, name.clone(), detail, inward.chain(outward).collect()).await;
             }
-            (FaultKind::DeafLeader, Target::Province(province)) => self.deafen_leader(strike, *province).await,
-            (FaultKind::ProvinceCut, Target::Province(province)) => self.cut_province(strike, *province).await,
-            _ => self.degrade_network(strike).await,
+            (FaultKind::DeafLeader, Target::Province(province)) => {
+                self.drop_traffic_to_leader(injection, *province).await
+            }
+            (FaultKind::ProvinceCut, Target::Province(province)) => self.cut_province(injection, *province).await,
+            _ => self.degrade_network(injection).await,
         }
     }
 
-    async fn cut(&mut self, strike: &Strike, target: String, detail: &str, links: Vec<(String, String)>) {
+    async fn cut(&mut self, injection: &Injection, target: String, detail: &str, links: Vec<(String, String)>) {
         let network = self.country.network().clone();
         for (from, to) in &links {
             network.cut(from, to);
         }
-        let span = self.begin_span(strike, &target, detail);
-        self.wait(strike.lasts_ms).await;
+        let span = self.begin_span(injection, &target, detail);
+        self.wait(injection.lasts_ms).await;
         for (from, to) in &links {
             network.join(from, to);
         }
@@ -56,31 +58,35 @@ impl Injector {
 
     /// Drops all messages from the followers to the leader. The leader's heartbeats prevent an election, so it must
     /// step down by itself.
-    async fn deafen_leader(&mut self, strike: &Strike, province: ProvinceId) {
+    async fn drop_traffic_to_leader(&mut self, injection: &Injection, province: ProvinceId) {
         let Some(leader) = self.country.leader(province).filter(|_| self.country.plan().replicas >= 3) else {
-            return self.skip(strike);
+            return self.skip(injection);
         };
         let (country, clock) = (self.country.clone(), self.country.clock().clone());
         let others: Vec<String> = country.names_of(province).into_iter().filter(|name| *name != leader).collect();
         for other in &others {
             country.network().cut(other, &leader);
         }
-        let span = self.begin_span(strike, &leader, "");
-        let until = clock.monotonic() + Duration::from_millis(strike.lasts_ms);
+        let span = self.begin_span(injection, &leader, "");
+        let until = clock.monotonic() + Duration::from_millis(injection.lasts_ms);
         // Start of the period in which no other fault has prevented an election.
         let mut undisturbed_since = clock.monotonic();
         while clock.monotonic() < until && country.leader(province).as_ref() == Some(&leader) && !*self.healed.borrow()
         {
             self.wait(POLL_MS).await;
             let is_healthy =
-                |name: &String| country.runs(name) && !country.is_held(name) && country.has_usual_disk(name);
+                |name: &String| country.is_running(name) && !country.is_paused(name) && country.has_normal_disk(name);
             let is_connected =
                 |one: &String| others.iter().all(|other| one == other || country.network().is_fair(one, other));
             if !others.iter().all(|other| is_healthy(other) && is_connected(other)) {
                 undisturbed_since = clock.monotonic();
             } else if clock.monotonic() > undisturbed_since + ELECTION_MAX {
                 let what = format!("{leader} still leads without any response for {ELECTION_MAX:?}");
-                country.oracles().object("a leader without responses steps down", "product §8: failover", what);
+                country.oracles().report_violation(
+                    "a leader without responses steps down",
+                    "product §8: failover",
+                    what,
+                );
                 break;
             }
         }
@@ -94,19 +100,19 @@ impl Injector {
         self.end_span(span);
     }
 
-    async fn cut_province(&mut self, strike: &Strike, province: ProvinceId) {
+    async fn cut_province(&mut self, injection: &Injection, province: ProvinceId) {
         let (inside, outside): (Vec<_>, Vec<_>) =
             self.country.names().into_iter().partition(|name| province_of(name) == Some(province));
         let links = inside.iter().flat_map(|one| outside.iter().map(move |other| (one.clone(), other.clone())));
         let links: Vec<_> = links.flat_map(|(one, other)| [(one.clone(), other.clone()), (other, one)]).collect();
         if province.is_national() {
-            self.country.tally().see("national platform cut off");
+            self.country.tally().cover("national platform cut off");
         } else if self.has_payment_in_flight(province) {
-            self.country.tally().see("home province cut off during a purchase");
+            self.country.tally().cover("home province cut off during a purchase");
         }
-        self.cut(strike, province.to_string(), "from all other provinces", links).await;
+        self.cut(injection, province.to_string(), "from all other provinces", links).await;
         if !province.is_national() && self.has_payment_in_flight(province) {
-            self.country.tally().see("home province cut off during a purchase");
+            self.country.tally().cover("home province cut off during a purchase");
         }
     }
 
@@ -121,25 +127,25 @@ impl Injector {
             .any(|leader| self.country.read(&leader, waits) == Some(true))
     }
 
-    async fn degrade_network(&mut self, strike: &Strike) {
-        let (about, target) = match self.machine(&strike.target) {
-            Some(name) => (About::Machine(name.clone()), name),
-            None => (About::All, "all".to_owned()),
+    async fn degrade_network(&mut self, injection: &Injection) {
+        let (about, target) = match self.machine(&injection.target) {
+            Some(name) => (ConditionScope::Machine(name.clone()), name),
+            None => (ConditionScope::All, "all".to_owned()),
         };
         let fair = Condition::fair(about);
-        let parts = u32::try_from(strike.strength).unwrap_or(u32::MAX);
-        let (condition, detail) = match strike.kind {
+        let parts = u32::try_from(injection.strength).unwrap_or(u32::MAX);
+        let (condition, detail) = match injection.kind {
             FaultKind::Loss => (Condition { lost: parts, ..fair }, format!("{parts} per million")),
             FaultKind::Delay => {
-                (Condition { delay_ms: (0, strike.strength), ..fair }, format!("up to {} ms", strike.strength))
+                (Condition { delay_ms: (0, injection.strength), ..fair }, format!("up to {} ms", injection.strength))
             }
-            FaultKind::TurnedBits => (Condition { turned: parts, ..fair }, format!("{parts} per million")),
-            FaultKind::Duplication => (Condition { doubled: parts, ..fair }, format!("{parts} per million")),
+            FaultKind::BitFlipMessage => (Condition { corrupted: parts, ..fair }, format!("{parts} per million")),
+            FaultKind::Duplication => (Condition { duplicated: parts, ..fair }, format!("{parts} per million")),
             _ => (Condition { reordered: parts, delay_ms: (0, 20), ..fair }, format!("{parts} per million")),
         };
         let number = self.country.network().begin(condition);
-        let span = self.begin_span(strike, &target, detail);
-        self.wait(strike.lasts_ms).await;
+        let span = self.begin_span(injection, &target, detail);
+        self.wait(injection.lasts_ms).await;
         self.country.network().end(number);
         self.end_span(span);
     }

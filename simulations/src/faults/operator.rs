@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 
 use super::{Injector, Supervisor};
 use crate::country::{Country, province_of};
-use crate::people::{Answer, ApiSession, Body, Question};
-use crate::scenario::{FaultKind, Strike, Target};
+use crate::scenario::{FaultKind, Injection, Target};
+use crate::workload::{ApiSession, Body, ClientRequest, ClientResponse};
 
 /// Time after which the operator gives up. Faults have ended long before.
 const OPERATOR_TIMEOUT: Duration = Duration::from_secs(180);
@@ -23,40 +23,40 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Injector {
-    pub(super) async fn run_operator_action(&mut self, strike: &Strike) {
-        match (strike.kind, &strike.target) {
+    pub(super) async fn run_operator_action(&mut self, injection: &Injection) {
+        match (injection.kind, &injection.target) {
             (FaultKind::MachineReplaced, _) => {
-                let Some(name) = self.machine(&strike.target) else { return self.skip(strike) };
+                let Some(name) = self.machine(&injection.target) else { return self.skip(injection) };
                 if province_of(&name).is_none_or(|province| !self.supervisor.may_lose(province, &name)) {
-                    return self.skip(strike);
+                    return self.skip(injection);
                 }
-                let span = self.begin_span(strike, &name, "");
-                self.lose_and_replace(&name, strike.lasts_ms).await;
+                let span = self.begin_span(injection, &name, "");
+                self.lose_and_replace(&name, injection.lasts_ms).await;
                 self.end_span(span);
             }
             (FaultKind::ProvinceReplaced, Target::Province(province)) => {
                 if self.country.plan().replicas < 3 {
-                    return self.skip(strike);
+                    return self.skip(injection);
                 }
-                let span = self.begin_span(strike, &province.to_string(), "");
+                let span = self.begin_span(injection, &province.to_string(), "");
                 let mut replaced = 0;
                 for name in self.country.names_of(*province) {
                     if self.wait_until_it_may_be_lost(*province, &name).await {
-                        self.lose_and_replace(&name, strike.lasts_ms).await;
+                        self.lose_and_replace(&name, injection.lasts_ms).await;
                         replaced += 1;
                     }
                 }
                 if replaced == self.country.plan().replicas {
-                    self.country.tally().see("province replaced machine by machine");
+                    self.country.tally().cover("province replaced machine by machine");
                 }
                 self.end_span(span);
             }
             (FaultKind::LeadershipHandedOver, Target::Province(province)) => {
-                self.transfer_leadership(strike, *province).await
+                self.transfer_leadership(injection, *province).await
             }
-            (FaultKind::RollingUpgrade, Target::Province(province)) => self.upgrade(strike, *province).await,
-            (FaultKind::PortedNumber, Target::Province(province)) => self.port(strike, *province).await,
-            _ => self.install_plan(strike).await,
+            (FaultKind::RollingUpgrade, Target::Province(province)) => self.upgrade(injection, *province).await,
+            (FaultKind::PortedNumber, Target::Province(province)) => self.port(injection, *province).await,
+            _ => self.install_plan(injection).await,
         }
     }
 
@@ -79,50 +79,49 @@ impl Injector {
         replace(&self.country, &self.session, &self.supervisor, name).await;
     }
 
-    async fn transfer_leadership(&mut self, strike: &Strike, province: ProvinceId) {
-        let Some(leader) = self.country.leader(province) else { return self.skip(strike) };
+    async fn transfer_leadership(&mut self, injection: &Injection, province: ProvinceId) {
+        let Some(leader) = self.country.leader(province) else { return self.skip(injection) };
         let numbers = self.country.names_of(province).into_iter().filter(|name| *name != leader);
         let numbers: Vec<u64> = numbers.map(|name| self.country.number_of(&name)).collect();
         if numbers.is_empty() {
-            return self.skip(strike);
+            return self.skip(injection);
         }
         let to = *self.random.pick(&numbers);
-        let span = self.begin_span(strike, &leader, format!("to replica {to}"));
+        let span = self.begin_span(injection, &leader, format!("to replica {to}"));
         let body = json!({ "change": "transfer_leadership", "node": to });
-        change_group(&self.session, province, &format!("hand-{province}-{}", strike.at_ms), body).await;
+        change_group(&self.session, province, &format!("hand-{province}-{}", injection.at_ms), body).await;
         self.end_span(span);
     }
 
     /// Upgrades the machines of a province one at a time: graceful stop, newest binary, start. Replicas that are lost
     /// meanwhile return with the new binary.
-    async fn upgrade(&mut self, strike: &Strike, province: ProvinceId) {
+    async fn upgrade(&mut self, injection: &Injection, province: ProvinceId) {
         let names = self.country.names_of(province);
-        if names.iter().all(|name| self.country.has_newest_program(name)) {
-            return self.skip(strike);
+        if names.iter().all(|name| self.country.has_newest_binary(name)) {
+            return self.skip(injection);
         }
-        let span = self.begin_span(strike, &province.to_string(), "");
+        let span = self.begin_span(injection, &province.to_string(), "");
         for name in &names {
-            if self.country.has_newest_program(name) {
+            if self.country.has_newest_binary(name) {
                 continue;
             }
-            self.country.install_newest_program(name);
-            self.country.trace().tell(format!("{name} gets the newest binary"));
+            self.country.install_newest_binary(name);
+            self.country.trace().log(format!("{name} gets the newest binary"));
             // A process that is starting or stopping cannot be stopped yet. One that is down will start with the new
             // binary.
-            while self.country.runs_older_program(name) {
+            while self.country.runs_older_binary(name) {
                 if self.country.stop(name).await {
-                    self.supervisor.start_again(name, self.country.generation(name)).await;
+                    self.supervisor.restart(name, self.country.generation(name)).await;
                 } else {
                     self.country.clock().sleep(RETRY_INTERVAL).await;
                 }
             }
             let before = self.decided_by_old_rules(province);
-            self.wait(strike.lasts_ms).await;
-            let mixed = names
-                .iter()
-                .any(|name| self.country.runs_older_program(name) || !self.country.has_newest_program(name));
+            self.wait(injection.lasts_ms).await;
+            let mixed =
+                names.iter().any(|name| self.country.runs_older_binary(name) || !self.country.has_newest_binary(name));
             if mixed && before.is_some() && self.decided_by_old_rules(province) > before {
-                self.country.tally().see("mixed binaries applied the old state version");
+                self.country.tally().cover("mixed binaries applied the old state version");
             }
         }
         self.end_span(span);
@@ -135,22 +134,23 @@ impl Injector {
         (version < StateVersion::NEWEST).then_some(index)
     }
 
-    async fn port(&mut self, strike: &Strike, province: ProvinceId) {
-        let Some(person) = self.porters.iter().find(|person| person.home == province).cloned() else {
-            return self.skip(strike);
+    async fn port(&mut self, injection: &Injection, province: ProvinceId) {
+        let Some(subscriber) = self.ported_numbers.iter().find(|subscriber| subscriber.home == province).cloned()
+        else {
+            return self.skip(injection);
         };
-        let span = self.begin_span(strike, &person.msisdn, "");
-        self.port_everywhere(&person.msisdn, "china-mobile", strike.at_ms).await;
-        self.wait(strike.lasts_ms).await;
-        self.port_everywhere(&person.msisdn, "china-telecom", strike.at_ms).await;
+        let span = self.begin_span(injection, &subscriber.msisdn, "");
+        self.port_everywhere(&subscriber.msisdn, "china-mobile", injection.at_ms).await;
+        self.wait(injection.lasts_ms).await;
+        self.port_everywhere(&subscriber.msisdn, "china-telecom", injection.at_ms).await;
         self.end_span(span);
     }
 
     async fn port_everywhere(&self, msisdn: &str, operator: &str, at_ms: u64) {
         for province in self.country.plan().provinces.clone() {
             let body = json!({ "msisdn": msisdn, "operator": operator });
-            let request = Question {
-                who: "operator".to_owned(),
+            let request = ClientRequest {
+                caller: "operator".to_owned(),
                 flow: "port_number",
                 province,
                 method: "POST",
@@ -158,43 +158,46 @@ impl Injector {
                 key: format!("port-{msisdn}-{operator}-{at_ms}"),
                 body: Body::Json(body),
             };
-            self.session.ask(&request).await;
+            self.session.send(&request).await;
         }
     }
 
-    /// Activates the next number plan, one province at a time. Even epochs assign the `movers` to the next province;
+    /// Activates the next number plan, one province at a time. Even epochs assign the `subscribers` to the next province;
     /// odd epochs return them to their original home.
-    async fn install_plan(&mut self, strike: &Strike) {
+    async fn install_plan(&mut self, injection: &Injection) {
         let epochs = self.country.plan().provinces.iter().filter_map(|province| self.country.leader(*province));
         let newest = epochs.filter_map(|leader| self.country.read(&leader, |state| state.plan().epoch)).max();
-        let Some(epoch) = newest.map(|newest| newest + 1) else { return self.skip(strike) };
+        let Some(epoch) = newest.map(|newest| newest + 1) else { return self.skip(injection) };
         let provinces: Vec<ProvinceId> =
             self.country.plan().provinces.iter().copied().filter(|province| !province.is_national()).collect();
         let away = epoch % 2 == 0 && provinces.len() > 1;
-        let moved = self.movers.iter().filter(|_| away).filter_map(|person| {
-            let at = provinces.iter().position(|province| *province == person.home)?;
-            let number: Msisdn = person.msisdn.parse().ok()?;
+        let moved = self.subscribers.iter().filter(|_| away).filter_map(|subscriber| {
+            let at = provinces.iter().position(|province| *province == subscriber.home)?;
+            let number: Msisdn = subscriber.msisdn.parse().ok()?;
             Some((number.prefix(), provinces[(at + 1) % provinces.len()]))
         });
         let plan = with_moved(crate::country::number_plan(), moved.collect());
-        let span =
-            self.begin_span(strike, "all", format!("epoch {epoch}, {} move", if away { self.movers.len() } else { 0 }));
+        let span = self.begin_span(
+            injection,
+            "all",
+            format!("epoch {epoch}, {} move", if away { self.subscribers.len() } else { 0 }),
+        );
         let csv = Bytes::from(render_plan(&plan));
         let mut all = self.country.plan().provinces.clone();
         let first = usize::try_from(self.below(all.len() as u64)).unwrap_or(0);
         all.rotate_left(first);
         for province in all {
-            let request = Question {
-                who: "operator".to_owned(),
+            let request = ClientRequest {
+                caller: "operator".to_owned(),
                 flow: "new_plan",
                 province,
                 method: "PUT",
                 path: format!("/v1/number-plan?epoch={epoch}"),
-                key: format!("plan-{epoch}-{}", strike.at_ms),
+                key: format!("plan-{epoch}-{}", injection.at_ms),
                 body: Body::Other("text/csv", csv.clone()),
             };
-            self.session.ask(&request).await;
-            self.wait(strike.lasts_ms / 4).await;
+            self.session.send(&request).await;
+            self.wait(injection.lasts_ms / 4).await;
         }
         self.end_span(span);
     }
@@ -208,9 +211,9 @@ pub(super) async fn replace(country: &Country, session: &ApiSession, supervisor:
     country.crash(name, mpss_runtime::memory::Crash::Lost);
     let new = country.replace(name);
     supervisor.clear_disk_errors(name);
-    country.trace().tell(format!("{name} is replaced by replica {new} instead of {old}"));
+    country.trace().log(format!("{name} is replaced by replica {new} instead of {old}"));
     let generation = country.generation(name);
-    supervisor.start_again(name, generation).await;
+    supervisor.restart(name, generation).await;
     let address = json!({
         "change": "add_learner", "node": new,
         "raft_address": format!("{name}:82"), "http_url": format!("http://{name}:80"),
@@ -223,14 +226,14 @@ pub(super) async fn replace(country: &Country, session: &ApiSession, supervisor:
         let key = |what: &str| format!("{what}-{name}-{new}-{attempt}");
         // Retrying is safe, because each request states the desired membership.
         let added = change_group(session, province, &key("add"), address.clone()).await;
-        if added.is_some_and(|response| response.is_done())
+        if added.is_some_and(|response| response.is_success())
             && let Some(voters) = voters_without(session, province, old, new).await
         {
             let body = json!({ "change": "change_voters", "voters": voters });
             let changed = change_group(session, province, &key("voters"), body).await;
-            if changed.is_some_and(|response| response.is_done()) {
-                country.trace().tell(format!("replica {new} votes on {name}"));
-                country.tally().see("group changed under faults");
+            if changed.is_some_and(|response| response.is_success()) {
+                country.trace().log(format!("replica {new} votes on {name}"));
+                country.tally().cover("group changed under faults");
                 country.tally().count("machines replaced");
                 supervisor.mark_replaced(name);
                 return;
@@ -239,20 +242,20 @@ pub(super) async fn replace(country: &Country, session: &ApiSession, supervisor:
         clock.sleep(RETRY_INTERVAL).await;
     }
     let what = format!("{name}: replica {new} could not replace {old} in {OPERATOR_TIMEOUT:?}");
-    country.oracles().object("a lost machine can be replaced", "product §8: replace a dead node", what);
+    country.oracles().report_violation("a lost machine can be replaced", "product §8: replace a dead node", what);
 }
 
 async fn voters_without(session: &ApiSession, province: ProvinceId, old: u64, new: u64) -> Option<Vec<u64>> {
-    let request = Question {
-        who: "operator".to_owned(),
+    let request = ClientRequest {
+        caller: "operator".to_owned(),
         flow: "show_cluster",
         province,
         method: "GET",
         path: "/v1/cluster".to_owned(),
         key: String::new(),
-        body: Body::Nothing,
+        body: Body::Empty,
     };
-    let response = session.ask_for(&request, REQUEST_TIMEOUT).await.filter(Answer::is_done)?;
+    let response = session.send_with_timeout(&request, REQUEST_TIMEOUT).await.filter(ClientResponse::is_success)?;
     let replicas = response.body["replicas"].as_array()?;
     let votes =
         replicas.iter().filter(|replica| replica["votes"] == true).filter_map(|replica| replica["node"].as_u64());
@@ -261,9 +264,9 @@ async fn voters_without(session: &ApiSession, province: ProvinceId, old: u64, ne
     Some(voters)
 }
 
-async fn change_group(session: &ApiSession, province: ProvinceId, key: &str, body: Value) -> Option<Answer> {
-    let request = Question {
-        who: "operator".to_owned(),
+async fn change_group(session: &ApiSession, province: ProvinceId, key: &str, body: Value) -> Option<ClientResponse> {
+    let request = ClientRequest {
+        caller: "operator".to_owned(),
         flow: "change_group",
         province,
         method: "POST",
@@ -271,7 +274,7 @@ async fn change_group(session: &ApiSession, province: ProvinceId, key: &str, bod
         key: key.to_owned(),
         body: Body::Json(body),
     };
-    session.ask_for(&request, REQUEST_TIMEOUT).await
+    session.send_with_timeout(&request, REQUEST_TIMEOUT).await
 }
 
 /// Returns `plan` with each prefix in `moved` assigned to the given province.

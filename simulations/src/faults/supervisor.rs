@@ -11,8 +11,8 @@ use mpss_runtime::memory::Crash;
 use parking_lot::Mutex;
 
 use super::operator;
-use crate::country::{Country, LOG, NotStarted, province_of};
-use crate::people::ApiSession;
+use crate::country::{Country, LOG, StartError, province_of};
+use crate::workload::ApiSession;
 
 /// Delay before a failed process is restarted.
 const RESTART_DELAY: Duration = Duration::from_secs(1);
@@ -20,7 +20,7 @@ const RESTART_DELAY: Duration = Duration::from_secs(1);
 const DISK_ERROR_WINDOW: Duration = Duration::from_secs(60);
 
 /// Part of the fatal error of a replica that its peers refused because it lost acknowledged state.
-pub(super) const FROM_A_COPY: &str = "was started from a copy or has lost a part of its log";
+pub(super) const CLONED_DISK_ERROR: &str = "was started from a copy or has lost a part of its log";
 /// Time allowed for a copied or rolled-back replica to be refused or to catch up.
 const COPY_TIMEOUT: Duration = Duration::from_secs(180);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -85,8 +85,8 @@ impl Supervisor {
         let until = clock.monotonic() + COPY_TIMEOUT;
         while clock.monotonic() < until {
             let refused = self.country.fatal(copy);
-            if let Some(why) = &refused {
-                self.country.trace().tell(format!("{copy} halted: {why}"));
+            if let Some(reason) = &refused {
+                self.country.trace().log(format!("{copy} halted: {reason}"));
                 self.country.tally().count("cloned disks detected");
             }
             if refused.is_some() || self.country.number_of(name) != number {
@@ -130,9 +130,9 @@ impl Supervisor {
         let others: Vec<_> = self.country.names_of(province).into_iter().filter(|other| other != name).collect();
         let is_healthy = |other: &String| {
             let names = self.country.device(other).names(LOG);
-            self.country.runs(other)
-                && !self.country.is_held(other)
-                && !names.iter().any(|file| file == "doubt")
+            self.country.is_running(other)
+                && !self.country.is_paused(other)
+                && !names.iter().any(|file| file == "suspect")
                 && !self.health.lock().damaged.contains(other)
         };
         others.len() >= 2
@@ -170,19 +170,19 @@ impl Supervisor {
     }
 
     /// Restarts a machine's process, unless it has been stopped, started or replaced since `generation`.
-    pub async fn start_again(&self, name: &str, generation: u64) {
+    pub async fn restart(&self, name: &str, generation: u64) {
         while self.country.generation(name) == generation && self.country.is_off(name) {
             let started = self.country.start(name).await;
             match started {
                 Ok(()) => {
-                    self.country.trace().tell(format!("{name} runs again"));
+                    self.country.trace().log(format!("{name} runs again"));
                     self.check_suspect_marker(name);
                     return;
                 }
-                Err(NotStarted::Ended) => return,
-                Err(NotStarted::Refused(why)) => {
-                    self.country.trace().tell(format!("{name} does not start: {why}"));
-                    if !self.handle_start_failure(name, &why).await {
+                Err(StartError::Aborted) => return,
+                Err(StartError::Refused(reason)) => {
+                    self.country.trace().log(format!("{name} does not start: {reason}"));
+                    if !self.handle_start_failure(name, &reason).await {
                         return;
                     }
                 }
@@ -191,24 +191,28 @@ impl Supervisor {
     }
 
     fn check_suspect_marker(&self, name: &str) {
-        if self.country.device(name).names(LOG).iter().any(|file| file == "doubt") {
-            self.country.tally().see("torn tail marked a log as suspect");
+        if self.country.device(name).names(LOG).iter().any(|file| file == "suspect") {
+            self.country.tally().cover("torn tail marked a log as suspect");
         }
         // The replica started, so any flipped bit was unused or its batch will be replicated again.
         self.health.lock().damaged.remove(name);
     }
 
     /// Handles a process that failed to start. Returns `true` if the start should be retried.
-    async fn handle_start_failure(&self, name: &str, why: &str) -> bool {
-        if why.contains("is damaged") && self.health.lock().damaged.contains(name) {
+    async fn handle_start_failure(&self, name: &str, reason: &str) -> bool {
+        if reason.contains("is damaged") && self.health.lock().damaged.contains(name) {
             let milestone =
-                if why.contains("snapshot-") { "damaged snapshot detected" } else { "damaged log detected" };
-            self.country.tally().see(milestone);
+                if reason.contains("snapshot-") { "damaged snapshot detected" } else { "damaged log detected" };
+            self.country.tally().cover(milestone);
             Box::pin(operator::replace(&self.country, &self.session, self, name)).await;
             return false;
         }
         if !self.may_have_disk_errors(name) {
-            self.country.oracles().object("a process can restart", "product §8: restart", format!("{name}: {why}"));
+            self.country.oracles().report_violation(
+                "a process can restart",
+                "product §8: restart",
+                format!("{name}: {reason}"),
+            );
             return false;
         }
         self.country.clock().sleep(RESTART_DELAY).await;
@@ -217,13 +221,13 @@ impl Supervisor {
 
     /// Checks all processes for fatal errors, and restarts or replaces the failed ones. An unexpected error is reported
     /// to the oracle.
-    pub fn look(&self) {
+    pub fn poll(&self) {
         for name in self.country.names() {
-            let Some(why) = self.country.fatal(&name) else { continue };
-            self.country.trace().tell(format!("{name} halted: {why}"));
+            let Some(reason) = self.country.fatal(&name) else { continue };
+            self.country.trace().log(format!("{name} halted: {reason}"));
             let tally = self.country.tally();
             tally.count("processes that halted");
-            if why.contains(FROM_A_COPY) && self.health.lock().copies.remove(&name) {
+            if reason.contains(CLONED_DISK_ERROR) && self.health.lock().copies.remove(&name) {
                 tally.count("cloned disks detected");
                 self.mark_lost(&name);
                 self.country.crash(&name, Crash::Lost);
@@ -231,31 +235,31 @@ impl Supervisor {
                 tokio::spawn(async move { operator::replace(&this.country, &this.session, &this, &name).await });
                 continue;
             }
-            let is_disk_error = why.contains("failed") || why.contains("the device says");
+            let is_disk_error = reason.contains("failed") || reason.contains("the device says");
             if !(is_disk_error && self.may_have_disk_errors(&name)) {
-                self.country.oracles().object(
+                self.country.oracles().report_violation(
                     "no replica halts",
                     "product §7: debits equal credits after every command",
-                    format!("{name}: {why}"),
+                    format!("{name}: {reason}"),
                 );
-            } else if why.contains("EIO") {
-                tally.see("failed sync stopped a replica");
+            } else if reason.contains("EIO") {
+                tally.cover("failed sync stopped a replica");
             } else {
-                tally.see("disk full stopped a replica");
+                tally.cover("disk full stopped a replica");
             }
             let Some(ended) = self.country.crash(&name, Crash::Kept) else { continue };
             let this = self.clone();
             tokio::spawn(async move {
                 this.country.clock().sleep(RESTART_DELAY).await;
-                this.start_again(&name, ended.generation).await;
+                this.restart(&name, ended.generation).await;
             });
         }
     }
 
     /// Returns `true` if no machine is lost and all processes are running.
     #[must_use]
-    pub fn is_content(&self) -> bool {
-        self.health.lock().lost.is_empty() && self.country.names().iter().all(|name| self.country.runs(name))
+    pub fn is_healthy(&self) -> bool {
+        self.health.lock().lost.is_empty() && self.country.names().iter().all(|name| self.country.is_running(name))
     }
 }
 

@@ -3,12 +3,12 @@
 
 use mpss_domain::{OrderId, TransferId};
 
-use super::{AtRest, Property};
+use super::{FinalState, Property};
 
 #[derive(Default)]
-pub(super) struct Acknowledged;
+pub(super) struct AcknowledgedChanges;
 
-impl Property for Acknowledged {
+impl Property for AcknowledgedChanges {
     fn name(&self) -> &'static str {
         "acknowledged changes are durable"
     }
@@ -17,42 +17,41 @@ impl Property for Acknowledged {
         "product §8: an acknowledged purchase survives any one machine"
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
-        let AtRest { country, told } = rest;
-        let mut wrong = Vec::new();
-        for (id, acknowledged) in &told.orders {
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
+        let FinalState { country, client_log } = rest;
+        let mut violations = Vec::new();
+        for (id, acknowledged) in &client_log.orders {
             let Ok(order) = id.parse::<OrderId>() else {
-                wrong.push(format!("{id} is not an order id"));
+                violations.push(format!("{id} is not an order id"));
                 continue;
             };
             let Some(leader) = country.leader(acknowledged.serving) else { continue };
             let found = country.read(&leader, |state| state.order(order).map(|order| order.status.name()));
             match found.flatten() {
-                None => {
-                    wrong.push(format!("order {id} was acknowledged as {} but does not exist", acknowledged.status))
-                }
+                None => violations
+                    .push(format!("order {id} was acknowledged as {} but does not exist", acknowledged.status)),
                 Some("declined") if acknowledged.status != "declined" && acknowledged.status != "paying" => {
-                    wrong.push(format!("order {id} was acknowledged as {} and is declined", acknowledged.status));
+                    violations.push(format!("order {id} was acknowledged as {} and is declined", acknowledged.status));
                 }
                 Some(_) => {}
             }
         }
-        for (id, home) in &told.transfers {
+        for (id, home) in &client_log.transfers {
             let Some(leader) = country.leader(*home) else { continue };
             let found = id.parse::<TransferId>().ok();
             let found = found.and_then(|id| country.read(&leader, |state| state.transfer(id).is_some()));
             if found != Some(true) {
-                wrong.push(format!("transfer {id} was acknowledged but does not exist"));
+                violations.push(format!("transfer {id} was acknowledged but does not exist"));
             }
         }
-        for ack in &told.acks {
+        for ack in &client_log.acks {
             let Some(leader) = country.leader(ack.province) else { continue };
             let index = country.read(&leader, mpss_domain::State::index).unwrap_or_default();
             if ack.index > index {
                 let (key, at) = (&ack.key, ack.index);
-                wrong.push(format!("request {key} was acknowledged with entry {at}, {leader} ends with {index}"));
+                violations.push(format!("request {key} was acknowledged with entry {at}, {leader} ends with {index}"));
             }
         }
-        wrong
+        violations
     }
 }

@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_domain::{Effect, EffectId, Msisdn, ProvinceId};
-use mpss_gateways::sp::NoticeKind;
+use mpss_gateways::sp::WebhookKind;
 
-use super::{Property, Seen};
+use super::{Observation, Property};
 
 #[derive(Default)]
 pub(super) struct AfterCommit {
     last: BTreeMap<ProvinceId, EffectId>,
-    texts: BTreeSet<String>,
+    sms_ids: BTreeSet<String>,
     /// Recipient and text of each SMS.
     contents: BTreeSet<(Msisdn, String)>,
     deliveries: BTreeSet<String>,
@@ -26,38 +26,43 @@ impl Property for AfterCommit {
         "product §4: debit first, then notify the SP"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
         match seen {
-            Seen::Applied { province, entry, first: true, .. } => {
+            Observation::Applied { province, entry, first: true, .. } => {
                 let last = self.last.entry(*province).or_default();
                 for row in entry.state.effects_from(EffectId(last.0 + 1)) {
                     *last = row.id;
                     match &row.effect {
-                        Effect::Sms { to, language, text } => {
-                            self.texts.insert(format!("{province}-{}", row.id.0));
-                            self.contents.insert((*to, text.render(*language)));
+                        Effect::Sms { to, language, content } => {
+                            self.sms_ids.insert(format!("{province}-{}", row.id.0));
+                            self.contents.insert((*to, content.render(*language)));
                         }
-                        Effect::DeliveryNotice { order, .. } => drop(self.deliveries.insert(order.to_string())),
-                        Effect::CancelNotice { order, .. } => drop(self.cancellations.insert(order.to_string())),
+                        Effect::DeliveryWebhook { order, .. } => drop(self.deliveries.insert(order.to_string())),
+                        Effect::CancelWebhook { order, .. } => drop(self.cancellations.insert(order.to_string())),
                         _ => {}
                     }
                 }
                 Vec::new()
             }
-            Seen::Text { message_id } if !self.texts.contains(*message_id) => {
+            Observation::SmsSubmitted { message_id } if !self.sms_ids.contains(*message_id) => {
                 vec![format!("SMS {message_id} was sent, and no replica has applied it")]
             }
-            Seen::SmsDelivered { to, text } if !self.contents.contains(&(*to, (*text).to_owned())) => {
-                vec![format!("{to} received {text:?}, and no replica has applied it")]
+            Observation::SmsDelivered { to, text: content }
+                if !self.contents.contains(&(*to, (*content).to_owned())) =>
+            {
+                vec![format!("{to} received {content:?}, and no replica has applied it")]
             }
-            Seen::Noticed { notice } => {
-                let known = match notice.kind {
-                    NoticeKind::Deliver => &self.deliveries,
-                    NoticeKind::Cancel => &self.cancellations,
+            Observation::WebhookReceived { webhook } => {
+                let known = match webhook.kind {
+                    WebhookKind::Deliver => &self.deliveries,
+                    WebhookKind::Cancel => &self.cancellations,
                 };
-                let known = known.contains(&notice.order_id);
+                let known = known.contains(&webhook.order_id);
                 let what = || {
-                    format!("webhook {:?} of {} was sent, and no replica has applied it", notice.kind, notice.order_id)
+                    format!(
+                        "webhook {:?} of {} was sent, and no replica has applied it",
+                        webhook.kind, webhook.order_id
+                    )
                 };
                 (!known).then(what).into_iter().collect()
             }

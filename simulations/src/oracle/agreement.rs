@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use mpss_domain::ProvinceId;
 
-use super::{AtRest, Property, Seen};
+use super::{FinalState, Observation, Property};
 
 #[derive(Default)]
 pub(super) struct Agreement {
@@ -20,9 +20,9 @@ impl Property for Agreement {
         "product §4: both orders and payments are replicated"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
         match seen {
-            Seen::Applied { machine, province, entry, digest, .. } => {
+            Observation::Applied { machine, province, entry, digest, .. } => {
                 let here = (entry.term, *digest);
                 let known = *self.digests.entry((*province, entry.index)).or_insert(here);
                 if known == here {
@@ -33,7 +33,7 @@ impl Property for Agreement {
                     entry.index, here.0, here.1, known.0, known.1
                 )]
             }
-            Seen::Installed { machine, province, state } => {
+            Observation::Installed { machine, province, state } => {
                 // A blank entry after the last command is not observed, so the index may be unknown.
                 let before = self.digests.range((*province, 0)..=(*province, state.index())).next_back();
                 match before {
@@ -49,14 +49,14 @@ impl Property for Agreement {
         }
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
-        apart(rest.country)
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
+        divergences(rest.country)
     }
 }
 
 /// Returns `true` if all replicas run and have the same index and digest as their peers. Their contents are compared
 /// only at the end, because that reads every row.
-pub(super) fn are_level(country: &crate::country::Country) -> bool {
+pub(super) fn have_converged(country: &crate::country::Country) -> bool {
     country.plan().provinces.iter().all(|province| {
         let at = |name: &String| country.read(name, |state| (state.index(), state.digest()));
         let mut replicas = country.names_of(*province).into_iter().map(|name| at(&name));
@@ -66,23 +66,23 @@ pub(super) fn are_level(country: &crate::country::Country) -> bool {
 }
 
 /// Describes the replicas that are down, lagging or divergent.
-fn apart(country: &crate::country::Country) -> Vec<String> {
-    let mut wrong = Vec::new();
+fn divergences(country: &crate::country::Country) -> Vec<String> {
+    let mut violations = Vec::new();
     for province in &country.plan().provinces {
         let mut seen = BTreeMap::new();
         for name in country.names_of(*province) {
-            let look = |state: &mpss_domain::State| (state.index(), state.digest(), state.content_digest());
-            match country.context(&name).map(|node| node.replica.read(look)) {
+            let read = |state: &mpss_domain::State| (state.index(), state.digest(), state.content_digest());
+            match country.context(&name).map(|node| node.replica.read(read)) {
                 Some(at) => {
                     seen.insert(name, at);
                 }
-                None => wrong.push(format!("{name} is not running")),
+                None => violations.push(format!("{name} is not running")),
             }
         }
         let first = seen.values().next().copied();
         if seen.values().any(|at| Some(*at) != first) {
-            wrong.push(format!("{province}: index, running digest, content digest: {seen:x?}"));
+            violations.push(format!("{province}: index, running digest, content digest: {seen:x?}"));
         }
     }
-    wrong
+    violations
 }

@@ -8,8 +8,8 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{AccountId, Money, ProvinceId};
 
-use super::{AtRest, Property, Seen};
-use crate::people::{Ack, Read};
+use super::{FinalState, Observation, Property};
+use crate::workload::{Ack, BalanceRead};
 
 #[derive(Default)]
 pub(super) struct BalanceReads {
@@ -19,14 +19,14 @@ pub(super) struct BalanceReads {
 
 /// Describes the reads whose index is older than a change or read that was acknowledged in the same province before
 /// they were sent.
-pub(crate) fn out_of_order(acks: &[Ack], reads: &[Read]) -> Vec<String> {
+pub(crate) fn out_of_order(acks: &[Ack], reads: &[BalanceRead]) -> Vec<String> {
     // The highest acknowledged index, by response time.
     let mut known: BTreeMap<ProvinceId, Vec<(u64, u64)>> = BTreeMap::new();
     for ack in acks {
         known.entry(ack.province).or_default().push((ack.at_ms, ack.index));
     }
     for read in reads {
-        known.entry(read.province).or_default().push((read.answered_ms, read.index));
+        known.entry(read.province).or_default().push((read.responded_ms, read.index));
     }
     for positions in known.values_mut() {
         positions.sort_unstable();
@@ -36,19 +36,19 @@ pub(crate) fn out_of_order(acks: &[Ack], reads: &[Read]) -> Vec<String> {
             *index = highest;
         }
     }
-    let mut wrong = Vec::new();
+    let mut violations = Vec::new();
     for read in reads {
         let positions = &known[&read.province];
         let before = positions.partition_point(|(at, _)| *at < read.sent_ms);
         let must = before.checked_sub(1).map_or(0, |last| positions[last].1);
         if read.index < must {
-            wrong.push(format!(
+            violations.push(format!(
                 "{} read {} at entry {} of {}, sent at {} ms, after entry {must} was acknowledged",
-                read.who, read.balance, read.index, read.province, read.sent_ms
+                read.caller, read.balance, read.index, read.province, read.sent_ms
             ));
         }
     }
-    wrong
+    violations
 }
 
 impl Property for BalanceReads {
@@ -60,8 +60,8 @@ impl Property for BalanceReads {
         "product §2: query"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
-        let Seen::Applied { entry, first: true, .. } = seen else { return Vec::new() };
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
+        let Observation::Applied { entry, first: true, .. } = seen else { return Vec::new() };
         for record in entry.journal {
             if let JournalBody::Posted { statement: Some(line), .. } = &record.body {
                 self.balances.insert((line.account, entry.index), line.balance);
@@ -70,9 +70,9 @@ impl Property for BalanceReads {
         Vec::new()
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
-        let mut wrong = out_of_order(&rest.told.acks, &rest.told.reads);
-        for read in &rest.told.reads {
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
+        let mut violations = out_of_order(&rest.client_log.acks, &rest.client_log.reads);
+        for read in &rest.client_log.reads {
             let Ok(account) = read.account.parse::<AccountId>() else { continue };
             let then = self.balances.range((account, 0)..=(account, read.index)).next_back();
             // The balance of an account at the UPP is neither stored nor shown here.
@@ -80,13 +80,13 @@ impl Property for BalanceReads {
             let then = then.map_or(Money::ZERO, |(_, balance)| *balance);
             let then = if elsewhere { String::new() } else { then.to_string() };
             if then != read.balance {
-                wrong.push(format!(
+                violations.push(format!(
                     "{} was shown {} of account {account} at entry {}; it was {then}",
-                    read.who, read.balance, read.index
+                    read.caller, read.balance, read.index
                 ));
             }
         }
-        wrong
+        violations
     }
 }
 
@@ -98,9 +98,9 @@ mod tests {
         ProvinceId::new(44).expect("Guangdong")
     }
 
-    fn read(sent_ms: u64, answered_ms: u64, index: u64) -> Read {
-        let (who, account, balance) = ("a".to_owned(), String::new(), "1.00".to_owned());
-        Read { who, province: province(), account, balance, index, sent_ms, answered_ms }
+    fn read(sent_ms: u64, responded_ms: u64, index: u64) -> BalanceRead {
+        let (caller, account, balance) = ("a".to_owned(), String::new(), "1.00".to_owned());
+        BalanceRead { caller, province: province(), account, balance, index, sent_ms, responded_ms }
     }
 
     fn ack(at_ms: u64, index: u64) -> Ack {

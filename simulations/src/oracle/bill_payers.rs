@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_domain::command::{PaymentKind, PurchaseKind};
 use mpss_domain::fulfilment::bills::{BillCustomer, BillPolicy};
-use mpss_domain::{Command, LogTime, Money, Msisdn, Outcome, PaymentId, ProvinceId, Verb};
+use mpss_domain::{Command, CommandEnvelope, LogTime, Money, Msisdn, Outcome, PaymentId, ProvinceId};
 
-use super::{Property, Seen};
+use super::{Observation, Property};
 
 /// Payer of a bill, in the home province.
 #[derive(Debug, Clone, Copy)]
-struct Paying {
+struct BillPayment {
     msisdn: Msisdn,
     customer: Option<BillCustomer>,
     amount: Money,
@@ -24,21 +24,22 @@ pub(super) struct BillPayers {
     /// Time and password version of a subscriber's last password-authorised payment for a customer.
     known: BTreeMap<(ProvinceId, Msisdn, BillCustomer), (LogTime, u32)>,
     /// Payments that have been requested. A repeated request only replays the response.
-    asked: BTreeSet<PaymentId>,
+    requested: BTreeSet<PaymentId>,
 }
 
 /// Returns the payer if the command pays a bill at `home` or requests its payment from an external system.
-fn paying(home: ProvinceId, command: &Command, outcome: &Outcome) -> Option<Paying> {
-    match (&command.verb, outcome) {
-        (Verb::PlaceOrder(purchase), Outcome::Order(_)) if purchase.home == home => {
+fn paying(home: ProvinceId, command: &CommandEnvelope, outcome: &Outcome) -> Option<BillPayment> {
+    match (&command.command, outcome) {
+        (Command::PlaceOrder(purchase), Outcome::Order(_)) if purchase.home == home => {
             let PurchaseKind::Bill { bill, without_password } = &purchase.kind else { return None };
-            let password = purchase.verdict.filter(|_| !without_password).map(|verdict| verdict.verifier_version);
-            Some(Paying { msisdn: purchase.msisdn, customer: bill.customer, amount: bill.amount, password })
+            let password =
+                purchase.password_check.filter(|_| !without_password).map(|check_result| check_result.verifier_version);
+            Some(BillPayment { msisdn: purchase.msisdn, customer: bill.customer, amount: bill.amount, password })
         }
-        (Verb::Pay(request), Outcome::Paid(_) | Outcome::PaymentPending(_) | Outcome::Held(_)) => {
+        (Command::Pay(request), Outcome::Paid(_) | Outcome::PaymentPending(_) | Outcome::Held(_)) => {
             let PaymentKind::Bill { customer, without_password } = request.kind else { return None };
-            let password = (!without_password).then_some(request.verdict.verifier_version);
-            Some(Paying { msisdn: request.msisdn, customer, amount: request.amount, password })
+            let password = (!without_password).then_some(request.password_check.verifier_version);
+            Some(BillPayment { msisdn: request.msisdn, customer, amount: request.amount, password })
         }
         _ => None,
     }
@@ -48,11 +49,11 @@ impl BillPayers {
     fn check(
         &self,
         home: ProvinceId,
-        paying: Paying,
+        paying: BillPayment,
         (policy, now): (&BillPolicy, LogTime),
         version: Option<u32>,
     ) -> Option<String> {
-        let Paying { msisdn, customer, amount, .. } = paying;
+        let BillPayment { msisdn, customer, amount, .. } = paying;
         let known = customer.and_then(|customer| self.known.get(&(home, msisdn, customer)));
         let Some((at, with)) = known else {
             return Some(format!(
@@ -76,16 +77,16 @@ impl Property for BillPayers {
         "product §3: bill payment, lighter authentication"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
-        let Seen::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
-        let (mut wrong, now) = (Vec::new(), entry.state.now());
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
+        let Observation::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
+        let (mut violations, now) = (Vec::new(), entry.state.now());
         let commands = entry.batch.commands.iter();
         // The same entry may have changed the password, before or after the payment.
-        let changed = commands.clone().any(|command| matches!(command.verb, Verb::ChangeAccount(_)));
+        let changed = commands.clone().any(|command| matches!(command.command, Command::ChangeAccount(_)));
         for (command, reply) in commands.zip(entry.replies).filter(|(_, reply)| !reply.replayed) {
             let Some(paying) = paying(*province, command, &reply.outcome) else { continue };
-            if let Verb::Pay(request) = &command.verb
-                && !self.asked.insert(request.payment)
+            if let Command::Pay(request) = &command.command
+                && !self.requested.insert(request.payment)
             {
                 continue;
             }
@@ -97,10 +98,10 @@ impl Property for BillPayers {
                 (None, _) => {
                     let subscriber = entry.state.subscriber(paying.msisdn).filter(|_| !changed);
                     let version = subscriber.map(|subscriber| subscriber.credential.version);
-                    wrong.extend(self.check(*province, paying, (entry.state.bill_policy(), now), version));
+                    violations.extend(self.check(*province, paying, (entry.state.bill_policy(), now), version));
                 }
             }
         }
-        wrong.into_iter().map(|what| format!("entry {} of {province}: {what}", entry.index)).collect()
+        violations.into_iter().map(|what| format!("entry {} of {province}: {what}", entry.index)).collect()
     }
 }

@@ -8,26 +8,26 @@ use mpss_domain::command::{Purchase, PurchaseKind};
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::products::Application;
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::{Money, OrderId, OrderStatus, Outcome, ProvinceId, SpId, State, Verb};
+use mpss_domain::{Command, Money, OrderId, OrderStatus, Outcome, ProvinceId, SpId, State};
 use mpss_simulators::sp::amount_due;
 
-use super::{AtRest, Property, Seen};
+use super::{FinalState, Observation, Property};
 
-type Whose = (ProvinceId, SpId, BillNumber);
+type BillKey = (ProvinceId, SpId, BillNumber);
 
 #[derive(Default)]
 pub(super) struct Bills {
-    of_order: BTreeMap<OrderId, Whose>,
+    of_order: BTreeMap<OrderId, BillKey>,
     /// Active orders by bill.
-    standing: BTreeMap<Whose, BTreeSet<OrderId>>,
+    paid: BTreeMap<BillKey, BTreeSet<OrderId>>,
 }
 
 impl Bills {
     fn taken(&mut self, province: ProvinceId, state: &State, id: OrderId) -> Option<String> {
         let (order, bill) = (state.order(id)?, state.bill_of(id)?);
-        let whose = (province, order.sp, bill.number);
-        self.of_order.insert(id, whose);
-        self.standing.entry(whose).or_default().insert(id);
+        let owner = (province, order.sp, bill.number);
+        self.of_order.insert(id, owner);
+        self.paid.entry(owner).or_default().insert(id);
         let due = amount_due(&bill.number.to_string()).map(|fen| Money::fen(fen.into()));
         (due != Some(order.amount)).then(|| format!("{id} pays {} for bill {}", order.amount, bill.number))
     }
@@ -42,34 +42,37 @@ impl Property for Bills {
         "product §3: bill query and payment"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
-        let Seen::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
-        let mut wrong = Vec::new();
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
+        let Observation::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
+        let mut violations = Vec::new();
         for (command, reply) in entry.batch.commands.iter().zip(entry.replies) {
-            if let (Verb::PlaceOrder(Purchase { kind: PurchaseKind::Bill { .. }, .. }), Outcome::Order(order), false) =
-                (&command.verb, &reply.outcome, reply.replayed)
+            if let (
+                Command::PlaceOrder(Purchase { kind: PurchaseKind::Bill { .. }, .. }),
+                Outcome::Order(order),
+                false,
+            ) = (&command.command, &reply.outcome, reply.replayed)
             {
-                wrong.extend(self.taken(*province, entry.state, *order));
+                violations.extend(self.taken(*province, entry.state, *order));
             }
         }
         for record in entry.journal {
             let JournalBody::OrderMoved { order, event } = record.body else { continue };
-            let Some(whose) = self.of_order.get(&order) else { continue };
+            let Some(owner) = self.of_order.get(&order) else { continue };
             // A bill is refunded in full or not at all.
             if matches!(event, OrderEvent::Declined(_) | OrderEvent::Reversed | OrderEvent::Refunded(..))
-                && let Some(standing) = self.standing.get_mut(whose)
+                && let Some(current) = self.paid.get_mut(owner)
             {
-                standing.remove(&order);
+                current.remove(&order);
             }
         }
-        let twice = self.standing.iter().filter(|(_, orders)| orders.len() > 1);
-        wrong.extend(twice.map(|((_, _, number), orders)| format!("bill {number} is paid by {orders:?}")));
-        wrong.into_iter().map(|what| format!("entry {} of {province}: {what}", entry.index)).collect()
+        let twice = self.paid.iter().filter(|(_, orders)| orders.len() > 1);
+        violations.extend(twice.map(|((_, _, number), orders)| format!("bill {number} is paid by {orders:?}")));
+        violations.into_iter().map(|what| format!("entry {} of {province}: {what}", entry.index)).collect()
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
         let country = rest.country;
-        let mut wrong = Vec::new();
+        let mut violations = Vec::new();
         for province in &country.plan().provinces {
             let Some(leader) = country.leader(*province) else { continue };
             let of_bills = |state: &State| {
@@ -86,10 +89,10 @@ impl Property for Bills {
                 let Some(bill) = bill else { continue };
                 let payer = country.sps().model.bill_paid_by(&sp.to_string(), &bill.number.to_string());
                 if payer.as_ref() != Some(&order.to_string()) {
-                    wrong.push(format!("{order} has paid bill {}, and its SP says {payer:?} has", bill.number));
+                    violations.push(format!("{order} has paid bill {}, and its SP says {payer:?} has", bill.number));
                 }
             }
         }
-        wrong
+        violations
     }
 }

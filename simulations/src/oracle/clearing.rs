@@ -3,7 +3,7 @@
 
 use mpss_domain::{LedgerAccount, ProvinceId, State};
 
-use super::{AtRest, Property};
+use super::{FinalState, Property};
 
 #[derive(Default)]
 pub(super) struct Clearing;
@@ -17,7 +17,7 @@ impl Property for Clearing {
         "product §5, 6.3.3 and 6.5: due_to and due_from"
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
         let country = rest.country;
         mismatches(&country.plan().provinces, |province, query| country.read(&country.leader(province)?, query))
     }
@@ -28,7 +28,7 @@ pub(crate) fn mismatches(
     provinces: &[ProvinceId],
     read: impl Fn(ProvinceId, &dyn Fn(&State) -> i128) -> Option<i128>,
 ) -> Vec<String> {
-    let mut wrong = Vec::new();
+    let mut violations = Vec::new();
     for debit in [State::traded, State::balance] {
         let debt = |debtor: ProvinceId, creditor: ProvinceId| {
             read(debtor, &|state: &State| {
@@ -40,10 +40,11 @@ pub(crate) fn mismatches(
                 let Some(owes) = debt(one, other) else { continue };
                 let owed = -debt(other, one).unwrap_or_default();
                 if owes != owed {
-                    wrong.push(format!("{one} says it owes {other} {owes} fen, {other} says it is owed {owed} fen"));
+                    violations
+                        .push(format!("{one} says it owes {other} {owes} fen, {other} says it is owed {owed} fen"));
                 }
             }
         }
     }
-    wrong
+    violations
 }

@@ -6,33 +6,33 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use mpss_cluster::AppliedEntry;
-use mpss_domain::cold::{ColdJournal, ColdRecord, Name};
+use mpss_domain::cold::{ColdJournal, ColdRecord, ColdRef};
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::{Applied, Batch, JournalRecord, Outcome, ProvinceId, State, Verb};
+use mpss_domain::{ApplyResult, Batch, Command, JournalRecord, Outcome, ProvinceId, State};
 use parking_lot::Mutex;
 
-use super::{AtRest, Property};
+use super::{FinalState, Property};
 use crate::country::Country;
 use crate::tally::Tally;
 
-pub(super) const SAME_ANSWERS: (&str, &str) = ("eviction changes no result", "product §4: idempotency; decision 0113");
+pub(super) const SAME_REPLIES: (&str, &str) = ("eviction changes no result", "product §4: idempotency; decision 0113");
 
 /// The shadow states of all provinces. Cheap to clone.
 #[derive(Clone)]
-pub(crate) struct Twins {
+pub(crate) struct Shadows {
     states: Arc<Mutex<BTreeMap<ProvinceId, State>>>,
     tally: Tally,
 }
 
 /// An entry as applied by a shadow state.
-pub(super) struct Followed {
+pub(super) struct ShadowEntry {
     pub(super) batch: Batch,
-    pub(super) applied: Applied,
+    pub(super) applied: ApplyResult,
     pub(super) state: State,
-    pub(super) wrong: Vec<String>,
+    pub(super) violations: Vec<String>,
 }
 
-impl Twins {
+impl Shadows {
     pub(super) fn new(tally: Tally) -> Self {
         Self { states: Arc::default(), tally }
     }
@@ -42,43 +42,45 @@ impl Twins {
     }
 
     /// Applies the next entry of a province, omitting cold-row commands and commands that returned `NotInMemory`. The
-    /// caller must return the state with [`Self::take_back`].
-    pub(super) fn follow(&self, province: ProvinceId, entry: &AppliedEntry<'_>) -> Followed {
+    /// caller must return the state with [`Self::put_back`].
+    pub(super) fn follow(&self, province: ProvinceId, entry: &AppliedEntry<'_>) -> ShadowEntry {
         self.count(entry);
         let decided = entry.batch.commands.iter().zip(entry.replies).filter(|(command, reply)| {
-            !matches!(command.verb, Verb::Recall(_) | Verb::SetColdPolicy(_)) && reply.outcome != Outcome::NotInMemory
+            !matches!(command.command, Command::Recall(_) | Command::SetColdPolicy(_))
+                && reply.outcome != Outcome::NotInMemory
         });
         let (commands, replies): (Vec<_>, Vec<_>) = decided.map(|(command, reply)| (command.clone(), reply)).unzip();
         let batch = Batch { at: entry.batch.at, commands };
         let mut state = self.states.lock().remove(&province).unwrap_or_else(|| State::new(province));
         let mut applied = state.apply(entry.index, &batch);
 
-        let answers = batch.commands.iter().zip(replies.into_iter().zip(&applied.replies));
-        let mut wrong: Vec<_> = answers
+        let responses = batch.commands.iter().zip(replies.into_iter().zip(&applied.replies));
+        let mut violations: Vec<_> = responses
             .filter(|(_, (cold, warm))| cold != warm)
             .map(|(command, (cold, warm))| {
-                format!("{:?} returned {cold:?}, but {warm:?} with all rows in memory", command.verb)
+                format!("{:?} returned {cold:?}, but {warm:?} with all rows in memory", command.command)
             })
             .collect();
         let journal: Vec<_> =
             entry.journal.iter().filter(|record| !matches!(record.body, JournalBody::Cold(_))).cloned().collect();
         if journal.len() != applied.journal.len() || !journal.iter().zip(&applied.journal).all(is_same) {
-            wrong.push(format!("its journal is {journal:?}, and {:?} with all rows in memory", applied.journal));
+            violations.push(format!("its journal is {journal:?}, and {:?} with all rows in memory", applied.journal));
         }
         applied.journal = journal;
-        let wrong = wrong.into_iter().map(|what| format!("entry {} of {province}: {what}", entry.index)).collect();
-        Followed { batch, applied, state, wrong }
+        let violations =
+            violations.into_iter().map(|what| format!("entry {} of {province}: {what}", entry.index)).collect();
+        ShadowEntry { batch, applied, state, violations }
     }
 
-    pub(super) fn take_back(&self, state: State) {
+    pub(super) fn put_back(&self, state: State) {
         self.states.lock().insert(state.province(), state);
     }
 
     fn count(&self, entry: &AppliedEntry<'_>) {
         for (command, reply) in entry.batch.commands.iter().zip(entry.replies) {
-            match (&command.verb, &reply.outcome) {
-                (Verb::Recall(recall), Outcome::Done) => self.tally.add("rows recalled", recall.proofs.len() as u64),
-                (Verb::Recall(_), _) => self.tally.count("cold rows: proofs refused"),
+            match (&command.command, &reply.outcome) {
+                (Command::Recall(recall), Outcome::Done) => self.tally.add("rows recalled", recall.proofs.len() as u64),
+                (Command::Recall(_), _) => self.tally.count("cold rows: proofs refused"),
                 (_, Outcome::NotInMemory) => self.tally.count("cold rows: commands that needed a recall"),
                 _ => {}
             }
@@ -106,14 +108,16 @@ fn is_same((cold, warm): (&JournalRecord, &JournalRecord)) -> bool {
 /// Returns `true` if every replica's journal store contains all entries that the replica has applied.
 pub(super) fn are_on_disk(country: &Country) -> bool {
     let is_whole = |name: &String| {
-        country.context(name).is_some_and(|node| node.replica.history().is_whole(0, node.replica.read(State::index)))
+        country
+            .context(name)
+            .is_some_and(|node| node.replica.journal_store().is_whole(0, node.replica.read(State::index)))
     };
     country.plan().hot_ms == 0 || country.names().iter().all(is_whole)
 }
 
-pub(super) struct RowsAreKept(pub(super) Twins);
+pub(super) struct ColdRowsOnDisk(pub(super) Shadows);
 
-impl Property for RowsAreKept {
+impl Property for ColdRowsOnDisk {
     fn name(&self) -> &'static str {
         "evicted rows are on every disk"
     }
@@ -122,27 +126,27 @@ impl Property for RowsAreKept {
         "product §8: an acknowledged purchase survives any one machine"
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
-        let mut wrong = Vec::new();
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
+        let mut violations = Vec::new();
         for (name, node) in rest.country.names().iter().filter_map(|name| Some((name, rest.country.context(name)?))) {
             let (Some(warm), cold) = (self.0.state(node.province), node.replica.view()) else { continue };
-            wrong.extend(cold.check_all().err().map(|broken| format!("{name}: {broken}")));
+            violations.extend(cold.check_all().err().map(|broken| format!("{name}: {broken}")));
             let orders = warm.orders().map(|order| order.id.into());
-            let names: Vec<Name> = orders.chain(warm.payments().map(|payment| payment.id.into())).collect();
-            let whole = match cold.with_cold_rows(&names, node.replica.history()) {
+            let names: Vec<ColdRef> = orders.chain(warm.payments().map(|payment| payment.id.into())).collect();
+            let whole = match cold.with_cold_rows(&names, node.replica.journal_store()) {
                 Ok(whole) => whole,
                 Err(error) => {
-                    wrong.push(format!("{name}: {error}"));
+                    violations.push(format!("{name}: {error}"));
                     continue;
                 }
             };
             for order in warm.orders().filter(|order| whole.order(order.id) != Some(order)) {
-                wrong.push(format!("{name} has {:?} for {order:?}", whole.order(order.id)));
+                violations.push(format!("{name} has {:?} for {order:?}", whole.order(order.id)));
             }
             for payment in warm.payments().filter(|payment| whole.payment(payment.id) != Some(payment)) {
-                wrong.push(format!("{name} has {:?} for {payment:?}", whole.payment(payment.id)));
+                violations.push(format!("{name} has {:?} for {payment:?}", whole.payment(payment.id)));
             }
         }
-        wrong
+        violations
     }
 }

@@ -6,9 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use mpss_domain::state::journal::{JournalBody, PostingReason};
-use mpss_domain::{LogTime, Msisdn, NumberPlan, Operator, OrderId, Outcome, ProvinceId, TransferId, Verb};
+use mpss_domain::{Command, LogTime, Msisdn, NumberPlan, Operator, OrderId, Outcome, ProvinceId, TransferId};
 
-use super::{Property, Seen};
+use super::{Observation, Property};
 
 #[derive(Default)]
 pub(super) struct DebitsAtHome {
@@ -64,9 +64,9 @@ impl Property for DebitsAtHome {
         "product §1: the home province debits"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
         let (province, entry) = match seen {
-            Seen::Applied { province, entry, first: true, .. } => (*province, entry),
+            Observation::Applied { province, entry, first: true, .. } => (*province, entry),
             _ => return Vec::new(),
         };
         let (mut orders, mut transfers) = (BTreeSet::<OrderId>::new(), BTreeSet::<TransferId>::new());
@@ -78,28 +78,28 @@ impl Property for DebitsAtHome {
                 _ => {}
             }
         }
-        let mut wrong = Vec::new();
+        let mut violations = Vec::new();
         // Each debit is checked once. A repeated request after a new plan in the same entry only replays its response.
         for (command, reply) in entry.batch.commands.iter().zip(entry.replies) {
             // A replayed response says nothing about the active plan.
             if reply.replayed {
                 continue;
             }
-            let debit = match (&*super::executed(&command.verb, entry.state), &reply.outcome) {
-                (Verb::InstallNumberPlan(plan), Outcome::Done) => {
+            let debit = match (&*super::executed(&command.command, entry.state), &reply.outcome) {
+                (Command::InstallNumberPlan(plan), Outcome::Done) => {
                     self.epochs.insert(province, plan.epoch);
                     self.plans.entry(plan.epoch).or_insert_with(|| Arc::new((**plan).clone()));
                     None
                 }
-                (Verb::PlaceOrder(command::Purchase { msisdn, epoch, .. }), Outcome::Order(order))
+                (Command::PlaceOrder(command::Purchase { msisdn, epoch, .. }), Outcome::Order(order))
                     if orders.remove(order) =>
                 {
                     Some((*msisdn, *epoch))
                 }
-                (Verb::Pay(request), Outcome::Paid(_)) if orders.remove(&request.order) => {
+                (Command::Pay(request), Outcome::Paid(_)) if orders.remove(&request.order) => {
                     Some((request.msisdn, request.epoch))
                 }
-                (Verb::Transfer(command::TransferOrder { payer, epoch, .. }), Outcome::Transfer(transfer))
+                (Command::Transfer(command::TransferOrder { payer, epoch, .. }), Outcome::Transfer(transfer))
                     if transfers.remove(transfer) =>
                 {
                     Some((*payer, *epoch))
@@ -107,15 +107,15 @@ impl Property for DebitsAtHome {
                 _ => None,
             };
             let Some((msisdn, epoch)) = debit else { continue };
-            wrong.extend(self.check(province, msisdn, epoch));
+            violations.extend(self.check(province, msisdn, epoch));
             // The same entry may have ported the number, before or after the debit.
             let (after, now) = (entry.state.plan(), entry.state.now());
             let was_foreign = self.before.get(&province).is_none_or(|before| is_foreign(before, msisdn, now));
             if was_foreign && is_foreign(after, msisdn, now) && epoch <= after.epoch {
-                wrong.push(format!("{province} debited {msisdn}, who is another operator's subscriber"));
+                violations.push(format!("{province} debited {msisdn}, who is another operator's subscriber"));
             }
         }
         self.before.insert(province, entry.state.plan().clone());
-        wrong
+        violations
     }
 }

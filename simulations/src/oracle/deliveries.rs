@@ -3,7 +3,7 @@
 
 use mpss_domain::Order;
 
-use super::{AtRest, Property};
+use super::{FinalState, Property};
 
 #[derive(Default)]
 pub(super) struct Deliveries;
@@ -17,9 +17,9 @@ impl Property for Deliveries {
         "product §5, 6.3.1 steps 3 and 4"
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
         let country = rest.country;
-        let mut wrong = Vec::new();
+        let mut violations = Vec::new();
         for province in &country.plan().provinces {
             let Some(leader) = country.leader(*province) else { continue };
             let orders = country.read(&leader, |state| {
@@ -32,18 +32,18 @@ impl Property for Deliveries {
             for (id, status, from_vault, record) in orders.unwrap_or_default() {
                 let (accepted, cancelled) = (record.delivered > 0, record.cancelled);
                 if from_vault && accepted {
-                    wrong.push(format!(
+                    violations.push(format!(
                         "{leader}: order {id} is {status} from the vault, but its SP received a webhook"
                     ));
                 }
                 if matches!(status, "delivered" | "partly_refunded") && !accepted && !from_vault {
-                    wrong.push(format!("{leader}: order {id} is {status}, but its SP never accepted it"));
+                    violations.push(format!("{leader}: order {id} is {status}, but its SP never accepted it"));
                 }
                 if status == "reversed" && accepted && !cancelled {
-                    wrong.push(format!("{leader}: order {id} is reversed, but its SP received no cancellation"));
+                    violations.push(format!("{leader}: order {id} is reversed, but its SP received no cancellation"));
                 }
             }
         }
-        wrong
+        violations
     }
 }

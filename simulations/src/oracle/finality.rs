@@ -2,7 +2,7 @@
 
 use mpss_domain::{EffectId, State, TransferStatus};
 
-use super::{AtRest, Property};
+use super::{FinalState, Property};
 use crate::country::Country;
 
 #[derive(Default)]
@@ -17,7 +17,7 @@ impl Property for Finality {
         "product §4: no order stays open forever"
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
         open(rest.country)
     }
 }

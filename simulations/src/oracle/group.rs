@@ -1,7 +1,7 @@
 //! A province's Raft group consists of exactly its machines, all of them voters (product §8: replace a dead node). A
 //! lost replica that remained a member would be sent entries forever.
 
-use super::{AtRest, Property};
+use super::{FinalState, Property};
 
 #[derive(Default)]
 pub(super) struct Group;
@@ -15,9 +15,9 @@ impl Property for Group {
         "product §8: replace a dead node"
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
         let country = rest.country;
-        let mut wrong = Vec::new();
+        let mut violations = Vec::new();
         for province in &country.plan().provinces {
             let names = country.names_of(*province);
             let mut machines: Vec<u64> = names.iter().map(|name| country.number_of(name)).collect();
@@ -28,9 +28,9 @@ impl Property for Group {
             let voters: Vec<u64> = status.voters.keys().copied().collect();
             let learners: Vec<u64> = status.learners.keys().copied().collect();
             if voters != machines || !learners.is_empty() {
-                wrong.push(format!("{province}: replicas {machines:?}, voters {voters:?}, learners {learners:?}"));
+                violations.push(format!("{province}: replicas {machines:?}, voters {voters:?}, learners {learners:?}"));
             }
         }
-        wrong
+        violations
     }
 }

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::state::journal::{JournalBody, PostingReason};
-use mpss_domain::{OrderId, Outcome, ProvinceId, Verb};
+use mpss_domain::{Command, OrderId, Outcome, ProvinceId};
 
-use super::{Property, Seen};
+use super::{Observation, Property};
 
 #[derive(Default)]
 pub(super) struct LateDebits {
@@ -26,25 +26,25 @@ impl Property for LateDebits {
         "product §4: a late response has no effect"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
-        let Seen::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
-        let mut wrong = Vec::new();
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
+        let Observation::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
+        let mut violations = Vec::new();
         for record in entry.journal {
             match &record.body {
                 JournalBody::Posted { reason: PostingReason::Purchase(order), statement: Some(_), .. } => {
                     if let Some((home, index)) = self.at_home.get(order) {
-                        wrong.push(format!(
+                        violations.push(format!(
                             "{order} was debited by entry {} of {province}, reversed by entry {index} of {home}",
                             entry.index
                         ));
                     }
                 }
-                JournalBody::OrderMoved { order, event: OrderEvent::ReversalAsked(..) } => {
+                JournalBody::OrderMoved { order, event: OrderEvent::ReversalRequested(..) } => {
                     self.serving.insert(*order, entry.index);
                 }
-                JournalBody::OrderMoved { order, event: OrderEvent::Paid | OrderEvent::DeliveryAsked } => {
+                JournalBody::OrderMoved { order, event: OrderEvent::Paid | OrderEvent::DeliveryRequested } => {
                     if let Some(index) = self.serving.get(order) {
-                        wrong.push(format!(
+                        violations.push(format!(
                             "{order} was paid by entry {} of {province}, its reversal began with entry {index}",
                             entry.index
                         ));
@@ -54,12 +54,12 @@ impl Property for LateDebits {
             }
         }
         for (command, reply) in entry.batch.commands.iter().zip(entry.replies) {
-            if let (Verb::ReversePayment(command::ReversePayment { order, .. }), Outcome::Reversed) =
-                (&command.verb, &reply.outcome)
+            if let (Command::ReversePayment(command::ReversePayment { order, .. }), Outcome::Reversed) =
+                (&command.command, &reply.outcome)
             {
                 self.at_home.entry(*order).or_insert((*province, entry.index));
             }
         }
-        wrong
+        violations
     }
 }

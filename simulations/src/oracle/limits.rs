@@ -6,13 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::PaymentKind;
 use mpss_domain::state::journal::{AccountChange, JournalBody, PostingReason};
-use mpss_domain::{AccountId, BusinessDay, LogTime, Money, OrderId, Outcome, State, TopUpId, TransferId, Verb};
+use mpss_domain::{AccountId, BusinessDay, Command, LogTime, Money, OrderId, Outcome, State, TopUpId, TransferId};
 
-use super::{Property, Seen};
+use super::{Observation, Property};
 
 /// Purpose of a debit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum What {
+enum DebitId {
     Order(OrderId),
     Transfer(TransferId),
     TopUp(TopUpId),
@@ -32,7 +32,7 @@ struct Account {
 pub(super) struct Limits {
     accounts: BTreeMap<AccountId, Account>,
     /// Day and amount of each debit that has not been reversed.
-    days: BTreeMap<(AccountId, What), (BusinessDay, Money)>,
+    days: BTreeMap<(AccountId, DebitId), (BusinessDay, Money)>,
     /// Orders that pay bills, which have separate limits.
     bills: BTreeSet<OrderId>,
 }
@@ -60,16 +60,16 @@ impl Limits {
     ) -> Option<String> {
         match *reason {
             PostingReason::Purchase(order) if self.bills.contains(&order) => None,
-            PostingReason::Purchase(order) => self.debited(state, id, (day, decided), What::Order(order), amount),
+            PostingReason::Purchase(order) => self.debited(state, id, (day, decided), DebitId::Order(order), amount),
             PostingReason::Transfer(transfer) if amount.is_negative() => {
-                self.debited(state, id, (day, decided), What::Transfer(transfer), amount)
+                self.debited(state, id, (day, decided), DebitId::Transfer(transfer), amount)
             }
             // A top-up from a bank account counts as a payment.
             PostingReason::TopUp(top_up) if amount.is_negative() => {
-                self.debited(state, id, (day, decided), What::TopUp(top_up), amount)
+                self.debited(state, id, (day, decided), DebitId::TopUp(top_up), amount)
             }
-            PostingReason::Reversal(order) => self.undone(id, day, What::Order(order), amount),
-            PostingReason::TransferReturned(transfer) => self.undone(id, day, What::Transfer(transfer), amount),
+            PostingReason::Reversal(order) => self.undone(id, day, DebitId::Order(order), amount),
+            PostingReason::TransferReturned(transfer) => self.undone(id, day, DebitId::Transfer(transfer), amount),
             _ => None,
         }
     }
@@ -79,7 +79,7 @@ impl Limits {
         state: &State,
         id: AccountId,
         (day, decided): (BusinessDay, Option<LogTime>),
-        what: What,
+        what: DebitId,
         amount: Money,
     ) -> Option<String> {
         // A debit counts for the day of its request, even if the provider responds after midnight.
@@ -93,12 +93,12 @@ impl Limits {
         if -amount > per_payment {
             return Some(format!("{what:?} debited {} at once, but the limit is {per_payment}", -amount));
         }
-        let used = if counted > daily { counted - self.given_up(state, id, day) } else { counted };
+        let used = if counted > daily { counted - self.abandoned(state, id, day) } else { counted };
         (used > daily).then(|| format!("{what:?} brings the daily usage to {used}, but the limit is {daily}"))
     }
 
     /// A reversal restores the daily usage only on the day of the debit.
-    fn undone(&mut self, id: AccountId, day: BusinessDay, what: What, amount: Money) -> Option<String> {
+    fn undone(&mut self, id: AccountId, day: BusinessDay, what: DebitId, amount: Money) -> Option<String> {
         if self.days.remove(&(id, what)).is_some_and(|(counted, _)| counted == day) {
             *self.accounts.entry(id).or_default().used.entry(day).or_default() -= amount;
         }
@@ -107,13 +107,13 @@ impl Limits {
 
     /// Returns a day's usage by abandoned payments that are not yet reversed. An external account regains its limit
     /// when a payment is abandoned, but its money only when the provider confirms.
-    fn given_up(&self, state: &State, id: AccountId, day: BusinessDay) -> Money {
+    fn abandoned(&self, state: &State, id: AccountId, day: BusinessDay) -> Money {
         let of_account =
-            self.days.range((id, What::Order(OrderId::from_bits(0)))..).take_while(|((of, _), _)| *of == id);
+            self.days.range((id, DebitId::Order(OrderId::from_bits(0)))..).take_while(|((of, _), _)| *of == id);
         let today = of_account.filter(|(_, (counted, _))| *counted == day);
         let given_up = today.filter(|((_, what), _)| {
             let mut payments = state.payments();
-            payments.any(|payment| payment.order.map(What::Order) == Some(*what) && payment.reversal.is_some())
+            payments.any(|payment| payment.order.map(DebitId::Order) == Some(*what) && payment.reversal.is_some())
         });
         given_up.map(|(_, (_, amount))| *amount).sum()
     }
@@ -128,15 +128,15 @@ impl Property for Limits {
         "product §4: limits are enforced in the state machine"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
-        let Seen::Applied { machine, entry, first: true, .. } = seen else { return Vec::new() };
-        let mut wrong = Vec::new();
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
+        let Observation::Applied { machine, entry, first: true, .. } = seen else { return Vec::new() };
+        let mut violations = Vec::new();
         for (command, reply) in entry.batch.commands.iter().zip(entry.replies) {
-            match (&command.verb, &reply.outcome) {
-                (Verb::PlaceOrder(purchase), Outcome::Order(order)) if purchase.kind.bill().is_some() => {
+            match (&command.command, &reply.outcome) {
+                (Command::PlaceOrder(purchase), Outcome::Order(order)) if purchase.kind.bill().is_some() => {
                     self.bills.insert(*order);
                 }
-                (Verb::Pay(request), _) if matches!(request.kind, PaymentKind::Bill { .. }) => {
+                (Command::Pay(request), _) if matches!(request.kind, PaymentKind::Bill { .. }) => {
                     self.bills.insert(request.order);
                 }
                 _ => {}
@@ -156,7 +156,7 @@ impl Property for Limits {
                         _ => None,
                     };
                     let moved = self.moved(entry.state, id, (day, decided), reason, line.amount);
-                    wrong.extend(moved.map(|what| format!("{machine}: account {id}: {what}")));
+                    violations.extend(moved.map(|what| format!("{machine}: account {id}: {what}")));
                     let account = self.accounts.entry(id).or_default();
                     if entry.state.link(id).is_some() {
                         // The balance of an external account is unknown.
@@ -164,9 +164,9 @@ impl Property for Limits {
                     }
                     account.balance += line.amount;
                     if account.balance.is_negative() || account.balance != line.balance {
-                        let (ours, told) = (account.balance, line.balance);
-                        wrong.push(format!("{machine}: account {id} has {ours} according to the journal, but the statement shows {told}"));
-                        account.balance = told;
+                        let (ours, reported) = (account.balance, line.balance);
+                        violations.push(format!("{machine}: account {id} has {ours} according to the journal, but the statement shows {reported}"));
+                        account.balance = reported;
                     }
                 }
                 JournalBody::AccountChanged { account, change } => {
@@ -186,6 +186,6 @@ impl Property for Limits {
                 _ => {}
             }
         }
-        wrong
+        violations
     }
 }

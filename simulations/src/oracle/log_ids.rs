@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use mpss_cluster::inspect::Place;
+use mpss_cluster::inspect::LogPosition;
 use mpss_domain::ProvinceId;
 
-use super::{Property, Seen};
+use super::{Observation, Property};
 
 #[derive(Default)]
 pub(super) struct LogIds {
-    known: BTreeMap<(ProvinceId, Place), u64>,
+    known: BTreeMap<(ProvinceId, LogPosition), u64>,
 }
 
 impl Property for LogIds {
@@ -21,19 +21,19 @@ impl Property for LogIds {
         "product §4: one order of events in each province"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
-        let (Seen::Appending { province, entries } | Seen::Durable { province, entries }) = seen else {
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
+        let (Observation::Appending { province, entries } | Observation::Durable { province, entries }) = seen else {
             return Vec::new();
         };
-        let mut wrong = Vec::new();
-        for (place, hash) in *entries {
-            let known = *self.known.entry((*province, *place)).or_insert(*hash);
+        let mut violations = Vec::new();
+        for (position, hash) in *entries {
+            let known = *self.known.entry((*province, *position)).or_insert(*hash);
             if known != *hash {
-                wrong.push(format!(
-                    "{province}: {place:?} carries {known:016x} in one place and {hash:016x} in another"
+                violations.push(format!(
+                    "{province}: {position:?} carries {known:016x} in one place and {hash:016x} in another"
                 ));
             }
         }
-        wrong
+        violations
     }
 }

@@ -1,7 +1,7 @@
 //! Log time is the group's time, not one machine's. Request ids, deadlines and limits depend on it and it never
 //! decreases, so it must not run ahead of real time by more than the tolerated skew.
 
-use super::{Property, Seen};
+use super::{Observation, Property};
 use crate::world::clock::BEGIN_MS;
 
 /// Maximum injected clock skew plus the skew that a group ignores, in ms.
@@ -19,8 +19,10 @@ impl Property for LogTimes {
         "product §4: idempotency; deadlines are log time"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
-        let Seen::Applied { at_ms, moved_ms, province, entry, first: true, .. } = seen else { return Vec::new() };
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
+        let Observation::Applied { at_ms, moved_ms, province, entry, first: true, .. } = seen else {
+            return Vec::new();
+        };
         let real_ms = BEGIN_MS.unsigned_abs() + at_ms + moved_ms;
         let ahead_ms = entry.state.now().0.saturating_sub(real_ms);
         if ahead_ms <= AHEAD_MAX_MS {

@@ -1,13 +1,13 @@
-//! Records coverage ([`crate::tally::MUST_BE_SEEN`]) and event counts. It checks nothing.
+//! Records coverage ([`crate::tally::REQUIRED_COVERAGE`]) and event counts. It checks nothing.
 
 use mpss_domain::command;
 use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_domain::orders::{OrderEvent, ReversalReason};
 use mpss_domain::state::journal::{AccountChange, JournalBody, PostingReason};
-use mpss_domain::{LogTime, OrderId, Outcome, ProvinceId, Refusal, Verb};
+use mpss_domain::{Command, LogTime, OrderId, Outcome, ProvinceId, Refusal};
 
-use super::{Property, Seen};
+use super::{Observation, Property};
 use crate::tally::Tally;
 
 pub(super) struct Milestones {
@@ -40,21 +40,21 @@ impl Milestones {
     fn order_moved(&mut self, order: OrderId, event: OrderEvent, at: LogTime, takeover_ms: u64) {
         let before = self.orders.get(&order).copied();
         match event {
-            OrderEvent::ReversalAsked(_, reason) => {
+            OrderEvent::ReversalRequested(_, reason) => {
                 self.tally.count(&format!("reversals: {}", reason.name()));
                 match reason {
-                    ReversalReason::PaymentUnknown => self.tally.see("payment abandoned at its deadline"),
-                    ReversalReason::DeliveryTimedOut => self.tally.see("delivery deadline passed"),
+                    ReversalReason::PaymentUnknown => self.tally.cover("payment abandoned at its deadline"),
+                    ReversalReason::DeliveryTimedOut => self.tally.cover("delivery deadline passed"),
                     _ => {}
                 }
-                if before.is_some_and(|(event, _)| event == OrderEvent::PaymentAsked) {
-                    self.tally.see("reversal during the payment");
+                if before.is_some_and(|(event, _)| event == OrderEvent::PaymentRequested) {
+                    self.tally.cover("reversal during the payment");
                 }
             }
-            OrderEvent::LatePayment => self.tally.see("payment response after the reversal"),
-            OrderEvent::LateAcceptance => self.tally.see("SP acceptance after the reversal"),
+            OrderEvent::LatePayment => self.tally.cover("payment response after the reversal"),
+            OrderEvent::LateAcceptance => self.tally.cover("SP acceptance after the reversal"),
             OrderEvent::Paid if before.is_some_and(|(_, taken)| at.ms_since(taken) > takeover_ms) => {
-                self.tally.see("payment taken over from a crashed node");
+                self.tally.cover("payment taken over from a crashed node");
             }
             _ => {}
         }
@@ -64,9 +64,9 @@ impl Milestones {
 
     fn refused(&self, refusal: Refusal) {
         match refusal {
-            Refusal::NotHome => self.tally.see("refused as not home under a newer plan"),
-            Refusal::ForeignOperator => self.tally.see("ported number refused"),
-            Refusal::DailyLimitExceeded => self.tally.see("daily limit reached"),
+            Refusal::NotHome => self.tally.cover("refused as not home under a newer plan"),
+            Refusal::ForeignOperator => self.tally.cover("ported number refused"),
+            Refusal::DailyLimitExceeded => self.tally.cover("daily limit reached"),
             _ => {}
         }
     }
@@ -81,26 +81,26 @@ impl Property for Milestones {
         "required coverage of a sweep"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
         match seen {
-            Seen::Crashed { machine, led, unsynced } => {
-                if *led && *unsynced > 0 {
-                    self.tally.see("leader died with unsynced tail");
+            Observation::Crashed { machine, was_leader, unsynced } => {
+                if *was_leader && *unsynced > 0 {
+                    self.tally.cover("leader died with unsynced tail");
                 }
                 if let Some(province) = crate::country::province_of(machine) {
                     let last = self.last.get(&province).copied().unwrap_or_default();
                     self.crashed_at.insert(province, last);
                 }
             }
-            Seen::Installed { machine, state, .. } => {
+            Observation::Installed { machine, state, .. } => {
                 let applied = self.applied.entry((*machine).to_owned()).or_default();
                 if state.index() > *applied {
-                    self.tally.see("snapshot installed on a lagging replica");
+                    self.tally.cover("snapshot installed on a lagging replica");
                     self.tally.count("snapshots installed from a leader");
                 }
                 *applied = state.index().max(*applied);
             }
-            Seen::Applied { machine, province, entry, first, .. } => {
+            Observation::Applied { machine, province, entry, first, .. } => {
                 let applied = self.applied.entry((*machine).to_owned()).or_default();
                 *applied = entry.index.max(*applied);
                 if *first {
@@ -131,38 +131,38 @@ impl Milestones {
                     self.tally.count("audit checkpoints cosigned");
                 }
                 JournalBody::Posted { reason: PostingReason::TransferReturned(_), .. } => {
-                    self.tally.see("transfer returned");
+                    self.tally.cover("transfer returned");
                 }
                 JournalBody::AccountChanged { change: AccountChange::PasswordLocked { .. }, .. } => {
-                    self.tally.see("password locked");
+                    self.tally.cover("password locked");
                 }
-                JournalBody::AccountChanged { change: AccountChange::Thawed, .. }
-                    if entry.batch.commands.iter().any(|command| command.verb == Verb::Tick) =>
+                JournalBody::AccountChanged { change: AccountChange::Unfrozen, .. }
+                    if entry.batch.commands.iter().any(|command| command.command == Command::Tick) =>
                 {
-                    self.tally.see("account unfrozen at its end date");
+                    self.tally.cover("account unfrozen at its end date");
                 }
                 _ => {}
             }
         }
         if entry.batch.raises_to().is_some() && self.open.contains(&province) {
-            self.tally.see("state version raised during the workload");
+            self.tally.cover("state version raised during the workload");
         }
         for (command, reply) in entry.batch.commands.iter().zip(entry.replies) {
             if reply.replayed {
-                self.tally.see("duplicate request replayed");
+                self.tally.cover("duplicate request replayed");
                 if self.crashed_at.get(&province).is_some_and(|crashed| reply.index <= *crashed) {
-                    self.tally.see("request replayed after a restart");
+                    self.tally.cover("request replayed after a restart");
                 }
             }
-            match (&command.verb, &reply.outcome) {
+            match (&command.command, &reply.outcome) {
                 (_, Outcome::Refused(refusal) | Outcome::OrderDeclined(_, refusal)) => self.refused(*refusal),
-                (Verb::ReversePayment(command::ReversePayment { payment, .. }), Outcome::Reversed)
+                (Command::ReversePayment(command::ReversePayment { payment, .. }), Outcome::Reversed)
                     if entry.state.payment(*payment).is_some_and(|payment| payment.order.is_none()) =>
                 {
-                    self.tally.see("reversal arrived before its payment");
+                    self.tally.cover("reversal arrived before its payment");
                 }
-                (Verb::RecordRefund(command::RecordRefund { result: Ok(()), .. }), Outcome::Refund(..)) => {
-                    self.tally.see("refund across provinces");
+                (Command::RecordRefund(command::RecordRefund { result: Ok(()), .. }), Outcome::Refund(..)) => {
+                    self.tally.cover("refund across provinces");
                 }
                 _ => {}
             }

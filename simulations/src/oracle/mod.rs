@@ -5,20 +5,20 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
-use mpss_cluster::inspect::{DurableLog, Place};
+use mpss_cluster::inspect::{DurableLog, LogPosition};
 use mpss_cluster::{AppliedEntry, ApplyObserver};
 use mpss_domain::rails::call::Subject;
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{ProvinceId, State};
-use mpss_gateways::sp::Notice;
+use mpss_gateways::sp::Webhook;
 use parking_lot::Mutex;
 
-use self::cold_rows::{Followed, Twins};
+use self::cold_rows::{ShadowEntry, Shadows};
 use crate::country::Country;
-use crate::people::Told;
 use crate::record::Violation;
 use crate::tally::Tally;
-use crate::world::network::Eavesdropper;
+use crate::workload::ClientLog;
+use crate::world::network::NetworkObserver;
 use crate::world::{Calendar, SimClock, Trace};
 
 mod accounting;
@@ -34,42 +34,42 @@ pub(crate) mod clearing;
 mod cold_rows;
 mod debits_at_home;
 mod deliveries;
+mod durability;
 pub(crate) mod finality;
+pub(crate) mod forgeries;
 mod group;
+mod idempotency;
 mod late_debits;
 mod limits;
 mod log_ids;
 mod log_time;
 mod milestones;
 mod money;
-mod one_answer;
 mod one_debit;
 mod payment_codes;
-mod promises;
 mod rails;
 mod recharges;
 mod registry;
 mod replay;
 mod reversals;
-pub(crate) mod rights;
+mod sms;
 mod sp_work;
 mod stock;
-mod texts;
 mod ticket_checks;
 mod upp;
-mod used;
+mod used_products;
 mod versions;
 mod visibility;
 
 pub(crate) use registry::all_properties;
-pub use registry::{catalogue, quiet};
+pub use registry::{catalogue, is_idle};
 
 /// Maximum number of event log lines shown with a violation.
-const AROUND_MAX: usize = 60;
+const CONTEXT_LINES_MAX: usize = 60;
 
 /// An event that properties can observe.
 #[derive(Debug, Clone, Copy)]
-pub enum Seen<'a> {
+pub enum Observation<'a> {
     /// A replica applied an entry.
     Applied {
         /// Time in milliseconds since the start.
@@ -101,10 +101,10 @@ pub enum Seen<'a> {
         /// The province whose log it is.
         province: ProvinceId,
         /// The entries, with the hash of each payload.
-        entries: &'a [(Place, u64)],
+        entries: &'a [(LogPosition, u64)],
     },
     /// An HTTP request to a province, or its response.
-    OverHttp {
+    Http {
         /// The sender.
         from: &'a str,
         /// The receiver.
@@ -114,30 +114,30 @@ pub enum Seen<'a> {
         /// Body of the request or the response.
         body: &'a Bytes,
         /// `true` for a response.
-        answered: bool,
+        is_response: bool,
     },
     /// Entries became durable on a machine.
     Durable {
         /// The province whose log it is.
         province: ProvinceId,
         /// The entries, with the hash of each payload.
-        entries: &'a [(Place, u64)],
+        entries: &'a [(LogPosition, u64)],
     },
     /// A replica is about to respond to another.
-    Answering {
+    Responding {
         /// The machine.
         machine: &'a str,
         /// The request.
         request: &'a Bytes,
         /// The response.
-        answer: &'a Bytes,
+        response: &'a Bytes,
         /// The machine's durable log.
         durable: &'a DurableLog,
         /// The last entry of its newest durable snapshot.
-        snapshot: Option<Place>,
+        snapshot: Option<LogPosition>,
     },
     /// The SMSC received an SMS over HTTP.
-    Text {
+    SmsSubmitted {
         /// Its id.
         message_id: &'a str,
     },
@@ -149,16 +149,16 @@ pub enum Seen<'a> {
         text: &'a str,
     },
     /// An SP received a webhook.
-    Noticed {
+    WebhookReceived {
         /// The webhook.
-        notice: &'a Notice,
+        webhook: &'a Webhook,
     },
     /// A process crashed.
     Crashed {
         /// The machine.
         machine: &'a str,
         /// `true` if it considered itself the leader.
-        led: bool,
+        was_leader: bool,
         /// Bytes that were not synced.
         unsynced: u64,
     },
@@ -170,11 +170,11 @@ pub enum Seen<'a> {
 }
 
 /// The idle country at the end of a run, with the responses that clients received.
-pub struct AtRest<'a> {
+pub struct FinalState<'a> {
     /// The country.
     pub country: &'a Country,
     /// Responses that clients received.
-    pub told: &'a Told,
+    pub client_log: &'a ClientLog,
 }
 
 /// A property that every run must satisfy.
@@ -186,20 +186,20 @@ pub trait Property: Send {
     fn clause(&self) -> &'static str;
 
     /// Observes an event and returns the violations that it reveals.
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
         let _ = seen;
         Vec::new()
     }
 
     /// Returns the violations in the final state.
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
         let _ = rest;
         Vec::new()
     }
 }
 
 /// Creates the properties that a run checks.
-pub(crate) type PropertyFactory = fn(&Tally, &Twins) -> Vec<Box<dyn Property>>;
+pub(crate) type PropertyFactory = fn(&Tally, &Shadows) -> Vec<Box<dyn Property>>;
 
 struct Inner {
     properties: Vec<Box<dyn Property>>,
@@ -216,8 +216,8 @@ pub struct Oracles {
     calendar: Calendar,
     trace: Trace,
     /// Shadow states that keep every row; `None` if eviction is disabled.
-    twins: Option<Twins>,
-    is_judging: Arc<AtomicBool>,
+    shadows: Option<Shadows>,
+    is_final_check: Arc<AtomicBool>,
 }
 
 /// Reports requests that reach an external system to a run's trace and oracles. The default reports nothing.
@@ -225,11 +225,11 @@ pub struct Oracles {
 pub struct Monitor(pub Option<Oracles>);
 
 impl Monitor {
-    pub(crate) fn report(&self, tag: u8, id: &str, event: Option<&Seen<'_>>) {
+    pub(crate) fn report(&self, tag: u8, id: &str, event: Option<&Observation<'_>>) {
         let Some(oracles) = &self.0 else { return };
         oracles.trace.mark(tag, id.as_bytes());
         if let Some(event) = event {
-            oracles.see(event);
+            oracles.observe(event);
         }
     }
 }
@@ -245,7 +245,7 @@ impl Oracles {
         has_cold_rows: bool,
         properties: PropertyFactory,
     ) -> Self {
-        let twins = Twins::new(tally.clone());
+        let twins = Shadows::new(tally.clone());
         let properties = properties(tally, &twins);
         let inner = Inner { properties, applied: std::collections::BTreeMap::new(), violations: Vec::new() };
         Self {
@@ -253,29 +253,29 @@ impl Oracles {
             clock,
             calendar,
             trace,
-            twins: has_cold_rows.then_some(twins),
-            is_judging: Arc::default(),
+            shadows: has_cold_rows.then_some(twins),
+            is_final_check: Arc::default(),
         }
     }
 
     /// Returns a province's shadow state during the final check, if eviction is enabled.
-    pub(crate) fn judged_twin(&self, province: ProvinceId) -> Option<State> {
-        self.twins.as_ref().filter(|_| self.is_judging.load(Ordering::Relaxed))?.state(province)
+    pub(crate) fn final_shadow(&self, province: ProvinceId) -> Option<State> {
+        self.shadows.as_ref().filter(|_| self.is_final_check.load(Ordering::Relaxed))?.state(province)
     }
 
     /// Passes an event to all properties.
-    pub fn see(&self, seen: &Seen<'_>) {
+    pub fn observe(&self, seen: &Observation<'_>) {
         let mut inner = self.inner.lock();
         let Inner { properties, violations, .. } = &mut *inner;
         for property in properties {
-            let wrong = property.see(seen);
-            if !wrong.is_empty() {
-                self.note(violations, property.name(), property.clause(), wrong);
+            let errors = property.observe(seen);
+            if !errors.is_empty() {
+                self.note(violations, property.name(), property.clause(), errors);
             }
         }
     }
 
-    fn see_applied(&self, machine: &str, province: ProvinceId, entry: &AppliedEntry<'_>) {
+    fn observe_applied(&self, machine: &str, province: ProvinceId, entry: &AppliedEntry<'_>) {
         let first = {
             let mut inner = self.inner.lock();
             let last = inner.applied.entry(province).or_default();
@@ -284,12 +284,12 @@ impl Oracles {
             first
         };
         let digest = entry.state.digest();
-        let Some(twins) = self.twins.as_ref().filter(|_| first) else {
-            return self.see_entry(machine, province, entry, digest, first);
+        let Some(twins) = self.shadows.as_ref().filter(|_| first) else {
+            return self.observe_entry(machine, province, entry, digest, first);
         };
-        let Followed { batch, applied, state, wrong } = twins.follow(province, entry);
-        let (property, clause) = cold_rows::SAME_ANSWERS;
-        wrong.into_iter().for_each(|what| self.object(property, clause, what));
+        let ShadowEntry { batch, applied, state, violations } = twins.follow(province, entry);
+        let (property, clause) = cold_rows::SAME_REPLIES;
+        violations.into_iter().for_each(|what| self.report_violation(property, clause, what));
         let warm = AppliedEntry {
             batch: &batch,
             replies: &applied.replies,
@@ -297,16 +297,16 @@ impl Oracles {
             state: &state,
             ..*entry
         };
-        self.see_entry(machine, province, &warm, digest, first);
-        twins.take_back(state);
+        self.observe_entry(machine, province, &warm, digest, first);
+        twins.put_back(state);
     }
 
-    fn see_entry(&self, machine: &str, province: ProvinceId, entry: &AppliedEntry<'_>, digest: u128, first: bool) {
+    fn observe_entry(&self, machine: &str, province: ProvinceId, entry: &AppliedEntry<'_>, digest: u128, first: bool) {
         if first {
-            self.tell_calls(province, entry);
+            self.log_calls(province, entry);
         }
         let at_ms = self.clock.elapsed_ms();
-        self.see(&Seen::Applied {
+        self.observe(&Observation::Applied {
             at_ms,
             moved_ms: self.calendar.moved_ms(province),
             machine,
@@ -318,49 +318,49 @@ impl Oracles {
     }
 
     /// Logs the status changes of calls on payment rails.
-    fn tell_calls(&self, province: ProvinceId, entry: &AppliedEntry<'_>) {
+    fn log_calls(&self, province: ProvinceId, entry: &AppliedEntry<'_>) {
         for record in entry.journal {
             let JournalBody::CallMoved { call, step, phase } = record.body else { continue };
             let order_of = |payment| entry.state.payment(payment).and_then(|payment| payment.order);
             let about = match entry.state.call(call).map(|call| call.subject) {
-                Some(Subject::Payment(payment) | Subject::Refund(payment, _) | Subject::Rest(payment)) => {
+                Some(Subject::Payment(payment) | Subject::Refund(payment, _) | Subject::Remainder(payment)) => {
                     order_of(payment).map_or_else(|| payment.to_string(), |order| order.to_string())
                 }
                 Some(Subject::Award(award)) => award.to_string(),
                 Some(Subject::Recharge(top_up) | Subject::BankTopUp(top_up)) => top_up.to_string(),
-                Some(Subject::GiveBack(difference)) => difference.to_string(),
+                Some(Subject::AdjustmentRefund(difference)) => difference.to_string(),
                 Some(Subject::Payout(settlement)) => settlement.to_string(),
                 None => "a pruned row".to_owned(),
             };
-            self.trace.tell(format!("{province}: call {call} for {about}: {} is {}", step.name(), phase.name()));
+            self.trace.log(format!("{province}: call {call} for {about}: {} is {}", step.name(), phase.name()));
         }
     }
 
     /// Runs the final check of every property.
-    pub fn judge(&self, rest: &AtRest<'_>) {
+    pub fn check_final(&self, rest: &FinalState<'_>) {
         let mut inner = self.inner.lock();
         let Inner { properties, violations, .. } = &mut *inner;
-        self.is_judging.store(true, Ordering::Relaxed);
+        self.is_final_check.store(true, Ordering::Relaxed);
         for property in properties {
-            let wrong = property.at_rest(rest);
-            self.note(violations, property.name(), property.clause(), wrong);
+            let errors = property.check_final(rest);
+            self.note(violations, property.name(), property.clause(), errors);
         }
     }
 
     /// Records a violation that was detected outside the properties.
-    pub fn object(&self, property: &str, clause: &str, what: String) {
+    pub fn report_violation(&self, property: &str, clause: &str, what: String) {
         let mut inner = self.inner.lock();
         self.note(&mut inner.violations, property, clause, vec![what]);
     }
 
-    fn note(&self, violations: &mut Vec<Violation>, property: &str, clause: &str, wrong: Vec<String>) {
-        for what in wrong {
-            self.trace.tell(format!("VIOLATED {property}: {what}"));
+    fn note(&self, violations: &mut Vec<Violation>, property: &str, clause: &str, errors: Vec<String>) {
+        for what in errors {
+            self.trace.log(format!("VIOLATED {property}: {what}"));
             let violation = Violation {
                 property: property.to_owned(),
                 clause: clause.to_owned(),
                 at_ms: self.clock.elapsed_ms(),
-                around: self.trace.around(&names_in(&what), AROUND_MAX),
+                context: self.trace.around(&names_in(&what), CONTEXT_LINES_MAX),
                 what,
             };
             violations.push(violation);
@@ -382,7 +382,7 @@ impl Oracles {
     /// Returns an observer for the entries that the replica on `machine` applies.
     #[must_use]
     pub fn observer(&self, machine: &str, province: ProvinceId) -> Arc<dyn ApplyObserver> {
-        Arc::new(MachineWitness { oracles: self.clone(), machine: machine.to_owned(), province })
+        Arc::new(MachineObserver { oracles: self.clone(), machine: machine.to_owned(), province })
     }
 }
 
@@ -392,61 +392,63 @@ fn names_in(what: &str) -> Vec<String> {
     words.filter(|word| word.len() >= 4 && word.bytes().any(|byte| byte.is_ascii_digit())).map(str::to_owned).collect()
 }
 
-struct MachineWitness {
+struct MachineObserver {
     oracles: Oracles,
     machine: String,
     province: ProvinceId,
 }
 
-impl ApplyObserver for MachineWitness {
+impl ApplyObserver for MachineObserver {
     fn applied(&self, entry: &AppliedEntry<'_>) {
-        self.oracles.see_applied(&self.machine, self.province, entry);
+        self.oracles.observe_applied(&self.machine, self.province, entry);
     }
 
     fn installed(&self, state: &State) {
-        self.oracles.see(&Seen::Installed { machine: &self.machine, province: self.province, state });
+        self.oracles.observe(&Observation::Installed { machine: &self.machine, province: self.province, state });
     }
 }
 
 /// The command that an approval runs; any other command itself. A request that waits for approval has the
-/// outcome `ActWaits`, and an approval that has run its command has `Done`.
-fn executed<'a>(verb: &'a mpss_domain::Verb, state: &State) -> std::borrow::Cow<'a, mpss_domain::Verb> {
+/// outcome `ApprovalPending`, and an approval that has run its command has `Done`.
+fn executed<'a>(command: &'a mpss_domain::Command, state: &State) -> std::borrow::Cow<'a, mpss_domain::Command> {
     use std::borrow::Cow;
 
-    use mpss_domain::Verb;
-    match verb {
-        Verb::DecideAct(decision) if decision.approved => {
-            state.asked_act(decision.act).and_then(|row| row.verb()).map_or(Cow::Borrowed(verb), Cow::Owned)
-        }
-        _ => Cow::Borrowed(verb),
+    use mpss_domain::Command;
+    match command {
+        Command::DecideApproval(decision) if decision.approved => state
+            .approval_request(decision.approval)
+            .and_then(|row| row.command())
+            .map_or(Cow::Borrowed(command), Cow::Owned),
+        _ => Cow::Borrowed(command),
     }
 }
 
 /// Reports traffic between replicas to the properties, with each sender's durable log.
-pub(crate) struct Listener {
+pub(crate) struct ReplicaTraffic {
     pub(crate) oracles: Oracles,
     pub(crate) disks: crate::country::Disks,
 }
 
-impl Eavesdropper for Listener {
-    fn asked(&self, from: &str, _to: &str, request: &Bytes) {
-        if let Some(mpss_cluster::inspect::Question::Append { entries, .. }) = mpss_cluster::inspect::question(request)
+impl NetworkObserver for ReplicaTraffic {
+    fn on_request(&self, from: &str, _to: &str, request: &Bytes) {
+        if let Some(mpss_cluster::inspect::RpcRequest::Append { entries, .. }) =
+            mpss_cluster::inspect::rpc_request(request)
             && !entries.is_empty()
             && let Some(province) = crate::country::province_of(from)
         {
-            self.oracles.see(&Seen::Appending { province, entries: &entries });
+            self.oracles.observe(&Observation::Appending { province, entries: &entries });
         }
     }
 
-    fn over_http(&self, from: &str, to: &str, path: &str, body: &Bytes, answered: bool) {
+    fn on_http(&self, from: &str, to: &str, path: &str, body: &Bytes, responded: bool) {
         if let Some(to) = crate::country::province_of(to) {
-            self.oracles.see(&Seen::OverHttp { from, to, path, body, answered });
+            self.oracles.observe(&Observation::Http { from, to, path, body, is_response: responded });
         }
     }
 
-    fn answering(&self, machine: &str, request: &Bytes, answer: &Bytes) {
-        self.disks.look(machine, |durable, snapshot| {
-            self.oracles.see(&Seen::Answering { machine, request, answer, durable, snapshot });
+    fn on_response(&self, machine: &str, request: &Bytes, response: &Bytes) {
+        self.disks.inspect(machine, |durable, snapshot| {
+            self.oracles.observe(&Observation::Responding { machine, request, response, durable, snapshot });
         });
     }
 }

@@ -8,7 +8,7 @@ use mpss_core::amount::yuan;
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{LedgerAccount, ProvinceId, TransferStatus};
 
-use super::{AtRest, Property, Seen};
+use super::{FinalState, Observation, Property};
 
 #[derive(Default)]
 pub(super) struct Money {
@@ -25,9 +25,9 @@ impl Property for Money {
         "product §7: debits equal credits after every command"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
-        let Seen::Applied { machine, province, entry, first: true, .. } = seen else { return Vec::new() };
-        let mut wrong = Vec::new();
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
+        let Observation::Applied { machine, province, entry, first: true, .. } = seen else { return Vec::new() };
+        let mut violations = Vec::new();
         for record in entry.journal {
             let JournalBody::Posted { reason, postings, statement } = &record.body else { continue };
             let accounts = postings
@@ -37,19 +37,19 @@ impl Property for Money {
             self.accounts.entry(*province).or_default().extend(accounts);
             let sum: i128 = postings.iter().map(|(_, amount)| i128::from(amount.as_fen())).sum();
             if sum != 0 {
-                wrong.push(format!("{machine}: the postings of {reason:?} sum to {sum} fen"));
+                violations.push(format!("{machine}: the postings of {reason:?} sum to {sum} fen"));
             }
             if statement.as_ref().is_some_and(|line| line.balance.is_negative()) {
-                wrong.push(format!("{machine}: {statement:?} of {reason:?} is below zero"));
+                violations.push(format!("{machine}: {statement:?} of {reason:?} is below zero"));
             }
         }
-        wrong
+        violations
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
         let country = rest.country;
-        let mut wrong = Vec::new();
-        let (mut cash, mut wallets, mut owed, mut on_its_way) = (0_i128, 0_i128, 0_i128, 0_i128);
+        let mut violations = Vec::new();
+        let (mut cash, mut wallets, mut owed, mut in_transit) = (0_i128, 0_i128, 0_i128, 0_i128);
         for province in &country.plan().provinces {
             let Some(leader) = country.leader(*province) else { continue };
             let Some((balance, traded, held, below, crediting)) = country.read(&leader, |state| {
@@ -68,15 +68,15 @@ impl Property for Money {
             }) else {
                 continue;
             };
-            wrong.extend(below);
-            on_its_way += crediting;
+            violations.extend(below);
+            in_transit += crediting;
             if balance.debits != balance.credits {
-                wrong.push(format!("{leader}: debits {} credits {}", balance.debits, balance.credits));
+                violations.push(format!("{leader}: debits {} credits {}", balance.debits, balance.credits));
             }
             let booked: i128 =
                 balance.lines.iter().filter(|line| line.name == "wallets").map(|line| line.credit - line.debit).sum();
             if booked != held {
-                wrong.push(format!("{leader}: wallets hold {held}, the ledger shows {booked}"));
+                violations.push(format!("{leader}: wallets hold {held}, the ledger shows {booked}"));
             }
             wallets += booked;
             for (account, debit) in traded {
@@ -89,22 +89,22 @@ impl Property for Money {
                     AgentCash | SettlementAccount | RailHeld(_) | RailClearing(_) | RailReturning(_) | Suspense => {
                         cash += debit
                     }
-                    FeeIncome | ChannelFees | SpReserve(_) | PayoutsUnderWay | WrittenOff if debit != 0 => {
-                        wrong.push(format!("{leader}: trade has debited {account} with {}", yuan(debit)));
+                    FeeIncome | ChannelFees | SpReserve(_) | PayoutsInFlight | WrittenOff if debit != 0 => {
+                        violations.push(format!("{leader}: trade has debited {account} with {}", yuan(debit)));
                     }
                     _ => {}
                 }
             }
         }
-        if cash != wallets + owed + on_its_way {
-            wrong.push(format!(
+        if cash != wallets + owed + in_transit {
+            violations.push(format!(
                 "paid in {}, but {} in wallets, {} owed to SPs, the UPP, winners and the tax office, {} in flight",
                 yuan(cash),
                 yuan(wallets),
                 yuan(owed),
-                yuan(on_its_way)
+                yuan(in_transit)
             ));
         }
-        wrong
+        violations
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use mpss_domain::state::journal::{JournalBody, PostingReason};
 use mpss_domain::{OrderId, TransferId};
 
-use super::{Property, Seen};
+use super::{Observation, Property};
 
 #[derive(Default)]
 pub(super) struct OneDebit {
@@ -22,9 +22,9 @@ impl Property for OneDebit {
         "product §4: idempotency"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
-        let Seen::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
-        let mut wrong = Vec::new();
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
+        let Observation::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
+        let mut violations = Vec::new();
         let here = || format!("entry {} of {province}", entry.index);
         for record in entry.journal {
             let JournalBody::Posted { reason, statement: Some(line), .. } = &record.body else { continue };
@@ -36,9 +36,9 @@ impl Property for OneDebit {
                 _ => None,
             };
             if let Some(before) = before {
-                wrong.push(format!("{reason:?} was debited by {before} and again by {}", here()));
+                violations.push(format!("{reason:?} was debited by {before} and again by {}", here()));
             }
         }
-        wrong
+        violations
     }
 }

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use mpss_domain::command::{PaymentKind, Purchase, PurchaseKind};
-use mpss_domain::fulfilment::payment_codes::{GOOD_MS, PaymentCode};
-use mpss_domain::{LogTime, Money, OrderId, Outcome, Verb};
+use mpss_domain::fulfilment::payment_codes::{PaymentCode, VALIDITY_MS};
+use mpss_domain::{Command, LogTime, Money, OrderId, Outcome};
 
-use super::{Property, Seen};
+use super::{Observation, Property};
 use crate::tally::Tally;
 
 pub(super) struct PaymentCodes {
@@ -27,11 +27,11 @@ impl PaymentCodes {
             return Some(format!("{code:?} pays {order}, and has paid {known}"));
         }
         self.tally.count("payment codes used");
-        let Some((at, good_for)) = self.issued.get(&code).copied() else {
+        let Some((at, valid_for)) = self.issued.get(&code).copied() else {
             return Some(format!("{code:?} pays {order}, but was never issued"));
         };
-        let wrong = amount > good_for || now >= at.plus_ms(GOOD_MS);
-        wrong.then(|| format!("{code:?} of {good_for}, issued at {at:?}, pays {amount} for {order} at {now:?}"))
+        let violations = amount > valid_for || now >= at.plus_ms(VALIDITY_MS);
+        violations.then(|| format!("{code:?} of {valid_for}, issued at {at:?}, pays {amount} for {order} at {now:?}"))
     }
 }
 
@@ -44,20 +44,20 @@ impl Property for PaymentCodes {
         "product §3: one-time payment code"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
-        let Seen::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
-        let (mut wrong, now) = (Vec::new(), entry.state.now());
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
+        let Observation::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
+        let (mut violations, now) = (Vec::new(), entry.state.now());
         for (command, reply) in entry.batch.commands.iter().zip(entry.replies).filter(|(_, reply)| !reply.replayed) {
-            let found = match (&command.verb, &reply.outcome) {
-                (Verb::IssueCode(ask), Outcome::PaymentCode(_)) => {
-                    self.issued.insert(ask.code, (now, ask.amount));
+            let found = match (&command.command, &reply.outcome) {
+                (Command::IssueCode(send), Outcome::PaymentCode(_)) => {
+                    self.issued.insert(send.code, (now, send.amount));
                     None
                 }
-                (&Verb::PlaceOrder(Purchase { kind: PurchaseKind::Code(code), .. }), Outcome::Order(order)) => {
+                (&Command::PlaceOrder(Purchase { kind: PurchaseKind::Code(code), .. }), Outcome::Order(order)) => {
                     let amount = entry.state.order(*order).map(|order| order.amount).unwrap_or_default();
                     code.and_then(|code| self.pays(code, *order, amount, now))
                 }
-                (Verb::Pay(request), Outcome::Paid(_) | Outcome::PaymentPending(_)) => {
+                (Command::Pay(request), Outcome::Paid(_) | Outcome::PaymentPending(_)) => {
                     let PaymentKind::Code(code) = request.kind else { continue };
                     // A repeated request for the same payment is replayed, however late.
                     let again = self.paid.get(&code) == Some(&request.order);
@@ -65,8 +65,8 @@ impl Property for PaymentCodes {
                 }
                 _ => None,
             };
-            wrong.extend(found.map(|what| format!("entry {} of {province}: {what}", entry.index)));
+            violations.extend(found.map(|what| format!("entry {} of {province}: {what}", entry.index)));
         }
-        wrong
+        violations
     }
 }

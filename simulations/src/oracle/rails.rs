@@ -12,12 +12,12 @@ use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{AccountId, CallId, Money, Msisdn, PaymentStatus, State};
 use mpss_simulators::ismp::Line;
 
-use super::accounting::doubts::{in_doubt, past_their_bound};
-use super::{AtRest, Property, Seen};
+use super::accounting::doubts::{in_doubt, past_deadline};
+use super::{FinalState, Observation, Property};
 use crate::tally::Tally;
 
 /// Maximum number of status queries for one call.
-const ASKS_MAX: u32 = 3;
+const QUERIES_MAX: u32 = 3;
 
 pub(super) struct Rails {
     tally: Tally,
@@ -33,21 +33,21 @@ impl Rails {
 
 /// Amounts that a provider has debited and holds for one account.
 #[derive(Default, Clone, Copy, PartialEq, Eq, Debug)]
-struct Taken {
+struct ProviderDebits {
     gone: Money,
     held: Money,
 }
 
 /// An account at an external system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Purse {
-    Line(Msisdn),
+enum ExternalAccount {
+    PhoneBill(Msisdn),
     Card(Msisdn),
     Upp(Msisdn),
 }
 
-fn taken(state: &State) -> BTreeMap<AccountId, Taken> {
-    let mut all = BTreeMap::<AccountId, Taken>::new();
+fn taken(state: &State) -> BTreeMap<AccountId, ProviderDebits> {
+    let mut all = BTreeMap::<AccountId, ProviderDebits>::new();
     for payment in state.payments() {
         let (Some(row), Some(account)) = (state.rail_payment(payment.id), payment.account) else { continue };
         let taken = all.entry(account).or_default();
@@ -85,13 +85,13 @@ impl Property for Rails {
         "product §4: a timeout is unknown, never failed"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
-        let Seen::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
-        let mut wrong = Vec::new();
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
+        let Observation::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
+        let mut violations = Vec::new();
         for record in entry.journal {
             let JournalBody::CallMoved { call, step, phase } = record.body else { continue };
             if let Some(before) = self.ended.get(&call).filter(|before| **before != phase) {
-                wrong.push(format!("{province}: {call} was {} and is {}", before.name(), phase.name()));
+                violations.push(format!("{province}: {call} was {} and is {}", before.name(), phase.name()));
             }
             if phase.is_final() {
                 if self.ended.insert(call, phase).is_none() {
@@ -101,24 +101,24 @@ impl Property for Rails {
                 }
             }
             // Reconciliation searches for a call only in the files up to its deadline.
-            let is_past = |row: &Call| row.sent > 1 && record.at > row.bound;
+            let is_past = |row: &Call| row.sent > 1 && record.at > row.deadline;
             if phase == Phase::Sent && entry.state.call(call).is_some_and(is_past) {
-                wrong.push(format!("{province}: {call} is resent after its deadline"));
+                violations.push(format!("{province}: {call} is resent after its deadline"));
             }
-            if phase == Phase::Asking {
+            if phase == Phase::Querying {
                 self.tally.count("calls: queried");
             }
             if phase == Phase::Abandoned && step != CallStep::Undo {
                 self.tally.count("calls: left to reconciliation");
             }
         }
-        wrong
+        violations
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
         let country = rest.country;
-        let mut wrong = Vec::new();
-        let mut expected = BTreeMap::<Purse, (Taken, Money)>::new();
+        let mut violations = Vec::new();
+        let mut expected = BTreeMap::<ExternalAccount, (ProviderDebits, Money)>::new();
         for province in &country.plan().provinces {
             let Some(leader) = country.leader(*province) else { continue };
             let seen = country.read(&leader, |state| {
@@ -129,23 +129,24 @@ impl Property for Rails {
                     let doubt = in_doubt(state, |call| {
                         call.account == account.id || call.msisdn == account.msisdn && call.card.is_some()
                     });
-                    Some((account.msisdn, link.means.clone(), taken, doubt))
+                    Some((account.msisdn, link.source.clone(), taken, doubt))
                 });
                 let open = state.bank_top_ups().find(|row| !row.status.is_final()).map(|row| row.id);
-                let given_up = state.calls().filter(|call| call.phase == Phase::Abandoned).count()
-                    > past_their_bound(state).count();
-                (accounts.collect::<Vec<_>>(), given_up, open)
+                let abandoned =
+                    state.calls().filter(|call| call.phase == Phase::Abandoned).count() > past_deadline(state).count();
+                (accounts.collect::<Vec<_>>(), abandoned, open)
             });
-            let Some((accounts, given_up, open)) = seen else { continue };
-            wrong.extend(open.map(|id| format!("{leader}: {id} is not final")));
-            if given_up {
-                wrong.push(format!("{leader}: a call was left to reconciliation although all systems respond again"));
+            let Some((accounts, abandoned, open)) = seen else { continue };
+            violations.extend(open.map(|id| format!("{leader}: {id} is not final")));
+            if abandoned {
+                violations
+                    .push(format!("{leader}: a call was left to reconciliation although all systems respond again"));
             }
             for (msisdn, means, taken, doubt) in accounts {
                 let purse = match means {
-                    FundingSource::PhoneBill(_) => Purse::Line(msisdn),
-                    FundingSource::Card(_) => Purse::Card(msisdn),
-                    FundingSource::Upp => Purse::Upp(msisdn),
+                    FundingSource::PhoneBill(_) => ExternalAccount::PhoneBill(msisdn),
+                    FundingSource::Card(_) => ExternalAccount::Card(msisdn),
+                    FundingSource::Upp => ExternalAccount::Upp(msisdn),
                 };
                 // A subscriber whose home province has changed may also have an account there, with the same phone bill
                 // or card.
@@ -157,29 +158,30 @@ impl Property for Rails {
         }
         for (purse, (expected, doubt)) in expected {
             let found = match purse {
-                Purse::Line(msisdn) => country.rails().look_at_ismp(|book| {
+                ExternalAccount::PhoneBill(msisdn) => country.rails().read_ismp(|book| {
                     let line = book.line(msisdn);
                     let gone = Line::default().credit_fen - line.credit_fen - line.reserved_fen;
                     Some((Money::fen(gone), Money::fen(line.reserved_fen)))
                 }),
-                Purse::Card(msisdn) => Some(country.rails().taken_from_card(msisdn)),
-                Purse::Upp(msisdn) => country.rails().upp().taken_from(msisdn),
+                ExternalAccount::Card(msisdn) => Some(country.rails().debited_from_card(msisdn)),
+                ExternalAccount::Upp(msisdn) => country.rails().upp().debited_from(msisdn),
             };
-            let found = found.map(|(gone, held)| Taken { gone, held });
-            let agrees =
-                |found: Taken| (found.gone - expected.gone).abs().max((found.held - expected.held).abs()) <= doubt;
+            let found = found.map(|(gone, held)| ProviderDebits { gone, held });
+            let agrees = |found: ProviderDebits| {
+                (found.gone - expected.gone).abs().max((found.held - expected.held).abs()) <= doubt
+            };
             if !found.is_some_and(agrees) {
-                wrong.push(format!("{purse:?}: {expected:?} was paid, but the provider has {found:?}"));
+                violations.push(format!("{purse:?}: {expected:?} was paid, but the provider has {found:?}"));
             }
         }
-        let most = country.rails().look_at_ismp(mpss_simulators::ismp::IsmpBook::most_asked);
-        if most > ASKS_MAX {
-            wrong.push(format!("the ISMP was queried {most} times about one call"));
+        let most = country.rails().read_ismp(mpss_simulators::ismp::IsmpBook::max_queries);
+        if most > QUERIES_MAX {
+            violations.push(format!("the ISMP was queried {most} times about one call"));
         }
-        let most = country.rails().upp().most_asked();
-        if most > ASKS_MAX {
-            wrong.push(format!("the UPP was queried {most} times about one call"));
+        let most = country.rails().upp().max_queries();
+        if most > QUERIES_MAX {
+            violations.push(format!("the UPP was queried {most} times about one call"));
         }
-        wrong
+        violations
     }
 }

@@ -8,7 +8,7 @@ use mpss_domain::state::journal::{JournalBody, PostingReason};
 use mpss_domain::{Money, RailName, State, TopUpId};
 
 use super::accounting::doubts::in_doubt;
-use super::{AtRest, Property, Seen};
+use super::{FinalState, Observation, Property};
 use crate::tally::Tally;
 
 pub(super) struct Recharges {
@@ -32,9 +32,9 @@ impl Property for Recharges {
         "product §2: topping up by recharge card"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
-        let Seen::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
-        let mut wrong = Vec::new();
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
+        let Observation::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
+        let mut violations = Vec::new();
         for record in entry.journal {
             let JournalBody::Posted { reason: PostingReason::TopUp(id), statement: Some(line), .. } = &record.body
             else {
@@ -51,15 +51,15 @@ impl Property for Recharges {
                 self.tally.count("top-ups by bank card credited");
             }
             if let Some(before) = self.credited.insert(*id, line.amount) {
-                wrong.push(format!("entry {} of {province}: {id} was credited {before} and again", entry.index));
+                violations.push(format!("entry {} of {province}: {id} was credited {before} and again", entry.index));
             }
         }
-        wrong
+        violations
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
         let country = rest.country;
-        let mut wrong = Vec::new();
+        let mut violations = Vec::new();
         let mut credited = BTreeMap::<_, Vec<TopUpId>>::new();
         let (mut sum, mut doubt) = (Money::ZERO, Money::ZERO);
         for province in &country.plan().provinces {
@@ -67,30 +67,31 @@ impl Property for Recharges {
             doubt += country
                 .read(&leader, |state| in_doubt(state, |call| call.rail == RailName::Recharge))
                 .unwrap_or_default();
-            let look = |state: &State| state.recharges().cloned().collect::<Vec<_>>();
-            for row in country.read(&leader, look).unwrap_or_default() {
+            let read = |state: &State| state.recharges().cloned().collect::<Vec<_>>();
+            for row in country.read(&leader, read).unwrap_or_default() {
                 if !row.status.is_final() {
-                    wrong.push(format!("{} is still {}", row.id, row.status.name()));
+                    violations.push(format!("{} is still {}", row.id, row.status.name()));
                 }
                 if row.status == RechargeStatus::Credited {
                     sum += row.amount;
                     credited.entry(row.card).or_default().push(row.id);
                     if self.credited.get(&row.id) != Some(&row.amount) {
                         let booked = self.credited.get(&row.id);
-                        wrong.push(format!("{} of {} is credited and {booked:?} is in the ledger", row.id, row.amount));
+                        violations
+                            .push(format!("{} of {} is credited and {booked:?} is in the ledger", row.id, row.amount));
                     }
                 }
             }
         }
         let twice = credited.into_iter().filter(|(_, top_ups)| top_ups.len() > 1);
-        wrong.extend(twice.map(|(card, top_ups)| format!("{card:?} was credited by {top_ups:?}")));
-        let (used, kept) = country.rails().look_at_recharge(|book| (Money::fen(book.used_fen()), book.set_aside()));
+        violations.extend(twice.map(|(card, top_ups)| format!("{card:?} was credited by {top_ups:?}")));
+        let (used, kept) = country.rails().read_recharge(|book| (Money::fen(book.used_fen()), book.set_aside()));
         if (used - sum).abs() > doubt {
-            wrong.push(format!("cards of {used} were used, and {sum} was credited"));
+            violations.push(format!("cards of {used} were used, and {sum} was credited"));
         }
         if kept > 0 && doubt == Money::ZERO {
-            wrong.push(format!("{kept} recharge cards are still reserved"));
+            violations.push(format!("{kept} recharge cards are still reserved"));
         }
-        wrong
+        violations
     }
 }

@@ -1,20 +1,20 @@
 //! The list of all properties, and the condition under which their final checks can run.
 
-use super::cold_rows::Twins;
+use super::cold_rows::Shadows;
 use super::{
     Property, accounting, acknowledged, after_commit, agreement, awards, balance_reads, bill_payers, bills,
-    card_buyers, clearing, cold_rows, debits_at_home, deliveries, finality, group, late_debits, limits, log_ids,
-    log_time, milestones, money, one_answer, one_debit, payment_codes, promises, rails, recharges, replay, reversals,
-    rights, sp_work, stock, texts, ticket_checks, upp, used, versions, visibility,
+    card_buyers, clearing, cold_rows, debits_at_home, deliveries, durability, finality, forgeries, group, idempotency,
+    late_debits, limits, log_ids, log_time, milestones, money, one_debit, payment_codes, rails, recharges, replay,
+    reversals, sms, sp_work, stock, ticket_checks, upp, used_products, versions, visibility,
 };
 use crate::country::Country;
 use crate::tally::Tally;
 
 /// Returns `true` if nothing is pending and all replicas have converged.
 #[must_use]
-pub fn quiet(country: &Country) -> bool {
+pub fn is_idle(country: &Country) -> bool {
     finality::is_done(country)
-        && agreement::are_level(country)
+        && agreement::have_converged(country)
         && versions::behind(country).is_empty()
         && accounting::is_done(country)
         && cold_rows::are_on_disk(country)
@@ -24,21 +24,21 @@ pub fn quiet(country: &Country) -> bool {
 /// Returns the name and source of every property.
 #[must_use]
 pub fn catalogue() -> Vec<(&'static str, &'static str)> {
-    let properties = all_properties(&Tally::new(), &Twins::new(Tally::new()));
-    properties.iter().map(|property| (property.name(), property.clause())).chain([cold_rows::SAME_ANSWERS]).collect()
+    let properties = all_properties(&Tally::new(), &Shadows::new(Tally::new()));
+    properties.iter().map(|property| (property.name(), property.clause())).chain([cold_rows::SAME_REPLIES]).collect()
 }
 
-pub(crate) fn all_properties(tally: &Tally, twins: &Twins) -> Vec<Box<dyn Property>> {
+pub(crate) fn all_properties(tally: &Tally, twins: &Shadows) -> Vec<Box<dyn Property>> {
     let mut all: Vec<Box<dyn Property>> = vec![
-        Box::<rights::Rights>::default(),
-        Box::<promises::Promises>::default(),
+        Box::<forgeries::Forgeries>::default(),
+        Box::<durability::Durability>::default(),
         Box::<log_ids::LogIds>::default(),
         Box::<log_time::LogTimes>::default(),
         Box::<agreement::Agreement>::default(),
         Box::<money::Money>::default(),
         Box::<limits::Limits>::default(),
         Box::<one_debit::OneDebit>::default(),
-        Box::<one_answer::OneAnswer>::default(),
+        Box::<idempotency::Idempotency>::default(),
         Box::<debits_at_home::DebitsAtHome>::default(),
         Box::<visibility::Visibility>::default(),
         Box::<reversals::Reversals>::default(),
@@ -46,13 +46,13 @@ pub(crate) fn all_properties(tally: &Tally, twins: &Twins) -> Vec<Box<dyn Proper
         Box::<stock::Stock>::default(),
         Box::<card_buyers::CardBuyers>::default(),
         Box::<ticket_checks::TicketChecks>::default(),
-        Box::<used::UsedStays>::default(),
+        Box::<used_products::UsedProducts>::default(),
         Box::<bills::Bills>::default(),
         Box::<bill_payers::BillPayers>::default(),
         Box::new(recharges::Recharges::new(tally.clone())),
         Box::<upp::Upp>::default(),
         Box::new(payment_codes::PaymentCodes::new(tally.clone())),
-        Box::<texts::Texts>::default(),
+        Box::<sms::SmsDelivery>::default(),
         Box::<after_commit::AfterCommit>::default(),
         Box::new(milestones::Milestones::new(tally.clone())),
         Box::<finality::Finality>::default(),
@@ -61,12 +61,12 @@ pub(crate) fn all_properties(tally: &Tally, twins: &Twins) -> Vec<Box<dyn Proper
         Box::<awards::Awards>::default(),
         Box::<deliveries::Deliveries>::default(),
         Box::<sp_work::SpWork>::default(),
-        Box::<acknowledged::Acknowledged>::default(),
+        Box::<acknowledged::AcknowledgedChanges>::default(),
         Box::<balance_reads::BalanceReads>::default(),
         Box::<group::Group>::default(),
         Box::<versions::Versions>::default(),
         Box::new(replay::Replay::new(tally.clone())),
-        Box::new(cold_rows::RowsAreKept(twins.clone())),
+        Box::new(cold_rows::ColdRowsOnDisk(twins.clone())),
     ];
     all.extend(accounting::all(tally));
     all

@@ -8,19 +8,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_domain::ProvinceId;
 
-use super::{AtRest, Property, Seen};
+use super::{FinalState, Observation, Property};
 use crate::reference::Reference;
 use crate::tally::Tally;
 
 pub(super) struct Replay {
     models: BTreeMap<ProvinceId, Reference>,
-    beyond: BTreeSet<ProvinceId>,
+    stopped: BTreeSet<ProvinceId>,
     tally: Tally,
 }
 
 impl Replay {
     pub(super) const fn new(tally: Tally) -> Self {
-        Self { models: BTreeMap::new(), beyond: BTreeSet::new(), tally }
+        Self { models: BTreeMap::new(), stopped: BTreeSet::new(), tally }
     }
 }
 
@@ -33,32 +33,32 @@ impl Property for Replay {
         "product §1 to §5"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
-        let Seen::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
-        let unknown = entry.batch.commands.iter().find(|command| !Reference::knows(&command.verb));
-        if let Some(command) = unknown.filter(|_| !self.beyond.contains(province)) {
-            self.tally.count(&format!("model stopped at {}", command.verb.name()));
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
+        let Observation::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
+        let unknown = entry.batch.commands.iter().find(|command| !Reference::knows(&command.command));
+        if let Some(command) = unknown.filter(|_| !self.stopped.contains(province)) {
+            self.tally.count(&format!("model stopped at {}", command.command.name()));
             self.models.remove(province);
-            self.beyond.insert(*province);
+            self.stopped.insert(*province);
         }
-        if self.beyond.contains(province) {
+        if self.stopped.contains(province) {
             self.tally.count("model entries not compared");
             return Vec::new();
         }
         self.tally.count("model entries compared");
         let model = self.models.entry(*province).or_insert_with(|| Reference::new(*province));
-        let wrong = model.apply(entry.index, entry.batch, entry.replies, entry.journal);
-        wrong.into_iter().map(|what| format!("entry {} of {province}: {what}", entry.index)).collect()
+        let violations = model.apply(entry.index, entry.batch, entry.replies, entry.journal);
+        violations.into_iter().map(|what| format!("entry {} of {province}: {what}", entry.index)).collect()
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
-        let mut wrong = Vec::new();
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
+        let mut violations = Vec::new();
         for (province, model) in &self.models {
             let Some(leader) = rest.country.leader(*province) else { continue };
             self.tally.count("provinces replayed to the end");
             let differs = rest.country.read(&leader, |state| model.compare(state)).unwrap_or_default();
-            wrong.extend(differs.into_iter().map(|what| format!("{province}: {what}")));
+            violations.extend(differs.into_iter().map(|what| format!("{province}: {what}")));
         }
-        wrong
+        violations
     }
 }

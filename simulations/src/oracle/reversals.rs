@@ -7,11 +7,11 @@ use mpss_domain::state::journal::{JournalBody, PostingReason};
 use mpss_domain::{Money, OrderId, OrderStatus, PaymentId, State};
 
 use super::accounting::doubts::in_doubt;
-use super::{AtRest, Property, Seen};
+use super::{FinalState, Observation, Property};
 
 #[derive(Debug, Default)]
 struct Payment {
-    taken: Money,
+    debited: Money,
     reversed: Option<Money>,
     refunded: Money,
 }
@@ -31,9 +31,9 @@ impl Property for Reversals {
         "product §5, 6.5: exactly once, despite duplicated, late or reordered messages"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
-        let Seen::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
-        let mut wrong = Vec::new();
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
+        let Observation::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
+        let mut violations = Vec::new();
         for record in entry.journal {
             let JournalBody::Posted { reason, statement: Some(line), .. } = &record.body else { continue };
             let (PostingReason::Purchase(order) | PostingReason::Reversal(order) | PostingReason::Refund(order, _)) =
@@ -43,34 +43,34 @@ impl Property for Reversals {
             };
             let payment = self.payments.entry(order).or_default();
             match reason {
-                PostingReason::Purchase(_) => payment.taken -= line.amount,
+                PostingReason::Purchase(_) => payment.debited -= line.amount,
                 PostingReason::Reversal(_) if payment.reversed.is_some() => {
-                    wrong.push(format!("{province}: {order} was reversed twice"));
+                    violations.push(format!("{province}: {order} was reversed twice"));
                 }
                 PostingReason::Reversal(_) => {
                     payment.reversed = Some(line.amount);
-                    if line.amount != payment.taken || payment.refunded != Money::ZERO {
-                        let (taken, back) = (payment.taken, line.amount);
+                    if line.amount != payment.debited || payment.refunded != Money::ZERO {
+                        let (taken, back) = (payment.debited, line.amount);
                         let refunded = payment.refunded;
-                        wrong
+                        violations
                             .push(format!("{province}: {order} debited {taken}, refunded {refunded}, reversed {back}"));
                     }
                 }
                 _ => {
                     payment.refunded += line.amount;
-                    if payment.refunded > payment.taken || payment.reversed.is_some() {
-                        let (taken, refunded) = (payment.taken, payment.refunded);
-                        wrong.push(format!("{province}: {order} debited {taken} and refunded {refunded}"));
+                    if payment.refunded > payment.debited || payment.reversed.is_some() {
+                        let (taken, refunded) = (payment.debited, payment.refunded);
+                        violations.push(format!("{province}: {order} debited {taken} and refunded {refunded}"));
                     }
                 }
             }
         }
-        wrong
+        violations
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
         let country = rest.country;
-        let mut wrong = Vec::new();
+        let mut violations = Vec::new();
         let nothing = Payment::default();
         let doubt_about = |id: PaymentId| {
             let about = |state: &State| in_doubt(state, |call| call.subject.payment() == Some(id));
@@ -87,20 +87,20 @@ impl Property for Reversals {
             });
             for (order, id, status, amount, refunded) in orders.unwrap_or_default() {
                 let payment = self.payments.get(&order).unwrap_or(&nothing);
-                let left = payment.taken - payment.reversed.unwrap_or(Money::ZERO) - payment.refunded;
+                let left = payment.debited - payment.reversed.unwrap_or(Money::ZERO) - payment.refunded;
                 let must_be_left = match status {
                     OrderStatus::Reversed | OrderStatus::Declined | OrderStatus::Refunded => Money::ZERO,
                     OrderStatus::Delivered | OrderStatus::PartlyRefunded => amount - refunded,
                     _ => continue,
                 };
                 if left != must_be_left && (left - must_be_left).abs() > doubt_about(id) {
-                    wrong.push(format!(
+                    violations.push(format!(
                         "{order} is {} and keeps {left} of its payer, not {must_be_left}",
                         status.name()
                     ));
                 }
             }
         }
-        wrong
+        violations
     }
 }

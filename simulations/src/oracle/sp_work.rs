@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use mpss_domain::SpId;
 use mpss_domain::orders::{OrderEvent, ReversalReason};
 
-use super::{AtRest, Property};
+use super::{FinalState, Property};
 
 /// Minimum number of accepted orders for an SP to be checked.
-const JUDGED_FROM: u32 = 200;
+const SAMPLE_MIN: u32 = 200;
 
 #[derive(Default)]
 pub(super) struct SpWork;
@@ -23,9 +23,9 @@ impl Property for SpWork {
         "product §5, 6.3.1 steps 3 and 4: delivered by the deadline, or reversed"
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
         let country = rest.country;
-        let mut wrong = Vec::new();
+        let mut violations = Vec::new();
         for province in &country.plan().provinces {
             let Some(leader) = country.leader(*province) else { continue };
             // Number of orders that each SP accepted, and of those that it accepted too late.
@@ -33,18 +33,18 @@ impl Property for SpWork {
             country.read(&leader, |state| {
                 for order in state.orders().filter(|order| country.sps().record_of(order).delivered > 0) {
                     let late = |event: &OrderEvent| {
-                        matches!(event, OrderEvent::ReversalAsked(_, ReversalReason::DeliveryTimedOut))
+                        matches!(event, OrderEvent::ReversalRequested(_, ReversalReason::DeliveryTimedOut))
                     };
                     let (taken, too_late) = work.entry(order.sp).or_default();
                     *taken += 1;
                     *too_late += u32::from(order.timeline.iter().any(|entry| late(&entry.event)));
                 }
             });
-            let judged = work.into_iter().filter(|(_, (taken, late))| *taken >= JUDGED_FROM && late * 4 > *taken);
-            wrong.extend(judged.map(|(sp, (taken, late))| {
+            let checked = work.into_iter().filter(|(_, (taken, late))| *taken >= SAMPLE_MIN && late * 4 > *taken);
+            violations.extend(checked.map(|(sp, (taken, late))| {
                 format!("{leader}: SP {sp} accepted {taken} orders, and {late} of them were reversed as late")
             }));
         }
-        wrong
+        violations
     }
 }

@@ -10,9 +10,9 @@ use mpss_domain::fulfilment::pin_cards::card::{CardResult, CardState};
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::products::Application;
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::{OrderId, OrderStatus, Outcome, ProductId, State, Verb};
+use mpss_domain::{Command, OrderId, OrderStatus, Outcome, ProductId, State};
 
-use super::{AtRest, Property, Seen};
+use super::{FinalState, Observation, Property};
 
 #[derive(Default)]
 pub(super) struct Stock {
@@ -49,21 +49,21 @@ impl Stock {
                 CardState::InStock => &mut kept.in_stock,
                 CardState::Reserved(_) => &mut kept.reserved,
                 CardState::Sold(_) => &mut kept.sold,
-                CardState::Shown(_) => &mut kept.shown,
+                CardState::Revealed(_) => &mut kept.revealed,
                 CardState::Expired => &mut kept.expired,
             } += 1;
         }
-        let mut wrong = Vec::new();
+        let mut violations = Vec::new();
         for (product, loaded) in self.loaded.iter().filter(|(product, _)| state.product(**product).is_some()) {
             // No run is long enough for a card to be pruned.
-            let (told, kept) = (state.stock(*product), kept.get(product).copied().unwrap_or_default());
-            if told != Some(kept) || kept.loaded != *loaded {
-                wrong.push(format!(
-                    "{loaded} cards of {product} were loaded, {kept:?} exist, and the stock reports {told:?}"
+            let (reported, kept) = (state.stock(*product), kept.get(product).copied().unwrap_or_default());
+            if reported != Some(kept) || kept.loaded != *loaded {
+                violations.push(format!(
+                    "{loaded} cards of {product} were loaded, {kept:?} exist, and the stock reports {reported:?}"
                 ));
             }
         }
-        wrong
+        violations
     }
 
     /// Checks that an order created after its product's first batch has as many cards as were paid for.
@@ -96,16 +96,16 @@ impl Property for Stock {
         "product §3: out of stock is a refusal before any debit; §4: limits are enforced in the state machine"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
-        let Seen::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
-        let mut wrong = Vec::new();
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
+        let Observation::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
+        let mut violations = Vec::new();
         let mut loads = false;
         for (command, reply) in entry.batch.commands.iter().zip(entry.replies) {
-            if let (Verb::LoadCards(command::LoadCards { product, batch, .. }), Outcome::CardsLoaded(results)) =
-                (&*super::executed(&command.verb, entry.state), &reply.outcome)
+            if let (Command::LoadCards(command::LoadCards { product, batch, .. }), Outcome::CardsLoaded(results)) =
+                (&*super::executed(&command.command, entry.state), &reply.outcome)
             {
                 loads = true;
-                wrong.extend(self.batch((*product, *batch), results, entry.index));
+                violations.extend(self.batch((*product, *batch), results, entry.index));
             }
         }
         let mut moved = Vec::new();
@@ -118,26 +118,26 @@ impl Property for Stock {
         }
         moved.dedup();
         if loads || !moved.is_empty() {
-            wrong.extend(self.counts(entry.state));
+            violations.extend(self.counts(entry.state));
         }
-        wrong.extend(moved.into_iter().filter_map(|order| self.fewer_than_paid(entry.state, order)));
-        wrong.into_iter().map(|what| format!("entry {} of {province}: {what}", entry.index)).collect()
+        violations.extend(moved.into_iter().filter_map(|order| self.fewer_than_paid(entry.state, order)));
+        violations.into_iter().map(|what| format!("entry {} of {province}: {what}", entry.index)).collect()
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
         let country = rest.country;
-        let mut wrong = Vec::new();
+        let mut violations = Vec::new();
         for province in &country.plan().provinces {
             let here = |what: String| format!("{province}: {what}");
-            let judged = country.leader(*province).and_then(|leader| {
+            let checked = country.leader(*province).and_then(|leader| {
                 country.read(&leader, |state| {
                     let ids = state.orders().map(|order| order.id);
                     let orders = ids.filter_map(|order| self.fewer_than_paid(state, order));
                     self.counts(state).into_iter().chain(orders).collect::<Vec<_>>()
                 })
             });
-            wrong.extend(judged.unwrap_or_default().into_iter().map(here));
+            violations.extend(checked.unwrap_or_default().into_iter().map(here));
         }
-        wrong
+        violations
     }
 }

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use mpss_domain::{Money, Outcome, PaymentId, PaymentStatus, ProvinceId, UppNumber, Verb};
+use mpss_domain::{Command, Money, Outcome, PaymentId, PaymentStatus, ProvinceId, UppNumber};
 
-use super::{AtRest, Property, Seen};
-use crate::outside::{Heard, UppOrder};
+use super::{FinalState, Observation, Property};
+use crate::external::{UppOrder, UppPaymentStatus};
 
 #[derive(Default)]
 pub(super) struct Upp {
@@ -23,9 +23,9 @@ impl Property for Upp {
         "product §5, 6.3.4 and 6.5.4: payment for the UPP, and its reversal"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
-        let Seen::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
-        let mut wrong = Vec::new();
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
+        let Observation::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
+        let mut violations = Vec::new();
         for (command, reply) in entry.batch.commands.iter().zip(entry.replies) {
             let Outcome::Upp(view) = &reply.outcome else { continue };
             // A reversal that precedes its order may be recorded in two home provinces; a payment only in one.
@@ -35,22 +35,22 @@ impl Property for Upp {
             let here = (*province, view.payment);
             let known = *self.paid_by.entry(view.number).or_insert(here);
             if known != here {
-                wrong.push(format!("entry {}: {} is {here:?}, and was {known:?}", entry.index, view.number));
+                violations.push(format!("entry {}: {} is {here:?}, and was {known:?}", entry.index, view.number));
             }
-            if matches!(command.verb, Verb::PayUpp(_)) && view.reversal.is_some() && !reply.replayed {
-                wrong.push(format!(
+            if matches!(command.command, Command::PayUpp(_)) && view.reversal.is_some() && !reply.replayed {
+                violations.push(format!(
                     "entry {} of {province}: {} is paid though it was reversed",
                     entry.index, view.number
                 ));
             }
         }
-        wrong
+        violations
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
         let country = rest.country;
         let orders = country.rails().upp().orders();
-        let mut wrong = country.rails().upp().contradictions();
+        let mut violations = country.rails().upp().contradictions();
         let mut kept = BTreeMap::new();
         for province in &country.plan().provinces {
             let Some(leader) = country.leader(*province) else { continue };
@@ -62,7 +62,7 @@ impl Property for Upp {
             let Some((views, due)) = seen else { continue };
             let owed: Money = views.iter().map(|view| owed_by(view.status, view.amount, view.refunded)).sum();
             if i128::from(owed.as_fen()) != due {
-                wrong.push(format!("{leader}: the UPP is owed {owed} for orders, the ledger shows {due} fen"));
+                violations.push(format!("{leader}: the UPP is owed {owed} for orders, the ledger shows {due} fen"));
             }
             for view in views {
                 // The previous home province has the payment, and the current one only its reversal.
@@ -75,17 +75,17 @@ impl Property for Upp {
         for (number, order) in orders {
             let view = kept.remove(&number);
             let status = view.as_ref().map(|view| view.status);
-            if !agrees(order.heard, status) {
-                wrong.push(format!("{number}: the UPP received {:?}, but the status is {status:?}", order.heard));
+            if !agrees(order.status, status) {
+                violations.push(format!("{number}: the UPP received {:?}, but the status is {status:?}", order.status));
             }
             let owed = view.map_or(Money::ZERO, |view| owed_by(view.status, view.amount, view.refunded));
             if owed != believed(&order) {
-                wrong
+                violations
                     .push(format!("{number}: the UPP expects {}, but the home province owes {owed}", believed(&order)));
             }
         }
-        wrong.extend(kept.into_keys().map(|number| format!("{number} is stored, but the UPP never placed it")));
-        wrong
+        violations.extend(kept.into_keys().map(|number| format!("{number} is stored, but the UPP never placed it")));
+        violations
     }
 }
 
@@ -101,19 +101,19 @@ fn owed_by(status: PaymentStatus, amount: Money, refunded: Money) -> Money {
 
 /// Amount that the UPP expects for an order.
 fn believed(order: &UppOrder) -> Money {
-    if order.heard == Heard::Paid { order.amount - order.refunded } else { Money::ZERO }
+    if order.status == UppPaymentStatus::Paid { order.amount - order.refunded } else { Money::ZERO }
 }
 
 /// Returns `true` if the outcome that the UPP received matches the payment's status.
-fn agrees(heard: Heard, status: Option<PaymentStatus>) -> bool {
+fn agrees(received: UppPaymentStatus, status: Option<PaymentStatus>) -> bool {
     use PaymentStatus as S;
-    match heard {
+    match received {
         // The UPP polls until it has a final outcome.
-        Heard::Nothing | Heard::Pending => false,
-        Heard::Paid => matches!(status, Some(S::Captured | S::Reserved | S::PartlyRefunded | S::Refunded)),
-        Heard::Declined => matches!(status, None | Some(S::Declined(_))),
+        UppPaymentStatus::Requested | UppPaymentStatus::Pending => false,
+        UppPaymentStatus::Paid => matches!(status, Some(S::Captured | S::Reserved | S::PartlyRefunded | S::Refunded)),
+        UppPaymentStatus::Declined => matches!(status, None | Some(S::Declined(_))),
         // A refusal is equivalent, because the order will never be paid. A new home province may not know of the
         // reversal in the previous one.
-        Heard::Reversed => matches!(status, Some(S::Reversed | S::Released | S::Declined(_))),
+        UppPaymentStatus::Reversed => matches!(status, Some(S::Reversed | S::Released | S::Declined(_))),
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use mpss_domain::{ProvinceId, StateVersion};
 
-use super::{AtRest, Property, Seen};
+use super::{FinalState, Observation, Property};
 use crate::country::Country;
 
 #[derive(Default)]
@@ -25,29 +25,31 @@ impl Property for Versions {
         "product §7: the same log, the same state"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
-        let Seen::Applied { machine, province, entry, .. } = seen else { return Vec::new() };
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
+        let Observation::Applied { machine, province, entry, .. } = seen else { return Vec::new() };
         let (index, version) = (entry.index, entry.state.version());
-        let mut wrong = Vec::new();
+        let mut violations = Vec::new();
         let before = self.last.insert((*machine).to_owned(), (index, version));
         if let Some((at, before)) = before.filter(|(at, before)| *at <= index && *before > version) {
-            wrong.push(format!("{machine} applies entry {index} with version {version}, but entry {at} with {before}"));
+            violations
+                .push(format!("{machine} applies entry {index} with version {version}, but entry {at} with {before}"));
         }
         if entry.batch.raises_to() == Some(version) {
             let first = *self.raised.entry((*province, version)).or_insert(index);
             // A new leader may propose the active version again, which has no effect.
             if index < first {
-                wrong.push(format!("{machine} raises to version {version} at entry {index}, others did at {first}"));
+                violations
+                    .push(format!("{machine} raises to version {version} at entry {index}, others did at {first}"));
             }
         } else if let Some(first) = self.raised.get(&(*province, version))
             && index < *first
         {
-            wrong.push(format!("{machine} applies entry {index} with version {version}, which starts at {first}"));
+            violations.push(format!("{machine} applies entry {index} with version {version}, which starts at {first}"));
         }
-        wrong
+        violations
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
         behind(rest.country)
     }
 }
@@ -57,7 +59,7 @@ pub(super) fn behind(country: &Country) -> Vec<String> {
     let mut behind = Vec::new();
     for province in &country.plan().provinces {
         let names = country.names_of(*province);
-        if !names.iter().all(|name| country.has_newest_program(name)) {
+        if !names.iter().all(|name| country.has_newest_binary(name)) {
             continue;
         }
         for name in names {

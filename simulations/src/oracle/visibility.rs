@@ -2,9 +2,9 @@
 //! current visitors, national products to all.
 
 use mpss_domain::command;
-use mpss_domain::{Outcome, ProvinceId, Scope, Verb};
+use mpss_domain::{Command, Outcome, ProvinceId, Scope};
 
-use super::{Property, Seen};
+use super::{Observation, Property};
 
 #[derive(Default)]
 pub(super) struct Visibility;
@@ -26,28 +26,30 @@ impl Property for Visibility {
         "product §1: who may see and buy"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
-        let Seen::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
-        let mut wrong = Vec::new();
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
+        let Observation::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
+        let mut violations = Vec::new();
         for (command, reply) in entry.batch.commands.iter().zip(entry.replies) {
             if reply.replayed {
                 continue;
             }
-            let (scope, seller, home, location) = match (&command.verb, &reply.outcome) {
-                (Verb::PlaceOrder(command::Purchase { home, location, product, .. }), Outcome::Order(_)) => {
+            let (scope, seller, home, location) = match (&command.command, &reply.outcome) {
+                (Command::PlaceOrder(command::Purchase { home, location, product, .. }), Outcome::Order(_)) => {
                     let Some(product) = entry.state.product(*product) else { continue };
                     (product.terms().scope, *province, *home, *location)
                 }
-                (Verb::Pay(request), Outcome::Paid(_)) => (request.scope, request.serving, *province, request.location),
+                (Command::Pay(request), Outcome::Paid(_)) => {
+                    (request.scope, request.serving, *province, request.location)
+                }
                 _ => continue,
             };
             if !is_for(scope, seller, home, location) {
-                wrong.push(format!(
+                violations.push(format!(
                     "{province}: a {scope:?} product of {seller} was sold to a subscriber of {home} in {location}: {:?}",
                     reply.outcome
                 ));
             }
         }
-        wrong
+        violations
     }
 }

@@ -9,14 +9,14 @@
 //! Nothing here waits for a fixed time: everything polls with a backoff until a condition holds or a timeout expires.
 //! Unlike the rest of this crate it uses real clocks, apart from the fixed start of business time in [`clock`].
 
-pub mod books;
 pub mod clock;
-pub mod country;
 pub mod deliveries;
+pub mod executable;
+pub mod external;
+pub mod harness;
 pub mod number_table;
-pub mod outside;
-pub mod program;
+pub mod reconcile;
 pub mod seeded;
-pub mod trade;
+pub mod test_cluster;
 
-pub use mpss_devtools::launcher::{patience, ports, process, reaper};
+pub use mpss_devtools::launcher::{poll, ports, process, reaper};

@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use mpss_routing::national_plan::NATIONAL_PLAN_TEXT;
 
-use super::seeded::Seeded;
+use super::seeded::SeededRng;
 
 /// One row of the plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -46,7 +46,7 @@ pub fn row_of(msisdn: &str) -> Option<&'static Row> {
 
 /// Returns a random number in `row`.
 #[must_use]
-pub fn number_in(row: &Row, seeded: &mut Seeded) -> String {
+pub fn number_in(row: &Row, seeded: &mut SeededRng) -> String {
     let prefix = row.first + seeded.below(row.last - row.first + 1);
     format!("{prefix}{:04}", seeded.below(10_000))
 }
@@ -56,7 +56,7 @@ pub fn number_in(row: &Row, seeded: &mut Seeded) -> String {
 /// # Panics
 /// Panics if the province has none.
 #[must_use]
-pub fn subscriber_of(province: &str, seeded: &mut Seeded) -> String {
+pub fn subscriber_of(province: &str, seeded: &mut SeededRng) -> String {
     let ranges: Vec<_> =
         rows().iter().filter(|row| row.province == province && row.operator == "china-telecom").collect();
     assert!(!ranges.is_empty(), "no China Telecom numbers in {province}");
@@ -68,7 +68,7 @@ pub fn subscriber_of(province: &str, seeded: &mut Seeded) -> String {
 /// # Panics
 /// Panics if the province has none.
 #[must_use]
-pub fn subscribers_of(province: &str, count: usize, seeded: &mut Seeded) -> Vec<String> {
+pub fn subscribers_of(province: &str, count: usize, seeded: &mut SeededRng) -> Vec<String> {
     let mut numbers = std::collections::BTreeSet::new();
     while numbers.len() < count {
         numbers.insert(subscriber_of(province, seeded));
@@ -78,7 +78,7 @@ pub fn subscribers_of(province: &str, count: usize, seeded: &mut Seeded) -> Vec<
 
 /// Returns a random number that is not in the plan.
 #[must_use]
-pub fn unassigned(seeded: &mut Seeded) -> String {
+pub fn unassigned(seeded: &mut SeededRng) -> String {
     loop {
         let number = format!("1{:010}", seeded.below(10_000_000_000));
         if row_of(&number).is_none() {
@@ -102,7 +102,7 @@ mod tests {
 
     #[test]
     fn random_numbers_are_in_the_requested_ranges() {
-        let mut seeded = Seeded::new(1);
+        let mut seeded = SeededRng::new(1);
         for _ in 0..200 {
             let row = row_of(&subscriber_of("44", &mut seeded)).expect("inside");
             assert_eq!((row.province.as_str(), row.operator.as_str()), ("44", "china-telecom"));

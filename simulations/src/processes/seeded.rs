@@ -2,9 +2,9 @@
 
 /// A SplitMix64 generator. Its output does not depend on any library version.
 #[derive(Debug, Clone)]
-pub struct Seeded(u64);
+pub struct SeededRng(u64);
 
-impl Seeded {
+impl SeededRng {
     /// Creates a generator from `seed`.
     #[must_use]
     pub const fn new(seed: u64) -> Self {
@@ -45,13 +45,13 @@ impl Seeded {
         z ^ (z >> 31)
     }
 
-    /// Returns a number below `bound`.
+    /// Returns a number below `timeout`.
     ///
     /// # Panics
-    /// Panics if `bound` is 0.
-    pub fn below(&mut self, bound: u64) -> u64 {
-        assert!(bound > 0, "the range is empty");
-        self.bits() % bound
+    /// Panics if `timeout` is 0.
+    pub fn below(&mut self, timeout: u64) -> u64 {
+        assert!(timeout > 0, "the range is empty");
+        self.bits() % timeout
     }
 
     /// Returns an index below `length`.
@@ -87,13 +87,13 @@ impl Seeded {
 
 #[cfg(test)]
 mod tests {
-    use super::Seeded;
+    use super::SeededRng;
 
     #[test]
     fn same_seed_gives_same_stream() {
-        let draw = |mut seeded: Seeded| (0..8).map(|_| seeded.bits()).collect::<Vec<_>>();
-        assert_eq!(draw(Seeded::new(7)), draw(Seeded::new(7)));
-        assert_ne!(draw(Seeded::new(7)), draw(Seeded::new(8)));
-        assert_ne!(draw(Seeded::new(7).fork("a")), draw(Seeded::new(7).fork("b")));
+        let draw = |mut seeded: SeededRng| (0..8).map(|_| seeded.bits()).collect::<Vec<_>>();
+        assert_eq!(draw(SeededRng::new(7)), draw(SeededRng::new(7)));
+        assert_ne!(draw(SeededRng::new(7)), draw(SeededRng::new(8)));
+        assert_ne!(draw(SeededRng::new(7).fork("a")), draw(SeededRng::new(7).fork("b")));
     }
 }

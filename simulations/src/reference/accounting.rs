@@ -9,9 +9,9 @@ use super::Reference;
 impl Reference {
     /// Notes the offsets of the unmodelled records in an entry's journal, and returns the trade records.
     pub(super) fn follow_accounting(&mut self, journal: &[JournalRecord]) -> Vec<JournalRecord> {
-        self.taken_places.clear();
+        self.reserved_offsets.clear();
         let mut of_trade = Vec::with_capacity(journal.len());
-        for (place, record) in journal.iter().enumerate() {
+        for (position, record) in journal.iter().enumerate() {
             match &record.body {
                 JournalBody::Posted { reason: PostingReason::Positions(_), postings, .. } => {
                     self.add_to_books(postings)
@@ -28,13 +28,15 @@ impl Reference {
                     continue;
                 }
             }
-            self.taken_places.push(place);
+            self.reserved_offsets.push(position);
         }
         of_trade
     }
 
     /// Returns the offset of the next trade record.
-    pub(super) fn next_place(&self) -> usize {
-        self.taken_places.iter().fold(self.records.len(), |place, taken| place + usize::from(*taken <= place))
+    pub(super) fn next_offset(&self) -> usize {
+        self.reserved_offsets
+            .iter()
+            .fold(self.records.len(), |position, taken| position + usize::from(*taken <= position))
     }
 }

@@ -1,12 +1,12 @@
 //! Accounts: open, change, close, freeze, unfreeze, top up (product §2).
 
-use mpss_domain::accounts::Ceilings;
+use mpss_domain::accounts::Limits;
 use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::state::journal::{AccountChange, JournalBody, PostingReason, TopUpSource};
 use mpss_domain::state::outcome::AccountView;
 use mpss_domain::{
-    AccountId, AccountKind, AccountStatus, LedgerAccount, LogTime, Money, Msisdn, Outcome, PasswordVerdict,
-    PasswordVerifier, Refusal, SmsText, TopUpId, Verb, command,
+    AccountId, AccountKind, AccountStatus, Command, LedgerAccount, LogTime, Money, Msisdn, Outcome, PasswordCheck,
+    PasswordVerifier, Refusal, SmsContent, TopUpId, command,
 };
 
 use super::Reference;
@@ -16,7 +16,7 @@ use super::wallet::{Movement, Wallet};
 
 /// A subscriber.
 #[derive(Debug, Clone)]
-pub(super) struct Person {
+pub(super) struct SubscriberModel {
     pub(super) customer_code: u64,
     pub(super) tier: Tier,
     pub(super) language: Language,
@@ -24,7 +24,7 @@ pub(super) struct Person {
     /// Version of the current password; rises with every change.
     pub(super) version: u32,
     /// Times of the wrong passwords on the most recent day that had any, since the last lock.
-    pub(super) wrong: Vec<LogTime>,
+    pub(super) failures: Vec<LogTime>,
     pub(super) locked_until: LogTime,
     /// All accounts, including closed ones, oldest first.
     pub(super) accounts: Vec<AccountId>,
@@ -32,18 +32,18 @@ pub(super) struct Person {
 
 impl Reference {
     /// Checks, in order: number, account kind, no existing account, an existing subscriber's password, limits.
-    pub(super) fn open_account(&mut self, verb: &Verb) -> Result<Outcome, Refusal> {
-        let Verb::OpenAccount(command::OpenAccount {
+    pub(super) fn open_account(&mut self, command: &Command) -> Result<Outcome, Refusal> {
+        let Command::OpenAccount(command::OpenAccount {
             msisdn,
             kind,
             tier,
             language,
             verifier,
-            verdict,
-            per_payment_limit: asked_per_payment,
-            daily_limit: asked_daily,
+            password_check,
+            per_payment_limit: requested_per_payment,
+            daily_limit: requested_daily,
             funding: None,
-        }) = verb
+        }) = command
         else {
             unreachable!("the caller has matched the command")
         };
@@ -55,43 +55,43 @@ impl Reference {
         if self.newest_account(msisdn, kind).is_some_and(|id| self.wallets[&id].status != AccountStatus::Closed) {
             return Err(Refusal::AccountExists);
         }
-        if let Some(person) = self.people.get(&msisdn) {
-            let newest = *person.accounts.last().expect("a subscriber has had an account");
-            self.check_password(msisdn, newest, *verdict)?;
+        if let Some(subscriber) = self.subscribers.get(&msisdn) {
+            let newest = *subscriber.accounts.last().expect("a subscriber has had an account");
+            self.check_password(msisdn, newest, *password_check)?;
         }
         // Opening an account does not verify the subscriber's identity.
-        let tier = match self.people.get(&msisdn) {
-            Some(person) => person.tier,
+        let tier = match self.subscribers.get(&msisdn) {
+            Some(subscriber) => subscriber.tier,
             None if *tier == Tier::Full => Tier::Basic,
             None => *tier,
         };
-        let ceilings = *self.ceilings(kind, tier);
-        let daily = asked_daily.unwrap_or(ceilings.daily);
-        let per_payment = asked_per_payment.unwrap_or(ceilings.per_payment.min(daily));
-        check_limits(per_payment, daily, &ceilings)?;
+        let maximums = *self.limits(kind, tier);
+        let daily = requested_daily.unwrap_or(maximums.daily);
+        let per_payment = requested_per_payment.unwrap_or(maximums.per_payment.min(daily));
+        check_limits(per_payment, daily, &maximums)?;
 
         let today = day_of(self.now);
         let closed = self.newest_account(msisdn, kind);
         let used_before = closed.map_or(Money::ZERO, |closed| self.wallets[&closed].used_on(today));
-        let id: AccountId = self.identities.next(self.now, self.province);
-        let serial = self.people.len() as u64 + 1;
+        let id: AccountId = self.ids.next(self.now, self.province);
+        let serial = self.subscribers.len() as u64 + 1;
         let code = customer_code(self.province.code(), serial);
-        let person = self.people.entry(msisdn).or_insert_with(|| Person {
+        let subscriber = self.subscribers.entry(msisdn).or_insert_with(|| SubscriberModel {
             customer_code: code,
             tier,
             language: *language,
             verifier: verifier.clone(),
             version: 1,
-            wrong: Vec::new(),
+            failures: Vec::new(),
             locked_until: LogTime(0),
             accounts: Vec::new(),
         });
-        (person.tier, person.language) = (tier, *language);
-        person.accounts.push(id);
+        (subscriber.tier, subscriber.language) = (tier, *language);
+        subscriber.accounts.push(id);
         let limits = (per_payment, daily);
         self.wallets.insert(id, Wallet::opened(msisdn, kind, limits, self.now).having_used(used_before, today));
         self.account_changed(id, AccountChange::Opened);
-        self.text(msisdn, SmsText::AccountOpened { kind, limits });
+        self.send_sms(msisdn, SmsContent::AccountOpened { kind, limits });
         Ok(self.view(id, Money::ZERO))
     }
 
@@ -99,32 +99,32 @@ impl Reference {
     pub(super) fn change_account(
         &mut self,
         id: AccountId,
-        verdict: PasswordVerdict,
+        check_result: PasswordCheck,
         verifier: Option<&PasswordVerifier>,
-        asked_per_payment: Option<Money>,
-        asked_daily: Option<Money>,
+        requested_per_payment: Option<Money>,
+        requested_daily: Option<Money>,
     ) -> Result<Outcome, Refusal> {
-        let msisdn = self.owner(id, verdict)?;
+        let msisdn = self.owner(id, check_result)?;
         let wallet = &self.wallets[&id];
         check_in_use(wallet)?;
         let kind = wallet.kind;
-        let per_payment = asked_per_payment.unwrap_or(wallet.per_payment_limit);
-        let daily = asked_daily.unwrap_or(wallet.daily_limit);
-        if asked_per_payment.is_some() || asked_daily.is_some() {
-            check_limits(per_payment, daily, self.ceilings(kind, self.people[&msisdn].tier))?;
+        let per_payment = requested_per_payment.unwrap_or(wallet.per_payment_limit);
+        let daily = requested_daily.unwrap_or(wallet.daily_limit);
+        if requested_per_payment.is_some() || requested_daily.is_some() {
+            check_limits(per_payment, daily, self.limits(kind, self.subscribers[&msisdn].tier))?;
         }
 
         if let Some(verifier) = verifier {
-            let person = self.people.get_mut(&msisdn).expect("an owner is a subscriber");
-            person.version += 1;
-            person.verifier = verifier.clone();
+            let subscriber = self.subscribers.get_mut(&msisdn).expect("an owner is a subscriber");
+            subscriber.version += 1;
+            subscriber.verifier = verifier.clone();
         }
         let limits = (per_payment, daily);
         let wallet = self.wallets.get_mut(&id).expect("it has an owner");
         (wallet.per_payment_limit, wallet.daily_limit) = limits;
         let password = verifier.is_some();
         self.account_changed(id, AccountChange::Changed { password, limits });
-        self.text(msisdn, SmsText::AccountChanged { kind, password, limits });
+        self.send_sms(msisdn, SmsContent::AccountChanged { kind, password, limits });
         Ok(self.view(id, Money::ZERO))
     }
 
@@ -133,10 +133,10 @@ impl Reference {
     pub(super) fn close_account(
         &mut self,
         id: AccountId,
-        verdict: PasswordVerdict,
+        check_result: PasswordCheck,
         agent: Option<&str>,
     ) -> Result<Outcome, Refusal> {
-        let msisdn = self.owner(id, verdict)?;
+        let msisdn = self.owner(id, check_result)?;
         let wallet = &self.wallets[&id];
         let (kind, balance) = (wallet.kind, wallet.balance());
         let closed_before = wallet.status == AccountStatus::Closed;
@@ -171,7 +171,7 @@ impl Reference {
             self.wallets.get_mut(&id).expect("it has an owner").status = AccountStatus::Closed;
             self.account_changed(id, AccountChange::Closed);
         }
-        self.text(msisdn, SmsText::AccountClosed { kind, paid_out: cash });
+        self.send_sms(msisdn, SmsContent::AccountClosed { kind, paid_out: cash });
         Ok(self.view(id, cash))
     }
 
@@ -179,45 +179,45 @@ impl Reference {
     pub(super) fn freeze_account(
         &mut self,
         id: AccountId,
-        verdict: PasswordVerdict,
+        check_result: PasswordCheck,
         until: Option<LogTime>,
     ) -> Result<Outcome, Refusal> {
-        let msisdn = self.owner(id, verdict)?;
+        let msisdn = self.owner(id, check_result)?;
         let wallet = &self.wallets[&id];
         if let AccountStatus::Frozen { .. } = wallet.status {
             return Err(Refusal::AlreadyFrozen);
         }
         check_in_use(wallet)?;
         if until.is_some_and(|until| until <= self.now) {
-            return Err(Refusal::ThawDateInPast);
+            return Err(Refusal::UnfreezeDateInPast);
         }
 
         let kind = wallet.kind;
         self.wallets.get_mut(&id).expect("it has an owner").status = AccountStatus::Frozen { until };
         self.frozen.insert(id);
         self.account_changed(id, AccountChange::Frozen { until });
-        self.text(msisdn, SmsText::AccountFrozen { kind, until });
+        self.send_sms(msisdn, SmsContent::AccountFrozen { kind, until });
         Ok(self.view(id, Money::ZERO))
     }
 
     /// Checks, in order: account, password, frozen status.
-    pub(super) fn unfreeze_account(&mut self, id: AccountId, verdict: PasswordVerdict) -> Result<Outcome, Refusal> {
-        self.owner(id, verdict)?;
+    pub(super) fn unfreeze_account(&mut self, id: AccountId, check_result: PasswordCheck) -> Result<Outcome, Refusal> {
+        self.owner(id, check_result)?;
         if !matches!(self.wallets[&id].status, AccountStatus::Frozen { .. }) {
             return Err(Refusal::AccountNotFrozen);
         }
-        self.thaw(id);
+        self.unfreeze(id);
         Ok(self.view(id, Money::ZERO))
     }
 
     /// Unfreezes an account, on request or at its end date.
-    pub(super) fn thaw(&mut self, id: AccountId) {
+    pub(super) fn unfreeze(&mut self, id: AccountId) {
         let wallet = self.wallets.get_mut(&id).expect("what is frozen is an account");
         wallet.status = AccountStatus::Active;
         let (msisdn, kind) = (wallet.msisdn, wallet.kind);
         self.frozen.remove(&id);
-        self.account_changed(id, AccountChange::Thawed);
-        self.text(msisdn, SmsText::AccountThawed { kind });
+        self.account_changed(id, AccountChange::Unfrozen);
+        self.send_sms(msisdn, SmsContent::AccountUnfrozen { kind });
     }
 
     /// Checks, in order: amount, account, status, kind, number, balance limit.
@@ -230,27 +230,27 @@ impl Reference {
         }
         let msisdn = wallet.msisdn;
         self.check_at_home(msisdn)?;
-        if self.would_be_too_full(id, amount) {
-            return Err(Refusal::BalanceCeilingExceeded);
+        if self.exceeds_balance_limit(id, amount) {
+            return Err(Refusal::BalanceLimitExceeded);
         }
 
-        let top_up: TopUpId = self.identities.next(self.now, self.province);
+        let top_up: TopUpId = self.ids.next(self.now, self.province);
         let cash = Movement::of(amount, PostingReason::TopUp(top_up), LedgerAccount::AgentCash);
         let balance = self.move_money(id, &cash);
         self.record(None, JournalBody::TopUpFrom { top_up, source: TopUpSource::Agent(agent.to_owned()) });
-        self.text(msisdn, SmsText::ToppedUp { amount, balance });
+        self.send_sms(msisdn, SmsContent::ToppedUp { amount, balance });
         Ok(Outcome::ToppedUp { top_up, account: id, amount, balance })
     }
 
     /// The balance limit applies only to new money; returned money is always credited.
-    pub(super) fn would_be_too_full(&self, id: AccountId, more: Money) -> bool {
+    pub(super) fn exceeds_balance_limit(&self, id: AccountId, more: Money) -> bool {
         let wallet = &self.wallets[&id];
-        let tier = self.people[&wallet.msisdn].tier;
-        wallet.balance() + more > self.ceilings(wallet.kind, tier).balance
+        let tier = self.subscribers[&wallet.msisdn].tier;
+        wallet.balance() + more > self.limits(wallet.kind, tier).balance
     }
 
     pub(super) fn newest_account(&self, msisdn: Msisdn, kind: AccountKind) -> Option<AccountId> {
-        let accounts = &self.people.get(&msisdn)?.accounts;
+        let accounts = &self.subscribers.get(&msisdn)?.accounts;
         accounts.iter().rev().copied().find(|id| self.wallets[id].kind == kind)
     }
 
@@ -290,12 +290,12 @@ pub(super) fn check_in_use(wallet: &Wallet) -> Result<(), Refusal> {
 }
 
 /// Checks that the limits are consistent, then that they are within the maximums.
-fn check_limits(per_payment: Money, daily: Money, ceilings: &Ceilings) -> Result<(), Refusal> {
+fn check_limits(per_payment: Money, daily: Money, limits: &Limits) -> Result<(), Refusal> {
     if per_payment <= Money::ZERO || daily < per_payment {
         return Err(Refusal::InvalidLimit);
     }
-    if per_payment > ceilings.per_payment || daily > ceilings.daily {
-        return Err(Refusal::LimitAboveCeiling);
+    if per_payment > limits.per_payment || daily > limits.daily {
+        return Err(Refusal::LimitAboveMaximum);
     }
     Ok(())
 }
@@ -303,8 +303,8 @@ fn check_limits(per_payment: Money, daily: Money, ceilings: &Ceilings) -> Result
 /// Two digits of province, ten of serial number, and a Luhn check digit.
 fn customer_code(province: u8, serial: u64) -> u64 {
     let body = format!("{province:02}{:010}", serial % 10_000_000_000);
-    let weighed = body.bytes().rev().enumerate().map(|(place, digit)| {
-        let digit = u64::from(digit - b'0') * if place % 2 == 0 { 2 } else { 1 };
+    let weighed = body.bytes().rev().enumerate().map(|(position, digit)| {
+        let digit = u64::from(digit - b'0') * if position % 2 == 0 { 2 } else { 1 };
         if digit > 9 { digit - 9 } else { digit }
     });
     let check = (10 - weighed.sum::<u64>() % 10) % 10;

@@ -18,7 +18,7 @@ impl Sale {
     /// A bill is refunded in full or not at all.
     pub(super) fn check_whole_bill(&self, amount: Money) -> Result<(), Refusal> {
         let part = self.bill.is_some() && amount != self.amount;
-        if part { Err(Refusal::WholePiecesOnly) } else { Ok(()) }
+        if part { Err(Refusal::WholeUnitsOnly) } else { Ok(()) }
     }
 }
 
@@ -45,16 +45,16 @@ impl Reference {
     }
 
     /// Prunes the bill's earlier order if it may be pruned and the real state machine did not refuse because of it.
-    pub(super) fn settle_forgotten_bill(&mut self, purchase: &Purchase, bill: Bill, found: &Outcome) {
-        let in_the_way = self.check_deal(purchase, (Some(bill), None)).err();
-        let not_asked = *found == Outcome::Refused(Refusal::DuplicateRequest);
-        if in_the_way != Some(Refusal::BillPaid) || *found == Outcome::Refused(Refusal::BillPaid) || not_asked {
+    pub(super) fn follow_pruned_bill(&mut self, purchase: &Purchase, bill: Bill, found: &Outcome) {
+        let blocking = self.check_deal(purchase, (Some(bill), None)).err();
+        let not_requested = *found == Outcome::Refused(Refusal::DuplicateRequest);
+        if blocking != Some(Refusal::BillPaid) || *found == Outcome::Refused(Refusal::BillPaid) || not_requested {
             return;
         }
         let sp = self.terms_of(purchase.product).map(|terms| terms.sp);
         let payer = sp.and_then(|sp| self.bill_payer(sp, bill.number));
         if let Some(order) = payer.filter(|order| self.order_may_be_gone(*order)) {
-            self.forget_order(order);
+            self.prune_order(order);
         }
     }
 

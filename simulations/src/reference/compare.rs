@@ -7,7 +7,7 @@ use mpss_domain::{
 };
 
 use super::Reference;
-use super::accounts::Person;
+use super::accounts::SubscriberModel;
 use super::days::day_of;
 use super::difference::same;
 
@@ -37,53 +37,53 @@ impl Reference {
             let (expected, found) = (self.plan.epoch, state.plan().epoch);
             out.push(format!("the number plan differs: expected epoch {expected}, found epoch {found}"));
         }
-        self.compare_people(state, &mut out);
+        self.compare_subscribers(state, &mut out);
         self.compare_accounts(state, &mut out);
-        self.compare_goods(state, &mut out);
+        self.compare_products(state, &mut out);
         self.compare_orders(state, &mut out);
         self.compare_payments(state, &mut out);
         self.compare_transfers(state, &mut out);
         self.compare_vault(state, &mut out);
         self.compare_tickets(state, &mut out);
         self.compare_bills(state, &mut out);
-        self.compare_bill_use(state, &mut out);
+        self.compare_bill_usage(state, &mut out);
         self.compare_shipments(state, &mut out);
         self.compare_draws(state, &mut out);
-        self.compare_told(state, &mut out);
+        self.compare_sp_events(state, &mut out);
         self.compare_effects(state, &mut out);
         self.compare_timers(state, &mut out);
         self.compare_books(state, &mut out);
         out
     }
 
-    fn compare_people(&self, state: &State, out: &mut Vec<String>) {
-        for (msisdn, person) in &self.people {
+    fn compare_subscribers(&self, state: &State, out: &mut Vec<String>) {
+        for (msisdn, subscriber) in &self.subscribers {
             match state.subscriber(*msisdn) {
-                Some(found) => self.compare_person(person, found, out),
+                Some(found) => self.compare_subscriber(subscriber, found, out),
                 None => out.push(format!("subscriber {msisdn}: expected, not found")),
             }
         }
     }
 
-    fn compare_person(&self, person: &Person, found: &Subscriber, out: &mut Vec<String>) {
+    fn compare_subscriber(&self, subscriber: &SubscriberModel, found: &Subscriber, out: &mut Vec<String>) {
         let who = format!("subscriber {}", found.msisdn);
         let today = day_of(self.now);
         let credential = &found.credential;
-        same(out, format!("{who}: customer code"), &person.customer_code, &found.customer_code.number());
-        same(out, format!("{who}: tier"), &person.tier, &found.tier);
-        same(out, format!("{who}: language"), &person.language, &found.language);
-        same(out, format!("{who}: password version"), &person.version, &credential.version);
-        if person.verifier != credential.verifier {
+        same(out, format!("{who}: customer code"), &subscriber.customer_code, &found.customer_code.number());
+        same(out, format!("{who}: tier"), &subscriber.tier, &found.tier);
+        same(out, format!("{who}: language"), &subscriber.language, &found.language);
+        same(out, format!("{who}: password version"), &subscriber.version, &credential.version);
+        if subscriber.verifier != credential.verifier {
             out.push(format!("{who}: the password verifier differs"));
         }
         // Failures of past days and expired locks are irrelevant.
-        let wrong = person.wrong.iter().filter(|at| day_of(**at) == today).count();
+        let violations = subscriber.failures.iter().filter(|at| day_of(**at) == today).count();
         let counted = if credential.failures_day == today { usize::from(credential.failures) } else { 0 };
-        same(out, format!("{who}: wrong passwords today"), &wrong, &counted);
+        same(out, format!("{who}: wrong passwords today"), &violations, &counted);
         let locked = |until: LogTime| (until > self.now).then_some(until);
-        same(out, format!("{who}: locked until"), &locked(person.locked_until), &locked(credential.locked_until));
+        same(out, format!("{who}: locked until"), &locked(subscriber.locked_until), &locked(credential.locked_until));
         let mut newest = [None; 3];
-        for id in &person.accounts {
+        for id in &subscriber.accounts {
             newest[self.wallets[id].kind as usize] = Some(*id);
         }
         same(out, format!("{who}: accounts"), &newest, &found.accounts);
@@ -133,13 +133,13 @@ impl Reference {
         out.extend(missing.map(|id| format!("account {id}: expected, not found")));
     }
 
-    fn compare_goods(&self, state: &State, out: &mut Vec<String>) {
+    fn compare_products(&self, state: &State, out: &mut Vec<String>) {
         same(out, "the number of SPs", &self.sps.len(), &state.sps().count());
         for (id, sp) in &self.sps {
             same(out, format!("SP {id}"), &Some(sp), &state.sp(*id));
         }
-        same(out, "the number of products", &self.goods.len(), &state.products().count());
-        for (id, product) in &self.goods {
+        same(out, "the number of products", &self.products.len(), &state.products().count());
+        for (id, product) in &self.products {
             same(out, format!("product {id}"), &Some(product), &state.product(*id));
         }
         self.compare_national(state, out);
@@ -150,9 +150,9 @@ impl Reference {
             match state.order(*id) {
                 Some(found) => {
                     compare_order(&sale.row(*id), found, out);
-                    let question = self.question_of(*id).map(|row| &row.effect);
-                    let waits_for = state.effect(found.waits_for).map(|row| &row.effect);
-                    same(out, format!("order {id}: waits for"), &question, &waits_for);
+                    let request = self.pending_request_of(*id).map(|row| &row.effect);
+                    let waits_for = state.effect(found.pending_effect).map(|row| &row.effect);
+                    same(out, format!("order {id}: waits for"), &request, &waits_for);
                 }
                 None if self.order_may_be_gone(*id) => {}
                 None => out.push(format!("order {id}: expected {:?}, not found", sale.status())),
@@ -181,11 +181,11 @@ impl Reference {
                     compare_transfer(expected, found, out);
                     let crediting = self
                         .outbox
-                        .asked
+                        .requests
                         .values()
                         .map(|row| &row.effect)
                         .find(|effect| matches!(effect, Effect::CreditTransfer { transfer, .. } if transfer == id));
-                    let waits_for = state.effect(found.waits_for).map(|row| &row.effect);
+                    let waits_for = state.effect(found.pending_effect).map(|row| &row.effect);
                     same(out, format!("transfer {id}: waits for"), &crediting, &waits_for);
                 }
                 None if self.transfer_may_be_gone(*id) => {}
@@ -204,7 +204,8 @@ impl Reference {
 
     /// Compares the effects as multisets, then their ids.
     fn compare_effects(&self, state: &State, out: &mut Vec<String>) {
-        let mut expected: Vec<&EffectRow> = self.outbox.told.values().chain(self.outbox.asked.values()).collect();
+        let mut expected: Vec<&EffectRow> =
+            self.outbox.notifications.values().chain(self.outbox.requests.values()).collect();
         expected.sort_unstable_by_key(|row| row.id);
         if expected.iter().copied().eq(state.effects_from(EffectId(0))) {
             return;
@@ -292,7 +293,7 @@ fn compare_order(expected: &Order, found: &Order, out: &mut Vec<String>) {
             refund_pending,
             booked,
             deliver_by,
-            waits_until,
+            wait_deadline,
             timeline
         ]
     );

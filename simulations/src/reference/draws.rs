@@ -11,7 +11,7 @@ use super::orders::Sale;
 impl Reference {
     /// Checks, in order: product, lottery application, closing time in the future.
     pub(super) fn set_draw(&mut self, product: ProductId, draw: Draw) -> Result<Outcome, Refusal> {
-        let terms = self.listed_goods(product).map(|product| product.versions[product.versions.len() - 1].clone())?;
+        let terms = self.listed_product(product).map(|product| product.versions[product.versions.len() - 1].clone())?;
         if terms.application != Application::Lottery {
             return Err(Refusal::NotALottery);
         }
@@ -45,7 +45,7 @@ impl Reference {
     }
 
     pub(super) fn compare_draws(&self, state: &State, out: &mut Vec<String>) {
-        for product in self.goods.keys() {
+        for product in self.products.keys() {
             let expected = self.draws.get(product).copied();
             same(out, format!("the draw of {product}"), &expected, &state.draw_of_product(*product));
         }

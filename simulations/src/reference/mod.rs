@@ -12,30 +12,30 @@
 //! stores nothing that it can recompute. A balance is the sum of its movements, and a status is derived from a timeline.
 //!
 //! Where the specification does not say *when* a reply or row is pruned, the model follows the real state machine
-//! (`reference/answers.rs`, `reference/forgetting.rs`).
+//! (`reference/replies.rs`, `reference/pruning.rs`).
 
 mod accounting;
 mod accounts;
-mod answers;
-mod bill_ceilings;
+mod bill_limits;
 mod bills;
 mod busy_sps;
 mod compare;
 mod days;
 mod difference;
 mod draws;
-mod forgetting;
-mod goods;
-mod identities;
-mod national_goods;
+mod ids;
+mod national_products;
 mod numbers;
 mod orders;
 mod outbox;
 mod password;
 mod payments;
 mod pin_cards;
+mod products;
+mod pruning;
 mod purchase;
 mod refunds;
+mod replies;
 mod reversals;
 mod rules;
 mod scope;
@@ -43,7 +43,7 @@ mod shipping;
 mod sp_events;
 mod staff;
 mod tickets;
-mod time_passes;
+mod timers;
 mod transfers;
 mod wallet;
 
@@ -55,23 +55,24 @@ use mpss_domain::accounts::policy::Policy;
 use mpss_domain::accounts::transfer::IncomingTransfer;
 use mpss_domain::base::ids::DrawId;
 use mpss_domain::fulfilment::lottery::Draw;
-use mpss_domain::products::national_goods::GoodsChange;
+use mpss_domain::products::national_products::ProductChange;
 use mpss_domain::products::{Product, Terms};
 use mpss_domain::sps::Sp;
-use mpss_domain::state::journal::{JournalBody, OrderedChange};
+use mpss_domain::state::journal::{JournalBody, ManualChange};
 use mpss_domain::{
-    AccountId, Batch, Command, JournalRecord, LedgerAccount, LogTime, Msisdn, NumberPlan, OrderId, Outcome, PaymentId,
-    ProductId, ProvinceId, RecordPosition, Refusal, Reply, SpId, StateVersion, Transfer, TransferId, Verb,
+    AccountId, Batch, Command, CommandEnvelope, JournalRecord, LedgerAccount, LogTime, Msisdn, NumberPlan, OrderId,
+    Outcome, PaymentId, ProductId, ProvinceId, RecordPosition, Refusal, Reply, SpId, StateVersion, Transfer,
+    TransferId,
 };
 
-use self::accounts::Person;
-use self::answers::{Answers, Known, still_known};
-use self::bill_ceilings::{BillRules, By};
-use self::forgetting::Forgetting;
-use self::identities::Identities;
+use self::accounts::SubscriberModel;
+use self::bill_limits::{Authorization, BillRules};
+use self::ids::IdGenerator;
 use self::orders::Sale;
 use self::payments::Decision;
 use self::pin_cards::Vault;
+use self::pruning::Pruning;
+use self::replies::{Lookup, Replies, still_known};
 use self::wallet::{Turnover, Wallet};
 
 /// Ids count milliseconds since 2020 in 41 bits. Log time ends one day before they overflow.
@@ -91,25 +92,25 @@ pub struct Reference {
     index: u64,
     /// The active state version.
     version: StateVersion,
-    identities: Identities,
+    ids: IdGenerator,
     policy: Policy,
     plan: NumberPlan,
-    people: BTreeMap<Msisdn, Person>,
+    subscribers: BTreeMap<Msisdn, SubscriberModel>,
     wallets: BTreeMap<AccountId, Wallet>,
     frozen: BTreeSet<AccountId>,
     sps: BTreeMap<SpId, Sp>,
-    goods: BTreeMap<ProductId, Product>,
+    products: BTreeMap<ProductId, Product>,
     /// Products by SP and the SP's own product number.
     listed: BTreeMap<(SpId, String), (ProductId, Terms)>,
-    national: NationalGoods,
+    national: NationalProducts,
     draws: BTreeMap<ProductId, Draw>,
     /// Current closing time of each draw.
     closing: BTreeMap<(ProductId, DrawId), LogTime>,
-    told: Told,
+    sp_events: SpEventCounts,
     bills: BillRules,
     orders: BTreeMap<OrderId, Sale>,
     /// Orders whose shipment is in transit.
-    on_the_way: BTreeSet<OrderId>,
+    in_transit: BTreeSet<OrderId>,
     /// Orders that are not final.
     waiting: BTreeSet<OrderId>,
     payments: BTreeMap<PaymentId, Decision>,
@@ -118,20 +119,20 @@ pub struct Reference {
     crediting: BTreeSet<TransferId>,
     incoming: BTreeMap<TransferId, IncomingTransfer>,
     vault: Vault,
-    approvals: BTreeMap<mpss_domain::ActId, staff::ApprovalRequest>,
+    approvals: BTreeMap<mpss_domain::ApprovalId, staff::ApprovalRequest>,
     /// The authenticated actor of the current command; `None` for the node itself.
     actor: Option<mpss_domain::staff::Name>,
     outbox: Outbox,
-    answers: Answers,
+    replies: Replies,
     /// Turnover of all ledger accounts except wallets.
     books: BTreeMap<LedgerAccount, Turnover>,
     all_wallets: Turnover,
-    forgetting: Forgetting,
+    pruning: Pruning,
     /// Records that the current entry must produce, each with the index of its command.
     records: Vec<(usize, JournalRecord)>,
     command: usize,
     /// Offsets of the unmodelled records in the current entry's journal, ascending.
-    taken_places: Vec<usize>,
+    reserved_offsets: Vec<usize>,
 }
 
 impl Reference {
@@ -143,22 +144,22 @@ impl Reference {
             now: LogTime(0),
             index: 0,
             version: StateVersion::FIRST,
-            identities: Identities::default(),
+            ids: IdGenerator::default(),
             policy: Policy::default(),
             plan: NumberPlan::default(),
-            people: BTreeMap::new(),
+            subscribers: BTreeMap::new(),
             wallets: BTreeMap::new(),
             frozen: BTreeSet::new(),
             sps: BTreeMap::new(),
-            goods: BTreeMap::new(),
+            products: BTreeMap::new(),
             listed: BTreeMap::new(),
-            national: NationalGoods::default(),
+            national: NationalProducts::default(),
             draws: BTreeMap::new(),
             closing: BTreeMap::new(),
-            told: Told::default(),
+            sp_events: SpEventCounts::default(),
             bills: BillRules::default(),
             orders: BTreeMap::new(),
-            on_the_way: BTreeSet::new(),
+            in_transit: BTreeSet::new(),
             waiting: BTreeSet::new(),
             payments: BTreeMap::new(),
             transfers: BTreeMap::new(),
@@ -168,13 +169,13 @@ impl Reference {
             approvals: BTreeMap::new(),
             actor: None,
             outbox: Outbox::default(),
-            answers: Answers::default(),
+            replies: Replies::default(),
             books: BTreeMap::new(),
             all_wallets: Turnover::default(),
-            forgetting: Forgetting::default(),
+            pruning: Pruning::default(),
             records: Vec::new(),
             command: 0,
-            taken_places: Vec::new(),
+            reserved_offsets: Vec::new(),
         }
     }
 
@@ -198,26 +199,26 @@ impl Reference {
             differences.push(format!("entry {index} comes after entry {}", self.index));
         }
         if replies.len() != batch.commands.len() {
-            let (asked, answered) = (batch.commands.len(), replies.len());
-            differences.push(format!("entry {index}: expected {asked} replies, found {answered}"));
+            let (requested, responded) = (batch.commands.len(), replies.len());
+            differences.push(format!("entry {index}: expected {requested} replies, found {responded}"));
         }
         self.index = index;
         // Log time never decreases, even if the leader's clock does.
         self.now = self.now.max(batch.at).min(LOG_TIME_MAX);
-        self.answers.time_is(self.now, self.policy.duplicate_window_ms);
+        self.replies.set_time(self.now, self.policy.duplicate_window_ms);
         self.records.clear();
         let journal = &self.follow_accounting(journal);
 
-        for (place, (command, found)) in batch.commands.iter().zip(replies).enumerate() {
-            self.command = place;
-            self.settle_what_was_forgotten(&command.verb, found, journal);
-            let expected = self.answer(command, found);
+        for (position, (command, found)) in batch.commands.iter().zip(replies).enumerate() {
+            self.command = position;
+            self.follow_pruning(&command.command, found, journal);
+            let expected = self.reply(command, found);
             if expected != *found {
                 differences.push(format!(
-                    "entry {index}, command {place}, {}: expected {}, found {}",
-                    quoted(&command.verb),
-                    told(&expected),
-                    told(found)
+                    "entry {index}, command {position}, {}: expected {}, found {}",
+                    quoted(&command.command),
+                    describe_reply(&expected),
+                    describe_reply(found)
                 ));
             }
         }
@@ -226,181 +227,185 @@ impl Reference {
     }
 
     /// Returns the expected reply: a replay for a known request id, or else the command's outcome.
-    fn answer(&mut self, command: &Command, found: &Reply) -> Reply {
+    fn reply(&mut self, command: &CommandEnvelope, found: &Reply) -> Reply {
         let now = |outcome, index| Reply { outcome, index, replayed: false };
-        if found.outcome == Outcome::Refused(Refusal::SpBusy) && self.may_be_busy(&command.verb) {
+        if found.outcome == Outcome::Refused(Refusal::SpBusy) && self.may_be_busy(&command.command) {
             return now(Outcome::Refused(Refusal::SpBusy), self.index);
         }
-        if is_of_the_close(&command.verb) || staff::is_unmodelled(&command.verb) {
+        if is_day_close(&command.command) || staff::is_unmodelled(&command.command) {
             return found.clone();
         }
         let Some(request) = command.request else {
             return now(self.outcome(command), self.index);
         };
         // A request on an order is remembered as long as the order.
-        let order = match command.verb {
-            Verb::ReverseOrder(command::ReverseOrder { order, .. })
-            | Verb::RefundOrder(command::RefundOrder { order, .. })
-            | Verb::RevealCards(command::RevealCards { order, .. }) => Some(order),
+        let order = match command.command {
+            Command::ReverseOrder(command::ReverseOrder { order, .. })
+            | Command::RefundOrder(command::RefundOrder { order, .. })
+            | Command::RevealCards(command::RevealCards { order, .. }) => Some(order),
             _ => None,
         };
         let order_known = order.filter(|order| still_known(found) || !self.order_may_be_gone(*order));
-        match self.answers.look_up(request, order_known, found) {
-            Known::Same(outcome, index) => return Reply { outcome, index, replayed: true },
-            Known::OtherContent => return now(Outcome::Refused(Refusal::DuplicateRequest), self.index),
-            Known::Nothing => {}
+        match self.replies.look_up(request, order_known, found) {
+            Lookup::Same(outcome, index) => return Reply { outcome, index, replayed: true },
+            Lookup::OtherContent => return now(Outcome::Refused(Refusal::DuplicateRequest), self.index),
+            Lookup::Unknown => {}
         }
         let outcome = self.outcome(command);
-        if !matches!(outcome, Outcome::Refused(refusal) if tells_of_a_race(refusal)) {
+        if !matches!(outcome, Outcome::Refused(refusal) if is_transient(refusal)) {
             let kept = order.filter(|order| self.orders.contains_key(order));
-            self.answers.remember(request, kept, self.now, self.index, &outcome);
+            self.replies.remember(request, kept, self.now, self.index, &outcome);
         }
         now(outcome, self.index)
     }
 
-    fn outcome(&mut self, command: &Command) -> Outcome {
+    fn outcome(&mut self, command: &CommandEnvelope) -> Outcome {
         // A command of a newer state version is refused.
-        if command.verb.since() > self.version {
-            return Outcome::Refused(Refusal::NotYet);
+        if command.command.since() > self.version {
+            return Outcome::Refused(Refusal::UpgradeInProgress);
         }
         self.execute(command).unwrap_or_else(Outcome::Refused)
     }
 
-    fn decide(&mut self, verb: &Verb) -> Result<Outcome, Refusal> {
-        match verb {
-            Verb::DecideAct(_) => Err(Refusal::NotPermitted),
-            Verb::PermitGroupChange(_) => Ok(Outcome::Done),
-            Verb::CheckPassword(request) => self.sign_in(request.msisdn, request.verdict),
-            Verb::OpenAccount(_) => self.open_account(verb),
-            Verb::ChangeAccount(command::ChangeAccount {
+    fn decide(&mut self, command: &Command) -> Result<Outcome, Refusal> {
+        match command {
+            Command::DecideApproval(_) => Err(Refusal::NotPermitted),
+            Command::PermitGroupChange(_) => Ok(Outcome::Done),
+            Command::CheckPassword(request) => self.sign_in(request.msisdn, request.password_check),
+            Command::OpenAccount(_) => self.open_account(command),
+            Command::ChangeAccount(command::ChangeAccount {
                 account,
-                verdict,
+                password_check,
                 verifier,
                 per_payment_limit,
                 daily_limit,
-            }) => self.change_account(*account, *verdict, verifier.as_ref(), *per_payment_limit, *daily_limit),
-            Verb::CloseAccount(command::CloseAccount { account, verdict, pay_out_agent }) => {
-                self.close_account(*account, *verdict, pay_out_agent.as_deref())
+            }) => self.change_account(*account, *password_check, verifier.as_ref(), *per_payment_limit, *daily_limit),
+            Command::CloseAccount(command::CloseAccount { account, password_check, pay_out_agent }) => {
+                self.close_account(*account, *password_check, pay_out_agent.as_deref())
             }
-            Verb::FreezeAccount(command::FreezeAccount { account, verdict, until }) => {
-                self.freeze_account(*account, *verdict, *until)
+            Command::FreezeAccount(command::FreezeAccount { account, password_check, until }) => {
+                self.freeze_account(*account, *password_check, *until)
             }
-            Verb::UnfreezeAccount(command::UnfreezeAccount { account, verdict }) => {
-                self.unfreeze_account(*account, *verdict)
+            Command::UnfreezeAccount(command::UnfreezeAccount { account, password_check }) => {
+                self.unfreeze_account(*account, *password_check)
             }
-            Verb::TopUpCash(command::TopUpCash { account, amount }) => {
+            Command::TopUpCash(command::TopUpCash { account, amount }) => {
                 self.top_up(*account, *amount, &self.actor_name())
             }
 
-            Verb::AdmitSp(command::AdmitSp { name, notice_url }) => Ok(self.admit_sp(name, notice_url)),
+            Command::AdmitSp(command::AdmitSp { name, webhook_url }) => Ok(self.admit_sp(name, webhook_url)),
             // The model keeps no keys, and assumes that each is valid and new.
-            Verb::SetSpKey(key) => self.sps.get(&key.sp).map(|_| Outcome::Sp(key.sp)).ok_or(Refusal::SpNotFound),
-            Verb::SetSpSuspended(command::SetSpSuspended { sp, suspended }) => self.set_sp_suspended(*sp, *suspended),
-            Verb::UploadProduct(upload) => match upload.target {
+            Command::SetSpKey(key) => self.sps.get(&key.sp).map(|_| Outcome::Sp(key.sp)).ok_or(Refusal::SpNotFound),
+            Command::SetSpSuspended(command::SetSpSuspended { sp, suspended }) => {
+                self.set_sp_suspended(*sp, *suspended)
+            }
+            Command::UploadProduct(upload) => match upload.target {
                 command::UploadTarget::New => self.upload(None, &upload.terms),
                 command::UploadTarget::Existing(product) => self.upload(Some(product), &upload.terms),
                 command::UploadTarget::Referenced(reference) => self.upload_listed(reference, upload),
             },
-            Verb::ReviewProduct(command::ReviewProduct { product, rejected }) => {
+            Command::ReviewProduct(command::ReviewProduct { product, rejected }) => {
                 self.review(*product, rejected.as_ref())
             }
-            Verb::PublishProduct(command::PublishProduct { product }) => self.publish(*product),
-            Verb::WithdrawProduct(command::WithdrawProduct { product }) => self.withdraw(*product),
-            Verb::DeleteProduct(command::DeleteProduct { product }) => self.delete(*product),
-            Verb::TakeNationalGoods(take) => self.take_national_goods(take),
+            Command::PublishProduct(command::PublishProduct { product }) => self.publish(*product),
+            Command::WithdrawProduct(command::WithdrawProduct { product }) => self.withdraw(*product),
+            Command::DeleteProduct(command::DeleteProduct { product }) => self.delete(*product),
+            Command::ImportNationalProducts(take) => self.import_national_products(take),
 
-            Verb::PlaceOrder(purchase) => {
+            Command::PlaceOrder(purchase) => {
                 let by = match &purchase.kind {
                     PurchaseKind::Bill { bill, without_password } => {
-                        let verdict = purchase.verdict.filter(|_| !without_password);
-                        (*without_password || verdict.is_some()).then_some(By::Bill(bill.customer, verdict))
+                        let password_check = purchase.password_check.filter(|_| !without_password);
+                        (*without_password || password_check.is_some())
+                            .then_some(Authorization::Bill(bill.customer, password_check))
                     }
                     _ => None,
                 };
                 self.place_order(purchase, (purchase.kind.bill(), purchase.kind.recipient()), by)
             }
-            Verb::SetBillPolicy(policy) => self.set_bill_policy(policy),
-            Verb::RecordShipment(command::RecordShipment { order, carrier, tracking }) => {
+            Command::SetBillPolicy(policy) => self.set_bill_policy(policy),
+            Command::RecordShipment(command::RecordShipment { order, carrier, tracking }) => {
                 self.record_shipment(*order, carrier, *tracking)
             }
-            Verb::SetDraw(command::SetDraw { product, draw }) => self.set_draw(*product, *draw),
-            Verb::RecordReceipt(command::RecordReceipt { order, buyer }) => self.record_receipt(*order, *buyer),
-            Verb::RecordPayment(command::RecordPayment { order, result }) => self.record_payment(*order, *result),
-            Verb::GiveUpPayment(command::GiveUpPayment { order }) => self.give_up_payment(*order),
-            Verb::RecordDeliveries(command::RecordDeliveries { answers }) => Ok(self.record_deliveries(answers)),
-            Verb::ReverseOrder(command::ReverseOrder { order, reason, note }) => {
+            Command::SetDraw(command::SetDraw { product, draw }) => self.set_draw(*product, *draw),
+            Command::RecordReceipt(command::RecordReceipt { order, buyer }) => self.record_receipt(*order, *buyer),
+            Command::RecordPayment(command::RecordPayment { order, result }) => self.record_payment(*order, *result),
+            Command::AbandonPayment(command::AbandonPayment { order }) => self.abandon_payment(*order),
+            Command::RecordDeliveries(command::RecordDeliveries { responses }) => Ok(self.record_deliveries(responses)),
+            Command::ReverseOrder(command::ReverseOrder { order, reason, note }) => {
                 self.reverse_order(*order, *reason, note)
             }
-            Verb::RefundOrder(command::RefundOrder { order, amount, note }) => self.refund_order(*order, *amount, note),
-            Verb::RecordReversal(command::RecordReversal { order }) => self.record_reversal(*order),
-            Verb::RecordRefund(command::RecordRefund { order, refund, result }) => {
+            Command::RefundOrder(command::RefundOrder { order, amount, note }) => {
+                self.refund_order(*order, *amount, note)
+            }
+            Command::RecordReversal(command::RecordReversal { order }) => self.record_reversal(*order),
+            Command::RecordRefund(command::RecordRefund { order, refund, result }) => {
                 self.record_refund(*order, *refund, *result)
             }
 
-            Verb::Pay(request) => match request.kind {
-                PaymentKind::Bill { customer, without_password } => {
-                    self.pay(request, By::Bill(customer, (!without_password).then_some(request.verdict)))
-                }
-                _ => self.pay(request, By::Password(request.verdict)),
+            Command::Pay(request) => match request.kind {
+                PaymentKind::Bill { customer, without_password } => self
+                    .pay(request, Authorization::Bill(customer, (!without_password).then_some(request.password_check))),
+                _ => self.pay(request, Authorization::Password(request.password_check)),
             },
-            Verb::ReversePayment(command::ReversePayment { payment, reversal, order }) => {
+            Command::ReversePayment(command::ReversePayment { payment, reversal, order }) => {
                 self.reverse_payment(*payment, *reversal, *order)
             }
-            Verb::RefundPayment(command::RefundPayment { payment, refund, amount }) => {
+            Command::RefundPayment(command::RefundPayment { payment, refund, amount }) => {
                 self.refund_payment(*payment, *refund, *amount)
             }
 
-            Verb::Transfer(command::TransferOrder { payer, payee, payee_home, epoch, amount, verdict }) => {
-                self.transfer(*payer, (*payee, *payee_home, *epoch), *amount, *verdict)
+            Command::Transfer(command::TransferOrder { payer, payee, payee_home, epoch, amount, password_check }) => {
+                self.transfer(*payer, (*payee, *payee_home, *epoch), *amount, *password_check)
             }
-            Verb::CreditTransfer(command::CreditTransfer { transfer, payer, payee, amount, epoch }) => {
+            Command::CreditTransfer(command::CreditTransfer { transfer, payer, payee, amount, epoch }) => {
                 self.credit_transfer(*transfer, (*payer, *payee), *amount, *epoch)
             }
-            Verb::RecordTransferCredit(command::RecordTransferCredit { transfer, result }) => {
+            Command::RecordTransferCredit(command::RecordTransferCredit { transfer, result }) => {
                 self.record_transfer_credit(*transfer, *result)
             }
 
-            Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects }) => Ok(self.acknowledge(effects)),
+            Command::AcknowledgeEffects(command::AcknowledgeEffects { effects }) => Ok(self.acknowledge(effects)),
             // The model follows an SMS only until its first submission. The SMS property checks that it arrives.
-            Verb::RecordTexts(record) => {
-                Ok(self.acknowledge(&Vec::from_iter(record.news.iter().map(|news| news.text))))
+            Command::RecordSmsResults(record) => {
+                Ok(self.acknowledge(&Vec::from_iter(record.updates.iter().map(|news| news.sms))))
             }
-            Verb::Tick => Ok(self.tick()),
+            Command::Tick => Ok(self.tick()),
             // Digests concern only replication.
-            Verb::CompareDigest(_) => Ok(Outcome::Done),
-            Verb::InstallNumberPlan(plan) => self.install_number_plan(plan),
-            Verb::PortNumber(command::PortNumber { msisdn, operator, from }) => {
+            Command::CompareDigest(_) => Ok(Outcome::Done),
+            Command::InstallNumberPlan(plan) => self.install_number_plan(plan),
+            Command::PortNumber(command::PortNumber { msisdn, operator, from }) => {
                 self.port_number(*msisdn, *operator, *from)
             }
-            Verb::SetPolicy(policy) => self.set_policy(policy),
+            Command::SetPolicy(policy) => self.set_policy(policy),
             // The version never decreases.
-            Verb::RaiseVersion(command::RaiseVersion { to }) => {
+            Command::RaiseVersion(command::RaiseVersion { to }) => {
                 self.version = self.version.max(*to);
                 Ok(Outcome::Done)
             }
-            Verb::LoadCards(command::LoadCards { product, batch, content, lines }) => {
+            Command::LoadCards(command::LoadCards { product, batch, content, lines }) => {
                 self.load_cards(*product, *batch, *content, lines)
             }
-            Verb::RevealCards(command::RevealCards { order, buyer }) => self.reveal_cards(*order, *buyer),
-            Verb::CheckTicket(command::CheckTicket { ticket, gate }) => self.check_ticket(*ticket, *gate),
+            Command::RevealCards(command::RevealCards { order, buyer }) => self.reveal_cards(*order, *buyer),
+            Command::CheckTicket(command::CheckTicket { ticket, gate }) => self.check_ticket(*ticket, *gate),
             // Unreachable for the commands that `knows` accepts.
-            _ => Err(Refusal::NotYet),
+            _ => Err(Refusal::UpgradeInProgress),
         }
     }
 
     /// Appends an expected journal record and returns its position.
     fn record(&mut self, previous: Option<RecordPosition>, body: JournalBody) -> RecordPosition {
-        let place = u16::try_from(self.next_place()).expect("commands and records of an entry are bounded");
-        let position = RecordPosition::new(self.index, place);
+        let slot = u16::try_from(self.next_offset()).expect("commands and records of an entry are bounded");
+        let position = RecordPosition::new(self.index, slot);
         self.records.push((self.command, JournalRecord { position, at: self.now, previous, body }));
         position
     }
 
     /// Records who ordered a change and why, if either is given.
-    fn ordered(&mut self, change: OrderedChange, by: &str, reason: &str) {
+    fn ordered(&mut self, change: ManualChange, by: &str, reason: &str) {
         if !by.is_empty() || !reason.is_empty() {
             let (by, reason) = (by.to_owned(), reason.to_owned());
-            self.record(None, JournalBody::Ordered { change, by, reason });
+            self.record(None, JournalBody::ChangeInitiated { change, by, reason });
         }
     }
 
@@ -416,10 +421,10 @@ impl Reference {
             return None;
         }
         let command = expected.map_or(batch.commands.len().saturating_sub(1), |(command, _)| *command);
-        let verb = batch.commands.get(command).map(|command| quoted(&command.verb)).unwrap_or_default();
+        let inner_command = batch.commands.get(command).map(|command| quoted(&command.command)).unwrap_or_default();
         let name = |record: Option<&JournalRecord>| record.map_or("nothing".to_owned(), |record| format!("{record:?}"));
         Some(format!(
-            "entry {}, command {command}, {verb}: expected record {same} to be {}, found {}",
+            "entry {}, command {command}, {inner_command}: expected record {same} to be {}, found {}",
             self.index,
             name(expected.map(|(_, record)| record)),
             name(found)
@@ -443,12 +448,12 @@ fn equal(expected: &JournalRecord, found: &JournalRecord) -> bool {
 }
 
 /// Returns `true` for transient refusals, which are not stored because a retry may succeed at once.
-fn tells_of_a_race(refusal: Refusal) -> bool {
-    [Refusal::PasswordChanged, Refusal::NotHome, Refusal::NotYet, Refusal::SpBusy].contains(&refusal)
+fn is_transient(refusal: Refusal) -> bool {
+    [Refusal::PasswordChanged, Refusal::NotHome, Refusal::UpgradeInProgress, Refusal::SpBusy].contains(&refusal)
 }
 
-fn quoted(verb: &Verb) -> String {
-    let mut text = format!("{verb:?}");
+fn quoted(command: &Command) -> String {
+    let mut text = format!("{command:?}");
     if let Some((end, _)) = text.char_indices().nth(QUOTED_MAX) {
         text.truncate(end);
         text.push('…');
@@ -456,27 +461,27 @@ fn quoted(verb: &Verb) -> String {
     text
 }
 
-fn told(reply: &Reply) -> String {
+fn describe_reply(reply: &Reply) -> String {
     let again = if reply.replayed { " once more" } else { "" };
     format!("{:?}{again} (entry {})", reply.outcome, reply.index)
 }
 
 /// Returns `true` for the leader's own commands for CDR files and the day-end close. None of them issues an id.
-const fn is_of_the_close(verb: &Verb) -> bool {
+const fn is_day_close(command: &Command) -> bool {
     matches!(
-        verb,
-        Verb::RecordCdrFiles(_)
-            | Verb::RecordDayCheck(_)
-            | Verb::RecordNetting(_)
-            | Verb::PostPositions(_)
-            | Verb::CertifyDay(_)
+        command,
+        Command::RecordCdrFiles(_)
+            | Command::RecordDayCheck(_)
+            | Command::RecordNetting(_)
+            | Command::PostPositions(_)
+            | Command::CertifyDay(_)
     )
 }
 
 /// Changes to national products, as received from the national platform.
 #[derive(Debug, Clone, Default)]
-struct NationalGoods {
-    told: Vec<GoodsChange>,
+struct NationalProducts {
+    changes: Vec<ProductChange>,
     upto: u64,
 }
 
@@ -484,10 +489,10 @@ struct NationalGoods {
 #[derive(Debug, Clone, Default)]
 struct Outbox {
     last: u64,
-    told: BTreeMap<EffectId, EffectRow>,
-    asked: BTreeMap<EffectId, EffectRow>,
+    notifications: BTreeMap<EffectId, EffectRow>,
+    requests: BTreeMap<EffectId, EffectRow>,
 }
 
 /// Number of events of each SP.
 #[derive(Debug, Clone, Default)]
-struct Told(BTreeMap<SpId, u64>);
+struct SpEventCounts(BTreeMap<SpId, u64>);

@@ -1,6 +1,6 @@
 //! Number ownership: the number plan, and numbers that were ported to another operator (product §1).
 
-use mpss_domain::number_plan::Ported;
+use mpss_domain::number_plan::Porting;
 use mpss_domain::{LogTime, Msisdn, NumberPlan, Operator, Outcome, ProvinceId, Refusal};
 
 use super::Reference;
@@ -73,7 +73,7 @@ impl Reference {
             Some(known) => known.before,
             None => None,
         };
-        self.plan.ported.insert(msisdn, Ported { operator, from, before });
+        self.plan.ported.insert(msisdn, Porting { operator, from, before });
         Ok(Outcome::Done)
     }
 }

@@ -14,7 +14,7 @@ use mpss_domain::{
     PaymentId, ProvinceId, RefundId, Refusal, Scope, SpId,
 };
 
-use super::{Reference, tells_of_a_race};
+use super::{Reference, is_transient};
 
 /// An order in the reference model.
 #[derive(Debug, Clone)]
@@ -64,7 +64,7 @@ impl Sale {
     pub(super) fn status(&self) -> OrderStatus {
         if self.happened(OrderEvent::Reversed) {
             OrderStatus::Reversed
-        } else if self.has(|event| matches!(event, OrderEvent::ReversalAsked(..))) {
+        } else if self.has(|event| matches!(event, OrderEvent::ReversalRequested(..))) {
             OrderStatus::Reversing
         } else if self.has(|event| matches!(event, OrderEvent::Declined(_))) {
             OrderStatus::Declined
@@ -74,7 +74,7 @@ impl Sale {
             OrderStatus::PartlyRefunded
         } else if self.happened(OrderEvent::Delivered) {
             OrderStatus::Delivered
-        } else if self.happened(OrderEvent::DeliveryAsked) {
+        } else if self.happened(OrderEvent::DeliveryRequested) {
             OrderStatus::Delivering
         } else {
             OrderStatus::Paying
@@ -91,16 +91,16 @@ impl Sale {
     }
 
     /// Returns the refunds that have no response yet.
-    pub(super) fn refunds_under_way(&self) -> impl Iterator<Item = (RefundId, Money)> {
+    pub(super) fn pending_refunds(&self) -> impl Iterator<Item = (RefundId, Money)> {
         self.timeline.iter().filter_map(|entry| match entry.event {
-            OrderEvent::RefundAsked(refund, amount) if !self.refund_is_answered(refund) => Some((refund, amount)),
+            OrderEvent::RefundRequested(refund, amount) if !self.is_refund_decided(refund) => Some((refund, amount)),
             _ => None,
         })
     }
 
-    fn refund_is_answered(&self, refund: RefundId) -> bool {
+    fn is_refund_decided(&self, refund: RefundId) -> bool {
         self.has(|event| match event {
-            OrderEvent::Refunded(answered, _) | OrderEvent::RefundDeclined(answered, _) => *answered == refund,
+            OrderEvent::Refunded(responded, _) | OrderEvent::RefundDeclined(responded, _) => *responded == refund,
             _ => false,
         })
     }
@@ -141,11 +141,11 @@ impl Sale {
             epoch: self.epoch,
             status: self.status(),
             refunded: self.refunded(),
-            refund_pending: self.refunds_under_way().map(|(_, amount)| amount).sum(),
+            refund_pending: self.pending_refunds().map(|(_, amount)| amount).sum(),
             booked: self.is_booked(),
             deliver_by: self.deliver_by,
-            waits_for: mpss_domain::EffectId(0),
-            waits_until: self.deadline().unwrap_or_default(),
+            pending_effect: mpss_domain::EffectId(0),
+            wait_deadline: self.deadline().unwrap_or_default(),
             timeline: self.timeline.clone(),
         }
     }
@@ -162,28 +162,28 @@ impl Reference {
         } else {
             self.waiting.remove(&id);
         }
-        if order.is_on_its_way() {
-            self.on_the_way.insert(id);
+        if order.is_in_transit() {
+            self.in_transit.insert(id);
         } else {
-            self.on_the_way.remove(&id);
+            self.in_transit.remove(&id);
         }
         self.record(None, JournalBody::OrderMoved { order: id, event });
-        self.cards_follow(id, event);
+        self.update_cards(id, event);
         if event == OrderEvent::Delivered && self.is_ticketing(id) {
             self.orders.get_mut(&id).expect("just read").has_tickets = true;
         }
-        self.tell_of(id, event, before);
+        self.notify_sp_of(id, event, before);
     }
 
     fn is_ticketing(&self, id: OrderId) -> bool {
         let ProductRef { id: product, version } = self.orders[&id].product;
-        self.goods[&product].versions[version as usize - 1].application == Application::Ticketing
+        self.products[&product].versions[version as usize - 1].application == Application::Ticketing
     }
 
     /// Marks an order as paid and requests its delivery. Cards from the vault are delivered immediately.
     pub(super) fn paid(&mut self, id: OrderId) {
         if self.orders[&id].from_vault {
-            for event in [OrderEvent::Paid, OrderEvent::DeliveryAsked, OrderEvent::Delivered] {
+            for event in [OrderEvent::Paid, OrderEvent::DeliveryRequested, OrderEvent::Delivered] {
                 self.event(id, event);
             }
             return;
@@ -192,17 +192,17 @@ impl Reference {
         let moved = self.closes_at(&self.orders[&id]);
         let (now, order) = (self.now, self.orders.get_mut(&id).expect("what is paid is an order"));
         let closes_at = moved.zip(order.draw).map(|(moved, draw)| moved.min(draw.closes_at));
-        let terms = &self.goods[&order.product.id].versions[order.product.version as usize - 1];
-        order.deliver_by = told_until(closes_at, now, terms.delivery_deadline_ms);
+        let terms = &self.products[&order.product.id].versions[order.product.version as usize - 1];
+        order.deliver_by = delivery_deadline(closes_at, now, terms.delivery_deadline_ms);
         // A bet that is paid after the close is reversed before the SP is notified.
         let too_late = closes_at.is_some_and(|closes_at| closes_at <= now);
         let sp = order.sp;
         self.event(id, OrderEvent::Paid);
-        self.event(id, OrderEvent::DeliveryAsked);
+        self.event(id, OrderEvent::DeliveryRequested);
         let not_before = if too_late { LogTime(now.0.saturating_add(86_400_000)) } else { now };
-        self.effect_not_before(not_before, Effect::DeliveryNotice { sp, order: id });
+        self.effect_not_before(not_before, Effect::DeliveryWebhook { sp, order: id });
         if !too_late {
-            self.tell(id, OrderEvent::DeliveryAsked, OrderStatus::Paid);
+            self.notify_sp(id, OrderEvent::DeliveryRequested, OrderStatus::Paid);
         }
     }
 
@@ -217,16 +217,16 @@ impl Reference {
         let (home, sp, amount) = (order.home, order.sp, order.amount);
         match (order.status(), result) {
             (OrderStatus::Paying, Ok(())) => {
-                self.answered(|effect| asks_about(effect, id));
+                self.complete_requests(|effect| is_request_for(effect, id));
                 let (owes, owed) = (LedgerAccount::DueFrom(home), LedgerAccount::SpPayable(sp));
                 self.post(PostingReason::Clearing(id), owes, owed, amount);
                 self.paid(id);
             }
-            (OrderStatus::Paying, Err(refusal)) if tells_of_a_race(refusal) => {
+            (OrderStatus::Paying, Err(refusal)) if is_transient(refusal) => {
                 self.reverse(id, ReversalReason::PaymentUnknown);
             }
             (OrderStatus::Paying, Err(refusal)) => {
-                self.answered(|effect| asks_about(effect, id));
+                self.complete_requests(|effect| is_request_for(effect, id));
                 self.event(id, OrderEvent::Declined(refusal));
             }
             (OrderStatus::Reversing | OrderStatus::Reversed, Ok(()))
@@ -245,15 +245,15 @@ impl Reference {
 
     /// Records SPs' responses: an accepted order is delivered, a refused one reversed. An acceptance after the reversal
     /// has started only adds an event.
-    pub(super) fn record_deliveries(&mut self, answers: &[(OrderId, bool)]) -> Outcome {
-        for &(id, accepted) in answers {
+    pub(super) fn record_deliveries(&mut self, responses: &[(OrderId, bool)]) -> Outcome {
+        for &(id, accepted) in responses {
             if !self.has_room() {
                 break;
             }
             let Some(order) = self.orders.get(&id) else { continue };
             match (order.status(), accepted) {
                 (OrderStatus::Delivering, true) => {
-                    self.answered(|effect| asks_about(effect, id));
+                    self.complete_requests(|effect| is_request_for(effect, id));
                     self.event(id, OrderEvent::Delivered);
                 }
                 (OrderStatus::Delivering, false) => self.reverse(id, ReversalReason::SpRefused),
@@ -277,16 +277,16 @@ impl Sale {
 }
 
 /// Returns the deadline of a delivery that is requested at `now`.
-fn told_until(closes_at: Option<LogTime>, now: LogTime, deadline_ms: u32) -> LogTime {
+fn delivery_deadline(closes_at: Option<LogTime>, now: LogTime, deadline_ms: u32) -> LogTime {
     let usual = now.0.saturating_add(u64::from(deadline_ms));
     let close = closes_at.map_or(u64::MAX, |closes_at| closes_at.0.max(now.0));
     LogTime(usual.min(close))
 }
 
 /// Returns `true` if `effect` is the request that order `id` waits for. Refunds are independent of it.
-pub(super) fn asks_about(effect: &Effect, id: OrderId) -> bool {
+pub(super) fn is_request_for(effect: &Effect, id: OrderId) -> bool {
     match effect {
-        Effect::DeliveryNotice { order, .. }
+        Effect::DeliveryWebhook { order, .. }
         | Effect::ResolvePayment { order, .. }
         | Effect::ReversePayment { order, .. } => *order == id,
         _ => false,

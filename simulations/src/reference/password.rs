@@ -1,7 +1,7 @@
 //! The payment password. Failures are counted per subscriber and day; reaching the limit locks it until the next day
 //! (product §2).
 
-use mpss_domain::{AccountId, Msisdn, Outcome, PasswordVerdict, Refusal, SmsText};
+use mpss_domain::{AccountId, Msisdn, Outcome, PasswordCheck, Refusal, SmsContent};
 
 use super::Reference;
 use super::days::{day_of, next_day};
@@ -13,42 +13,42 @@ impl Reference {
         &mut self,
         msisdn: Msisdn,
         account: AccountId,
-        verdict: PasswordVerdict,
+        check_result: PasswordCheck,
     ) -> Result<(), Refusal> {
         let now = self.now;
-        let person = self.people.get_mut(&msisdn).expect("who has an account is a subscriber");
-        if now < person.locked_until {
-            return Err(Refusal::PasswordLocked(person.locked_until));
+        let subscriber = self.subscribers.get_mut(&msisdn).expect("who has an account is a subscriber");
+        if now < subscriber.locked_until {
+            return Err(Refusal::PasswordLocked(subscriber.locked_until));
         }
-        if verdict.verifier_version != person.version {
+        if check_result.verifier_version != subscriber.version {
             return Err(Refusal::PasswordChanged);
         }
-        if verdict.matches {
+        if check_result.matches {
             return Ok(());
         }
-        person.wrong.retain(|at| day_of(*at) == day_of(now));
-        person.wrong.push(now);
-        if person.wrong.len() >= usize::from(self.policy.password_failures_max) {
-            person.wrong.clear();
+        subscriber.failures.retain(|at| day_of(*at) == day_of(now));
+        subscriber.failures.push(now);
+        if subscriber.failures.len() >= usize::from(self.policy.password_failures_max) {
+            subscriber.failures.clear();
             let until = next_day(now);
-            person.locked_until = until;
+            subscriber.locked_until = until;
             self.locked(account, until);
-            self.text(msisdn, SmsText::PasswordLocked { until });
+            self.send_sms(msisdn, SmsContent::PasswordLocked { until });
         }
         Err(Refusal::WrongPassword)
     }
 
     /// Checks the password for a session. A lock is recorded on the subscriber's newest account.
-    pub(super) fn sign_in(&mut self, msisdn: Msisdn, verdict: PasswordVerdict) -> Result<Outcome, Refusal> {
+    pub(super) fn sign_in(&mut self, msisdn: Msisdn, check_result: PasswordCheck) -> Result<Outcome, Refusal> {
         self.check_at_home(msisdn)?;
-        let newest = self.people.get(&msisdn).and_then(|person| person.accounts.last());
-        self.check_password(msisdn, *newest.ok_or(Refusal::AccountNotFound)?, verdict).map(|()| Outcome::Done)
+        let newest = self.subscribers.get(&msisdn).and_then(|subscriber| subscriber.accounts.last());
+        self.check_password(msisdn, *newest.ok_or(Refusal::AccountNotFound)?, check_result).map(|()| Outcome::Done)
     }
 
     /// Checks the password and returns the owner of the account.
-    pub(super) fn owner(&mut self, account: AccountId, verdict: PasswordVerdict) -> Result<Msisdn, Refusal> {
+    pub(super) fn owner(&mut self, account: AccountId, check_result: PasswordCheck) -> Result<Msisdn, Refusal> {
         let msisdn = self.wallets.get(&account).ok_or(Refusal::AccountNotFound)?.msisdn;
-        self.check_password(msisdn, account, verdict)?;
+        self.check_password(msisdn, account, check_result)?;
         Ok(msisdn)
     }
 }

@@ -8,10 +8,10 @@ use mpss_domain::{
     PaymentId, PaymentStatus, ProvinceId, RefundId, Refusal, ReversalId, Scope,
 };
 
-use super::bill_ceilings::{By, OfBill};
+use super::bill_limits::{Authorization, BillPayment};
 use super::days::day_of;
 use super::purchase::{Debit, check_amount, check_visible};
-use super::{Reference, tells_of_a_race};
+use super::{Reference, is_transient};
 
 /// Recorded decision about a payment id.
 #[derive(Debug, Clone)]
@@ -30,7 +30,7 @@ pub(super) struct Decision {
     pub(super) reversal: Option<ReversalId>,
     pub(super) refunds: Vec<(RefundId, Money)>,
     /// Set if the payment was for a bill.
-    pub(super) bill: Option<OfBill>,
+    pub(super) bill: Option<BillPayment>,
 }
 
 impl Decision {
@@ -49,7 +49,7 @@ impl Decision {
     }
 
     /// Returns the order, payer and account of a debited payment.
-    pub(super) fn of_whom(&self) -> (OrderId, Msisdn, AccountId) {
+    pub(super) fn parties(&self) -> (OrderId, Msisdn, AccountId) {
         let whom = (self.order, self.msisdn, self.account);
         let (Some(order), Some(msisdn), Some(account)) = whom else { unreachable!("nothing was debited: {self:?}") };
         (order, msisdn, account)
@@ -76,14 +76,14 @@ impl Decision {
     }
 
     /// Returns the response to a repeated request.
-    fn again(&self, request: &PayRequest) -> Result<Outcome, Refusal> {
+    fn replay(&self, request: &PayRequest) -> Result<Outcome, Refusal> {
         if let Some(order) = self.order {
             let other_account = match request.account {
-                AccountSelector::Id(asked) => self.account.is_some_and(|used| used != asked),
+                AccountSelector::Id(requested) => self.account.is_some_and(|used| used != requested),
                 AccountSelector::Kind(_) => false,
             };
-            let asked = (request.order, Some(request.msisdn), request.amount);
-            if asked != (order, self.msisdn, self.amount) || other_account {
+            let requested = (request.order, Some(request.msisdn), request.amount);
+            if requested != (order, self.msisdn, self.amount) || other_account {
                 return Err(Refusal::PaymentMismatch);
             }
         }
@@ -92,7 +92,7 @@ impl Decision {
         }
         match self.declined {
             Some(refusal) => Err(refusal),
-            None => Ok(Outcome::Paid(self.of_whom().2)),
+            None => Ok(Outcome::Paid(self.parties().2)),
         }
     }
 }
@@ -100,17 +100,17 @@ impl Decision {
 impl Reference {
     /// Checks, in order: the id belongs to another serving province, an earlier decision, the id's age, amount, number,
     /// scope, payer. Refusals from the amount on are stored, unless they are transient.
-    pub(super) fn pay(&mut self, request: &PayRequest, by: By) -> Result<Outcome, Refusal> {
+    pub(super) fn pay(&mut self, request: &PayRequest, by: Authorization) -> Result<Outcome, Refusal> {
         if request.serving == self.province || request.payment.province() != Some(request.serving) {
             return Err(Refusal::PaymentMismatch);
         }
         if let Some(known) = self.payments.get(&request.payment) {
-            return known.again(request);
+            return known.replay(request);
         }
         self.check_age(request.payment.issued_at())?;
         let decided = self.try_to_pay(request, by);
         if let Err(refusal) = decided
-            && !tells_of_a_race(refusal)
+            && !is_transient(refusal)
         {
             let decision = Decision {
                 order: Some(request.order),
@@ -118,14 +118,14 @@ impl Reference {
                 amount: request.amount,
                 epoch: request.epoch,
                 declined: Some(refusal),
-                ..self.nothing_taken(request.serving)
+                ..self.empty_payment(request.serving)
             };
             self.payments.insert(request.payment, decision);
         }
         decided.map(Outcome::Paid)
     }
 
-    fn try_to_pay(&mut self, request: &PayRequest, by: By) -> Result<AccountId, Refusal> {
+    fn try_to_pay(&mut self, request: &PayRequest, by: Authorization) -> Result<AccountId, Refusal> {
         check_amount(request.amount)?;
         if self.province == ProvinceId::NATIONAL {
             return Err(Refusal::NotHome);
@@ -133,7 +133,7 @@ impl Reference {
         self.check_home(request.msisdn, self.province, request.epoch)?;
         // The national platform sells exactly the national products.
         if (request.serving == ProvinceId::NATIONAL) != (request.scope == Scope::National) {
-            return Err(Refusal::WrongPlaceForScope);
+            return Err(Refusal::WrongPlatformForScope);
         }
         check_visible(request.scope, request.serving, self.province, request.location)?;
         let (account, bill) = self.check_payer(request.msisdn, request.account, by, request.amount)?;
@@ -166,8 +166,8 @@ impl Reference {
             return Err(Refusal::PaymentMismatch);
         }
         let Some(known) = self.payments.get_mut(&id) else {
-            self.check_forgotten(id.issued_at())?;
-            let forbidden = Decision { reversal: Some(reversal), ..self.nothing_taken(serving) };
+            self.check_not_pruned(id.issued_at())?;
+            let forbidden = Decision { reversal: Some(reversal), ..self.empty_payment(serving) };
             self.payments.insert(id, forbidden);
             return Ok(Outcome::Reversed);
         };
@@ -207,11 +207,11 @@ impl Reference {
         if payment.refunded() + amount > paid {
             return Err(Refusal::RefundExceedsPaid);
         }
-        self.give_back(id, refund, amount, LedgerAccount::DueTo(serving));
+        self.refund_to_account(id, refund, amount, LedgerAccount::DueTo(serving));
         Ok(Outcome::Refunded)
     }
 
-    fn nothing_taken(&self, serving: ProvinceId) -> Decision {
+    fn empty_payment(&self, serving: ProvinceId) -> Decision {
         Decision {
             order: None,
             msisdn: None,

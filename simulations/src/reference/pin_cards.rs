@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
+use mpss_domain::base::encrypted::EncryptedPin;
 use mpss_domain::base::ids::BatchId;
-use mpss_domain::base::sealed::SealedPin;
 use mpss_domain::fulfilment::pin_cards::Stock;
 use mpss_domain::fulfilment::pin_cards::card::{CardLine, CardNumber, CardResult, CardState, NewCard, PinCard};
 use mpss_domain::orders::OrderEvent;
@@ -34,7 +34,7 @@ struct Card {
     sp: SpId,
     row: PinCard,
     /// Time of the next check for expiry or pruning.
-    looked_at: Option<LogTime>,
+    checked_at: Option<LogTime>,
     /// `true` once the card is pruned, which frees its number.
     gone: bool,
 }
@@ -43,14 +43,14 @@ impl Card {
     fn order(&self) -> Option<OrderId> {
         match self.row.state {
             CardState::InStock | CardState::Expired => None,
-            CardState::Reserved(order) | CardState::Sold(order) | CardState::Shown(order) => Some(order),
+            CardState::Reserved(order) | CardState::Sold(order) | CardState::Revealed(order) => Some(order),
         }
     }
 }
 
 /// A loaded batch.
 #[derive(Debug, Clone)]
-struct Loaded {
+struct LoadedBatch {
     content: u64,
     at: LogTime,
     results: Vec<CardResult>,
@@ -60,13 +60,13 @@ struct Loaded {
 #[derive(Debug, Clone, Default)]
 pub(super) struct Vault {
     cards: BTreeMap<u64, Card>,
-    batches: BTreeMap<(ProductId, BatchId), Loaded>,
+    batches: BTreeMap<(ProductId, BatchId), LoadedBatch>,
 }
 
 impl Vault {
     /// Time of the next check of each card.
     pub(super) fn ends(&self) -> impl Iterator<Item = (LogTime, u64)> {
-        self.cards.iter().filter_map(|(serial, card)| Some((card.looked_at?, *serial)))
+        self.cards.iter().filter_map(|(serial, card)| Some((card.checked_at?, *serial)))
     }
 
     /// Returns the cards of an order, in order of sale.
@@ -89,15 +89,15 @@ impl Vault {
 
 impl Sale {
     /// Refuses to undo an order whose cards were revealed.
-    pub(super) fn check_not_shown(&self) -> Result<(), Refusal> {
-        if self.happened(OrderEvent::CardsShown) { Err(Refusal::CardShown) } else { Ok(()) }
+    pub(super) fn check_not_revealed(&self) -> Result<(), Refusal> {
+        if self.happened(OrderEvent::CardsRevealed) { Err(Refusal::CardRevealed) } else { Ok(()) }
     }
 
     /// Cards and tickets are refunded in whole units, and tickets only if unused.
-    pub(super) fn check_pieces(&self, amount: Money) -> Result<(), Refusal> {
+    pub(super) fn check_whole_units(&self, amount: Money) -> Result<(), Refusal> {
         let whole = amount.as_fen() % self.price() == 0;
         if !whole && (self.from_vault || self.has_tickets) {
-            return Err(Refusal::WholePiecesOnly);
+            return Err(Refusal::WholeUnitsOnly);
         }
         self.check_unused(amount)
     }
@@ -136,32 +136,34 @@ impl Reference {
     }
 
     /// Applies an order's event to its cards.
-    pub(super) fn cards_follow(&mut self, id: OrderId, event: OrderEvent) {
+    pub(super) fn update_cards(&mut self, id: OrderId, event: OrderEvent) {
         if !self.orders[&id].from_vault {
             return;
         }
         let mut cards = self.vault.of_order(id);
         match event {
             OrderEvent::Delivered => cards.into_iter().for_each(|card| self.vault.go(card, CardState::Sold(id))),
-            OrderEvent::CardsShown => cards.into_iter().for_each(|card| self.vault.go(card, CardState::Shown(id))),
-            OrderEvent::Declined(_) | OrderEvent::ReversalAsked(..) => self.come_back(cards),
+            OrderEvent::CardsRevealed => {
+                cards.into_iter().for_each(|card| self.vault.go(card, CardState::Revealed(id)))
+            }
+            OrderEvent::Declined(_) | OrderEvent::ReversalRequested(..) => self.restock(cards),
             // The last cards are returned first.
             OrderEvent::Refunded(_, amount) => {
                 let many = usize::try_from(amount.as_fen() / self.orders[&id].price()).expect("small");
                 let back = cards.split_off(cards.len().saturating_sub(many));
-                self.come_back(back);
+                self.restock(back);
             }
             _ => {}
         }
     }
 
     /// Returns cards to stock. An expired card is kept only for the retention period.
-    fn come_back(&mut self, cards: Vec<u64>) {
+    fn restock(&mut self, cards: Vec<u64>) {
         let (today, remembered) = (day_of(self.now), self.now.0.saturating_add(self.policy.retention_ms));
         for serial in cards {
             let card = self.vault.cards.get_mut(&serial).expect("cards are never taken out");
             if card.row.expires < today {
-                (card.row.state, card.looked_at) = (CardState::Expired, Some(LogTime(remembered)));
+                (card.row.state, card.checked_at) = (CardState::Expired, Some(LogTime(remembered)));
             } else {
                 card.row.state = CardState::InStock;
             }
@@ -169,21 +171,21 @@ impl Reference {
     }
 
     /// Handles a card's timer.
-    pub(super) fn card_ends(&mut self, serial: u64, due: LogTime) {
+    pub(super) fn expire_card(&mut self, serial: u64, due: LogTime) {
         let card = self.vault.cards.get_mut(&serial).expect("cards are never taken out");
         // The card was restocked meanwhile and has a later timer.
-        if card.looked_at != Some(due) {
+        if card.checked_at != Some(due) {
             return;
         }
-        card.looked_at = None;
+        card.checked_at = None;
         match card.row.state {
             CardState::InStock => {
                 card.row.state = CardState::Expired;
-                card.looked_at = Some(LogTime(self.now.0.saturating_add(self.policy.retention_ms)));
+                card.checked_at = Some(LogTime(self.now.0.saturating_add(self.policy.retention_ms)));
             }
             CardState::Expired => card.gone = true,
             // An assigned card is pruned with its order.
-            CardState::Reserved(order) | CardState::Sold(order) | CardState::Shown(order) => {
+            CardState::Reserved(order) | CardState::Sold(order) | CardState::Revealed(order) => {
                 card.gone = !self.orders.contains_key(&order);
             }
         }
@@ -198,7 +200,7 @@ impl Reference {
         content: u64,
         lines: &[CardLine],
     ) -> Result<Outcome, Refusal> {
-        let known = self.listed_goods(product)?.clone();
+        let known = self.listed_product(product)?.clone();
         let terms = known.versions.last().expect("a product has terms");
         if let Some(before) = self.vault.batches.get(&(product, batch)) {
             let same = before.content == content && before.results.len() == lines.len();
@@ -215,7 +217,7 @@ impl Reference {
             return Err(Refusal::BatchSize);
         }
         let results: Vec<_> = lines.iter().map(|line| self.load_card((product, batch, sp), line)).collect();
-        self.vault.batches.insert((product, batch), Loaded { content, at: self.now, results: results.clone() });
+        self.vault.batches.insert((product, batch), LoadedBatch { content, at: self.now, results: results.clone() });
         Ok(Outcome::CardsLoaded(results))
     }
 
@@ -234,8 +236,8 @@ impl Reference {
         let serial = self.vault.cards.len() as u64;
         let (number, pin, expires, state) = (*number, pin.clone(), *expires, CardState::InStock);
         let row = PinCard { product, number, pin, expires, batch, state };
-        let looked_at = Some(first_moment(expires.next()));
-        self.vault.cards.insert(serial, Card { sp, row, looked_at, gone: false });
+        let checked_at = Some(first_moment(expires.next()));
+        self.vault.cards.insert(serial, Card { sp, row, checked_at, gone: false });
         CardResult::Loaded
     }
 
@@ -247,30 +249,30 @@ impl Reference {
         }
         match order.status() {
             OrderStatus::Reversing | OrderStatus::Reversed => return Err(Refusal::AlreadyReversed),
-            OrderStatus::Delivered | OrderStatus::PartlyRefunded if order.refunds_under_way().next().is_none() => {}
+            OrderStatus::Delivered | OrderStatus::PartlyRefunded if order.pending_refunds().next().is_none() => {}
             _ => return Err(Refusal::WrongOrderStatus),
         }
         if !order.from_vault {
             return Err(Refusal::NotFromVault);
         }
-        if !order.happened(OrderEvent::CardsShown) {
-            self.event(id, OrderEvent::CardsShown);
+        if !order.happened(OrderEvent::CardsRevealed) {
+            self.event(id, OrderEvent::CardsRevealed);
         }
-        Ok(Outcome::CardsShown(id))
+        Ok(Outcome::CardsRevealed(id))
     }
 
     /// Returns `true` if the order has an unexpired card that was never revealed.
-    pub(super) fn has_cards_to_show(&self, id: OrderId, now: LogTime) -> bool {
+    pub(super) fn has_cards_to_reveal(&self, id: OrderId, now: LogTime) -> bool {
         let mut sold = self.vault.cards.values().filter(|card| !card.gone && card.row.state == CardState::Sold(id));
         sold.any(|card| card.row.expires >= day_of(now))
     }
 
     /// Prunes the cards of a pruned order. Their numbers stay reserved until they expire.
-    pub(super) fn forget_cards_of(&mut self, id: OrderId) {
+    pub(super) fn prune_cards_of(&mut self, id: OrderId) {
         for serial in self.vault.of_order(id) {
             let card = self.vault.cards.get_mut(&serial).expect("cards are never taken out");
-            card.row.pin = SealedPin::new(Vec::new());
-            card.gone = card.looked_at.is_none();
+            card.row.pin = EncryptedPin::new(Vec::new());
+            card.gone = card.checked_at.is_none();
         }
     }
 
@@ -280,7 +282,7 @@ impl Reference {
     }
 
     /// Follows the real state machine where it has pruned a batch or an expired card.
-    pub(super) fn settle_forgotten_cards(
+    pub(super) fn follow_pruned_cards(
         &mut self,
         name: (ProductId, BatchId),
         content: u64,
@@ -295,23 +297,23 @@ impl Reference {
                 Outcome::Refused(Refusal::BatchMismatch)
             };
             // A reused request id is refused regardless of the batch.
-            let not_asked = *found == Outcome::Refused(Refusal::DuplicateRequest);
-            if expected == *found || not_asked || !self.batch_may_be_gone(batch.at) {
+            let not_requested = *found == Outcome::Refused(Refusal::DuplicateRequest);
+            if expected == *found || not_requested || !self.batch_may_be_gone(batch.at) {
                 return;
             }
             self.vault.batches.remove(&name);
         }
-        let (Outcome::CardsLoaded(results), Some(product)) = (found, self.goods.get(&name.0)) else { return };
+        let (Outcome::CardsLoaded(results), Some(product)) = (found, self.products.get(&name.0)) else { return };
         let sp = product.versions.last().expect("a product has terms").sp;
         for (line, result) in lines.iter().zip(results) {
             let (CardLine::Card(card), CardResult::Loaded) = (line, result) else { continue };
             let Some(serial) = self.vault.numbered(sp, card.number) else { continue };
             let known = &self.vault.cards[&serial];
-            if known.looked_at.is_none()
+            if known.checked_at.is_none()
                 && self.may_be_wiped(known)
                 && let Some(order) = known.order()
             {
-                self.forget_order(order);
+                self.prune_order(order);
             }
         }
     }
@@ -324,7 +326,7 @@ impl Reference {
                 CardState::InStock => &mut stock.in_stock,
                 CardState::Reserved(_) => &mut stock.reserved,
                 CardState::Sold(_) => &mut stock.sold,
-                CardState::Shown(_) => &mut stock.shown,
+                CardState::Revealed(_) => &mut stock.revealed,
                 CardState::Expired => &mut stock.expired,
             } += 1;
         }
@@ -332,11 +334,11 @@ impl Reference {
     }
 
     pub(super) fn compare_vault(&self, state: &State, out: &mut Vec<String>) {
-        for product in self.goods.keys() {
+        for product in self.products.keys() {
             let count = |stock: Option<Stock>| {
                 stock.map(|stock| {
-                    let Stock { loaded, in_stock, reserved, sold, shown, expired, .. } = stock;
-                    [loaded, in_stock, reserved, sold, shown, expired]
+                    let Stock { loaded, in_stock, reserved, sold, revealed, expired, .. } = stock;
+                    [loaded, in_stock, reserved, sold, revealed, expired]
                 })
             };
             let (expected, found) = (count(self.stock(*product)), count(state.stock(*product)));
@@ -345,7 +347,7 @@ impl Reference {
         let mut found: BTreeMap<_, _> = state.cards().map(|card| ((card.product, card.number), card)).collect();
         same(out, "cards with a number of their own", &found.len(), &state.cards().count());
         for card in self.vault.cards.values().filter(|card| !card.gone) {
-            let Card { row, looked_at, .. } = card;
+            let Card { row, checked_at, .. } = card;
             let may_be_wiped = self.may_be_wiped(card);
             match found.remove(&(row.product, row.number)) {
                 Some(real) if real == row => {}
@@ -354,7 +356,7 @@ impl Reference {
                     same(out, format!("card {:?}: its PIN is wiped", row.number), &true, &wiped);
                 }
                 Some(real) => out.push(format!("card {:?}: expected {row:?}, found {real:?}", row.number)),
-                None if may_be_wiped && looked_at.is_none() => {}
+                None if may_be_wiped && checked_at.is_none() => {}
                 None => out.push(format!("card {:?}: expected {:?}, not found", row.number, row.state)),
             }
         }

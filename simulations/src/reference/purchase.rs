@@ -11,13 +11,13 @@ use mpss_domain::orders::OrderEvent;
 use mpss_domain::products::{ProductRef, ProductStatus, Terms};
 use mpss_domain::state::journal::PostingReason;
 use mpss_domain::{
-    AccountId, AccountKind, AccountSelector, Effect, HiddenBecause, LedgerAccount, LogTime, Money, Msisdn, OrderId,
-    Outcome, PaymentId, ProductId, ProvinceId, Purchase, Refusal, Scope, SmsText,
+    AccountId, AccountKind, AccountSelector, Effect, HiddenReason, LedgerAccount, LogTime, Money, Msisdn, OrderId,
+    Outcome, PaymentId, ProductId, ProvinceId, Purchase, Refusal, Scope, SmsContent,
 };
 
 use super::Reference;
 use super::accounts::check_in_use;
-use super::bill_ceilings::{By, OfBill};
+use super::bill_limits::{Authorization, BillPayment};
 use super::days::day_of;
 use super::orders::Sale;
 use super::payments::Decision;
@@ -50,7 +50,7 @@ pub(super) struct Debit<'a> {
     pub(super) epoch: u64,
     pub(super) against: LedgerAccount,
     pub(super) title: &'a str,
-    pub(super) bill: Option<OfBill>,
+    pub(super) bill: Option<BillPayment>,
 }
 
 impl Reference {
@@ -58,24 +58,27 @@ impl Reference {
         &mut self,
         purchase: &Purchase,
         (bill, to): (Option<Bill>, Option<&Recipient>),
-        by: Option<By>,
+        by: Option<Authorization>,
     ) -> Result<Outcome, Refusal> {
-        let &Purchase { msisdn, home, epoch, location, product, quantity, account, channel, verdict, .. } = purchase;
+        let &Purchase { msisdn, home, epoch, location, product, quantity, account, channel, password_check, .. } =
+            purchase;
         let Quote { amount, from_vault, draw } = self.check_deal(purchase, (bill, to))?;
         let terms = self.terms_of(product).expect("just checked").clone();
-        let version = u32::try_from(self.goods[&product].versions.len()).expect("versions are counted in 32 bits");
+        let version = u32::try_from(self.products[&product].versions.len()).expect("versions are counted in 32 bits");
         let product = ProductRef { id: product, version };
         let paid_here = home == self.province;
         let payer = if paid_here {
             // A node that sent no password check assumed another home province.
-            let by = by.or(verdict.filter(|_| bill.is_none()).map(By::Password)).ok_or(Refusal::PasswordChanged)?;
+            let by = by
+                .or(password_check.filter(|_| bill.is_none()).map(Authorization::Password))
+                .ok_or(Refusal::PasswordChanged)?;
             Some(self.check_payer(msisdn, account, by, amount)?)
         } else {
             None
         };
 
-        let id: OrderId = self.identities.next(self.now, self.province);
-        let payment: PaymentId = self.identities.next(self.now, self.province);
+        let id: OrderId = self.ids.next(self.now, self.province);
+        let payment: PaymentId = self.ids.next(self.now, self.province);
         let sale = Sale {
             payment,
             msisdn,
@@ -89,7 +92,7 @@ impl Reference {
             account,
             channel,
             epoch,
-            pay_by: LogTime(self.now.0.saturating_add(self.policy.payment_bound_ms)),
+            pay_by: LogTime(self.now.0.saturating_add(self.policy.payment_timeout_ms)),
             deliver_by: LogTime(0),
             timeline: Vec::new(),
             from_vault,
@@ -120,7 +123,7 @@ impl Reference {
             });
             self.paid(id);
         } else {
-            self.event(id, OrderEvent::PaymentAsked);
+            self.event(id, OrderEvent::PaymentRequested);
             let takeover = LogTime(self.now.0.saturating_add(self.policy.payment_takeover_ms));
             self.effect_not_before(takeover, Effect::ResolvePayment { order: id, home });
         }
@@ -134,7 +137,7 @@ impl Reference {
         (bill, to): (Option<Bill>, Option<&Recipient>),
     ) -> Result<Quote, Refusal> {
         let &Purchase { msisdn, home, epoch, location, product, quantity, .. } = purchase;
-        let known = self.goods.get(&product);
+        let known = self.products.get(&product);
         // The minimum price is one fen, so a quantity can be too large even for an unknown product.
         let price = known.map_or(1, |product| product.versions[product.versions.len() - 1].price.as_fen());
         let mut fen = i128::from(price) * i128::from(quantity);
@@ -175,7 +178,7 @@ impl Reference {
 
     /// Returns the current terms of a product.
     pub(super) fn terms_of(&self, product: ProductId) -> Option<&Terms> {
-        self.goods.get(&product).and_then(|product| product.versions.last())
+        self.products.get(&product).and_then(|product| product.versions.last())
     }
 
     /// Runs the checks of the home province, from the account on.
@@ -183,9 +186,9 @@ impl Reference {
         &mut self,
         msisdn: Msisdn,
         selector: AccountSelector,
-        by: By,
+        by: Authorization,
         amount: Money,
-    ) -> Result<(AccountId, Option<OfBill>), Refusal> {
+    ) -> Result<(AccountId, Option<BillPayment>), Refusal> {
         let named = match selector {
             AccountSelector::Id(id) => Some(id),
             AccountSelector::Kind(kind) => self.newest_account(msisdn, kind),
@@ -197,13 +200,15 @@ impl Reference {
         }
         let (kind, limit) = (wallet.kind, wallet.per_payment_limit);
         match by {
-            By::Password(verdict) | By::Bill(_, Some(verdict)) => self.check_password(msisdn, id, verdict)?,
-            By::Bill(customer, None) => self.check_no_password(msisdn, customer, (amount, limit))?,
+            Authorization::Password(check_result) | Authorization::Bill(_, Some(check_result)) => {
+                self.check_password(msisdn, id, check_result)?
+            }
+            Authorization::Bill(customer, None) => self.check_no_password(msisdn, customer, (amount, limit))?,
         }
         let wallet = &self.wallets[&id];
         check_in_use(wallet)?;
-        if matches!(by, By::Bill(..)) {
-            self.check_bill_ceilings(msisdn, kind, amount)?;
+        if matches!(by, Authorization::Bill(..)) {
+            self.check_bill_limits(msisdn, kind, amount)?;
         } else {
             self.check_limits(id, amount)?;
         }
@@ -216,12 +221,12 @@ impl Reference {
     fn check_limits(&self, id: AccountId, amount: Money) -> Result<(), Refusal> {
         let wallet = &self.wallets[&id];
         // A lowered maximum applies at once, regardless of the subscriber's own limit.
-        let ceilings = self.ceilings(wallet.kind, self.people[&wallet.msisdn].tier);
-        if amount > wallet.per_payment_limit || amount > ceilings.per_payment {
+        let limits = self.limits(wallet.kind, self.subscribers[&wallet.msisdn].tier);
+        if amount > wallet.per_payment_limit || amount > limits.per_payment {
             return Err(Refusal::PerPaymentLimitExceeded);
         }
         let used = wallet.used_on(day_of(self.now)) + amount;
-        if used > wallet.daily_limit || used > ceilings.daily {
+        if used > wallet.daily_limit || used > limits.daily {
             return Err(Refusal::DailyLimitExceeded);
         }
         Ok(())
@@ -252,7 +257,7 @@ impl Reference {
         if let Some(bill) = bill {
             self.know_customer(debit.msisdn, bill);
         }
-        self.text(debit.msisdn, SmsText::Debited { order, title: debit.title.to_owned(), amount, balance });
+        self.send_sms(debit.msisdn, SmsContent::Debited { order, title: debit.title.to_owned(), amount, balance });
     }
 }
 
@@ -266,9 +271,9 @@ pub(super) fn check_visible(
     let own_subscriber = home == owner;
     let hidden = match scope {
         Scope::National => return Ok(()),
-        Scope::Local => (!own_subscriber).then_some(HiddenBecause::NotItsSubscriber),
-        Scope::Roaming if own_subscriber => Some(HiddenBecause::RoamingIsForVisitors),
-        Scope::Roaming => (location != owner).then_some(HiddenBecause::NotVisitingNow),
+        Scope::Local => (!own_subscriber).then_some(HiddenReason::NotHomeSubscriber),
+        Scope::Roaming if own_subscriber => Some(HiddenReason::VisitorsOnly),
+        Scope::Roaming => (location != owner).then_some(HiddenReason::NotVisiting),
     };
     hidden.map_or(Ok(()), |because| Err(Refusal::NotVisible(because)))
 }

@@ -1,14 +1,14 @@
 //! Reversals (冲正), which undo an order completely and permanently (product §4, §5 6.5).
 
 use mpss_domain::orders::{OrderEvent, ReversalReason};
-use mpss_domain::state::journal::{OrderedChange, PostingReason};
+use mpss_domain::state::journal::{ManualChange, PostingReason};
 use mpss_domain::{
-    Effect, LedgerAccount, Money, OrderId, OrderStatus, Outcome, PaymentId, Refusal, ReversalId, SmsText,
+    Effect, LedgerAccount, Money, OrderId, OrderStatus, Outcome, PaymentId, Refusal, ReversalId, SmsContent,
 };
 
 use super::Reference;
 use super::days::day_of;
-use super::orders::asks_about;
+use super::orders::is_request_for;
 use super::wallet::Movement;
 
 impl Reference {
@@ -23,11 +23,11 @@ impl Reference {
         if status == OrderStatus::Declined {
             return Err(Refusal::WrongOrderStatus);
         }
-        if order.refunded().is_positive() || order.refunds_under_way().next().is_some() {
+        if order.refunded().is_positive() || order.pending_refunds().next().is_some() {
             return Err(Refusal::PartlyRefunded);
         }
         if status == OrderStatus::Delivered {
-            order.check_not_shown()?;
+            order.check_not_revealed()?;
             order.check_not_used()?;
             order.check_not_sent()?;
             self.check_not_at_stake(order)?;
@@ -37,12 +37,12 @@ impl Reference {
             }
         }
         self.reverse(id, reason);
-        self.ordered(OrderedChange::Reversal(id), "", why);
+        self.ordered(ManualChange::Reversal(id), "", why);
         Ok(Outcome::Order(id))
     }
 
     /// Reverses an order whose payment has an unknown outcome.
-    pub(super) fn give_up_payment(&mut self, id: OrderId) -> Result<Outcome, Refusal> {
+    pub(super) fn abandon_payment(&mut self, id: OrderId) -> Result<Outcome, Refusal> {
         if self.sale(id)?.status() == OrderStatus::Paying {
             self.reverse(id, ReversalReason::PaymentUnknown);
         }
@@ -57,7 +57,7 @@ impl Reference {
         match status {
             OrderStatus::Reversed => {}
             OrderStatus::Reversing => {
-                self.answered(|effect| asks_about(effect, id));
+                self.complete_requests(|effect| is_request_for(effect, id));
                 if booked {
                     let (sp, home) = (LedgerAccount::SpPayable(sp), LedgerAccount::DueFrom(home));
                     self.post(PostingReason::Reversal(id), sp, home, amount);
@@ -72,15 +72,15 @@ impl Reference {
     /// Starts the reversal of an order that is paying, delivering or delivered. For a local subscriber it completes at
     /// once.
     pub(super) fn reverse(&mut self, id: OrderId, reason: ReversalReason) {
-        let reversal: ReversalId = self.identities.next(self.now, self.province);
+        let reversal: ReversalId = self.ids.next(self.now, self.province);
         let order = &self.orders[&id];
         let (sp, home, payment) = (order.sp, order.home, order.payment);
         // The SP is never notified of orders from the vault.
-        let sp_was_told = order.has(|event| *event == OrderEvent::DeliveryAsked) && !order.from_vault;
-        self.answered(|effect| asks_about(effect, id));
-        self.event(id, OrderEvent::ReversalAsked(reversal, reason));
-        if sp_was_told && reason != ReversalReason::SpRefused {
-            self.effect(Effect::CancelNotice { sp, order: id });
+        let sp_was_notified = order.has(|event| *event == OrderEvent::DeliveryRequested) && !order.from_vault;
+        self.complete_requests(|effect| is_request_for(effect, id));
+        self.event(id, OrderEvent::ReversalRequested(reversal, reason));
+        if sp_was_notified && reason != ReversalReason::SpRefused {
+            self.effect(Effect::CancelWebhook { sp, order: id });
         }
         if home == self.province {
             self.undo_payment(payment, reversal, LedgerAccount::SpPayable(sp));
@@ -96,11 +96,11 @@ impl Reference {
         let payment = self.payments.get_mut(&id).expect("what is undone was paid");
         payment.reversal = Some(reversal);
         let amount = payment.amount;
-        let (order, msisdn, account) = payment.of_whom();
+        let (order, msisdn, account) = payment.parties();
         let counted = payment.bill.is_none() && payment.day == day_of(self.now);
         let use_undone = if counted { -amount } else { Money::ZERO };
         let back = Movement::of(amount, PostingReason::Reversal(order), against).using(use_undone);
         let balance = self.move_money(account, &back);
-        self.text(msisdn, SmsText::Reversed { order, amount, balance });
+        self.send_sms(msisdn, SmsContent::Reversed { order, amount, balance });
     }
 }

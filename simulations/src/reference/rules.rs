@@ -1,6 +1,6 @@
 //! Policy data: limits and windows (product §1, §2).
 
-use mpss_domain::accounts::Ceilings;
+use mpss_domain::accounts::Limits;
 use mpss_domain::accounts::Tier;
 use mpss_domain::accounts::policy::Policy;
 use mpss_domain::{AccountKind, Money, Outcome, Refusal};
@@ -11,7 +11,7 @@ use super::Reference;
 const SUM_MAX: Money = Money::yuan(10_000_000_000);
 
 impl Reference {
-    pub(super) fn ceilings(&self, kind: AccountKind, tier: Tier) -> &Ceilings {
+    pub(super) fn limits(&self, kind: AccountKind, tier: Tier) -> &Limits {
         let kind = match kind {
             AccountKind::Communication => 0,
             AccountKind::StoredValue => 1,
@@ -22,7 +22,7 @@ impl Reference {
             Tier::Basic => 1,
             Tier::Full => 2,
         };
-        &self.policy.ceilings[kind][tier]
+        &self.policy.limits[kind][tier]
     }
 
     /// Accepts only a newer, consistent policy.
@@ -31,14 +31,14 @@ impl Reference {
             return Err(Refusal::PolicyNotNewer);
         }
         self.policy = policy.clone();
-        self.forgetting.rules_changed();
+        self.pruning.rules_changed();
         Ok(Outcome::Done)
     }
 }
 
 fn contradicts_itself(policy: &Policy) -> bool {
-    let wrong_ceilings = policy.ceilings.iter().flatten().any(|ceilings| {
-        let Ceilings { per_payment, daily, balance } = *ceilings;
+    let invalid_limits = policy.limits.iter().flatten().any(|limits| {
+        let Limits { per_payment, daily, balance } = *limits;
         per_payment <= Money::ZERO
             || per_payment > daily
             || per_payment > Money::REQUEST_MAX
@@ -50,7 +50,7 @@ fn contradicts_itself(policy: &Policy) -> bool {
     let windows_do_not_nest = policy.duplicate_window_ms == 0
         || policy.duplicate_window_ms > policy.retention_ms
         || policy.reversal_window_ms > policy.retention_ms
-        || policy.payment_bound_ms > policy.reversal_window_ms
-        || policy.payment_takeover_ms > policy.payment_bound_ms;
-    wrong_ceilings || nothing_locks || windows_do_not_nest
+        || policy.payment_timeout_ms > policy.reversal_window_ms
+        || policy.payment_takeover_ms > policy.payment_timeout_ms;
+    invalid_limits || nothing_locks || windows_do_not_nest
 }

@@ -1,10 +1,10 @@
 //! Shipping (购物; product §3). The status of a shipment is derived from its order's timeline.
 
 use mpss_domain::base::ids::TrackingNumber;
-use mpss_domain::fulfilment::shipping::{Recipient, Sent, Shipment};
+use mpss_domain::fulfilment::shipping::{Dispatch, Recipient, Shipment};
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::products::{Application, Terms};
-use mpss_domain::{Effect, LogTime, Msisdn, OrderId, OrderStatus, Outcome, Refusal, SmsText, State};
+use mpss_domain::{Effect, LogTime, Msisdn, OrderId, OrderStatus, Outcome, Refusal, SmsContent, State};
 
 use super::Reference;
 use super::difference::same;
@@ -21,13 +21,13 @@ impl Sale {
     }
 
     /// Returns `true` if the order is shipped, paid and not yet received.
-    pub(super) fn is_on_its_way(&self) -> bool {
+    pub(super) fn is_in_transit(&self) -> bool {
         let sent = self.happened(OrderEvent::Shipped) && !self.happened(OrderEvent::Received);
         sent && self.status() != OrderStatus::Refunded
     }
 
     pub(super) fn receipt_due(&self) -> Option<LogTime> {
-        let sent_at = self.since(OrderEvent::Shipped).filter(|_| self.is_on_its_way());
+        let sent_at = self.since(OrderEvent::Shipped).filter(|_| self.is_in_transit());
         sent_at.map(|at| LogTime(at.0.saturating_add(RECEIPT_MS)))
     }
 
@@ -42,7 +42,7 @@ impl Sale {
         let nothing = matches!(self.status(), OrderStatus::Declined | OrderStatus::Reversed | OrderStatus::Refunded);
         let known = received_at.is_none() && !nothing;
         let sent = self.since(OrderEvent::Shipped).zip(self.sent.clone());
-        let sent = sent.map(|(at, (carrier, tracking))| Sent { carrier, tracking, at });
+        let sent = sent.map(|(at, (carrier, tracking))| Dispatch { carrier, tracking, at });
         Some(Shipment { to: Some(to).filter(|_| known), sent, received_at })
     }
 }
@@ -52,7 +52,7 @@ impl Reference {
         let is_sent = terms.application == Application::Shopping;
         match (is_sent, to) {
             (false, None) => Ok(()),
-            (false, Some(_)) => Err(Refusal::NotShippedGoods),
+            (false, Some(_)) => Err(Refusal::ProductNotShippable),
             (true, None) => Err(Refusal::RecipientNeeded),
             (true, Some(to)) => {
                 let lengths = [&to.name, &to.phone, &to.address].map(|text| text.chars().count());
@@ -71,7 +71,7 @@ impl Reference {
     ) -> Result<Outcome, Refusal> {
         let order = self.sale(id)?;
         if order.to.is_none() {
-            return Err(Refusal::NotShippedGoods);
+            return Err(Refusal::ProductNotShippable);
         }
         let how = (carrier.to_owned(), tracking);
         if let Some(sent) = &order.sent {
@@ -83,9 +83,9 @@ impl Reference {
         let to = order.msisdn;
         self.orders.get_mut(&id).expect("just read").sent = Some(how);
         self.event(id, OrderEvent::Shipped);
-        let language = self.people.get(&to).map(|person| person.language).unwrap_or_default();
-        let text = SmsText::Shipped { order: id, carrier: carrier.to_owned(), tracking };
-        self.effect(Effect::Sms { to, language, text });
+        let language = self.subscribers.get(&to).map(|subscriber| subscriber.language).unwrap_or_default();
+        let content = SmsContent::Shipped { order: id, carrier: carrier.to_owned(), tracking };
+        self.effect(Effect::Sms { to, language, content });
         Ok(Outcome::Order(id))
     }
 
@@ -96,7 +96,7 @@ impl Reference {
             return Err(Refusal::NotTheBuyer);
         }
         if order.to.is_none() {
-            return Err(Refusal::NotShippedGoods);
+            return Err(Refusal::ProductNotShippable);
         }
         if order.sent.is_none() {
             return Err(Refusal::NotShipped);

@@ -11,36 +11,37 @@ use super::difference::same;
 
 impl Reference {
     /// Emits an SP event for an order's change from `before`, if the change concerns the SP.
-    pub(super) fn tell_of(&mut self, id: OrderId, event: OrderEvent, before: OrderStatus) {
+    pub(super) fn notify_sp_of(&mut self, id: OrderId, event: OrderEvent, before: OrderStatus) {
         let order = &self.orders[&id];
-        let is_known = order.happened(if order.from_vault { OrderEvent::Delivered } else { OrderEvent::DeliveryAsked });
-        let is_told = match event {
-            OrderEvent::ReversalAsked(..) | OrderEvent::Reversed => is_known,
+        let is_known =
+            order.happened(if order.from_vault { OrderEvent::Delivered } else { OrderEvent::DeliveryRequested });
+        let is_notified = match event {
+            OrderEvent::ReversalRequested(..) | OrderEvent::Reversed => is_known,
             OrderEvent::Delivered
             | OrderEvent::Refunded(..)
             | OrderEvent::RefundDeclined(..)
-            | OrderEvent::CardsShown
+            | OrderEvent::CardsRevealed
             | OrderEvent::TicketChecked(_)
             | OrderEvent::Received => true,
             _ => false,
         };
-        if is_told {
-            self.tell(id, event, before);
+        if is_notified {
+            self.notify_sp(id, event, before);
         }
     }
 
     /// Appends the next event of an order's SP.
-    pub(super) fn tell(&mut self, id: OrderId, event: OrderEvent, before: OrderStatus) {
+    pub(super) fn notify_sp(&mut self, id: OrderId, event: OrderEvent, before: OrderStatus) {
         let sp = self.orders[&id].sp;
-        let count = self.told.0.entry(sp).or_default();
+        let count = self.sp_events.0.entry(sp).or_default();
         *count += 1;
         let (number, event) = (*count, SpEvent::Order { order: id, event, before });
-        self.record(None, JournalBody::SpTold { sp, number, event });
+        self.record(None, JournalBody::SpEventPublished { sp, number, event });
     }
 
-    pub(super) fn compare_told(&self, state: &State, out: &mut Vec<String>) {
+    pub(super) fn compare_sp_events(&self, state: &State, out: &mut Vec<String>) {
         for sp in self.sps.keys() {
-            let expected = self.told.0.get(sp).copied().unwrap_or(0);
+            let expected = self.sp_events.0.get(sp).copied().unwrap_or(0);
             same(out, format!("the number of events of {sp}"), &expected, &state.last_sp_event(*sp));
         }
     }

@@ -21,7 +21,7 @@ impl Sale {
         for entry in &self.timeline {
             match entry.event {
                 // The last valid tickets are refunded first.
-                OrderEvent::RefundAsked(refund, amount) => {
+                OrderEvent::RefundRequested(refund, amount) => {
                     for _ in 0..amount.as_fen() / self.price() {
                         if let Some(last) = tickets.iter().rposition(|ticket| *ticket == Ticket::Valid) {
                             tickets[last] = Ticket::Refunded(refund);
@@ -35,9 +35,9 @@ impl Sale {
                         }
                     }
                 }
-                OrderEvent::ReversalAsked(..) => tickets.fill(Ticket::Reversed),
-                OrderEvent::TicketChecked(place) => {
-                    tickets[place as usize - 1] = Ticket::Checked { at: entry.at, gate: self.gates[&place] };
+                OrderEvent::ReversalRequested(..) => tickets.fill(Ticket::Reversed),
+                OrderEvent::TicketChecked(position) => {
+                    tickets[position as usize - 1] = Ticket::Checked { at: entry.at, gate: self.gates[&position] };
                 }
                 _ => {}
             }
@@ -74,16 +74,16 @@ impl Reference {
     /// Checks, in order: ticket, refund or reversal, earlier use by another request.
     pub(super) fn check_ticket(&mut self, id: TicketId, gate: u128) -> Result<Outcome, Refusal> {
         let tickets = self.orders.get(&id.order).and_then(Sale::tickets).unwrap_or_default();
-        let place = (id.place as usize).checked_sub(1).ok_or(Refusal::TicketNotFound)?;
-        match tickets.get(place) {
+        let position = (id.position as usize).checked_sub(1).ok_or(Refusal::TicketNotFound)?;
+        match tickets.get(position) {
             None => Err(Refusal::TicketNotFound),
             Some(Ticket::Refunded(_) | Ticket::Reversed) => Err(Refusal::TicketVoid),
             Some(Ticket::Checked { at, gate: first }) if *first == gate => Ok(Outcome::TicketChecked(id, *at)),
             Some(Ticket::Checked { at, .. }) => Err(Refusal::TicketUsed(*at)),
             Some(Ticket::Valid) => {
                 let order = self.orders.get_mut(&id.order).expect("it has tickets");
-                order.gates.insert(id.place, gate);
-                self.event(id.order, OrderEvent::TicketChecked(id.place));
+                order.gates.insert(id.position, gate);
+                self.event(id.order, OrderEvent::TicketChecked(id.position));
                 Ok(Outcome::TicketChecked(id, self.now))
             }
         }
@@ -92,7 +92,7 @@ impl Reference {
     /// Returns `true` if the ticket was ever issued.
     pub(super) fn has_ticket(&self, id: TicketId) -> bool {
         let tickets = self.orders.get(&id.order).and_then(Sale::tickets).unwrap_or_default();
-        (1..=tickets.len()).contains(&(id.place as usize))
+        (1..=tickets.len()).contains(&(id.position as usize))
     }
 
     pub(super) fn compare_tickets(&self, state: &State, out: &mut Vec<String>) {

@@ -6,12 +6,12 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::state::journal::PostingReason;
 use mpss_domain::{
     AccountId, AccountKind, AccountSelector, AccountStatus, Effect, EffectId, LedgerAccount, Money, Msisdn, Outcome,
-    PasswordVerdict, ProvinceId, Refusal, SmsText, Transfer, TransferId, TransferStatus,
+    PasswordCheck, ProvinceId, Refusal, SmsContent, Transfer, TransferId, TransferStatus,
 };
 
 use super::Reference;
 use super::accounts::check_in_use;
-use super::bill_ceilings::By;
+use super::bill_limits::Authorization;
 use super::days::day_of;
 use super::purchase::check_amount;
 use super::wallet::Movement;
@@ -24,7 +24,7 @@ impl Reference {
         payer: Msisdn,
         (payee, payee_home, epoch): (Msisdn, ProvinceId, u64),
         amount: Money,
-        verdict: PasswordVerdict,
+        check_result: PasswordCheck,
     ) -> Result<Outcome, Refusal> {
         check_amount(amount)?;
         if payer == payee {
@@ -36,21 +36,22 @@ impl Reference {
         }
         self.check_home(payee, payee_home, epoch)?;
         let stored_value = AccountSelector::Kind(AccountKind::StoredValue);
-        let (payer_account, _) = self.check_payer(payer, stored_value, By::Password(verdict), amount)?;
+        let (payer_account, _) =
+            self.check_payer(payer, stored_value, Authorization::Password(check_result), amount)?;
         let here = payee_home == self.province;
         let payee_account = if here { Some(self.check_payee(payee, amount)?) } else { None };
 
-        let id: TransferId = self.identities.next(self.now, self.province);
+        let id: TransferId = self.ids.next(self.now, self.province);
         let reason = PostingReason::Transfer(id);
         if let Some(payee_account) = payee_account {
             let (left, balance) =
                 self.move_between((payer, payer_account), (payee, payee_account), amount, amount, &reason);
-            self.text(payer, SmsText::TransferSent { transfer: id, payee, amount, balance: left });
-            self.text(payee, SmsText::TransferReceived { transfer: id, payer, amount, balance });
+            self.send_sms(payer, SmsContent::TransferSent { transfer: id, payee, amount, balance: left });
+            self.send_sms(payee, SmsContent::TransferReceived { transfer: id, payer, amount, balance });
         } else {
             let out = Movement::of(-amount, reason, LedgerAccount::DueTo(payee_home)).using(amount).with(payee);
             let balance = self.move_money(payer_account, &out);
-            self.text(payer, SmsText::TransferSent { transfer: id, payee, amount, balance });
+            self.send_sms(payer, SmsContent::TransferSent { transfer: id, payee, amount, balance });
             self.effect(Effect::CreditTransfer { transfer: id, payee_home });
             self.crediting.insert(id);
         }
@@ -65,7 +66,7 @@ impl Reference {
             at: self.now,
             index: self.index,
             final_at: here.then_some((self.now, self.index)),
-            waits_for: EffectId(0),
+            pending_effect: EffectId(0),
         };
         self.transfers.insert(id, row);
         Ok(Outcome::Transfer(id))
@@ -80,7 +81,7 @@ impl Reference {
         if check_in_use(&self.wallets[&id]).is_err() {
             return Err(Refusal::PayeeNotActive);
         }
-        if self.would_be_too_full(id, amount) { Err(Refusal::PayeeCeilingExceeded) } else { Ok(id) }
+        if self.exceeds_balance_limit(id, amount) { Err(Refusal::PayeeLimitExceeded) } else { Ok(id) }
     }
 
     /// Checks, in order: foreign id with matching content, an earlier decision, the id's age, amount, number, payee.
@@ -102,7 +103,7 @@ impl Reference {
             }
             return known.result.map(Outcome::Credited);
         }
-        self.check_forgotten(id.issued_at())?;
+        self.check_not_pruned(id.issued_at())?;
         // A transfer older than the retention period is refused, and so returned to the payer.
         let result = if self.is_past_retention(id.issued_at()) {
             Err(Refusal::Unresolved)
@@ -112,7 +113,7 @@ impl Reference {
         if let Ok(account) = result {
             let credit = Movement::of(amount, PostingReason::Transfer(id), LedgerAccount::DueFrom(payer_home));
             let balance = self.move_money(account, &credit.with(payer));
-            self.text(payee, SmsText::TransferReceived { transfer: id, payer, amount, balance });
+            self.send_sms(payee, SmsContent::TransferReceived { transfer: id, payer, amount, balance });
         }
         let row = IncomingTransfer { id, payee, amount, result, at: self.now, index: self.index };
         self.incoming.insert(id, row);
@@ -145,13 +146,15 @@ impl Reference {
         };
         let Transfer { payer, payer_account, payee, payee_home, amount, at, .. } = *row;
         self.crediting.remove(&id);
-        self.answered(|asked| matches!(asked, Effect::CreditTransfer { transfer, .. } if *transfer == id));
+        self.complete_requests(
+            |requested| matches!(requested, Effect::CreditTransfer { transfer, .. } if *transfer == id),
+        );
         if result.is_err() {
             // Restore the daily limit too.
             let use_undone = if day_of(at) == day_of(self.now) { -amount } else { Money::ZERO };
             let back = Movement::of(amount, PostingReason::TransferReturned(id), LedgerAccount::DueTo(payee_home));
             let balance = self.move_money(payer_account, &back.using(use_undone).with(payee));
-            self.text(payer, SmsText::TransferReturned { transfer: id, amount, balance });
+            self.send_sms(payer, SmsContent::TransferReturned { transfer: id, amount, balance });
         }
         Ok(Outcome::Transfer(id))
     }

@@ -27,11 +27,11 @@ pub(super) struct Wallet {
     cash_spent: Money,
     opened_at: LogTime,
     last_record: Option<RecordPosition>,
-    moved: Vec<Moved>,
+    moved: Vec<WalletChange>,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Moved {
+struct WalletChange {
     day: BusinessDay,
     change: Money,
     /// Usage of the daily limit; negative if usage of that day is restored.
@@ -88,7 +88,7 @@ impl Wallet {
 
     /// Carries over the usage of the subscriber's previous account on `day`.
     pub(super) fn having_used(mut self, use_of_limit: Money, day: BusinessDay) -> Self {
-        self.note(Moved { day, change: Money::ZERO, use_of_limit });
+        self.note(WalletChange { day, change: Money::ZERO, use_of_limit });
         self
     }
 
@@ -129,9 +129,9 @@ impl Wallet {
         }
     }
 
-    fn note(&mut self, moved: Moved) {
+    fn note(&mut self, moved: WalletChange) {
         if self.moved.len() == MOVED_MAX {
-            let mut days: Vec<Moved> = Vec::new();
+            let mut days: Vec<WalletChange> = Vec::new();
             for line in &self.moved {
                 match days.last_mut().filter(|sum| sum.day == line.day) {
                     Some(sum) => {
@@ -143,7 +143,7 @@ impl Wallet {
             }
             // For past days, only the balance matters.
             let over = days.iter().filter(|line| line.day != moved.day).map(|line| line.change).sum();
-            self.moved = vec![Moved { day: BusinessDay(0), change: over, use_of_limit: Money::ZERO }];
+            self.moved = vec![WalletChange { day: BusinessDay(0), change: over, use_of_limit: Money::ZERO }];
             self.moved.extend(days.into_iter().filter(|line| line.day == moved.day));
         }
         self.moved.push(moved);
@@ -186,7 +186,7 @@ impl Reference {
     ) -> (Money, Money) {
         let out = Movement::of(-amount, reason.clone(), LedgerAccount::Wallet(payee_account));
         let payer_balance = self.move_money(payer_account, &out.using(use_of_limit).with(payee));
-        self.other_money_comes(payee_account);
+        self.receive_non_cash(payee_account);
         let balance = self.change_wallet(payee_account, amount, Money::ZERO);
         let line = StatementLine {
             account: payee_account,
@@ -210,13 +210,13 @@ impl Reference {
         if movement.against == LedgerAccount::AgentCash {
             wallet.cash = wallet.cash.map(|cash| cash + movement.change);
         } else if new && movement.change.is_positive() {
-            self.other_money_comes(id);
+            self.receive_non_cash(id);
         } else {
             wallet.spend_other_money_first(movement.change);
         }
     }
 
-    fn other_money_comes(&mut self, id: AccountId) {
+    fn receive_non_cash(&mut self, id: AccountId) {
         let wallet = self.wallets.get_mut(&id).expect("money moves in accounts that exist");
         if wallet.cash.is_none() {
             wallet.cash = Some(wallet.balance());
@@ -239,7 +239,7 @@ impl Reference {
     fn change_wallet(&mut self, id: AccountId, change: Money, use_of_limit: Money) -> Money {
         let day = day_of(self.now);
         let wallet = self.wallets.get_mut(&id).expect("money moves in accounts that exist");
-        wallet.note(Moved { day, change, use_of_limit });
+        wallet.note(WalletChange { day, change, use_of_limit });
         wallet.balance()
     }
 

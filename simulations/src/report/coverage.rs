@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::words;
+use super::labels;
 use crate::record::{FaultSpan, Operation};
 
 /// Number of requests that overlapped a fault, by kind of fault and by flow.
@@ -24,7 +24,7 @@ pub struct Row {
     /// Kind of fault.
     pub kind: String,
     /// Number of faults of this kind.
-    pub struck: u64,
+    pub injected: u64,
     /// For each flow, the number of requests that overlapped a fault of this kind.
     pub met: Vec<u64>,
 }
@@ -44,7 +44,7 @@ impl Coverage {
 #[must_use]
 pub fn coverage(faults: &[FaultSpan], operations: &[Operation]) -> Coverage {
     let names: BTreeSet<(usize, &str)> =
-        operations.iter().map(|operation| (words::flow_rank(&operation.flow), operation.flow.as_str())).collect();
+        operations.iter().map(|operation| (labels::flow_rank(&operation.flow), operation.flow.as_str())).collect();
     let flows: Vec<String> = names.iter().map(|(_, name)| (*name).to_owned()).collect();
     let index: BTreeMap<&str, usize> = names.iter().enumerate().map(|(index, (_, name))| (*name, index)).collect();
 
@@ -55,8 +55,8 @@ pub fn coverage(faults: &[FaultSpan], operations: &[Operation]) -> Coverage {
     let mut rows: Vec<(Row, Vec<(u64, u64)>)> = by_kind
         .into_iter()
         .map(|(kind, spans)| {
-            let struck = u64::try_from(spans.len()).unwrap_or(u64::MAX);
-            (Row { kind: kind.to_owned(), struck, met: vec![0; flows.len()] }, merged(spans))
+            let injected = u64::try_from(spans.len()).unwrap_or(u64::MAX);
+            (Row { kind: kind.to_owned(), injected, met: vec![0; flows.len()] }, merged(spans))
         })
         .collect();
 
@@ -160,7 +160,7 @@ mod tests {
         let found = coverage(&faults, &operations);
         assert_eq!(found.flows, ["local", "roaming", "zeta"]);
         assert_eq!(found.rows[0].met, [2, 1, 0]);
-        assert_eq!((found.never(), found.rows[0].struck), (1, 2));
+        assert_eq!((found.never(), found.rows[0].injected), (1, 2));
     }
 
     #[test]

@@ -8,9 +8,9 @@ use std::fmt::Write;
 use mpss_node::command_line::pad;
 use unicode_width::UnicodeWidthStr;
 
+use super::labels;
 use super::numbers;
-use super::words;
-use crate::record::{Ending, Operation, Record, Verdict, Violation};
+use crate::record::{Operation, Record, RequestOutcome, RunResult, Violation};
 
 /// Filters and formatting of an explanation.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub struct ExplainOptions {
     /// End of the period to show, in ms.
     pub to_ms: Option<u64>,
     /// Shows the requests of the subscriber with this number.
-    pub who: Option<String>,
+    pub client: Option<String>,
     /// Shows only the events that led to a violation of this property.
     pub property: Option<String>,
     /// Whether to use ANSI colours. Set it only for output to a terminal.
@@ -87,7 +87,7 @@ struct Entry {
 
 /// Formats the explanation of a run. The last line gives the period and the number of entries shown.
 #[must_use]
-pub fn tell(record: &Record, options: &ExplainOptions) -> String {
+pub fn render(record: &Record, options: &ExplainOptions) -> String {
     let mut text = String::new();
     write_header(&mut text, record, options);
     let violations = selected_violations(record, options);
@@ -104,7 +104,7 @@ pub fn tell(record: &Record, options: &ExplainOptions) -> String {
     }
     let selection = Selection::of(record, options);
     if selection.matches_nothing(record, options) {
-        let what = options.order.as_ref().or(options.who.as_ref());
+        let what = options.order.as_ref().or(options.client.as_ref());
         put(&mut text, &format!("The record does not mention {}.\n", what.map_or("it", String::as_str)));
         return text;
     }
@@ -142,14 +142,14 @@ fn sanitized(content: &str) -> String {
 }
 
 fn write_header(text: &mut String, record: &Record, options: &ExplainOptions) {
-    let (chinese, english, sign) = words::verdict(record.verdict);
-    let colour = match record.verdict {
-        Verdict::Passed => "1;32",
-        Verdict::Violated => "1;31",
-        Verdict::Inconclusive => "1;33",
+    let (chinese, english, sign) = labels::run_result(record.result);
+    let colour = match record.result {
+        RunResult::Passed => "1;32",
+        RunResult::Violated => "1;31",
+        RunResult::Inconclusive => "1;33",
     };
-    let verdict = coloured(&format!("{sign} {chinese} {english}"), colour, options.colour);
-    put(text, &format!("{verdict}  {} seed {}\n", sanitized(&record.scenario), record.seed));
+    let check_result = coloured(&format!("{sign} {chinese} {english}"), colour, options.colour);
+    put(text, &format!("{check_result}  {} seed {}\n", sanitized(&record.scenario), record.seed));
     put(text, &format!("  rerun    {}\n", sanitized(&record.command)));
     put(text, &format!("  trace    {} over {} events\n", sanitized(&record.trace), record.events));
     let speed = numbers::times(record.virtual_ms, record.real_ms);
@@ -158,11 +158,11 @@ fn write_header(text: &mut String, record: &Record, options: &ExplainOptions) {
         text,
         &format!(
             "; workload from {} s, healed {} s\n",
-            numbers::clock(record.open_ms),
+            numbers::clock(record.workload_start_ms),
             numbers::clock(record.healed_ms)
         ),
     );
-    let provinces = record.provinces.iter().map(|province| format!("{} {}", words::province(province), province.code));
+    let provinces = record.provinces.iter().map(|province| format!("{} {}", labels::province(province), province.code));
     let provinces = provinces.collect::<Vec<_>>().join(", ");
     put(text, &format!("  country  {}\n\n", sanitized(&provinces)));
 }
@@ -190,13 +190,13 @@ impl<'a> Selection<'a> {
     fn of(record: &'a Record, options: &'a ExplainOptions) -> Self {
         let wanted = |operation: &&Operation| {
             options.order.as_ref().is_none_or(|order| operation.order == *order)
-                && options.who.as_ref().is_none_or(|who| operation.who == *who)
+                && options.client.as_ref().is_none_or(|who| operation.client == *who)
         };
-        let is_filtered = options.order.is_some() || options.who.is_some();
+        let is_filtered = options.order.is_some() || options.client.is_some();
         let operations: Vec<&Operation> = record.operations.iter().filter(|_| is_filtered).filter(wanted).collect();
         let mut orders: BTreeSet<&str> =
             operations.iter().map(|operation| operation.order.as_str()).filter(|order| !order.is_empty()).collect();
-        if options.who.is_none() {
+        if options.client.is_none() {
             orders.extend(options.order.as_deref());
         }
         Self { operations, orders, is_filtered }
@@ -207,7 +207,7 @@ impl<'a> Selection<'a> {
     }
 
     fn matches_nothing(&self, record: &Record, options: &ExplainOptions) -> bool {
-        let named = options.order.is_some() || options.who.is_some();
+        let named = options.order.is_some() || options.client.is_some();
         named && self.operations.is_empty() && self.stories(record).next().is_none()
     }
 }
@@ -229,7 +229,7 @@ fn window(
     }
     if options.property.is_some() {
         for violation in violations {
-            let begun = violation.around.iter().map(|line| line.at_ms).min();
+            let begun = violation.context.iter().map(|line| line.at_ms).min();
             let begun = begun.unwrap_or(u64::MAX).min(violation.at_ms.saturating_sub(BEFORE_MS));
             times.extend([begun, violation.at_ms]);
         }
@@ -277,11 +277,11 @@ fn entries(record: &Record, selection: &Selection<'_>, violations: &[&Violation]
         add(
             operation.at_ms,
             Kind::RequestStart,
-            &operation.who,
-            format!("{} at {}{order}", operation.flow, operation.asked),
+            &operation.client,
+            format!("{} at {}{order}", operation.flow, operation.province),
         );
         let end = operation.at_ms.saturating_add(operation.took_ms);
-        add(end, Kind::RequestEnd, &operation.who, ended(operation));
+        add(end, Kind::RequestEnd, &operation.client, ended(operation));
     }
     // If several orders are shown, label each entry with its order id.
     let several = selection.is_filtered && selection.orders.len() > 1;
@@ -305,12 +305,16 @@ fn entries(record: &Record, selection: &Selection<'_>, violations: &[&Violation]
 
 fn ended(operation: &Operation) -> String {
     let duration = numbers::length(operation.took_ms);
-    let tries = if operation.tries > 1 { format!(", {} tries", operation.tries) } else { String::new() };
+    let attempts = if operation.attempts > 1 { format!(", {} tries", operation.attempts) } else { String::new() };
     match operation.result {
-        Ending::Refused => format!("{} {} after {duration}{tries}", words::ending(operation.result), operation.code),
-        Ending::Done => format!("{} {} after {duration}{tries}", operation.flow, words::ending(operation.result)),
-        Ending::Unknown => {
-            format!("{} {}: gave up after {duration}{tries}", operation.flow, words::ending(operation.result))
+        RequestOutcome::Refused => {
+            format!("{} {} after {duration}{attempts}", labels::outcome(operation.result), operation.code)
+        }
+        RequestOutcome::Done => {
+            format!("{} {} after {duration}{attempts}", operation.flow, labels::outcome(operation.result))
+        }
+        RequestOutcome::Unknown => {
+            format!("{} {}: gave up after {duration}{attempts}", operation.flow, labels::outcome(operation.result))
         }
     }
 }
@@ -378,7 +382,7 @@ mod tests {
     use crate::report::sample;
 
     fn explanation(options: &ExplainOptions) -> String {
-        tell(&sample::violated(7), options)
+        render(&sample::violated(7), options)
     }
 
     /// Returns the terminal column of `word` in the first line that contains `line`.
@@ -399,7 +403,7 @@ mod tests {
         assert!(times.len() > 40 && times.is_sorted(), "{times:?}");
         assert!(!text.contains('\u{1b}'), "no colour by default");
         assert!(
-            tell(&sample::run(7), &ExplainOptions { colour: true, ..ExplainOptions::default() })
+            render(&sample::run(7), &ExplainOptions { colour: true, ..ExplainOptions::default() })
                 .contains("\u{1b}[1;32m")
         );
     }
@@ -428,9 +432,9 @@ mod tests {
     #[test]
     fn subscriber_time_and_property_filters_apply() {
         let record = sample::run(7);
-        let who = record.operations[200].who.clone();
-        let text = explanation(&ExplainOptions { who: Some(who.clone()), ..ExplainOptions::default() });
-        let requests = record.operations.iter().filter(|operation| operation.who == who).count();
+        let who = record.operations[200].client.clone();
+        let text = explanation(&ExplainOptions { client: Some(who.clone()), ..ExplainOptions::default() });
+        let requests = record.operations.iter().filter(|operation| operation.client == who).count();
         assert_eq!(text.lines().filter(|line| line.contains("  asks ")).count(), requests);
 
         let text =
@@ -450,7 +454,7 @@ mod tests {
 
     #[test]
     fn control_characters_in_record_are_replaced() {
-        let text = tell(&sample::hostile(), &ExplainOptions::default());
+        let text = render(&sample::hostile(), &ExplainOptions::default());
         assert!(!text.contains('\u{1b}') && text.contains('\u{FFFD}'), "{text:?}");
     }
 }

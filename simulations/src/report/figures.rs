@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::words;
-use crate::record::{Ending, Operation};
+use super::labels;
+use crate::record::{Operation, RequestOutcome};
 
 /// Request counts by outcome.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Ended {
+pub struct OutcomeCounts {
     /// Requests that succeeded.
     pub done: u64,
     /// Requests that were refused.
@@ -16,18 +16,18 @@ pub struct Ended {
     pub unknown: u64,
 }
 
-impl Ended {
+impl OutcomeCounts {
     /// Returns the total number of requests.
     #[must_use]
     pub const fn all(&self) -> u64 {
         self.done + self.refused + self.unknown
     }
 
-    const fn increment(&mut self, ending: Ending) {
+    const fn increment(&mut self, ending: RequestOutcome) {
         match ending {
-            Ending::Done => self.done += 1,
-            Ending::Refused => self.refused += 1,
-            Ending::Unknown => self.unknown += 1,
+            RequestOutcome::Done => self.done += 1,
+            RequestOutcome::Refused => self.refused += 1,
+            RequestOutcome::Unknown => self.unknown += 1,
         }
     }
 
@@ -42,7 +42,7 @@ impl Ended {
 
 /// Latency percentiles, in milliseconds.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Took {
+pub struct Latencies {
     /// Median.
     pub p50: u64,
     /// 99th percentile.
@@ -51,7 +51,7 @@ pub struct Took {
     pub max: u64,
 }
 
-impl Took {
+impl Latencies {
     /// Computes the percentiles of `took_ms`, sorting it in place.
     #[must_use]
     pub fn of(took_ms: &mut [u64]) -> Self {
@@ -72,9 +72,9 @@ pub struct Flow {
     /// Name of the flow.
     pub name: String,
     /// Requests by outcome.
-    pub ended: Ended,
+    pub ended: OutcomeCounts,
     /// Latency percentiles.
-    pub took: Took,
+    pub took: Latencies,
     /// Number of attempts, including retries.
     pub sent: u64,
     /// Refusals by their code, the most frequent first.
@@ -86,7 +86,7 @@ pub struct Flow {
 pub fn flows(operations: &[Operation]) -> Vec<Flow> {
     let mut by_name: BTreeMap<(usize, &str), Vec<&Operation>> = BTreeMap::new();
     for operation in operations {
-        by_name.entry((words::flow_rank(&operation.flow), &operation.flow)).or_default().push(operation);
+        by_name.entry((labels::flow_rank(&operation.flow), &operation.flow)).or_default().push(operation);
     }
     by_name.into_iter().map(|((_, name), operations)| flow(name, &operations)).collect()
 }
@@ -96,13 +96,13 @@ fn flow(name: &str, operations: &[&Operation]) -> Flow {
     let mut codes: BTreeMap<&str, u64> = BTreeMap::new();
     for operation in operations {
         flow.ended.increment(operation.result);
-        flow.sent += u64::from(operation.tries.max(1));
-        if operation.result == Ending::Refused {
+        flow.sent += u64::from(operation.attempts.max(1));
+        if operation.result == RequestOutcome::Refused {
             *codes.entry(&operation.code).or_default() += 1;
         }
     }
     let mut took: Vec<u64> = operations.iter().map(|operation| operation.took_ms).collect();
-    flow.took = Took::of(&mut took);
+    flow.took = Latencies::of(&mut took);
     flow.codes = codes.into_iter().map(|(code, times)| (code.to_owned(), times)).collect();
     flow.codes.sort_by_key(|(_, times)| std::cmp::Reverse(*times));
     flow
@@ -114,9 +114,9 @@ pub struct Bucket {
     /// Start of the interval, in ms.
     pub from_ms: u64,
     /// Requests by outcome.
-    pub ended: Ended,
+    pub ended: OutcomeCounts,
     /// Latency percentiles.
-    pub took: Took,
+    pub took: Latencies,
 }
 
 /// Groups requests by end time into intervals of `interval_ms`, including empty ones, up to `until_ms`. Requests that
@@ -136,7 +136,7 @@ pub fn buckets(operations: &[&Operation], interval_ms: u64, until_ms: u64) -> Ve
         buckets.iter_mut().zip(&mut took).zip((0..).step_by(usize::try_from(interval_ms).unwrap_or(1)))
     {
         bucket.from_ms = from_ms;
-        bucket.took = Took::of(took);
+        bucket.took = Latencies::of(took);
     }
     buckets
 }
@@ -147,30 +147,38 @@ mod tests {
 
     use super::*;
 
-    fn operation(at_ms: u64, took_ms: u64, result: Ending, code: &str) -> Operation {
-        Operation { at_ms, took_ms, result, code: code.into(), flow: "local".into(), tries: 1, ..Operation::default() }
+    fn operation(at_ms: u64, took_ms: u64, result: RequestOutcome, code: &str) -> Operation {
+        Operation {
+            at_ms,
+            took_ms,
+            result,
+            code: code.into(),
+            flow: "local".into(),
+            attempts: 1,
+            ..Operation::default()
+        }
     }
 
     #[test]
     fn percentiles_use_nearest_rank() {
         let mut took: Vec<u64> = (1..=200).rev().collect();
-        assert_eq!(Took::of(&mut took), Took { p50: 100, p99: 198, max: 200 });
-        assert_eq!(Took::of(&mut [7]), Took { p50: 7, p99: 7, max: 7 });
-        assert_eq!(Took::of(&mut []), Took::default());
+        assert_eq!(Latencies::of(&mut took), Latencies { p50: 100, p99: 198, max: 200 });
+        assert_eq!(Latencies::of(&mut [7]), Latencies { p50: 7, p99: 7, max: 7 });
+        assert_eq!(Latencies::of(&mut []), Latencies::default());
     }
 
     #[test]
     fn requests_are_grouped_by_flow_and_end_time() {
         let operations = [
-            operation(900, 50, Ending::Done, ""),
-            operation(990, 20, Ending::Refused, "busy"),
-            operation(2_000, 100, Ending::Refused, "limit"),
-            operation(2_000, 900, Ending::Refused, "limit"),
-            operation(0, u64::MAX, Ending::Unknown, ""),
+            operation(900, 50, RequestOutcome::Done, ""),
+            operation(990, 20, RequestOutcome::Refused, "busy"),
+            operation(2_000, 100, RequestOutcome::Refused, "limit"),
+            operation(2_000, 900, RequestOutcome::Refused, "limit"),
+            operation(0, u64::MAX, RequestOutcome::Unknown, ""),
         ];
         let flows = flows(&operations);
         assert_eq!(flows.len(), 1);
-        assert_eq!(flows[0].ended, Ended { done: 1, refused: 3, unknown: 1 });
+        assert_eq!(flows[0].ended, OutcomeCounts { done: 1, refused: 3, unknown: 1 });
         assert_eq!(flows[0].codes, [("limit".to_owned(), 2), ("busy".to_owned(), 1)]);
         let all: Vec<u64> = buckets(&operations.iter().collect::<Vec<_>>(), 1_000, 3_500)
             .iter()

@@ -3,8 +3,8 @@
 use askama::Template;
 
 use super::machines::{Machine, failovers, leader_changes};
-use super::{coverage, figures, lanes, machines, numbers, sequence, svg, timeline, words};
-use crate::record::{Line, OrderStory, Province, Record, Verdict};
+use super::{coverage, figures, labels, lanes, machines, numbers, sequence, svg, timeline};
+use crate::record::{Line, OrderStory, Province, Record, RunResult};
 
 /// Maximum number of order stories on a page.
 const STORIES: usize = 24;
@@ -21,7 +21,7 @@ const AROUND: usize = 200;
 #[template(path = "run.html")]
 struct Page<'a> {
     record: &'a Record,
-    verdict: VerdictView,
+    result: ResultView,
     sub: String,
     wall_clock: String,
     tiles: Vec<Tile>,
@@ -41,7 +41,7 @@ struct Page<'a> {
 }
 
 /// CSS class, labels and symbol of a verdict.
-pub(super) struct VerdictView {
+pub(super) struct ResultView {
     pub(super) class: &'static str,
     pub(super) chinese: &'static str,
     pub(super) english: &'static str,
@@ -109,7 +109,7 @@ struct CoverageView {
 struct CoverageRow {
     kind: String,
     chinese: &'static str,
-    struck: String,
+    injected: String,
     cells: Vec<Cell>,
 }
 
@@ -167,10 +167,10 @@ pub fn page(record: &Record) -> String {
     let coverage = coverage_of(record);
     let stories = record.stories.iter().take(STORIES).enumerate();
     let counts: Vec<CountView<'_>> = record.counts.iter().map(count).collect();
-    let seen: Vec<CountView<'_>> = record.seen.iter().map(count).collect();
+    let seen: Vec<CountView<'_>> = record.coverage.iter().map(count).collect();
     let page = Page {
         record,
-        verdict: verdict_view(record.verdict),
+        result: result_view(record.result),
         sub: sub(record),
         wall_clock: numbers::wall_clock(record.began_at_ms),
         tiles: tiles(record),
@@ -197,14 +197,14 @@ pub(super) fn rendered(page: &impl Template) -> String {
     text.chars().map(svg::sanitize_char).collect()
 }
 
-pub(super) fn verdict_view(verdict: Verdict) -> VerdictView {
-    let (chinese, english, sign) = words::verdict(verdict);
-    let class = match verdict {
-        Verdict::Passed => "passed",
-        Verdict::Violated => "violated",
-        Verdict::Inconclusive => "inconclusive",
+pub(super) fn result_view(check_result: RunResult) -> ResultView {
+    let (chinese, english, sign) = labels::run_result(check_result);
+    let class = match check_result {
+        RunResult::Passed => "passed",
+        RunResult::Violated => "violated",
+        RunResult::Inconclusive => "inconclusive",
     };
-    VerdictView { class, chinese, english, sign }
+    ResultView { class, chinese, english, sign }
 }
 
 fn sub(record: &Record) -> String {
@@ -219,9 +219,9 @@ fn sub(record: &Record) -> String {
 }
 
 fn tiles(record: &Record) -> Vec<Tile> {
-    let ended = figures::Ended::of(&record.operations);
+    let ended = figures::OutcomeCounts::of(&record.operations);
     let mut took: Vec<u64> = record.operations.iter().map(|operation| operation.took_ms).collect();
-    let took = figures::Took::of(&mut took);
+    let took = figures::Latencies::of(&mut took);
     let failovers = failovers(record);
     let longest = failovers.iter().max_by_key(|failover| failover.took_ms);
     let tile = |chinese, english, figure, more| Tile { chinese, english, figure, more };
@@ -264,7 +264,7 @@ fn provinces(record: &Record) -> Vec<ProvinceView<'_>> {
 fn province_view(index: usize, province: &Province) -> ProvinceView<'_> {
     ProvinceView {
         colour: lanes::province_colour(index),
-        name: words::province(province),
+        name: labels::province(province),
         code: &province.code,
         machines: &province.machines,
     }
@@ -276,7 +276,7 @@ fn violation(violation: &crate::record::Violation) -> ViolationView<'_> {
         clause: &violation.clause,
         what: &violation.what,
         at: numbers::clock(violation.at_ms),
-        around: LinesView::of(&violation.around, AROUND),
+        around: LinesView::of(&violation.context, AROUND),
     }
 }
 
@@ -290,7 +290,7 @@ fn kinds(record: &Record) -> Vec<KindView<'_>> {
         let times = known.all().find(|(kind, ..)| *kind == fault.kind).map_or(0, |(.., times)| times);
         views.push(KindView {
             kind: &fault.kind,
-            chinese: words::fault_zh(&fault.kind),
+            chinese: labels::fault_zh(&fault.kind),
             colour: known.colour(&fault.kind),
             times: numbers::grouped(times),
         });
@@ -304,7 +304,7 @@ fn flow(flow: figures::Flow) -> FlowView {
     let percent = |part: u64| part.saturating_mul(100).div_ceil(all.max(1));
     let bar = [percent(flow.ended.done), percent(flow.ended.refused), percent(flow.ended.unknown)];
     FlowView {
-        chinese: words::flow_zh(&flow.name),
+        chinese: labels::flow_zh(&flow.name),
         name: flow.name,
         all: numbers::grouped(all),
         done: numbers::grouped(flow.ended.done),
@@ -330,8 +330,8 @@ fn coverage_of(record: &Record) -> CoverageView {
     };
     let row = |row: &coverage::Row| CoverageRow {
         kind: row.kind.clone(),
-        chinese: words::fault_zh(&row.kind),
-        struck: numbers::grouped(row.struck),
+        chinese: labels::fault_zh(&row.kind),
+        injected: numbers::grouped(row.injected),
         cells: found.flows.iter().zip(&row.met).map(|(flow, met)| cell(&row.kind, flow, *met)).collect(),
     };
     CoverageView {
@@ -341,7 +341,7 @@ fn coverage_of(record: &Record) -> CoverageView {
         dense: found.flows.len() > DENSE,
         never,
         pairs: found.rows.len() * found.flows.len(),
-        flows: found.flows.iter().map(|flow| (pieces(flow), words::flow_zh(flow))).collect(),
+        flows: found.flows.iter().map(|flow| (pieces(flow), labels::flow_zh(flow))).collect(),
     }
 }
 
@@ -379,7 +379,7 @@ fn story_view<'a>(
         numbers::length(duration_ms)
     );
     let drawing = sequence::sequence(story, record, machines);
-    StoryView { story, chinese: words::flow_zh(&story.flow), number, summary, drawing }
+    StoryView { story, chinese: labels::flow_zh(&story.flow), number, summary, drawing }
 }
 
 #[cfg(test)]

@@ -10,19 +10,19 @@ use super::sweep::{self, SweepSummary};
 use crate::record::{self, Record};
 
 /// A value that is stored as a JSON file with a format version.
-pub trait Filed: Serialize + DeserializeOwned {
+pub trait JsonFile: Serialize + DeserializeOwned {
     /// Description of the file's content, for error messages.
     const WHAT: &'static str;
     /// Format version that this binary reads and writes.
     const FORMAT: u32;
 }
 
-impl Filed for Record {
+impl JsonFile for Record {
     const WHAT: &'static str = "record of a run";
     const FORMAT: u32 = record::FORMAT;
 }
 
-impl Filed for SweepSummary {
+impl JsonFile for SweepSummary {
     const WHAT: &'static str = "summary of a sweep";
     const FORMAT: u32 = sweep::FORMAT;
 }
@@ -62,7 +62,7 @@ pub enum FileError {
     },
     /// The value cannot be serialized as JSON.
     #[error("{path}: {source}")]
-    Unsayable {
+    Unserializable {
         /// Path of the file.
         path: PathBuf,
         /// The underlying error.
@@ -73,10 +73,10 @@ pub enum FileError {
 /// Writes a record or a summary.
 ///
 /// # Errors
-/// [`FileError::Unsayable`] if serialization fails; [`FileError::Disk`] if writing fails.
-pub fn write<T: Filed>(path: &Path, value: &T) -> Result<(), FileError> {
-    let compact =
-        serde_json::to_string(value).map_err(|source| FileError::Unsayable { path: path.to_path_buf(), source })?;
+/// [`FileError::Unserializable`] if serialization fails; [`FileError::Disk`] if writing fails.
+pub fn write<T: JsonFile>(path: &Path, value: &T) -> Result<(), FileError> {
+    let compact = serde_json::to_string(value)
+        .map_err(|source| FileError::Unserializable { path: path.to_path_buf(), source })?;
     std::fs::write(path, pretty_print(&compact)).map_err(|source| FileError::Disk { path: path.to_path_buf(), source })
 }
 
@@ -85,7 +85,7 @@ pub fn write<T: Filed>(path: &Path, value: &T) -> Result<(), FileError> {
 /// # Errors
 /// [`FileError::Disk`] if reading fails; [`FileError::Format`] for another format version; [`FileError::Field`] for
 /// invalid content.
-pub fn read<T: Filed>(path: &Path) -> Result<T, FileError> {
+pub fn read<T: JsonFile>(path: &Path) -> Result<T, FileError> {
     #[derive(serde::Deserialize)]
     struct OnlyFormat {
         format: u64,

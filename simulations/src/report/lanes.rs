@@ -6,7 +6,7 @@ use super::machines::{self, Machine};
 use super::scale::TimeScale;
 use super::svg::{Area, truncated};
 use super::timeline::{Canvas, between};
-use super::{numbers, words};
+use super::{labels, numbers};
 use crate::record::{FaultSpan, Province, Record};
 
 /// Number of colours for kinds of faults. With more kinds the colours repeat; the lanes are labelled anyway.
@@ -111,7 +111,7 @@ pub(crate) fn faults(canvas: &mut Canvas, record: &Record, kinds: &Kinds) {
         let pieces = record.faults.iter().filter(|fault| fault.kind == kind).map(piece).collect();
         canvas.rule("lane", canvas.y + 8);
         canvas.gutter.area(&format!("k{colour}"), Area { x: 0, y: canvas.y + 4, width: 8, height: 8 }, "");
-        let name = format!("{} {kind} ×{times}", words::fault_zh(kind));
+        let name = format!("{} {kind} ×{times}", labels::fault_zh(kind));
         canvas.gutter.text_with_title("t", (13, canvas.y + 12), &truncated(name.trim(), 150), &name);
         for cluster in clusters(pieces, &canvas.time) {
             let area = between(cluster.x1, cluster.x2.max(cluster.x1 + 2), canvas.y + 3, 10);
@@ -144,7 +144,7 @@ pub(crate) fn provinces(canvas: &mut Canvas, record: &Record, kinds: &Kinds) {
 fn heading_of(canvas: &mut Canvas, province: &Province) {
     // The heading shares its row with the first machine's name, so only the short name fits.
     let short = if province.name_zh.is_empty() { &province.name } else { &province.name_zh };
-    let long = format!("{} ({})", words::province(province), province.code);
+    let long = format!("{} ({})", labels::province(province), province.code);
     canvas.gutter.text_with_title(
         "t strong",
         (0, canvas.y + 12),
@@ -165,7 +165,7 @@ fn lane(canvas: &mut Canvas, record: &Record, kinds: &Kinds, (index, name): (usi
         let class = format!("led p{}", province_colour(index));
         canvas.plot.area(&class, between(cluster.x1, cluster.x2, y + 2, 12), &cluster.title);
     }
-    let dark = machine.dark.iter().map(|span| {
+    let dark = machine.down.iter().map(|span| {
         let (from_ms, to_ms) = (span.from_ms, span.to_ms);
         let title = format!("{name} was down {} – {} s", numbers::clock(from_ms), numbers::clock(to_ms));
         Piece { from_ms, to_ms, title }
@@ -174,7 +174,7 @@ fn lane(canvas: &mut Canvas, record: &Record, kinds: &Kinds, (index, name): (usi
         canvas.plot.area("dark", between(cluster.x1, cluster.x2.max(cluster.x1 + 2), y + 1, 14), &cluster.title);
     }
     let mut by_kind: BTreeMap<&str, Vec<Piece>> = BTreeMap::new();
-    for fault in machine.struck.iter().filter_map(|index| record.faults.get(*index)) {
+    for fault in machine.faults.iter().filter_map(|index| record.faults.get(*index)) {
         by_kind.entry(&fault.kind).or_default().push(piece(fault));
     }
     for (kind, pieces) in by_kind {

@@ -27,7 +27,7 @@ impl Span {
 
 /// A period in which a machine was the leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Led {
+pub struct LeaderSpan {
     /// Period of leadership.
     pub span: Span,
     /// Raft term that it won.
@@ -38,18 +38,18 @@ pub struct Led {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Machine {
     /// Periods in which it was down.
-    pub dark: Vec<Span>,
+    pub down: Vec<Span>,
     /// Periods of leadership.
-    pub led: Vec<Led>,
+    pub led: Vec<LeaderSpan>,
     /// Indices into the record's faults of the other faults that affected it.
-    pub struck: Vec<usize>,
+    pub faults: Vec<usize>,
 }
 
 impl Machine {
     /// Returns `true` if the machine was down at `at_ms`.
     #[must_use]
-    pub fn is_dark(&self, at_ms: u64) -> bool {
-        self.dark.iter().any(|span| span.holds(at_ms))
+    pub fn is_down(&self, at_ms: u64) -> bool {
+        self.down.iter().any(|span| span.holds(at_ms))
     }
 
     /// Returns `true` if the machine was the leader at `at_ms`.
@@ -72,7 +72,7 @@ pub struct Failover {
 
 /// Returns `true` if a machine is down during a fault of this kind.
 #[must_use]
-pub fn darkens(kind: &str) -> bool {
+pub fn takes_down(kind: &str) -> bool {
     DOWN_KINDS.contains(&kind)
 }
 
@@ -90,17 +90,17 @@ pub fn machines(record: &Record) -> BTreeMap<String, Machine> {
     for (index, fault) in record.faults.iter().enumerate() {
         for name in affected_machines(fault, &by_province) {
             let Some(machine) = machines.get_mut(name) else { continue };
-            if darkens(&fault.kind) {
-                machine.dark.push(Span { from_ms: fault.from_ms, to_ms: fault.to_ms });
+            if takes_down(&fault.kind) {
+                machine.down.push(Span { from_ms: fault.from_ms, to_ms: fault.to_ms });
             } else {
-                machine.struck.push(index);
+                machine.faults.push(index);
             }
         }
     }
     for (leadership, until) in with_ends(record) {
         if let Some(machine) = machines.get_mut(&leadership.machine) {
             let span = Span { from_ms: leadership.from_ms, to_ms: until };
-            machine.led.push(Led { span, term: leadership.term });
+            machine.led.push(LeaderSpan { span, term: leadership.term });
         }
     }
     machines
@@ -117,7 +117,7 @@ pub fn failovers(record: &Record) -> Vec<Failover> {
         let mut before: Option<&Leadership> = None;
         for next in leaderships {
             if let Some(old) = before.filter(|old| !old.machine.is_empty()) {
-                let dark = machines.get(&old.machine).into_iter().flat_map(|machine| &machine.dark);
+                let dark = machines.get(&old.machine).into_iter().flat_map(|machine| &machine.down);
                 let died = dark.map(|span| span.from_ms).filter(|at| (old.from_ms..=next.from_ms).contains(at));
                 // Use the first outage in this leadership: a restarted machine did not resume leading.
                 lost_at = lost_at.into_iter().chain(died).min();
@@ -216,9 +216,9 @@ mod tests {
         assert_eq!(failovers(&record), [expected]);
         assert_eq!(leader_changes(&record), 1);
         let machines = machines(&record);
-        assert!(machines["44-1"].is_dark(11_999) && !machines["44-1"].is_dark(12_000));
+        assert!(machines["44-1"].is_down(11_999) && !machines["44-1"].is_down(12_000));
         assert!(machines["44-1"].leads(11_399) && machines["44-2"].leads(59_999) && !machines["44-2"].leads(11_399));
-        assert_eq!((&machines["44-2"].struck[..], &machines["44-1"].struck[..]), (&[1][..], &[][..]));
+        assert_eq!((&machines["44-2"].faults[..], &machines["44-1"].faults[..]), (&[1][..], &[][..]));
     }
 
     #[test]
@@ -234,6 +234,6 @@ mod tests {
     #[test]
     fn province_fault_affects_all_its_machines() {
         let record = record(vec![fault("blackout", "44", 5, 9)], vec![]);
-        assert!(machines(&record).values().all(|machine| machine.is_dark(5)));
+        assert!(machines(&record).values().all(|machine| machine.is_down(5)));
     }
 }

@@ -19,6 +19,7 @@ pub mod sweep;
 pub mod sweep_html;
 
 mod distribution;
+mod labels;
 mod lanes;
 mod numbers;
 mod panels;
@@ -27,7 +28,6 @@ mod scale;
 mod sequence;
 mod svg;
 mod timeline;
-mod words;
 
 #[cfg(test)]
 mod page_tests;

@@ -6,7 +6,7 @@ use roxmltree::{Document, Node, ParsingOptions};
 
 use super::sweep::SweepSummary;
 use super::{html, sample, sweep_html};
-use crate::record::{Record, Verdict};
+use crate::record::{Record, RunResult};
 
 fn parsed(page: &str) -> Document<'_> {
     let options = ParsingOptions { allow_dtd: true, ..ParsingOptions::default() };
@@ -137,7 +137,7 @@ fn violation_is_shown_with_clause_and_history() {
 
 #[test]
 fn empty_record_renders_a_page() {
-    for record in [sample::empty(), Record { verdict: Verdict::Passed, ..sample::empty() }, Record::default()] {
+    for record in [sample::empty(), Record { result: RunResult::Passed, ..sample::empty() }, Record::default()] {
         let page = page_of("empty.html", &record);
         let document = parsed(&page);
         assert_eq!((count(&document, "plot"), count(&document, "story"), count(&document, "heat")), (1, 0, 0));

@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 
 use crate::record::{
-    Ending, FORMAT, FaultSpan, Hop, Leadership, Line, Operation, OrderStory, Province, Record, Step, Verdict, Violation,
+    FORMAT, FaultSpan, Hop, Leadership, Line, Operation, OrderStory, Province, Record, RequestOutcome, RunResult, Step,
+    Violation,
 };
 
 /// Number of set-up requests before the workload starts.
@@ -108,21 +109,21 @@ fn operations(random: &mut Lcg, faults: &[FaultSpan], leaders: &[Leadership]) ->
         });
         let flow = flow.map_or("local", |(flow, _)| *flow);
         let at_ms = random.between(3_000, 58_500);
-        let asked = ["11", "44", "51"][random.below(3) as usize];
+        let requested = ["11", "44", "51"][random.below(3) as usize];
         let mut took_ms = random.between(3, 14) + if flow == "local" { 0 } else { random.between(2, 30) };
-        let mut tries = 1;
+        let mut attempts = 1;
         let is_leaderless = leaders
             .iter()
-            .filter(|leader| leader.province == asked && leader.term > 1)
+            .filter(|leader| leader.province == requested && leader.term > 1)
             .any(|leader| (leader.from_ms.saturating_sub(2_800)..leader.from_ms).contains(&at_ms));
-        let is_partitioned = flow == "roaming" && (12_000..20_000).contains(&at_ms) && asked != "51";
-        let mut result = Ending::Done;
+        let is_partitioned = flow == "roaming" && (12_000..20_000).contains(&at_ms) && requested != "51";
+        let mut result = RequestOutcome::Done;
         if is_leaderless {
-            (took_ms, tries) = (random.between(300, 3_100), random.between(2, 5) as u32);
+            (took_ms, attempts) = (random.between(300, 3_100), random.between(2, 5) as u32);
         }
         if is_partitioned {
-            (took_ms, tries) = (random.between(900, 9_000), 3);
-            result = if random.below(3) == 0 { Ending::Unknown } else { Ending::Done };
+            (took_ms, attempts) = (random.between(900, 9_000), 3);
+            result = if random.below(3) == 0 { RequestOutcome::Unknown } else { RequestOutcome::Done };
         }
         if faults.iter().any(|fault| {
             (fault.kind == "loss" || fault.kind == "delay") && (fault.from_ms..fault.to_ms).contains(&at_ms)
@@ -130,8 +131,8 @@ fn operations(random: &mut Lcg, faults: &[FaultSpan], leaders: &[Leadership]) ->
             took_ms += random.between(0, 240);
         }
         let mut code = String::new();
-        if result == Ending::Done && (flow == "bad_input" || random.below(9) == 0) {
-            result = Ending::Refused;
+        if result == RequestOutcome::Done && (flow == "bad_input" || random.below(9) == 0) {
+            result = RequestOutcome::Refused;
             code = match (flow, random.below(5)) {
                 ("bad_input", _) => "bad_field",
                 (_, 0) => "wrong_password",
@@ -142,35 +143,46 @@ fn operations(random: &mut Lcg, faults: &[FaultSpan], leaders: &[Leadership]) ->
             .into();
         }
         if is_leaderless && random.below(6) == 0 {
-            result = Ending::Unknown;
+            result = RequestOutcome::Unknown;
             took_ms = 5_000;
         }
         let order = match flow {
-            "local" | "roaming" | "national" => format!("G20261123{number:06}-{asked}"),
+            "local" | "roaming" | "national" => format!("G20261123{number:06}-{requested}"),
             _ => String::new(),
         };
-        let who = if flow == "refund" { "operator".into() } else { format!("189000{asked}{:03}", random.below(40)) };
+        let client =
+            if flow == "refund" { "operator".into() } else { format!("189000{requested}{:03}", random.below(40)) };
         let flow = flow.to_owned();
-        operations.push(Operation { at_ms, took_ms, who, flow, asked: asked.into(), result, code, tries, order });
+        operations.push(Operation {
+            at_ms,
+            took_ms,
+            client,
+            flow,
+            province: requested.into(),
+            result,
+            code,
+            attempts,
+            order,
+        });
     }
-    let story_operation = |order: &str, flow: &str, at_ms, took_ms, tries| Operation {
+    let story_operation = |order: &str, flow: &str, at_ms, took_ms, attempts| Operation {
         at_ms,
         took_ms,
-        who: "18900011007".into(),
+        client: "18900011007".into(),
         flow: flow.into(),
-        asked: order[order.len() - 2..].into(),
-        result: Ending::Done,
+        province: order[order.len() - 2..].into(),
+        result: RequestOutcome::Done,
         code: String::new(),
-        tries,
+        attempts,
         order: order.into(),
     };
     let setup_operation = |number: u64| Operation {
         at_ms: 600 + number,
         took_ms: 4,
-        who: "operator".into(),
+        client: "operator".into(),
         flow: "set_up".into(),
-        result: Ending::Done,
-        tries: 1,
+        result: RequestOutcome::Done,
+        attempts: 1,
         ..Operation::default()
     };
     operations.extend((0..SETUP_REQUESTS).map(setup_operation));
@@ -197,7 +209,7 @@ fn step(at_ms: u64, province: &str, index: u64, what: &str) -> Step {
 /// Returns a roaming purchase that is delayed by the partition and then by a crash of the home province's leader.
 fn long_story() -> OrderStory {
     let mut hops = vec![
-        hop(19_201, "street", "11-1", "POST /v1/orders", Some(2)),
+        hop(19_201, "clients", "11-1", "POST /v1/orders", Some(2)),
         hop(19_204, "11-1", "11-2", "append 418", Some(1)),
         hop(19_204, "11-1", "11-3", "append 418", Some(3)),
         hop(19_205, "11-2", "11-1", "200 appended", Some(1)),
@@ -212,8 +224,8 @@ fn long_story() -> OrderStory {
     hops.push(hop(20_156, "44-2", "44-1", "200 appended", Some(1)));
     hops.push(hop(20_159, "44-1", "11-1", "201 paid", None));
     hops.push(hop(20_160, "44-3", "44-1", "200 appended", Some(1)));
-    hops.push(hop(22_201, "street", "11-1", "GET /v1/orders/G20261123000118-11", Some(2)));
-    hops.push(hop(22_203, "11-1", "street", "200 paying", Some(1)));
+    hops.push(hop(22_201, "clients", "11-1", "GET /v1/orders/G20261123000118-11", Some(2)));
+    hops.push(hop(22_203, "11-1", "clients", "200 paying", Some(1)));
     for number in 0..5 {
         let at = 27_420 + number * 300;
         hops.push(hop(at, "11-1", "44-2", "POST /peer/v1/payments", Some(12)));
@@ -225,25 +237,25 @@ fn long_story() -> OrderStory {
     hops.push(hop(29_188, "11-1", "11-2", "append 431", Some(1)));
     hops.push(hop(29_188, "11-1", "11-3", "append 431", Some(2)));
     hops.push(hop(29_190, "11-2", "11-1", "200 appended", Some(1)));
-    hops.push(hop(29_195, "11-1", "SP accepts-11", "POST /sps/accepts/notices", Some(22)));
+    hops.push(hop(29_195, "11-1", "SP accepts-11", "POST /sps/accepts/webhooks", Some(22)));
     hops.push(hop(29_195, "11-1", "SMSC", "POST /messages 您已购买", Some(8)));
     hops.push(hop(29_204, "SMSC", "11-1", "200", Some(7)));
     hops.push(hop(29_219, "SP accepts-11", "11-1", "200 accepted", Some(20)));
     hops.push(hop(29_244, "11-1", "11-2", "append 432", Some(1)));
     hops.push(hop(29_246, "11-2", "11-1", "200 appended", Some(1)));
-    hops.push(hop(30_402, "street", "11-1", "GET /v1/orders/G20261123000118-11", Some(1)));
-    hops.push(hop(30_404, "11-1", "street", "200 delivered", Some(1)));
+    hops.push(hop(30_402, "clients", "11-1", "GET /v1/orders/G20261123000118-11", Some(1)));
+    hops.push(hop(30_404, "11-1", "clients", "200 delivered", Some(1)));
     let steps = vec![
         step(19_206, "11", 418, "created"),
         step(20_157, "44", 1_207, "debited 20.00"),
-        step(29_190, "11", 431, "paid, delivery_asked"),
+        step(29_190, "11", 431, "paid, delivery_requested"),
         step(29_246, "11", 432, "delivered"),
     ];
     OrderStory {
         order: "G20261123000118-11".into(),
         flow: "roaming".into(),
         status: "delivered".into(),
-        why: "a leader died under it".into(),
+        reason: "a leader died under it".into(),
         hops,
         steps,
     }
@@ -254,17 +266,17 @@ fn short_story() -> OrderStory {
         order: "G20261123000009-51".into(),
         flow: "local".into(),
         status: "reversed".into(),
-        why: "reversed".into(),
+        reason: "reversed".into(),
         hops: vec![
-            hop(35_010, "street", "51-3", "POST /v1/orders", Some(1)),
-            hop(35_016, "51-3", "street", "201 delivering", Some(1)),
-            hop(35_017, "51-3", "SP refuses-51", "POST /sps/refuses/notices", None),
-            hop(35_517, "51-3", "SP refuses-51", "POST /sps/refuses/notices", Some(18)),
+            hop(35_010, "clients", "51-3", "POST /v1/orders", Some(1)),
+            hop(35_016, "51-3", "clients", "201 delivering", Some(1)),
+            hop(35_017, "51-3", "SP refuses-51", "POST /sps/refuses/webhooks", None),
+            hop(35_517, "51-3", "SP refuses-51", "POST /sps/refuses/webhooks", Some(18)),
             hop(35_536, "SP refuses-51", "51-3", "409 refused", Some(15)),
             hop(35_560, "51-3", "SMSC", "POST /messages 已冲正", Some(6)),
         ],
         steps: vec![
-            step(35_014, "51", 902, "created, paid, delivery_asked"),
+            step(35_014, "51", 902, "created, paid, delivery_requested"),
             step(35_556, "51", 903, "refused by SP, reversed"),
         ],
     }
@@ -309,15 +321,15 @@ pub(crate) fn run(seed: u64) -> Record {
     };
     Record {
         format: FORMAT,
-        program: "0.1.0".into(),
+        version: "0.1.0".into(),
         scenario: "nation".into(),
         seed,
-        command: format!("mpss-sim run --seed {seed} --provinces 11,44,51 --replicas 3 --people 40 --seconds 60"),
+        command: format!("mpss-sim run --seed {seed} --provinces 11,44,51 --replicas 3 --subscribers 40 --seconds 60"),
         trace: "5f1c0b9ad2e37746a1b0c9d8e7f60512".into(),
         events: 412_907,
         began_at_ms: 1_795_399_200_000,
         virtual_ms: 60_000,
-        open_ms: 3_000,
+        workload_start_ms: 3_000,
         healed_ms: 45_000,
         real_ms: 2_380 + seed % 7 * 90,
         provinces: vec![
@@ -326,7 +338,7 @@ pub(crate) fn run(seed: u64) -> Record {
             province("44", "Guangdong", "广东"),
             province("51", "Sichuan", "四川"),
         ],
-        verdict: Verdict::Passed,
+        result: RunResult::Passed,
         violations: Vec::new(),
         operations,
         turns: Vec::new(),
@@ -334,7 +346,7 @@ pub(crate) fn run(seed: u64) -> Record {
         leaders,
         stories: vec![long_story(), short_story()],
         counts: map(&counts),
-        seen: map(&seen),
+        coverage: map(&seen),
         lines,
     }
 }
@@ -342,22 +354,22 @@ pub(crate) fn run(seed: u64) -> Record {
 /// Returns the record of [`run`] with two violations.
 pub(crate) fn violated(seed: u64) -> Record {
     let mut record = run(seed);
-    let around = record.lines.iter().filter(|line| line.at_ms > 25_000).take(14).cloned().collect();
-    record.verdict = Verdict::Violated;
+    let context = record.lines.iter().filter(|line| line.at_ms > 25_000).take(14).cloned().collect();
+    record.result = RunResult::Violated;
     record.violations = vec![
         Violation {
             property: "clearing nets to zero".into(),
             clause: "product §5, 6.3.3".into(),
             what: "province 11 says it owes 44 1 240.00, province 44 says it is owed 1 260.00".into(),
             at_ms: 58_900,
-            around,
+            context,
         },
         Violation {
             property: "an acknowledged purchase is there".into(),
             clause: "product §3, 4.1".into(),
             what: "order G20261123000118-11 was acknowledged at 29.246 s and 44 knows no payment of it".into(),
             at_ms: 58_950,
-            around: Vec::new(),
+            context: Vec::new(),
         },
     ];
     record
@@ -365,30 +377,30 @@ pub(crate) fn violated(seed: u64) -> Record {
 
 /// Returns a record without data.
 pub(crate) fn empty() -> Record {
-    Record { format: FORMAT, verdict: Verdict::Inconclusive, ..Record::default() }
+    Record { format: FORMAT, result: RunResult::Inconclusive, ..Record::default() }
 }
 
 /// Returns a record with markup and control characters in each kind of string field.
 pub(crate) fn hostile() -> Record {
     let bad = || "</script><script>alert(\"1\")</script>'&\u{0}\u{1b}[31m<b>".to_owned();
     let mut record = run(3);
-    record.verdict = Verdict::Violated;
-    (record.program, record.scenario, record.command, record.trace) = (bad(), bad(), bad(), bad());
+    record.result = RunResult::Violated;
+    (record.version, record.scenario, record.command, record.trace) = (bad(), bad(), bad(), bad());
     record.violations = vec![Violation {
         property: bad(),
         clause: bad(),
         what: bad(),
         at_ms: 1,
-        around: vec![Line { at_ms: 1, what: bad() }],
+        context: vec![Line { at_ms: 1, what: bad() }],
     }];
     record.provinces.push(Province { code: bad(), name: bad(), name_zh: bad(), machines: vec![bad()] });
     record.operations.push(Operation {
         flow: bad(),
         code: bad(),
-        who: bad(),
-        asked: bad(),
+        client: bad(),
+        province: bad(),
         order: bad(),
-        result: Ending::Refused,
+        result: RequestOutcome::Refused,
         ..Operation::default()
     });
     record.faults.push(FaultSpan { kind: bad(), target: bad(), detail: bad(), from_ms: 2, to_ms: 3 });
@@ -397,12 +409,12 @@ pub(crate) fn hostile() -> Record {
         order: bad(),
         flow: bad(),
         status: bad(),
-        why: bad(),
+        reason: bad(),
         hops: vec![hop(1, &bad(), "44-1", &bad(), None), hop(2, &bad(), &bad(), &bad(), Some(1))],
         steps: vec![step(3, &bad(), 1, &bad())],
     });
     record.counts.insert(bad(), 1);
-    record.seen.insert(bad(), 0);
+    record.coverage.insert(bad(), 0);
     record.lines.push(Line { at_ms: 5, what: bad() });
     record
 }
@@ -413,14 +425,15 @@ pub(crate) fn huge() -> Record {
     let mut record = run(11);
     record.virtual_ms = 36_000_000;
     record.healed_ms = 35_000_000;
-    record.open_ms = 0;
+    record.workload_start_ms = 0;
     let machines: Vec<String> = record.provinces.iter().flat_map(|province| province.machines.clone()).collect();
     record.operations = (0..100_000)
         .map(|number| Operation {
             at_ms: number * 360,
             took_ms: random.between(1, 4_000),
             flow: FLOWS[random.below(12) as usize].0.into(),
-            result: [Ending::Done, Ending::Done, Ending::Refused, Ending::Unknown][random.below(4) as usize],
+            result: [RequestOutcome::Done, RequestOutcome::Done, RequestOutcome::Refused, RequestOutcome::Unknown]
+                [random.below(4) as usize],
             code: format!("code_{}", random.below(20)),
             ..Operation::default()
         })

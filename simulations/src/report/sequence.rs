@@ -9,7 +9,7 @@ use super::lanes::province_colour;
 use super::machines::Machine;
 use super::repeats::repetitions;
 use super::svg::{Area, Svg, text_width, truncated};
-use super::{numbers, words};
+use super::{labels, numbers};
 use crate::record::{Hop, OrderStory, Record, Step};
 
 /// Width of the time labels, in pixels.
@@ -139,7 +139,7 @@ fn parties(story: &OrderStory, record: &Record) -> Vec<Party> {
     for name in named.chain(silent) {
         let province = home.get(name).map(|(index, _)| *index);
         let group = match (name, province) {
-            ("street", _) => 0,
+            ("clients", _) => 0,
             (_, Some(_)) => 1,
             _ if name.starts_with("SP") => 2,
             _ => 3,
@@ -166,7 +166,7 @@ fn items<'a>(
     let mut marks = Vec::new();
     for party in parties {
         let Some(machine) = machines.get(&party.name) else { continue };
-        for span in &machine.dark {
+        for span in &machine.down {
             marks.push((span.from_ms, Item::Mark(&party.name, Mark::Down)));
             marks.push((span.to_ms, Item::Mark(&party.name, Mark::Up)));
         }
@@ -256,7 +256,7 @@ impl Drawing<'_> {
             let area = Area { x: left, y: 0, width: right - left, height: HEAD };
             drawing.area_below(&format!("tint p{}", province_colour(province)), area, "");
             if let Some(province) = self.record.provinces.get(province) {
-                let long = format!("{} {}", words::province(province), province.code);
+                let long = format!("{} {}", labels::province(province), province.code);
                 let fits = if text_width(&long) <= right - left - 6 {
                     long.clone()
                 } else {
@@ -274,7 +274,7 @@ impl Drawing<'_> {
             };
             drawing.area(&class, area, &party.name);
             let name = match party.name.as_str() {
-                "street" => "用户 street",
+                "clients" => "用户 street",
                 "SMSC" => "短信 SMSC",
                 other => other,
             };
@@ -322,7 +322,7 @@ impl Drawing<'_> {
 
     /// Draws the machine's status on its lifeline.
     fn life(&self, drawing: &mut Svg, (index, party): (usize, &Party), machine: &Machine, rows: &[Row<'_>]) {
-        let state = |row: &Row<'_>| match (machine.is_dark(row.at_ms), machine.leads(row.at_ms)) {
+        let state = |row: &Row<'_>| match (machine.is_down(row.at_ms), machine.leads(row.at_ms)) {
             (true, _) => "dark".to_owned(),
             (false, true) => format!("led p{}", province_colour(party.province.unwrap_or(0))),
             (false, false) => String::new(),
@@ -457,7 +457,7 @@ mod tests {
     #[test]
     fn each_party_has_lifeline_and_each_message_arrow() {
         let hops = vec![
-            hop(100, "street", "44-1", "POST /v1/orders", Some(101)),
+            hop(100, "clients", "44-1", "POST /v1/orders", Some(101)),
             hop(101, "44-1", "51-2", "pay", None),
             hop(900, "44-1", "SP accepts-44", "notice", Some(903)),
             hop(910, "SP accepts-44", "44-1", "200", Some(912)),
@@ -504,7 +504,7 @@ mod tests {
 
     #[test]
     fn very_long_story_is_truncated_and_reports_omitted_rows() {
-        let hops = (0..50_000).map(|n| hop(n, "street", "44-1", &format!("no {n}"), Some(n))).collect();
+        let hops = (0..50_000).map(|n| hop(n, "clients", "44-1", &format!("no {n}"), Some(n))).collect();
         let drawing = drawn(&OrderStory { hops, ..OrderStory::default() });
         assert!(drawing.left_out >= 50_000 - ROWS, "{}", drawing.left_out);
         assert!(drawing.body.len() < 400_000, "{}", drawing.body.len());

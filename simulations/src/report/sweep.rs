@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::figures::{Ended, Took};
+use super::figures::{Latencies, OutcomeCounts};
 use super::machines::{failovers, leader_changes};
-use crate::record::{Record, Verdict};
+use crate::record::{Record, RunResult};
 
 /// Version of the JSON format. Incremented when the meaning of a field changes.
 pub const FORMAT: u32 = 1;
@@ -17,7 +17,7 @@ pub struct SweepSummary {
     /// Version of the JSON format ([`FORMAT`]).
     pub format: u32,
     /// Version of the binary.
-    pub program: String,
+    pub version: String,
     /// Name of the scenario.
     pub scenario: String,
     /// Command line that reproduces the sweep.
@@ -31,11 +31,11 @@ pub struct SweepSummary {
     /// Counters summed over all seeds: requests by outcome, faults by kind, and the runs' own counters.
     pub counts: BTreeMap<String, u64>,
     /// Occurrences of each coverage item that a sweep must reach.
-    pub seen: BTreeMap<String, Seen>,
+    pub coverage: BTreeMap<String, CoverageCount>,
     /// Histogram of failover times: duration in ms → count.
     pub failovers: BTreeMap<u64, u64>,
     /// Figures of each seed, in the order they were added.
-    pub seeds: Vec<SeedFigures>,
+    pub seeds: Vec<SeedStats>,
 }
 
 /// A violation and the seed that reproduces it.
@@ -53,7 +53,7 @@ pub struct SeedViolation {
 
 /// Occurrences of one coverage item.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Seen {
+pub struct CoverageCount {
     /// Number of occurrences.
     pub times: u64,
     /// Number of seeds that reached it.
@@ -62,11 +62,11 @@ pub struct Seen {
 
 /// Figures of one seed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SeedFigures {
+pub struct SeedStats {
     /// Seed of the run.
     pub seed: u64,
     /// Result of the run.
-    pub verdict: Verdict,
+    pub result: RunResult,
     /// Duration of the run in virtual time, in ms.
     pub virtual_ms: u64,
     /// Duration of the run in real time, in ms.
@@ -84,10 +84,10 @@ pub struct SeedFigures {
 impl SweepSummary {
     /// Creates an empty summary.
     #[must_use]
-    pub fn new(program: &str, scenario: &str, command: &str, began_at_ms: i64) -> Self {
+    pub fn new(binary: &str, scenario: &str, command: &str, began_at_ms: i64) -> Self {
         Self {
             format: FORMAT,
-            program: program.to_owned(),
+            version: binary.to_owned(),
             scenario: scenario.to_owned(),
             command: command.to_owned(),
             began_at_ms,
@@ -98,11 +98,11 @@ impl SweepSummary {
     /// Adds the record of one seed.
     pub fn add(&mut self, record: &Record) {
         let mut took: Vec<u64> = record.operations.iter().map(|operation| operation.took_ms).collect();
-        let took = Took::of(&mut took);
+        let took = Latencies::of(&mut took);
         let failovers = failovers(record);
-        self.seeds.push(SeedFigures {
+        self.seeds.push(SeedStats {
             seed: record.seed,
-            verdict: record.verdict,
+            result: record.result,
             virtual_ms: record.virtual_ms,
             real_ms: record.real_ms,
             operations: u64::try_from(record.operations.len()).unwrap_or(u64::MAX),
@@ -115,7 +115,7 @@ impl SweepSummary {
         }
         let violations = record.violations.iter().map(|violation| (violation.property.clone(), violation.what.clone()));
         let mut violations: Vec<(String, String)> = violations.collect();
-        if violations.is_empty() && record.verdict != Verdict::Passed {
+        if violations.is_empty() && record.result != RunResult::Passed {
             violations.push((String::new(), "the run itself failed".to_owned()));
         }
         self.violations.extend(violations.into_iter().map(|(property, what)| SeedViolation {
@@ -125,17 +125,17 @@ impl SweepSummary {
             command: record.command.clone(),
         }));
         self.count(record);
-        for (name, times) in &record.seen {
-            let seen = self.seen.entry(name.clone()).or_default();
+        for (name, times) in &record.coverage {
+            let seen = self.coverage.entry(name.clone()).or_default();
             seen.times += times;
             seen.seeds += u64::from(*times > 0);
         }
     }
 
     /// Adds a seed whose process produced no record.
-    pub fn add_lost(&mut self, seed: u64, command: &str, why: &str) {
-        self.seeds.push(SeedFigures { seed, verdict: Verdict::Inconclusive, ..SeedFigures::default() });
-        let (command, what) = (command.to_owned(), why.to_owned());
+    pub fn add_lost(&mut self, seed: u64, command: &str, reason: &str) {
+        self.seeds.push(SeedStats { seed, result: RunResult::Inconclusive, ..SeedStats::default() });
+        let (command, what) = (command.to_owned(), reason.to_owned());
         self.violations.push(SeedViolation { seed, property: String::new(), what, command });
     }
 
@@ -146,7 +146,7 @@ impl SweepSummary {
                 *self.counts.entry(name).or_default() += times;
             }
         };
-        let ended = Ended::of(&record.operations);
+        let ended = OutcomeCounts::of(&record.operations);
         add("requests done".to_owned(), ended.done);
         add("requests refused".to_owned(), ended.refused);
         add("requests unknown".to_owned(), ended.unknown);
@@ -162,21 +162,21 @@ impl SweepSummary {
     /// Returns `Violated` if any seed was violated, `Passed` if there are seeds and all passed, and otherwise
     /// `Inconclusive`.
     #[must_use]
-    pub fn verdict(&self) -> Verdict {
-        let any = |verdict| self.seeds.iter().any(|seed| seed.verdict == verdict);
-        if any(Verdict::Violated) {
-            Verdict::Violated
-        } else if any(Verdict::Inconclusive) || self.seeds.is_empty() {
-            Verdict::Inconclusive
+    pub fn result(&self) -> RunResult {
+        let any = |check_result| self.seeds.iter().any(|seed| seed.result == check_result);
+        if any(RunResult::Violated) {
+            RunResult::Violated
+        } else if any(RunResult::Inconclusive) || self.seeds.is_empty() {
+            RunResult::Inconclusive
         } else {
-            Verdict::Passed
+            RunResult::Passed
         }
     }
 
     /// Returns the coverage items that no seed has reached.
     #[must_use]
     pub fn never_seen(&self) -> Vec<&str> {
-        self.seen.iter().filter(|(_, seen)| seen.times == 0).map(|(name, _)| name.as_str()).collect()
+        self.coverage.iter().filter(|(_, seen)| seen.times == 0).map(|(name, _)| name.as_str()).collect()
     }
 
     /// Returns the total virtual time of all seeds, in ms.
@@ -200,11 +200,11 @@ mod tests {
     #[test]
     fn summary_sums_seeds_and_takes_worst_verdict() {
         let mut summary = SweepSummary::new("0.1.0", "nation", "mpss-sim sweep", 0);
-        assert_eq!(summary.verdict(), Verdict::Inconclusive);
+        assert_eq!(summary.result(), RunResult::Inconclusive);
         let (one, other) = (sample::run(1), sample::run(2));
         summary.add(&one);
         summary.add(&other);
-        assert_eq!(summary.verdict(), Verdict::Passed);
+        assert_eq!(summary.result(), RunResult::Passed);
         assert_eq!(summary.counts["messages lost"], one.counts["messages lost"] + other.counts["messages lost"]);
         let requests: u64 =
             ["done", "refused", "unknown"].iter().map(|end| summary.counts[&format!("requests {end}")]).sum();
@@ -216,15 +216,15 @@ mod tests {
             2 * one.counts["leader changes"],
             "leader changes are not counted twice"
         );
-        assert_eq!(summary.seen["leader died with unsynced tail"].seeds, 2);
+        assert_eq!(summary.coverage["leader died with unsynced tail"].seeds, 2);
         assert_eq!(summary.never_seen(), ["ported number refused"]);
         assert_eq!(summary.virtual_ms(), one.virtual_ms + other.virtual_ms);
         assert!(summary.failovers.values().sum::<u64>() >= 2);
 
         summary.add_lost(9, "mpss-sim run --seed 9", "signal 11");
-        assert_eq!(summary.verdict(), Verdict::Inconclusive);
+        assert_eq!(summary.result(), RunResult::Inconclusive);
         summary.add(&sample::violated(3));
-        assert_eq!(summary.verdict(), Verdict::Violated);
+        assert_eq!(summary.result(), RunResult::Violated);
         assert_eq!((summary.violations.len(), summary.violations[1].seed), (3, 3));
     }
 }

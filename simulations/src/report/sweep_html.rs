@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use askama::Template;
 
 use super::distribution::{distribution, percentile};
-use super::html::{Tile, VerdictView, rendered, verdict_view};
+use super::html::{ResultView, Tile, rendered, result_view};
 use super::numbers;
-use super::sweep::{SeedFigures, SeedViolation, SweepSummary};
-use crate::record::Verdict;
+use super::sweep::{SeedStats, SeedViolation, SweepSummary};
+use crate::record::RunResult;
 
 /// Maximum number of cells in the seed grid.
 const CELLS: usize = 2_400;
@@ -19,7 +19,7 @@ const VIOLATIONS: usize = 500;
 #[template(path = "sweep.html")]
 struct Page<'a> {
     summary: &'a SweepSummary,
-    verdict: VerdictView,
+    result: ResultView,
     sub: String,
     wall_clock: String,
     tiles: Vec<Tile>,
@@ -68,7 +68,7 @@ pub fn page(summary: &SweepSummary) -> String {
     let shown = summary.violations.len().min(VIOLATIONS);
     let page = Page {
         summary,
-        verdict: verdict_view(summary.verdict()),
+        result: result_view(summary.result()),
         sub: sub(summary),
         wall_clock: numbers::wall_clock(summary.began_at_ms),
         tiles: tiles(summary),
@@ -80,7 +80,7 @@ pub fn page(summary: &SweepSummary) -> String {
         counts: summary.counts.iter().map(|(name, times)| count(name, *times, seeds)).collect(),
         never_seen: summary.never_seen().len(),
         seen: summary
-            .seen
+            .coverage
             .iter()
             .map(|(name, seen)| SeenView {
                 name,
@@ -113,7 +113,7 @@ fn sub(summary: &SweepSummary) -> String {
 }
 
 fn tiles(summary: &SweepSummary) -> Vec<Tile> {
-    let of = |verdict| count_of(summary.seeds.iter().filter(|seed| seed.verdict == verdict).count());
+    let of = |check_result| count_of(summary.seeds.iter().filter(|seed| seed.result == check_result).count());
     let tile = |chinese, english, figure, more| Tile { chinese, english, figure, more };
     let operations = summary.seeds.iter().map(|seed| seed.operations).sum();
     let faults = summary.counts.iter().filter(|(name, _)| name.starts_with("fault: ")).map(|(_, times)| times).sum();
@@ -123,13 +123,13 @@ fn tiles(summary: &SweepSummary) -> Vec<Tile> {
             "种子",
             "seeds",
             numbers::grouped(count_of(summary.seeds.len())),
-            format!("{} passed", numbers::grouped(of(Verdict::Passed))),
+            format!("{} passed", numbers::grouped(of(RunResult::Passed))),
         ),
         tile(
             "违反",
             "violated",
-            numbers::grouped(of(Verdict::Violated)),
-            format!("{} inconclusive", of(Verdict::Inconclusive)),
+            numbers::grouped(of(RunResult::Violated)),
+            format!("{} inconclusive", of(RunResult::Inconclusive)),
         ),
         tile("请求", "requests", numbers::grouped(operations), String::new()),
         tile(
@@ -149,11 +149,11 @@ fn tiles(summary: &SweepSummary) -> Vec<Tile> {
 }
 
 /// Builds one cell of the seed grid, which shows the worst verdict of its seeds.
-fn cell(seeds: &[SeedFigures]) -> Cell {
-    let any = |verdict| seeds.iter().any(|seed| seed.verdict == verdict);
-    let class = if any(Verdict::Violated) {
+fn cell(seeds: &[SeedStats]) -> Cell {
+    let any = |check_result| seeds.iter().any(|seed| seed.result == check_result);
+    let class = if any(RunResult::Violated) {
         "violated"
-    } else if any(Verdict::Inconclusive) {
+    } else if any(RunResult::Inconclusive) {
         "inconclusive"
     } else {
         "passed"

@@ -87,7 +87,7 @@ pub(crate) fn timeline(record: &Record) -> Timeline {
     // Set-up requests come in one burst that would dwarf the workload, so they are omitted.
     let ended_ms = |operation: &Operation| operation.at_ms.saturating_add(operation.took_ms);
     let drawn: Vec<&Operation> =
-        record.operations.iter().filter(|operation| ended_ms(operation) >= record.open_ms).collect();
+        record.operations.iter().filter(|operation| ended_ms(operation) >= record.workload_start_ms).collect();
     let buckets = figures::buckets(&drawn, bucket_ms, until_ms - 1);
     let kinds = lanes::kinds(&record.faults);
     let moments = moments(&mut canvas, record);
@@ -118,7 +118,7 @@ pub(crate) fn timeline(record: &Record) -> Timeline {
 /// Labels the start of the workload and the end of the faults, and returns their x coordinates.
 fn moments(canvas: &mut Canvas, record: &Record) -> Vec<i64> {
     let mut lines = Vec::new();
-    let named = [("开始 workload starts", record.open_ms), ("痊愈 healed", record.healed_ms)];
+    let named = [("开始 workload starts", record.workload_start_ms), ("痊愈 healed", record.healed_ms)];
     for (row, (name, at)) in (0_i64..).zip(named) {
         if at == 0 || at > canvas.time.until_ms {
             continue;

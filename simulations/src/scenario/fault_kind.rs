@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// Targets that a kind of fault can have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Reach {
+pub enum TargetKind {
     /// One machine.
     Machine,
     /// One province.
@@ -36,31 +36,31 @@ macro_rules! kinds {
 
             /// Returns the description for reports and `--help`.
             #[must_use]
-            pub const fn about(self) -> &'static str {
+            pub const fn description(self) -> &'static str {
                 match self { $(Self::$name => concat!($($doc),*),)* }
             }
 
             /// Returns the targets that this kind can have.
             #[must_use]
-            pub const fn reach(self) -> Reach {
-                match self { $(Self::$name => Reach::$reach,)* }
+            pub const fn target_kind(self) -> TargetKind {
+                match self { $(Self::$name => TargetKind::$reach,)* }
             }
 
             /// Returns the default mean interval between faults in a deployment of twelve machines, in ms.
             #[must_use]
-            pub const fn usual_every_ms(self) -> u64 {
+            pub const fn default_every_ms(self) -> u64 {
                 match self { $(Self::$name => $every,)* }
             }
 
             /// Returns the default minimum and maximum duration, in ms.
             #[must_use]
-            pub const fn usual_lasts_ms(self) -> [u64; 2] {
+            pub const fn default_lasts_ms(self) -> [u64; 2] {
                 match self { $(Self::$name => [$low, $high],)* }
             }
 
             /// Returns the default minimum and maximum strength. The unit depends on the kind.
             #[must_use]
-            pub const fn usual_strength(self) -> [u64; 2] {
+            pub const fn default_strength(self) -> [u64; 2] {
                 match self { $(Self::$name => [$least, $most],)* }
             }
         }
@@ -121,7 +121,7 @@ kinds! {
     /// Messages are reordered (strength: per million).
     Reordering "reordering" Network every 16_000 lasts 1_000..12_000 strength 10_000..200_000;
     /// One bit of a message between replicas is flipped (strength: per million).
-    TurnedBits "turned_bits" Network every 25_000 lasts 1_000..12_000 strength 1_000..50_000;
+    BitFlipMessage "bit_flip_message" Network every 25_000 lasts 1_000..12_000 strength 1_000..50_000;
     /// Webhooks to SPs and their responses are lost (strength: per million).
     SpLoses "sp_loses" Nation every 22_000 lasts 1_000..8_000 strength 50_000..500_000;
     /// SPs respond late (strength: ms).
@@ -193,7 +193,7 @@ kinds! {
 impl FaultKind {
     /// Returns `true` if the kind is injected by default. Attacks and faults that need a day cut are not.
     #[must_use]
-    pub const fn is_usual(self) -> bool {
+    pub const fn is_default(self) -> bool {
         !matches!(self, Self::CrashAtWork | Self::LyingProvince | Self::StolenCertificate)
     }
 }

@@ -7,29 +7,29 @@ use mpss_domain::ProvinceId;
 use serde::{Deserialize, Serialize};
 
 mod fault_kind;
+mod injections;
 mod named;
-mod strikes;
 mod target;
 
-pub use fault_kind::{FaultKind, Reach};
+pub use fault_kind::{FaultKind, TargetKind};
+pub use injections::{Injection, injections};
 pub use named::{NAMED, named};
-pub use strikes::{Strike, strikes};
 pub use target::Target;
 
-use crate::people::Habits;
 use crate::steps;
+use crate::workload::FlowWeights;
 
 /// Maximum number of provinces: all that exist.
 const PROVINCES_MAX: usize = 31;
 /// Maximum workload duration in virtual seconds: one week.
 const SECONDS_MAX: u64 = 7 * 86_400;
 /// Maximum number of subscribers per province.
-const PEOPLE_MAX: usize = 10_000;
+const SUBSCRIBERS_MAX: usize = 10_000;
 
 /// Allowed length of a business day, in virtual ms.
 const DAY_MS: std::ops::RangeInclusive<u64> = 10_000..=3_600_000;
 /// Maximum offset between the clocks of two provinces, in ms.
-const APART_MAX_MS: u64 = 5_000;
+const SKEW_MAX_MS: u64 = 5_000;
 
 /// The topology, workload and faults of a run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,7 +38,7 @@ pub struct Scenario {
     /// Name of the scenario: ASCII letters, digits, `-`, `_` and `.`.
     pub name: String,
     /// One-sentence description.
-    pub about: String,
+    pub description: String,
     /// Default seed; the command line overrides it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seed: Option<u64>,
@@ -90,7 +90,7 @@ pub struct Days {
     /// Times of midnight, in virtual ms since the start of the workload. Business time is advanced to match.
     pub midnights_ms: Vec<u64>,
     /// Maximum offset between the clocks of two provinces, in ms.
-    pub apart_ms: u64,
+    pub skew_ms: u64,
 }
 
 impl Days {
@@ -99,14 +99,14 @@ impl Days {
     }
 
     fn check(&self) -> Result<(), ScenarioError> {
-        if self.apart_ms > APART_MAX_MS {
-            return Err(invalid("calendar.apart_ms", format!("at most {APART_MAX_MS}")));
+        if self.skew_ms > SKEW_MAX_MS {
+            return Err(invalid("calendar.skew_ms", format!("at most {SKEW_MAX_MS}")));
         }
         let day_starts = [0].into_iter().chain(self.midnights_ms.iter().copied());
         match day_starts.zip(&self.midnights_ms).position(|(before, at)| !DAY_MS.contains(&at.saturating_sub(before))) {
             Some(index) => {
-                let why = format!("a day lasts {} to {} ms", DAY_MS.start(), DAY_MS.end());
-                Err(invalid(format!("calendar.midnights_ms[{index}]"), why))
+                let reason = format!("a day lasts {} to {} ms", DAY_MS.start(), DAY_MS.end());
+                Err(invalid(format!("calendar.midnights_ms[{index}]"), reason))
             }
             None => Ok(()),
         }
@@ -120,7 +120,7 @@ pub struct Workload {
     /// Length of the workload, in virtual seconds.
     pub seconds: u64,
     /// Number of subscribers per province.
-    pub people: usize,
+    pub subscribers: usize,
     /// Minimum and maximum think time between two actions of a subscriber, in ms.
     pub pause_ms: [u64; 2],
     /// Share of requests that are sent twice, in parts per million.
@@ -128,7 +128,7 @@ pub struct Workload {
     /// Share of purchases that go to the busiest SP, in parts per million.
     pub hot_sp_ppm: u32,
     /// Relative weights of the subscribers' actions.
-    pub habits: Habits,
+    pub weights: FlowWeights,
     /// Workload turns to run, as `number:turn` (such as `13300046201:7`). `None` runs all.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub only: Option<BTreeSet<String>>,
@@ -138,11 +138,11 @@ impl Default for Workload {
     fn default() -> Self {
         Self {
             seconds: 60,
-            people: 6,
+            subscribers: 6,
             pause_ms: [50, 1_500],
             twice_ppm: 60_000,
             hot_sp_ppm: 300_000,
-            habits: Habits::default(),
+            weights: FlowWeights::default(),
             only: None,
         }
     }
@@ -153,20 +153,20 @@ impl Default for Workload {
 #[serde(deny_unknown_fields, default)]
 pub struct Faults {
     /// Whether every kind of fault is injected at its default rate. A rule replaces the default for its kind.
-    pub usual: bool,
+    pub defaults: bool,
     /// Kinds to exclude from [`Self::usual`].
     pub without: Vec<FaultKind>,
     /// Fault rules: kind, rate and targets.
     #[serde(rename = "rule")]
     pub rules: Vec<Rule>,
     /// Exact list of faults, which overrides all other fields. Written when a failing run is shrunk.
-    #[serde(rename = "strike", skip_serializing_if = "Option::is_none")]
-    pub strikes: Option<Vec<Strike>>,
+    #[serde(rename = "injection", skip_serializing_if = "Option::is_none")]
+    pub injections: Option<Vec<Injection>>,
 }
 
 impl Default for Faults {
     fn default() -> Self {
-        Self { usual: true, without: Vec::new(), rules: Vec::new(), strikes: None }
+        Self { defaults: true, without: Vec::new(), rules: Vec::new(), injections: None }
     }
 }
 
@@ -202,10 +202,12 @@ pub struct Rule {
 impl Rule {
     /// Returns the default rule for `kind`, with its rate scaled to the number of machines.
     #[must_use]
-    pub fn usual(kind: FaultKind, machines: u64) -> Self {
+    pub fn default_for(kind: FaultKind, machines: u64) -> Self {
         Self {
             kind,
-            every_ms: Some((kind.usual_every_ms() * USUAL_MACHINES / machines.max(1)).max(kind.usual_every_ms() / 8)),
+            every_ms: Some(
+                (kind.default_every_ms() * DEFAULT_MACHINES / machines.max(1)).max(kind.default_every_ms() / 8),
+            ),
             at_ms: Vec::new(),
             from_ms: 0,
             until_ms: None,
@@ -217,13 +219,14 @@ impl Rule {
 }
 
 /// Number of machines for which the default rates are specified.
-const USUAL_MACHINES: u64 = 12;
+const DEFAULT_MACHINES: u64 = 12;
 
 impl Default for Scenario {
     fn default() -> Self {
         Self {
             name: "everything".to_owned(),
-            about: "three provinces and the national platform, every kind of fault at its default rate".to_owned(),
+            description: "three provinces and the national platform, every kind of fault at its default rate"
+                .to_owned(),
             seed: None,
             topology: Topology::default(),
             calendar: Days::default(),
@@ -236,16 +239,16 @@ impl Default for Scenario {
 
 /// An invalid scenario: the offending key and the reason.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{key}: {why}")]
+#[error("{key}: {reason}")]
 pub struct ScenarioError {
     /// The key, such as `faults.rule[2].lasts_ms`.
     pub key: String,
     /// Description of the error.
-    pub why: String,
+    pub reason: String,
 }
 
-fn invalid(key: impl Into<String>, why: impl Into<String>) -> ScenarioError {
-    ScenarioError { key: key.into(), why: why.into() }
+fn invalid(key: impl Into<String>, reason: impl Into<String>) -> ScenarioError {
+    ScenarioError { key: key.into(), reason: reason.into() }
 }
 
 impl Scenario {
@@ -257,8 +260,8 @@ impl Scenario {
         let document = toml::Deserializer::parse(text).map_err(|error| invalid("(the file)", error.message()))?;
         let scenario: Self = serde_path_to_error::deserialize(document).map_err(|error| {
             let key = error.path().to_string();
-            let why = error.inner().message().to_owned();
-            invalid(if key == "." { "(top level)".to_owned() } else { key }, why)
+            let reason = error.inner().message().to_owned();
+            invalid(if key == "." { "(top level)".to_owned() } else { key }, reason)
         })?;
         scenario.check()?;
         Ok(scenario)
@@ -334,7 +337,7 @@ impl Scenario {
             return Err(invalid("topology.replicas", format!("{} is not 1, 3 or 5", self.topology.replicas)));
         }
         steps::check(&self.steps, self.workload.seconds)
-            .map_err(|(line, why)| invalid(format!("steps, line {line}"), why))?;
+            .map_err(|(line, reason)| invalid(format!("steps, line {line}"), reason))?;
         self.calendar.check()?;
         self.workload.check(!self.steps.is_empty())?;
         self.faults.check(self)
@@ -347,8 +350,8 @@ impl Workload {
         if self.seconds == 0 || self.seconds > SECONDS_MAX {
             return Err(invalid("workload.seconds", format!("1 to {SECONDS_MAX}")));
         }
-        if self.people == 0 && !has_steps || self.people > PEOPLE_MAX {
-            return Err(invalid("workload.people", format!("1 to {PEOPLE_MAX}")));
+        if self.subscribers == 0 && !has_steps || self.subscribers > SUBSCRIBERS_MAX {
+            return Err(invalid("workload.subscribers", format!("1 to {SUBSCRIBERS_MAX}")));
         }
         range("workload.pause_ms", self.pause_ms, 1)?;
         for (key, ppm) in [("workload.twice_ppm", self.twice_ppm), ("workload.hot_sp_ppm", self.hot_sp_ppm)] {
@@ -356,8 +359,8 @@ impl Workload {
                 return Err(invalid(key, "at most 1000000"));
             }
         }
-        if self.habits.total() == 0 {
-            return Err(invalid("workload.habits", "at least one weight must be positive"));
+        if self.weights.total() == 0 {
+            return Err(invalid("workload.weights", "at least one weight must be positive"));
         }
         Ok(())
     }
@@ -391,23 +394,23 @@ impl Faults {
             }
             for (nth, target) in rule.targets.iter().enumerate() {
                 let key = key(&format!("targets[{nth}]"));
-                target.check(rule.kind.reach(), scenario).map_err(|why| invalid(key, why))?;
+                target.check(rule.kind.target_kind(), scenario).map_err(|reason| invalid(key, reason))?;
             }
         }
-        for (index, strike) in self.strikes.iter().flatten().enumerate() {
-            let key = format!("faults.strike[{index}].target");
-            strike.target.check(strike.kind.reach(), scenario).map_err(|why| invalid(key, why))?;
+        for (index, injection) in self.injections.iter().flatten().enumerate() {
+            let key = format!("faults.injection[{index}].target");
+            injection.target.check(injection.kind.target_kind(), scenario).map_err(|reason| invalid(key, reason))?;
         }
         Ok(())
     }
 
     /// Returns the effective rules: the defaults that apply, followed by the explicit rules.
     #[must_use]
-    pub fn holding(&self, machines: u64) -> Vec<Rule> {
+    pub fn effective_rules(&self, machines: u64) -> Vec<Rule> {
         let given: BTreeSet<FaultKind> = self.rules.iter().map(|rule| rule.kind).collect();
         let usual =
-            FaultKind::ALL.iter().copied().filter(|kind| self.usual && kind.is_usual() && !given.contains(kind));
-        let usual = usual.filter(|kind| !self.without.contains(kind)).map(|kind| Rule::usual(kind, machines));
+            FaultKind::ALL.iter().copied().filter(|kind| self.defaults && kind.is_default() && !given.contains(kind));
+        let usual = usual.filter(|kind| !self.without.contains(kind)).map(|kind| Rule::default_for(kind, machines));
         usual.chain(self.rules.iter().cloned()).collect()
     }
 }

@@ -6,7 +6,7 @@ use std::str::FromStr;
 use mpss_domain::ProvinceId;
 use serde::{Deserialize, Serialize};
 
-use super::{Reach, Scenario};
+use super::{Scenario, TargetKind};
 use crate::country::name_of;
 
 /// Target of a fault.
@@ -80,7 +80,7 @@ impl fmt::Display for Target {
 
 impl Target {
     /// Checks that the target exists in `scenario` and is allowed by `reach`.
-    pub(super) fn check(&self, reach: Reach, scenario: &Scenario) -> Result<(), String> {
+    pub(super) fn check(&self, reach: TargetKind, scenario: &Scenario) -> Result<(), String> {
         let has_province = |province: &ProvinceId| scenario.provinces().contains(province);
         let has_machine =
             |province: &ProvinceId, number: u64| has_province(province) && number <= scenario.topology.replicas;
@@ -97,11 +97,11 @@ impl Target {
             return Err(format!("{self} is not part of this country"));
         }
         let fits = match reach {
-            Reach::Machine => matches!(self, Self::Machine(..) | Self::Leader(_)),
-            Reach::Province => matches!(self, Self::Province(_)),
-            Reach::Link => matches!(self, Self::Link(..)),
-            Reach::Network => matches!(self, Self::All | Self::Machine(..) | Self::Leader(_)),
-            Reach::Nation => matches!(self, Self::All),
+            TargetKind::Machine => matches!(self, Self::Machine(..) | Self::Leader(_)),
+            TargetKind::Province => matches!(self, Self::Province(_)),
+            TargetKind::Link => matches!(self, Self::Link(..)),
+            TargetKind::Network => matches!(self, Self::All | Self::Machine(..) | Self::Leader(_)),
+            TargetKind::Nation => matches!(self, Self::All),
         };
         if fits { Ok(()) } else { Err(format!("{self} is not a valid target; this kind needs a {reach:?}")) }
     }

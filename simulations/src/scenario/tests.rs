@@ -1,7 +1,7 @@
 //! Tests of scenario parsing, validation and fault scheduling.
 
 use super::*;
-use crate::people::Flow;
+use crate::workload::Flow;
 use crate::world::SeededRandom;
 
 #[test]
@@ -9,7 +9,7 @@ fn built_in_scenarios_round_trip_through_toml() {
     for (name, text) in NAMED {
         let scenario = Scenario::parse(text).unwrap_or_else(|error| panic!("{name}: {error}"));
         assert_eq!(scenario.name, *name);
-        assert!(!scenario.about.is_empty(), "{name}");
+        assert!(!scenario.description.is_empty(), "{name}");
         assert_eq!(Scenario::parse(&scenario.to_toml()).as_ref(), Ok(&scenario), "{name}");
     }
     assert!(named("no such").is_none());
@@ -18,12 +18,12 @@ fn built_in_scenarios_round_trip_through_toml() {
 #[test]
 fn explicit_fault_list_reproduces_the_schedule() {
     let scenario = Scenario::default();
-    let drawn = strikes(&scenario, &SeededRandom::new(5));
+    let drawn = injections(&scenario, &SeededRandom::new(5));
     assert!(drawn.len() > 50);
     let mut exact = scenario;
-    exact.faults.strikes = Some(drawn.clone());
+    exact.faults.injections = Some(drawn.clone());
     let read = Scenario::parse(&exact.to_toml()).expect("the written scenario parses");
-    assert_eq!(strikes(&read, &SeededRandom::new(6)), drawn);
+    assert_eq!(injections(&read, &SeededRandom::new(6)), drawn);
 }
 
 #[test]
@@ -31,30 +31,30 @@ fn default_faults_have_valid_targets_and_times() {
     let scenario = Scenario::default();
     let mut kinds = BTreeSet::new();
     for seed in 0..60 {
-        for strike in strikes(&scenario, &SeededRandom::new(seed)) {
-            strike.target.check(strike.kind.reach(), &scenario).expect("the target is valid");
-            assert!(strike.at_ms < 60_000, "{strike:?}");
-            kinds.insert(strike.kind);
+        for injection in injections(&scenario, &SeededRandom::new(seed)) {
+            injection.target.check(injection.kind.target_kind(), &scenario).expect("the target is valid");
+            assert!(injection.at_ms < 60_000, "{injection:?}");
+            kinds.insert(injection.kind);
         }
     }
-    assert_eq!(kinds.len(), FaultKind::ALL.iter().filter(|kind| kind.is_usual()).count(), "{kinds:?}");
+    assert_eq!(kinds.len(), FaultKind::ALL.iter().filter(|kind| kind.is_default()).count(), "{kinds:?}");
 }
 
 #[test]
 fn added_rule_leaves_crash_count_unchanged() {
     let random = SeededRandom::new(3);
-    let without = |kind: FaultKind, strikes: Vec<Strike>| -> Vec<Strike> {
-        strikes.into_iter().filter(|strike| strike.kind != kind).collect()
+    let without = |kind: FaultKind, strikes: Vec<Injection>| -> Vec<Injection> {
+        strikes.into_iter().filter(|injection| injection.kind != kind).collect()
     };
     let mut fewer = Scenario::default();
-    fewer.faults.rules = vec![Rule { every_ms: Some(1), ..Rule::usual(FaultKind::Cut, 12) }];
-    let [usual, fewer] = [Scenario::default(), fewer].map(|scenario| strikes(&scenario, &random));
-    let count = |strikes: &[Strike], kind| strikes.iter().filter(|strike| strike.kind == kind).count();
+    fewer.faults.rules = vec![Rule { every_ms: Some(1), ..Rule::default_for(FaultKind::Cut, 12) }];
+    let [usual, fewer] = [Scenario::default(), fewer].map(|scenario| injections(&scenario, &random));
+    let count = |strikes: &[Injection], kind| strikes.iter().filter(|injection| injection.kind == kind).count();
     assert!(count(&fewer, FaultKind::Cut) > 10 * count(&usual, FaultKind::Cut));
     let (usual, fewer) = (without(FaultKind::Cut, usual), without(FaultKind::Cut, fewer));
     assert_eq!(
-        usual.iter().filter(|strike| strike.kind == FaultKind::Crash).count(),
-        fewer.iter().filter(|strike| strike.kind == FaultKind::Crash).count()
+        usual.iter().filter(|injection| injection.kind == FaultKind::Crash).count(),
+        fewer.iter().filter(|injection| injection.kind == FaultKind::Crash).count()
     );
 }
 
@@ -69,12 +69,12 @@ fn invalid_scenario_error_names_the_key() {
         ("[topology]\nprovinces = []", "topology.provinces"),
         ("[topology]\nupp_accounts = [\"11\", \"00\"]", "topology.upp_accounts[1]"),
         ("[calendar]\nmidnights_ms = [20000, 21000]", "calendar.midnights_ms[1]"),
-        ("[calendar]\napart_ms = 60000", "calendar.apart_ms"),
+        ("[calendar]\napart_ms = 60000", "calendar.skew_ms"),
         ("[workload]\nseconds = 0", "workload.seconds"),
         ("[workload]\nseconds = \"long\"", "workload.seconds"),
         ("[workload]\npause_ms = [9, 3]", "workload.pause_ms"),
         ("[workload]\nhot_sp_ppm = 1000001", "workload.hot_sp_ppm"),
-        ("[workload.habits]\nsinging = 3", "workload.habits"),
+        ("[workload.weights]\nsinging = 3", "workload.weights"),
         ("[[faults.rule]]\nkind = \"flood\"\nevery_ms = 1", "faults.rule[0].kind"),
         ("[[faults.rule]]\nkind = \"cut\"", "faults.rule[0].every_ms"),
         ("[[faults.rule]]\nkind = \"cut\"\nat_ms = [1]\ntargets = [\"44\"]", "faults.rule[0].targets[0]"),
@@ -84,7 +84,7 @@ fn invalid_scenario_error_names_the_key() {
         ("name = \"two words\"", "name"),
     ] {
         let error = Scenario::parse(text).expect_err(text);
-        assert!(error.key.starts_with(key) || error.why.contains(key), "{text}: {error}");
+        assert!(error.key.starts_with(key) || error.reason.contains(key), "{text}: {error}");
     }
 }
 
@@ -96,10 +96,15 @@ fn document_lists_every_fault_and_flow_with_its_defaults() {
     let document = std::fs::read_to_string(path).expect("the document");
     let range = |[low, high]: [u64; 2]| if low == high { low.to_string() } else { format!("{low} to {high}") };
     let faults = FaultKind::ALL.iter().map(|kind| {
-        let (lasts, strength) = (range(kind.usual_lasts_ms()), range(kind.usual_strength()));
-        format!("| `{}` | {} | {lasts} | {strength} | {} |", kind.name(), kind.usual_every_ms(), kind.about().trim())
+        let (lasts, strength) = (range(kind.default_lasts_ms()), range(kind.default_strength()));
+        format!(
+            "| `{}` | {} | {lasts} | {strength} | {} |",
+            kind.name(),
+            kind.default_every_ms(),
+            kind.description().trim()
+        )
     });
-    let habits = Flow::ALL.iter().map(|flow| format!("`{}` {}", flow.name(), Habits::default().share(*flow)));
-    let missing: Vec<_> = faults.chain(habits).filter(|line| !document.contains(line)).collect();
+    let weights = Flow::ALL.iter().map(|flow| format!("`{}` {}", flow.name(), FlowWeights::default().weight(*flow)));
+    let missing: Vec<_> = faults.chain(weights).filter(|line| !document.contains(line)).collect();
     assert!(missing.is_empty(), "docs/SIMULATING.md lacks:\n{}", missing.join("\n"));
 }

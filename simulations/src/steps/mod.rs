@@ -11,15 +11,15 @@ use std::time::Duration;
 
 use mpss_runtime::Clock;
 
-use crate::people::ApiSession;
+use crate::workload::ApiSession;
 
-mod asked;
-mod cast;
-mod seen;
-mod words;
+mod assertions;
+mod requests;
+mod runner;
+mod syntax;
 
-use cast::Cast;
-use words::{Expected, Words};
+use runner::StepRunner;
+use syntax::{Expected, ParsedStep};
 
 /// Default timeout of an assertion, in ms; `within=` overrides it.
 const WITHIN_MS: u64 = 60_000;
@@ -30,7 +30,7 @@ struct Step<'a> {
     /// Number of the line, from 1.
     line: usize,
     text: &'a str,
-    words: Words<'a>,
+    parsed: ParsedStep<'a>,
     expected: Expected<'a>,
 }
 
@@ -39,16 +39,18 @@ struct Step<'a> {
 /// # Errors
 /// Returns the number of the first invalid line, and the reason.
 fn read(text: &str) -> Result<Vec<Step<'_>>, (usize, String)> {
-    let lines =
-        text.lines().enumerate().map(|(place, line)| (place + 1, line.split('#').next().unwrap_or_default().trim()));
+    let lines = text
+        .lines()
+        .enumerate()
+        .map(|(position, line)| (position + 1, line.split('#').next().unwrap_or_default().trim()));
     lines
         .filter(|(_, text)| !text.is_empty())
         .map(|(line, text)| {
-            let (asked, expected) =
-                text.split_once("->").map_or((text, None), |(asked, expected)| (asked, Some(expected)));
-            let words = Words::parse(asked.trim()).map_err(|why| (line, why))?;
-            let expected = Expected::parse(expected.map(str::trim)).map_err(|why| (line, why))?;
-            Ok(Step { line, text, words, expected })
+            let (requested, expected) =
+                text.split_once("->").map_or((text, None), |(requested, expected)| (requested, Some(expected)));
+            let parsed = ParsedStep::parse(requested.trim()).map_err(|reason| (line, reason))?;
+            let expected = Expected::parse(expected.map(str::trim)).map_err(|reason| (line, reason))?;
+            Ok(Step { line, text, parsed, expected })
         })
         .collect()
 }
@@ -59,7 +61,9 @@ fn read(text: &str) -> Result<Vec<Step<'_>>, (usize, String)> {
 /// Returns the number of the first invalid line, and the reason.
 pub fn check(text: &str, seconds: u64) -> Result<(), (usize, String)> {
     for step in read(text)? {
-        if step.words.verb == "at" && step.words.duration_ms(0).map_err(|why| (step.line, why))? > seconds * 1_000 {
+        if step.parsed.keyword == "at"
+            && step.parsed.duration_ms(0).map_err(|reason| (step.line, reason))? > seconds * 1_000
+        {
             return Err((step.line, format!("{} is after workload.seconds = {seconds}", step.text)));
         }
     }
@@ -67,31 +71,31 @@ pub fn check(text: &str, seconds: u64) -> Result<(), (usize, String)> {
 }
 
 /// Runs steps in order. An unexpected result is a violation and stops the rest.
-pub async fn play(session: ApiSession, text: String) {
+pub async fn run(session: ApiSession, text: String) {
     let steps = read(&text).expect("a scenario's steps are checked when it is read");
     let country = session.country().clone();
     let (clock, begin) = (country.clock().clone(), country.clock().monotonic());
-    let mut cast = Cast::new(session);
+    let mut runner = StepRunner::new(session);
     for step in &steps {
-        let done = match step.words.verb {
+        let done = match step.parsed.keyword {
             "at" => {
-                let at = step.words.duration_ms(0).expect("checked");
+                let at = step.parsed.duration_ms(0).expect("checked");
                 clock.sleep_until((begin + Duration::from_millis(at)).max(clock.monotonic())).await;
                 continue;
             }
             "later" => {
-                clock.sleep(Duration::from_millis(step.words.duration_ms(0).expect("checked"))).await;
+                clock.sleep(Duration::from_millis(step.parsed.duration_ms(0).expect("checked"))).await;
                 continue;
             }
-            verb if words::is_seen(verb) => cast.sees(&step.words).await,
-            _ => cast.asks(step.line, &step.words, &step.expected).await,
+            command if syntax::is_assertion(command) => runner.wait_for(&step.parsed).await,
+            _ => runner.send(step.line, &step.parsed, &step.expected).await,
         };
-        if let Err(why) = done {
-            let what = format!("line {}: {}\n    {why}", step.line, step.text);
-            country.oracles().object("steps are as expected", "the scenario", what);
+        if let Err(reason) = done {
+            let what = format!("line {}: {}\n    {reason}", step.line, step.text);
+            country.oracles().report_violation("steps are as expected", "the scenario", what);
             return;
         }
-        country.trace().tell(format!("step {}: {}", step.line, step.text));
+        country.trace().log(format!("step {}: {}", step.line, step.text));
         country.tally().count("steps as expected");
     }
 }

@@ -17,7 +17,7 @@ const JUMPS_PER_DAY: u32 = 3;
 #[derive(Debug, Clone)]
 pub struct Calendar {
     /// Clock of the external systems.
-    outside: Arc<MovableClock>,
+    external: Arc<MovableClock>,
     provinces: Arc<BTreeMap<ProvinceId, Arc<MovableClock>>>,
 }
 
@@ -34,17 +34,17 @@ impl Calendar {
     /// Creates clocks with no offset.
     #[must_use]
     pub fn new(clock: &SimClock, provinces: &[ProvinceId]) -> Self {
-        let new_clock = || MovableClock::new(Arc::new(clock.of_another()), 0);
+        let new_clock = || MovableClock::new(Arc::new(clock.for_other_machine()), 0);
         Self {
-            outside: new_clock(),
+            external: new_clock(),
             provinces: Arc::new(provinces.iter().map(|province| (*province, new_clock())).collect()),
         }
     }
 
     /// Returns the clock of the external systems.
     #[must_use]
-    pub fn outside(&self) -> Arc<dyn Clock> {
-        self.outside.clone()
+    pub fn external(&self) -> Arc<dyn Clock> {
+        self.external.clone()
     }
 
     /// Returns a province's business clock as seen on one machine, including that machine's skew.
@@ -68,25 +68,25 @@ impl Calendar {
     /// Returns one day cut for each delay in `in_ms` (from now), for consecutive days starting today.
     #[must_use]
     pub fn midnights(&self, in_ms: &[u64]) -> Vec<Midnight> {
-        let (today, now) = (LogTime(self.outside.wall_ms()).business_day(), self.outside.monotonic());
+        let (today, now) = (LogTime(self.external.wall_ms()).business_day(), self.external.monotonic());
         let midnight =
             |(day, ms): (u32, &u64)| Midnight { day: BusinessDay(day), at: now + Duration::from_millis(*ms) };
         (today.0..).zip(in_ms).map(midnight).collect()
     }
 
-    /// Advances the clocks so that days end at `midnights`. The provinces' clocks differ by up to `apart_ms`.
-    pub async fn pass_days(self, midnights: Vec<Midnight>, apart_ms: u64, random: Arc<SeededRandom>) {
+    /// Advances the clocks so that days end at `midnights`. The provinces' clocks differ by up to `skew_ms`.
+    pub async fn pass_days(self, midnights: Vec<Midnight>, skew_ms: u64, random: Arc<SeededRandom>) {
         let signed = |ms: u64| i64::try_from(ms).unwrap_or(i64::MAX);
         let offsets: Vec<i64> =
-            self.provinces.keys().map(|_| signed(random.between(0, apart_ms)) - signed(apart_ms / 2)).collect();
+            self.provinces.keys().map(|_| signed(random.between(0, skew_ms)) - signed(skew_ms / 2)).collect();
         let move_by = |ms: u64| {
-            let ahead_ms = self.outside.ahead_ms() + signed(ms);
-            self.outside.advance(ahead_ms);
+            let ahead_ms = self.external.ahead_ms() + signed(ms);
+            self.external.advance(ahead_ms);
             self.provinces.values().zip(&offsets).for_each(|(clock, offset)| clock.advance(ahead_ms + offset));
         };
         let too_early_ms = |midnight: Midnight| {
-            let left = midnight.at.saturating_sub(self.outside.monotonic());
-            let then = self.outside.wall_ms() + u64::try_from(left.as_millis()).unwrap_or_default();
+            let left = midnight.at.saturating_sub(self.external.monotonic());
+            let then = self.external.wall_ms() + u64::try_from(left.as_millis()).unwrap_or_default();
             midnight.day.next().start().0.saturating_sub(then)
         };
         let Some(first) = midnights.first() else { return };
@@ -95,7 +95,7 @@ impl Calendar {
             // Jump in the middle of the day, so that time runs at normal speed around each midnight.
             let part = (pair[1].at - pair[0].at) / (JUMPS_PER_DAY + 2);
             for nth in 0..JUMPS_PER_DAY {
-                self.outside.sleep_until(pair[0].at + part * (nth + 2)).await;
+                self.external.sleep_until(pair[0].at + part * (nth + 2)).await;
                 move_by(too_early_ms(pair[1]) / u64::from(JUMPS_PER_DAY - nth));
             }
         }

@@ -31,13 +31,13 @@ impl SimClock {
 
     /// Returns a clock for another machine, with the same origin and no skew.
     #[must_use]
-    pub fn of_another(&self) -> Self {
+    pub fn for_other_machine(&self) -> Self {
         Self { begin: self.begin, ahead_ms: Arc::default(), gate: Gate::default() }
     }
 
     /// Returns this clock for a process that `gate` can pause.
     #[must_use]
-    pub fn seen_by(&self, gate: &Gate) -> Self {
+    pub fn paused_by(&self, gate: &Gate) -> Self {
         Self { gate: gate.clone(), ..self.clone() }
     }
 

@@ -15,9 +15,9 @@ const ORDER_CHARS: usize = 27;
 #[derive(Debug, Clone)]
 pub struct Exchange {
     /// The request.
-    pub asked: Hop,
+    pub request: Hop,
     /// The response; `None` if there was none.
-    pub answered: Option<Hop>,
+    pub response: Option<Hop>,
     /// Idempotency key of the request; empty if it had none.
     pub key: String,
     /// Ids of the orders named in the request or the response.
@@ -27,60 +27,60 @@ pub struct Exchange {
 /// The exchanges of a run. Cheap to clone.
 #[derive(Debug, Clone, Default)]
 pub struct Exchanges {
-    kept: Option<Arc<Mutex<Vec<Exchange>>>>,
+    recorded: Option<Arc<Mutex<Vec<Exchange>>>>,
 }
 
 impl Exchanges {
     /// Creates an empty log, which records nothing unless `keep` is `true`.
     #[must_use]
     pub fn new(keep: bool) -> Self {
-        Self { kept: keep.then(Arc::default) }
+        Self { recorded: keep.then(Arc::default) }
     }
 
     /// Returns `true` if exchanges are recorded.
     #[must_use]
-    pub const fn are_kept(&self) -> bool {
-        self.kept.is_some()
+    pub const fn is_recording(&self) -> bool {
+        self.recorded.is_some()
     }
 
     /// Records a request and returns its index. `texts` are searched for order ids.
-    pub fn asked(&self, asked: Hop, key: &str, texts: &[&[u8]]) -> usize {
-        let Some(kept) = &self.kept else { return 0 };
+    pub fn record_request(&self, requested: Hop, key: &str, texts: &[&[u8]]) -> usize {
+        let Some(kept) = &self.recorded else { return 0 };
         let orders = texts.iter().flat_map(|text| orders_in(text)).collect();
         let mut kept = kept.lock();
-        kept.push(Exchange { asked, answered: None, key: key.to_owned(), orders });
+        kept.push(Exchange { request: requested, response: None, key: key.to_owned(), orders });
         kept.len() - 1
     }
 
     /// Records the arrival time of request `number`.
-    pub fn arrived(&self, number: usize, at_ms: u64) {
-        if let Some(kept) = &self.kept {
-            kept.lock()[number].asked.arrived_ms = Some(at_ms);
+    pub fn record_arrival(&self, number: usize, at_ms: u64) {
+        if let Some(kept) = &self.recorded {
+            kept.lock()[number].request.arrived_ms = Some(at_ms);
         }
     }
 
     /// Records the response to request `number`. `text` is searched for order ids.
-    pub fn answered(&self, number: usize, response: Hop, text: &[u8]) {
-        if let Some(kept) = &self.kept {
+    pub fn record_response(&self, number: usize, response: Hop, text: &[u8]) {
+        if let Some(kept) = &self.recorded {
             let mut kept = kept.lock();
             kept[number].orders.extend(orders_in(text));
-            kept[number].answered = Some(response);
+            kept[number].response = Some(response);
         }
     }
 
     /// Returns the messages of each order, in order of time. `keys` maps idempotency keys to the ids of the orders.
     #[must_use]
-    pub fn ways(&self, keys: &BTreeMap<String, String>) -> BTreeMap<String, Vec<Hop>> {
+    pub fn hops_by_order(&self, keys: &BTreeMap<String, String>) -> BTreeMap<String, Vec<Hop>> {
         let mut hops_by_order: BTreeMap<String, Vec<Hop>> =
             keys.values().map(|order| (order.clone(), Vec::new())).collect();
-        let Some(kept) = &self.kept else { return hops_by_order };
+        let Some(kept) = &self.recorded else { return hops_by_order };
         for exchange in kept.lock().iter() {
             let mut orders: BTreeSet<&str> = exchange.orders.iter().map(String::as_str).collect();
             orders.extend(keys.get(&exchange.key).map(String::as_str));
             for order in orders {
                 if let Some(hops) = hops_by_order.get_mut(order) {
-                    hops.push(exchange.asked.clone());
-                    hops.extend(exchange.answered.clone());
+                    hops.push(exchange.request.clone());
+                    hops.extend(exchange.response.clone());
                 }
             }
         }
@@ -118,12 +118,12 @@ mod tests {
     fn lost_request_is_matched_to_its_order_by_key() {
         let exchanges = Exchanges::new(true);
         let hop = |at_ms| Hop { at_ms, ..Hop::default() };
-        exchanges.asked(hop(5), "key-1", &[b"{}"]);
-        let answered = exchanges.asked(hop(9), "key-1", &[b"{}"]);
-        exchanges.answered(answered, hop(12), b"O20260105020000123-44-00007");
-        exchanges.asked(hop(7), "key-2", &[b"{}"]);
+        exchanges.record_request(hop(5), "key-1", &[b"{}"]);
+        let responded = exchanges.record_request(hop(9), "key-1", &[b"{}"]);
+        exchanges.record_response(responded, hop(12), b"O20260105020000123-44-00007");
+        exchanges.record_request(hop(7), "key-2", &[b"{}"]);
         let order = "O20260105020000123-44-00007".to_owned();
-        let ways = exchanges.ways(&BTreeMap::from([("key-1".to_owned(), order.clone())]));
-        assert_eq!(ways[&order].iter().map(|hop| hop.at_ms).collect::<Vec<_>>(), [5, 9, 12]);
+        let routes = exchanges.hops_by_order(&BTreeMap::from([("key-1".to_owned(), order.clone())]));
+        assert_eq!(routes[&order].iter().map(|hop| hop.at_ms).collect::<Vec<_>>(), [5, 9, 12]);
     }
 }

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 
 #[derive(Debug, Default)]
 struct GateState {
-    held: bool,
+    paused: bool,
     waiting: Vec<Waker>,
 }
 
@@ -21,15 +21,15 @@ pub struct Gate {
 
 impl Gate {
     /// Pauses the process.
-    pub fn hold(&self) {
-        self.state.lock().held = true;
+    pub fn pause(&self) {
+        self.state.lock().paused = true;
     }
 
     /// Resumes the process.
-    pub fn release(&self) {
+    pub fn resume(&self) {
         let waiting = {
             let mut state = self.state.lock();
-            state.held = false;
+            state.paused = false;
             std::mem::take(&mut state.waiting)
         };
         for waker in waiting {
@@ -39,13 +39,13 @@ impl Gate {
 
     /// Returns `true` while the process is paused.
     #[must_use]
-    pub fn is_held(&self) -> bool {
-        self.state.lock().held
+    pub fn is_paused(&self) -> bool {
+        self.state.lock().paused
     }
 
     fn poll_open(&self, context: &Context<'_>) -> Poll<()> {
         let mut state = self.state.lock();
-        if state.held {
+        if state.paused {
             state.waiting.push(context.waker().clone());
             Poll::Pending
         } else {
@@ -100,10 +100,10 @@ mod tests {
         }));
         let running = tokio::spawn(task);
         tokio::time::sleep(std::time::Duration::from_millis(15)).await;
-        gate.hold();
+        gate.pause();
         tokio::time::sleep(std::time::Duration::from_millis(500)).await;
         assert_eq!(steps.load(Ordering::Relaxed), 1);
-        gate.release();
+        gate.resume();
         running.await.expect("the task ends");
         assert_eq!(steps.load(Ordering::Relaxed), 3);
     }

@@ -13,7 +13,7 @@ pub use calendar::{Calendar, Midnight};
 pub use clock::SimClock;
 pub use exchanges::Exchanges;
 pub use gate::Gate;
-pub use network::{About, Condition, Network};
+pub use network::{Condition, ConditionScope, Network};
 pub use random::SeededRandom;
 pub use spawner::SimSpawner;
 pub use trace::Trace;

@@ -36,7 +36,7 @@ impl SeededRandom {
 
     /// Returns `true` with a probability of `parts` per million.
     #[must_use]
-    pub fn happens(&self, parts: u32) -> bool {
+    pub fn chance(&self, parts: u32) -> bool {
         self.below(1_000_000) < u64::from(parts)
     }
 

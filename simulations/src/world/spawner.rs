@@ -45,7 +45,7 @@ impl SimSpawner {
         for task in running.into_values() {
             task.abort();
         }
-        self.gate.release();
+        self.gate.resume();
     }
 }
 

@@ -9,7 +9,7 @@ use super::clock::SimClock;
 use crate::record::Line;
 
 /// Number of most recent lines kept if the run is not recorded, as context for a violation.
-const LINES_KEPT: usize = 2_000;
+const LINES_MAX: usize = 2_000;
 
 struct Inner {
     hash: Xxh3,
@@ -35,7 +35,7 @@ impl Trace {
     }
 
     /// Adds an event to the log and to the hash.
-    pub fn tell(&self, what: impl Into<String>) {
+    pub fn log(&self, what: impl Into<String>) {
         let line = Line { at_ms: self.clock.elapsed_ms(), what: what.into() };
         let mut inner = self.inner.lock();
         inner.hash.update(&line.at_ms.to_le_bytes());
@@ -45,7 +45,7 @@ impl Trace {
             eprintln!("{:>9} ms  {}", line.at_ms, line.what);
         }
         inner.lines.push_back(line);
-        if !inner.keep_all && inner.lines.len() > LINES_KEPT {
+        if !inner.keep_all && inner.lines.len() > LINES_MAX {
             inner.lines.pop_front();
         }
     }

@@ -4,8 +4,8 @@
 #![allow(clippy::expect_used, reason = "a test")]
 
 mod draw;
-mod goods;
-mod money_moves;
+mod payments;
+mod products;
 mod province;
 mod roaming;
 mod rules;
@@ -20,7 +20,7 @@ use proptest::test_runner::TestRunner;
 use self::walk::Walk;
 
 /// Outcomes that the walks must reach for the test to be meaningful.
-const MUST_BE_SEEN: &[&str] = &[
+const REQUIRED_COVERAGE: &[&str] = &[
     "account",
     "topped_up",
     "sp",
@@ -48,13 +48,13 @@ const MUST_BE_SEEN: &[&str] = &[
     "account_closed",
     "balance_remains",
     "open_orders_remain",
-    "limit_above_ceiling",
+    "limit_above_maximum",
     "per_payment_limit_exceeded",
     "daily_limit_exceeded",
     "insufficient_funds",
-    "balance_ceiling_exceeded",
+    "balance_limit_exceeded",
     "account_not_frozen",
-    "thaw_date_in_past",
+    "unfreeze_date_in_past",
     "account_kind_unsupported",
     "invalid_limit",
     "already_frozen",
@@ -68,7 +68,7 @@ const MUST_BE_SEEN: &[&str] = &[
     "not_visible",
     "decided_by_maker",
     "wrong_product_status",
-    "wrong_place_for_scope",
+    "wrong_platform_for_scope",
     "wrong_sp_status",
     "order_not_found",
     "payment_not_found",
@@ -82,7 +82,7 @@ const MUST_BE_SEEN: &[&str] = &[
     "payer_is_payee",
     "payee_not_found",
     "payee_not_active",
-    "payee_ceiling_exceeded",
+    "payee_limit_exceeded",
     "transfer_not_found",
     "plan_not_newer",
     "policy_not_newer",
@@ -102,8 +102,8 @@ const MUST_BE_SEEN: &[&str] = &[
     "out_of_stock",
     "cards revealed",
     "not_the_buyer",
-    "card_shown",
-    "whole_pieces_only",
+    "card_revealed",
+    "whole_units_only",
     "ticket checked",
     "ticket_not_found",
     "ticket_used",
@@ -115,7 +115,7 @@ const MUST_BE_SEEN: &[&str] = &[
     "bill_paid",
     "goods to be sent",
     "recipient_needed",
-    "not_shipped_goods",
+    "product_not_shippable",
     "not_shipped",
     "already_shipped",
     "shipped",
@@ -150,7 +150,7 @@ fn state_machine_matches_reference_model() {
     });
     run.unwrap_or_else(|failure| panic!("{failure}"));
     let (seen, commands) = (seen.into_inner(), commands.into_inner());
-    let missed: Vec<_> = MUST_BE_SEEN.iter().filter(|what| !seen.contains_key(**what)).collect();
+    let missed: Vec<_> = REQUIRED_COVERAGE.iter().filter(|what| !seen.contains_key(**what)).collect();
     assert!(missed.is_empty(), "{commands} commands never came across {missed:?}: {seen:?}");
     assert!(commands > 250_000, "only {commands} commands");
 }

@@ -8,8 +8,8 @@ use mpss_domain::fulfilment::pin_cards::card::{CardLine, CardNumber, CardResult}
 use mpss_domain::orders::{OrderEvent, ReversalReason};
 use mpss_domain::state::journal::{AccountChange, JournalBody};
 use mpss_domain::{
-    AccountId, Batch, Command, JournalRecord, LogTime, OrderId, Outcome, PasswordVerdict, ProductId, ProvinceId,
-    RefundId, Refusal, Reply, Request, SpId, State, TransferId, Verb,
+    AccountId, Batch, Command, CommandEnvelope, JournalRecord, LogTime, OrderId, Outcome, PasswordCheck, ProductId,
+    ProvinceId, RefundId, Refusal, Reply, Request, SpId, State, TransferId,
 };
 use mpss_simulations::reference::Reference;
 
@@ -31,12 +31,12 @@ pub(crate) struct Province {
     pub(crate) refunds: Vec<(OrderId, RefundId)>,
     pub(crate) transfers: Vec<TransferId>,
     /// Card batches that were submitted.
-    pub(crate) loads: Vec<Verb>,
+    pub(crate) loads: Vec<Command>,
     /// Numbers of loaded cards.
     numbers: BTreeSet<(SpId, CardNumber)>,
     /// Requests that were sent, and when.
     pub(crate) sent: Vec<(Request, LogTime)>,
-    verbs: Vec<Verb>,
+    applied_commands: Vec<Command>,
     pub(crate) commands: u64,
     pub(crate) seen: BTreeMap<String, u64>,
     pub(crate) difference: Option<String>,
@@ -59,7 +59,7 @@ impl Province {
             loads: Vec::new(),
             numbers: BTreeSet::new(),
             sent: Vec::new(),
-            verbs: Vec::new(),
+            applied_commands: Vec::new(),
             commands: 0,
             seen: BTreeMap::new(),
             difference: None,
@@ -67,7 +67,7 @@ impl Province {
     }
 
     /// Applies one log entry to the state and the model.
-    pub(crate) fn entry(&mut self, commands: Vec<Command>) -> Vec<Reply> {
+    pub(crate) fn entry(&mut self, commands: Vec<CommandEnvelope>) -> Vec<Reply> {
         let (index, batch) = (self.state.index() + 1, Batch { at: self.at, commands });
         let applied = self.state.apply(index, &batch);
         let mut differences = self.reference.apply(index, &batch, &applied.replies, &applied.journal);
@@ -81,7 +81,7 @@ impl Province {
         for (command, reply) in batch.commands.iter().zip(&applied.replies) {
             self.harvest(command, reply);
         }
-        let only_time = batch.commands.iter().all(|command| command.verb == Verb::Tick);
+        let only_time = batch.commands.iter().all(|command| command.command == Command::Tick);
         for record in &applied.journal {
             self.harvest_record(record, only_time);
         }
@@ -89,68 +89,75 @@ impl Province {
     }
 
     /// Applies one command, with or without a request id.
-    pub(crate) fn ask(&mut self, draw: &mut Draw, command: impl Into<Command>) -> Outcome {
-        let command: Command = command.into();
-        let request = (!draw.one_in(3)).then(|| self.new_request(draw, &command.verb));
-        self.entry(vec![Command { request, ..command }]).remove(0).outcome
+    pub(crate) fn propose(&mut self, draw: &mut Draw, command: impl Into<CommandEnvelope>) -> Outcome {
+        let command: CommandEnvelope = command.into();
+        let request = (!draw.one_in(3)).then(|| self.new_request(draw, &command.command));
+        self.entry(vec![CommandEnvelope { request, ..command }]).remove(0).outcome
     }
 
     /// Applies one command that is idempotent without a request id.
-    pub(crate) fn ask_internally(&mut self, verb: Verb) -> Outcome {
-        self.entry(vec![Command::internal(verb)]).remove(0).outcome
+    pub(crate) fn propose_internal(&mut self, command: Command) -> Outcome {
+        self.entry(vec![CommandEnvelope::internal(command)]).remove(0).outcome
     }
 
-    fn new_request(&mut self, draw: &mut Draw, verb: &Verb) -> Request {
+    fn new_request(&mut self, draw: &mut Draw, command: &Command) -> Request {
         let request = Request { key: u128::from(draw.bits()), content: draw.bits() };
         self.sent.push((request, self.at));
-        self.verbs.push(verb.clone());
+        self.applied_commands.push(command.clone());
         request
     }
 
     /// Repeats an earlier request id, with the same or other content.
     pub(crate) fn again(&mut self, draw: &mut Draw) {
-        let Some(place) = self.sent.len().checked_sub(1) else { return };
-        let back = if draw.one_in(2) { draw.below(8) } else { draw.below(place as u64 + 1) };
-        let place = place.saturating_sub(usize::try_from(back).expect("small"));
-        let ((mut request, sent_at), mut verb) = (self.sent[place], self.verbs[place].clone());
+        let Some(position) = self.sent.len().checked_sub(1) else { return };
+        let back = if draw.one_in(2) { draw.below(8) } else { draw.below(position as u64 + 1) };
+        let position = position.saturating_sub(usize::try_from(back).expect("small"));
+        let ((mut request, sent_at), mut command) = (self.sent[position], self.applied_commands[position].clone());
         match draw.below(6) {
             0 => request.content ^= 1,
-            1 => verb = self.verbs[usize::try_from(draw.below(self.verbs.len() as u64)).expect("small")].clone(),
+            1 => {
+                command = self.applied_commands
+                    [usize::try_from(draw.below(self.applied_commands.len() as u64)).expect("small")]
+                .clone()
+            }
             _ => {}
         }
         let age = self.state.now().ms_since(sent_at);
         let window = self.state.policy().duplicate_window_ms;
-        let reply = self.entry(vec![Command::new(Some(request), verb)]).remove(0);
+        let reply = self.entry(vec![CommandEnvelope::new(Some(request), command)]).remove(0);
         let after = age > window;
         if after {
             self.note(if reply.replayed { "again after the window" } else { "forgotten after the window" });
         }
         if !reply.replayed {
-            self.sent[place].1 = self.at;
+            self.sent[position].1 = self.at;
         }
     }
 
     /// Returns a password check: usually correct, sometimes wrong or for an old password.
-    pub(crate) fn verdict(&self, draw: &mut Draw, account: Option<AccountId>) -> PasswordVerdict {
+    pub(crate) fn password_check(&self, draw: &mut Draw, account: Option<AccountId>) -> PasswordCheck {
         let owner = account.and_then(|id| self.state.account(id)).map(|account| account.msisdn);
-        self.verdict_of(draw, owner)
+        self.password_check_of(draw, owner)
     }
 
-    pub(crate) fn verdict_of(&self, draw: &mut Draw, owner: Option<mpss_domain::Msisdn>) -> PasswordVerdict {
+    pub(crate) fn password_check_of(&self, draw: &mut Draw, owner: Option<mpss_domain::Msisdn>) -> PasswordCheck {
         let subscriber = owner.and_then(|msisdn| self.state.subscriber(msisdn));
         let version = subscriber.map_or(0, |subscriber| subscriber.credential.version);
         let stale = u32::from(version > 0 && draw.one_in(15));
-        PasswordVerdict { verifier_version: version - stale, matches: !draw.one_in(7) }
+        PasswordCheck { verifier_version: version - stale, matches: !draw.one_in(7) }
     }
 
     /// Submits a series of wrong passwords; the last may be correct.
     pub(crate) fn guess(&mut self, draw: &mut Draw, account: AccountId) {
-        let verifier_version = self.verdict(draw, Some(account)).verifier_version;
+        let verifier_version = self.password_check(draw, Some(account)).verifier_version;
         let times = 4 + draw.below(4);
         for time in 1..=times {
             let matches = time == times && draw.one_in(2);
-            let verdict = PasswordVerdict { verifier_version, matches };
-            self.ask(draw, Verb::UnfreezeAccount(command::UnfreezeAccount { account, verdict }));
+            let check_result = PasswordCheck { verifier_version, matches };
+            self.propose(
+                draw,
+                Command::UnfreezeAccount(command::UnfreezeAccount { account, password_check: check_result }),
+            );
         }
     }
 
@@ -158,7 +165,7 @@ impl Province {
         *self.seen.entry(what.to_owned()).or_default() += 1;
     }
 
-    fn harvest(&mut self, command: &Command, reply: &Reply) {
+    fn harvest(&mut self, command: &CommandEnvelope, reply: &Reply) {
         let what = match &reply.outcome {
             Outcome::Refused(refusal) => refusal.code(),
             Outcome::OrderDeclined(..) => "order_declined",
@@ -179,20 +186,20 @@ impl Province {
             Outcome::Award(_) => "award",
             Outcome::Pool { .. } => "pool",
             Outcome::CardsLoaded(_) => "cards loaded",
-            Outcome::CardsShown(_) => "cards revealed",
+            Outcome::CardsRevealed(_) => "cards revealed",
             Outcome::TicketChecked(..) => "ticket checked",
-            Outcome::TopUpTaken(_) => "top-up taken",
+            Outcome::TopUpAccepted(_) => "top-up taken",
             Outcome::BindingRequest(_) => "wish",
             Outcome::PaymentCode(_) => "payment code",
             Outcome::Upp(_) => "order of the UPP",
-            Outcome::ConfirmationAsked(_) => "asked",
+            Outcome::ConfirmationRequested(_) => "asked",
             Outcome::ConfirmationReply(_) => "word",
-            Outcome::Heard { .. } => "heard",
+            Outcome::InboundSms { .. } => "heard",
             Outcome::DeadlineChanged { .. } => "deadline changed",
             Outcome::SpApplication(_) => "application",
-            Outcome::TextsTaken(_) => "texts of an SP",
-            Outcome::ActWaits(_) => "an act that waits",
-            Outcome::FileTaken { .. }
+            Outcome::SmsAccepted(_) => "texts of an SP",
+            Outcome::ApprovalPending(_) => "an act that waits",
+            Outcome::FileImported { .. }
             | Outcome::Adjustment(_)
             | Outcome::Settlement(_)
             | Outcome::PayoutFile(_)
@@ -205,29 +212,29 @@ impl Province {
             self.note("again");
             return;
         }
-        let named = match command.verb {
-            Verb::ReverseOrder(command::ReverseOrder { order, .. })
-            | Verb::RefundOrder(command::RefundOrder { order, .. }) => Some(order),
+        let named = match command.command {
+            Command::ReverseOrder(command::ReverseOrder { order, .. })
+            | Command::RefundOrder(command::RefundOrder { order, .. }) => Some(order),
             _ => None,
         };
         let ours = named.is_some_and(|order| self.orders.contains(&order));
         if ours && reply.outcome == Outcome::Refused(Refusal::OrderNotFound) {
             self.note("forgotten row");
         }
-        match (&command.verb, &reply.outcome) {
-            (Verb::LoadCards(command::LoadCards { product, lines, .. }), Outcome::CardsLoaded(results)) => {
+        match (&command.command, &reply.outcome) {
+            (Command::LoadCards(command::LoadCards { product, lines, .. }), Outcome::CardsLoaded(results)) => {
                 let sp = self.state.product(*product).map(|product| product.terms().sp);
                 for (line, result) in lines.iter().zip(results) {
                     self.harvest_card(sp, line, *result);
                 }
             }
-            (Verb::OpenAccount(_), Outcome::Account(view)) => self.accounts.push(view.account.id),
-            (Verb::AdmitSp(_), Outcome::Sp(id)) => self.sps.push(*id),
+            (Command::OpenAccount(_), Outcome::Account(view)) => self.accounts.push(view.account.id),
+            (Command::AdmitSp(_), Outcome::Sp(id)) => self.sps.push(*id),
             (
-                Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, .. }),
+                Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, .. }),
                 Outcome::Product(id),
             ) => self.products.push(*id),
-            (Verb::PlaceOrder(purchase), Outcome::Order(id)) => {
+            (Command::PlaceOrder(purchase), Outcome::Order(id)) => {
                 match purchase.kind {
                     mpss_domain::PurchaseKind::Shipped(_) => self.note("goods to be sent"),
                     mpss_domain::PurchaseKind::Bill { .. } => self.note("bill"),
@@ -238,8 +245,8 @@ impl Province {
                 }
                 self.orders.push(*id);
             }
-            (Verb::RefundOrder(_), Outcome::Refund(order, refund)) => self.refunds.push((*order, *refund)),
-            (Verb::Transfer(_), Outcome::Transfer(id)) => self.transfers.push(*id),
+            (Command::RefundOrder(_), Outcome::Refund(order, refund)) => self.refunds.push((*order, *refund)),
+            (Command::Transfer(_), Outcome::Transfer(id)) => self.transfers.push(*id),
             _ => {}
         }
     }
@@ -254,19 +261,19 @@ impl Province {
     }
 
     fn harvest_record(&mut self, record: &JournalRecord, only_time: bool) {
-        if let JournalBody::OrderMoved { order, event: OrderEvent::DeliveryAsked } = record.body
+        if let JournalBody::OrderMoved { order, event: OrderEvent::DeliveryRequested } = record.body
             && self.state.draw_of(order).is_some_and(|draw| draw.closes_at <= record.at)
         {
             self.note("paid after the close");
         }
         let what = match &record.body {
-            JournalBody::AccountChanged { change: AccountChange::Thawed, .. } if only_time => "thawed by itself",
+            JournalBody::AccountChanged { change: AccountChange::Unfrozen, .. } if only_time => "thawed by itself",
             JournalBody::OrderMoved { event: OrderEvent::Shipped, .. } => "shipped",
             JournalBody::OrderMoved { event: OrderEvent::Received, .. } if only_time => "taken for received",
             JournalBody::OrderMoved { event: OrderEvent::Received, .. } => "received",
             JournalBody::OrderMoved { event: OrderEvent::LatePayment, .. } => "late payment",
             JournalBody::OrderMoved { event: OrderEvent::LateAcceptance, .. } => "late acceptance",
-            JournalBody::OrderMoved { event: OrderEvent::ReversalAsked(_, reason), .. } => match reason {
+            JournalBody::OrderMoved { event: OrderEvent::ReversalRequested(_, reason), .. } => match reason {
                 ReversalReason::DeliveryTimedOut => "delivery timed out",
                 ReversalReason::PaymentUnknown => "payment given up",
                 _ => return,
@@ -278,12 +285,12 @@ impl Province {
 
     /// Returns an existing or an unknown order id.
     pub(crate) fn some_order(&self, draw: &mut Draw) -> OrderId {
-        let nobody = OrderId::issue(self.at, self.id, 9_999);
-        if draw.one_in(12) { nobody } else { draw.recent(&self.orders).unwrap_or(nobody) }
+        let unknown_number = OrderId::issue(self.at, self.id, 9_999);
+        if draw.one_in(12) { unknown_number } else { draw.recent(&self.orders).unwrap_or(unknown_number) }
     }
 
     pub(crate) fn some_account(&self, draw: &mut Draw) -> AccountId {
-        let nobody = AccountId::issue(self.at, self.id, 9_999);
-        if draw.one_in(15) { nobody } else { draw.recent(&self.accounts).unwrap_or(nobody) }
+        let unknown_number = AccountId::issue(self.at, self.id, 9_999);
+        if draw.one_in(15) { unknown_number } else { draw.recent(&self.accounts).unwrap_or(unknown_number) }
     }
 }

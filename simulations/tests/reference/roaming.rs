@@ -3,29 +3,29 @@
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{
-    AccountSelector, Effect, EffectId, Money, OrderId, Outcome, PaymentId, ProvinceId, RefundId, Refusal, ReversalId,
-    Scope, TransferId, Verb, command,
+    AccountSelector, Command, Effect, EffectId, Money, OrderId, Outcome, PaymentId, ProvinceId, RefundId, Refusal,
+    ReversalId, Scope, TransferId, command,
 };
 
 use super::draw::Draw;
-use super::goods::customer;
-use super::money_moves::{amount, province_of, somebody};
+use super::payments::{amount, any_subscriber, province_of};
+use super::products::customer;
 use super::walk::{CODES, Walk};
 
 /// A message between provinces.
 #[derive(Debug, Clone)]
 pub(crate) enum Message {
     /// A request to a home province, and the index of the sender.
-    Asked(Verb, usize),
+    Request(Command, usize),
     /// A response.
-    Answer(Verb),
+    Response(Command),
 }
 
-fn place_of(province: ProvinceId) -> usize {
+fn index_of(province: ProvinceId) -> usize {
     CODES.iter().position(|code| *code == province.code()).expect("one of three")
 }
 
-fn answer(outcome: &Outcome) -> Result<(), Refusal> {
+fn respond(outcome: &Outcome) -> Result<(), Refusal> {
     match outcome {
         Outcome::Refused(refusal) => Err(*refusal),
         _ => Ok(()),
@@ -34,12 +34,12 @@ fn answer(outcome: &Outcome) -> Result<(), Refusal> {
 
 impl Walk {
     /// Requests the payment of a local order from its home province.
-    pub(crate) fn ask_home(&mut self, at: usize, order: OrderId, draw: &mut Draw) {
+    pub(crate) fn send_to_home(&mut self, at: usize, order: OrderId, draw: &mut Draw) {
         let Some(row) = self.provinces[at].state.order(order) else { return };
         if row.home == self.provinces[at].id {
             return;
         }
-        let home = place_of(row.home);
+        let home = index_of(row.home);
         let mut request = PayRequest {
             payment: row.payment,
             order,
@@ -51,13 +51,13 @@ impl Walk {
             account: row.account,
             amount: row.amount,
             title: "goods".into(),
-            verdict: self.provinces[home].verdict_of(draw, Some(row.msisdn)),
+            password_check: self.provinces[home].password_check_of(draw, Some(row.msisdn)),
             kind: command::PaymentKind::Plain,
         };
         // The request may be wrong or malicious.
         match draw.below(40) {
             0 => request.amount = amount(draw),
-            1 => request.msisdn = somebody(draw, CODES[home]),
+            1 => request.msisdn = any_subscriber(draw, CODES[home]),
             2 => request.location = province_of(draw.of(&CODES)),
             3 => request.scope = draw.of(&[Scope::Local, Scope::Roaming, Scope::National]),
             4 => request.serving = province_of(draw.of(&CODES)),
@@ -68,29 +68,29 @@ impl Walk {
         // Occasionally for an order without a bill, because the home province trusts the sender.
         let bill = self.provinces[at].state.bill_of(order);
         let is_bill = if bill.is_some() { !draw.one_in(10) } else { draw.one_in(20) };
-        let verb = if is_bill {
+        let command = if is_bill {
             let customer = bill.map_or_else(|| customer(draw), |bill| bill.customer);
             let without_password = draw.one_in(3);
-            Verb::Pay(Box::new(PayRequest {
+            Command::Pay(Box::new(PayRequest {
                 kind: command::PaymentKind::Bill { customer, without_password },
                 ..request
             }))
         } else {
-            Verb::Pay(Box::new(request))
+            Command::Pay(Box::new(request))
         };
-        self.forward(home, Message::Asked(verb, at));
+        self.forward(home, Message::Request(command, at));
     }
 
     fn forward(&mut self, to: usize, message: Message) {
-        self.asked.push((to, message.clone()));
+        self.requests.push((to, message.clone()));
         self.net.push((to, message));
     }
 
     /// Redelivers a very old message.
     pub(crate) fn long_ago(&mut self, draw: &mut Draw) {
-        if let Some(place) = (self.asked.len() as u64).checked_sub(1) {
-            let place = usize::try_from(draw.below(place + 1)).expect("small");
-            self.net.push(self.asked[place].clone());
+        if let Some(position) = (self.requests.len() as u64).checked_sub(1) {
+            let position = usize::try_from(draw.below(position + 1)).expect("small");
+            self.net.push(self.requests[position].clone());
         }
     }
 
@@ -102,19 +102,19 @@ impl Walk {
                 continue;
             }
             let state = &self.provinces[at].state;
-            let (home, verb) = match effect {
+            let (home, command) = match effect {
                 Effect::ResolvePayment { order, .. } => {
-                    self.ask_home(at, order, draw);
+                    self.send_to_home(at, order, draw);
                     continue;
                 }
                 Effect::ReversePayment { order, home } => {
                     let row = state.order(order).expect("an order that waits is kept");
                     let (reversal, _) = row.reversal().expect("it was asked for");
-                    (home, Verb::ReversePayment(command::ReversePayment { payment: row.payment, reversal, order }))
+                    (home, Command::ReversePayment(command::ReversePayment { payment: row.payment, reversal, order }))
                 }
                 Effect::RefundPayment { order, refund, amount, home } => {
                     let payment = state.order(order).expect("an order that waits is kept").payment;
-                    (home, Verb::RefundPayment(command::RefundPayment { payment, refund, amount }))
+                    (home, Command::RefundPayment(command::RefundPayment { payment, refund, amount }))
                 }
                 Effect::CreditTransfer { transfer, payee_home } => {
                     let row = state.transfer(transfer).expect("a transfer that waits is kept");
@@ -122,12 +122,12 @@ impl Walk {
                     let epoch = state.plan().epoch;
                     (
                         payee_home,
-                        Verb::CreditTransfer(command::CreditTransfer { transfer, payer, payee, amount, epoch }),
+                        Command::CreditTransfer(command::CreditTransfer { transfer, payer, payee, amount, epoch }),
                     )
                 }
                 _ => continue,
             };
-            self.forward(place_of(home), Message::Asked(verb, at));
+            self.forward(index_of(home), Message::Request(command, at));
         }
     }
 
@@ -137,43 +137,46 @@ impl Walk {
             if self.net.is_empty() {
                 return;
             }
-            let place = usize::try_from(draw.below(self.net.len() as u64)).expect("small");
-            let (to, message) = if draw.one_in(5) { self.net[place].clone() } else { self.net.swap_remove(place) };
+            let position = usize::try_from(draw.below(self.net.len() as u64)).expect("small");
+            let (to, message) =
+                if draw.one_in(5) { self.net[position].clone() } else { self.net.swap_remove(position) };
             if draw.one_in(6) {
                 continue;
             }
             match message {
-                Message::Answer(verb) => drop(self.provinces[to].ask_internally(verb)),
-                Message::Asked(verb, from) => {
-                    let outcome = self.provinces[to].ask_internally(verb.clone());
-                    self.answer_to(from, &verb, &outcome);
+                Message::Response(command) => drop(self.provinces[to].propose_internal(command)),
+                Message::Request(command, from) => {
+                    let outcome = self.provinces[to].propose_internal(command.clone());
+                    self.response_to(from, &command, &outcome);
                 }
             }
         }
     }
 
-    fn answer_to(&mut self, from: usize, asked: &Verb, outcome: &Outcome) {
-        let result = answer(outcome);
-        let verb = match *asked {
-            Verb::Pay(ref request) => Verb::RecordPayment(command::RecordPayment { order: request.order, result }),
-            Verb::ReversePayment(command::ReversePayment { order, .. }) if *outcome == Outcome::Reversed => {
-                Verb::RecordReversal(command::RecordReversal { order })
+    fn response_to(&mut self, from: usize, requested: &Command, outcome: &Outcome) {
+        let result = respond(outcome);
+        let command = match *requested {
+            Command::Pay(ref request) => {
+                Command::RecordPayment(command::RecordPayment { order: request.order, result })
             }
-            Verb::RefundPayment(command::RefundPayment { refund, .. }) => {
+            Command::ReversePayment(command::ReversePayment { order, .. }) if *outcome == Outcome::Reversed => {
+                Command::RecordReversal(command::RecordReversal { order })
+            }
+            Command::RefundPayment(command::RefundPayment { refund, .. }) => {
                 let known = self.provinces[from].refunds.iter().find(|(_, known)| *known == refund);
                 let Some(&(order, _)) = known else { return };
-                Verb::RecordRefund(command::RecordRefund { order, refund, result })
+                Command::RecordRefund(command::RecordRefund { order, refund, result })
             }
-            Verb::CreditTransfer(command::CreditTransfer { transfer, .. }) => {
-                Verb::RecordTransferCredit(command::RecordTransferCredit { transfer, result })
+            Command::CreditTransfer(command::CreditTransfer { transfer, .. }) => {
+                Command::RecordTransferCredit(command::RecordTransferCredit { transfer, result })
             }
             _ => return,
         };
-        self.net.push((from, Message::Answer(verb)));
+        self.net.push((from, Message::Response(command)));
     }
 
     /// Applies an arbitrary command about an arbitrary row.
-    pub(crate) fn meddle(&mut self, at: usize, draw: &mut Draw) {
+    pub(crate) fn inject_fault(&mut self, at: usize, draw: &mut Draw) {
         let other = draw.of(&[0, 1, 2]);
         let order = self.provinces[if draw.one_in(2) { at } else { other }].some_order(draw);
         let payment = self.some_payment(at, other, draw);
@@ -184,43 +187,43 @@ impl Walk {
         let refunds = &self.provinces[other].refunds;
         let unknown = (order, RefundId::issue(province.at, province.id, 9_999));
         let (refunded, refund) = draw.recent(refunds).unwrap_or(unknown);
-        let payee = somebody(draw, CODES[at]);
-        let verb = match draw.below(10) {
-            0 => Verb::RecordPayment(command::RecordPayment { order, result }),
-            1 => Verb::GiveUpPayment(command::GiveUpPayment { order }),
-            2 => Verb::RecordReversal(command::RecordReversal { order }),
-            3 => Verb::RecordRefund(command::RecordRefund {
+        let payee = any_subscriber(draw, CODES[at]);
+        let command = match draw.below(10) {
+            0 => Command::RecordPayment(command::RecordPayment { order, result }),
+            1 => Command::AbandonPayment(command::AbandonPayment { order }),
+            2 => Command::RecordReversal(command::RecordReversal { order }),
+            3 => Command::RecordRefund(command::RecordRefund {
                 order: if draw.one_in(2) { order } else { refunded },
                 refund,
                 result,
             }),
             4 => {
                 let reversal = ReversalId::issue(province.at, province.id, 7);
-                Verb::ReversePayment(command::ReversePayment { payment, reversal, order })
+                Command::ReversePayment(command::ReversePayment { payment, reversal, order })
             }
             5..=6 => {
                 let part = Money::fen(i64::try_from(draw.below(3_000)).expect("small"));
                 let refund = if draw.one_in(2) { refund } else { RefundId::issue(province.at, province.id, 8) };
-                Verb::RefundPayment(command::RefundPayment { payment, refund, amount: part })
+                Command::RefundPayment(command::RefundPayment { payment, refund, amount: part })
             }
             7 => {
                 let epoch = province.state.plan().epoch;
-                Verb::CreditTransfer(command::CreditTransfer {
+                Command::CreditTransfer(command::CreditTransfer {
                     transfer,
-                    payer: somebody(draw, 51),
+                    payer: any_subscriber(draw, 51),
                     payee,
                     amount: amount(draw),
                     epoch,
                 })
             }
-            8 => Verb::RecordTransferCredit(command::RecordTransferCredit { transfer, result }),
+            8 => Command::RecordTransferCredit(command::RecordTransferCredit { transfer, result }),
             _ => {
                 let row = self.provinces[other].state.payment(payment);
                 let Some(row) = row.cloned().or_else(|| self.provinces[at].state.payment(payment).cloned()) else {
                     return;
                 };
                 let msisdn = row.msisdn.unwrap_or(payee);
-                Verb::Pay(Box::new(PayRequest {
+                Command::Pay(Box::new(PayRequest {
                     payment,
                     order: row.order.unwrap_or(order),
                     serving: payment.province().unwrap_or(row.serving),
@@ -231,44 +234,44 @@ impl Walk {
                     account: AccountSelector::Kind(mpss_domain::AccountKind::StoredValue),
                     amount: row.amount,
                     title: "goods".into(),
-                    verdict: province.verdict_of(draw, Some(msisdn)),
+                    password_check: province.password_check_of(draw, Some(msisdn)),
                     kind: command::PaymentKind::Plain,
                 }))
             }
         };
-        self.provinces[at].ask(draw, verb);
+        self.provinces[at].propose(draw, command);
     }
 
     /// Returns a payment id: recorded, of an order, unknown, or very old.
     fn some_payment(&self, at: usize, other: usize, draw: &mut Draw) -> PaymentId {
         let province = &self.provinces[at];
         let made: Vec<_> = province.state.payments().map(|payment| payment.id).collect();
-        let asked: Vec<_> = self.provinces[other].state.orders().map(|order| order.payment).collect();
+        let requested: Vec<_> = self.provinces[other].state.orders().map(|order| order.payment).collect();
         let number = u16::try_from(draw.below(20)).expect("small");
-        let unheard = PaymentId::issue(province.at, self.provinces[other].id, number);
+        let unreported = PaymentId::issue(province.at, self.provinces[other].id, number);
         match draw.below(10) {
-            0 => unheard,
+            0 => unreported,
             1 => {
                 let long_ago = mpss_domain::LogTime(province.at.0 - draw.below(150 * 86_400_000));
                 PaymentId::issue(long_ago, self.provinces[other].id, number)
             }
             2 => PaymentId::from_bits(draw.bits() >> 1),
-            3..=5 => draw.recent(&asked).unwrap_or(unheard),
-            _ => draw.recent(&made).unwrap_or(unheard),
+            3..=5 => draw.recent(&requested).unwrap_or(unreported),
+            _ => draw.recent(&made).unwrap_or(unreported),
         }
     }
 
     fn some_transfer(&self, other: usize, draw: &mut Draw) -> TransferId {
         let province = &self.provinces[other];
         let number = u16::try_from(draw.below(20)).expect("small");
-        let unheard = TransferId::issue(province.at, province.id, number);
+        let unreported = TransferId::issue(province.at, province.id, number);
         match draw.below(6) {
-            0 => unheard,
+            0 => unreported,
             1 => {
                 let long_ago = mpss_domain::LogTime(province.at.0 - draw.below(150 * 86_400_000));
                 TransferId::issue(long_ago, province.id, number)
             }
-            _ => draw.recent(&province.transfers).unwrap_or(unheard),
+            _ => draw.recent(&province.transfers).unwrap_or(unreported),
         }
     }
 }

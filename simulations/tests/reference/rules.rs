@@ -2,13 +2,13 @@
 
 use mpss_domain::accounts::policy::Policy;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::fulfilment::bills::{BillCeilings, BillPolicy};
+use mpss_domain::fulfilment::bills::{BillLimits, BillPolicy};
 use mpss_domain::number_plan::NumberRange;
 use mpss_domain::products::{Application, ProductStatus, Terms};
-use mpss_domain::{AccountKind, Money, NumberPlan, Operator, Outcome, ProductId, Scope, SpId, Verb, command};
+use mpss_domain::{AccountKind, Command, Money, NumberPlan, Operator, Outcome, ProductId, Scope, SpId, command};
 
 use super::draw::Draw;
-use super::money_moves::{msisdn, province_of, somebody, verifier};
+use super::payments::{any_subscriber, msisdn, province_of, verifier};
 use super::walk::{CODES, Walk};
 
 const HOUR_MS: u64 = 3_600_000;
@@ -16,12 +16,12 @@ const DAY_MS: u64 = 24 * HOUR_MS;
 
 impl Walk {
     /// Creates SPs, published products and funded accounts.
-    pub(crate) fn set_the_scene(&mut self, at: usize, draw: &mut Draw) {
+    pub(crate) fn set_up(&mut self, at: usize, draw: &mut Draw) {
         let code = CODES[at];
         let province = &mut self.provinces[at];
-        let Outcome::Sp(sp) = province.ask_internally(Verb::AdmitSp(command::AdmitSp {
+        let Outcome::Sp(sp) = province.propose_internal(Command::AdmitSp(command::AdmitSp {
             name: "SP".into(),
-            notice_url: "http://sp.example".into(),
+            webhook_url: "http://sp.example".into(),
         })) else {
             unreachable!("anybody is admitted")
         };
@@ -36,52 +36,57 @@ impl Walk {
                 Application::Lottery,
             ] {
                 let terms = Terms { application, ..terms(draw, sp, *scope, Money::yuan(10)) };
-                let Outcome::Product(product) = province.ask_internally(Verb::UploadProduct(command::UploadProduct {
-                    target: command::UploadTarget::New,
-                    terms,
-                })) else {
+                let Outcome::Product(product) =
+                    province.propose_internal(Command::UploadProduct(command::UploadProduct {
+                        target: command::UploadTarget::New,
+                        terms,
+                    }))
+                else {
                     unreachable!("the terms are right")
                 };
-                province.ask_internally(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None }));
-                province.ask_internally(Verb::PublishProduct(command::PublishProduct { product }));
+                province.propose_internal(Command::ReviewProduct(command::ReviewProduct { product, rejected: None }));
+                province.propose_internal(Command::PublishProduct(command::PublishProduct { product }));
             }
         }
         if code == 0 {
             return;
         }
         for n in 0..3 {
-            let opening = Verb::OpenAccount(command::OpenAccount {
+            let opening = Command::OpenAccount(command::OpenAccount {
                 msisdn: msisdn(code, n),
                 kind: AccountKind::StoredValue,
                 tier: Default::default(),
                 language: Default::default(),
                 verifier: verifier(draw),
-                verdict: mpss_domain::PasswordVerdict { verifier_version: 0, matches: true },
+                password_check: mpss_domain::PasswordCheck { verifier_version: 0, matches: true },
                 per_payment_limit: None,
                 daily_limit: (n == 0).then_some(Money::yuan(90)),
                 funding: None,
             });
-            if let Outcome::Account(view) = province.ask_internally(opening) {
+            if let Outcome::Account(view) = province.propose_internal(opening) {
                 let (account, amount) = (view.account.id, Money::yuan(400));
-                province.ask_internally(Verb::TopUpCash(command::TopUpCash { account, amount }));
+                province.propose_internal(Command::TopUpCash(command::TopUpCash { account, amount }));
             }
         }
     }
 
-    pub(crate) fn goods_move(&mut self, at: usize, draw: &mut Draw) {
+    pub(crate) fn change_products(&mut self, at: usize, draw: &mut Draw) {
         let code = CODES[at];
         let province = &mut self.provinces[at];
-        let nobody = SpId::issue(province.at, province.id, 9_999);
-        let sp = if draw.one_in(10) { nobody } else { draw.recent(&province.sps).unwrap_or(nobody) };
+        let unknown_number = SpId::issue(province.at, province.id, 9_999);
+        let sp = if draw.one_in(10) { unknown_number } else { draw.recent(&province.sps).unwrap_or(unknown_number) };
         let unknown = ProductId::issue(province.at, province.id, 9_999);
         let product = if draw.one_in(12) { unknown } else { draw.recent(&province.products).unwrap_or(unknown) };
         let by = draw.of(&["u", "r"]).parse().expect("a name");
         // Usually the next step of the workflow, so that some products stay on sale.
         let status = province.state.product(product).map(|product| product.status.clone());
         let suspended = province.state.sp(sp).is_some_and(|sp| sp.suspended);
-        let verb = match draw.below(12) {
-            0 => Verb::AdmitSp(command::AdmitSp { name: "another SP".into(), notice_url: "http://sp.example".into() }),
-            1..=2 => Verb::SetSpSuspended(command::SetSpSuspended {
+        let command = match draw.below(12) {
+            0 => Command::AdmitSp(command::AdmitSp {
+                name: "another SP".into(),
+                webhook_url: "http://sp.example".into(),
+            }),
+            1..=2 => Command::SetSpSuspended(command::SetSpSuspended {
                 sp,
                 suspended: if draw.one_in(4) { suspended } else { !suspended },
             }),
@@ -89,7 +94,7 @@ impl Walk {
                 let scope = draw.of(&[Scope::Local, Scope::Roaming, Scope::National]);
                 let changed = draw.one_in(2).then_some(product);
                 let price = Money::fen(i64::try_from(draw.below(3_000)).expect("small"));
-                Verb::UploadProduct(command::UploadProduct {
+                Command::UploadProduct(command::UploadProduct {
                     target: changed.into(),
                     terms: terms(draw, sp, scope, price),
                 })
@@ -97,67 +102,67 @@ impl Walk {
             4 => {
                 let scope = if code == 0 { Scope::National } else { draw.of(&[Scope::Local, Scope::Roaming]) };
                 let price = Money::fen(i64::try_from(draw.below(3_000)).expect("small") + 1);
-                Verb::UploadProduct(command::UploadProduct {
+                Command::UploadProduct(command::UploadProduct {
                     target: command::UploadTarget::Existing(product),
                     terms: terms(draw, sp, scope, price),
                 })
             }
-            5 => Verb::WithdrawProduct(command::WithdrawProduct { product }),
-            6 => Verb::PublishProduct(command::PublishProduct { product }),
-            7 => Verb::ReviewProduct(command::ReviewProduct { product, rejected: Some("no".into()) }),
+            5 => Command::WithdrawProduct(command::WithdrawProduct { product }),
+            6 => Command::PublishProduct(command::PublishProduct { product }),
+            7 => Command::ReviewProduct(command::ReviewProduct { product, rejected: Some("no".into()) }),
             _ => match status {
-                Some(ProductStatus::Approved) => Verb::PublishProduct(command::PublishProduct { product }),
+                Some(ProductStatus::Approved) => Command::PublishProduct(command::PublishProduct { product }),
                 Some(ProductStatus::InReview) | None => {
-                    Verb::ReviewProduct(command::ReviewProduct { product, rejected: None })
+                    Command::ReviewProduct(command::ReviewProduct { product, rejected: None })
                 }
                 Some(ProductStatus::Published) if !suspended => return,
                 Some(ProductStatus::Published) => {
-                    Verb::SetSpSuspended(command::SetSpSuspended { sp, suspended: false })
+                    Command::SetSpSuspended(command::SetSpSuspended { sp, suspended: false })
                 }
                 Some(ProductStatus::Deleted) => return,
                 Some(ProductStatus::Withdrawn | ProductStatus::Rejected { .. }) if draw.one_in(6) => {
-                    Verb::DeleteProduct(command::DeleteProduct { product })
+                    Command::DeleteProduct(command::DeleteProduct { product })
                 }
                 Some(ProductStatus::Withdrawn | ProductStatus::Rejected { .. }) => {
                     let scope = if code == 0 { Scope::National } else { draw.of(&[Scope::Local, Scope::Roaming]) };
                     let sp = province.state.product(product).map_or(sp, |product| product.terms().sp);
-                    Verb::UploadProduct(command::UploadProduct {
+                    Command::UploadProduct(command::UploadProduct {
                         target: command::UploadTarget::Existing(product),
                         terms: terms(draw, sp, scope, Money::yuan(7)),
                     })
                 }
             },
         };
-        province.ask(draw, mpss_domain::Command::named(by, verb));
+        province.propose(draw, mpss_domain::CommandEnvelope::named(by, command));
     }
 
     /// Changes the number plan, a porting or a policy.
-    pub(crate) fn rules_move(&mut self, at: usize, draw: &mut Draw) {
-        let verb = match draw.below(9) {
-            0..=2 => Verb::InstallNumberPlan(Box::new(self.plan(at, draw))),
-            3..=4 => Verb::PortNumber(command::PortNumber {
-                msisdn: somebody(draw, CODES[at]),
+    pub(crate) fn change_rules(&mut self, at: usize, draw: &mut Draw) {
+        let command = match draw.below(9) {
+            0..=2 => Command::InstallNumberPlan(Box::new(self.plan(at, draw))),
+            3..=4 => Command::PortNumber(command::PortNumber {
+                msisdn: any_subscriber(draw, CODES[at]),
                 operator: if draw.one_in(4) { Operator::ChinaUnicom } else { Operator::ChinaTelecom },
                 from: self.provinces[at].at.plus_ms(if draw.one_in(2) { 0 } else { draw.below(3 * HOUR_MS) }),
             }),
-            _ if draw.one_in(3) => Verb::SetBillPolicy(Box::new(self.bill_policy(at, draw))),
-            _ => Verb::SetPolicy(Box::new(self.policy(at, draw))),
+            _ if draw.one_in(3) => Command::SetBillPolicy(Box::new(self.bill_policy(at, draw))),
+            _ => Command::SetPolicy(Box::new(self.policy(at, draw))),
         };
-        self.provinces[at].ask(draw, verb);
+        self.provinces[at].propose(draw, command);
     }
 
     /// Returns a policy with limits low enough to be reached; occasionally invalid or outdated.
     fn bill_policy(&self, at: usize, draw: &mut Draw) -> BillPolicy {
         let mut policy = self.provinces[at].state.bill_policy().clone();
         policy.version += draw.below(3);
-        let ceilings = |per_payment: u64, times: u64| {
+        let limits = |per_payment: u64, times: u64| {
             let yuan = |amount: u64| Money::yuan(i64::try_from(amount).expect("small"));
-            BillCeilings { per_payment: yuan(per_payment), daily: yuan(per_payment * times) }
+            BillLimits { per_payment: yuan(per_payment), daily: yuan(per_payment * times) }
         };
-        for of in policy.ceilings.iter_mut().flatten() {
-            *of = ceilings(draw.below(60), draw.below(4));
+        for of in policy.limits.iter_mut().flatten() {
+            *of = limits(draw.below(60), draw.below(4));
         }
-        policy.without_password = ceilings(draw.below(30), 1 + draw.below(3));
+        policy.without_password = limits(draw.below(30), 1 + draw.below(3));
         policy.known_for_ms = 1 + draw.below(48 * HOUR_MS);
         policy
     }
@@ -183,7 +188,7 @@ impl Walk {
         if let Some((msisdn, ported)) = old.ported.iter().next()
             && draw.one_in(2)
         {
-            plan.ported.insert(*msisdn, mpss_domain::number_plan::Ported { operator: telecom, ..*ported });
+            plan.ported.insert(*msisdn, mpss_domain::number_plan::Porting { operator: telecom, ..*ported });
         }
         plan
     }
@@ -195,9 +200,9 @@ impl Walk {
         policy.duplicate_window_ms = draw.of(&[HOUR_MS, 30 * HOUR_MS, 2 * DAY_MS, 4 * DAY_MS, 11 * DAY_MS]);
         policy.reversal_window_ms = draw.of(&[HOUR_MS, DAY_MS, 2 * DAY_MS]);
         policy.payment_takeover_ms = draw.of(&[0, 5_000]);
-        policy.payment_bound_ms = draw.of(&[4_000, 30_000, 30_000, HOUR_MS]);
+        policy.payment_timeout_ms = draw.of(&[4_000, 30_000, 30_000, HOUR_MS]);
         policy.password_failures_max = u8::try_from(draw.of(&[0, 2, 3, 5, 5])).expect("small");
-        let basic = &mut policy.ceilings[1][1];
+        let basic = &mut policy.limits[1][1];
         match draw.below(6) {
             0 => basic.per_payment = Money::yuan(30),
             1 => basic.daily = Money::yuan(1_000),

@@ -4,7 +4,7 @@ use mpss_domain::command;
 use std::collections::BTreeMap;
 
 use mpss_domain::orders::ReversalReason;
-use mpss_domain::{Command, Effect, EffectId, LogTime, Money, OrderStatus, Verb};
+use mpss_domain::{Command, CommandEnvelope, Effect, EffectId, LogTime, Money, OrderStatus};
 
 use super::draw::Draw;
 use super::province::Province;
@@ -18,7 +18,7 @@ pub(crate) struct Walk {
     /// Messages in flight, with their destination.
     pub(crate) net: Vec<(usize, Message)>,
     /// All requests ever sent between provinces.
-    pub(crate) asked: Vec<(usize, Message)>,
+    pub(crate) requests: Vec<(usize, Message)>,
 }
 
 impl Walk {
@@ -26,12 +26,12 @@ impl Walk {
         let mut walk = Self {
             provinces: CODES.iter().map(|code| Province::new(*code)).collect(),
             net: Vec::new(),
-            asked: Vec::new(),
+            requests: Vec::new(),
         };
         // Initial data, so that short walks do more than open accounts.
         let mut draw = Draw::new(7);
         for at in 0..CODES.len() {
-            walk.set_the_scene(at, &mut draw);
+            walk.set_up(at, &mut draw);
         }
         walk
     }
@@ -44,26 +44,26 @@ impl Walk {
         match draw.below(76) {
             0..=2 => self.account_moves(home, &mut draw),
             3..=4 => self.top_up(home, &mut draw),
-            5 => self.goods_move(at, &mut draw),
+            5 => self.change_products(at, &mut draw),
             6..=13 => self.order(at, &mut draw),
-            14..=17 => self.answer_notices(at, &mut draw),
-            18..=19 => self.ask_back(at, &mut draw),
+            14..=17 => self.respond_to_webhooks(at, &mut draw),
+            18..=19 => self.return_order(at, &mut draw),
             20..=21 => self.transfer(home, &mut draw),
             22..=24 => self.send(at, &mut draw),
             25..=32 => self.deliver(&mut draw),
-            33..=35 => self.meddle(at, &mut draw),
+            33..=35 => self.inject_fault(at, &mut draw),
             36..=38 => self.provinces[at].again(&mut draw),
-            39 => self.rules_move(at, &mut draw),
+            39 => self.change_rules(at, &mut draw),
             40 => self.acknowledge(at, &mut draw),
             41 => self.many_at_once(at, &mut draw),
             42 => self.edge_of_a_window(at, &mut draw),
             43 => self.long_ago(&mut draw),
             44..=47 => self.load_cards(at, &mut draw),
-            48..=51 => self.show_cards(at, &mut draw),
+            48..=51 => self.reveal_cards(at, &mut draw),
             52..=56 => self.check_tickets(at, &mut draw),
-            57..=60 => self.goods_travel(at, &mut draw),
+            57..=60 => self.ship(at, &mut draw),
             61..=62 => self.draw_opens(at, &mut draw),
-            63..=67 => self.errand(at, &mut draw),
+            63..=67 => self.product_order(at, &mut draw),
             _ => self.pass_time(&mut draw),
         }
     }
@@ -99,7 +99,7 @@ impl Walk {
             let skew = if draw.one_in(8) { draw.below(2_000) } else { 0 };
             province.at = LogTime(province.at.0 + ms - skew.min(ms));
             for _ in 0..ticks {
-                province.entry(vec![Command::internal(Verb::Tick)]);
+                province.entry(vec![CommandEnvelope::internal(Command::Tick)]);
                 province.at = province.at.plus_ms(if ticks > 1 { 61_000 } else { 0 });
             }
         }
@@ -133,9 +133,9 @@ impl Walk {
         }
         province.at = moment;
         if paid_at.is_some() {
-            province.ask(
+            province.propose(
                 draw,
-                Verb::ReverseOrder(command::ReverseOrder {
+                Command::ReverseOrder(command::ReverseOrder {
                     order,
                     reason: ReversalReason::Requested,
                     note: String::new(),
@@ -151,10 +151,10 @@ impl Walk {
         let mut effects: Vec<_> = all.iter().copied().filter(|_| !draw.one_in(4)).collect();
         effects.push(EffectId(draw.below(2_000)));
         let index = province.state.index();
-        let digest = Verb::CompareDigest(command::CompareDigest { index, digest: province.state.digest() });
+        let digest = Command::CompareDigest(command::CompareDigest { index, digest: province.state.digest() });
         province.entry(vec![
-            Command::internal(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects })),
-            Command::internal(digest),
+            CommandEnvelope::internal(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects })),
+            CommandEnvelope::internal(digest),
         ]);
     }
 
@@ -165,41 +165,46 @@ impl Walk {
         for _ in 0..=draw.below(6) {
             let order = province.some_order(draw);
             let account = province.some_account(draw);
-            let verb = match draw.below(6) {
-                0 => Verb::RecordDeliveries(command::RecordDeliveries {
-                    answers: vec![(order, draw.one_in(2)), (order, true)],
+            let command = match draw.below(6) {
+                0 => Command::RecordDeliveries(command::RecordDeliveries {
+                    responses: vec![(order, draw.one_in(2)), (order, true)],
                 }),
-                1 => Verb::RefundOrder(command::RefundOrder { order, amount: small_amount(draw), note: String::new() }),
-                2 => Verb::TopUpCash(command::TopUpCash { account, amount: small_amount(draw) }),
-                3 => Verb::FreezeAccount(command::FreezeAccount {
+                1 => Command::RefundOrder(command::RefundOrder {
+                    order,
+                    amount: small_amount(draw),
+                    note: String::new(),
+                }),
+                2 => Command::TopUpCash(command::TopUpCash { account, amount: small_amount(draw) }),
+                3 => Command::FreezeAccount(command::FreezeAccount {
                     account,
-                    verdict: province.verdict(draw, Some(account)),
+                    password_check: province.password_check(draw, Some(account)),
                     until: None,
                 }),
-                4 => Verb::UnfreezeAccount(command::UnfreezeAccount {
+                4 => Command::UnfreezeAccount(command::UnfreezeAccount {
                     account,
-                    verdict: province.verdict(draw, Some(account)),
+                    password_check: province.password_check(draw, Some(account)),
                 }),
-                _ => Verb::Tick,
+                _ => Command::Tick,
             };
-            commands.push(Command::internal(verb));
+            commands.push(CommandEnvelope::internal(command));
         }
         province.entry(commands);
     }
 
     /// Responds to delivery webhooks, usually with an acceptance.
-    fn answer_notices(&mut self, at: usize, draw: &mut Draw) {
+    fn respond_to_webhooks(&mut self, at: usize, draw: &mut Draw) {
         let province = &mut self.provinces[at];
-        let notices = province.state.effects_from(EffectId(0)).filter_map(|row| match row.effect {
-            Effect::DeliveryNotice { order, .. } => Some(order),
+        let webhooks = province.state.effects_from(EffectId(0)).filter_map(|row| match row.effect {
+            Effect::DeliveryWebhook { order, .. } => Some(order),
             _ => None,
         });
-        let mut answers: Vec<_> = notices.filter(|_| draw.one_in(2)).map(|order| (order, true)).collect();
-        for (_, accepted) in &mut answers {
+        let mut responses: Vec<_> = webhooks.filter(|_| draw.one_in(2)).map(|order| (order, true)).collect();
+        for (_, accepted) in &mut responses {
             *accepted = !draw.one_in(5);
         }
-        answers.push((province.some_order(draw), !draw.one_in(4)));
-        province.entry(vec![Command::internal(Verb::RecordDeliveries(command::RecordDeliveries { answers }))]);
+        responses.push((province.some_order(draw), !draw.one_in(4)));
+        province
+            .entry(vec![CommandEnvelope::internal(Command::RecordDeliveries(command::RecordDeliveries { responses }))]);
     }
 }
 

@@ -1,6 +1,6 @@
 //! Simulations for CI: pinned runs and sweeps over fixed seeds. `.ci/run sweeps` runs them; `cargo test` does not.
 
-mod edge;
+mod http_layer;
 mod one_party_dead;
 #[path = "../simulator.rs"]
 mod simulator;
@@ -100,7 +100,7 @@ fn cards_and_tickets_are_covered_and_violate_no_property() {
         "tickets refused as used",
         "tickets refused as invalid",
         "out_of_stock",
-        "card_shown",
+        "card_revealed",
         "not_the_buyer",
         "batch_mismatch",
         "ticket_used",
@@ -124,7 +124,7 @@ fn accounting_is_covered_and_closes_every_day() {
         "crash_at_work",
         "file_incomplete",
         "decided_by_maker",
-        "act_decided",
+        "approval_decided",
     ] {
         assert!(count(&report, happened) > 0, "{happened}: {report}");
     }

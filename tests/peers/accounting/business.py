@@ -23,7 +23,7 @@ AGREEMENT = {
     "tolerance_fen": 0,
     "differences_max_ppm": 10_000,
     "park": True,
-    "auto": {"undone_here": "give_back", "in_doubt": "their_word"},
+    "auto": {"undone_here": "refund", "in_doubt": "accept_counterparty"},
     "auto_max_fen": 100_000,
     "approval_from_fen": 100_000,
     "write_off_auto_fen": 0,
@@ -44,10 +44,10 @@ class Province(ApiClient):
         self.code, self.sp_simulator, self.subscribers = code, sp_simulator, 0
 
     def webhook_url(self, name):
-        return f"{self.sp_simulator}/sps/{name}/notices"
+        return f"{self.sp_simulator}/sps/{name}/webhooks"
 
     def sp(self, simulated_as, name=None):
-        return self.request_ok("POST /v1/sps", {"name": name or simulated_as, "notice_url": self.webhook_url(simulated_as)})["sp_id"]
+        return self.request_ok("POST /v1/sps", {"name": name or simulated_as, "webhook_url": self.webhook_url(simulated_as)})["sp_id"]
 
     def product(self, sp, price_fen, title="茶", application="pay_per_use", scope="local"):
         terms = {"sp_id": sp, "title": title, "application": application, "scope": scope, "price": yuan(price_fen)}
@@ -69,15 +69,15 @@ class Province(ApiClient):
 
     def top_up_cash(self, subscriber, amount_fen, agent=None):
         """Tops up through the built-in agent, or through a new agent named `agent`."""
-        token = agent and self.request_ok(f"PUT /v1/channels/{agent}", {"daily_ceiling": "10000.00", "days": 30})["secret"]
+        token = agent and self.request_ok(f"PUT /v1/channels/{agent}", {"daily_limit": "10000.00", "days": 30})["secret"]
         self.request_ok(f"POST /v1/accounts/{subscriber.wallet}/top-ups", {"method": "cash", "amount": yuan(amount_fen)}, **bearer(token))
 
     def raise_limits(self):
         """Raises the payment limits so that a few subscribers can make many purchases."""
         policy = self.request_ok("GET /v1/policy")
         high = dict.fromkeys(("per_payment", "daily", "balance"), "1000000.00")
-        limits = {kind: dict.fromkeys(tiers, high) for kind, tiers in policy["ceilings"].items()}
-        self.request_ok("PUT /v1/policy", policy | {"version": policy["version"] + 1, "ceilings": limits})
+        limits = {kind: dict.fromkeys(tiers, high) for kind, tiers in policy["limits"].items()}
+        self.request_ok("PUT /v1/policy", policy | {"version": policy["version"] + 1, "limits": limits})
 
     def order(self, subscriber, product, kind="virtual", quantity=1):
         return self.request_ok("POST /v1/orders", purchase(subscriber, product, kind, quantity))["order_id"]

@@ -71,7 +71,7 @@ class ApiClient:
         """Sends a PUT as the maker and approves it as the checker."""
         pending = self.request(f"PUT {path}", body, authorization="Bearer dev-finance")
         expect(f"PUT {path} ({pending.body})", (pending.status, pending.body.get("status")), (202, "waiting"))
-        self.request_ok(f"POST /v1/acts/{pending.body['act_id']}/decision", {"approved": True})
+        self.request_ok(f"POST /v1/approvals/{pending.body['approval_id']}/decision", {"approved": True})
 
     def wait_for_status(self, path, *expected, seconds=TIMEOUT):
         """Waits until the resource at `path` has one of the expected statuses, and returns it."""

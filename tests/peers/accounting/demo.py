@@ -43,14 +43,14 @@ class Demo(DemoProcess):
         card = {"bank": "01020000", "card_token": card_of(subscriber), "card_last_four": subscriber.msisdn[-4:], "mode": mode}
         binding, at = card | {"msisdn": subscriber.msisdn, "holder_checked": True}, int(time.time() * 1000)
         signed = f"{at}\nPOST\n/v1/bank/bindings\n{json.dumps(binding)}".encode()
-        mac = hmac.new(bytes.fromhex(self.ready["door_keys"]["bank"]), signed, hashlib.sha256).hexdigest()
+        mac = hmac.new(bytes.fromhex(self.ready["inbound_keys"]["bank"]), signed, hashlib.sha256).hexdigest()
         self.here.request_ok("POST /v1/bank/bindings", binding, mpss_signature=f"t={at},v1={mac}")
         code = until("the SMS with the code arrives", TIMEOUT, lambda: re.search(r"(?<![\d.-])\d{6}(?![\d-])", self.sms_text(subscriber)))[0]
         self.here.request_ok("POST /v1/bindings/confirm", {"msisdn": subscriber.msisdn, "code": code, "payment_password": PASSWORD})
         return subscriber
 
     def set_card_faults(self, subscriber, faults):
-        self.bank.request_ok(f"PUT /simulator/bank/cards/{card_of(subscriber)}/manner", faults)
+        self.bank.request_ok(f"PUT /simulator/bank/cards/{card_of(subscriber)}/faults", faults)
 
     def cpu_seconds(self):
         user, system = Path(f"/proc/{self.child.pid}/stat").read_text().rsplit(")", 1)[1].split()[11:13]

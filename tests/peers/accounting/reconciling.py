@@ -10,7 +10,7 @@ HEADER = "line,kind,our_id,their_id,time,amount_fen,fee_fen,status,day"
 Line = collections.namedtuple("Line", "kind our_id their_id time amount_fen fee_fen status day")
 
 
-def lines_of(content):
+def entries_of(content):
     """Parses a file, checks its total, and returns the other lines. Ids are not normalized."""
     rows = csv.reader(io.StringIO(content.decode()))
     expect("the header", next(rows), HEADER.split(","))
@@ -35,16 +35,16 @@ def moved_to_day(line, day):
     return line._replace(day=day, time=f"{day}T00:00:01+08:00")
 
 
-def unmatched_line(day, amount_fen, kind="take", our_id="", their_id=""):
+def unmatched_line(day, amount_fen, kind="debit", our_id="", their_id=""):
     return Line(kind, our_id, their_id, f"{day}T12:00:00+08:00", amount_fen, 0, "done", day)
 
 
-def our_lines(province, counterparty, day):
-    return lines_of(province.request_ok(f"GET /v1/reconciliations/{counterparty}/lines?day={day}"))
+def our_entries(province, counterparty, day):
+    return entries_of(province.request_ok(f"GET /v1/reconciliations/{counterparty}/lines?day={day}"))
 
 
 def their_lines(simulator, day, query=""):
-    return lines_of(simulator.request_ok(f"GET /simulator/books/{day}{query}"))
+    return entries_of(simulator.request_ok(f"GET /simulator/books/{day}{query}"))
 
 
 def upload(counterparty, day, layout="canonical"):

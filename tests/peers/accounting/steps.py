@@ -40,7 +40,7 @@ def settle(here, sp, day):
     """Draws up a settlement and, if it needs approval, has a checker approve it."""
     drawn = here.request_ok("POST /v1/settlements", {"counterparty": f"sp:{sp}", "upto_day": str(day)})
     if drawn["status"] == "drawn":
-        path = f"POST /v1/acts/{drawn['act_id']}/decision"
+        path = f"POST /v1/approvals/{drawn['approval_id']}/decision"
         here.expect_refusal("decided_by_maker", path, {"approved": True}, authorization="Bearer dev-finance")
         here.request_ok(path, {"approved": True})
     return drawn

@@ -13,8 +13,8 @@ from accounting.steps import run_bank_day
 from support.checks import expect
 
 # The counterparty processes the next call, or the next two, loses the last response, and receives nothing afterwards.
-LOSE_FIRST_RESPONSE = {"next": ["answer_lost"], "lost": 1_000_000}
-LOSE_SECOND_RESPONSE = {"next": ["none", "answer_lost"], "lost": 1_000_000}
+LOSE_FIRST_RESPONSE = {"next": ["response_lost"], "lost": 1_000_000}
+LOSE_SECOND_RESPONSE = {"next": ["none", "response_lost"], "lost": 1_000_000}
 PIN = "730955118842907716"
 
 
@@ -30,7 +30,7 @@ def test_calls_in_doubt_are_resolved_by_the_counterparty_files(demo):
     for holder, faults in zip(holders, (LOSE_SECOND_RESPONSE, {"dead": True}, LOSE_FIRST_RESPONSE, LOSE_SECOND_RESPONSE, LOSE_FIRST_RESPONSE)):
         demo.set_card_faults(holder, faults)
     demo.recharge.request_ok(f"PUT /simulator/recharge/cards/{PIN}", {"worth_fen": 5000})
-    demo.recharge.request_ok(f"PUT /simulator/recharge/cards/{PIN}/manner", LOSE_SECOND_RESPONSE)
+    demo.recharge.request_ok(f"PUT /simulator/recharge/cards/{PIN}/faults", LOSE_SECOND_RESPONSE)
     here.order(captured, bet, "bank")
     here.request_ok(f"POST /v1/orders/{to_refund}/refunds", {"amount": "20.00", "reason": "the draw was called off"})
     here.prize(sp, winning, winner, 3000, "bank")
@@ -81,14 +81,14 @@ def test_adjustments_need_a_maker_and_a_checker(demo):
     large = next(item["difference_id"] for item in here.request_ok("GET /v1/suspense")["items"] if item["fen"] == 100_000)
 
     def decided(adjustment, maker, checker, written_off):
-        request = here.request_ok(f"GET /v1/adjustments/{adjustment}")["act_id"]
-        path = f"POST /v1/acts/{request}/decision"
+        request = here.request_ok(f"GET /v1/adjustments/{adjustment}")["approval_id"]
+        path = f"POST /v1/approvals/{request}/decision"
         expect("written off before approval", here.credit("written_off"), 100_000 - written_off)
         here.expect_refusal("decided_by_maker", path, {"approved": True}, authorization=f"Bearer {maker}")
         here.request_ok(path, {"approved": True}, authorization=f"Bearer {checker}")
         expect("written off and suspense", (here.credit("written_off"), here.credit("suspense")), (written_off, 100_000 - written_off + small))
 
-    response = here.request("POST /v1/adjustments", {"difference_ids": [large], "way": "write_off", "note": "unclaimed"})
+    response = here.request("POST /v1/adjustments", {"difference_ids": [large], "resolution": "write_off", "note": "unclaimed"})
     expect(f"the adjustment ({response.body})", (response.status, response.body.get("status"), response.body.get("fen")), (201, "proposed", 100_000))
     adjustment = response.body["adjustment_id"]
     decided(adjustment, "dev-finance", "dev-finance-2", 100_000)
@@ -101,12 +101,12 @@ def test_adjustments_need_a_maker_and_a_checker(demo):
 
     listed = csv.DictReader(io.StringIO(here.request_ok(f"GET /v1/differences?run_id={run['run_id']}", accept="text/csv").decode()))
     rows = [row for row in listed if row["difference_id"] != large]
-    expect("lines to fill in", [(row["way"], row["note"]) for row in rows], [("", "")] * 100)
-    bad = {9: {"way": "forget"}, 29: {"way": "explain"}, 59: {"difference_id": large[:-5] + "65535"}, 99: {"difference_id": rows[0]["difference_id"]}}
+    expect("lines to fill in", [(row["resolution"], row["note"]) for row in rows], [("", "")] * 100)
+    bad = {9: {"resolution": "forget"}, 29: {"resolution": "explain"}, 59: {"difference_id": large[:-5] + "65535"}, 99: {"difference_id": rows[0]["difference_id"]}}
     filled = io.StringIO()
     writer = csv.DictWriter(filled, listed.fieldnames)
     writer.writeheader()
-    writer.writerows(row | {"way": "write_off", "note": "小额, 核销"} | bad.get(at, {}) for at, row in enumerate(rows))
+    writer.writerows(row | {"resolution": "write_off", "note": "小额, 核销"} | bad.get(at, {}) for at, row in enumerate(rows))
     results = here.request_ok("POST /v1/difference-files", filled.getvalue().encode())["lines"]
     refused = {result["line"]: result["refused"] for result in results if result.get("refused")}
     # The header is line 1.

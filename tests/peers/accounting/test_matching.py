@@ -63,8 +63,8 @@ def test_missing_damaged_and_corrected_files_keep_the_ledger_right(demo):
         "two lines swapped": (b"".join([*rows[:3], rows[4], rows[3], *rows[5:]]), "file_incomplete"),
         "mixed line endings": (whole.replace(b"\n", b"\r\n", 3), "file_incomplete"),
         "a line after the total": (whole + rows[1], "file_incomplete"),
-        "wrong day": (file_of("bank", EVE, [moved_to_day(line, EVE) for line in actual]), "file_not_this_one"),
-        "wrong counterparty": (file_of("ismp", D, actual), "file_not_this_one"),
+        "wrong day": (file_of("bank", EVE, [moved_to_day(line, EVE) for line in actual]), "file_mismatch"),
+        "wrong counterparty": (file_of("ismp", D, actual), "file_mismatch"),
     }
     for content, code in refused.values():
         here.expect_refusal(code, upload("bank", D), content)

@@ -5,7 +5,7 @@ import datetime
 
 from accounting.demo import D1, D2, D
 from accounting.load import delivered, purchases
-from accounting.reconciling import our_lines, sums
+from accounting.reconciling import our_entries, sums
 from accounting.steps import nets
 from support.checks import TIMEOUT, CheckFailed, expect, until
 
@@ -34,7 +34,7 @@ def test_day_cut_under_load_puts_each_purchase_in_one_day(demo):
     demo.set_clock(D2, "00:10:00")
 
     charges = {day: [cdr for cdr in here.cdrs(day) if cdr.type == "10"] for day in (D, D1)}
-    sales = {day: our_lines(here, f"sp:{sp}", day) for day in (D, D1)}
+    sales = {day: our_entries(here, f"sp:{sp}", day) for day in (D, D1)}
     expect("orders with a record in exactly one day", sorted(cdr.order for day in charges for cdr in charges[day]) == sorted(orders), True)
     expect("orders with a sale in exactly one day", sorted(line.our_id for day in sales for line in sales[day]) == sorted(orders), True)
     expect("records on a different day from their payment", [cdr for day in charges for cdr in charges[day] if day_of(cdr.payment) != day], [])
@@ -79,7 +79,7 @@ def run_midnight(demo, day, ahead, film, visitor):
     owed, between, kinds = [], 0, collections.Counter()
     for one in days:
         cdrs = away.cdrs(one)
-        serving, home = (sorted((line.kind, line.our_id, line.amount_fen) for line in our_lines(*side, one)) for side in ((here, "province:51"), (away, "province:44")))
+        serving, home = (sorted((line.kind, line.our_id, line.amount_fen) for line in our_entries(*side, one)) for side in ((here, "province:51"), (away, "province:44")))
         expect(f"the lines of {one} in 44, against those in 51", serving, home)
         # The home province determines the day, and holds the records.
         expect(f"the purchases of {one}", [id for kind, id, _ in home if kind == "purchase"], sorted(cdr.payment for cdr in cdrs if cdr.type == "10"))

@@ -45,7 +45,7 @@ def generate_csv_files(demo):
     taxed = f"/v1/awards/{here.prize(other, here.buy(holder, bet), holder, 1_200_000, 'bank')}"
     award = here.request_ok(f"GET {taxed}")
     if award["status"] == "awaiting_approval":
-        here.request_ok(f"POST /v1/acts/{award['act_id']}/decision", {"approved": True})
+        here.request_ok(f"POST /v1/approvals/{award['approval_id']}/decision", {"approved": True})
     here.wait_for_status(taxed, "accepted")
     demo.set_clock(D1)
     unmatched = [unmatched_line(D, 100 + at, their_id='"' + name.replace('"', '""') + '"') for at, name in enumerate(HOSTILE)]

@@ -56,7 +56,7 @@ def test_three_periods_settle_to_the_fen_despite_a_returned_payout(demo):
     demo.set_clock(D3)
     third = settle(here, sp, D2)
     expect("the third period", [third[key] for key in FIGURES if key != "carried_fen"], [20_000, 0, 120, 1000, 5666])
-    ledger = lambda: [here.credit(name) for name in ("payouts_under_way", "fee_income", f"sp_reserve:{sp}", f"sp_payable:{sp}")]
+    ledger = lambda: [here.credit(name) for name in ("payouts_in_flight", "fee_income", f"sp_reserve:{sp}", f"sp_payable:{sp}")]
     expect("payouts in flight, fees, reserve and payable", ledger(), [18_909, 121, 1000, 0])
     for one in (first, second, third):
         *rows, last = csv.DictReader(io.StringIO(here.request_ok(f"GET /v1/settlements/{one['settlement_id']}/statement", accept="text/csv").decode()))
@@ -120,5 +120,5 @@ def test_revenue_shares_and_fees_add_up_to_sales(demo):
         expected, fees = [sum(pair) for pair in zip(expected, split_shares(amount - back - fee, ppms))], fees + fee
     paid, sold = [settle(here, sp, D)["payout_fen"] for sp in sps], sum(amount - back for amount, back in orders)
     expect("the three payouts, and the fees", (paid, here.credit("fee_income")), (expected, fees))
-    expect("the unallocated amounts", (sold - fees - here.credit("payouts_under_way"), [here.credit(f"sp_payable:{sp}") for sp in sps]), (0, [0, 0, 0]))
+    expect("the unallocated amounts", (sold - fees - here.credit("payouts_in_flight"), [here.credit(f"sp_payable:{sp}") for sp in sps]), (0, [0, 0, 0]))
     here.wait_checked(D)

@@ -171,7 +171,7 @@ def throughput_during_matching(demo, buyers, product, counterparty, content, cla
 def rendering(demo, sales_per_second):
     """Deletes a node's CDR directory and times the rebuild, from the first file to the last one of D."""
     rows = [row for row in demo.here.cdr_rows() if row["day"] <= str(D)]
-    directory = Path(demo.ready["cdr_folders"]["44"][2])
+    directory = Path(demo.ready["cdr_dirs"]["44"][2])
     demo.clock.request_ok("POST /simulator/nodes/44-3/stop")
     shutil.rmtree(directory)
     demo.clock.request_ok("POST /simulator/nodes/44-3/start")
@@ -248,7 +248,7 @@ def settling_ratio(timed_demo):
 
     before, large, after = settling(sps[:few]), settling(sps[few:-few]), settling(sps[-few:])
     small = (before + after) / 2
-    expect("payouts in flight", here.credit("payouts_under_way"), 100 * len(sps))
+    expect("payouts in flight", here.credit("payouts_in_flight"), 100 * len(sps))
     return Ratio(large <= 10 * small, f"{large:.2f} s, {large / small:.1f} × the {small:.2f} s of {few} before and after; at most 10")
 
 

@@ -70,9 +70,9 @@ class Cluster:
             **{f"listen.{listener}": self.address(number, listener) for listener in ("public", "peer", "raft")},
             "password.peppers.1": "5a" * 32,
             "auth.mode": "development",
-            **{f"door.{caller}_requests_per_second": 0 for caller in ("address", "channel", "person")},
-            "door.subscriber_requests_per_second": 0,
-            "door.request_deadline_ms": 60_000,
+            **{f"http.{caller}_requests_per_second": 0 for caller in ("address", "channel", "user")},
+            "http.subscriber_requests_per_second": 0,
+            "http.request_timeout_ms": 60_000,
             "replication.segment_bytes": 8 << 20,
             # A busy machine must not cause an election in the middle of a test.
             "replication.heartbeat_ms": 300,
@@ -82,8 +82,8 @@ class Cluster:
         if self.sms:
             settings["outbox.sms_url"] = f"http://{self.sms}/messages"
         for member in MEMBERS if number in MEMBERS else ():
-            settings[f"founders.{member}.raft_address"] = self.address(member, "raft")
-            settings[f"founders.{member}.public_url"] = f"http://{self.address(member)}"
+            settings[f"initial_members.{member}.raft_address"] = self.address(member, "raft")
+            settings[f"initial_members.{member}.public_url"] = f"http://{self.address(member)}"
         config = self.directory / f"node-{number}.toml"
         config.touch(0o600)
         config.write_text("\n".join(toml_lines(settings | self.settings(self, number))) + "\n")

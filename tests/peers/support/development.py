@@ -10,7 +10,7 @@ TOKENS = [
     (r"GET /v1/(accounts|subscribers|orders|transfers|top-ups|bindings|texts)\b|\w+ /v1/subscribers/", "dev-service"),
     (r"POST /v1/orders/.*/(reversal|refunds|delivery|shipment)$", "dev-supervisor"),
     (r"POST /v1/.*/review$", "dev-reviewer-2"),
-    (r"POST /v1/acts/.*/decision$", "dev-finance-2"),
+    (r"POST /v1/approvals/.*/decision$", "dev-finance-2"),
     (r"\w+ /v1/(.*policy$|sps/.*/(prize-pool|award-files|fee-plan|payout-account|statements))", "dev-finance"),
     (r"\w+ /v1/(sps|products|product-files|sp-applications|sp-documents)\b", "dev-reviewer"),
     (r"\w+ /v1/cluster/(ca|reseal)$", "dev-node-1"),
@@ -50,12 +50,12 @@ def send(request_once, method, path, body=None, headers=()):
     waiting = parsed(first[1]) if maker and first[0] == 202 else {}
     if waiting.get("status") != "waiting":
         return first
-    approval_path = f"/v1/acts/{waiting['act_id']}"
+    approval_path = f"/v1/approvals/{waiting['approval_id']}"
     pending = request_once("GET", approval_path, None, bearer(maker))
     if pending[0] != 200:
         return pending
     checker = next(token for role in parsed(pending[1])["approvers"] for token in CHECKERS[role] if token != maker)
-    change = {"content-type": "application/json", "idempotency-key": f"approve-{waiting['act_id']}"}
+    change = {"content-type": "application/json", "idempotency-key": f"approve-{waiting['approval_id']}"}
     decision = request_once("POST", f"{approval_path}/decision", b'{"approved": true}', change | bearer(checker))
     if decision[0] != 200:
         return decision

@@ -41,6 +41,6 @@ class OidcProvider:
     def sign_in(self, pages, account, forgery=None, finisher=None):
         """Runs the sign-in flow and returns the status of the final page."""
         self.forgery = forgery
-        page = pages.go("/operator/company").headers["location"].removeprefix(self.url)
+        page = pages.go("/operator/sso").headers["location"].removeprefix(self.url)
         back = PageClient(ListenerClient(self.url, "", None)).go(page, sub=account).headers["location"]
         return (finisher or pages).go(back.removeprefix(pages.client.url)).status

@@ -107,7 +107,7 @@ class Sandbox(AllInOne):
     """`mpss sandbox`, sending its webhooks to `webhook_url`."""
 
     def __init__(self, mpss, parent, webhook_url):
-        super().__init__(mpss, Path(tempfile.mkdtemp(prefix="sandbox-", dir=parent)), "sandbox", "--notice-url", webhook_url)
+        super().__init__(mpss, Path(tempfile.mkdtemp(prefix="sandbox-", dir=parent)), "sandbox", "--webhook-url", webhook_url)
 
 
 class DemoProcess(AllInOne):
@@ -120,13 +120,13 @@ class DemoProcess(AllInOne):
         "replication.heartbeat_ms": 500,
         "replication.election_min_ms": 3_000,
         "replication.election_max_ms": 4_000,
-        "replication.propose_deadline_ms": 10_000,
-        "door.address_requests_per_second": 100_000,
-        "door.subscriber_requests_per_second": 100_000,
-        "door.address_connections_max": 1_024,
-        "door.request_deadline_ms": 60_000,
-        "dispatch.try_deadline_ms": 20_000,
-        "dispatch.payment_deadline_ms": 50_000,
+        "replication.propose_timeout_ms": 10_000,
+        "http.address_requests_per_second": 100_000,
+        "http.subscriber_requests_per_second": 100_000,
+        "http.address_connections_max": 1_024,
+        "http.request_timeout_ms": 60_000,
+        "dispatch.attempt_timeout_ms": 20_000,
+        "dispatch.payment_timeout_ms": 50_000,
     }
 
     def __init__(self, mpss, parent, *arguments, settings=None, **options):

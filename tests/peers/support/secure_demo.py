@@ -112,15 +112,15 @@ class Demo(DemoProcess):
 
     def __init__(self, mpss, parent, settings):
         super().__init__(mpss, parent, "--secure", settings=settings)
-        self.ca, self.users, self.tokens = self.ready["ca"], self.ready["people"]["44"], self.ready["tokens"]["44"]
+        self.ca, self.users, self.tokens = self.ready["ca"], self.ready["users"]["44"], self.ready["tokens"]["44"]
         self.sessions, self.public, self.operator = {}, self.listener("public"), self.listener("operator")
 
     def listener(self, name, province="44", node=0, certificate=None):
-        return ListenerClient(self.ready["doors"][province][name][node], province, self.ca, certificate)
+        return ListenerClient(self.ready["listeners"][province][name][node], province, self.ca, certificate)
 
     def session(self, name, province="44"):
         if (name, province) not in self.sessions:
-            user = self.ready["people"][province][name]
+            user = self.ready["users"][province][name]
             factors = {"name": name, "password": user["password"], "code": user["recovery_codes"].pop()}
             self.sessions[name, province] = self.listener("operator", province).request_ok("POST /v1/staff-sessions", None, factors)["token"]
         return self.sessions[name, province]
@@ -129,12 +129,12 @@ class Demo(DemoProcess):
         """Sends a request as the staff user `name`. If `checker` is given, that user approves it."""
         done = self.listener("operator", province).request_ok(line, self.session(name, province), body)
         if checker:
-            self.request_as(checker, f"POST /v1/acts/{done['act_id']}/decision", {"approved": True}, province=province)
+            self.request_as(checker, f"POST /v1/approvals/{done['approval_id']}/decision", {"approved": True}, province=province)
         return done
 
     def product(self, application, scope="local", province="44"):
         """Publishes a product that costs 60.00, and returns its id."""
-        sp = self.ready["people"][province]["zhu"]["sp_id"]
+        sp = self.ready["users"][province]["zhu"]["sp_id"]
         terms = {"sp_id": sp, "title": "茶", "application": application, "scope": scope, "price": "60.00", "delivery_deadline_ms": 600_000}
         product = self.request_as("zhu", "POST /v1/products", terms, province=province)["product_id"]
         self.request_as("hua", f"POST /v1/products/{product}/review", {"decision": "approve"}, province=province)
@@ -160,10 +160,10 @@ class Demo(DemoProcess):
         tls, name = self.data / "tls", f"{holder}.{province}.mpss.internal"
         line = (
             f"req -x509 -newkey {key} -nodes -keyout - -subj /CN={name} -days 1 "
-            f"-CA {tls}/{province}.answer -CAkey {tls}/{province}.key -addext subjectAltName=DNS:{name} -addext basicConstraints=CA:FALSE"
+            f"-CA {tls}/{province}.chain.pem -CAkey {tls}/{province}.key -addext subjectAltName=DNS:{name} -addext basicConstraints=CA:FALSE"
         )
         pem = subprocess.run(["openssl", *line.split()], capture_output=True, text=True, check=True).stdout
-        Path(name).write_text(pem + (tls / f"{province}.answer").read_text())
+        Path(name).write_text(pem + (tls / f"{province}.chain.pem").read_text())
         return name
 
 

@@ -52,8 +52,8 @@ class SmsCluster(Cluster):
     """Three nodes and an SP that send SMS through `gateway`. `settings` is a function, as for `Cluster`."""
 
     SETTINGS = {
-        "outbox.pause_min_ms": 50,
-        "outbox.pause_max_ms": 500,
+        "outbox.backoff_min_ms": 50,
+        "outbox.backoff_max_ms": 500,
         "smpp.receipt_wait_ms": 2_500,
         "smpp.give_up_ms": 300_000,
     }
@@ -63,10 +63,10 @@ class SmsCluster(Cluster):
         super().__init__(mpss, parent, lambda *node: self.SETTINGS | settings(*node), sms=False)
 
     def audit(self, msisdn):
-        return self.request_ok("GET", f"/v1/texts?msisdn={msisdn}&limit=500")
+        return self.request_ok("GET", f"/v1/sms?msisdn={msisdn}&limit=500")
 
     def totals(self):
-        return self.request_ok("GET", "/v1/texts")["totals"]
+        return self.request_ok("GET", "/v1/sms")["totals"]
 
 
 # A pattern for each kind of SMS, in Chinese and English.
@@ -188,8 +188,8 @@ class Subscriber:
 
 
 def create_products(cluster):
-    url = f"http://{cluster.sp}/sps/peer-sp/notices"
-    sp = cluster.request_ok("POST", "/v1/sps", {"name": "peer-sp", "notice_url": url})["sp_id"]
+    url = f"http://{cluster.sp}/sps/peer-sp/webhooks"
+    sp = cluster.request_ok("POST", "/v1/sps", {"name": "peer-sp", "webhook_url": url})["sp_id"]
     body = {"sp_id": sp, "title": "双色球", "application": "lottery", "scope": "local", "price": PRICE}
     product = cluster.request_ok("POST", "/v1/products", body)["product_id"]
     cluster.request_ok("POST", f"/v1/products/{product}/review", {"decision": "approve"})

@@ -22,11 +22,11 @@ heartbeat_ms = 500
 election_min_ms = 3000
 election_max_ms = 4000
 [dispatch]
-try_deadline_ms = 20000
-payment_deadline_ms = 50000
+attempt_timeout_ms = 20000
+payment_timeout_ms = 50000
 circuit_failures = 1000
 """
-HTTP_SETTINGS = "[door]\nrequest_deadline_ms = 60000\n" + "".join(f"{caller}_requests_per_second = 0\n" for caller in ("subscriber", "address", "person"))
+HTTP_SETTINGS = "[http]\nrequest_deadline_ms = 60000\n" + "".join(f"{caller}_requests_per_second = 0\n" for caller in ("subscriber", "address", "user"))
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
@@ -113,12 +113,12 @@ class Nation:
         until("all nodes are ready", TIMEOUT, lambda: all(node.request("/readyz")[0] == 200 for node in self.all()))
 
     def join(self):
-        requests = " ".join(f"{code}/tls/{code}.request" for code in self.nodes)
+        requests = " ".join(f"{code}/tls/{code}.csr" for code in self.nodes)
         os.mkdir("post")
         run("cp", *requests.split(), "post")
-        requests = " ".join(f"post/{code}.request" for code in self.nodes)
+        requests = " ".join(f"post/{code}.csr" for code in self.nodes)
         root = self.mpss(f"ca sign {requests} {ROOT_OPTIONS}", stdin="y\n" * len(self.nodes)).split()[-1]
-        self.run_in_each_province("join nation post/{code}.answer --root " + root)
+        self.run_in_each_province("join nation post/{code}.chain.pem --root " + root)
 
     def run_in_each_province(self, line):
         """Runs a command in each province, whose nodes share a directory, and reloads the nodes."""
@@ -130,10 +130,10 @@ class Nation:
     def new_ca(self, directory, root_options=ROOT_OPTIONS):
         """Creates and signs another CA for province 44. Returns its path without the extension."""
         self.mpss(f"ca request --province 44 --dir {directory}")
-        self.mpss(f"ca sign {directory}/44.request --yes {root_options}")
+        self.mpss(f"ca sign {directory}/44.csr --yes {root_options}")
         return f"{directory}/44"
 
     def revoke(self, ca):
-        fingerprint = re.search(r"SHA-256 (\w+)", self.mpss(f"ca show {ca}.answer"))[1]
+        fingerprint = re.search(r"SHA-256 (\w+)", self.mpss(f"ca show {ca}.chain.pem"))[1]
         self.mpss(f"ca revoke 44 --since 2024-01-01T00:00:00Z --only {fingerprint} {ROOT_OPTIONS}", stdin="y\n")
         self.run_in_each_province("ca crl import root/revoked.crl")

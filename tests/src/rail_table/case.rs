@@ -39,7 +39,7 @@ impl Outcome {
     }
 
     fn case_of_order(self, flow: Flow, account: Account) -> Option<Case> {
-        let outside = account.rail().is_some();
+        let external = account.rail().is_some();
         let is_bank = account.is_at_bank();
         let next = |troubles: &[&str]| json!({ "next": troubles });
         let first_is_refused =
@@ -50,7 +50,7 @@ impl Outcome {
         let after = |faults_after, ends| Case { faults: none.clone(), faults_after, ends, suspense: 0 };
         // The home province reverses a payment with an unknown outcome. For another province's order, it declines the
         // payment as already reversed.
-        let given_up: &[&str] = match flow {
+        let abandoned: &[&str] = match flow {
             Flow::Local | Flow::Upp => &["reversed"],
             _ => &["declined: already_reversed"],
         };
@@ -59,80 +59,82 @@ impl Outcome {
             Self::Declined if account == Account::Communication => {
                 from_purchase(first_is_refused("", "not_in_service"), &["declined: line_not_in_service"])
             }
-            Self::Declined if outside => {
+            Self::Declined if external => {
                 from_purchase(first_is_refused("51", "insufficient_funds"), &["declined: insufficient_funds"])
             }
             // The request is refused before an order exists.
             Self::Declined if matches!(flow, Flow::Local | Flow::Upp) => ends(&["refused: insufficient_funds"]),
             Self::Declined => ends(&["declined: insufficient_funds"]),
-            Self::RequestLost if outside => from_purchase(next(&["lost"]), given_up),
+            Self::RequestLost if external => from_purchase(next(&["lost"]), abandoned),
             // Systems that support status queries report success.
-            Self::AnswerLost if is_bank => from_purchase(next(&["answer_lost"]), given_up),
-            Self::AnswerLost if outside => from_purchase(next(&["answer_lost"]), &["delivered"]),
-            Self::LateAnswer if is_bank => {
-                from_purchase(json!({ "next": ["late"], "late_ms": LATE_FOR_THE_BANK_MS }), given_up)
+            Self::ResponseLost if is_bank => from_purchase(next(&["response_lost"]), abandoned),
+            Self::ResponseLost if external => from_purchase(next(&["response_lost"]), &["delivered"]),
+            Self::LateResponse if is_bank => {
+                from_purchase(json!({ "next": ["late"], "late_ms": LATE_FOR_THE_BANK_MS }), abandoned)
             }
-            Self::LateAnswer if outside => from_purchase(late_for_others(), &["delivered"]),
+            Self::LateResponse if external => from_purchase(late_for_others(), &["delivered"]),
             // The next query is due after 50 s, later than our payment timeout of 30 s. The UPP keeps waiting.
-            Self::SilentAgain if outside && !is_bank => {
+            Self::LostTwice if external && !is_bank => {
                 let end: &[&str] = if flow == Flow::Upp { &["delivered"] } else { &["reversed"] };
-                from_purchase(next(&["answer_lost", "lost"]), end)
+                from_purchase(next(&["response_lost", "lost"]), end)
             }
-            Self::SilentAgain if outside => from_purchase(next(&["answer_lost", "lost"]), given_up),
+            Self::LostTwice if external => from_purchase(next(&["response_lost", "lost"]), abandoned),
             Self::CaptureLost if account.holds() => from_purchase(next(&["none", "lost"]), &["delivered"]),
             Self::CaptureDeclined if account.holds() => Case {
                 suspense: -PRICE,
                 ..from_purchase(json!({ "next": ["none", "refused"], "refusal": "12" }), &["delivered"])
             },
             Self::SpRefuses | Self::SpSilent => ends(&["reversed"]),
-            Self::SpRefusesAndGivingUpIsUnanswered if outside => {
-                from_purchase(next(&["none", "answer_lost"]), &["reversed"])
+            Self::SpRefusesAndReleaseResponseLost if external => {
+                from_purchase(next(&["none", "response_lost"]), &["reversed"])
             }
-            Self::CalledOff if flow == Flow::Upp && outside => from_purchase(next(&["answer_lost"]), &["reversed"]),
-            Self::CalledOffFirst if flow == Flow::Upp => ends(&["reversed"]),
+            Self::Cancelled if flow == Flow::Upp && external => from_purchase(next(&["response_lost"]), &["reversed"]),
+            Self::CancelledFirst if flow == Flow::Upp => ends(&["reversed"]),
             Self::SentTwice if flow == Flow::Upp => ends(&["delivered"]),
             // The UPP gets a webhook only for pending payments, which involve an external system.
-            Self::NoticeLost | Self::NoticeUnanswered if flow == Flow::Upp && outside => ends(&["delivered"]),
+            Self::WebhookLost | Self::WebhookResponseLost if flow == Flow::Upp && external => ends(&["delivered"]),
             Self::Reversed => ends(&["reversed"]),
-            Self::ReversalLost if outside => after(next(&["lost"]), &["reversed"]),
-            Self::ReversalUnanswered if outside => after(next(&["answer_lost"]), &["reversed"]),
+            Self::ReversalLost if external => after(next(&["lost"]), &["reversed"]),
+            Self::ReversalResponseLost if external => after(next(&["response_lost"]), &["reversed"]),
             // If the bank or the UPP declines a reversal, a refund is sent instead.
             Self::ReversalDeclined if is_bank || account == Account::AtUpp => {
                 after(first_is_refused("12", "refused"), &["reversed"])
             }
             // If the ISMP declines the credit, the amount goes to suspense. Our own order is reversed anyway; a UPP
             // order shows the status of its payment.
-            Self::ReversalDeclined if outside => {
+            Self::ReversalDeclined if external => {
                 let end: &[&str] = if flow == Flow::Upp { &["reversing"] } else { &["reversed"] };
                 Case { suspense: PRICE, ..after(first_is_refused("", "refused"), end) }
             }
             Self::Refunded => ends(&["partly_refunded"]),
-            Self::RefundLost if outside => after(next(&["lost"]), &["partly_refunded"]),
-            Self::RefundUnanswered if outside => after(next(&["answer_lost"]), &["partly_refunded"]),
-            Self::RefundDeclined if outside && !is_bank => {
+            Self::RefundLost if external => after(next(&["lost"]), &["partly_refunded"]),
+            Self::RefundResponseLost if external => after(next(&["response_lost"]), &["partly_refunded"]),
+            Self::RefundDeclined if external && !is_bank => {
                 Case { suspense: REFUND, ..after(first_is_refused("", "refused"), &["partly_refunded"]) }
             }
             // The kill may come before or after the request is applied. Any of these results is valid if the external
             // system has debited exactly the cost.
             Self::KilledAtOnce if matches!(flow, Flow::Local | Flow::Upp) => ends(&["delivered", "reversed"]),
             Self::KilledAtOnce => ends(&["delivered", "reversed", "declined: already_reversed"]),
-            Self::KilledWhileAsked if is_bank => from_purchase(next(&["answer_lost"]), given_up),
-            Self::KilledWhileAsked if outside => from_purchase(next(&["answer_lost"]), &["delivered"]),
+            Self::KilledDuringCall if is_bank => from_purchase(next(&["response_lost"]), abandoned),
+            Self::KilledDuringCall if external => from_purchase(next(&["response_lost"]), &["delivered"]),
             Self::KilledWhileDelivering => ends(&["delivered"]),
             Self::KilledWhileCapturing if account.holds() => {
-                from_purchase(next(&["none", "answer_lost", "answer_lost"]), &["delivered"])
+                from_purchase(next(&["none", "response_lost", "response_lost"]), &["delivered"])
             }
-            Self::KilledWhileUndoing if is_bank => {
-                from_purchase(next(&["answer_lost", "answer_lost", "answer_lost"]), &["reversed"])
+            Self::KilledWhileCancelling if is_bank => {
+                from_purchase(next(&["response_lost", "response_lost", "response_lost"]), &["reversed"])
             }
             // A status query comes in between.
-            Self::KilledWhileUndoing if outside => from_purchase(
-                next(&["answer_lost", "lost", "answer_lost", "answer_lost", "answer_lost"]),
+            Self::KilledWhileCancelling if external => from_purchase(
+                next(&["response_lost", "lost", "response_lost", "response_lost", "response_lost"]),
                 &["reversed"],
             ),
-            Self::KilledWhileReversing if outside => after(next(&["answer_lost", "answer_lost"]), &["reversed"]),
+            Self::KilledWhileReversing if external => after(next(&["response_lost", "response_lost"]), &["reversed"]),
             Self::KilledWhileReversing => ends(&["reversed"]),
-            Self::KilledWhileRefunding if outside => after(next(&["answer_lost", "answer_lost"]), &["partly_refunded"]),
+            Self::KilledWhileRefunding if external => {
+                after(next(&["response_lost", "response_lost"]), &["partly_refunded"])
+            }
             Self::KilledWhileRefunding => ends(&["partly_refunded"]),
             _ => return None,
         };
@@ -151,19 +153,19 @@ impl Outcome {
             Self::CardUsed => next(&[], &["refused: recharge_card_used"]),
             // The platform has not seen the request. It is then cancelled, and the card remains valid.
             Self::RequestLost => next(&["lost"], &["refused: unresolved"]),
-            Self::AnswerLost => next(&["answer_lost"], &["credited"]),
-            Self::LateAnswer => of(late_for_others(), &["credited"]),
-            Self::SilentAgain => next(&["answer_lost", "lost"], &["credited"]),
+            Self::ResponseLost => next(&["response_lost"], &["credited"]),
+            Self::LateResponse => of(late_for_others(), &["credited"]),
+            Self::LostTwice => next(&["response_lost", "lost"], &["credited"]),
             Self::CaptureLost => next(&["none", "lost"], &["credited"]),
             Self::CaptureDeclined => {
-                of(json!({ "next": ["none", "refused"], "refusal": "refused" }), &["refused: declined_outside"])
+                of(json!({ "next": ["none", "refused"], "refusal": "refused" }), &["refused: declined_by_provider"])
             }
             // The platform is slow, so that the second request usually arrives while the first holds the card.
             Self::CardOfTwo => of(json!({ "latency_ms": LATENCY_OF_TWO_MS }), ONE_OF_TWO),
             Self::CardOfTwoProvinces => next(&[], ONE_OF_TWO),
             Self::KilledAtOnce => next(&[], &["credited", "refused: unresolved"]),
-            Self::KilledWhileAsked => next(&["answer_lost"], &["credited"]),
-            Self::KilledWhileCapturing => next(&["none", "answer_lost", "answer_lost"], &["credited"]),
+            Self::KilledDuringCall => next(&["response_lost"], &["credited"]),
+            Self::KilledWhileCapturing => next(&["none", "response_lost", "response_lost"], &["credited"]),
             _ => return None,
         };
         Some(case)

@@ -158,9 +158,9 @@ pub enum Operation {
     /// Purchase only.
     Purchase,
     /// Reversal of an order that does not exist yet, then the purchase.
-    CallOffFirst,
+    CancelFirst,
     /// Purchase, then reversal before payment.
-    CallOff,
+    Cancel,
     /// Purchase, then reversal after delivery and payment.
     Reversal,
     /// Purchase, then partial refund after delivery and payment.
@@ -173,36 +173,36 @@ pub enum Outcome {
     Success,
     Declined,
     RequestLost,
-    AnswerLost,
-    LateAnswer,
+    ResponseLost,
+    LateResponse,
     /// The status query or the reversal also gets no response.
-    SilentAgain,
+    LostTwice,
     CaptureLost,
     CaptureDeclined,
     SpRefuses,
-    SpRefusesAndGivingUpIsUnanswered,
+    SpRefusesAndReleaseResponseLost,
     SpSilent,
-    CalledOff,
-    CalledOffFirst,
+    Cancelled,
+    CancelledFirst,
     SentTwice,
-    NoticeLost,
-    NoticeUnanswered,
+    WebhookLost,
+    WebhookResponseLost,
     CardUsed,
     CardOfTwo,
     CardOfTwoProvinces,
     Reversed,
     ReversalLost,
-    ReversalUnanswered,
+    ReversalResponseLost,
     ReversalDeclined,
     Refunded,
     RefundLost,
-    RefundUnanswered,
+    RefundResponseLost,
     RefundDeclined,
     KilledAtOnce,
-    KilledWhileAsked,
+    KilledDuringCall,
     KilledWhileDelivering,
     KilledWhileCapturing,
-    KilledWhileUndoing,
+    KilledWhileCancelling,
     KilledWhileReversing,
     KilledWhileRefunding,
 }
@@ -212,35 +212,35 @@ impl Outcome {
         Self::Success,
         Self::Declined,
         Self::RequestLost,
-        Self::AnswerLost,
-        Self::LateAnswer,
-        Self::SilentAgain,
+        Self::ResponseLost,
+        Self::LateResponse,
+        Self::LostTwice,
         Self::CaptureLost,
         Self::CaptureDeclined,
         Self::SpRefuses,
-        Self::SpRefusesAndGivingUpIsUnanswered,
+        Self::SpRefusesAndReleaseResponseLost,
         Self::SpSilent,
-        Self::CalledOff,
-        Self::CalledOffFirst,
+        Self::Cancelled,
+        Self::CancelledFirst,
         Self::SentTwice,
-        Self::NoticeLost,
-        Self::NoticeUnanswered,
+        Self::WebhookLost,
+        Self::WebhookResponseLost,
         Self::CardUsed,
         Self::CardOfTwo,
         Self::CardOfTwoProvinces,
         Self::Reversed,
         Self::ReversalLost,
-        Self::ReversalUnanswered,
+        Self::ReversalResponseLost,
         Self::ReversalDeclined,
         Self::Refunded,
         Self::RefundLost,
-        Self::RefundUnanswered,
+        Self::RefundResponseLost,
         Self::RefundDeclined,
         Self::KilledAtOnce,
-        Self::KilledWhileAsked,
+        Self::KilledDuringCall,
         Self::KilledWhileDelivering,
         Self::KilledWhileCapturing,
-        Self::KilledWhileUndoing,
+        Self::KilledWhileCancelling,
         Self::KilledWhileReversing,
         Self::KilledWhileRefunding,
     ];
@@ -251,35 +251,35 @@ impl Outcome {
             Self::Success => "success",
             Self::Declined => "peer declines",
             Self::RequestLost => "request lost once",
-            Self::AnswerLost => "response lost once",
-            Self::LateAnswer => "late response",
-            Self::SilentAgain => "response lost, first query or reversal lost",
+            Self::ResponseLost => "response lost once",
+            Self::LateResponse => "late response",
+            Self::LostTwice => "response lost, first query or reversal lost",
             Self::CaptureLost => "capture lost",
             Self::CaptureDeclined => "capture declined",
             Self::SpRefuses => "SP refuses",
-            Self::SpRefusesAndGivingUpIsUnanswered => "SP refuses, response to the release lost",
+            Self::SpRefusesAndReleaseResponseLost => "SP refuses, response to the release lost",
             Self::SpSilent => "SP silent",
-            Self::CalledOff => "reversed while the peer is silent",
-            Self::CalledOffFirst => "reversed before it was ever seen",
+            Self::Cancelled => "reversed while the peer is silent",
+            Self::CancelledFirst => "reversed before it was ever seen",
             Self::SentTwice => "sent twice at once, and twice again",
-            Self::NoticeLost => "final webhook lost",
-            Self::NoticeUnanswered => "final webhook not acknowledged",
+            Self::WebhookLost => "final webhook lost",
+            Self::WebhookResponseLost => "final webhook not acknowledged",
             Self::CardUsed => "card was used",
             Self::CardOfTwo => "one card used twice concurrently",
             Self::CardOfTwoProvinces => "one card used in two provinces concurrently",
             Self::Reversed => "reversed after delivery",
             Self::ReversalLost => "reversed after delivery, request lost",
-            Self::ReversalUnanswered => "reversed after delivery, response lost",
+            Self::ReversalResponseLost => "reversed after delivery, response lost",
             Self::ReversalDeclined => "reversed after delivery, peer declines",
             Self::Refunded => "part refunded",
             Self::RefundLost => "part refunded, request lost",
-            Self::RefundUnanswered => "part refunded, response lost",
+            Self::RefundResponseLost => "part refunded, response lost",
             Self::RefundDeclined => "part refunded, peer declines",
             Self::KilledAtOnce => "leaders killed: purchase in flight",
-            Self::KilledWhileAsked => "leaders killed: hold or purchase sent",
+            Self::KilledDuringCall => "leaders killed: hold or purchase sent",
             Self::KilledWhileDelivering => "leaders killed: paid, not delivered yet",
             Self::KilledWhileCapturing => "leaders killed: delivered or checked, capture sent",
-            Self::KilledWhileUndoing => "leaders killed: cancelled, reversal sent",
+            Self::KilledWhileCancelling => "leaders killed: cancelled, reversal sent",
             Self::KilledWhileReversing => "leaders killed: reversal sent",
             Self::KilledWhileRefunding => "leaders killed: refund sent",
         }
@@ -290,34 +290,34 @@ impl Outcome {
             Self::Success
             | Self::Declined
             | Self::RequestLost
-            | Self::AnswerLost
-            | Self::LateAnswer
-            | Self::SilentAgain
+            | Self::ResponseLost
+            | Self::LateResponse
+            | Self::LostTwice
             | Self::CaptureLost
             | Self::CaptureDeclined
             | Self::SpRefuses
-            | Self::SpRefusesAndGivingUpIsUnanswered
+            | Self::SpRefusesAndReleaseResponseLost
             | Self::SpSilent
             | Self::SentTwice
-            | Self::NoticeLost
-            | Self::NoticeUnanswered
+            | Self::WebhookLost
+            | Self::WebhookResponseLost
             | Self::CardUsed
             | Self::CardOfTwo
             | Self::CardOfTwoProvinces
             | Self::KilledAtOnce
-            | Self::KilledWhileAsked
+            | Self::KilledDuringCall
             | Self::KilledWhileDelivering
             | Self::KilledWhileCapturing => Operation::Purchase,
-            Self::CalledOffFirst => Operation::CallOffFirst,
-            Self::CalledOff | Self::KilledWhileUndoing => Operation::CallOff,
+            Self::CancelledFirst => Operation::CancelFirst,
+            Self::Cancelled | Self::KilledWhileCancelling => Operation::Cancel,
             Self::Reversed
             | Self::ReversalLost
-            | Self::ReversalUnanswered
+            | Self::ReversalResponseLost
             | Self::ReversalDeclined
             | Self::KilledWhileReversing => Operation::Reversal,
             Self::Refunded
             | Self::RefundLost
-            | Self::RefundUnanswered
+            | Self::RefundResponseLost
             | Self::RefundDeclined
             | Self::KilledWhileRefunding => Operation::Refund,
         }
@@ -325,7 +325,7 @@ impl Outcome {
 
     pub const fn sp(self) -> Sp {
         match self {
-            Self::SpRefuses | Self::SpRefusesAndGivingUpIsUnanswered => Sp::Refuses,
+            Self::SpRefuses | Self::SpRefusesAndReleaseResponseLost => Sp::Refuses,
             Self::SpSilent => Sp::Silent,
             Self::KilledWhileDelivering => Sp::Waiting,
             _ => Sp::Accepts,
@@ -346,10 +346,10 @@ impl Outcome {
         matches!(
             self,
             Self::KilledAtOnce
-                | Self::KilledWhileAsked
+                | Self::KilledDuringCall
                 | Self::KilledWhileDelivering
                 | Self::KilledWhileCapturing
-                | Self::KilledWhileUndoing
+                | Self::KilledWhileCancelling
                 | Self::KilledWhileReversing
                 | Self::KilledWhileRefunding
         )

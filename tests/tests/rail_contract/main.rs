@@ -7,21 +7,21 @@
 //!            └──────────────┘
 //! ```
 
-mod bench;
 mod broken;
 mod cases;
+mod fixture;
 mod may_be_down;
 mod table;
 
-use bench::{Bench, Rail};
-use broken::Break;
+use broken::GatewayBug;
+use fixture::{Fixture, Rail};
 
-fn failures(rail: Rail, how: Option<Break>) -> Vec<String> {
+fn failures(rail: Rail, bug: Option<GatewayBug>) -> Vec<String> {
     let mut failed = Vec::new();
     for (name, case) in cases::ALL {
-        let mut bench = Bench::new(rail, how);
-        if let Err(complaint) = case(&mut bench).and_then(|()| bench.is_consistent()) {
-            failed.push(format!("{name}: {complaint}"));
+        let mut fixture = Fixture::new(rail, bug);
+        if let Err(message) = case(&mut fixture).and_then(|()| fixture.is_consistent()) {
+            failed.push(format!("{name}: {message}"));
         }
     }
     failed
@@ -48,11 +48,11 @@ fn every_rail_satisfies_the_contract() {
 #[test]
 #[expect(clippy::print_stdout, reason = "the test prints a summary")]
 fn broken_gateway_is_detected() {
-    for rail in Rail::OUTSIDE {
-        for how in Break::ALL {
-            let failed = failures(rail, Some(how));
-            println!("{rail:?}, {how:?}: {} cases fail, such as {}", failed.len(), failed.first().map_or("", |f| f));
-            assert!(!failed.is_empty(), "{how:?} was not detected on {rail:?}");
+    for rail in Rail::EXTERNAL {
+        for bug in GatewayBug::ALL {
+            let failed = failures(rail, Some(bug));
+            println!("{rail:?}, {bug:?}: {} cases fail, such as {}", failed.len(), failed.first().map_or("", |f| f));
+            assert!(!failed.is_empty(), "{bug:?} was not detected on {rail:?}");
         }
     }
 }

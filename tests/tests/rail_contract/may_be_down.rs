@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use mpss_gateways::bank::iso8583::Message;
 use mpss_gateways::bank::rail::BankLink;
-use mpss_gateways::ismp::{IsmpLink, IsmpReply, IsmpRequest};
-use mpss_gateways::rail::Lost;
-use mpss_gateways::upp_account::{UppLink, UppReply, UppRequest};
+use mpss_gateways::ismp::{IsmpLink, IsmpRequest, IsmpResponse};
+use mpss_gateways::rail::ExchangeError;
+use mpss_gateways::upp_account::{UppLink, UppRequest, UppResponse};
 use mpss_runtime::BoxFuture;
 
 /// A link that can be down.
@@ -18,29 +18,29 @@ pub(crate) struct MayBeDown<L> {
 }
 
 impl<L: IsmpLink> IsmpLink for MayBeDown<L> {
-    fn exchange(&self, request: IsmpRequest, patience: Duration) -> BoxFuture<'_, Result<IsmpReply, Lost>> {
+    fn exchange(&self, request: IsmpRequest, timeout: Duration) -> BoxFuture<'_, Result<IsmpResponse, ExchangeError>> {
         if self.down.load(Ordering::SeqCst) {
-            return Box::pin(std::future::ready(Err(Lost::NotSent)));
+            return Box::pin(std::future::ready(Err(ExchangeError::NotSent)));
         }
-        self.link.exchange(request, patience)
+        self.link.exchange(request, timeout)
     }
 }
 
 impl<L: UppLink> UppLink for MayBeDown<L> {
-    fn exchange(&self, request: UppRequest, patience: Duration) -> BoxFuture<'_, Result<UppReply, Lost>> {
+    fn exchange(&self, request: UppRequest, timeout: Duration) -> BoxFuture<'_, Result<UppResponse, ExchangeError>> {
         if self.down.load(Ordering::SeqCst) {
-            return Box::pin(std::future::ready(Err(Lost::NotSent)));
+            return Box::pin(std::future::ready(Err(ExchangeError::NotSent)));
         }
-        self.link.exchange(request, patience)
+        self.link.exchange(request, timeout)
     }
 }
 
 impl<L: BankLink> BankLink for MayBeDown<L> {
-    fn exchange(&self, request: Message, patience: Duration) -> BoxFuture<'_, Result<Message, Lost>> {
+    fn exchange(&self, request: Message, timeout: Duration) -> BoxFuture<'_, Result<Message, ExchangeError>> {
         if self.down.load(Ordering::SeqCst) {
-            return Box::pin(std::future::ready(Err(Lost::NotSent)));
+            return Box::pin(std::future::ready(Err(ExchangeError::NotSent)));
         }
-        self.link.exchange(request, patience)
+        self.link.exchange(request, timeout)
     }
 
     fn late(&self) -> BoxFuture<'_, Message> {

@@ -7,15 +7,15 @@
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::orders::{OrderEvent, ReversalReason};
 use mpss_domain::products::{Application, Terms};
-use mpss_domain::rails::upp::{PayUpp, UppEnd};
+use mpss_domain::rails::upp::{PayUpp, UppResult};
 use mpss_domain::{
-    AccountSelector, Batch, Channel, Command, Effect, EffectId, Money, OrderId, OrderStatus, Outcome as Reply,
-    PaymentStatus, ProductId, ProvinceId, Refusal, Scope, State, UppNumber, Verb, command,
+    AccountSelector, Batch, Channel, Command, CommandEnvelope, Effect, EffectId, Money, OrderId, OrderStatus,
+    Outcome as Reply, PaymentStatus, ProductId, ProvinceId, Refusal, Scope, State, UppNumber, command,
 };
 use mpss_tests::rail_table::{Account, Case, CellKey, Flow, Operation, Outcome, PRICE, REFUND, Sp, cells_of, cost};
 
-use crate::bench::{Bench, Check, MONEY, RIGHT, Rail, ensure, msisdn};
-use crate::broken::Break;
+use crate::broken::GatewayBug;
+use crate::fixture::{Check, Fixture, MONEY, Rail, VERIFIED, ensure, msisdn};
 
 const STEP_MS: u64 = 1_000;
 /// Longer than any cell of the table takes.
@@ -28,18 +28,18 @@ struct Cell {
     flow: Flow,
     outcome: Outcome,
     /// The home province and the external system.
-    home: Bench,
+    home: Fixture,
     /// The serving province of a roaming or national purchase.
     away: Option<State>,
     /// `None` for an order of the UPP.
     order: Option<OrderId>,
     /// Number of times that the SP has delivered.
     deliveries: u32,
-    upp_notices: Vec<UppEnd>,
+    upp_webhooks: Vec<UppResult>,
 }
 
 impl Cell {
-    fn new((flow, account, outcome): CellKey, broken: Option<Break>) -> Self {
+    fn new((flow, account, outcome): CellKey, broken: Option<GatewayBug>) -> Self {
         let rail = match account {
             Account::Virtual => Rail::StoredValue,
             Account::Communication => Rail::Communication,
@@ -47,7 +47,7 @@ impl Cell {
             Account::PreFreeze => Rail::BankPreFreeze,
             Account::AtUpp => Rail::Upp,
         };
-        let mut home = Bench::new(rail, broken);
+        let mut home = Fixture::new(rail, broken);
         home.leader_dies_while_waiting = outcome.kills();
         let away = match flow {
             Flow::Roaming => Some(51),
@@ -55,7 +55,7 @@ impl Cell {
             _ => None,
         };
         let away = away.map(|code| State::new(ProvinceId::new(code).expect("a province")));
-        Self { flow, outcome, home, away, order: None, deliveries: 0, upp_notices: Vec::new() }
+        Self { flow, outcome, home, away, order: None, deliveries: 0, upp_webhooks: Vec::new() }
     }
 
     fn serving(&self) -> &State {
@@ -63,17 +63,17 @@ impl Cell {
     }
 
     /// Applies a command in the serving province.
-    fn apply(&mut self, verb: Verb) -> Reply {
-        let Some(away) = &mut self.away else { return self.home.apply(verb) };
-        let batch = Batch { at: self.home.state.now(), commands: vec![Command::internal(verb)] };
+    fn apply(&mut self, command: Command) -> Reply {
+        let Some(away) = &mut self.away else { return self.home.apply(command) };
+        let batch = Batch { at: self.home.state.now(), commands: vec![CommandEnvelope::internal(command)] };
         let reply = away.apply(away.index() + 1, &batch).replies.remove(0).outcome;
         away.check_all().unwrap_or_else(|broken| panic!("{broken}"));
         reply
     }
 
     fn publish(&mut self) -> ProductId {
-        let admit = command::AdmitSp { name: "SP".into(), notice_url: "https://sp.example".into() };
-        let Reply::Sp(sp) = self.apply(Verb::AdmitSp(admit)) else { panic!("the SP is not admitted") };
+        let admit = command::AdmitSp { name: "SP".into(), webhook_url: "https://sp.example".into() };
+        let Reply::Sp(sp) = self.apply(Command::AdmitSp(admit)) else { panic!("the SP is not admitted") };
         let scope = match self.flow {
             Flow::Roaming => Scope::Roaming,
             Flow::National => Scope::National,
@@ -88,24 +88,24 @@ impl Cell {
             delivery_deadline_ms: self.outcome.sp().delivery_deadline_ms(),
         };
         let upload = command::UploadProduct { target: command::UploadTarget::New, terms };
-        let Reply::Product(product) = self.apply(Verb::UploadProduct(upload)) else { panic!("not uploaded") };
-        self.apply(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None }));
-        assert_eq!(self.apply(Verb::PublishProduct(command::PublishProduct { product })), Reply::Product(product));
+        let Reply::Product(product) = self.apply(Command::UploadProduct(upload)) else { panic!("not uploaded") };
+        self.apply(Command::ReviewProduct(command::ReviewProduct { product, rejected: None }));
+        assert_eq!(self.apply(Command::PublishProduct(command::PublishProduct { product })), Reply::Product(product));
         product
     }
 
     /// Places the order. Returns the refusal if no order is created.
     fn buy(&mut self) -> Result<(), Refusal> {
-        let exceeds_balance = self.outcome == Outcome::Declined && !self.home.is_outside();
+        let exceeds_balance = self.outcome == Outcome::Declined && !self.home.is_external();
         let quantity = if exceeds_balance { u32::try_from(MONEY.as_fen() / PRICE + 1).expect("small") } else { 1 };
         let reply = if self.flow == Flow::Upp {
-            let pay = Verb::PayUpp(Box::new(PayUpp {
+            let pay = Command::PayUpp(Box::new(PayUpp {
                 number: upp_number("order"),
                 msisdn: msisdn(),
                 kind: self.home.account().kind,
                 amount: Money::fen(PRICE * i64::from(quantity)),
                 title: "a flight".into(),
-                verdict: RIGHT,
+                password_check: VERIFIED,
             }));
             if self.outcome == Outcome::SentTwice {
                 self.apply(pay.clone());
@@ -114,7 +114,7 @@ impl Cell {
         } else {
             let product = self.publish();
             let home = self.home.state.province();
-            self.apply(Verb::PlaceOrder(command::Purchase {
+            self.apply(Command::PlaceOrder(command::Purchase {
                 msisdn: msisdn(),
                 home,
                 epoch: 0,
@@ -123,7 +123,7 @@ impl Cell {
                 quantity,
                 account: AccountSelector::Kind(self.home.account().kind),
                 channel: Channel::App,
-                verdict: Some(RIGHT),
+                password_check: Some(VERIFIED),
                 kind: command::PurchaseKind::Plain,
             }))
         };
@@ -159,19 +159,21 @@ impl Cell {
             account: order.account,
             amount: order.amount,
             title: "a film".into(),
-            verdict: RIGHT,
+            password_check: VERIFIED,
             kind: command::PaymentKind::Plain,
         };
-        self.home.apply(Verb::Pay(Box::new(request)));
+        self.home.apply(Command::Pay(Box::new(request)));
     }
 
     fn reverse(&mut self) {
         let note = String::new();
         self.apply(match self.order {
-            Some(order) => Verb::ReverseOrder(command::ReverseOrder { order, reason: ReversalReason::Requested, note }),
+            Some(order) => {
+                Command::ReverseOrder(command::ReverseOrder { order, reason: ReversalReason::Requested, note })
+            }
             None => {
                 let (number, reversal) = (upp_number("order"), upp_number("reversal"));
-                Verb::ReverseUpp(command::ReverseUpp { number, msisdn: msisdn(), reversal, note })
+                Command::ReverseUpp(command::ReverseUpp { number, msisdn: msisdn(), reversal, note })
             }
         });
     }
@@ -179,22 +181,22 @@ impl Cell {
     fn refund(&mut self) {
         let amount = Money::fen(REFUND);
         self.apply(match self.order {
-            Some(order) => Verb::RefundOrder(command::RefundOrder { order, amount, note: String::new() }),
+            Some(order) => Command::RefundOrder(command::RefundOrder { order, amount, note: String::new() }),
             None => {
                 let (number, refund) = (upp_number("order"), upp_number("refund"));
-                Verb::RefundUpp(command::RefundUpp { number, msisdn: msisdn(), refund, amount })
+                Command::RefundUpp(command::RefundUpp { number, msisdn: msisdn(), refund, amount })
             }
         });
     }
 
     /// Carries out one effect of the serving province, as the effect worker and the SP would.
-    fn carry_out(&mut self, id: EffectId, effect: &Effect) {
+    fn execute_effect(&mut self, id: EffectId, effect: &Effect) {
         let record = match *effect {
             Effect::ResolvePayment { order, .. } => {
                 let result = match self.home.state.payment(self.order().payment).map(|payment| payment.status) {
                     None | Some(PaymentStatus::Pending) => return,
                     Some(PaymentStatus::Reserved) => {
-                        self.apply(Verb::RecordHold(command::RecordHold { order }));
+                        self.apply(Command::RecordHold(command::RecordHold { order }));
                         return;
                     }
                     Some(PaymentStatus::Declined(refusal)) => Err(refusal),
@@ -203,43 +205,43 @@ impl Cell {
                     }
                     Some(PaymentStatus::Captured | PaymentStatus::PartlyRefunded | PaymentStatus::Refunded) => Ok(()),
                 };
-                Verb::RecordPayment(command::RecordPayment { order, result })
+                Command::RecordPayment(command::RecordPayment { order, result })
             }
             Effect::CapturePayment { order, .. } => {
                 let payment = self.order().payment;
-                self.home.apply(Verb::CapturePayment(command::CapturePayment { payment, amount: None }));
-                Verb::RecordCapture(command::RecordCapture { order })
+                self.home.apply(Command::CapturePayment(command::CapturePayment { payment, amount: None }));
+                Command::RecordCapture(command::RecordCapture { order })
             }
             Effect::ReversePayment { order, .. } => {
                 let (payment, reversal) = (self.order().payment, self.order().reversal().expect("requested").0);
-                self.home.apply(Verb::ReversePayment(command::ReversePayment { payment, reversal, order }));
-                Verb::RecordReversal(command::RecordReversal { order })
+                self.home.apply(Command::ReversePayment(command::ReversePayment { payment, reversal, order }));
+                Command::RecordReversal(command::RecordReversal { order })
             }
             Effect::RefundPayment { order, refund, amount, .. } => {
                 let payment = self.order().payment;
                 let result =
-                    match self.home.apply(Verb::RefundPayment(command::RefundPayment { payment, refund, amount })) {
+                    match self.home.apply(Command::RefundPayment(command::RefundPayment { payment, refund, amount })) {
                         Reply::Refused(refusal) => Err(refusal),
                         _ => Ok(()),
                     };
-                Verb::RecordRefund(command::RecordRefund { order, refund, result })
+                Command::RecordRefund(command::RecordRefund { order, refund, result })
             }
-            Effect::DeliveryNotice { .. } if self.outcome.sp() == Sp::Silent => return,
-            Effect::DeliveryNotice { order, .. } => {
+            Effect::DeliveryWebhook { .. } if self.outcome.sp() == Sp::Silent => return,
+            Effect::DeliveryWebhook { order, .. } => {
                 let accepted = self.outcome.sp() != Sp::Refuses;
                 self.deliveries += u32::from(accepted);
-                Verb::RecordDeliveries(command::RecordDeliveries { answers: vec![(order, accepted)] })
+                Command::RecordDeliveries(command::RecordDeliveries { responses: vec![(order, accepted)] })
             }
-            Effect::TellUpp { end, .. } => {
-                self.upp_notices.push(end);
-                let is_lost = matches!(self.outcome, Outcome::NoticeLost | Outcome::NoticeUnanswered);
-                if is_lost && self.upp_notices.len() == 1 {
+            Effect::NotifyUpp { result: end, .. } => {
+                self.upp_webhooks.push(end);
+                let is_lost = matches!(self.outcome, Outcome::WebhookLost | Outcome::WebhookResponseLost);
+                if is_lost && self.upp_webhooks.len() == 1 {
                     return;
                 }
-                Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![id] })
+                Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![id] })
             }
             Effect::Call { .. } => return,
-            _ => Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![id] }),
+            _ => Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![id] }),
         };
         self.apply(record);
     }
@@ -250,7 +252,7 @@ impl Cell {
             self.reverse();
         } else {
             self.deliveries += 1;
-            self.apply(Verb::ConfirmUpp(command::ConfirmUpp { number: upp_number("order"), msisdn: msisdn() }));
+            self.apply(Command::ConfirmUpp(command::ConfirmUpp { number: upp_number("order"), msisdn: msisdn() }));
         }
     }
 
@@ -260,7 +262,7 @@ impl Cell {
             let now = self.serving().now();
             let due = self.serving().effects_from(EffectId(0)).filter(|row| row.not_before <= now);
             for row in due.cloned().collect::<Vec<_>>() {
-                self.carry_out(row.id, &row.effect);
+                self.execute_effect(row.id, &row.effect);
             }
             if self.flow == Flow::Upp && self.status() == "paid" {
                 self.upp_delivers();
@@ -268,22 +270,22 @@ impl Cell {
             if self.is_idle() {
                 return Ok(());
             }
-            self.pass(STEP_MS);
+            self.advance(STEP_MS);
         }
         Err(format!("it is still {}", self.status()))
     }
 
-    fn pass(&mut self, ms: u64) {
-        self.home.pass(ms);
+    fn advance(&mut self, ms: u64) {
+        self.home.advance(ms);
         if self.away.is_some() {
-            self.apply(Verb::Tick);
+            self.apply(Command::Tick);
         }
     }
 
     fn is_idle(&self) -> bool {
         let mut effects =
             [&self.home.state, self.serving()].into_iter().flat_map(|state| state.effects_from(EffectId(0)));
-        effects.all(|row| matches!(row.effect, Effect::Sms { .. } | Effect::TellBank { .. }))
+        effects.all(|row| matches!(row.effect, Effect::Sms { .. } | Effect::NotifyBank { .. }))
     }
 
     /// Returns the status in the table's terms.
@@ -308,13 +310,13 @@ impl Cell {
     }
 
     /// Runs the cell to its end, and returns the final status.
-    fn play(&mut self, case: &Case) -> Result<String, String> {
-        let behave = |home: &Bench, faults: &serde_json::Value| {
+    fn run_to_end(&mut self, case: &Case) -> Result<String, String> {
+        let behave = |home: &Fixture, faults: &serde_json::Value| {
             home.behave(serde_json::from_value(faults.clone()).expect("a fault profile"));
         };
         behave(&self.home, &case.faults);
         let operation = self.outcome.operation();
-        if operation == Operation::CallOffFirst {
+        if operation == Operation::CancelFirst {
             self.reverse();
             let late = self.buy();
             ensure(late == Err(Refusal::AlreadyReversed), || format!("the late payment gets {late:?}"))?;
@@ -327,13 +329,13 @@ impl Cell {
             behave(&self.home, &case.faults_after);
         }
         match operation {
-            Operation::CallOff | Operation::Reversal => self.reverse(),
+            Operation::Cancel | Operation::Reversal => self.reverse(),
             Operation::Refund => self.refund(),
-            Operation::Purchase | Operation::CallOffFirst => {}
+            Operation::Purchase | Operation::CancelFirst => {}
         }
         self.run()?;
         let status = self.status();
-        self.pass(AFTERWARDS_MS);
+        self.advance(AFTERWARDS_MS);
         ensure(self.is_idle() && self.status() == status, || format!("{status} has become {}", self.status()))?;
         Ok(status)
     }
@@ -352,7 +354,7 @@ impl Cell {
         let was_delivered = cost > 0 || self.outcome.operation() == Operation::Reversal;
         equal("the number of deliveries", self.deliveries.into(), was_delivered.into())?;
         equal("suspense", home.books("suspense"), case.suspense)?;
-        if home.is_outside() {
+        if home.is_external() {
             equal("the claim on the external system", -home.books("rail_"), cost + case.suspense)?;
         }
         if self.flow != Flow::Local {
@@ -370,12 +372,14 @@ impl Cell {
             equal("the SP's claim", credit("sp_payable"), cost)?;
             equal("the serving province's claim", -credit("due_from"), if self.away.is_some() { cost } else { 0 })?;
         }
-        let notices = &self.upp_notices;
-        if matches!(self.outcome, Outcome::NoticeLost | Outcome::NoticeUnanswered) {
-            ensure(*notices == [UppEnd::Paid; 2], || format!("the UPP was sent {notices:?} instead of two of Paid"))?;
+        let webhooks = &self.upp_webhooks;
+        if matches!(self.outcome, Outcome::WebhookLost | Outcome::WebhookResponseLost) {
+            ensure(*webhooks == [UppResult::Paid; 2], || {
+                format!("the UPP was sent {webhooks:?} instead of two of Paid")
+            })?;
         }
-        ensure(notices.windows(2).all(|pair| pair[0] == pair[1]), || format!("the UPP was sent {notices:?}"))?;
-        ensure(home.most_asked() <= 3, || format!("{} queries about one call", home.most_asked()))
+        ensure(webhooks.windows(2).all(|pair| pair[0] == pair[1]), || format!("the UPP was sent {webhooks:?}"))?;
+        ensure(home.max_queries() <= 3, || format!("{} queries about one call", home.max_queries()))
     }
 }
 
@@ -384,12 +388,12 @@ fn upp_number(text: &str) -> UppNumber {
 }
 
 /// Returns a line for each cell of the flow that does not end as the table says.
-fn failures(flow: Flow, broken: Option<Break>) -> Vec<String> {
+fn failures(flow: Flow, broken: Option<GatewayBug>) -> Vec<String> {
     let failure = |key @ (_, account, outcome): CellKey| {
         let case = outcome.case(flow, account).expect("the cell is in the table");
         let mut cell = Cell::new(key, broken);
-        let why = cell.play(&case).and_then(|status| cell.check(&case, &status)).err()?;
-        Some(format!("{} | {} | {}: {why}", flow.name(), account.name(), outcome.name()))
+        let reason = cell.run_to_end(&case).and_then(|status| cell.check(&case, &status)).err()?;
+        Some(format!("{} | {} | {}: {reason}", flow.name(), account.name(), outcome.name()))
     };
     cells_of(flow).into_iter().filter_map(failure).collect()
 }
@@ -404,7 +408,7 @@ fn all_order_cells_end_as_specified() {
 
 #[test]
 fn broken_gateway_fails_some_cells() {
-    for broken in Break::ALL {
+    for broken in GatewayBug::ALL {
         assert!(!failures(Flow::Local, Some(broken)).is_empty(), "{broken:?} was not detected");
     }
 }

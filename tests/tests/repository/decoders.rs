@@ -4,13 +4,13 @@
 #![allow(clippy::expect_used, reason = "a test")]
 
 use mpss_tests::decoders::{self, Decoder};
-use mpss_tests::seeded::Seeded;
+use mpss_tests::seeded::SeededRng;
 
 /// Number of mutated and random inputs per decoder.
 const ROUNDS: usize = 4_000;
 
 fn read(decoder: &Decoder, bytes: &[u8], origin: &str) -> bool {
-    std::panic::catch_unwind(|| (decoder.understands)(bytes))
+    std::panic::catch_unwind(|| (decoder.decode)(bytes))
         .unwrap_or_else(|_| panic!("{} panics on {origin}: {:?}", decoder.name, String::from_utf8_lossy(bytes)))
 }
 
@@ -30,8 +30,8 @@ fn every_decoder_has_valid_and_invalid_seeds() {
 
 #[test]
 fn every_seed_directory_has_a_decoder() {
-    let folder = decoders::seed_folder("");
-    for entry in std::fs::read_dir(folder).expect("seeds") {
+    let dir = decoders::seed_dir("");
+    for entry in std::fs::read_dir(dir).expect("seeds") {
         let name = entry.expect("an entry").file_name().to_string_lossy().into_owned();
         assert!(decoders::by_name(&name).is_some(), "seeds/{name} is nobody's");
     }
@@ -39,7 +39,7 @@ fn every_seed_directory_has_a_decoder() {
 
 #[test]
 fn mutated_and_random_inputs_never_panic() {
-    let seeded = Seeded::from_environment();
+    let seeded = SeededRng::from_environment();
     for decoder in decoders::ALL {
         let mut seeded = seeded.fork(decoder.name);
         let seeds = decoders::seeds(decoder.name);
@@ -49,7 +49,7 @@ fn mutated_and_random_inputs_never_panic() {
                 seeded.bytes(512)
             } else {
                 let seed = &seeded.pick(&seeds).1.clone();
-                decoders::damaged(seed, &mut seeded)
+                decoders::mutate(seed, &mut seeded)
             };
             if read(decoder, &bytes, "damage") { understood += 1 } else { refused += 1 }
         }

@@ -6,16 +6,16 @@
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use mpss_simulations::chaos::fault::Fault;
+use mpss_simulations::chaos::fault::FaultCategory;
 use mpss_simulations::chaos::{ChaosPlan, run};
 use mpss_tests::binary;
 use mpss_tests::fixture::TestDir;
-use mpss_tests::seeded::Seeded;
+use mpss_tests::seeded::SeededRng;
 
 /// A run continues until this many orders were acknowledged.
 const ORDERS_MIN: usize = 100;
 
-fn plan(mpss: &Path, directory: &TestDir, seed: u64, seconds: u64, faults: &[Fault]) -> ChaosPlan {
+fn plan(mpss: &Path, directory: &TestDir, seed: u64, seconds: u64, faults: &[FaultCategory]) -> ChaosPlan {
     ChaosPlan {
         mpss: mpss.to_owned(),
         seed,
@@ -33,16 +33,22 @@ fn plan(mpss: &Path, directory: &TestDir, seed: u64, seconds: u64, faults: &[Fau
 #[test]
 #[ignore = "full tier: needs root and strace"]
 fn no_acknowledged_write_is_lost_under_any_fault() {
-    let seed = Seeded::from_environment().bits() % 1_000_000;
-    let folder = TestDir::create();
-    let report = run(&plan(binary::mpss(), &folder, seed, 40, &Fault::ALL)).unwrap_or_else(|why| panic!("{why}"));
-    let told = report.told();
-    eprintln!("{told}");
-    assert_eq!(report.exit_code(), 0, "{told}");
-    assert!(report.blows.values().all(|struck| struck.hit > 0), "{told}");
-    assert!(report.met.no_room > 0 && report.met.io_errors > 0 && report.met.refused + report.met.broken > 0, "{told}");
-    assert!(report.checked.orders >= ORDERS_MIN as u64, "too few orders: {told}");
-    assert_eq!(report.checked.replicas, report.nodes, "{told}");
+    let seed = SeededRng::from_environment().bits() % 1_000_000;
+    let dir = TestDir::create();
+    let report =
+        run(&plan(binary::mpss(), &dir, seed, 40, &FaultCategory::ALL)).unwrap_or_else(|reason| panic!("{reason}"));
+    let text = report.to_text();
+    eprintln!("{text}");
+    assert_eq!(report.exit_code(), 0, "{text}");
+    assert!(report.injections.values().all(|counts| counts.observed > 0), "{text}");
+    assert!(
+        report.effects.disk_full > 0
+            && report.effects.io_errors > 0
+            && report.effects.refused + report.effects.broken > 0,
+        "{text}"
+    );
+    assert!(report.checked.orders >= ORDERS_MIN as u64, "too few orders: {text}");
+    assert_eq!(report.checked.replicas, report.nodes, "{text}");
 }
 
 /// Runs a wrapper that deletes the data directory on every start. The run must detect it, either because the group
@@ -50,21 +56,22 @@ fn no_acknowledged_write_is_lost_under_any_fault() {
 #[test]
 #[ignore = "full tier: tests the chaos run itself"]
 fn data_loss_on_restart_is_detected() {
-    const FORGETFUL: &str = r#"#!/bin/sh
+    const DATA_LOSS_WRAPPER: &str = r#"#!/bin/sh
 if [ "$1" = test-node ]; then
     data=$(sed -n 's/^node.data_dir = "\(.*\)"$/\1/p' "$3")
     [ -n "$data" ] && rm -rf -- "$data"
 fi
 exec MPSS "$@"
 "#;
-    let folder = TestDir::create();
-    let program = folder.path().join("mpss");
+    let dir = TestDir::create();
+    let executable = dir.path().join("mpss");
     let mpss = binary::mpss().to_str().expect("a plain path");
-    std::fs::write(&program, FORGETFUL.replace("MPSS", mpss)).expect("written");
-    std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755)).expect("made executable");
-    let report = run(&plan(&program, &folder, 1, 10, &[Fault::Kill])).unwrap_or_else(|why| panic!("{why}"));
-    let told = report.told();
-    eprintln!("{told}");
-    assert_eq!(report.exit_code(), 1, "{told}");
-    assert!(told.contains("rerun         mpss-chaos --seed=1"), "{told}");
+    std::fs::write(&executable, DATA_LOSS_WRAPPER.replace("MPSS", mpss)).expect("written");
+    std::fs::set_permissions(&executable, std::fs::Permissions::from_mode(0o755)).expect("made executable");
+    let report =
+        run(&plan(&executable, &dir, 1, 10, &[FaultCategory::Kill])).unwrap_or_else(|reason| panic!("{reason}"));
+    let text = report.to_text();
+    eprintln!("{text}");
+    assert_eq!(report.exit_code(), 1, "{text}");
+    assert!(text.contains("rerun         mpss-chaos --seed=1"), "{text}");
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use mpss_api::development;
 use mpss_api_types::{Client, Request, Response};
 use mpss_tests::fixture::{TIMEOUT, TestDir};
-use mpss_tests::patience::until;
+use mpss_tests::poll::until;
 use mpss_tests::process::Process;
 use mpss_tests::{binary, reaper};
 use reqwest::header::{ACCEPT_LANGUAGE, COOKIE, LOCATION, SET_COOKIE};
@@ -30,13 +30,13 @@ fn run(mpss: &Path, arguments: &[&str]) -> Output {
         .spawn()
         .expect("mpss starts");
     let pid = child.id();
-    reaper::born(pid);
+    reaper::register(pid);
     let output = child.wait_with_output().expect("it ends");
-    reaper::dead(pid);
+    reaper::unregister(pid);
     output
 }
 
-fn told(output: &Output) -> String {
+fn printed(output: &Output) -> String {
     format!("{}\n{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
 }
 
@@ -125,7 +125,7 @@ fn whole_steps(text: &str) -> Vec<String> {
 #[test]
 fn scripted_day_prints_all_steps_and_succeeds() {
     let output = run(binary::mpss(), &[]);
-    let text = told(&output);
+    let text = printed(&output);
     assert!(output.status.success(), "{:?}\n{text}", output.status);
     let wide: Vec<_> = text.lines().filter(|line| line.contains('✓') && line.width() > 100).collect();
     assert!(wide.is_empty(), "wider than a terminal: {wide:#?}");
@@ -140,7 +140,7 @@ fn scripted_day_prints_all_steps_and_succeeds() {
 #[test]
 fn broken_ledger_is_detected() {
     let output = run(binary::mpss(), &["--break", "books"]);
-    let text = told(&output);
+    let text = printed(&output);
     assert_eq!(output.status.code(), Some(1), "{text}");
     assert!(
         text.contains("due_") || text.contains("clearing") || text.contains("invariant"),
@@ -155,14 +155,14 @@ fn after<'a>(text: &'a str, before: &str) -> Option<&'a str> {
 
 #[tokio::test]
 async fn start_page_signs_in_each_role_and_kills_a_leader() {
-    let folder = TestDir::create();
-    let data = folder.path().join("nation");
+    let dir = TestDir::create();
+    let data = dir.path().join("nation");
     let arguments = ["demo", "--starts-at", STARTS_AT, "--data-dir", data.to_str().expect("a plain path")];
-    let demo = Process::new("mpss demo", binary::mpss(), &arguments, &folder.path().join("printed"));
+    let demo = Process::new("mpss demo", binary::mpss(), &arguments, &dir.path().join("printed"));
     demo.start();
     let page = until("the demo names its page", Duration::from_mins(3), async || {
         let printed = demo.log();
-        if !demo.runs() {
+        if !demo.is_running() {
             panic!("it has ended:\n{printed}");
         }
         after(&printed, "\nOpen ").map(str::to_owned).ok_or(printed)
@@ -187,16 +187,16 @@ async fn start_page_signs_in_each_role_and_kills_a_leader() {
         assert!(theirs.contains(is_theirs), "{who}: {theirs}");
     }
 
-    let seen = async || {
+    let observed = async || {
         let page = browser.get(&page).header(ACCEPT_LANGUAGE, "en").send().await.expect("a response");
         page.text().await.expect("a page")
     };
     let shows = async |what: &str, all: &[&str]| {
-        let look = async || {
-            let page = seen().await;
+        let check = async || {
+            let page = observed().await;
             if all.iter().all(|words| page.contains(words)) { Ok(()) } else { Err(page) }
         };
-        until(what, TIMEOUT, look).await;
+        until(what, TIMEOUT, check).await;
     };
     let balanced = "Debits equal credits in each province";
     shows("people buy, and the books balance", &["sold in", "¥", balanced]).await;
@@ -204,33 +204,33 @@ async fn start_page_signs_in_each_role_and_kills_a_leader() {
     shows("another leads, and the killed one comes back", &["took over after", "it is back", balanced]).await;
 
     demo.terminate();
-    assert!(demo.ended(TIMEOUT).await.success(), "{}", demo.log_tail());
+    assert!(demo.wait_for_exit(TIMEOUT).await.success(), "{}", demo.log_tail());
 }
 
 /// A running demo or sandbox whose business time started at noon on 2026-11-23.
-struct Driven {
+struct RunningDemo {
     _process: Process,
-    _folder: TestDir,
+    _dir: TestDir,
     ready: Value,
     client: Client,
     keys: AtomicU32,
 }
 
-impl Driven {
+impl RunningDemo {
     async fn start(subcommand: &str) -> Self {
-        let folder = TestDir::create();
-        let [file, data] = ["ready.json", "nation"].map(|name| folder.path().join(name).display().to_string());
+        let dir = TestDir::create();
+        let [file, data] = ["ready.json", "nation"].map(|name| dir.path().join(name).display().to_string());
         let mut arguments = vec![subcommand, "--starts-at", STARTS_AT, "--ready-file", &file];
         if subcommand == "demo" {
             arguments.extend(["--data-dir", &data]);
         }
-        let process = Process::new(subcommand, binary::mpss(), &arguments, &folder.path().join("printed"));
+        let process = Process::new(subcommand, binary::mpss(), &arguments, &dir.path().join("printed"));
         process.start();
         let read = async || std::fs::read(&file).map_err(|_| process.log());
         let ready = serde_json::from_slice(&until("it is ready", Duration::from_mins(3), read).await).expect("JSON");
         Self {
             _process: process,
-            _folder: folder,
+            _dir: dir,
             ready,
             client: development::client("test").recording(),
             keys: AtomicU32::new(0),
@@ -241,15 +241,15 @@ impl Driven {
         self.ready["simulators"][name].as_str().expect("its address")
     }
 
-    fn doors(&self) -> Vec<String> {
+    fn urls(&self) -> Vec<String> {
         serde_json::from_value(self.ready["provinces"]["44"].clone()).expect("addresses")
     }
 
-    async fn done(&self, doors: &[String], path: &str, body: Value) -> Response {
-        let ask = Request::post(path, body).with_key(format!("key-{}", self.keys.fetch_add(1, Ordering::Relaxed)));
-        let answer = self.client.send_within(doors, &ask, TIMEOUT).await.expect("a response");
-        assert!(answer.is_success(), "{path}: {}", answer.body);
-        answer
+    async fn post(&self, urls: &[String], path: &str, body: Value) -> Response {
+        let request = Request::post(path, body).with_key(format!("key-{}", self.keys.fetch_add(1, Ordering::Relaxed)));
+        let response = self.client.send_within(urls, &request, TIMEOUT).await.expect("a response");
+        assert!(response.is_success(), "{path}: {}", response.body);
+        response
     }
 
     async fn set_clock(&self, body: Value) -> Response {
@@ -258,10 +258,10 @@ impl Driven {
     }
 
     /// Returns the kind and amount of each line in a party's reconciliation file, including the total.
-    async fn books(&self, party: &str, day: &str) -> Vec<String> {
+    async fn records(&self, party: &str, day: &str) -> Vec<String> {
         let client = reqwest::Client::builder().no_proxy().build().expect("a client");
-        let answer = client.get(format!("{}/simulator/books/{day}", self.simulator(party))).send().await;
-        let file = answer.and_then(reqwest::Response::error_for_status).expect("a file").text().await.expect("text");
+        let response = client.get(format!("{}/simulator/books/{day}", self.simulator(party))).send().await;
+        let file = response.and_then(reqwest::Response::error_for_status).expect("a file").text().await.expect("text");
         let lines = file.lines().skip(1).map(|line| line.split(',').collect::<Vec<_>>());
         lines.map(|cells| format!("{} {}", cells[1], cells[5])).collect()
     }
@@ -269,63 +269,63 @@ impl Driven {
 
 #[tokio::test]
 async fn sandbox_controls_clock_and_nodes_and_serves_sp_records() {
-    let sandbox = Driven::start("sandbox").await;
-    let (doors, clock) = (sandbox.doors(), [sandbox.simulator("clock").to_owned()]);
+    let sandbox = RunningDemo::start("sandbox").await;
+    let (urls, clock) = (sandbox.urls(), [sandbox.simulator("clock").to_owned()]);
     let purchase = json!({
         "msisdn": sandbox.ready["subscribers"]["yes"][0], "product_id": sandbox.ready["product_id"], "quantity": 4,
         "account_kind": "virtual", "payment_password": sandbox.ready["payment_password"], "channel": "app",
     });
-    let order = sandbox.done(&doors, "/v1/orders", purchase).await.expect_text("order_id");
+    let order = sandbox.post(&urls, "/v1/orders", purchase).await.expect_text("order_id");
     assert!(order.starts_with("O2026112304"), "{order}");
     let delivered = async || {
-        let shown = sandbox.client.send_once(&doors[0], &Request::get(format!("/v1/orders/{order}"))).await?;
+        let shown = sandbox.client.send_once(&urls[0], &Request::get(format!("/v1/orders/{order}"))).await?;
         if shown.body["status"] == "delivered" { Ok(()) } else { Err(shown.body.to_string()) }
     };
     until("a webhook signed with the system clock is accepted", TIMEOUT, delivered).await;
 
-    sandbox.done(&clock, "/simulator/nodes/44-1/stop", json!({})).await;
-    assert!(sandbox.client.send_once(&doors[0], &Request::get("/healthz")).await.is_err());
+    sandbox.post(&clock, "/simulator/nodes/44-1/stop", json!({})).await;
+    assert!(sandbox.client.send_once(&urls[0], &Request::get("/healthz")).await.is_err());
     assert_eq!(sandbox.set_clock(json!({ "at": "2026-11-24T00:10:00+08:00" })).await.status, 200);
     assert_eq!(sandbox.set_clock(json!({ "at": "2026-11-23T13:00:00+08:00" })).await.code(), "clock_only_forward");
     assert_eq!(sandbox.set_clock(json!({ "at": "2026-11-25T00:00:00Z", "province": "51" })).await.status, 400);
-    sandbox.done(&clock, "/simulator/nodes/44-1/start", json!({})).await;
+    sandbox.post(&clock, "/simulator/nodes/44-1/start", json!({})).await;
 
     let refund = json!({ "amount": "1.00", "reason": "buyer request" });
-    sandbox.done(&doors[..1], &format!("/v1/orders/{order}/refunds"), refund).await;
-    assert_eq!(sandbox.books("sp", "2026-11-23").await, ["sale 400", "total 400"]);
-    assert_eq!(sandbox.books("sp", "2026-11-24").await, ["refund 100", "total 100"]);
+    sandbox.post(&urls[..1], &format!("/v1/orders/{order}/refunds"), refund).await;
+    assert_eq!(sandbox.records("sp", "2026-11-23").await, ["sale 400", "total 400"]);
+    assert_eq!(sandbox.records("sp", "2026-11-24").await, ["refund 100", "total 100"]);
 }
 
 #[tokio::test]
 async fn demo_bank_and_upp_records_follow_the_clock() {
     const MSISDN: &str = "13300046201";
-    let demo = Driven::start("demo").await;
+    let demo = RunningDemo::start("demo").await;
     let [bank, upp] = ["bank", "upp"].map(|name| [demo.simulator(name).to_owned()]);
-    demo.done(
-        &demo.doors(),
+    demo.post(
+        &demo.urls(),
         "/v1/accounts",
         json!({ "msisdn": MSISDN, "kind": "virtual", "payment_password": "482913" }),
     )
     .await;
     for _ in 0..2 {
         let push = json!({ "msisdn": MSISDN, "amount_fen": 5_000, "bank_reference": "P1" });
-        assert_eq!(demo.done(&bank, "/simulator/bank/top-ups", push).await.body["status"], 201);
+        assert_eq!(demo.post(&bank, "/simulator/bank/top-ups", push).await.body["status"], 201);
     }
     let payment = json!({ "times": 2, "body": {
         "msisdn": MSISDN, "account_kind": "virtual", "amount_fen": 2_000, "title": "a flight", "payment_password": "482913",
     } });
-    demo.done(&upp, "/simulator/upp/orders/N1/payment", payment).await;
-    demo.done(&upp, "/simulator/upp/orders/N1/confirmation", json!({ "body": { "msisdn": MSISDN } })).await;
+    demo.post(&upp, "/simulator/upp/orders/N1/payment", payment).await;
+    demo.post(&upp, "/simulator/upp/orders/N1/confirmation", json!({ "body": { "msisdn": MSISDN } })).await;
 
     let apart = demo.set_clock(json!({ "at": "2026-11-24T00:00:02+08:00", "province": "51" })).await;
     let day_of = |province: &str| apart.body["provinces"][province].as_str().and_then(|at| at.get(..10));
     assert_eq!([day_of("44"), day_of("51")], [Some("2026-11-23"), Some("2026-11-24")]);
     assert_eq!(demo.set_clock(json!({ "at": "2026-11-24T00:10:00+08:00" })).await.status, 200);
     let refund = json!({ "times": 2, "body": { "msisdn": MSISDN, "refund_number": "F1", "amount_fen": 500 } });
-    demo.done(&upp, "/simulator/upp/orders/N1/refund", refund).await;
+    demo.post(&upp, "/simulator/upp/orders/N1/refund", refund).await;
 
-    assert_eq!(demo.books("bank", "2026-11-23").await, ["push 5000", "total 5000"]);
-    assert_eq!(demo.books("upp", "2026-11-23").await, ["payment 2000", "total 2000"]);
-    assert_eq!(demo.books("upp", "2026-11-24").await, ["refund 500", "total 500"]);
-    assert_eq!(demo.books("recharge", "2026-11-24").await, ["total 0"]);
+    assert_eq!(demo.records("bank", "2026-11-23").await, ["push 5000", "total 5000"]);
+    assert_eq!(demo.records("upp", "2026-11-23").await, ["payment 2000", "total 2000"]);
+    assert_eq!(demo.records("upp", "2026-11-24").await, ["refund 500", "total 500"]);
+    assert_eq!(demo.records("recharge", "2026-11-24").await, ["total 0"]);
 }

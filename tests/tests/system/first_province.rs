@@ -5,7 +5,7 @@ use std::path::Path;
 
 use mpss_tests::binary;
 use mpss_tests::fixture::{TIMEOUT, TestDir};
-use mpss_tests::patience::until;
+use mpss_tests::poll::until;
 
 use crate::init::{get, init_province, printed, run, serve};
 
@@ -18,13 +18,13 @@ fn reversed_pepper(file: &str) -> String {
 
 #[tokio::test]
 async fn init_creates_a_working_province() {
-    let folder = TestDir::create();
-    let first = folder.path().join("first");
+    let dir = TestDir::create();
+    let first = dir.path().join("first");
     let file = |name: &str| first.join(name).to_str().expect("a plain path").to_owned();
     let address = init_province(&first);
     let node = |number: u32| {
         let settings = file(&format!("node-{number}.toml"));
-        serve(number, &settings, &folder.path().join(format!("log-{number}")))
+        serve(number, &settings, &dir.path().join(format!("log-{number}")))
     };
     let url = format!("http://{address}");
 
@@ -69,9 +69,9 @@ async fn init_creates_a_working_province() {
     // Secrets are compared only with nodes that know a leader.
     until("one of the other two leads", TIMEOUT, async || {
         let status = run(binary::mpss(), &["status", "--json", "--url", &url]);
-        let seen: serde_json::Value = serde_json::from_slice(&status.stdout).map_err(|_| printed(&status))?;
-        let is_led = |node: usize| matches!(seen["nodes"][node]["leader"].as_u64(), Some(1 | 2));
-        if is_led(0) && is_led(1) { Ok(()) } else { Err(printed(&status)) }
+        let observed: serde_json::Value = serde_json::from_slice(&status.stdout).map_err(|_| printed(&status))?;
+        let has_leader = |node: usize| matches!(observed["nodes"][node]["leader"].as_u64(), Some(1 | 2));
+        if has_leader(0) && has_leader(1) { Ok(()) } else { Err(printed(&status)) }
     })
     .await;
     let own = std::fs::read_to_string(file("node-3.toml")).expect("settings");
@@ -81,8 +81,8 @@ async fn init_creates_a_working_province() {
         let refused = run(binary::mpss(), &["serve", "--config", &file("node-3.toml")]);
         let text = printed(&refused);
         assert_eq!(refused.status.code(), Some(2), "{text}");
-        let why = "setting password.peppers.1 differs from that of node 1 and node 2";
-        if text.contains(why) { Ok(()) } else { Err(text) }
+        let reason = "setting password.peppers.1 differs from that of node 1 and node 2";
+        if text.contains(reason) { Ok(()) } else { Err(text) }
     })
     .await;
     std::fs::write(file("node-3.toml"), own).expect("settings");
@@ -96,16 +96,16 @@ async fn init_creates_a_working_province() {
     assert!(printed(&status).contains("unreachable") && !status.status.success(), "{}", printed(&status));
 
     // Node 3 must be reported as unreachable although its log is current. A single node of three is not ready.
-    let asks = async |path: &str| get(&format!("{url}{path}")).await;
+    let requests = async |path: &str| get(&format!("{url}{path}")).await;
     until("the group reports the missing node", TIMEOUT, async || {
-        let (_, cluster) = asks("/v1/cluster").await?;
-        let (_, page) = asks("/").await?;
+        let (_, cluster) = requests("/v1/cluster").await?;
+        let (_, page) = requests("/").await?;
         if cluster.contains("unreachable") && page.contains("unreachable") { Ok(()) } else { Err(cluster) }
     })
     .await;
     let readiness_is = async |wanted: u16| {
-        let (status, why) = asks("/readyz").await?;
-        if status == wanted { Ok(()) } else { Err(why) }
+        let (status, reason) = requests("/readyz").await?;
+        if status == wanted { Ok(()) } else { Err(reason) }
     };
     until("two of three nodes are ready", TIMEOUT, async || readiness_is(200).await).await;
     two.kill();
@@ -115,6 +115,6 @@ async fn init_creates_a_working_province() {
     one.kill();
     std::fs::write(file("node-2.toml"), reversed_pepper(&file("node-2.toml"))).expect("settings");
     let refused = run(binary::mpss(), &["serve", "--config", &file("node-2.toml")]);
-    let why = "setting password.peppers.1 differs from the secret that this province has used";
-    assert!(refused.status.code() == Some(2) && printed(&refused).contains(why), "{}", printed(&refused));
+    let reason = "setting password.peppers.1 differs from the secret that this province has used";
+    assert!(refused.status.code() == Some(2) && printed(&refused).contains(reason), "{}", printed(&refused));
 }

@@ -15,8 +15,8 @@ use mpss_tests::{binary, clock, ports};
 const PORTS: u16 = 24;
 
 /// Runs a command to completion.
-pub(crate) fn run(program: &Path, arguments: &[&str]) -> Output {
-    Command::new(program).args(arguments).env("no_proxy", "*").output().expect("the program starts")
+pub(crate) fn run(executable: &Path, arguments: &[&str]) -> Output {
+    Command::new(executable).args(arguments).env("no_proxy", "*").output().expect("the program starts")
 }
 
 /// Returns an `mpss serve` process for the configuration file `config`, not yet started.
@@ -32,7 +32,7 @@ pub(crate) fn printed(output: &Output) -> String {
 
 /// Runs `mpss init` on reserved ports and returns the address of the first node's API.
 pub(crate) fn init_province(directory: &Path) -> SocketAddr {
-    let address = ports::free_in_a_row(PORTS);
+    let address = ports::free_range(PORTS);
     let port = address.port().to_string();
     let output = run(binary::mpss(), &["init", directory.to_str().expect("a UTF-8 path"), "--port", &port]);
     assert!(output.status.success(), "{}", printed(&output));
@@ -42,7 +42,7 @@ pub(crate) fn init_province(directory: &Path) -> SocketAddr {
 /// Sends a GET request as a built-in user, bypassing any proxy, and returns the status and the body.
 pub(crate) async fn get(url: &str) -> Result<(u16, String), String> {
     let (origin, path) = url.split_at(url.match_indices('/').nth(2).expect("a URL with a path").0);
-    let reply = BuiltInUsers(sockets()).ask(origin, &Request::get(path).message(0), TIMEOUT).await;
+    let reply = BuiltInUsers(sockets()).send(origin, &Request::get(path).message(0), TIMEOUT).await;
     let reply = reply.map_err(|error| format!("{url}: {error:?}"))?;
     Ok((reply.status, String::from_utf8_lossy(&reply.body).into_owned()))
 }

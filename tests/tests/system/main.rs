@@ -10,11 +10,11 @@
 #![allow(clippy::expect_used, reason = "a test")]
 
 mod bad_input;
-mod begin_again;
 mod catalogue_file;
 mod chaos;
 mod clock;
 mod demo;
+mod encrypted_password;
 mod first_province;
 mod init;
 mod ivr;
@@ -24,8 +24,8 @@ mod process_chaos;
 mod racing;
 mod rails;
 mod restart;
+mod restore;
 mod roaming_by_sms;
-mod sealed_password;
 mod unreachable;
 mod upgrade;
 mod visibility;

@@ -5,52 +5,52 @@ use std::collections::BTreeMap;
 
 use futures::StreamExt;
 use mpss_api_types::{OpenAccountRequest, Request, Response, endpoints};
-use mpss_tests::fixture::{plan, with_country};
+use mpss_tests::fixture::{plan, with_cluster};
+use mpss_tests::harness::{Harness, NewProduct};
 use mpss_tests::number_table::{self, Row};
-use mpss_tests::seeded::Seeded;
-use mpss_tests::trade::{Goods, Trade};
+use mpss_tests::seeded::SeededRng;
 use serde_json::json;
 
-const ASKED_AT_ONCE: usize = 16;
+const CONCURRENT_LOOKUPS: usize = 16;
 
-async fn look_up(trade: Trade<'_>, msisdn: &str) -> Response {
-    let ask = Request::get(format!("/v1/number-plan/{msisdn}"));
-    trade.ask("44", &ask).await.expect("a response")
+async fn look_up(harness: Harness<'_>, msisdn: &str) -> Response {
+    let request = Request::get(format!("/v1/number-plan/{msisdn}"));
+    harness.send("44", &request).await.expect("a response")
 }
 
 /// Looks up `numbers` concurrently and returns the differences that `differs` reports.
 async fn all(
-    trade: Trade<'_>,
+    harness: Harness<'_>,
     numbers: Vec<String>,
     differs: impl Fn(&str, &Response) -> Option<String>,
 ) -> Vec<String> {
-    let asked = numbers.into_iter().map(|number| async move {
-        let answer = look_up(trade, &number).await;
-        (number, answer)
+    let requests = numbers.into_iter().map(|number| async move {
+        let response = look_up(harness, &number).await;
+        (number, response)
     });
-    let mut asked = futures::stream::iter(asked).buffer_unordered(ASKED_AT_ONCE);
-    let mut wrong = Vec::new();
-    while let Some((number, answer)) = asked.next().await {
-        wrong.extend(
-            differs(&number, &answer).map(|what| format!("{number}: {what}: {} {}", answer.status, answer.body)),
+    let mut requests = futures::stream::iter(requests).buffer_unordered(CONCURRENT_LOOKUPS);
+    let mut violations = Vec::new();
+    while let Some((number, response)) = requests.next().await {
+        violations.extend(
+            differs(&number, &response).map(|what| format!("{number}: {what}: {} {}", response.status, response.body)),
         );
     }
-    wrong
+    violations
 }
 
-fn is_row(number: &str, row: &Row, answer: &Response) -> Option<String> {
-    let right = answer.status == 200
-        && answer.body["msisdn"] == number
-        && answer.body["home_province"] == row.province
-        && answer.body["operator"] == row.operator;
+fn is_row(number: &str, row: &Row, response: &Response) -> Option<String> {
+    let right = response.status == 200
+        && response.body["msisdn"] == number
+        && response.body["home_province"] == row.province
+        && response.body["operator"] == row.operator;
     (!right).then(|| format!("must be {row:?}"))
 }
 
 /// Installs a plan with these lines at `epoch`.
-async fn install(trade: Trade<'_>, key: &str, epoch: u64, lines: &[String]) -> Response {
+async fn install(harness: Harness<'_>, key: &str, epoch: u64, lines: &[String]) -> Response {
     let text = format!("first_prefix,last_prefix,province,operator\n{}\n", lines.join("\n"));
     let request = Request::new("PUT", format!("/v1/number-plan?epoch={epoch}")).body("text/csv", text).with_key(key);
-    trade.ask("44", &request).await.expect("a response")
+    harness.send("44", &request).await.expect("a response")
 }
 
 fn lines() -> Vec<String> {
@@ -58,8 +58,8 @@ fn lines() -> Vec<String> {
     number_table::rows().iter().map(line).collect()
 }
 
-async fn numbers_of_the_plan(trade: Trade<'_>, count: usize) {
-    let mut seeded = Seeded::from_environment();
+async fn numbers_of_the_plan(harness: Harness<'_>, count: usize) {
+    let mut seeded = SeededRng::from_environment();
     let rows = number_table::rows();
     let mut numbers: Vec<String> =
         (0..count).map(|_| number_table::number_in(&rows[seeded.index(rows.len())], &mut seeded)).collect();
@@ -72,28 +72,28 @@ async fn numbers_of_the_plan(trade: Trade<'_>, count: usize) {
     let by_province: BTreeMap<_, _> = rows.iter().map(|row| (&row.province, row)).collect();
     assert_eq!(by_province.len(), 31);
     numbers.extend(by_province.values().map(|row| number_table::number_in(row, &mut seeded)));
-    let wrong = all(trade, numbers, |number, answer| {
-        is_row(number, number_table::row_of(number).expect("drawn from the plan"), answer)
+    let violations = all(harness, numbers, |number, response| {
+        is_row(number, number_table::row_of(number).expect("drawn from the plan"), response)
     })
     .await;
-    assert!(wrong.is_empty(), "{} numbers differ:\n{}", wrong.len(), wrong.join("\n"));
+    assert!(violations.is_empty(), "{} numbers differ:\n{}", violations.len(), violations.join("\n"));
     for written in ["+8618912345678", "8618912345678", "tel:+8618912345678", "%2B8618912345678"] {
-        assert_eq!(look_up(trade, written).await.body["msisdn"], "18912345678", "{written}");
+        assert_eq!(look_up(harness, written).await.body["msisdn"], "18912345678", "{written}");
     }
 }
 
-async fn numbers_outside(trade: Trade<'_>) {
-    let mut seeded = Seeded::new(6);
+async fn unassigned_numbers(harness: Harness<'_>) {
+    let mut seeded = SeededRng::new(6);
     let mut numbers: Vec<String> = (0..500).map(|_| number_table::unassigned(&mut seeded)).collect();
     // Numbers adjacent to ranges.
     let beside = number_table::rows().windows(2).filter(|pair| pair[0].last + 1 < pair[1].first);
     numbers.extend(beside.take(200).map(|pair| format!("{}0000", pair[0].last + 1)));
-    let wrong = all(trade, numbers, |_, answer| {
-        let right = answer.status == 404 && answer.code() == "unknown_number" && answer.body["number"] == 2001;
+    let violations = all(harness, numbers, |_, response| {
+        let right = response.status == 404 && response.code() == "unknown_number" && response.body["number"] == 2001;
         (!right).then(|| "must be unknown".to_owned())
     })
     .await;
-    assert!(wrong.is_empty(), "{} differ:\n{}", wrong.len(), wrong.join("\n"));
+    assert!(violations.is_empty(), "{} differ:\n{}", violations.len(), violations.join("\n"));
     // Neither an unassigned number nor another operator's can open an account.
     let foreign = number_table::rows().iter().find(|row| row.operator == "china-mobile").expect("there are");
     for (number, code) in [
@@ -101,14 +101,14 @@ async fn numbers_outside(trade: Trade<'_>) {
         (number_table::number_in(foreign, &mut seeded), "foreign_operator"),
     ] {
         let open = endpoints::open_account(&OpenAccountRequest::new(&number, "virtual", "482913"));
-        let answer = trade.ask("44", &open.with_key(format!("nobody-{number}"))).await.expect("a response");
-        assert_eq!((answer.status, answer.code()), (422, code), "{}", answer.body);
+        let response = harness.send("44", &open.with_key(format!("nobody-{number}"))).await.expect("a response");
+        assert_eq!((response.status, response.code()), (422, code), "{}", response.body);
     }
 }
 
-async fn broken_plans(trade: Trade<'_>) {
-    let epoch = look_up(trade, "18912345678").await.body["epoch"].as_u64().expect("an epoch");
-    let good = lines();
+async fn broken_plans(harness: Harness<'_>) {
+    let epoch = look_up(harness, "18912345678").await.body["epoch"].as_u64().expect("an epoch");
+    let valid = lines();
     type Breakage<'a> = (&'a str, usize, &'a dyn Fn(&mut Vec<String>));
     let broken: [Breakage<'_>; 7] = [
         ("overlap", 1_001, &|lines| lines[999] = lines[998].clone()),
@@ -126,110 +126,111 @@ async fn broken_plans(trade: Trade<'_>) {
         ("empty line", 4, &|lines| lines[2].clear()),
     ];
     for (what, line, spoil) in broken {
-        let mut lines = good.clone();
+        let mut lines = valid.clone();
         spoil(&mut lines);
-        let changed = lines.iter().zip(&good).position(|(spoilt, good)| spoilt != good).expect("spoilt") + 2;
-        let answer = install(trade, &format!("broken-{}", what.replace(' ', "-")), epoch + 1, &lines).await;
-        assert_eq!((answer.status, answer.code()), (400, "invalid_number_plan"), "{what}: {}", answer.body);
-        let told = answer.expect_text("detail");
-        let named = told.contains(&format!("line {line}")) || told.contains(&format!("line {changed}"));
-        assert!(named, "{what}: line {line} or {changed} is not in {told:?}");
+        let changed = lines.iter().zip(&valid).position(|(spoilt, valid)| spoilt != valid).expect("spoilt") + 2;
+        let response = install(harness, &format!("broken-{}", what.replace(' ', "-")), epoch + 1, &lines).await;
+        assert_eq!((response.status, response.code()), (400, "invalid_number_plan"), "{what}: {}", response.body);
+        let text = response.expect_text("detail");
+        let named = text.contains(&format!("line {line}")) || text.contains(&format!("line {changed}"));
+        assert!(named, "{what}: line {line} or {changed} is not in {text:?}");
     }
-    let answer = install(trade, "not-newer", epoch, &good).await;
-    assert_eq!((answer.status, answer.code()), (422, "plan_not_newer"), "{}", answer.body);
-    let now = look_up(trade, "18912345678").await;
+    let response = install(harness, "not-newer", epoch, &valid).await;
+    assert_eq!((response.status, response.code()), (422, "plan_not_newer"), "{}", response.body);
+    let now = look_up(harness, "18912345678").await;
     assert_eq!(now.body["epoch"], epoch, "a refused plan changes nothing");
 }
 
 /// Checks that a newer plan moves a range to another province without a restart.
-async fn newer_plan(trade: Trade<'_>) {
-    let epoch = look_up(trade, "18912345678").await.body["epoch"].as_u64().expect("an epoch");
+async fn newer_plan(harness: Harness<'_>) {
+    let epoch = look_up(harness, "18912345678").await.body["epoch"].as_u64().expect("an epoch");
     let rows = number_table::rows();
     let moved =
         rows.iter().position(|row| row.province == "44" && row.operator == "china-telecom").expect("there is one");
-    let mut seeded = Seeded::new(7);
+    let mut seeded = SeededRng::new(7);
     let number = number_table::number_in(&rows[moved], &mut seeded);
     let mut lines = lines();
     lines[moved] = lines[moved].replace(",44,", ",51,");
-    let answer = install(trade, "newer", epoch + 5, &lines).await;
-    assert_eq!((answer.status, &answer.body["epoch"]), (200, &json!(epoch + 5)), "{}", answer.body);
-    let now = look_up(trade, &number).await.body;
+    let response = install(harness, "newer", epoch + 5, &lines).await;
+    assert_eq!((response.status, &response.body["epoch"]), (200, &json!(epoch + 5)), "{}", response.body);
+    let now = look_up(harness, &number).await.body;
     assert_eq!((&now["home_province"], &now["epoch"]), (&json!("51"), &json!(epoch + 5)));
     // Other ranges are unchanged.
     let others = (0..200).map(|_| seeded.index(rows.len())).filter(|row| *row != moved);
-    let numbers = others.map(|row| number_table::number_in(&rows[row], &mut Seeded::new(row as u64))).collect();
-    let wrong =
-        all(trade, numbers, |number, answer| is_row(number, number_table::row_of(number).expect("in it"), answer))
-            .await;
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
-    let back = install(trade, "back", epoch + 6, &self::lines()).await;
+    let numbers = others.map(|row| number_table::number_in(&rows[row], &mut SeededRng::new(row as u64))).collect();
+    let violations = all(harness, numbers, |number, response| {
+        is_row(number, number_table::row_of(number).expect("in it"), response)
+    })
+    .await;
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
+    let back = install(harness, "back", epoch + 6, &self::lines()).await;
     assert_eq!(back.status, 200, "{}", back.body);
-    assert_eq!(look_up(trade, &number).await.body["home_province"], "44");
+    assert_eq!(look_up(harness, &number).await.body["home_province"], "44");
 }
 
 /// Checks that porting a number changes its operator but not its home province.
-async fn carried_number(trade: Trade<'_>) {
-    let mut seeded = Seeded::new(8);
+async fn ported_number(harness: Harness<'_>) {
+    let mut seeded = SeededRng::new(8);
     let number = number_table::subscriber_of("44", &mut seeded);
-    let sp = trade.admit_sp("44", "sp").await;
-    let product = trade.publish("44", &Goods::new(&sp, "thing", "local", 100)).await;
-    let account = trade.open_with("44", &number, 10_000).await;
-    assert!(trade.buy("44", "buy-before", &number, &product).await.expect("a response").is_success());
+    let sp = harness.admit_sp("44", "sp").await;
+    let product = harness.publish("44", &NewProduct::new(&sp, "thing", "local", 100)).await;
+    let account = harness.open_with("44", &number, 10_000).await;
+    assert!(harness.buy("44", "buy-before", &number, &product).await.expect("a response").is_success());
 
     let port = async |key: &str, operator: &str| {
         let body = json!({ "msisdn": number, "operator": operator });
-        trade.must("44", &Request::post("/v1/number-plan/portability", body).with_key(format!("port-{key}"))).await
+        harness.send_ok("44", &Request::post("/v1/number-plan/portability", body).with_key(format!("port-{key}"))).await
     };
     port("away", "china-unicom").await;
-    let now = look_up(trade, &number).await.body;
+    let now = look_up(harness, &number).await.body;
     assert_eq!((&now["home_province"], &now["operator"]), (&json!("44"), &json!("china-unicom")));
-    let refused = trade.buy("44", "buy-away", &number, &product).await.expect("a response");
+    let refused = harness.buy("44", "buy-away", &number, &product).await.expect("a response");
     assert_eq!((refused.status, refused.code()), (422, "foreign_operator"), "{}", refused.body);
-    assert_eq!(trade.balance("44", &account).await, 9_900);
+    assert_eq!(harness.balance("44", &account).await, 9_900);
 
     port("back", "china-telecom").await;
-    assert_eq!(look_up(trade, &number).await.body["operator"], "china-telecom");
-    assert!(trade.buy("44", "buy-after", &number, &product).await.expect("a response").is_success());
+    assert_eq!(look_up(harness, &number).await.body["operator"], "china-telecom");
+    assert!(harness.buy("44", "buy-after", &number, &product).await.expect("a response").is_success());
 
     // A number ported in from another operator keeps its home province.
     let foreign =
         number_table::rows().iter().find(|row| row.province == "44" && row.operator == "china-mobile").expect("some");
     let came = number_table::number_in(foreign, &mut seeded);
     let body = json!({ "msisdn": came, "operator": "china-telecom" });
-    trade.must("44", &Request::post("/v1/number-plan/portability", body).with_key("port-came")).await;
-    let now = look_up(trade, &came).await.body;
+    harness.send_ok("44", &Request::post("/v1/number-plan/portability", body).with_key("port-came")).await;
+    let now = look_up(harness, &came).await.body;
     assert_eq!((&now["home_province"], &now["operator"]), (&json!("44"), &json!("china-telecom")));
-    trade.open_with("44", &came, 10_000).await;
-    assert!(trade.buy("44", "buy-came", &came, &product).await.expect("a response").is_success());
+    harness.open_with("44", &came, 10_000).await;
+    assert!(harness.buy("44", "buy-came", &came, &product).await.expect("a response").is_success());
 }
 
 #[test]
 fn sampled_numbers_resolve_as_the_table_says() {
-    with_country(plan(&["44"], 1), async |trade| numbers_of_the_plan(trade, 1_000).await);
+    with_cluster(plan(&["44"], 1), async |harness| numbers_of_the_plan(harness, 1_000).await);
 }
 
 #[test]
 #[ignore = "full tier: 10 000 numbers"]
 fn ten_thousand_numbers_resolve_as_the_table_says() {
-    with_country(plan(&["44"], 1), async |trade| numbers_of_the_plan(trade, 10_000).await);
+    with_cluster(plan(&["44"], 1), async |harness| numbers_of_the_plan(harness, 10_000).await);
 }
 
 #[test]
 fn unassigned_numbers_are_refused() {
-    with_country(plan(&["44"], 1), numbers_outside);
+    with_cluster(plan(&["44"], 1), unassigned_numbers);
 }
 
 #[test]
 fn malformed_plan_error_names_the_line() {
-    with_country(plan(&["44"], 1), broken_plans);
+    with_cluster(plan(&["44"], 1), broken_plans);
 }
 
 #[test]
 fn newer_plan_takes_effect_without_restart() {
-    with_country(plan(&["44"], 1), newer_plan);
+    with_cluster(plan(&["44"], 1), newer_plan);
 }
 
 #[test]
 fn ported_number_changes_operator_but_not_home() {
-    with_country(plan(&["44"], 1), carried_number);
+    with_cluster(plan(&["44"], 1), ported_number);
 }

@@ -6,49 +6,49 @@
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use mpss_api_types::{Request, Response, yuan};
-use mpss_tests::country::Secret;
-use mpss_tests::fixture::{TIMEOUT, plan, with_country};
-use mpss_tests::seeded::Seeded;
-use mpss_tests::trade::{Errand, Goods, Kind, Trade};
-use mpss_tests::{books, number_table, patience};
+use mpss_tests::fixture::{TIMEOUT, plan, with_cluster};
+use mpss_tests::harness::{Harness, Job, Kind, NewProduct};
+use mpss_tests::seeded::SeededRng;
+use mpss_tests::test_cluster::Secret;
+use mpss_tests::{number_table, poll, reconcile};
 use serde_json::{Value, json};
 
 const PRICE: i64 = 1_250;
 const MONEY: i64 = 10_000;
 
 /// Returns a roaming order without a password.
-fn on_the_web(key: &str, visitor: &str, product: &str) -> Errand {
+fn on_the_web(key: &str, visitor: &str, product: &str) -> Job {
     let body = json!({
         "msisdn": visitor, "product_id": product, "quantity": 1, "account_kind": "virtual", "confirm_by_sms": true,
         "channel": "web", "location": "44",
     });
-    Errand { ask: Request::post("/v1/orders", body).with_key(key), kind: Kind::Purchase { sp_accepts: true } }
+    Job { request: Request::post("/v1/orders", body).with_key(key), kind: Kind::Purchase { sp_accepts: true } }
 }
 
 /// Delivers an inbound SMS as the home province's SMSC would.
-async fn sends(trade: Trade<'_>, key: &str, from: &str, text: &str) -> Response {
+async fn sends(harness: Harness<'_>, key: &str, from: &str, text: &str) -> Response {
     let body = json!({ "from": from, "text": text });
-    let ask = Request::post("/v1/sms/words", body.clone()).with_key(key);
+    let request = Request::post("/v1/sms/inbound", body.clone()).with_key(key);
     let bytes = serde_json::to_vec(&body).expect("JSON");
     let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970");
     let at = u64::try_from(now.as_millis()).expect("not that late");
     let signature = mpss_secrets::shared_key_signature::signed(
-        &trade.country.secret(Secret::Sms),
+        &harness.cluster.secret(Secret::Sms),
         at,
         "POST",
-        "/v1/sms/words",
+        "/v1/sms/inbound",
         &bytes,
     );
-    trade.must("51", &ask.header("mpss-signature", signature)).await
+    harness.send_ok("51", &request.header("mpss-signature", signature)).await
 }
 
 /// Waits for a confirmation request SMS with a code other than `before`, and returns the code.
-async fn code_sent_to(trade: Trade<'_>, msisdn: &str, before: Option<&str>) -> String {
-    patience::until("the confirmation SMS arrives", TIMEOUT, async || {
-        let inbox = trade.country.texts_of(msisdn).await;
-        let texts = inbox["texts"].as_array().cloned().unwrap_or_default();
-        let asked = texts.iter().rev().filter_map(|text| code_in(text["text"].as_str()?));
-        asked.filter(|code| Some(code.as_str()) != before).take(1).next().ok_or_else(|| inbox.to_string())
+async fn code_sent_to(harness: Harness<'_>, msisdn: &str, before: Option<&str>) -> String {
+    poll::until("the confirmation SMS arrives", TIMEOUT, async || {
+        let inbox = harness.cluster.sms_of(msisdn).await;
+        let messages = inbox["sms"].as_array().cloned().unwrap_or_default();
+        let requests = messages.iter().rev().filter_map(|text| code_in(text["text"].as_str()?));
+        requests.filter(|code| Some(code.as_str()) != before).take(1).next().ok_or_else(|| inbox.to_string())
     })
     .await
 }
@@ -60,23 +60,23 @@ fn code_in(text: &str) -> Option<String> {
     digits.bytes().all(|digit| digit.is_ascii_digit()).then_some(digits)
 }
 
-async fn until_order(trade: Trade<'_>, order: &str, status: &str) -> Value {
-    patience::until(&format!("{order} is {status}"), TIMEOUT, async || {
-        let answer = trade.order("44", order, 1).await?;
-        if answer.body["status"] == status { Ok(answer.body) } else { Err(answer.body.to_string()) }
+async fn until_order(harness: Harness<'_>, order: &str, status: &str) -> Value {
+    poll::until(&format!("{order} is {status}"), TIMEOUT, async || {
+        let response = harness.order("44", order, 1).await?;
+        if response.body["status"] == status { Ok(response.body) } else { Err(response.body.to_string()) }
     })
     .await
 }
 
 #[test]
 fn ordered_on_the_web_in_44_confirmed_by_sms_debited_in_51() {
-    with_country(plan(&["44", "51"], 3), async |trade| {
-        let sp = trade.admit_sp("44", "lounge").await;
-        let product = trade.publish("44", &Goods::new(&sp, "a lounge", "roaming", PRICE)).await;
-        let visitor = number_table::subscriber_of("51", &mut Seeded::new(5).fork("roaming by sms"));
-        let account = trade.open_with("51", &visitor, MONEY).await;
+    with_cluster(plan(&["44", "51"], 3), async |harness| {
+        let sp = harness.admit_sp("44", "lounge").await;
+        let product = harness.publish("44", &NewProduct::new(&sp, "a lounge", "roaming", PRICE)).await;
+        let visitor = number_table::subscriber_of("51", &mut SeededRng::new(5).fork("roaming by sms"));
+        let account = harness.open_with("51", &visitor, MONEY).await;
 
-        let taken = trade.run("44", on_the_web("order", &visitor, &product)).await.expect("a response");
+        let taken = harness.run("44", on_the_web("order", &visitor, &product)).await.expect("a response");
         assert_eq!(
             (taken.status, taken.expect_text("status").as_str()),
             (201, "awaiting_confirmation"),
@@ -84,49 +84,49 @@ fn ordered_on_the_web_in_44_confirmed_by_sms_debited_in_51() {
             taken.body
         );
         let order = taken.expect_text("order_id");
-        let code = code_sent_to(trade, &visitor, None).await;
-        assert_eq!(trade.balance("51", &account).await, MONEY, "no debit before the confirmation");
+        let code = code_sent_to(harness, &visitor, None).await;
+        assert_eq!(harness.balance("51", &account).await, MONEY, "no debit before the confirmation");
 
         // A bare yes has no effect. Then the SMSC delivers the correct reply three times.
-        sends(trade, "bare", &visitor, "Y").await;
-        until_order(trade, &order, "awaiting_confirmation").await;
+        sends(harness, "bare", &visitor, "Y").await;
+        until_order(harness, &order, "awaiting_confirmation").await;
         for again in 0..3 {
-            sends(trade, &format!("yes-{again}"), &visitor, &format!("Ｙ {code}")).await;
+            sends(harness, &format!("yes-{again}"), &visitor, &format!("Ｙ {code}")).await;
         }
-        let delivered = until_order(trade, &order, "delivered").await;
+        let delivered = until_order(harness, &order, "delivered").await;
         assert_eq!((&delivered["serving_province"], &delivered["home_province"]), (&json!("44"), &json!("51")));
         assert_eq!(delivered["channel"], "web");
-        assert_eq!(trade.balance("51", &account).await, MONEY - PRICE);
+        assert_eq!(harness.balance("51", &account).await, MONEY - PRICE);
         let events: Vec<&str> = delivered["timeline"]
             .as_array()
             .expect("a timeline")
             .iter()
             .filter_map(|entry| entry["event"].as_str())
             .collect();
-        assert_eq!(events, ["created", "confirmation_asked", "paid", "delivery_asked", "delivered"]);
-        let due = |books: &Value, name: &str, side: &str| {
-            let lines = books["accounts"].as_array().cloned().unwrap_or_default();
+        assert_eq!(events, ["created", "confirmation_requested", "paid", "delivery_requested", "delivered"]);
+        let due = |trial_balance: &Value, name: &str, side: &str| {
+            let lines = trial_balance["accounts"].as_array().cloned().unwrap_or_default();
             lines.iter().find(|line| line["name"] == name).map(|line| line[side].clone())
         };
-        let home = trade.must("51", &Request::get("/v1/trial-balance")).await.body;
-        let serving = trade.must("44", &Request::get("/v1/trial-balance")).await.body;
+        let home = harness.send_ok("51", &Request::get("/v1/trial-balance")).await.body;
+        let serving = harness.send_ok("44", &Request::get("/v1/trial-balance")).await.body;
         assert_eq!(due(&home, "due_to:44", "credit"), Some(json!(yuan(PRICE))), "{home}");
         assert_eq!(due(&serving, "due_from:51", "debit"), Some(json!(yuan(PRICE))), "{serving}");
 
         // The subscriber declines a second order.
-        let taken = trade.run("44", on_the_web("another", &visitor, &product)).await.expect("a response");
+        let taken = harness.run("44", on_the_web("another", &visitor, &product)).await.expect("a response");
         let refused = taken.expect_text("order_id");
-        let other = code_sent_to(trade, &visitor, Some(&code)).await;
-        sends(trade, "no", &visitor, &format!("N{other}")).await;
-        until_order(trade, &refused, "declined").await;
-        assert_eq!(trade.balance("51", &account).await, MONEY - PRICE);
-        let texts = patience::until("the debit is reported by SMS", TIMEOUT, async || {
-            let texts = trade.country.texts_of(&visitor).await.to_string();
-            if texts.contains("支付12.50元成功") { Ok(texts) } else { Err(texts) }
+        let other = code_sent_to(harness, &visitor, Some(&code)).await;
+        sends(harness, "no", &visitor, &format!("N{other}")).await;
+        until_order(harness, &refused, "declined").await;
+        assert_eq!(harness.balance("51", &account).await, MONEY - PRICE);
+        let messages = poll::until("the debit is reported by SMS", TIMEOUT, async || {
+            let messages = harness.cluster.sms_of(&visitor).await.to_string();
+            if messages.contains("支付12.50元成功") { Ok(messages) } else { Err(messages) }
         })
         .await;
-        assert_eq!(texts.matches("支付12.50元成功").count(), 1, "the debit is reported once: {texts}");
-        books::check(trade).await;
+        assert_eq!(messages.matches("支付12.50元成功").count(), 1, "the debit is reported once: {messages}");
+        reconcile::check(harness).await;
         println!("{order}: placed in 44, confirmed by SMS, {} debited in 51; {refused}: declined by SMS", yuan(PRICE));
     });
 }

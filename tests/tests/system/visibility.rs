@@ -2,17 +2,17 @@
 //! orders, against an independent statement of the rule.
 
 use mpss_api_types::{Request, Response};
-use mpss_tests::country::{NATIONAL, Plan, UNLIMITED_SUBSCRIBERS};
-use mpss_tests::fixture::{TIMEOUT, plan, with_country};
-use mpss_tests::seeded::Seeded;
-use mpss_tests::trade::{Goods, Trade, purchase};
-use mpss_tests::{number_table, patience};
+use mpss_tests::fixture::{TIMEOUT, plan, with_cluster};
+use mpss_tests::harness::{Harness, NewProduct, purchase};
+use mpss_tests::seeded::SeededRng;
+use mpss_tests::test_cluster::{NATIONAL, Plan, UNLIMITED_SUBSCRIBERS};
+use mpss_tests::{number_table, poll};
 
 const PROVINCES: [&str; 3] = ["11", "44", "51"];
 /// Subscriber locations: the cluster's provinces and one without nodes.
 const LOCATIONS: [&str; 4] = ["11", "44", "51", "31"];
 
-fn country() -> Plan {
+fn cluster_plan() -> Plan {
     plan(&PROVINCES, 1).replicas("44", 3).set(UNLIMITED_SUBSCRIBERS)
 }
 
@@ -28,9 +28,9 @@ struct OnSale {
 fn hidden(product: &OnSale, home: &str, location: &str) -> Option<&'static str> {
     match product.scope {
         "national" => None,
-        "local" => (home != product.province).then_some("not_its_subscriber"),
-        "roaming" if home == product.province => Some("roaming_is_for_visitors"),
-        "roaming" => (location != product.province).then_some("not_visiting_now"),
+        "local" => (home != product.province).then_some("not_home_subscriber"),
+        "roaming" if home == product.province => Some("visitors_only"),
+        "roaming" => (location != product.province).then_some("not_visiting"),
         other => panic!("no scope {other}"),
     }
 }
@@ -40,30 +40,30 @@ struct Table {
     buyers: Vec<(&'static str, String)>,
 }
 
-async fn set_up(trade: Trade<'_>) -> Table {
+async fn set_up(harness: Harness<'_>) -> Table {
     let mut products = Vec::new();
     for province in PROVINCES {
-        let sp = trade.admit_sp(province, &format!("sp-{province}")).await;
+        let sp = harness.admit_sp(province, &format!("sp-{province}")).await;
         for scope in ["local", "roaming"] {
-            let id = trade.publish(province, &Goods::new(&sp, scope, scope, 1)).await;
+            let id = harness.publish(province, &NewProduct::new(&sp, scope, scope, 1)).await;
             products.push(OnSale { scope, province, id });
         }
     }
-    let sp = trade.admit_sp(NATIONAL, "sp-00").await;
-    let id = trade.publish(NATIONAL, &Goods::new(&sp, "national", "national", 1)).await;
+    let sp = harness.admit_sp(NATIONAL, "sp-00").await;
+    let id = harness.publish(NATIONAL, &NewProduct::new(&sp, "national", "national", 1)).await;
     products.push(OnSale { scope: "national", province: NATIONAL, id: id.clone() });
-    let mut seeded = Seeded::new(3);
+    let mut seeded = SeededRng::new(3);
     let mut buyers = Vec::new();
     for home in PROVINCES {
         let msisdn = number_table::subscriber_of(home, &mut seeded);
-        trade.open_with(home, &msisdn, 500_000).await;
+        harness.open_with(home, &msisdn, 500_000).await;
         buyers.push((home, msisdn));
     }
     // Provinces copy national products in the background.
     let query = format!("msisdn={}", buyers[0].1);
-    for node in trade.country.nodes() {
-        patience::until(&format!("{} lists the national product", node.name()), TIMEOUT, async || {
-            catalogue(trade, &node.url(), &query).await.is_listed(&id).then_some(()).ok_or("not yet")
+    for node in harness.cluster.nodes() {
+        poll::until(&format!("{} lists the national product", node.name()), TIMEOUT, async || {
+            catalogue(harness, &node.url(), &query).await.is_listed(&id).then_some(()).ok_or("not yet")
         })
         .await;
     }
@@ -71,86 +71,87 @@ async fn set_up(trade: Trade<'_>) -> Table {
 }
 
 /// Checks that the response to an order matches the rule, including the reason.
-fn judge(answer: &Response, must: Option<&str>, what: &str) -> Result<(), String> {
-    let right = match must {
-        None => answer.status == 201 && answer.body["status"] != "declined",
+fn check_order(response: &Response, expected: Option<&str>, what: &str) -> Result<(), String> {
+    let right = match expected {
+        None => response.status == 201 && response.body["status"] != "declined",
         Some(reason) => {
-            let explained = answer.body["because"] == reason;
-            answer.status == 422 && answer.code() == "not_visible" && answer.body["number"] == 5005 && explained
+            let explained = response.body["because"] == reason;
+            response.status == 422 && response.code() == "not_visible" && response.body["number"] == 5005 && explained
         }
     };
-    let must = must.unwrap_or("bought");
-    if right { Ok(()) } else { Err(format!("{what}: must be {must}, is {} {}", answer.status, answer.body)) }
+    let expected = expected.unwrap_or("bought");
+    if right { Ok(()) } else { Err(format!("{what}: must be {expected}, is {} {}", response.status, response.body)) }
 }
 
-async fn every_order(trade: Trade<'_>, table: &Table) {
-    let mut wrong = Vec::new();
-    let (mut asked, mut bought) = (0, 0);
-    let leader = trade.country.leader("44").await.number;
-    for node in trade.country.nodes() {
+async fn every_order(harness: Harness<'_>, table: &Table) {
+    let mut violations = Vec::new();
+    let (mut requests, mut bought) = (0, 0);
+    let leader = harness.cluster.leader("44").await.number;
+    for node in harness.cluster.nodes() {
         for product in &table.products {
             for (home, buyer) in &table.buyers {
                 // Without a location, the receiving node's province applies.
-                for told in LOCATIONS.iter().map(|location| Some(*location)).chain([None]) {
-                    let location = told.unwrap_or(&node.province);
+                for text in LOCATIONS.iter().map(|location| Some(*location)).chain([None]) {
+                    let location = text.unwrap_or(&node.province);
                     let role = if node.province == "44" && node.number == leader { " (leader)" } else { "" };
                     let what = format!(
-                        "{} of {} bought at {}{role} by a subscriber of {home} in {told:?}",
+                        "{} of {} bought at {}{role} by a subscriber of {home} in {text:?}",
                         product.scope,
                         product.province,
                         node.process.name()
                     );
-                    let key = format!("v-{asked}");
-                    let ask = purchase(&key, buyer, &product.id, told);
-                    let answer = trade.client.send_within(&[node.url()], &ask, TIMEOUT).await.map_err(String::from);
-                    let must = hidden(product, home, location);
-                    wrong.extend(answer.and_then(|answer| judge(&answer, must, &what)).err());
-                    asked += 1;
-                    bought += usize::from(must.is_none());
+                    let key = format!("v-{requests}");
+                    let request = purchase(&key, buyer, &product.id, text);
+                    let response =
+                        harness.client.send_within(&[node.url()], &request, TIMEOUT).await.map_err(String::from);
+                    let expected = hidden(product, home, location);
+                    violations.extend(response.and_then(|response| check_order(&response, expected, &what)).err());
+                    requests += 1;
+                    bought += usize::from(expected.is_none());
                 }
             }
         }
     }
-    eprintln!("{asked} orders, {bought} of them visible");
-    assert!(wrong.is_empty(), "{} of {asked} orders:\n{}", wrong.len(), wrong.join("\n"));
+    eprintln!("{requests} orders, {bought} of them visible");
+    assert!(violations.is_empty(), "{} of {requests} orders:\n{}", violations.len(), violations.join("\n"));
 }
 
-async fn every_catalogue(trade: Trade<'_>, table: &Table) {
-    let mut wrong = Vec::new();
-    for node in trade.country.nodes() {
+async fn every_catalogue(harness: Harness<'_>, table: &Table) {
+    let mut violations = Vec::new();
+    for node in harness.cluster.nodes() {
         for (home, buyer) in &table.buyers {
-            for told in LOCATIONS.iter().map(|location| Some(*location)).chain([None]) {
-                let location = told.unwrap_or(&node.province);
-                let query = told.map(|location| format!("&location={location}")).unwrap_or_default();
-                let plain = catalogue(trade, &node.url(), &format!("msisdn={buyer}{query}")).await;
-                let explained = catalogue(trade, &node.url(), &format!("msisdn={buyer}{query}&explain=true")).await;
+            for text in LOCATIONS.iter().map(|location| Some(*location)).chain([None]) {
+                let location = text.unwrap_or(&node.province);
+                let query = text.map(|location| format!("&location={location}")).unwrap_or_default();
+                let plain = catalogue(harness, &node.url(), &format!("msisdn={buyer}{query}")).await;
+                let explained = catalogue(harness, &node.url(), &format!("msisdn={buyer}{query}&explain=true")).await;
                 // A province shows its own products and the national ones.
                 let shown_here = |product: &&OnSale| product.province == node.province || product.province == NATIONAL;
                 for product in table.products.iter().filter(shown_here) {
-                    let must = hidden(product, home, location);
+                    let expected = hidden(product, home, location);
                     let what = format!(
-                        "{} of {} shown at {} to a subscriber of {home} in {told:?}",
+                        "{} of {} shown at {} to a subscriber of {home} in {text:?}",
                         product.scope,
                         product.province,
                         node.process.name()
                     );
-                    let (listed, hidden_because) = (plain.is_listed(&product.id), explained.why_hidden(&product.id));
-                    if listed != must.is_none() {
-                        wrong.push(format!("{what}: listed {listed}, must be hidden because of {must:?}"));
+                    let (listed, hidden_because) = (plain.is_listed(&product.id), explained.hidden_reason(&product.id));
+                    if listed != expected.is_none() {
+                        violations.push(format!("{what}: listed {listed}, must be hidden because of {expected:?}"));
                     }
-                    if hidden_because.as_deref() != must {
-                        wrong.push(format!("{what}: explained as {hidden_because:?}, must be {must:?}"));
+                    if hidden_because.as_deref() != expected {
+                        violations.push(format!("{what}: explained as {hidden_because:?}, must be {expected:?}"));
                     }
                 }
                 for product in table.products.iter().filter(|product| !shown_here(product)) {
                     if plain.is_listed(&product.id) {
-                        wrong.push(format!("{} shows {} of another province", node.process.name(), product.id));
+                        violations.push(format!("{} shows {} of another province", node.process.name(), product.id));
                     }
                 }
             }
         }
     }
-    assert!(wrong.is_empty(), "{} rows:\n{}", wrong.len(), wrong.join("\n"));
+    assert!(violations.is_empty(), "{} rows:\n{}", violations.len(), violations.join("\n"));
 }
 
 struct Catalogue(serde_json::Value);
@@ -160,25 +161,25 @@ impl Catalogue {
         self.0["products"].as_array().expect("products").iter().any(|row| row["product_id"] == product)
     }
 
-    fn why_hidden(&self, product: &str) -> Option<String> {
+    fn hidden_reason(&self, product: &str) -> Option<String> {
         let rows = self.0["hidden"].as_array().expect("hidden products are listed on request");
         let row = rows.iter().find(|row| row["product_id"] == product)?;
         Some(row["because"].as_str().expect("a reason").to_owned())
     }
 }
 
-async fn catalogue(trade: Trade<'_>, url: &str, query: &str) -> Catalogue {
-    let ask = Request::get(format!("/v1/catalogue?{query}"));
-    let answer = trade.client.send_within(&[url.to_owned()], &ask, TIMEOUT).await.expect("a response");
-    assert_eq!(answer.status, 200, "{}", answer.body);
-    Catalogue(answer.body)
+async fn catalogue(harness: Harness<'_>, url: &str, query: &str) -> Catalogue {
+    let request = Request::get(format!("/v1/catalogue?{query}"));
+    let response = harness.client.send_within(&[url.to_owned()], &request, TIMEOUT).await.expect("a response");
+    assert_eq!(response.status, 200, "{}", response.body);
+    Catalogue(response.body)
 }
 
 #[test]
 fn catalogue_and_orders_follow_the_visibility_rule() {
-    with_country(country(), async |trade| {
-        let table = set_up(trade).await;
-        every_catalogue(trade, &table).await;
-        every_order(trade, &table).await;
+    with_cluster(cluster_plan(), async |harness| {
+        let table = set_up(harness).await;
+        every_catalogue(harness, &table).await;
+        every_order(harness, &table).await;
     });
 }

@@ -1,7 +1,7 @@
 //! Alarms (accounting 8.2). Most are derived from the tables and clear with their cause. Alarms for one-time events are
 //! stored for a week.
 
-pub mod holding;
+pub mod active;
 pub(crate) mod raised;
 
 /// Maximum number of alarms per cause.

@@ -5,7 +5,7 @@ use crate::accounting::{Alarm, AlarmCode};
 use crate::state::State;
 
 /// Retention of a one-time alarm, in ms.
-const SHOWN_MS: u64 = 7 * 86_400_000;
+const DISPLAY_MS: u64 = 7 * 86_400_000;
 
 /// Raises an alarm for an event that has just occurred.
 pub(crate) fn raise(state: &mut State, code: AlarmCode, about: String) {
@@ -16,7 +16,7 @@ pub(crate) fn raise(state: &mut State, code: AlarmCode, about: String) {
     }
 }
 
-pub(crate) fn forget_old(state: &mut State) {
+pub(crate) fn prune_old(state: &mut State) {
     let now = state.now;
-    state.accounting.raised.retain(|alarm| now.ms_since(alarm.since) < SHOWN_MS);
+    state.accounting.raised.retain(|alarm| now.ms_since(alarm.since) < DISPLAY_MS);
 }

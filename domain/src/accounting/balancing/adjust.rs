@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::accounting::balancing::{
-    Adjustment, AdjustmentStatus, DECISIONS_MAX, Decision, DifferenceStatus, Verdict, Way, suspense, ways,
+    Adjustment, AdjustmentStatus, DECISIONS_MAX, Decision, DifferenceStatus, DoubtOutcome, Resolution, resolutions,
+    suspense,
 };
 use crate::accounting::reconciliation::Class;
 use crate::base::ids::{AdjustmentId, DifferenceId, Msisdn};
@@ -15,7 +16,7 @@ use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::rails::call::{Phase, Subject};
 use crate::staff::case::{Case, StaffCommand};
-use crate::staff::{Act, Name, Pending, waiting};
+use crate::staff::{ApprovalSubject, Name, Permission, requests};
 use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
@@ -29,10 +30,13 @@ pub struct Adjust {
 
 impl StaffCommand for Adjust {
     fn case(&self, state: &State) -> Case {
-        let resolutions: BTreeMap<_, _> =
-            self.decisions.iter().map(|decision| (decision.difference.to_string(), decision.way.name())).collect();
+        let resolutions: BTreeMap<_, _> = self
+            .decisions
+            .iter()
+            .map(|decision| (decision.difference.to_string(), decision.resolution.name()))
+            .collect();
         let customer = only_customer(state, self.decisions.iter());
-        Case::new(Act::ReconAdjust, "differences").customer(customer).after(resolutions)
+        Case::new(Permission::ReconAdjust, "differences").customer(customer).after(resolutions)
     }
 }
 
@@ -47,7 +51,7 @@ pub struct ReverseAdjustment {
 
 impl StaffCommand for ReverseAdjustment {
     fn case(&self, _: &State) -> Case {
-        Case::new(Act::ReconAdjust, self.adjustment).after("reversed")
+        Case::new(Permission::ReconAdjust, self.adjustment).after("reversed")
     }
 }
 
@@ -56,42 +60,47 @@ impl State {
     ///
     /// # Errors
     /// In this order: [`Refusal::DifferenceNotFound`]; [`Refusal::NoAgreement`] for a nonzero difference with a
-    /// counterparty that sends files; [`Refusal::DifferenceOver`], also while another decision is pending;
-    /// [`Refusal::WayNotPossible`].
-    pub fn check_adjusting(&self, decision: &Decision) -> Result<(), Refusal> {
+    /// counterparty that sends files; [`Refusal::DifferenceInvalidStatus`], also while another decision is pending;
+    /// [`Refusal::ResolutionNotAllowed`].
+    pub fn check_resolution(&self, decision: &Decision) -> Result<(), Refusal> {
         let row = self.difference(decision.difference).ok_or(Refusal::DifferenceNotFound)?;
         let is_agreed = |day| self.agreement_on(&row.counterparty, day).is_some();
         if row.fen != Money::ZERO && row.counterparty.account().is_some() && !is_agreed(self.open_day()) {
             return Err(Refusal::NoAgreement);
         }
-        if !matches!(row.status, DifferenceStatus::Open | DifferenceStatus::ToLookAt) {
-            return Err(Refusal::DifferenceOver);
+        if !matches!(row.status, DifferenceStatus::Open | DifferenceStatus::NeedsReview) {
+            return Err(Refusal::DifferenceInvalidStatus);
         }
-        if self.is_possible(row, decision.way, decision.sp) { Ok(()) } else { Err(Refusal::WayNotPossible) }
+        if self.is_possible(row, decision.resolution, decision.sp) {
+            Ok(())
+        } else {
+            Err(Refusal::ResolutionNotAllowed)
+        }
     }
 }
 
 /// Posts the decisions, or stores them for approval by a checker.
 ///
 /// # Errors
-/// [`Refusal::WayNotPossible`] for no or too many decisions; the first error of [`State::check_adjusting`];
-/// [`Refusal::DifferenceOver`] if a difference is listed twice.
+/// [`Refusal::ResolutionNotAllowed`] for no or too many decisions; the first error of [`State::check_resolution`];
+/// [`Refusal::DifferenceInvalidStatus`] if a difference is listed twice.
 pub(crate) fn adjust(state: &mut State, command: &Adjust) -> Result<Outcome, Refusal> {
     if !(1..=DECISIONS_MAX).contains(&command.decisions.len()) {
-        return Err(Refusal::WayNotPossible);
+        return Err(Refusal::ResolutionNotAllowed);
     }
-    command.decisions.iter().try_for_each(|decision| state.check_adjusting(decision))?;
+    command.decisions.iter().try_for_each(|decision| state.check_resolution(decision))?;
     if command.decisions.iter().map(|decision| decision.difference).collect::<BTreeSet<_>>().len()
         < command.decisions.len()
     {
-        return Err(Refusal::DifferenceOver);
+        return Err(Refusal::DifferenceInvalidStatus);
     }
     // No refusal is possible after this point.
     let row = Adjustment { by: state.entry.actor_name(), ..new_adjustment(state, &command.decisions) };
     let needs_checker = command.decisions.iter().any(|decision| {
         let counterparty = &state.difference(decision.difference).expect("just checked").counterparty;
         let from = state.terms_on(counterparty, state.open_day()).approval_from;
-        decision.way.always_needs_two() || !matches!(decision.way, Way::Claim | Way::Explain) && row.fen() >= from
+        decision.resolution.always_needs_approval()
+            || !matches!(decision.resolution, Resolution::Claim | Resolution::Explain) && row.fen() >= from
     });
     if !needs_checker {
         return Ok(post(state, row));
@@ -107,19 +116,21 @@ pub(crate) fn adjust(state: &mut State, command: &Adjust) -> Result<Outcome, Ref
 /// Stores an adjustment that needs a checker, and opens its approval request.
 fn propose(state: &mut State, row: Adjustment) -> Outcome {
     let case = approval_case(state, &row);
-    let approval = Some(waiting::open(state, Pending::Adjustment(row.id), &case));
+    let approval = Some(requests::open(state, ApprovalSubject::Adjustment(row.id), &case));
     store(state, Adjustment { approval, ..row })
 }
 
 /// Describes an adjustment to its checker and to the audit log.
 pub(crate) fn approval_case(state: &State, row: &Adjustment) -> Case {
     let decisions = || row.decisions.iter().map(|(decision, _)| decision);
-    let resolutions: BTreeSet<_> = decisions().map(|decision| decision.way.name()).collect();
+    let resolutions: BTreeSet<_> = decisions().map(|decision| decision.resolution.name()).collect();
     let reason = decisions().map(|decision| &decision.note).find(|note| !note.is_empty()).cloned();
-    Case { reason, ..Case::new(Act::ReconAdjust, row.id) }.customer(only_customer(state, decisions())).after(json!({
-        "amount": row.fen().to_string(), "differences": row.decisions.len(), "resolutions": resolutions,
-        "reverses": row.reverses.map(|id| id.to_string()),
-    }))
+    Case { reason, ..Case::new(Permission::ReconAdjust, row.id) }.customer(only_customer(state, decisions())).after(
+        json!({
+            "amount": row.fen().to_string(), "differences": row.decisions.len(), "resolutions": resolutions,
+            "reverses": row.reverses.map(|id| id.to_string()),
+        }),
+    )
 }
 
 /// Returns the affected subscriber if there is exactly one decision.
@@ -131,7 +142,7 @@ fn only_customer<'a>(state: &State, mut decisions: impl Iterator<Item = &'a Deci
 /// Applies the decision on an adjustment's approval request.
 ///
 /// # Errors
-/// [`Refusal::AdjustmentNotFound`]. On approval, [`Refusal::DifferenceOver`] if a corrected file has changed one of its
+/// [`Refusal::AdjustmentNotFound`]. On approval, [`Refusal::DifferenceInvalidStatus`] if a corrected file has changed one of its
 /// differences, or for a reversal [`Refusal::AdjustmentPaidOut`].
 pub(crate) fn decide_adjustment(
     state: &mut State,
@@ -149,35 +160,35 @@ pub(crate) fn decide_adjustment(
         store(state, row);
         return Ok(());
     }
-    let is_held = |state: &State, decision: &Decision| {
+    let is_paused = |state: &State, decision: &Decision| {
         state.difference(decision.difference).is_some_and(|difference| {
             (difference.status, difference.adjustment) == (DifferenceStatus::Proposed, Some(id))
         })
     };
     if !approved {
         for (decision, _) in &row.decisions {
-            if is_held(state, decision) {
+            if is_paused(state, decision) {
                 suspense::change(state, decision.difference, |difference| difference.status = DifferenceStatus::Open);
             }
         }
         store(state, Adjustment { status: AdjustmentStatus::Refused, ..row });
     } else if let Some(posted) = row.reverses {
         let undone = state.adjustment(posted).ok_or(Refusal::AdjustmentNotFound)?.clone();
-        ways::check_undoing(state, posted, &undone.decisions)?;
+        resolutions::check_reversible(state, posted, &undone.decisions)?;
         for decided in &undone.decisions {
-            ways::undo(state, posted, id, decided);
+            resolutions::undo(state, posted, id, decided);
         }
         store(state, Adjustment { status: AdjustmentStatus::Reversed, ..undone });
         store(state, Adjustment { status: AdjustmentStatus::Posted, ..row });
     } else {
         let is_valid = |(decision, _): &(Decision, Money)| {
-            is_held(state, decision)
+            is_paused(state, decision)
                 && state
                     .difference(decision.difference)
-                    .is_some_and(|row| state.is_possible(row, decision.way, decision.sp))
+                    .is_some_and(|row| state.is_possible(row, decision.resolution, decision.sp))
         };
         if !row.decisions.iter().all(is_valid) {
-            return Err(Refusal::DifferenceOver);
+            return Err(Refusal::DifferenceInvalidStatus);
         }
         post(state, row);
     }
@@ -187,15 +198,15 @@ pub(crate) fn decide_adjustment(
 /// Proposes to reverse an adjustment, and returns the new, reversing adjustment.
 ///
 /// # Errors
-/// In this order: [`Refusal::AdjustmentNotFound`], [`Refusal::AdjustmentOver`], [`Refusal::AdjustmentPaidOut`].
+/// In this order: [`Refusal::AdjustmentNotFound`], [`Refusal::AdjustmentInvalidStatus`], [`Refusal::AdjustmentPaidOut`].
 pub(crate) fn reverse_adjustment(state: &mut State, command: &ReverseAdjustment) -> Result<Outcome, Refusal> {
     let mut posted = state.adjustment(command.adjustment).ok_or(Refusal::AdjustmentNotFound)?.clone();
     let is_proposed =
         posted.reversal.and_then(|id| state.adjustment(id)).is_some_and(|row| row.status == AdjustmentStatus::Proposed);
     if posted.status != AdjustmentStatus::Posted || posted.reverses.is_some() || is_proposed {
-        return Err(Refusal::AdjustmentOver);
+        return Err(Refusal::AdjustmentInvalidStatus);
     }
-    ways::check_undoing(state, posted.id, &posted.decisions)?;
+    resolutions::check_reversible(state, posted.id, &posted.decisions)?;
     // No refusal is possible after this point.
     let opposite =
         |(decision, item): &(Decision, Money)| (Decision { note: command.note.clone(), ..decision.clone() }, -*item);
@@ -208,7 +219,7 @@ pub(crate) fn reverse_adjustment(state: &mut State, command: &ReverseAdjustment)
 }
 
 /// Resolves a difference just reported by the file of `day`, if the agreement has an automatic resolution for it.
-pub(crate) fn by_agreement(state: &mut State, id: DifferenceId, day: BusinessDay) {
+pub(crate) fn auto_resolve(state: &mut State, id: DifferenceId, day: BusinessDay) {
     let row = state.difference(id).expect("the caller has found it");
     let Some(terms) = state.agreement_on(&row.counterparty, day) else { return };
     // A difference that staff have already handled is left to staff.
@@ -220,27 +231,29 @@ pub(crate) fn by_agreement(state: &mut State, id: DifferenceId, day: BusinessDay
         .auto
         .iter()
         .find(|(class, _)| *class == row.class)
-        .map(|(_, way)| *way)
+        .map(|(_, resolution)| *resolution)
         .filter(|_| row.item.abs() <= terms.auto_max);
-    let way = match (row.class, call) {
+    let resolution = match (row.class, call) {
         // The subscriber is owed the money regardless of amount, but a refund while the peer may still void it could
         // pay twice.
         (Class::UndoneHere, Some((call, _))) => {
-            let undoing = state.undoing_of(call.id).map(|undo| undo.phase);
-            undoing.is_none_or(|phase| phase.is_final() && phase != Phase::Approved).then_some(Way::GiveBack)
+            let undoing = state.reversal_call_of(call.id).map(|undo| undo.phase);
+            undoing.is_none_or(|phase| phase.is_final() && phase != Phase::Approved).then_some(Resolution::Refund)
         }
         (Class::InDoubt, Some((_, Subject::Recharge(_) | Subject::BankTopUp(_))))
-            if row.verdict == Verdict::NotDone && row.item.is_negative() =>
+            if row.doubt_outcome == DoubtOutcome::NotDone && row.item.is_negative() =>
         {
-            agreed.filter(|_| row.claim_due.is_none()).map(|_| Way::Claim)
+            agreed.filter(|_| row.claim_due.is_none()).map(|_| Resolution::Claim)
         }
-        (Class::InDoubt, _) => agreed.filter(|_| matches!(row.verdict, Verdict::Done | Verdict::NotDone)),
+        (Class::InDoubt, _) => {
+            agreed.filter(|_| matches!(row.doubt_outcome, DoubtOutcome::Done | DoubtOutcome::NotDone))
+        }
         _ if row.claim_due.is_some() => None,
-        _ => agreed.or((row.item.abs() <= terms.write_off_auto).then_some(Way::WriteOff)),
+        _ => agreed.or((row.item.abs() <= terms.write_off_auto).then_some(Resolution::WriteOff)),
     };
-    if let Some(way) = way.filter(|way| state.is_possible(row, *way, None)) {
+    if let Some(resolution) = resolution.filter(|resolution| state.is_possible(row, *resolution, None)) {
         let note = format!("agreement version {}", terms.version);
-        let adjustment = new_adjustment(state, &[Decision { difference: id, way, note, sp: None }]);
+        let adjustment = new_adjustment(state, &[Decision { difference: id, resolution, note, sp: None }]);
         post(state, adjustment);
     }
 }
@@ -249,8 +262,12 @@ pub(crate) fn by_agreement(state: &mut State, id: DifferenceId, day: BusinessDay
 /// counterparty pays according to its file, and no review is needed. Does nothing for other differences.
 pub(crate) fn write_off_tolerated(state: &mut State, id: DifferenceId) {
     if state.difference(id).is_some_and(|row| row.class == Class::Matched && row.item != Money::ZERO) {
-        let decision =
-            Decision { difference: id, way: Way::WriteOff, note: "within the tolerance".to_owned(), sp: None };
+        let decision = Decision {
+            difference: id,
+            resolution: Resolution::WriteOff,
+            note: "within the tolerance".to_owned(),
+            sp: None,
+        };
         let adjustment = new_adjustment(state, &[decision]);
         post(state, adjustment);
     }
@@ -273,7 +290,7 @@ fn new_adjustment(state: &mut State, decisions: &[Decision]) -> Adjustment {
 
 fn post(state: &mut State, row: Adjustment) -> Outcome {
     for (decision, _) in &row.decisions {
-        ways::post(state, row.id, decision);
+        resolutions::post(state, row.id, decision);
     }
     store(state, Adjustment { status: AdjustmentStatus::Posted, ..row })
 }

@@ -9,17 +9,17 @@
 //! After every command, the balance of `suspense` equals the sum of the items. An adjustment is always a new posting.
 
 pub mod adjust;
-pub(crate) mod give_back;
 pub mod queries;
+pub(crate) mod refunds;
+mod resolutions;
 pub(crate) mod suspense;
-mod ways;
 
 use serde::{Deserialize, Serialize};
 
 use crate::accounting::counterparty::Counterparty;
+use crate::accounting::named_enum::named_enum;
 use crate::accounting::reconciliation::Class;
-use crate::accounting::words::words;
-use crate::base::ids::{ActId, AdjustmentId, CallId, DifferenceId, Msisdn, OrderId, RunId, SpId};
+use crate::base::ids::{AdjustmentId, ApprovalId, CallId, DifferenceId, Msisdn, OrderId, RunId, SpId};
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
@@ -31,19 +31,19 @@ pub const DECISIONS_MAX: usize = 500;
 /// Inclusive upper limit of each aging band (账龄), in days. The fifth band has no limit.
 pub const AGE_BANDS: [u32; 4] = [1, 3, 7, 30];
 
-words! {
+named_enum! {
     /// The resolution of a difference (accounting 4.3).
-    Way {
+    Resolution {
         /// Accepts the counterparty's outcome for a call in doubt, and posts it as if it had been the response.
-        TheirWord "their_word",
+        AcceptCounterparty "accept_counterparty",
         /// 退还: refunds the subscriber through the original channel.
-        GiveBack "give_back",
+        Refund "refund",
         /// Credits the subscriber's stored value, after the original channel has declined.
-        IntoWallet "into_wallet",
+        CreditWallet "credit_wallet",
         /// 追讨: claims the amount from the counterparty; the difference stays open.
         Claim "claim",
         /// Posts the amount to the SP's account.
-        SpBears "sp_bears",
+        ChargeSp "charge_sp",
         /// 核销: writes the amount off.
         WriteOff "write_off",
         /// Closes a difference that holds no money, with a note.
@@ -51,15 +51,15 @@ words! {
     }
 }
 
-impl Way {
+impl Resolution {
     /// Returns `true` if the resolution requires a checker regardless of amount.
     #[must_use]
-    pub const fn always_needs_two(self) -> bool {
-        matches!(self, Self::IntoWallet | Self::SpBears)
+    pub const fn always_needs_approval(self) -> bool {
+        matches!(self, Self::CreditWallet | Self::ChargeSp)
     }
 }
 
-words! {
+named_enum! {
     /// Life cycle of a difference.
     DifferenceStatus {
         /// Not yet resolved.
@@ -69,7 +69,7 @@ words! {
         /// Resolved.
         Decided "decided",
         /// Resolved, but since changed by a corrected file; needs review.
-        ToLookAt "to_look_at",
+        NeedsReview "needs_review",
         /// Explained by a later file.
         Gone "gone",
     }
@@ -78,14 +78,14 @@ words! {
 impl DifferenceStatus {
     /// Returns `true` if no further action is needed.
     #[must_use]
-    pub const fn is_over(self) -> bool {
+    pub const fn is_final(self) -> bool {
         matches!(self, Self::Decided | Self::Gone)
     }
 }
 
-words! {
+named_enum! {
     /// The outcome of a call in doubt, according to the peer's files.
-    Verdict {
+    DoubtOutcome {
         /// No file has settled the question yet.
         Unknown "unknown",
         /// The peer's file lists the call.
@@ -186,7 +186,7 @@ pub struct Difference {
     /// The call concerned.
     pub case: Option<Box<CallCase>>,
     /// The outcome, for a call in doubt.
-    pub verdict: Verdict,
+    pub doubt_outcome: DoubtOutcome,
     /// The latest adjustment of this difference.
     pub adjustment: Option<AdjustmentId>,
     /// The due date of a claim.
@@ -217,7 +217,7 @@ impl Difference {
     }
 }
 
-words! {
+named_enum! {
     /// Life cycle of an adjustment.
     AdjustmentStatus {
         /// Awaiting its checker.
@@ -237,10 +237,10 @@ pub struct Decision {
     /// The difference.
     pub difference: DifferenceId,
     /// The resolution.
-    pub way: Way,
+    pub resolution: Resolution,
     /// The reason, for the audit trail.
     pub note: String,
-    /// The SP for `sp_bears` if the difference names none, such as for money that an SP pays in.
+    /// The SP for `charge_sp` if the difference names none, such as for money that an SP pays in.
     pub sp: Option<SpId>,
 }
 
@@ -262,7 +262,7 @@ pub struct Adjustment {
     /// The checker; empty if there is none.
     pub decided_by: String,
     /// The approval request; `None` if no checker is needed.
-    pub approval: Option<ActId>,
+    pub approval: Option<ApprovalId>,
     /// Log time of the last change.
     pub at: LogTime,
 }

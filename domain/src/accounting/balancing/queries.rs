@@ -54,7 +54,7 @@ impl State {
 
     /// Returns the call that undoes the abandoned call `id`.
     #[must_use]
-    pub fn undoing_of(&self, id: CallId) -> Option<&Call> {
+    pub fn reversal_call_of(&self, id: CallId) -> Option<&Call> {
         let undoes = |call: &&Call| {
             call.step == CallStep::Undo && call.original.as_ref().is_some_and(|original| original.call == id)
         };
@@ -65,7 +65,7 @@ impl State {
     #[must_use]
     pub fn purpose_of(&self, call: &Call) -> (Subject, bool) {
         let case = match call.subject {
-            Subject::GiveBack(id) => self.difference(id).and_then(|row| row.case.as_ref()),
+            Subject::AdjustmentRefund(id) => self.difference(id).and_then(|row| row.case.as_ref()),
             _ => None,
         };
         case.map_or((call.subject, false), |case| (case.subject, case.is_correction))

@@ -1,9 +1,9 @@
 //! Storage of differences and their suspense items. Items change only through this module.
 
-use crate::accounting::balancing::{CallCase, Difference, DifferenceStatus, Side, Verdict};
+use crate::accounting::balancing::{CallCase, Difference, DifferenceStatus, DoubtOutcome, Side};
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::posting;
-use crate::accounting::reconciliation::{Class, take};
+use crate::accounting::reconciliation::{Class, import};
 use crate::base::ids::{DifferenceId, IssuedId};
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
@@ -39,7 +39,7 @@ pub(crate) fn new_difference(
         msisdn: None,
         sp: None,
         case: None,
-        verdict: Verdict::Unknown,
+        doubt_outcome: DoubtOutcome::Unknown,
         adjustment: None,
         claim_due: None,
         key: 0,
@@ -48,7 +48,7 @@ pub(crate) fn new_difference(
 }
 
 /// Returns `row` with the call, order and subscriber of `case` filled in.
-pub(crate) fn about_call(state: &State, row: Difference, case: CallCase) -> Difference {
+pub(crate) fn with_call(state: &State, row: Difference, case: CallCase) -> Difference {
     let order = match case.subject {
         Subject::Award(award) => state.prize(award).map(|prize| prize.order),
         subject => subject.payment().and_then(|payment| state.payment(payment)?.order),
@@ -58,7 +58,7 @@ pub(crate) fn about_call(state: &State, row: Difference, case: CallCase) -> Diff
 }
 
 /// Inserts a difference whose item is already posted to the ledger.
-pub(crate) fn keep(state: &mut State, row: Difference) -> DifferenceId {
+pub(crate) fn store(state: &mut State, row: Difference) -> DifferenceId {
     pins::pin_difference(state, &row);
     let (id, rows) = (row.id, &mut state.accounting.balancing);
     state.entry.digest.feed(&row);
@@ -79,7 +79,7 @@ pub(crate) fn change<R>(state: &mut State, id: DifferenceId, change: impl FnOnce
         row.changed_at = state.now;
     }
     rows.items += row.item - before.0;
-    if row.status.is_over() {
+    if row.status.is_final() {
         rows.open.remove(&id);
     } else {
         rows.open.insert(id, ());
@@ -98,10 +98,10 @@ pub(crate) fn park(state: &mut State, id: DifferenceId, credit: Money) {
     change(state, id, |row| {
         (row.parked, row.item) = (credit, row.item + more);
         row.status = match row.status {
-            DifferenceStatus::Decided | DifferenceStatus::ToLookAt if row.item == Money::ZERO => {
+            DifferenceStatus::Decided | DifferenceStatus::NeedsReview if row.item == Money::ZERO => {
                 DifferenceStatus::Decided
             }
-            DifferenceStatus::Decided | DifferenceStatus::ToLookAt => DifferenceStatus::ToLookAt,
+            DifferenceStatus::Decided | DifferenceStatus::NeedsReview => DifferenceStatus::NeedsReview,
             // A pending proposal referred to the old amount.
             _ => DifferenceStatus::Open,
         };
@@ -124,19 +124,19 @@ pub(crate) fn open_doubt(state: &mut State, call: &Call, credit: Money) {
         ours: Some(Box::new(ours)),
         fen: credit,
         item: credit,
-        verdict: if call.phase == Phase::Abandoned { Verdict::Unknown } else { Verdict::Declined },
+        doubt_outcome: if call.phase == Phase::Abandoned { DoubtOutcome::Unknown } else { DoubtOutcome::Declined },
         account: Some(LedgerAccount::RailClearing(call.rail)),
         key: call.id.bits().into(),
         ..new_difference(state, counterparty.clone(), day, Class::InDoubt)
     };
     let (subject, is_correction) = state.purpose_of(call);
     let id =
-        keep(state, about_call(state, row, CallCase { call: call.clone(), subject, is_correction, booked: false }));
+        store(state, with_call(state, row, CallCase { call: call.clone(), subject, is_correction, booked: false }));
     state.accounting.balancing.doubts.insert(call.id, id);
     // The files that resolve it may have arrived already.
     let (_, last) = call.days_at_peer(state.terms_on(&counterparty, day).files_to_wait());
     if let Some(run) = state.run_of(&counterparty, last).map(|run| run.id) {
-        take::match_anew(state, run);
+        import::schedule_rematch(state, run);
     }
 }
 

@@ -2,11 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::cdrs::{CdrFile, CdrFileRow, EndReason, LAYOUT, RECORD_BYTES_MAX, Rendered};
+use crate::accounting::cdrs::{CdrFile, CdrFileRow, CloseReason, LAYOUT, RECORD_BYTES_MAX, RenderedDigest};
 use crate::accounting::{AlarmCode, alarms};
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
-use crate::staff::Act;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::journal::JournalBody;
@@ -54,24 +54,24 @@ pub(crate) fn file_due(state: &State) -> Option<LogTime> {
 }
 
 /// Closes the open file if it is full.
-pub(crate) fn end_if_full(state: &mut State) {
+pub(crate) fn close_if_full(state: &mut State) {
     let (records, policy) = (state.accounting.cdrs.last - state.accounting.cdrs.filed, state.accounting_policy());
     if records >= u64::from(policy.records_max) {
-        end_file(state, EndReason::Records);
+        close_file(state, CloseReason::Records);
     } else if records >= policy.bytes_max / RECORD_BYTES_MAX as u64 {
-        end_file(state, EndReason::Size);
+        close_file(state, CloseReason::Size);
     }
 }
 
 /// Closes the open file, even if it is empty, and returns its number.
-pub(crate) fn end_file(state: &mut State, reason: EndReason) -> u64 {
+pub(crate) fn close_file(state: &mut State, reason: CloseReason) -> u64 {
     let rows = &mut state.accounting.cdrs;
     let number = rows.last_file.0 + 1;
     #[cfg(feature = "mutants")]
     let number = number
         - u64::from(
             number > 2
-                && reason == EndReason::DayCut
+                && reason == CloseReason::DayCut
                 && state.mutant == Some(crate::base::mutant::Mutant::CdrFileNumberTwice),
         );
     let file = CdrFile {
@@ -96,7 +96,7 @@ pub struct CloseCdrFile;
 
 impl StaffCommand for CloseCdrFile {
     fn case(&self, _: &State) -> Case {
-        Case::new(Act::CdrClose, "cdr-files")
+        Case::new(Permission::CdrClose, "cdr-files")
     }
 }
 
@@ -104,18 +104,18 @@ impl StaffCommand for CloseCdrFile {
 ///
 /// # Errors
 /// [`Refusal::CdrFileNotFound`] on the national platform, which writes no CDR files.
-pub(crate) fn close_by_hand(state: &mut State, _: &CloseCdrFile) -> Result<Outcome, Refusal> {
+pub(crate) fn close_manually(state: &mut State, _: &CloseCdrFile) -> Result<Outcome, Refusal> {
     if state.province.is_national() {
         return Err(Refusal::CdrFileNotFound);
     }
-    Ok(Outcome::CdrFile(end_file(state, EndReason::ByHand)))
+    Ok(Outcome::CdrFile(close_file(state, CloseReason::Manual)))
 }
 
 /// Command that records the leader's progress with CDR files.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecordCdrFiles {
     /// The rendered files, by number.
-    pub rendered: Vec<(u64, Rendered)>,
+    pub rendered: Vec<(u64, RenderedDigest)>,
     /// Number of the last file that billing acknowledged by HTTP; 0 means no update.
     pub pushed: u64,
 }

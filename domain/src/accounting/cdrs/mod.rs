@@ -9,7 +9,7 @@ pub(crate) mod write;
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::words::words;
+use crate::accounting::named_enum::named_enum;
 use crate::accounts::AccountKind;
 use crate::base::ids::{
     AnyId, AwardId, CallId, DifferenceId, Msisdn, OrderId, PaymentId, ProductId, ProvinceId, RailName, SpId,
@@ -27,7 +27,7 @@ pub const RECORD_BYTES_MAX: usize = 512;
 /// The layout version of newly closed files.
 pub const LAYOUT: u16 = 1;
 
-words! {
+named_enum! {
     /// The event type of a CDR. Its name is the two-digit type code (accounting 1.1).
     CdrKind {
         /// 扣费: a purchase was charged.
@@ -51,17 +51,17 @@ words! {
         /// 免费: an order of price 0 was delivered.
         Free "80",
         /// 调账: an adjustment debited the subscriber.
-        CorrectionTaken "90",
+        CorrectionDebit "90",
         /// 调账: an adjustment credited the subscriber.
-        CorrectionGiven "91",
+        CorrectionCredit "91",
     }
 }
 
 impl CdrKind {
     /// Returns `true` if the event debits the subscriber.
     #[must_use]
-    pub const fn takes(self) -> bool {
-        matches!(self, Self::Charge | Self::TransferOut | Self::PayOut | Self::CorrectionTaken)
+    pub const fn is_debit(self) -> bool {
+        matches!(self, Self::Charge | Self::TransferOut | Self::PayOut | Self::CorrectionDebit)
     }
 }
 
@@ -90,7 +90,7 @@ impl Source {
 
 /// The product and order details of a payment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Goods {
+pub struct ProductDetails {
     /// The seller.
     pub sp: SpId,
     /// The product.
@@ -115,7 +115,7 @@ pub struct Cdr {
     /// The event type.
     pub kind: CdrKind,
     /// Log time at which the order, transfer or top-up was accepted.
-    pub asked_at: LogTime,
+    pub requested_at: LogTime,
     /// The subscriber whose money moved.
     pub msisdn: Msisdn,
     /// The other subscriber of a transfer.
@@ -135,9 +135,9 @@ pub struct Cdr {
     /// The reversal, refund, transfer, top-up, prize or adjustment.
     pub event: Option<AnyId>,
     /// Product details; `None` if nothing was bought or the serving province did not send them.
-    pub goods: Option<Goods>,
+    pub product_details: Option<ProductDetails>,
     /// `true` for a UPP order.
-    pub of_upp: bool,
+    pub is_upp: bool,
     /// The province that accepted the order or request.
     pub serving: ProvinceId,
     /// Billing mode of a phone bill.
@@ -147,7 +147,7 @@ pub struct Cdr {
     /// The ISMP's or the bank's reference; may be empty.
     pub reference: String,
     /// The UPP's order number, or the bank's number for a pushed top-up; may be empty.
-    pub outside: String,
+    pub external_id: String,
     /// The reason for a reversal, return or correction, or the agent of a cash top-up; may be empty.
     pub reason: String,
 }
@@ -158,16 +158,16 @@ impl Cdr {
     pub fn wallet_change(&self) -> Money {
         match self {
             Self { account: AccountKind::StoredValue, source, .. } if *source != Source::Rail(RailName::Upp) => {
-                if self.kind.takes() { -self.amount } else { self.amount }
+                if self.kind.is_debit() { -self.amount } else { self.amount }
             }
             _ => Money::ZERO,
         }
     }
 }
 
-words! {
+named_enum! {
     /// The reason a file was closed. Its name is the code from 3GPP TS 32.297.
-    EndReason {
+    CloseReason {
         /// The day was cut.
         DayCut "0",
         /// The size limit was reached.
@@ -177,7 +177,7 @@ words! {
         /// The record limit was reached.
         Records "3",
         /// A staff user requested it.
-        ByHand "4",
+        Manual "4",
         /// The layout version changed.
         Layout "5",
     }
@@ -197,7 +197,7 @@ pub struct CdrFile {
     /// The record count.
     pub records: u64,
     /// The header's closing reason, numbered as in 3GPP TS 32.297.
-    pub reason: EndReason,
+    pub reason: CloseReason,
     /// Log times of the first and last record; `None` if the file is empty.
     pub times: Option<(LogTime, LogTime)>,
     /// The version of the renderer.
@@ -220,7 +220,7 @@ impl CdrFile {
 
 /// Digest and size of a rendered file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Rendered {
+pub struct RenderedDigest {
     /// SHA-256 of the whole file.
     pub sha256: [u8; 32],
     /// File size, in bytes.
@@ -247,7 +247,7 @@ pub struct CdrFileRow {
     /// Log time at which the file was closed.
     pub closed_at: LogTime,
     /// Digest and size; `None` until the leader has rendered the file.
-    pub rendered: Option<Rendered>,
+    pub rendered: Option<RenderedDigest>,
     /// Billing's receipt; `None` until it arrives.
     pub receipt: Option<Receipt>,
 }
@@ -268,7 +268,7 @@ pub(crate) struct CdrRows {
     pub(crate) pushed: u64,
     pub(crate) files: Table<u64, CdrFileRow, 32>,
     /// Product details of other provinces' payments; retained as long as the payment.
-    pub(crate) goods: Table<PaymentId, Goods, 64>,
+    pub(crate) product_details: Table<PaymentId, ProductDetails, 64>,
     /// Tax on other provinces' prizes, in fen.
     pub(crate) taxes: Table<AwardId, Money, 64>,
 }

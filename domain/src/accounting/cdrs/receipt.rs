@@ -13,7 +13,7 @@ use crate::accounting::days::DayStatus;
 use crate::accounting::reconciliation::Class;
 use crate::base::digest::ContentDigest;
 use crate::base::refusal::Refusal;
-use crate::staff::Act;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -33,7 +33,7 @@ pub struct RecordCdrReceipt {
 
 impl StaffCommand for RecordCdrReceipt {
     fn case(&self, _: &State) -> Case {
-        Case::new(Act::CdrReceipt, format_args!("cdr-file:{}", self.file))
+        Case::new(Permission::CdrReceipt, format_args!("cdr-file:{}", self.file))
             .after(json!({ "accepted": self.accepted, "rejected": self.rejected.len() }))
     }
 }
@@ -68,7 +68,7 @@ pub(crate) fn record_receipt(state: &mut State, command: &RecordCdrReceipt) -> R
         let id = before.remove(&number).unwrap_or_else(|| {
             let side = |note| Some(Box::new(Side { line: number, kind: "cdr".to_owned(), note, ..Side::default() }));
             let new = suspense::new_difference(state, Counterparty::Billing, file.day, Class::BillingRejected);
-            suspense::keep(state, Difference { ours: side(file.name()), theirs: side(reason), ..new })
+            suspense::store(state, Difference { ours: side(file.name()), theirs: side(reason), ..new })
         });
         differences.push((number, id));
     }

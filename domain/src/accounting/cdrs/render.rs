@@ -3,7 +3,7 @@
 
 use sha2::{Digest, Sha256};
 
-use crate::accounting::cdrs::{Cdr, CdrFile, RECORD_BYTES_MAX, Rendered};
+use crate::accounting::cdrs::{Cdr, CdrFile, RECORD_BYTES_MAX, RenderedDigest};
 use crate::accounts::AccountKind;
 use crate::base::ids::{AnyId, ProvinceId};
 use crate::base::time::{LogTime, push_digits};
@@ -47,8 +47,8 @@ pub struct Renderer {
     /// Number of the next expected record.
     next: u64,
     /// Debit and credit totals, in fen.
-    taken: u64,
-    given: u64,
+    debits: u64,
+    credits: u64,
 }
 
 impl Renderer {
@@ -69,7 +69,7 @@ impl Renderer {
             None => out.field("").field(""),
         };
         out.0.extend_from_slice(b"|28\n");
-        Ok(Self { file, out, next: file.first, taken: 0, given: 0 })
+        Ok(Self { file, out, next: file.first, debits: 0, credits: 0 })
     }
 
     /// Writes the next record, logged at `at`. Records out of sequence are skipped.
@@ -77,7 +77,8 @@ impl Renderer {
         if cdr.number == self.next && self.next <= self.file.last() {
             self.next += 1;
             self.out.record(at, cdr);
-            *(if cdr.kind.takes() { &mut self.taken } else { &mut self.given }) += cdr.amount.as_fen().unsigned_abs();
+            *(if cdr.kind.is_debit() { &mut self.debits } else { &mut self.credits }) +=
+                cdr.amount.as_fen().unsigned_abs();
         }
     }
 
@@ -85,7 +86,7 @@ impl Renderer {
     ///
     /// # Errors
     /// [`RenderError::Missing`] if a record was not written.
-    pub fn finish(mut self) -> Result<(Vec<u8>, Rendered), RenderError> {
+    pub fn finish(mut self) -> Result<(Vec<u8>, RenderedDigest), RenderError> {
         if self.next <= self.file.last() {
             return Err(RenderError::Missing(self.next));
         }
@@ -93,15 +94,15 @@ impl Renderer {
         let (hash, trailer) = (Sha256::new_with_prefix(&self.out.0), self.out.0.len());
         let digest = hex::encode(hash.clone().finalize());
         self.out.0.push(b'T');
-        self.out.number(self.file.records).number(self.taken).number(self.given).field(&digest).0.push(b'\n');
+        self.out.number(self.file.records).number(self.debits).number(self.credits).field(&digest).0.push(b'\n');
         let bytes = self.out.0;
         let sha256 = hash.chain_update(&bytes[trailer..]).finalize().into();
-        let rendered = Rendered { sha256, bytes: bytes.len() as u64 };
+        let rendered = RenderedDigest { sha256, bytes: bytes.len() as u64 };
         Ok((bytes, rendered))
     }
 }
 
-impl Rendered {
+impl RenderedDigest {
     /// Returns the digest and size of `bytes`.
     #[must_use]
     pub fn of(bytes: &[u8]) -> Self {
@@ -117,7 +118,12 @@ impl FieldWriter {
     fn record(&mut self, at: LogTime, cdr: &Cdr) {
         let begin = self.0.len();
         self.0.push(b'C');
-        self.number(cdr.number).field(cdr.kind.name()).day(at).time(at).time(cdr.asked_at).number(cdr.msisdn.number());
+        self.number(cdr.number)
+            .field(cdr.kind.name())
+            .day(at)
+            .time(at)
+            .time(cdr.requested_at)
+            .number(cdr.msisdn.number());
         self.maybe(cdr.other, |line, other| line.number(other.number()));
         self.field(match cdr.account {
             AccountKind::Communication => "1",
@@ -127,27 +133,30 @@ impl FieldWriter {
         self.field(cdr.source.name())
             .number(cdr.amount.as_fen().unsigned_abs())
             .number(cdr.tax.as_fen().unsigned_abs());
-        let goods = cdr.goods;
+        let product_details = cdr.product_details;
         self.id(cdr.order.map(AnyId::of)).id(cdr.payment.map(AnyId::of)).id(cdr.event);
-        self.id(goods.map(|goods| AnyId::of(goods.sp))).id(goods.map(|goods| AnyId::of(goods.product)));
-        self.maybe(goods, |line, goods| line.number(goods.quantity.into()));
-        self.field(goods.map_or("", |goods| goods.application.name()));
-        self.field(match goods.map(|goods| goods.scope) {
+        self.id(product_details.map(|product_details| AnyId::of(product_details.sp)))
+            .id(product_details.map(|product_details| AnyId::of(product_details.product)));
+        self.maybe(product_details, |line, product_details| line.number(product_details.quantity.into()));
+        self.field(product_details.map_or("", |product_details| product_details.application.name()));
+        self.field(match product_details.map(|product_details| product_details.scope) {
             Some(Scope::Local) => "L",
             Some(Scope::Roaming) => "R",
             Some(Scope::National) => "N",
-            None if cdr.of_upp => "U",
+            None if cdr.is_upp => "U",
             None => "",
         });
         // Only the order has the buyer's location. For events without an order, it is the serving province.
-        let location = goods.map(|goods| goods.location).or(cdr.order.is_none().then_some(cdr.serving));
+        let location = product_details
+            .map(|product_details| product_details.location)
+            .or(cdr.order.is_none().then_some(cdr.serving));
         self.province(cdr.serving)
             .maybe(location, Self::province)
-            .field(goods.map_or("", |goods| goods.channel.name()));
+            .field(product_details.map_or("", |product_details| product_details.channel.name()));
         self.field(cdr.billing.map_or("", |billing| if billing == Billing::Prepaid { "0" } else { "1" }));
         self.id(cdr.call.map(AnyId::of))
             .escaped(&cdr.reference, EXTERNAL_BYTES_MAX)
-            .escaped(&cdr.outside, EXTERNAL_BYTES_MAX);
+            .escaped(&cdr.external_id, EXTERNAL_BYTES_MAX);
         let capacity = (RECORD_BYTES_MAX - 2).saturating_sub(self.0.len() - begin);
         self.escaped(&cdr.reason, capacity).0.push(b'\n');
     }

@@ -53,7 +53,7 @@ impl State {
             "province": self.province.to_string(), "day": day.to_string(),
             "first_index": cut.entries.0, "last_index": cut.entries.1,
             "state_digest": format!("{:032x}", cut.digest), "books_sha256": hex::encode(report.books_sha256),
-            "lines": { "count": report.lines.count, "sum_fen": report.lines.sum.as_fen(), "digest": format!("{:032x}", report.lines.digest) },
+            "lines": { "count": report.entries.count, "sum_fen": report.entries.sum.as_fen(), "digest": format!("{:032x}", report.entries.digest) },
             "trial_balance": accounts.into_iter().map(|(account, balance)| json!({ "account": account, "balance_fen": fen(balance) })).collect::<Vec<_>>(),
             "checks": checks.collect::<Vec<_>>(),
             "cdrs": { "first": cut.cdrs.0, "last": cut.cdrs.1 }, "cdr_files": files.collect::<Vec<_>>(),

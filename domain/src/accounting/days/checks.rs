@@ -9,11 +9,11 @@ use std::collections::BTreeMap;
 use sha2::{Digest, Sha256};
 
 use crate::accounting::cdrs::Cdr;
-use crate::accounting::check::{self, Compared};
+use crate::accounting::check::{self, Comparison};
+use crate::accounting::clearing::{ClearingEntry, Detail, Sums, Tally};
 use crate::accounting::counterparty::{Counterparty, PartyKey};
 use crate::accounting::days::close::RecordDayCheck;
-use crate::accounting::days::{Check, Day, DayReport, Workings, custody};
-use crate::accounting::lines::{ClearingLine, Detail, Sums, Tally};
+use crate::accounting::days::{Check, CheckInputs, Day, DayReport, custody};
 use crate::accounts::transfer::TransferStatus;
 use crate::base::ids::RailName;
 use crate::base::time::BusinessDay;
@@ -32,13 +32,13 @@ pub struct DayChecker<'a> {
     state: &'a State,
     row: &'a Day,
     books: &'a Books,
-    workings: &'a Workings,
+    inputs: &'a CheckInputs,
     /// The next expected CDR number, and the first expected number that was missing.
     next_cdr: (u64, Option<u64>),
     wallets: i128,
     rails: BTreeMap<RailName, i128>,
     sums: BTreeMap<PartyKey, Sums>,
-    lines: Tally,
+    entries: Tally,
 }
 
 impl<'a> DayChecker<'a> {
@@ -46,18 +46,18 @@ impl<'a> DayChecker<'a> {
     #[must_use]
     pub fn new(state: &'a State, day: BusinessDay) -> Option<Self> {
         let row = state.day(day)?;
-        let (books, workings) = (row.books.as_ref()?, row.workings.as_deref()?);
+        let (books, inputs) = (row.books.as_ref()?, row.check_inputs.as_deref()?);
         let (rails, sums) = (BTreeMap::new(), BTreeMap::new());
         Some(Self {
             state,
             row,
             books,
-            workings,
+            inputs,
             next_cdr: (row.cut.cdrs.0, None),
             wallets: 0,
             rails,
             sums,
-            lines: Tally::default(),
+            entries: Tally::default(),
         })
     }
 
@@ -71,82 +71,85 @@ impl<'a> DayChecker<'a> {
     }
 
     /// Adds the next clearing entry.
-    pub fn line(&mut self, line: &ClearingLine) {
-        self.lines.add(Tally::of(line));
-        if line.counterparty.is_settled() {
-            self.sums.entry(line.counterparty.key()).or_default().count(line);
+    pub fn clearing_entry(&mut self, entry: &ClearingEntry) {
+        self.entries.add(Tally::of(entry));
+        if entry.counterparty.is_settled() {
+            self.sums.entry(entry.counterparty.key()).or_default().count(entry);
         }
         // An opening entry carries the initial balance of the first day and belongs to no rail.
-        if let Detail::Call { rail, .. } = line.detail
-            && line.ours.is_some()
+        if let Detail::Call { rail, .. } = entry.detail
+            && entry.ours.is_some()
         {
-            *self.rails.entry(rail).or_default() += i128::from(line.kind.signed(line.amount).as_fen());
+            *self.rails.entry(rail).or_default() += i128::from(entry.kind.signed(entry.amount).as_fen());
         }
     }
 
     /// Returns the command that records the report.
     #[must_use]
     pub fn finish(self) -> RecordDayCheck {
-        let Self { state, row, books, workings, .. } = self;
-        let (before, lines) = (&workings.before, &workings.lines);
-        let wallets = Compared::of(
+        let Self { state, row, books, inputs, .. } = self;
+        let (before, entries) = (&inputs.before, &inputs.clearing);
+        let wallets = Comparison::of(
             "wallets against the day's records",
-            books.wallets_hold() - before.books.wallets_hold(),
+            books.wallets_total() - before.books.wallets_total(),
             self.wallets,
         );
         let rails = RailName::ALL.into_iter().map(|rail| {
             let account = LedgerAccount::RailClearing(rail);
-            let moved = workings.moved.balance(account) - before.moved.balance(account);
-            Compared::of(
+            let moved = inputs.moved.balance(account) - before.moved.balance(account);
+            Comparison::of(
                 account,
                 books.balance(account) - before.books.balance(account),
                 self.rails.get(&rail).unwrap_or(&0) + moved,
             )
         });
         let listed: Vec<_> =
-            lines.in_flight.iter().take(LISTED_MAX).map(|(id, row)| format!("{id} {}", row.amount)).collect();
-        let mut provinces = evaluate(5, check::provinces(books, lines));
+            entries.in_flight.iter().take(LISTED_MAX).map(|(id, row)| format!("{id} {}", row.amount)).collect();
+        let mut provinces = evaluate(5, check::provinces(books, entries));
         if provinces.ok && !listed.is_empty() {
-            provinces.detail = format!("{} in flight: {}", lines.in_flight.len(), listed.join(", "));
+            provinces.detail = format!("{} in flight: {}", entries.in_flight.len(), listed.join(", "));
         }
         let checks = vec![
             evaluate(1, self.turnovers()),
             evaluate(2, [wallets]),
             evaluate(3, rails),
-            evaluate(4, check::parties(books, lines).into_iter().chain(self.day_sums())),
+            evaluate(4, check::parties(books, entries).into_iter().chain(self.day_sums())),
             provinces,
-            evaluate(6, check::items(books, workings.items, workings.under_way)),
+            evaluate(6, check::items(books, inputs.items, inputs.in_flight)),
             evaluate(7, check::pools(state)),
             evaluate(8, self.files()),
             overdue(state, row),
         ];
         let mut digest = Sha256::new();
-        books.lines().iter().for_each(|line| digest.update(format!("{}|{}|{}\n", line.name, line.debit, line.credit)));
+        books
+            .lines()
+            .iter()
+            .for_each(|entry| digest.update(format!("{}|{}|{}\n", entry.name, entry.debit, entry.credit)));
         let client_money = custody::client_money(state, row).unwrap_or_default();
         RecordDayCheck {
             day: row.cut.day,
-            report: DayReport { checks, lines: self.lines, books_sha256: digest.finalize().into(), client_money },
+            report: DayReport { checks, entries: self.entries, books_sha256: digest.finalize().into(), client_money },
         }
     }
 
     /// K1: the day's debits equal its credits, and the per-account totals add up to the overall total.
-    fn turnovers(&self) -> [Compared; 2] {
+    fn turnovers(&self) -> [Comparison; 2] {
         let sums = |books: &Books| {
-            books.lines().iter().fold((0, 0), |(debit, credit), line| (debit + line.debit, credit + line.credit))
+            books.lines().iter().fold((0, 0), |(debit, credit), entry| (debit + entry.debit, credit + entry.credit))
         };
-        let (before, after) = (&self.workings.before.books, self.books);
+        let (before, after) = (&self.inputs.before.books, self.books);
         let (debits, credits) = (sums(after).0 - sums(before).0, sums(after).1 - sums(before).1);
         let total = after.all().debit - before.all().debit;
         [
-            Compared::of("debits against credits", debits, credits),
-            Compared::unless_equal("the accounts against the total", debits, total),
+            Comparison::of("debits against credits", debits, credits),
+            Comparison::unless_equal("the accounts against the total", debits, total),
         ]
     }
 
     /// Part of K4: the totals that settlement uses equal those of the journaled clearing entries.
-    fn day_sums(&self) -> Vec<Compared> {
-        let (rows, day) = (&self.workings.lines, self.row.cut.day);
-        let net = |sums: &Sums| i128::from((sums.sales - sums.back - sums.fees).as_fen());
+    fn day_sums(&self) -> Vec<Comparison> {
+        let (rows, day) = (&self.inputs.clearing, self.row.cut.day);
+        let net = |sums: &Sums| i128::from((sums.sales - sums.returns - sums.fees).as_fen());
         let differing =
             rows.parties.iter().filter(|(_, party)| party.counterparty.is_settled()).filter_map(|(key, party)| {
                 let (kept, read) = (
@@ -156,10 +159,10 @@ impl<'a> DayChecker<'a> {
                 let what = || {
                     format!(
                         "{}: clearing entries {} to {} in its row, {} to {} in the journal",
-                        party.counterparty, kept.lines.0, kept.lines.1, read.lines.0, read.lines.1
+                        party.counterparty, kept.entries.0, kept.entries.1, read.entries.0, read.entries.1
                     )
                 };
-                (kept != read).then(|| Compared { what: what(), books: net(&kept), other: net(&read), holds: false })
+                (kept != read).then(|| Comparison { what: what(), books: net(&kept), other: net(&read), holds: false })
             });
         let overdrawn = rows
             .parties
@@ -167,38 +170,42 @@ impl<'a> DayChecker<'a> {
             .filter(|(_, party)| matches!(party.counterparty, Counterparty::Sp(_)) && party.pending.is_negative());
         differing
             .chain(overdrawn.map(|(_, party)| {
-                Compared::of(format!("pending of {}", party.counterparty), party.pending.as_fen().into(), 0)
+                Comparison::of(format!("pending of {}", party.counterparty), party.pending.as_fen().into(), 0)
             }))
             .collect()
     }
 
     /// K8: the journal has every CDR of the day, and the day's files are consecutive and contain each CDR once.
-    fn files(&self) -> Vec<Compared> {
+    fn files(&self) -> Vec<Comparison> {
         let (cut, mut next) = (&self.row.cut, self.row.cut.cdrs.0);
         let mut all = Vec::new();
         for number in cut.files.0..=cut.files.1 {
             match self.state.cdr_file(number).filter(|row| row.file.day == cut.day && row.rendered.is_some()) {
                 Some(row) => {
-                    all.push(Compared::unless_equal(
+                    all.push(Comparison::unless_equal(
                         format!("first record of file {number}"),
                         row.file.first.into(),
                         next.into(),
                     ));
                     next = row.file.first + row.file.records;
                 }
-                None => all.push(Compared::of(format!("file {number} is missing"), 1, 0)),
+                None => all.push(Comparison::of(format!("file {number} is missing"), 1, 0)),
             }
         }
         let count = |next: u64| i128::from(next) - i128::from(cut.cdrs.0);
-        all.push(Compared::of("records against those in files", count(cut.cdrs.1 + 1), count(next)));
+        all.push(Comparison::of("records against those in files", count(cut.cdrs.1 + 1), count(next)));
         let gap = self.next_cdr.1.unwrap_or(self.next_cdr.0);
-        all.push(Compared::unless_equal(format!("the journal lacks record {gap}"), count(cut.cdrs.1 + 1), count(gap)));
+        all.push(Comparison::unless_equal(
+            format!("the journal lacks record {gap}"),
+            count(cut.cdrs.1 + 1),
+            count(gap),
+        ));
         all
     }
 }
 
 /// Builds a check result, with the totals if all comparisons hold, or else the figures of the first mismatch.
-fn evaluate(number: u8, compared: impl IntoIterator<Item = Compared>) -> Check {
+fn evaluate(number: u8, compared: impl IntoIterator<Item = Comparison>) -> Check {
     let (passed, failed): (Vec<_>, Vec<_>) = compared.into_iter().partition(|one| one.holds);
     let named: Vec<_> = failed.iter().take(LISTED_MAX).map(ToString::to_string).collect();
     let sum = passed.iter().map(|one| one.books).sum();
@@ -210,15 +217,16 @@ fn evaluate(number: u8, compared: impl IntoIterator<Item = Compared>) -> Check {
 fn overdue(state: &State, row: &Day) -> Check {
     let end = row.cut.day.next().start();
     let holds =
-        state.timers.iter().take_while(|(timer, ())| timer.due < end).filter_map(|(timer, ())| match timer.what {
-            TimerKind::HoldBound(id) => Some(id.to_string()),
-            TimerKind::ReservationLapses(id) | TimerKind::PaymentBound(id) => Some(id.to_string()),
+        state.timers.iter().take_while(|(timer, ())| timer.due < end).filter_map(|(timer, ())| match timer.kind {
+            TimerKind::HoldTimeout(id) => Some(id.to_string()),
+            TimerKind::ReservationExpiry(id) | TimerKind::PaymentTimeout(id) => Some(id.to_string()),
             _ => None,
         });
     let others = state.outbox.effects.iter().filter_map(|(_, row)| match row.effect {
-        Effect::Call { call, rail } => {
-            state.call(call).filter(|call| call.bound.plus_ms(rail.profile().answer_ms) < end).map(|_| call.to_string())
-        }
+        Effect::Call { call, rail } => state
+            .call(call)
+            .filter(|call| call.deadline.plus_ms(rail.profile().response_timeout_ms) < end)
+            .map(|_| call.to_string()),
         Effect::CreditTransfer { transfer, .. } => {
             let row = state.transfer(transfer).filter(|row| row.status == TransferStatus::Crediting)?;
             (row.at.plus_ms(state.policy.retention_ms) < end).then(|| transfer.to_string())

@@ -2,11 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::accounting::clearing::{PairDay, provinces};
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::days::{Day, DayReport, DayStatus, Netting, Position};
-use crate::accounting::lines::{PairDay, provinces};
 use crate::accounting::posting;
-use crate::accounting::settlement::awaited;
+use crate::accounting::settlement::expected;
 use crate::base::ids::ProvinceId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -35,7 +35,7 @@ pub(crate) fn record_check(state: &mut State, command: &RecordDayCheck) -> Resul
         state.entry.digest.feed(command);
         row.report = Some(command.report.clone());
         if command.report.checks.len() == 9 && command.report.checks.iter().all(|check| check.ok) {
-            (row.status, row.workings) = (DayStatus::Checked, None);
+            (row.status, row.check_inputs) = (DayStatus::Checked, None);
         }
     }
     Ok(Outcome::Done)
@@ -118,7 +118,7 @@ pub(crate) fn post_positions(state: &mut State, command: &PostPositions) -> Resu
         posting::post(state, reason.clone(), LedgerAccount::SettlementAccount, LedgerAccount::DueFrom(peer), is_owed);
         net += is_owed - owes;
         for day in days {
-            state.accounting.lines.pairs.remove(&(peer, day));
+            state.accounting.clearing.pairs.remove(&(peer, day));
         }
         state.accounting.days.posted_upto.insert(peer, command.day);
         let rest = PairDay { due_to: ours.due_to - owes, due_from: ours.due_from - is_owed, ..PairDay::default() };
@@ -126,7 +126,7 @@ pub(crate) fn post_positions(state: &mut State, command: &PostPositions) -> Resu
             provinces::add_to_day(state, peer, command.day, rest);
         }
     }
-    awaited::expect(state, Counterparty::Province(ProvinceId::NATIONAL), net, None);
+    expected::expect(state, Counterparty::Province(ProvinceId::NATIONAL), net, None);
     let mut deferred: Vec<_> =
         state.pair_days().filter(|(_, day, _)| *day <= command.day).map(|(peer, ..)| peer).collect();
     deferred.dedup();

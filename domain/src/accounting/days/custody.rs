@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use crate::accounting::clearing::Party;
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::days::{ClientMoney, Day, Receivable};
-use crate::accounting::lines::Party;
-use crate::accounting::words::words;
+use crate::accounting::named_enum::named_enum;
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
 use crate::ledger::LedgerAccount;
@@ -14,9 +14,9 @@ use crate::state::State;
 /// Maximum number of receivables listed for a day.
 const LISTED_MAX: usize = 50;
 
-words! {
+named_enum! {
     /// The result of comparing client money with a balance.
-    Cover {
+    Coverage {
         /// The balance covers client money.
         Passed "passed",
         /// At least one fen is missing.
@@ -34,9 +34,9 @@ pub struct Custody {
     /// Closing balance of the day's statement, in fen.
     pub balance: Option<Money>,
     /// Coverage by the balance alone.
-    pub strict: Cover,
+    pub strict: Coverage,
     /// Coverage by the balance plus receivables that are not overdue.
-    pub with_due: Cover,
+    pub with_due: Coverage,
 }
 
 impl State {
@@ -49,9 +49,9 @@ impl State {
         let balance =
             self.run_of(&Counterparty::Custody, day).and_then(|run| run.file()?.balances).map(|(_, closing)| closing);
         let cover = |more: Money| match balance {
-            Some(balance) if balance >= money.client - more => Cover::Passed,
-            Some(_) => Cover::Failed,
-            None => Cover::Unknown,
+            Some(balance) if balance >= money.client - more => Coverage::Passed,
+            Some(_) => Coverage::Failed,
+            None => Coverage::Unknown,
         };
         Some(Custody { strict: cover(Money::ZERO), with_due: cover(money.due), balance, money })
     }
@@ -59,8 +59,8 @@ impl State {
 
 /// Computes client money at a cut. Returns `None` once the day's snapshot is dropped.
 pub(super) fn client_money(state: &State, row: &Day) -> Option<ClientMoney> {
-    let (day, books, lines) = (row.cut.day, row.books.as_ref()?, &row.workings.as_ref()?.lines);
-    let (mut client, mut provinces) = (books.wallets_hold(), BTreeMap::new());
+    let (day, books, lines) = (row.cut.day, row.books.as_ref()?, &row.check_inputs.as_ref()?.clearing);
+    let (mut client, mut provinces) = (books.wallets_total(), BTreeMap::new());
     for (account, balance) in books.balances() {
         use LedgerAccount::*;
         match account {
@@ -95,7 +95,7 @@ pub(super) fn client_money(state: &State, row: &Day) -> Option<ClientMoney> {
         let parts = days.map(|((_, since), sums)| {
             (*since, state.accounting_policy().pay_day(&terms, *since), -sums.owed_to(&party.counterparty))
         });
-        receivables.extend(owed_by(party, day, parts.chain(awaited_of(state, party, day))));
+        receivables.extend(owed_by(party, day, parts.chain(expected_from(state, party, day))));
     }
     let due = receivables.iter().filter(|row| !row.overdue).map(|row| row.amount).sum();
     receivables.sort_by_key(|row| std::cmp::Reverse((row.overdue, row.amount)));
@@ -104,7 +104,7 @@ pub(super) fn client_money(state: &State, row: &Day) -> Option<ClientMoney> {
 }
 
 /// Returns the start day, due day and amount of each settlement that a counterparty had not paid at the cut of `day`.
-fn awaited_of(state: &State, party: &Party, day: BusinessDay) -> Vec<(BusinessDay, BusinessDay, Money)> {
+fn expected_from(state: &State, party: &Party, day: BusinessDay) -> Vec<(BusinessDay, BusinessDay, Money)> {
     let settled = state
         .settlements_of(&party.counterparty)
         .filter(|row| row.expected.is_positive() && Some(row.upto_day) <= party.settled_upto);

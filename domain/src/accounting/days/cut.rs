@@ -3,9 +3,9 @@
 
 use std::sync::Arc;
 
-use crate::accounting::cdrs::{EndReason, files};
-use crate::accounting::days::{BooksThen, Day, DayCut, DayStatus, OpenDay, Workings};
-use crate::accounting::lines::LineRows;
+use crate::accounting::cdrs::{CloseReason, files};
+use crate::accounting::clearing::ClearingRows;
+use crate::accounting::days::{BooksSnapshot, CheckInputs, Day, DayCut, DayStatus, OpenDay};
 use crate::accounting::{AlarmCode, alarms};
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
@@ -48,14 +48,14 @@ pub(crate) fn begin_entry(state: &mut State) {
         alarms::raised::raise(state, AlarmCode::LogTimeJumped, format!("from {first} to {today}"));
     }
     if files::file_due(state).is_some_and(|due| due <= state.now) {
-        files::end_file(state, EndReason::Age);
+        files::close_file(state, CloseReason::Age);
     }
 }
 
 fn cut(state: &mut State) {
     let has_file = state.last_cdr_file() >= state.accounting.days.open.first_file;
     if !state.province.is_national() && (state.accounting.cdrs.open.is_some() || !has_file) {
-        files::end_file(state, EndReason::DayCut);
+        files::close_file(state, CloseReason::DayCut);
     }
     let (rows, open) = (&state.accounting, &state.accounting.days.open);
     let cut = DayCut {
@@ -65,12 +65,12 @@ fn cut(state: &mut State) {
         files: (open.first_file, rows.cdrs.last_file.0),
         digest: state.digest,
     };
-    let workings = Workings {
+    let inputs = CheckInputs {
         before: open.before.clone(),
         moved: rows.moved.clone(),
-        lines: LineRows { named_days: Table::default(), ..rows.lines.clone() },
+        clearing: ClearingRows { response_days: Table::default(), ..rows.clearing.clone() },
         items: rows.balancing.items,
-        under_way: rows.settlements.under_way,
+        in_flight: rows.settlements.in_flight,
     };
     let day = Day {
         cut,
@@ -83,12 +83,12 @@ fn cut(state: &mut State) {
         certificate: None,
         suspense: rows.balancing.items,
         books: Some(state.books.clone()),
-        workings: Some(Arc::new(workings)),
+        check_inputs: Some(Arc::new(inputs)),
     };
     state.accounting.days.days.insert(cut.day, day);
     state.entry.record(None, JournalBody::DayCut(Box::new(cut)));
     // Work that grows with the number of counterparties is deferred to the next tick.
-    state.timers.insert(Timer::new(state.now, TimerKind::DayWasCut(cut.day)), ());
+    state.timers.insert(Timer::new(state.now, TimerKind::AfterDayCut(cut.day)), ());
 }
 
 /// Opens `day` with the entry that is being applied.
@@ -98,6 +98,6 @@ fn open(state: &mut State, day: BusinessDay) {
         first_entry: state.index,
         first_cdr: state.last_cdr() + 1,
         first_file: state.last_cdr_file() + 1,
-        before: BooksThen { books: state.books.clone(), moved: state.accounting.moved.clone() },
+        before: BooksSnapshot { books: state.books.clone(), moved: state.accounting.moved.clone() },
     };
 }

@@ -18,16 +18,16 @@ pub mod repair;
 
 use serde::{Deserialize, Serialize};
 
+use crate::accounting::clearing::{ClearingRows, Tally};
 use crate::accounting::counterparty::Counterparty;
-use crate::accounting::lines::{LineRows, Tally};
-use crate::accounting::words::words;
+use crate::accounting::named_enum::named_enum;
 use crate::base::ids::ProvinceId;
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::ledger::books::Books;
 
-words! {
+named_enum! {
     /// Life cycle of a day.
     DayStatus {
         /// The current day.
@@ -103,7 +103,7 @@ pub struct DayReport {
     /// The results of K1 to K9.
     pub checks: Vec<Check>,
     /// Tally of all clearing entries written on the day.
-    pub lines: Tally,
+    pub entries: Tally,
     /// SHA-256 of the trial balance at the cut, formatted as one `name|debit|credit` per line.
     pub books_sha256: [u8; 32],
     /// Client money at the cut.
@@ -166,20 +166,20 @@ impl Netting {
 
 /// A copy-on-write snapshot of the ledger.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(crate) struct BooksThen {
+pub(crate) struct BooksSnapshot {
     pub(crate) books: Books,
     pub(crate) moved: Books,
 }
 
 /// The inputs of a day's checks; dropped once the checks pass.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Workings {
-    pub(crate) before: BooksThen,
+pub(crate) struct CheckInputs {
+    pub(crate) before: BooksSnapshot,
     pub(crate) moved: Books,
-    /// Clearing tables at the cut, without `named_days`.
-    pub(crate) lines: LineRows,
+    /// Clearing tables at the cut, without `response_days`.
+    pub(crate) clearing: ClearingRows,
     pub(crate) items: Money,
-    pub(crate) under_way: Money,
+    pub(crate) in_flight: Money,
 }
 
 /// A day that is cut. The row is retained for 400 days and its ledger snapshot for 40; the journal keeps the
@@ -205,7 +205,7 @@ pub struct Day {
     /// Balance of `suspense` at the cut, in fen; credit is positive.
     pub suspense: Money,
     pub(crate) books: Option<Books>,
-    pub(crate) workings: Option<std::sync::Arc<Workings>>,
+    pub(crate) check_inputs: Option<std::sync::Arc<CheckInputs>>,
 }
 
 /// The current accounting day.
@@ -215,7 +215,7 @@ pub(crate) struct OpenDay {
     pub(crate) first_entry: u64,
     pub(crate) first_cdr: u64,
     pub(crate) first_file: u64,
-    pub(crate) before: BooksThen,
+    pub(crate) before: BooksSnapshot,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]

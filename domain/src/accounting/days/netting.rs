@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use crate::accounting::clearing::PairDay;
 use crate::accounting::days::close::PostPositions;
 use crate::accounting::days::{DayStatus, Netting, Position};
-use crate::accounting::lines::PairDay;
 use crate::base::ids::ProvinceId;
 use crate::base::time::BusinessDay;
 use crate::state::State;
@@ -64,8 +64,9 @@ impl State {
                     sum
                 };
                 let (ours, theirs) = (sum(one_report, other), sum(other_report, one));
-                let by_lines =
-                    ours.by_sums || theirs.by_sums || (ours.asked, ours.asking) == (theirs.asking, theirs.asked);
+                let by_lines = ours.by_sums
+                    || theirs.by_sums
+                    || (ours.inbound, ours.outbound) == (theirs.outbound, theirs.inbound);
                 if !by_lines || ours.due_to - ours.due_from != theirs.due_from - theirs.due_to {
                     differing.push((one, other));
                 } else if let Some(from_day) = from_day {

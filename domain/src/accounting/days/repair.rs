@@ -5,7 +5,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::accounting::balancing::{Difference, Side, suspense};
-use crate::accounting::lines::{LineKind, PairDay, Tally, line_digest, provinces};
+use crate::accounting::clearing::{ClearingKind, PairDay, Tally, clearing_digest, provinces};
 use crate::accounting::reconciliation::Class;
 use crate::accounting::{AlarmCode, Counterparty, alarms};
 use crate::base::ids::{AnyId, AwardId, IssuedId, OrderId, PaymentId, ProvinceId, RefundId};
@@ -23,9 +23,9 @@ pub const REPAIRS_MAX: usize = 1_000;
 
 /// An event for which only one of two provinces has a clearing entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Unpaired {
+pub struct UnpairedEvent {
     /// Kind of the clearing entry.
-    pub kind: LineKind,
+    pub kind: ClearingKind,
     /// The payment, reversal, refund, transfer or award; issued by this province.
     pub id: AnyId,
     /// The amount, in fen.
@@ -44,18 +44,18 @@ pub struct RepairClearing {
     /// Our tally at the time of the comparison. The command has no effect if the tally has changed.
     pub compared: Tally,
     /// The mismatches; at most [`REPAIRS_MAX`].
-    pub events: Vec<Unpaired>,
+    pub events: Vec<UnpairedEvent>,
 }
 
 impl State {
     /// Returns `true` while the response that writes an event's clearing entry is outstanding. Such an event is not
     /// repaired.
     #[must_use]
-    pub fn is_being_driven(&self, id: AnyId) -> bool {
+    pub fn awaits_response(&self, id: AnyId) -> bool {
         let is_reversing = |order: OrderId| {
             self.order(order).and_then(Order::reversal).is_some_and(|(reversal, _)| AnyId::of(reversal) == id)
         };
-        self.accounting.lines.in_flight.get(&id).is_some()
+        self.accounting.clearing.in_flight.get(&id).is_some()
             || id.as_id::<RefundId>().is_some_and(|refund| self.orders.refund_effects.get(&refund).is_some())
             || id.as_id::<AwardId>().and_then(|award| self.award(award)).is_some_and(|award| !award.status.is_final())
             || order_of(self, id).is_some_and(|order| {
@@ -87,11 +87,11 @@ pub(crate) fn repair_clearing(state: &mut State, command: &RepairClearing) -> Re
         return Err(Refusal::AmountOutOfRange);
     }
     let is_posted = state.accounting.days.posted_upto.get(&peer).is_some_and(|posted| *posted >= day);
-    if is_posted || state.pair_day(peer, day).map_or(Tally::default(), |sums| sums.asking) != compared {
+    if is_posted || state.pair_day(peer, day).map_or(Tally::default(), |sums| sums.outbound) != compared {
         return Ok(Outcome::Done);
     }
     for event in &command.events {
-        if state.is_being_driven(event.id) {
+        if state.awaits_response(event.id) {
             continue;
         }
         #[cfg(feature = "mutants")]
@@ -115,17 +115,17 @@ fn repair(
     state: &mut State,
     peer: ProvinceId,
     day: BusinessDay,
-    &Unpaired { kind, id, amount, is_theirs }: &Unpaired,
+    &UnpairedEvent { kind, id, amount, is_theirs }: &UnpairedEvent,
 ) -> crate::base::ids::DifferenceId {
     let (account, mut more) = provinces::effect_of(peer, false, kind, amount);
     if is_theirs {
-        provinces::line(state, peer, false, Some(day), (kind, Some(id), amount));
+        provinces::write_entry(state, peer, false, Some(day), (kind, Some(id), amount));
     } else {
         // The journal is append-only, so the entry is only subtracted from the day's totals.
         more = -more;
-        let sums = state.accounting.lines.pairs.get_or_insert_with((peer, day), PairDay::default);
-        let digest = sums.asking.digest.wrapping_sub(line_digest(kind, Some(id), amount));
-        sums.asking = Tally { count: sums.asking.count.saturating_sub(1), sum: sums.asking.sum - amount, digest };
+        let sums = state.accounting.clearing.pairs.get_or_insert_with((peer, day), PairDay::default);
+        let digest = sums.outbound.digest.wrapping_sub(clearing_digest(kind, Some(id), amount));
+        sums.outbound = Tally { count: sums.outbound.count.saturating_sub(1), sum: sums.outbound.sum - amount, digest };
         *(if account == LedgerAccount::DueTo(peer) { &mut sums.due_to } else { &mut sums.due_from }) += more;
         alarms::raised::raise(state, AlarmCode::ClearingWithoutEvent, format!("province:{peer} {id}"));
     }
@@ -151,7 +151,7 @@ fn repair(
         sp: order.map(|order| order.2),
         ..suspense::new_difference(state, Counterparty::Province(peer), day, class)
     };
-    let difference = suspense::keep(state, row);
+    let difference = suspense::store(state, row);
     suspense::park(state, difference, credit);
     difference
 }

@@ -1,8 +1,8 @@
 //! Accrual of an SP's clearing entries, fees and revenue shares on delivery, reversal and refund.
 
+use crate::accounting::clearing::{ClearingEntry, ClearingKind, Detail, write};
 use crate::accounting::counterparty::Counterparty;
-use crate::accounting::fees::{FeePlan, Priced, RefundFee, part_of};
-use crate::accounting::lines::{ClearingLine, Detail, LineKind, write};
+use crate::accounting::fees::{AppliedFee, FeePlan, RefundFee, part_of};
 use crate::accounting::posting;
 use crate::base::ids::{AnyId, OrderId, SpId};
 use crate::base::money::Money;
@@ -10,7 +10,7 @@ use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::ledger::LedgerAccount;
 use crate::orders::{Order, OrderEvent};
-use crate::staff::Act;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::journal::PostingReason;
@@ -32,7 +32,7 @@ impl State {
     /// Returns the fee charged when an order was delivered, in fen.
     #[must_use]
     pub fn fee_of(&self, order: OrderId) -> Money {
-        self.accounting.fees.priced.get(&order).map_or(Money::ZERO, |priced| priced.fee)
+        self.accounting.fees.applied.get(&order).map_or(Money::ZERO, |priced| priced.fee)
     }
 }
 
@@ -45,7 +45,7 @@ fn active_plan(plans: &[FeePlan], day: BusinessDay) -> Option<(usize, &FeePlan)>
 ///
 /// # Errors
 /// In this order: [`Refusal::SpNotFound`] for the seller or a share recipient; [`Refusal::PlanInPast`];
-/// [`Refusal::PlanUnsound`].
+/// [`Refusal::FeePlanInvalid`].
 pub(crate) fn set_fee_plan(state: &mut State, new: &FeePlan) -> Result<Outcome, Refusal> {
     if new.shares.iter().map(|(sp, _)| *sp).chain([new.sp]).any(|sp| state.sp(sp).is_none()) {
         return Err(Refusal::SpNotFound);
@@ -53,8 +53,8 @@ pub(crate) fn set_fee_plan(state: &mut State, new: &FeePlan) -> Result<Outcome, 
     if new.valid_from <= state.open_day() {
         return Err(Refusal::PlanInPast);
     }
-    if !new.is_sound() {
-        return Err(Refusal::PlanUnsound);
+    if !new.is_valid() {
+        return Err(Refusal::FeePlanInvalid);
     }
     state.entry.digest.feed(new);
     state.accounting.fees.plans.get_or_insert_with(new.sp, Vec::new).push(new.clone());
@@ -72,34 +72,40 @@ pub(crate) fn sold(state: &mut State, order: &Order) {
     let today = if state.is_mutant(crate::base::mutant::Mutant::FeeByTomorrowsPlan) { today.next() } else { today };
     let priced = active_plan(state.fee_plans(order.sp), today).map(|(index, plan)| {
         let rule = state.terms_of(order).and_then(|terms| plan.rule_for(order.product.id, terms.application));
-        Priced {
+        AppliedFee {
             fee: rule.map_or(Money::ZERO, |rule| rule.fee(order.amount, before)),
             plan: index as u32,
             refund_fee: rule.and_then(|rule| rule.refund_fee).unwrap_or(plan.refund_fee),
         }
     });
     let fee = priced.map_or(Money::ZERO, |priced| priced.fee);
-    let sale = ClearingLine { fee, ..line(state, order, order.sp, LineKind::Sale, AnyId::of(order.id), order.amount) };
+    let sale = ClearingEntry {
+        fee,
+        ..write_entry(state, order, order.sp, ClearingKind::Sale, AnyId::of(order.id), order.amount)
+    };
     write::write(state, sale);
     if let Some(priced) = priced {
-        state.accounting.fees.priced.insert(order.id, priced);
+        state.accounting.fees.applied.insert(order.id, priced);
         share(state, order, priced, AnyId::of(order.id), (Money::ZERO, order.amount - fee));
     }
 }
 
 /// Records that `amount` of a delivered order was reversed, or refunded by the refund `id`. `order` already reflects
 /// it.
-pub(crate) fn given_back(state: &mut State, order: &Order, kind: LineKind, id: AnyId, amount: Money) {
+pub(crate) fn returned(state: &mut State, order: &Order, kind: ClearingKind, id: AnyId, amount: Money) {
     write::party_mut(state, &Counterparty::Sp(order.sp)).pending += amount;
-    let left = if kind == LineKind::Reversal { Money::ZERO } else { order.amount - order.refunded };
-    let priced = state.accounting.fees.priced.get(&order.id).copied();
+    let left = if kind == ClearingKind::Reversal { Money::ZERO } else { order.amount - order.refunded };
+    let priced = state.accounting.fees.applied.get(&order.id).copied();
     // A reversal always returns the whole fee, regardless of the plan's rule for refunds.
     let kept = |left: Money| match priced {
-        Some(Priced { fee, refund_fee: RefundFee::Kept, .. }) if kind == LineKind::Refund => fee,
-        Some(Priced { fee, .. }) => part_of(fee, left.as_fen().into(), order.amount.as_fen().into()),
+        Some(AppliedFee { fee, refund_fee: RefundFee::Kept, .. }) if kind == ClearingKind::Refund => fee,
+        Some(AppliedFee { fee, .. }) => part_of(fee, left.as_fen().into(), order.amount.as_fen().into()),
         None => Money::ZERO,
     };
-    let back = ClearingLine { fee: kept(left + amount) - kept(left), ..line(state, order, order.sp, kind, id, amount) };
+    let back = ClearingEntry {
+        fee: kept(left + amount) - kept(left),
+        ..write_entry(state, order, order.sp, kind, id, amount)
+    };
     write::write(state, back);
     if let Some(priced) = priced {
         let shared = |left: Money| (left - kept(left)).max(Money::ZERO);
@@ -108,7 +114,7 @@ pub(crate) fn given_back(state: &mut State, order: &Order, kind: LineKind, id: A
 }
 
 /// Changes each SP's revenue share from its part of `before` to its part of `after`.
-fn share(state: &mut State, order: &Order, priced: Priced, id: AnyId, (before, after): (Money, Money)) {
+fn share(state: &mut State, order: &Order, priced: AppliedFee, id: AnyId, (before, after): (Money, Money)) {
     let plan = &state.fee_plans(order.sp)[priced.plan as usize];
     let parts = plan.divide(before).into_iter().zip(plan.divide(after));
     let moves = plan.shares.iter().zip(parts).map(|((sp, _), (had, has))| (*sp, has - had));
@@ -119,21 +125,21 @@ fn share(state: &mut State, order: &Order, priced: Priced, id: AnyId, (before, a
     }
     moves.push((order.sp, -moves.iter().map(|(_, more)| *more).sum::<Money>()));
     for (sp, more) in moves.into_iter().filter(|(_, more)| *more != Money::ZERO) {
-        let kind = if more.is_positive() { LineKind::ShareIn } else { LineKind::ShareOut };
-        write::write(state, line(state, order, sp, kind, id, more.abs()));
+        let kind = if more.is_positive() { ClearingKind::ShareIn } else { ClearingKind::ShareOut };
+        write::write(state, write_entry(state, order, sp, kind, id, more.abs()));
     }
 }
 
-fn line(state: &State, order: &Order, sp: SpId, kind: LineKind, id: AnyId, amount: Money) -> ClearingLine {
+fn write_entry(state: &State, order: &Order, sp: SpId, kind: ClearingKind, id: AnyId, amount: Money) -> ClearingEntry {
     let plain = write::plain(state, Counterparty::Sp(sp), kind, Some(id), amount);
     let delivered = order.timeline.iter().rev().find(|entry| entry.event == OrderEvent::Delivered);
     let sold_on = delivered.map_or(plain.day, |entry| entry.at.business_day());
-    ClearingLine { detail: Detail::Order { order: order.id, product: order.product.id, sold_on }, ..plain }
+    ClearingEntry { detail: Detail::Order { order: order.id, product: order.product.id, sold_on }, ..plain }
 }
 
 impl StaffCommand for FeePlan {
     fn case(&self, state: &State) -> Case {
         let current = state.fee_plans(self.sp).last().map(|last| last.to_json());
-        Case::new(Act::AgreementMake, self.sp).before(current).after(self.to_json())
+        Case::new(Permission::AgreementSet, self.sp).before(current).after(self.to_json())
     }
 }

@@ -5,7 +5,7 @@ pub mod accrue;
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::words::words;
+use crate::accounting::named_enum::named_enum;
 use crate::base::ids::{OrderId, ProductId, SpId};
 use crate::base::money::Money;
 use crate::base::table::Table;
@@ -31,7 +31,7 @@ fn rounded(parts: i128, by: i128) -> Money {
     Money::fen(i64::try_from((2 * parts + by) / (2 * by)).expect("a part does not exceed the whole"))
 }
 
-words! {
+named_enum! {
     /// The treatment of the fee when an order is refunded.
     RefundFee {
         /// The fee is returned pro rata.
@@ -85,7 +85,7 @@ impl FeeRule {
         (rounded(parts, MILLION) + self.fixed).max(self.min).min(self.max.unwrap_or(amount)).min(amount)
     }
 
-    fn is_sound(&self) -> bool {
+    fn is_valid(&self) -> bool {
         let bounded = |amount: Money| !amount.is_negative() && amount <= Money::REQUEST_MAX;
         let ascending = self.tiers.windows(2).all(|pair| {
             pair[0].upto.is_some_and(|upto| upto.is_positive() && pair[1].upto.is_none_or(|next| next > upto))
@@ -118,7 +118,8 @@ impl FeePlan {
     /// Returns the most specific rule for a product.
     #[must_use]
     pub fn rule_for(&self, product: ProductId, application: Application) -> Option<&FeeRule> {
-        let covering = |wanted| self.rules.iter().find(|rule| (rule.product, rule.application) == wanted);
+        let covering =
+            |requested_kind| self.rules.iter().find(|rule| (rule.product, rule.application) == requested_kind);
         covering((Some(product), None))
             .or_else(|| covering((None, Some(application))))
             .or_else(|| covering((None, None)))
@@ -141,13 +142,13 @@ impl FeePlan {
 
     /// Returns `true` if the rules and shares are consistent and within their limits.
     #[must_use]
-    pub fn is_sound(&self) -> bool {
+    pub fn is_valid(&self) -> bool {
         let scopes: std::collections::BTreeSet<_> =
             self.rules.iter().map(|rule| (rule.product, rule.application.map(Application::name))).collect();
         let sharers: std::collections::BTreeSet<_> = self.shares.iter().map(|(sp, _)| sp).collect();
         let whole: i128 = self.shares.iter().map(|(_, ppm)| i128::from(*ppm)).sum();
         self.rules.len() <= RULES_MAX
-            && self.rules.iter().all(FeeRule::is_sound)
+            && self.rules.iter().all(FeeRule::is_valid)
             && scopes.len() == self.rules.len()
             && sharers.len() == self.shares.len()
             && (self.shares.is_empty() || self.shares.len() <= SHARES_MAX && whole == MILLION)
@@ -156,7 +157,7 @@ impl FeePlan {
 
 /// The fee terms applied to an order. Stored only if a plan was active, and retained as long as the order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Priced {
+pub(crate) struct AppliedFee {
     pub(crate) fee: Money,
     /// Index of the plan among the SP's plans.
     pub(crate) plan: u32,
@@ -167,5 +168,5 @@ pub(crate) struct Priced {
 pub(crate) struct FeeRows {
     /// All plans of each SP, in order of approval.
     pub(crate) plans: Table<SpId, Vec<FeePlan>, 16>,
-    pub(crate) priced: Table<OrderId, Priced, 128>,
+    pub(crate) applied: Table<OrderId, AppliedFee, 128>,
 }

@@ -4,15 +4,15 @@
 use std::collections::BTreeSet;
 
 use crate::accounting::balancing::Side;
-use crate::accounting::lines::LineKind;
-use crate::accounting::reconciliation::their_line::{Finding, Findings, Found, Met};
+use crate::accounting::clearing::ClearingKind;
+use crate::accounting::reconciliation::their_line::{CustodyMatch, Finding, Findings, FoundDifference};
 use crate::accounting::reconciliation::{Class, Run};
 use crate::base::ids::RunId;
 use crate::base::money::Money;
 use crate::state::State;
 
 /// Matches the entries of a statement, each with its kind.
-pub(super) fn match_entries(state: &State, run: &Run, mut entries: Vec<(LineKind, Side)>, findings: &mut Findings) {
+pub(super) fn match_entries(state: &State, run: &Run, mut entries: Vec<(ClearingKind, Side)>, findings: &mut Findings) {
     // Sort payouts before their returns, then by the bank's reference, then by position in the file.
     entries.sort_by(|(_, one), (_, other)| {
         (&one.status, &one.their_id, one.line).cmp(&(&other.status, &other.their_id, other.line))
@@ -37,12 +37,12 @@ pub(super) fn match_entries(state: &State, run: &Run, mut entries: Vec<(LineKind
             .parse()
             .ok()
             .and_then(|reference| state.payout(reference))
-            .filter(|_| kind == LineKind::Payout);
+            .filter(|_| kind == ClearingKind::Payout);
         let (class, fen, ours) = if let Some(payout) = payout {
             let (event, by) = if entry.is_done() {
-                (Met::Paid(payout.reference), payout.paid_in)
+                (CustodyMatch::Paid(payout.reference), payout.paid_in)
             } else {
-                (Met::Returned(payout.reference), payout.returned_in)
+                (CustodyMatch::Returned(payout.reference), payout.returned_in)
             };
             // The payout was manually recorded as returned but was debited anyway, so our ledger lacks the debit.
             let is_unbooked = entry.is_done() && payout.is_returned && !payout.is_paid;
@@ -58,26 +58,26 @@ pub(super) fn match_entries(state: &State, run: &Run, mut entries: Vec<(LineKind
                 (Class::AmountDiffers, moved + if entry.is_done() { payout.amount } else { -payout.amount }, Some(ours))
             }
         } else {
-            let awaited = state
-                .awaited()
-                .filter(|row| row.amount == moved && is_free(row.met_in) && !met.contains(&Met::Moved(row.line)));
+            let awaited = state.expected_movements().filter(|row| {
+                row.amount == moved && is_free(row.matched_in) && !met.contains(&CustodyMatch::Moved(row.entry))
+            });
             // Prefer a match by settlement id, then by payer name, then an item with no payer name configured.
             let named = awaited.filter_map(|row| {
                 if row.settlement.is_some_and(|id| entry.our_id.parse() == Ok(id)) {
-                    return Some((0, row.line));
+                    return Some((0, row.entry));
                 }
                 let terms = state.terms_on(&row.payer, run.day);
                 [&entry.note, &entry.their_id, &entry.our_id]
                     .iter()
                     .any(|text| text.contains(&terms.payer))
-                    .then_some((1 + u8::from(terms.payer.is_empty()), row.line))
+                    .then_some((1 + u8::from(terms.payer.is_empty()), row.entry))
             });
             match named.min() {
                 Some((_, line)) => {
-                    met.insert(Met::Moved(line));
+                    met.insert(CustodyMatch::Moved(line));
                     (Class::Matched, Money::ZERO, None)
                 }
-                None if kind == LineKind::Payout && !entry.our_id.is_empty() => (Class::UnknownOrder, moved, None),
+                None if kind == ClearingKind::Payout && !entry.our_id.is_empty() => (Class::UnknownOrder, moved, None),
                 None => (Class::TheirsOnly, moved, None),
             }
         };
@@ -85,47 +85,49 @@ pub(super) fn match_entries(state: &State, run: &Run, mut entries: Vec<(LineKind
         while !keys.insert(key.clone()) {
             key.4 += 1;
         }
-        findings.add(&key, Found { key: 0, class, ours, theirs: Some(entry), fen, about: None });
+        findings.add(&key, FoundDifference { key: 0, class, ours, theirs: Some(entry), fen, about: None });
     }
     classify_ours(state, run, &met, findings);
-    findings.all.extend(met.into_iter().map(Finding::Met));
+    findings.all.extend(met.into_iter().map(Finding::Custody));
 }
 
 /// Counts waiting items, and reports a difference for each item that only an earlier version of this statement had.
-fn classify_ours(state: &State, run: &Run, met: &BTreeSet<Met>, findings: &mut Findings) {
-    let mut classify = |event: Met, by: Option<RunId>, waits: bool, side: &dyn Fn() -> Side, moved: Money| match by {
-        _ if met.contains(&event) => {}
-        Some(by) if by == run.id => {
-            findings.add(&event, Found { fen: -moved, ..Found::ours(LineKind::Payout, side(), None) })
-        }
-        None if waits => findings.count(Class::Waiting, moved.abs()),
-        _ => {}
-    };
+fn classify_ours(state: &State, run: &Run, met: &BTreeSet<CustodyMatch>, findings: &mut Findings) {
+    let mut classify =
+        |event: CustodyMatch, by: Option<RunId>, waits: bool, side: &dyn Fn() -> Side, moved: Money| match by {
+            _ if met.contains(&event) => {}
+            Some(by) if by == run.id => findings.add(
+                &event,
+                FoundDifference { fen: -moved, ..FoundDifference::ours(ClearingKind::Payout, side(), None) },
+            ),
+            None if waits => findings.count(Class::Waiting, moved.abs()),
+            _ => {}
+        };
     for payout in state.payouts() {
         let side = || payout_side(payout.reference, payout.amount);
         let waits = !payout.is_paid && !payout.is_returned && payout.day <= run.day;
-        classify(Met::Paid(payout.reference), payout.paid_in, waits, &side, -payout.amount);
+        classify(CustodyMatch::Paid(payout.reference), payout.paid_in, waits, &side, -payout.amount);
         classify(
-            Met::Returned(payout.reference),
+            CustodyMatch::Returned(payout.reference),
             payout.returned_in.filter(|_| payout.is_paid),
             false,
             &side,
             payout.amount,
         );
     }
-    for row in state.awaited() {
-        let kind = if row.amount.is_negative() { LineKind::Payout } else { LineKind::ExpectedIn };
+    for row in state.expected_movements() {
+        let kind = if row.amount.is_negative() { ClearingKind::Payout } else { ClearingKind::ExpectedIn };
         let side = || Side {
-            line: row.line,
+            line: row.entry,
             kind: kind.name().to_owned(),
             note: row.payer.to_string(),
             ..payout_side(0, row.amount.abs())
         };
-        classify(Met::Moved(row.line), row.met_in, row.day <= run.day, &side, row.amount);
+        classify(CustodyMatch::Moved(row.entry), row.matched_in, row.day <= run.day, &side, row.amount);
     }
 }
 
 fn payout_side(reference: u64, amount: Money) -> Side {
     let our_id = if reference == 0 { String::new() } else { format!("{reference:016}") };
-    Side { kind: LineKind::Payout.name().to_owned(), our_id, amount, status: "done".to_owned(), ..Side::default() }
+    Side { kind: ClearingKind::Payout.name().to_owned(), our_id, amount, status: "done".to_owned(), ..Side::default() }
 }

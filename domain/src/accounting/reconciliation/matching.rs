@@ -2,7 +2,7 @@
 //! outside `apply`. The result depends neither on the order of the file's lines nor on the node that computes it.
 //!
 //! ```text
-//!  Matcher::new ─▶ our_line … ─▶ their_line … ─▶ finish ─▶ RecordMatch, part by part
+//!  Matcher::new ─▶ our_entry … ─▶ their_line … ─▶ finish ─▶ RecordMatch, part by part
 //! ```
 
 use std::borrow::Cow;
@@ -11,20 +11,20 @@ use std::ops::RangeInclusive;
 
 use serde::Serialize;
 
-use crate::accounting::balancing::{Side, Verdict};
+use crate::accounting::balancing::{DoubtOutcome, Side};
+use crate::accounting::clearing::{ClearingEntry, ClearingKind};
 use crate::accounting::counterparty::Counterparty;
-use crate::accounting::lines::{ClearingLine, LineKind};
-use crate::accounting::reconciliation::line_set::LineSet;
-use crate::accounting::reconciliation::our_lines::{OurLines, Ours};
+use crate::accounting::reconciliation::entry_set::EntrySet;
+use crate::accounting::reconciliation::our_entries::{OurEntries, OurEntry};
 use crate::accounting::reconciliation::record::RecordMatch;
-use crate::accounting::reconciliation::strangers::{Halves, Stranger};
-use crate::accounting::reconciliation::their_line::{Finding, Findings, Found, TheirLine, bare};
-use crate::accounting::reconciliation::{Class, Count, MatchResult, Run, custody, strangers};
+use crate::accounting::reconciliation::their_line::{Finding, Findings, FoundDifference, TheirLine, bare};
+use crate::accounting::reconciliation::unmatched::{Halves, UnmatchedLine};
+use crate::accounting::reconciliation::{Class, Count, MatchResult, Run, custody, unmatched};
 use crate::accounting::terms::Agreement;
 use crate::base::digest::ContentDigest;
 use crate::base::money::Money;
 use crate::base::time::{BusinessDay, LogTime};
-use crate::cold::Name;
+use crate::cold::ColdRef;
 use crate::state::State;
 
 /// Number of differing lines that is always allowed, regardless of the file's size.
@@ -32,7 +32,7 @@ const DIFFERING_ALWAYS: u64 = 100;
 /// Maximum number of differences per run, regardless of the agreement.
 const DIFFERENCES_MAX: usize = 100_000;
 /// Maximum number of differences shown for a flooded run.
-const SHOWN_MAX: usize = 1_000;
+const LISTED_MAX: usize = 1_000;
 /// Maximum number of ranges in a result, which must fit into one command.
 const RANGES_MAX: usize = 40_000;
 /// Maximum number of findings per command. Each has up to 2 KiB of file content and produces a few journal records.
@@ -42,9 +42,9 @@ const PART_FINDINGS: usize = 400;
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 enum Key {
     /// The number of our clearing entry.
-    Line(u64),
+    Entry(u64),
     /// Kind, our id, and their id if ours is empty.
-    Stranger(LineKind, String, String),
+    Unmatched(ClearingKind, String, String),
     /// Kind and both ids, verbatim.
     Unreadable(String, String, String),
     /// The total of all deviations within the tolerance.
@@ -59,7 +59,7 @@ pub struct Matcher<'a> {
     terms: Cow<'a, Agreement>,
     /// The counterparty's other runs that have a trusted result.
     others: Vec<(BusinessDay, &'a MatchResult)>,
-    ours: OurLines,
+    ours: OurEntries,
     /// Number of file lines read so far.
     theirs: u64,
     fees: i128,
@@ -68,7 +68,7 @@ pub struct Matcher<'a> {
     /// File lines that did not match exactly, and their count.
     unmatched: (BTreeMap<Key, Vec<Side>>, usize),
     /// All entries, for a custody statement.
-    entries: Vec<(LineKind, Side)>,
+    entries: Vec<(ClearingKind, Side)>,
     findings: Findings,
 }
 
@@ -82,7 +82,7 @@ impl<'a> Matcher<'a> {
             run,
             terms: state.terms_on(&run.counterparty, run.day),
             others: others.filter_map(|other| Some((other.day, other.trusted()?))).collect(),
-            ours: OurLines::default(),
+            ours: OurEntries::default(),
             theirs: 0,
             fees: 0,
             tolerated: Money::ZERO,
@@ -103,26 +103,26 @@ impl<'a> Matcher<'a> {
     /// Returns the entries of earlier days that also belong to our side, because their own day's file did not list
     /// them.
     #[must_use]
-    pub fn earlier_lines(&self) -> LineSet {
+    pub fn earlier_entries(&self) -> EntrySet {
         let first = self.days().map_or(BusinessDay(0), |days| *days.start());
         let earlier = self.others.iter().filter(|(day, _)| *day < first);
-        LineSet::of_ranges(earlier.flat_map(|(_, result)| result.own.without(&result.named).ranges().to_vec()))
+        EntrySet::of_ranges(earlier.flat_map(|(_, result)| result.own.without(&result.listed).ranges().to_vec()))
     }
 
     /// Adds our next clearing entry, logged at `at`. Add all entries in ascending order before the first file line.
-    pub fn our_line(&mut self, at: LogTime, line: &ClearingLine) {
+    pub fn our_entry(&mut self, at: LogTime, line: &ClearingEntry) {
         self.ours.add(at, line, &self.terms);
     }
 
     /// Adds the next line of their file.
     pub fn their_line(&mut self, line: &TheirLine<'_>) {
         if self.theirs == 0 {
-            self.ours.seal();
+            self.ours.build_index();
         }
         self.theirs += 1;
         let Some(kind) = line.readable_kind() else {
             let side = line.side();
-            return self.keep(Key::Unreadable(side.kind.clone(), side.our_id.clone(), side.their_id.clone()), side);
+            return self.store(Key::Unreadable(side.kind.clone(), side.our_id.clone(), side.their_id.clone()), side);
         };
         if line.status == "done" {
             // The cast is safe: a readable line's fee is at most `LINE_FEN_MAX`.
@@ -134,21 +134,21 @@ impl<'a> Matcher<'a> {
         let Some(index) = self.ours.find(kind, line) else {
             let side = line.side();
             let their_id = if side.our_id.is_empty() { bare(&side.their_id) } else { "" };
-            return self.keep(Key::Stranger(kind, bare(&side.our_id).to_owned(), their_id.to_owned()), side);
+            return self.store(Key::Unmatched(kind, bare(&side.our_id).to_owned(), their_id.to_owned()), side);
         };
-        let ours = self.ours.lines[index];
+        let ours = self.ours.entries[index];
         let is_equal = line.status == "done"
             && (line.amount_fen as i64, line.fee_fen as i64) == (ours.amount.as_fen(), ours.fee().as_fen());
         if is_equal && self.is_free(&ours) && ours.belongs_to(self.run.day) {
-            self.ours.lines[index].seen = true;
+            self.ours.entries[index].matched = true;
             self.findings.count(Class::Matched, ours.amount);
         } else {
-            self.keep(Key::Line(ours.number), line.side());
+            self.store(Key::Entry(ours.number), line.side());
         }
     }
 
     /// Defers a line to [`Self::finish`]. Beyond the limit the run is flooded, so the line is only counted.
-    fn keep(&mut self, key: Key, side: Side) {
+    fn store(&mut self, key: Key, side: Side) {
         self.unmatched.1 += 1;
         if self.unmatched.1 <= DIFFERENCES_MAX {
             return self.unmatched.0.entry(key).or_default().push(side);
@@ -160,11 +160,11 @@ impl<'a> Matcher<'a> {
 
     /// Returns `true` if no file line has matched `ours` yet. Between two files, that of its own day wins, else the
     /// earlier.
-    fn is_free(&self, ours: &Ours) -> bool {
+    fn is_free(&self, ours: &OurEntry) -> bool {
         let has_it = |(day, result): &(BusinessDay, &MatchResult)| {
-            (*day == ours.day() || *day < self.run.day) && result.named.contains(ours.number)
+            (*day == ours.day() || *day < self.run.day) && result.listed.contains(ours.number)
         };
-        !ours.seen && (ours.day() == self.run.day || !self.others.iter().any(has_it))
+        !ours.matched && (ours.day() == self.run.day || !self.others.iter().any(has_it))
     }
 
     /// Classifies the lines that share a key. The closest match counts, regardless of position; the others are
@@ -177,10 +177,10 @@ impl<'a> Matcher<'a> {
         doubts: &mut BTreeSet<crate::base::ids::DifferenceId>,
     ) {
         let index = match key {
-            Key::Line(number) => self.ours.lines.binary_search_by_key(number, |ours| ours.number).ok(),
+            Key::Entry(number) => self.ours.entries.binary_search_by_key(number, |ours| ours.number).ok(),
             _ => None,
         };
-        let ours = index.map(|index| self.ours.lines[index]);
+        let ours = index.map(|index| self.ours.entries[index]);
         let apart = |side: &Side| ours.map(|ours| ((side.amount - ours.amount).abs(), (side.fee - ours.fee()).abs()));
         sides.sort_by_cached_key(|side| {
             (!side.is_done(), apart(side), side.amount, side.fee, side.time, side.their_id.clone(), side.line)
@@ -189,35 +189,46 @@ impl<'a> Matcher<'a> {
         for (ordinal, side) in (u64::from(!is_free)..).zip(sides) {
             let found = match (key, ours) {
                 (_, Some(ours)) if ordinal == 0 => self.compare(&ours, side),
-                (_, Some(ours)) => {
-                    Found { ours: Some(ours.side()), ..Found::theirs(Class::RepeatedLine, ours.kind, side, ours.id()) }
+                (_, Some(ours)) => FoundDifference {
+                    ours: Some(ours.side()),
+                    ..FoundDifference::theirs(Class::RepeatedLine, ours.kind, side, ours.id())
+                },
+                (Key::Unmatched(kind, ..), None) if ordinal > 0 => {
+                    FoundDifference::theirs(Class::RepeatedLine, *kind, side, None)
                 }
-                (Key::Stranger(kind, ..), None) if ordinal > 0 => Found::theirs(Class::RepeatedLine, *kind, side, None),
-                (Key::Stranger(kind, ..), None) => match strangers::judge(self.state, self.run, *kind, &side) {
-                    Stranger::Plain(class, about) => Found::theirs(class, *kind, side, about),
-                    Stranger::Open(call) => {
-                        self.findings.open_calls.push(call);
-                        Found::theirs(Class::Waiting, *kind, side, None)
-                    }
-                    Stranger::Half(call, is_undoing)
-                        if halves.get(&call).is_none_or(|known| known[usize::from(is_undoing)].is_none()) =>
-                    {
-                        halves.entry(call).or_default()[usize::from(is_undoing)] = Some(side);
-                        continue;
-                    }
-                    Stranger::Doubt(row) if doubts.insert(row.id) => {
-                        let is_equal = row.case.as_ref().is_some_and(|case| case.call.amount == side.amount);
-                        self.findings.count(Class::InDoubt, side.amount);
-                        let verdict = if is_equal { Verdict::Done } else { Verdict::Disputed };
-                        self.findings.all.push(Finding::Doubt(row.id, verdict, Some(Box::new(side.clone()))));
-                        if is_equal {
+                (Key::Unmatched(kind, ..), None) => {
+                    match unmatched::classify_line(self.state, self.run, *kind, &side) {
+                        UnmatchedLine::Plain(class, about) => FoundDifference::theirs(class, *kind, side, about),
+                        UnmatchedLine::Open(call) => {
+                            self.findings.open_calls.push(call);
+                            FoundDifference::theirs(Class::Waiting, *kind, side, None)
+                        }
+                        UnmatchedLine::Half(call, is_undoing)
+                            if halves.get(&call).is_none_or(|known| known[usize::from(is_undoing)].is_none()) =>
+                        {
+                            halves.entry(call).or_default()[usize::from(is_undoing)] = Some(side);
                             continue;
                         }
-                        Found::theirs(Class::AmountDiffers, *kind, side, None)
+                        UnmatchedLine::Doubt(row) if doubts.insert(row.id) => {
+                            let is_equal = row.case.as_ref().is_some_and(|case| case.call.amount == side.amount);
+                            self.findings.count(Class::InDoubt, side.amount);
+                            let password_check = if is_equal { DoubtOutcome::Done } else { DoubtOutcome::Disputed };
+                            self.findings.all.push(Finding::Doubt(
+                                row.id,
+                                password_check,
+                                Some(Box::new(side.clone())),
+                            ));
+                            if is_equal {
+                                continue;
+                            }
+                            FoundDifference::theirs(Class::AmountDiffers, *kind, side, None)
+                        }
+                        UnmatchedLine::Half(..) | UnmatchedLine::Doubt(_) => {
+                            FoundDifference::theirs(Class::RepeatedLine, *kind, side, None)
+                        }
                     }
-                    Stranger::Half(..) | Stranger::Doubt(_) => Found::theirs(Class::RepeatedLine, *kind, side, None),
-                },
-                _ => Found {
+                }
+                _ => FoundDifference {
                     key: 0,
                     class: Class::Unreadable,
                     ours: None,
@@ -229,11 +240,11 @@ impl<'a> Matcher<'a> {
             self.findings.add(&(key, ordinal), found);
         }
         if let Some(index) = index.filter(|_| is_free) {
-            self.ours.lines[index].seen = true;
+            self.ours.entries[index].matched = true;
         }
     }
 
-    fn compare(&mut self, ours: &Ours, theirs: Side) -> Found {
+    fn compare(&mut self, ours: &OurEntry, theirs: Side) -> FoundDifference {
         let more = theirs.done_amount() - ours.amount;
         if theirs.is_done() && more.abs() <= self.terms.tolerance {
             self.tolerated += ours.kind.signed(more);
@@ -245,7 +256,7 @@ impl<'a> Matcher<'a> {
             () if !ours.belongs_to(self.run.day) => (Class::WrongDay, Money::ZERO),
             () => (Class::Matched, Money::ZERO),
         };
-        Found {
+        FoundDifference {
             key: 0,
             class,
             ours: Some(ours.side()),
@@ -279,36 +290,37 @@ impl<'a> Matcher<'a> {
     fn classify_ours(&mut self, repeated: &[u64]) -> MatchResult {
         let (today, expires) = (self.run.day, self.expiring());
         let mut took = BTreeMap::<BusinessDay, Count>::new();
-        for ours in self.ours.lines.iter().filter(|ours| ours.is_expected()) {
-            if ours.seen && ours.day() != today {
+        for ours in self.ours.entries.iter().filter(|ours| ours.is_expected()) {
+            if ours.matched && ours.day() != today {
                 took.entry(ours.day()).or_default().add(ours.amount);
             }
-            if !ours.seen && ours.day() == today {
+            if !ours.matched && ours.day() == today {
                 self.findings.count(Class::Waiting, ours.amount);
             }
-            if !ours.seen
+            if !ours.matched
                 && expires.contains(&ours.day())
-                && !self.others.iter().any(|(_, result)| result.named.contains(ours.number))
+                && !self.others.iter().any(|(_, result)| result.listed.contains(ours.number))
             {
                 match self.findings.all.len() {
-                    ..=DIFFERENCES_MAX => self
-                        .findings
-                        .add(&(Key::Line(ours.number), 0_u64), Found::ours(ours.kind, ours.side(), ours.id())),
+                    ..=DIFFERENCES_MAX => self.findings.add(
+                        &(Key::Entry(ours.number), 0_u64),
+                        FoundDifference::ours(ours.kind, ours.side(), ours.id()),
+                    ),
                     _ => self.findings.count(Class::OursOnly, ours.amount),
                 }
             }
         }
-        let select = |wanted: &dyn Fn(&Ours) -> bool| {
-            LineSet::of_ascending(self.ours.lines.iter().filter(|ours| wanted(ours)).map(|ours| ours.number))
+        let select = |requested_kind: &dyn Fn(&OurEntry) -> bool| {
+            EntrySet::of_ascending(self.ours.entries.iter().filter(|ours| requested_kind(ours)).map(|ours| ours.number))
         };
-        let is_repeated = |ours: &Ours| repeated.binary_search(&ours.number).is_ok();
+        let is_repeated = |ours: &OurEntry| repeated.binary_search(&ours.number).is_ok();
         MatchResult {
             own: select(&|ours| ours.day() == today),
-            named: select(&|ours| ours.seen || ours.day() == today && !ours.is_expected()),
+            listed: select(&|ours| ours.matched || ours.day() == today && !ours.is_expected()),
             depends: select(&|ours| {
-                expires.contains(&ours.day()) || ours.day() != today && (ours.seen || is_repeated(ours))
+                expires.contains(&ours.day()) || ours.day() != today && (ours.matched || is_repeated(ours))
             }),
-            took: took.into_iter().collect(),
+            from_other_days: took.into_iter().collect(),
             expires,
             ..MatchResult::default()
         }
@@ -316,18 +328,18 @@ impl<'a> Matcher<'a> {
 
     /// Returns the ids in file lines that have no clearing entry. Call it after the last line.
     #[must_use]
-    pub fn strangers(&self) -> Vec<Name> {
+    pub fn unmatched_ids(&self) -> Vec<ColdRef> {
         let named = self.unmatched.0.iter().filter_map(|(key, sides)| {
-            let (Key::Stranger(kind, ..), Some(side)) = (key, sides.first()) else { return None };
-            let (id, serial, _) = strangers::named_by(self.run, *kind, side);
-            id.map(Name::Id).or(serial.map(Name::Serial))
+            let (Key::Unmatched(kind, ..), Some(side)) = (key, sides.first()) else { return None };
+            let (id, serial, _) = unmatched::referenced_by(self.run, *kind, side);
+            id.map(ColdRef::Id).or(serial.map(ColdRef::Serial))
         });
         named.collect()
     }
 
-    /// Switches to a copy of the state in which the cold rows of [`Self::strangers`] are loaded.
+    /// Switches to a copy of the state in which the cold rows of [`Self::unmatched_ids`] are loaded.
     #[must_use]
-    pub fn seeing(self, state: &'a State) -> Self {
+    pub fn with_state(self, state: &'a State) -> Self {
         Self { state, ..self }
     }
 
@@ -337,21 +349,23 @@ impl<'a> Matcher<'a> {
         let (state, run) = (self.state, self.run);
         let (mut halves, mut doubts) = (Halves::new(), BTreeSet::new());
         let unmatched = std::mem::take(&mut self.unmatched.0);
-        let repeated: Vec<u64> =
-            unmatched.keys().filter_map(|key| if let Key::Line(number) = key { Some(*number) } else { None }).collect();
+        let repeated: Vec<u64> = unmatched
+            .keys()
+            .filter_map(|key| if let Key::Entry(number) = key { Some(*number) } else { None })
+            .collect();
         for (key, sides) in unmatched {
             self.classify(&key, sides, &mut halves, &mut doubts);
         }
-        strangers::pair_halves(state, run, halves, &mut self.findings);
-        strangers::judge_unnamed_doubts(state, run, self.terms.files_to_wait(), &doubts, &mut self.findings);
+        unmatched::pair_halves(state, run, halves, &mut self.findings);
+        unmatched::resolve_unlisted_doubts(state, run, self.terms.files_to_wait(), &doubts, &mut self.findings);
         if run.counterparty == Counterparty::Custody {
             custody::match_entries(state, run, std::mem::take(&mut self.entries), &mut self.findings);
         }
         let ours = self.classify_ours(&repeated);
         if self.tolerated != Money::ZERO && self.terms.parks() {
             let fen = self.tolerated;
-            let rest = Found { key: 0, class: Class::Matched, ours: None, theirs: None, fen, about: None };
-            self.findings.keep(&Key::Tolerated, rest);
+            let rest = FoundDifference { key: 0, class: Class::Matched, ours: None, theirs: None, fen, about: None };
+            self.findings.store(&Key::Tolerated, rest);
         }
         let Findings { counts, mut all, mut open_calls, halves } = self.findings;
         let counts: Vec<_> = Class::ALL.iter().copied().zip(counts).filter(|(_, count)| count.lines > 0).collect();
@@ -363,13 +377,13 @@ impl<'a> Matcher<'a> {
         let flooded = differing > DIFFERING_ALWAYS
             && differing * 1_000_000 > u64::from(self.terms.differences_max_ppm) * self.theirs
             || self.unmatched.1.max(all.len()) > DIFFERENCES_MAX
-            || ours.named.ranges().len() + ours.depends.ranges().len() + halves.len() > RANGES_MAX;
-        open_calls.truncate(SHOWN_MAX);
+            || ours.listed.ranges().len() + ours.depends.ranges().len() + halves.len() > RANGES_MAX;
+        open_calls.truncate(LISTED_MAX);
         let fees = Money::fen(self.fees.clamp(-1 << 50, 1 << 50) as i64);
         let mut result = MatchResult { halves, open_calls, fees, ..ours };
         if flooded {
             all.retain(|finding| matches!(finding, Finding::Differs(found) if found.class != Class::OursOnly));
-            all.truncate(SHOWN_MAX);
+            all.truncate(LISTED_MAX);
             result = MatchResult::default();
         }
         (result.counts, result.flooded, result.day_was_open) = (counts, flooded, run.day >= state.open_day());

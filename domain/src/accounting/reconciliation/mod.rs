@@ -1,7 +1,7 @@
 //! Reconciliation (对账, accounting 3): compares our clearing entries with a counterparty's file for one day.
 //!
 //! ```text
-//!  file on a quorum's disks ─▶ TakeFile ─▶ the leader matches (`matching.rs`) ─▶ RecordMatch, in parts ─▶ differences, parked
+//!  file on a quorum's disks ─▶ ImportFile ─▶ the leader matches (`matching.rs`) ─▶ RecordMatch, in parts ─▶ differences, parked
 //!                                              ▲                                                   │
 //!                                              └── a neighbouring run, a call or the terms changed ─┘
 //! ```
@@ -10,26 +10,26 @@
 //! an input changes, so files may arrive in any order.
 
 mod custody;
-pub mod line_set;
+pub mod entry_set;
+pub mod import;
 pub mod matching;
-mod our_lines;
+mod our_entries;
 pub mod queries;
 pub mod record;
-mod strangers;
-pub mod take;
 pub mod their_line;
+mod unmatched;
 
 use serde::{Deserialize, Serialize};
 
-use self::line_set::LineSet;
+use self::entry_set::EntrySet;
 use crate::accounting::counterparty::{Counterparty, PartyKey};
-use crate::accounting::words::words;
+use crate::accounting::named_enum::named_enum;
 use crate::base::ids::{CallId, LayoutName, RunId};
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 
-words! {
+named_enum! {
     /// The classification of a line by matching, in order of precedence (accounting 3.5).
     Class {
         /// A field has an unrecognized value.
@@ -73,7 +73,7 @@ impl Class {
     }
 }
 
-words! {
+named_enum! {
     /// The status of a run.
     RunStatus {
         /// No file has been received.
@@ -93,7 +93,7 @@ words! {
 
 /// An imported file. Its contents are stored as a blob on a quorum of replicas.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TakenFile {
+pub struct ImportedFile {
     /// SHA-256 of the contents, which is the blob's key.
     pub sha256: [u8; 32],
     /// The name of the file's layout.
@@ -137,13 +137,13 @@ pub struct MatchResult {
     /// Fees charged in the file, net of returned fees, in fen.
     pub fees: Money,
     /// Our entries of the run's own day.
-    pub(crate) own: LineSet,
+    pub(crate) own: EntrySet,
     /// Our entries that the file accounts for.
-    pub(crate) named: LineSet,
+    pub(crate) listed: EntrySet,
     /// Entries that change this result if another file lists them.
-    pub(crate) depends: LineSet,
-    /// Counts of the `named` entries that belong to other days.
-    pub(crate) took: Vec<(BusinessDay, Count)>,
+    pub(crate) depends: EntrySet,
+    /// Counts of the `listed` entries that belong to other days.
+    pub(crate) from_other_days: Vec<(BusinessDay, Count)>,
     /// Days whose entries stopped waiting with this file.
     pub(crate) expires: Vec<BusinessDay>,
     /// Abandoned calls for which the file has either the debit (`false`) or its void (`true`), but not both.
@@ -164,7 +164,7 @@ pub struct Run {
     /// The day of the file.
     pub day: BusinessDay,
     /// Every version of the file with the log time of its import and its uploader. The last is the active one.
-    pub files: Vec<(TakenFile, LogTime, String)>,
+    pub files: Vec<(ImportedFile, LogTime, String)>,
     /// Incremented whenever the run must be rematched. Results of earlier passes are ignored.
     pub pass: u32,
     /// The newest complete result.
@@ -180,7 +180,7 @@ pub struct Run {
 impl Run {
     /// Returns the active version of the file.
     #[must_use]
-    pub fn file(&self) -> Option<&TakenFile> {
+    pub fn file(&self) -> Option<&ImportedFile> {
         self.files.last().map(|(file, ..)| file)
     }
 

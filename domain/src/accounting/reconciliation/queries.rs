@@ -58,7 +58,9 @@ impl State {
             _ if self.is_to_match(run) => RunStatus::Matching,
             None => RunStatus::WaitingForFile,
             Some(result) if result.flooded => RunStatus::Differs,
-            Some(_) if self.differences_of(run.id).any(|row| row.class != Class::WrongDay && !row.status.is_over()) => {
+            Some(_)
+                if self.differences_of(run.id).any(|row| row.class != Class::WrongDay && !row.status.is_final()) =>
+            {
                 RunStatus::Differs
             }
             Some(result) if result.counts.iter().any(|(class, _)| class.differs()) => RunStatus::Closed,
@@ -74,7 +76,7 @@ impl State {
         let of = |class| counts.iter().find(|(known, _)| *known == class).map_or(Count::default(), |(_, count)| *count);
         let mut waiting = of(Class::Waiting);
         for result in self.runs_of(&run.counterparty).filter_map(Run::trusted) {
-            let taken = result.took.iter().filter(|(day, _)| *day == run.day).map(|(_, count)| *count);
+            let taken = result.from_other_days.iter().filter(|(day, _)| *day == run.day).map(|(_, count)| *count);
             for taken in taken.chain(result.expires.contains(&run.day).then_some(waiting)) {
                 waiting = Count {
                     lines: waiting.lines.saturating_sub(taken.lines),

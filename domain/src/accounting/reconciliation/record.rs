@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::balancing::{CallCase, Difference, DifferenceStatus, Side, Verdict, adjust, suspense};
-use crate::accounting::reconciliation::their_line::{Finding, Found};
-use crate::accounting::reconciliation::{MatchResult, Run, take};
+use crate::accounting::balancing::{CallCase, Difference, DifferenceStatus, DoubtOutcome, Side, adjust, suspense};
+use crate::accounting::reconciliation::their_line::{Finding, FoundDifference};
+use crate::accounting::reconciliation::{MatchResult, Run, import};
 use crate::accounting::settlement::statement;
 use crate::accounting::{AlarmCode, Counterparty, alarms};
 use crate::base::ids::{AnyId, CallId, DifferenceId, OrderId, RunId};
@@ -49,7 +49,7 @@ pub(crate) fn record_match(state: &mut State, command: &RecordMatch) -> Result<O
     }
     if digest != command.digest {
         alarms::raised::raise(state, AlarmCode::ResultDiffers, run.id.to_string());
-        take::match_anew(state, run.id);
+        import::schedule_rematch(state, run.id);
         return Ok(Outcome::Done);
     }
     if command.part != next {
@@ -59,19 +59,21 @@ pub(crate) fn record_match(state: &mut State, command: &RecordMatch) -> Result<O
     for finding in &command.findings {
         let changed = match finding {
             Finding::Differs(found) => Some(differs(state, &run, found, parks)),
-            Finding::Doubt(id, verdict, theirs) => record_doubt_outcome(state, &run, *id, *verdict, theirs.clone()),
+            Finding::Doubt(id, password_check, theirs) => {
+                record_doubt_outcome(state, &run, *id, *password_check, theirs.clone())
+            }
             Finding::Gone(id) => {
                 gone(state, *id);
                 adjust::write_off_tolerated(state, *id);
                 None
             }
-            Finding::Met(met) => {
-                statement::met(state, run.id, *met);
+            Finding::Custody(met) => {
+                statement::record_custody_match(state, run.id, *met);
                 None
             }
         };
         if let Some(id) = changed.filter(|_| parks) {
-            adjust::by_agreement(state, id, run.day);
+            adjust::auto_resolve(state, id, run.day);
         }
     }
     state.entry.digest.feed(&(command.digest, command.part));
@@ -83,17 +85,17 @@ pub(crate) fn record_match(state: &mut State, command: &RecordMatch) -> Result<O
     Ok(Outcome::Done)
 }
 
-fn differs(state: &mut State, run: &Run, found: &Found, parks: bool) -> DifferenceId {
+fn differs(state: &mut State, run: &Run, found: &FoundDifference, parks: bool) -> DifferenceId {
     let known = state.accounting.balancing.by_run.get(&(run.id, found.key)).copied();
     let id = known.unwrap_or_else(|| {
         let new = suspense::new_difference(state, run.counterparty.clone(), run.day, found.class);
         let row = about(state, Difference { run: Some(run.id), key: found.key, fen: found.fen, ..new }, found.about);
-        suspense::keep(state, row)
+        suspense::store(state, row)
     });
     suspense::change(state, id, |row| {
         row.status = match row.status {
             DifferenceStatus::Gone => DifferenceStatus::Open,
-            DifferenceStatus::Decided if row.fen != found.fen => DifferenceStatus::ToLookAt,
+            DifferenceStatus::Decided if row.fen != found.fen => DifferenceStatus::NeedsReview,
             status => status,
         };
         (row.class, row.fen) = (found.class, found.fen);
@@ -114,7 +116,7 @@ fn about(state: &State, mut row: Difference, id: Option<AnyId>) -> Difference {
     if let Some(call) = id.and_then(AnyId::as_id::<CallId>).and_then(|id| state.call(id)) {
         let subject = state.purpose_of(call).0;
         row.account = Some(LedgerAccount::RailClearing(call.rail));
-        return suspense::about_call(
+        return suspense::with_call(
             state,
             row,
             CallCase { call: call.clone(), subject, is_correction: true, booked: false },
@@ -139,7 +141,7 @@ fn gone(state: &mut State, id: DifferenceId) {
     suspense::change(state, id, |row| {
         row.fen = Money::ZERO;
         if matches!(row.status, DifferenceStatus::Open | DifferenceStatus::Proposed) {
-            row.status = if row.item == Money::ZERO { DifferenceStatus::Gone } else { DifferenceStatus::ToLookAt };
+            row.status = if row.item == Money::ZERO { DifferenceStatus::Gone } else { DifferenceStatus::NeedsReview };
         }
     });
 }
@@ -148,7 +150,7 @@ fn record_doubt_outcome(
     state: &mut State,
     run: &Run,
     id: DifferenceId,
-    verdict: Verdict,
+    password_check: DoubtOutcome,
     theirs: Option<Box<Side>>,
 ) -> Option<DifferenceId> {
     let row = state.difference(id)?;
@@ -160,11 +162,11 @@ fn record_doubt_outcome(
         if let Some((case, theirs)) = row.case.as_mut().zip(theirs.as_ref()) {
             case.call.reference.clone_from(&theirs.their_id);
         }
-        (row.run, row.verdict, row.theirs) = (Some(run.id), verdict, theirs);
+        (row.run, row.doubt_outcome, row.theirs) = (Some(run.id), password_check, theirs);
     });
     if is_booked {
         // The call was booked from their file, which they may have corrected since.
-        suspense::park(state, id, if verdict == Verdict::Done { Money::ZERO } else { fen });
+        suspense::park(state, id, if password_check == DoubtOutcome::Done { Money::ZERO } else { fen });
     }
     Some(id)
 }
@@ -184,13 +186,13 @@ fn finish(state: &mut State, run: &Run, result: &MatchResult) {
         state.is_to_match(other)
             || trust_changed && later.contains(&other.day)
             || other.trusted().is_some_and(|theirs| {
-                theirs.depends.without(&before.named) != theirs.depends.without(&result.named)
+                theirs.depends.without(&before.listed) != theirs.depends.without(&result.listed)
                     || theirs.halves.iter().any(has_moved)
             })
     };
     let others = state.runs_of(&run.counterparty).filter(|other| other.id != run.id);
     for id in others.filter(is_dependent).map(|other| other.id).collect::<Vec<_>>() {
-        take::match_anew(state, id);
+        import::schedule_rematch(state, id);
     }
     let rows = &mut state.accounting.runs;
     if !result.day_was_open && result.open_calls.is_empty() {

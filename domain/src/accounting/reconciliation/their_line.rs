@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::balancing::{Side, Verdict};
-use crate::accounting::lines::LineKind;
+use crate::accounting::balancing::{DoubtOutcome, Side};
+use crate::accounting::clearing::ClearingKind;
 use crate::accounting::reconciliation::{Class, Count};
 use crate::base::digest::ContentDigest;
 use crate::base::ids::{AnyId, CallId, DifferenceId};
@@ -20,7 +20,7 @@ const FIELD_CHARS_MAX: usize = 100;
 pub struct TheirLine<'a> {
     /// The position in the file, from 1.
     pub number: u64,
-    /// The name of a [`LineKind`].
+    /// The name of a [`ClearingKind`].
     pub kind: &'a str,
     /// Our id, a call's serial or a payout's reference; may be empty.
     pub our_id: &'a str,
@@ -44,11 +44,11 @@ pub struct TheirLine<'a> {
 
 impl TheirLine<'_> {
     /// Returns the kind, or `None` if the line is unreadable.
-    pub(super) fn readable_kind(&self) -> Option<LineKind> {
+    pub(super) fn readable_kind(&self) -> Option<ClearingKind> {
         let is_readable = self.unreadable.is_none()
             && self.amount_fen.max(self.fee_fen) <= LINE_FEN_MAX
             && matches!(self.status, "done" | "failed" | "open");
-        LineKind::named(self.kind).filter(|_| is_readable)
+        ClearingKind::from_name(self.kind).filter(|_| is_readable)
     }
 
     /// Converts the line to the form stored in a difference.
@@ -77,7 +77,7 @@ pub(super) fn bare(id: &str) -> &str {
 
 /// A difference found by matching.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Found {
+pub struct FoundDifference {
     /// A key that is stable across versions of the file, so that a persisting difference keeps its id.
     pub key: u128,
     /// The classification.
@@ -94,7 +94,7 @@ pub struct Found {
 
 /// An expected entry found in a custody statement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Met {
+pub enum CustodyMatch {
     /// The payout with this reference has left the account.
     Paid(u64),
     /// The payout with this reference was returned.
@@ -107,13 +107,13 @@ pub enum Met {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Finding {
     /// A difference, new or known.
-    Differs(Box<Found>),
+    Differs(Box<FoundDifference>),
     /// A difference of the run no longer exists.
     Gone(DifferenceId),
     /// The outcome of a call in doubt according to the file, with its line.
-    Doubt(DifferenceId, Verdict, Option<Box<Side>>),
+    Doubt(DifferenceId, DoubtOutcome, Option<Box<Side>>),
     /// An expected entry was found in a custody statement.
-    Met(Met),
+    Custody(CustodyMatch),
 }
 
 /// The findings accumulated so far.
@@ -131,29 +131,29 @@ impl Findings {
     }
 
     /// Counts a line, and stores it as a difference under `key` unless it is matched or waiting.
-    pub(super) fn add(&mut self, key: &impl Serialize, found: Found) {
+    pub(super) fn add(&mut self, key: &impl Serialize, found: FoundDifference) {
         self.count(found.class, found.theirs.as_ref().or(found.ours.as_ref()).map_or(Money::ZERO, |side| side.amount));
         if !matches!(found.class, Class::Matched | Class::Waiting) {
-            self.keep(key, found);
+            self.store(key, found);
         }
     }
 
     /// Stores a difference under `key`.
-    pub(super) fn keep(&mut self, key: &impl Serialize, found: Found) {
+    pub(super) fn store(&mut self, key: &impl Serialize, found: FoundDifference) {
         let mut digest = ContentDigest::default();
         digest.feed(key);
-        self.all.push(Finding::Differs(Box::new(Found { key: digest.finish(), ..found })));
+        self.all.push(Finding::Differs(Box::new(FoundDifference { key: digest.finish(), ..found })));
     }
 }
 
-impl Found {
+impl FoundDifference {
     /// Returns the difference for a file line that has no clearing entry, or is a duplicate.
-    pub(super) fn theirs(class: Class, kind: LineKind, theirs: Side, about: Option<AnyId>) -> Self {
+    pub(super) fn theirs(class: Class, kind: ClearingKind, theirs: Side, about: Option<AnyId>) -> Self {
         Self { key: 0, class, ours: None, fen: kind.signed(theirs.done_amount()), theirs: Some(theirs), about }
     }
 
     /// Returns the difference for a clearing entry that has no file line.
-    pub(super) fn ours(kind: LineKind, ours: Side, about: Option<AnyId>) -> Self {
+    pub(super) fn ours(kind: ClearingKind, ours: Side, about: Option<AnyId>) -> Self {
         Self { key: 0, class: Class::OursOnly, fen: -kind.signed(ours.amount), ours: Some(ours), theirs: None, about }
     }
 }

@@ -6,10 +6,10 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use crate::accounting::clearing::{ClearingEntry, ClearingKind, write};
 use crate::accounting::counterparty::Counterparty;
-use crate::accounting::lines::{ClearingLine, LineKind, write};
 use crate::accounting::settlement::{
-    PAYOUTS_MAX, Payout, PayoutAccount, PayoutFile, PayoutFormat, Settlement, SettlementStatus, awaited,
+    PAYOUTS_MAX, Payout, PayoutAccount, PayoutFile, PayoutFormat, Settlement, SettlementStatus, expected,
 };
 use crate::accounting::{AlarmCode, alarms, posting};
 use crate::base::ids::{AnyId, PayoutFileId, RailName, SettlementId};
@@ -18,7 +18,7 @@ use crate::ledger::LedgerAccount;
 use crate::rails::call::{CallStep, Subject};
 use crate::rails::calls;
 use crate::sps::admission::SettlementAccount;
-use crate::staff::Act;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::journal::PostingReason;
@@ -35,7 +35,7 @@ pub struct InstructPayouts {
 
 impl StaffCommand for InstructPayouts {
     fn case(&self, _: &State) -> Case {
-        Case::new(Act::PayoutRelease, "payouts").after(json!({ "settlements": self.settlements.len() }))
+        Case::new(Permission::PayoutRelease, "payouts").after(json!({ "settlements": self.settlements.len() }))
     }
 }
 
@@ -43,7 +43,7 @@ impl StaffCommand for InstructPayouts {
 ///
 /// # Errors
 /// In this order: [`Refusal::AmountOutOfRange`] for too many settlements; for each one,
-/// [`Refusal::SettlementNotFound`], [`Refusal::SettlementOver`], and [`Refusal::SettlementAccountMissing`] if there is
+/// [`Refusal::SettlementNotFound`], [`Refusal::SettlementInvalidStatus`], and [`Refusal::SettlementAccountMissing`] if there is
 /// no account or a payout to it was returned; [`Refusal::NothingToSettle`]; [`Refusal::CustodyAccountMissing`].
 pub(crate) fn instruct_payouts(state: &mut State, command: &InstructPayouts) -> Result<Outcome, Refusal> {
     if command.settlements.len() > PAYOUTS_MAX {
@@ -53,7 +53,7 @@ pub(crate) fn instruct_payouts(state: &mut State, command: &InstructPayouts) -> 
     for id in command.settlements.iter().collect::<BTreeSet<_>>() {
         let row = state.settlement(*id).ok_or(Refusal::SettlementNotFound)?;
         if !matches!(row.status, SettlementStatus::Approved | SettlementStatus::Returned) {
-            return Err(Refusal::SettlementOver);
+            return Err(Refusal::SettlementInvalidStatus);
         }
         if row.payout.is_positive() {
             let version = state.payout_account_version(&row.counterparty);
@@ -93,9 +93,9 @@ fn instruct(state: &mut State, mut row: Settlement, account: u32) -> u64 {
     let (settlement, amount, day) = (row.id, row.payout, state.open_day());
     if row.status == SettlementStatus::Returned {
         let theirs = row.counterparty.account().expect("a settled counterparty has an account");
-        posting::post(state, PostingReason::Settlement(settlement), theirs, LedgerAccount::PayoutsUnderWay, amount);
+        posting::post(state, PostingReason::Settlement(settlement), theirs, LedgerAccount::PayoutsInFlight, amount);
         write::party_mut(state, &row.counterparty).returned -= amount;
-        state.accounting.settlements.under_way += amount;
+        state.accounting.settlements.in_flight += amount;
     }
     let serial = &mut state.accounting.settlements.last_payout;
     *serial += 1;
@@ -115,10 +115,13 @@ fn instruct(state: &mut State, mut row: Settlement, account: u32) -> u64 {
         returned_in: None,
     };
     state.accounting.settlements.payouts.insert(reference, payout);
-    let line = write::plain(state, Counterparty::Custody, LineKind::Payout, Some(AnyId::of(settlement)), amount);
-    write::write(state, ClearingLine { theirs: format!("{reference:016}"), ..line });
+    let line = write::plain(state, Counterparty::Custody, ClearingKind::Payout, Some(AnyId::of(settlement)), amount);
+    write::write(state, ClearingEntry { theirs: format!("{reference:016}"), ..line });
     row.calls.push(call);
-    awaited::keep(state, Settlement { status: SettlementStatus::Instructed, payout_reference: Some(reference), ..row });
+    expected::store(
+        state,
+        Settlement { status: SettlementStatus::Instructed, payout_reference: Some(reference), ..row },
+    );
     reference
 }
 
@@ -157,7 +160,7 @@ impl StaffCommand for SetPayoutAccount {
     fn case(&self, state: &State) -> Case {
         let describe = |(holder, account): (&str, &SettlementAccount)| json!({ "bank": account.bank, "last_four": account.last_four, "name": holder });
         let current = state.payout_account(&self.counterparty, state.payout_account_version(&self.counterparty));
-        Case::new(Act::AgreementMake, &self.counterparty)
+        Case::new(Permission::AgreementSet, &self.counterparty)
             .before(current.map(describe))
             .after(describe((&self.account.holder, &self.account.account)))
     }

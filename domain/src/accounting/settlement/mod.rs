@@ -10,11 +10,11 @@
 //! | approved: our fees | `sp_payable` | `fee_income` |
 //! | approved: their fees | `channel_fees` | their account |
 //! | approved: reserve | `sp_payable` | `sp_reserve` |
-//! | approved: payout | their account | `payouts_under_way` |
-//! | paid | `payouts_under_way` | `settlement_account` |
+//! | approved: payout | their account | `payouts_in_flight` |
+//! | paid | `payouts_in_flight` | `settlement_account` |
 //! | they have paid | `settlement_account` | their account |
 
-pub(crate) mod awaited;
+pub(crate) mod expected;
 pub mod instruct;
 pub(crate) mod payout_calls;
 pub mod queries;
@@ -23,10 +23,10 @@ pub mod statement;
 
 use serde::{Deserialize, Serialize};
 
+use crate::accounting::clearing::Sums;
 use crate::accounting::counterparty::{Counterparty, PartyKey};
-use crate::accounting::lines::Sums;
-use crate::accounting::words::words;
-use crate::base::ids::{ActId, CallId, PayoutFileId, RunId, SettlementId};
+use crate::accounting::named_enum::named_enum;
+use crate::base::ids::{ApprovalId, CallId, PayoutFileId, RunId, SettlementId};
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
@@ -35,7 +35,7 @@ use crate::sps::admission::SettlementAccount;
 /// Maximum number of payouts in one payout file.
 pub const PAYOUTS_MAX: usize = 1_000;
 
-words! {
+named_enum! {
     /// Life cycle of a settlement.
     SettlementStatus {
         /// Computed and awaiting its checker. Nothing is posted.
@@ -53,7 +53,7 @@ words! {
     }
 }
 
-words! {
+named_enum! {
     /// The subject of a settlement.
     SettlementKind {
         /// The clearing entries of a range of days.
@@ -102,7 +102,7 @@ pub struct Settlement {
     /// The checker; empty if there is none.
     pub decided_by: String,
     /// The approval request; `None` if no checker is needed.
-    pub approval: Option<ActId>,
+    pub approval: Option<ApprovalId>,
     /// Log time of the last change.
     pub at: LogTime,
     /// The calls of its payouts.
@@ -114,7 +114,7 @@ pub struct Settlement {
 impl Settlement {
     /// Returns `true` if the settlement is final.
     #[must_use]
-    pub fn is_over(&self) -> bool {
+    pub fn is_final(&self) -> bool {
         match self.status {
             SettlementStatus::Paid | SettlementStatus::Rejected => true,
             SettlementStatus::Approved => (self.payout, self.expected) == (Money::ZERO, Money::ZERO),
@@ -157,7 +157,7 @@ pub struct Payout {
     pub returned_in: Option<RunId>,
 }
 
-words! {
+named_enum! {
     /// The format of a payout file.
     PayoutFormat {
         /// ISO 20022 customer credit transfer initiation.
@@ -188,9 +188,9 @@ pub struct PayoutFile {
 
 /// An expected inflow to the custody account, or an outflow that we do not instruct.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Awaited {
+pub struct ExpectedMovement {
     /// Number of the `custody` clearing entry.
-    pub line: u64,
+    pub entry: u64,
     /// The other side.
     pub payer: Counterparty,
     /// The amount, in fen; negative for an outflow.
@@ -200,7 +200,7 @@ pub struct Awaited {
     /// The day of the clearing entry.
     pub day: BusinessDay,
     /// The run of the statement that lists the movement.
-    pub met_in: Option<RunId>,
+    pub matched_in: Option<RunId>,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -210,11 +210,11 @@ pub(crate) struct SettlementRows {
     pub(crate) payouts: Table<u64, Payout, 32>,
     pub(crate) last_payout: u64,
     pub(crate) files: Table<PayoutFileId, PayoutFile, 8>,
-    pub(crate) awaited: Table<u64, Awaited, 16>,
+    pub(crate) expected: Table<u64, ExpectedMovement, 16>,
     /// All versions of each payout account, from version 1.
     pub(crate) accounts: Table<PartyKey, Vec<PayoutAccount>, 16>,
     /// The latest account version from which a payout was returned.
     pub(crate) failed_accounts: Table<PartyKey, u32, 32>,
     /// Sum of the payouts that are approved or instructed, in fen.
-    pub(crate) under_way: Money,
+    pub(crate) in_flight: Money,
 }

@@ -1,9 +1,9 @@
 //! Rail engine callbacks for the outcomes of payouts.
 
+use crate::accounting::clearing::write;
 use crate::accounting::counterparty::Counterparty;
-use crate::accounting::lines::write;
 use crate::accounting::posting;
-use crate::accounting::settlement::{Payout, Settlement, SettlementStatus, awaited};
+use crate::accounting::settlement::{Payout, Settlement, SettlementStatus, expected};
 use crate::base::ids::SettlementId;
 use crate::ledger::LedgerAccount;
 use crate::rails::call::Call;
@@ -16,24 +16,24 @@ pub(crate) fn approved(state: &mut State, id: SettlementId, call: &Call) {
     posting::post(
         state,
         PostingReason::Settlement(id),
-        LedgerAccount::PayoutsUnderWay,
+        LedgerAccount::PayoutsInFlight,
         LedgerAccount::SettlementAccount,
         call.amount,
     );
-    state.accounting.settlements.under_way -= call.amount;
+    state.accounting.settlements.in_flight -= call.amount;
     let (row, payout) = newest_payout(state, id);
     payout.is_paid = true;
-    awaited::keep(state, Settlement { status: SettlementStatus::Paid, paid_on: Some(state.open_day()), ..row });
+    expected::store(state, Settlement { status: SettlementStatus::Paid, paid_on: Some(state.open_day()), ..row });
 }
 
 /// Handles a payout that the bank has declined.
 pub(crate) fn failed(state: &mut State, id: SettlementId, call: &Call) {
-    state.accounting.settlements.under_way -= call.amount;
-    came_back(state, id, LedgerAccount::PayoutsUnderWay);
+    state.accounting.settlements.in_flight -= call.amount;
+    return_payout(state, id, LedgerAccount::PayoutsInFlight);
 }
 
 /// Moves a returned payout from `from` back to the counterparty, where it stays until the payout account is changed.
-pub(super) fn came_back(state: &mut State, id: SettlementId, from: LedgerAccount) {
+pub(super) fn return_payout(state: &mut State, id: SettlementId, from: LedgerAccount) {
     let (row, payout) = newest_payout(state, id);
     payout.is_returned = true;
     let account = payout.account;
@@ -48,9 +48,9 @@ pub(super) fn came_back(state: &mut State, id: SettlementId, from: LedgerAccount
     let failed = state.accounting.settlements.failed_accounts.get_or_insert_with(row.counterparty.key(), || account);
     *failed = account.max(*failed);
     if let Counterparty::Sp(sp) = row.counterparty {
-        notify::tell_sp(state, sp, SpEvent::PayoutReturned { settlement: id, amount: row.payout });
+        notify::publish_sp_event(state, sp, SpEvent::PayoutReturned { settlement: id, amount: row.payout });
     }
-    awaited::keep(state, Settlement { status: SettlementStatus::Returned, paid_on: None, ..row });
+    expected::store(state, Settlement { status: SettlementStatus::Returned, paid_on: None, ..row });
 }
 
 fn newest_payout(state: &mut State, id: SettlementId) -> (Settlement, &mut Payout) {

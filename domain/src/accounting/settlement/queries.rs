@@ -1,7 +1,7 @@
 //! Queries for settlements, payouts and expected custody movements.
 
 use crate::accounting::counterparty::Counterparty;
-use crate::accounting::settlement::{Awaited, Payout, PayoutFile, Settlement};
+use crate::accounting::settlement::{ExpectedMovement, Payout, PayoutFile, Settlement};
 use crate::base::ids::{IssuedId, PayoutFileId, SettlementId};
 use crate::base::time::BusinessDay;
 use crate::sps::admission::SettlementAccount;
@@ -58,8 +58,8 @@ impl State {
     }
 
     /// Returns the expected custody movements, including those already matched, oldest first.
-    pub fn awaited(&self) -> impl Iterator<Item = &Awaited> {
-        self.accounting.settlements.awaited.iter().map(|(_, row)| row)
+    pub fn expected_movements(&self) -> impl Iterator<Item = &ExpectedMovement> {
+        self.accounting.settlements.expected.iter().map(|(_, row)| row)
     }
 
     /// Returns the current version of a counterparty's payout account; 0 is the account in an SP's application.

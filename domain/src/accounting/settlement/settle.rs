@@ -4,11 +4,11 @@
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use crate::accounting::clearing::{Party, Sums, write};
 use crate::accounting::counterparty::{Counterparty, PartyKey};
 use crate::accounting::fees::part_of;
-use crate::accounting::lines::{Party, Sums, write};
 use crate::accounting::posting;
-use crate::accounting::settlement::{Settlement, SettlementKind, SettlementStatus, awaited};
+use crate::accounting::settlement::{Settlement, SettlementKind, SettlementStatus, expected};
 use crate::accounting::terms::SettleTerms;
 use crate::base::ids::{IssuedId, RailName, SettlementId};
 use crate::base::money::Money;
@@ -16,7 +16,7 @@ use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::ledger::LedgerAccount;
 use crate::staff::case::{Case, StaffCommand};
-use crate::staff::{Act, Name, Pending, waiting};
+use crate::staff::{ApprovalSubject, Name, Permission, requests};
 use crate::state::State;
 use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
@@ -36,7 +36,8 @@ pub struct Settle {
 
 impl StaffCommand for Settle {
     fn case(&self, _: &State) -> Case {
-        Case::new(Act::SettlementMake, &self.counterparty).after(json!({ "upto_day": self.upto_day.to_string() }))
+        Case::new(Permission::SettlementCreate, &self.counterparty)
+            .after(json!({ "upto_day": self.upto_day.to_string() }))
     }
 }
 
@@ -58,9 +59,9 @@ impl State {
         if let Counterparty::Sp(_) = counterparty {
             net -= row.sums.fees;
             // A shortfall is covered by this period's sales first, then by the reserve, and otherwise becomes debt.
-            let wanted =
-                part_of((row.sums.sales - row.sums.back).max(Money::ZERO), terms.reserve_ppm.into(), 1_000_000);
-            row.reserve = wanted.min(net).max(-party.reserve());
+            let requested_kind =
+                part_of((row.sums.sales - row.sums.returns).max(Money::ZERO), terms.reserve_ppm.into(), 1_000_000);
+            row.reserve = requested_kind.min(net).max(-party.reserve());
             return Some(paying(row, net, &terms));
         }
         let runs = self.runs_of(counterparty).take_while(|run| run.day <= upto_day);
@@ -128,7 +129,7 @@ pub(crate) fn settle(state: &mut State, command: &Settle) -> Result<Outcome, Ref
         return Err(Refusal::PeriodSettled);
     }
     let moves = |row: &Settlement| {
-        row.sums.lines.0 != 0 || [row.payout, row.expected, row.reserve, row.sums.fees] != [Money::ZERO; 4]
+        row.sums.entries.0 != 0 || [row.payout, row.expected, row.reserve, row.sums.fees] != [Money::ZERO; 4]
     };
     let row = state
         .settlement_preview(&command.counterparty, command.upto_day)
@@ -139,8 +140,8 @@ pub(crate) fn settle(state: &mut State, command: &Settle) -> Result<Outcome, Ref
     let id = row.id;
     write::party_mut(state, &command.counterparty).last_settlement = Some(id);
     if row.payout + row.expected >= approval_from {
-        let approval = Some(waiting::open(state, Pending::Settlement(id), &approval_case(&row)));
-        awaited::keep(state, Settlement { approval, ..row });
+        let approval = Some(requests::open(state, ApprovalSubject::Settlement(id), &approval_case(&row)));
+        expected::store(state, Settlement { approval, ..row });
     } else {
         approve(state, row);
     }
@@ -150,7 +151,7 @@ pub(crate) fn settle(state: &mut State, command: &Settle) -> Result<Outcome, Ref
 /// Describes a settlement to its checker and to the audit log.
 pub(crate) fn approval_case(row: &Settlement) -> Case {
     let about = vec![row.id.to_string(), row.counterparty.to_string()];
-    Case { about, ..Case::new(Act::SettlementMake, row.id) }.after(json!({
+    Case { about, ..Case::new(Permission::SettlementCreate, row.id) }.after(json!({
         "expected": row.expected.to_string(), "from_day": row.from_day.to_string(),
         "payout": row.payout.to_string(), "upto_day": row.upto_day.to_string(),
     }))
@@ -176,7 +177,7 @@ pub(crate) fn decide_settlement(
             .filter(|other| other.id != row.id && other.status != SettlementStatus::Rejected);
         let last = remaining.last().map(|other| other.id);
         write::party_mut(state, &row.counterparty).last_settlement = last;
-        awaited::keep(state, Settlement { status: SettlementStatus::Rejected, ..row });
+        expected::store(state, Settlement { status: SettlementStatus::Rejected, ..row });
     }
     Ok(())
 }
@@ -195,8 +196,8 @@ fn approve(state: &mut State, row: Settlement) {
         // The bank pays one sum for both of its rails.
         post(account, LedgerAccount::RailClearing(RailName::BankPreFreeze), row.sums.pre_freeze);
     }
-    post(account, LedgerAccount::PayoutsUnderWay, row.payout);
-    state.accounting.settlements.under_way += row.payout;
+    post(account, LedgerAccount::PayoutsInFlight, row.payout);
+    state.accounting.settlements.in_flight += row.payout;
     for (run, fees) in &row.run_fees {
         state.accounting.runs.runs.get_mut(run).into_iter().for_each(|run| run.fees_settled += *fees);
     }
@@ -210,7 +211,7 @@ fn approve(state: &mut State, row: Settlement) {
     {
         by_lines += state
             .accounting
-            .lines
+            .clearing
             .unsettled
             .remove(&(counterparty.key(), day))
             .map_or(Money::ZERO, |sums| sums.pre_freeze);
@@ -219,7 +220,7 @@ fn approve(state: &mut State, row: Settlement) {
     let party = write::party_mut(state, counterparty);
     party.carried += row.carried - row.carried_in;
     party.carried_pre_freeze -= row.sums.pre_freeze - by_lines;
-    party.awaited += row.expected;
+    party.expected += row.expected;
     party.debt_since = row.carried.is_negative().then(|| party.debt_since.unwrap_or(today));
     party.last_settlement = Some(row.id);
     if is_period {
@@ -227,30 +228,32 @@ fn approve(state: &mut State, row: Settlement) {
     }
     if row.reserve.is_positive() {
         party.reserves.insert(party.reserves.partition_point(|(day, _)| *day <= returns_on), (returns_on, row.reserve));
-        state.timers.insert(Timer::new(returns_on.start(), TimerKind::ReserveReturns(counterparty.key().0)), ());
+        state.timers.insert(Timer::new(returns_on.start(), TimerKind::ReserveRelease(counterparty.key().0)), ());
     } else {
-        let mut wanted = -row.reserve;
+        let mut requested_kind = -row.reserve;
         party.reserves.retain_mut(|(_, part)| {
-            let taken = wanted.min(*part);
-            (wanted, *part) = (wanted - taken, *part - taken);
+            let taken = requested_kind.min(*part);
+            (requested_kind, *part) = (requested_kind - taken, *part - taken);
             part.is_positive()
         });
     }
-    state.entry.digest.feed(state.accounting.lines.parties.get(&counterparty.key()).expect("just changed"));
-    awaited::expect(state, counterparty.clone(), row.expected, Some(row.id));
-    awaited::keep(state, Settlement { status: SettlementStatus::Approved, ..row });
+    state.entry.digest.feed(state.accounting.clearing.parties.get(&counterparty.key()).expect("just changed"));
+    expected::expect(state, counterparty.clone(), row.expected, Some(row.id));
+    expected::store(state, Settlement { status: SettlementStatus::Approved, ..row });
 }
 
 /// Releases the matured parts of a reserve in a separate settlement.
-pub(crate) fn reserve_returns(state: &mut State, timer: Timer, key: u64) {
+pub(crate) fn release_reserve(state: &mut State, timer: Timer, key: u64) {
     state.timers.remove(&timer);
-    let (today, Some(party)) = (state.open_day(), state.accounting.lines.parties.get(&PartyKey(key))) else { return };
+    let (today, Some(party)) = (state.open_day(), state.accounting.clearing.parties.get(&PartyKey(key))) else {
+        return;
+    };
     let due: Money = party.reserves.iter().filter(|(day, _)| *day <= today).map(|(_, part)| *part).sum();
     if !due.is_positive() {
         return;
     }
     if drawn(state, party).is_some() {
-        state.timers.insert(Timer::new(state.now.plus_ms(RETRY_MS), timer.what), ());
+        state.timers.insert(Timer::new(state.now.plus_ms(RETRY_MS), timer.kind), ());
         return;
     }
     let terms = state.terms_on(&party.counterparty, today).settle;

@@ -21,7 +21,7 @@ impl Agreement {
     #[must_use]
     pub fn to_json(&self) -> Value {
         let auto: Map<_, _> =
-            self.auto.iter().map(|(class, way)| (class.name().to_owned(), way.name().into())).collect();
+            self.auto.iter().map(|(class, resolution)| (class.name().to_owned(), resolution.name().into())).collect();
         let (period, day) = match self.settle.period {
             Period::Daily => ("daily", None),
             Period::Weekly(day) => ("weekly", Some(day)),

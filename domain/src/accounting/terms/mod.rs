@@ -7,10 +7,10 @@ pub mod set;
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::balancing::Way;
+use crate::accounting::balancing::Resolution;
 use crate::accounting::counterparty::{Counterparty, PartyKey};
+use crate::accounting::named_enum::named_enum;
 use crate::accounting::reconciliation::Class;
-use crate::accounting::words::words;
 use crate::base::ids::LayoutName;
 use crate::base::money::Money;
 use crate::base::table::Table;
@@ -22,7 +22,7 @@ pub const WAIT_FILES_MAX: u8 = 7;
 pub const LAYOUT_BYTES_MAX: usize = 32 << 10;
 const DAY_MINUTES: u16 = 24 * 60;
 
-words! {
+named_enum! {
     /// The side whose books prevail in a disagreement (以谁为准, source §5.2).
     Authority {
         /// Our account is adjusted to their file, and the difference is parked in suspense.
@@ -30,7 +30,7 @@ words! {
         /// Nothing is posted; they receive a list of corrections.
         Ours "ours",
         /// Between provinces: the responding province prevails.
-        Asked "asked",
+        Responder "responder",
     }
 }
 
@@ -88,7 +88,7 @@ pub struct Agreement {
     /// `false` leaves differences unposted even if the authority is theirs.
     pub park: bool,
     /// The automatic resolution for each class.
-    pub auto: Vec<(Class, Way)>,
+    pub auto: Vec<(Class, Resolution)>,
     /// Largest item that is resolved automatically, in fen.
     pub auto_max: Money,
     /// The amount from which an adjustment or settlement needs a checker, in fen.
@@ -111,12 +111,12 @@ impl Agreement {
     /// # Panics
     /// Never: `canonical` is a valid layout name.
     #[must_use]
-    pub fn usual(counterparty: Counterparty, valid_from: BusinessDay) -> Self {
+    pub fn default_for(counterparty: Counterparty, valid_from: BusinessDay) -> Self {
         let authority = match counterparty {
             Counterparty::Sp(_) | Counterparty::Agent(_) | Counterparty::EverySp | Counterparty::EveryAgent => {
                 Authority::Ours
             }
-            Counterparty::Province(_) => Authority::Asked,
+            Counterparty::Province(_) => Authority::Responder,
             _ => Authority::Theirs,
         };
         let sends_files = authority == Authority::Theirs && counterparty.account().is_some();
@@ -132,7 +132,7 @@ impl Agreement {
             tolerance: Money::ZERO,
             differences_max_ppm: 10_000,
             park: true,
-            auto: vec![(Class::UndoneHere, Way::GiveBack), (Class::InDoubt, Way::TheirWord)],
+            auto: vec![(Class::UndoneHere, Resolution::Refund), (Class::InDoubt, Resolution::AcceptCounterparty)],
             auto_max: Money::yuan(1_000),
             approval_from: Money::yuan(1_000),
             write_off_auto: Money::ZERO,
@@ -152,7 +152,7 @@ impl Agreement {
 
     /// Returns the API name of the first invalid field, or `None` if the agreement is valid.
     #[must_use]
-    pub fn unsound_field(&self) -> Option<&'static str> {
+    pub fn invalid_field(&self) -> Option<&'static str> {
         let is_province = matches!(self.counterparty, Counterparty::Province(_));
         let period = match self.settle.period {
             Period::Daily => true,
@@ -160,13 +160,13 @@ impl Agreement {
             Period::Monthly(day) => (1..=31).contains(&day),
         };
         let checks = [
-            ("authority", (self.authority == Authority::Asked) == is_province),
+            ("authority", (self.authority == Authority::Responder) == is_province),
             ("their_cut", self.their_cut < DAY_MINUTES),
             ("file_due", self.file_due.is_none_or(|minute| minute < DAY_MINUTES)),
             ("wait_files", self.wait_files <= WAIT_FILES_MAX),
             ("tolerance_fen", !self.tolerance.is_negative()),
             ("differences_max_ppm", self.differences_max_ppm <= 1_000_000),
-            ("auto", self.auto.iter().all(|(_, way)| !way.always_needs_two())),
+            ("auto", self.auto.iter().all(|(_, resolution)| !resolution.always_needs_approval())),
             ("auto_max_fen", !self.auto_max.is_negative()),
             ("approval_from_fen", !self.approval_from.is_negative()),
             ("write_off_auto_fen", !self.write_off_auto.is_negative()),
@@ -280,7 +280,7 @@ impl Default for AccountingPolicy {
 impl AccountingPolicy {
     /// Returns the API name of the first invalid field, or `None` if the policy is valid.
     #[must_use]
-    pub fn unsound_field(&self) -> Option<&'static str> {
+    pub fn invalid_field(&self) -> Option<&'static str> {
         let checks = [
             // A receipt that rejects every record must fit into one command.
             ("records_max", (1..=20_000).contains(&self.records_max)),

@@ -39,7 +39,8 @@ impl State {
     /// Like [`State::agreement_on`], but falls back to the default terms if there is no agreement.
     #[must_use]
     pub fn terms_on(&self, with: &Counterparty, day: BusinessDay) -> Cow<'_, Agreement> {
-        self.agreement_on(with, day).map_or_else(|| Cow::Owned(Agreement::usual(with.clone(), day)), Cow::Borrowed)
+        self.agreement_on(with, day)
+            .map_or_else(|| Cow::Owned(Agreement::default_for(with.clone(), day)), Cow::Borrowed)
     }
 
     /// Returns the source of each version of a layout set through the API, from version 1. Empty for a built-in layout.

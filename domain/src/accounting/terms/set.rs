@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::reconciliation::take;
+use crate::accounting::reconciliation::import;
 use crate::accounting::terms::{AccountingPolicy, Agreement, LAYOUT_BYTES_MAX};
 use crate::base::ids::LayoutName;
 use crate::base::refusal::Refusal;
-use crate::staff::Act;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -16,33 +16,33 @@ use crate::state::outcome::Outcome;
 /// Adds a version of an agreement, effective from its date. Files that were matched without an agreement are rematched.
 ///
 /// # Errors
-/// In this order: [`Refusal::SpNotFound`], [`Refusal::AgreementNotNewer`], [`Refusal::TermsUnsound`].
+/// In this order: [`Refusal::SpNotFound`], [`Refusal::AgreementNotNewer`], [`Refusal::TermsInvalid`].
 pub(crate) fn set_agreement(state: &mut State, new: &Agreement) -> Result<Outcome, Refusal> {
     state.check_counterparty(&new.counterparty)?;
     let mut versions = state.agreement_versions(&new.counterparty).to_vec();
     if new.version <= versions.last().map_or(0, |last| last.version) {
         return Err(Refusal::AgreementNotNewer);
     }
-    if new.unsound_field().is_some() {
-        return Err(Refusal::TermsUnsound);
+    if new.invalid_field().is_some() {
+        return Err(Refusal::TermsInvalid);
     }
     versions.push(new.clone());
     state.entry.digest.feed(new);
     state.accounting.terms.agreements.insert(new.counterparty.key(), versions);
-    take::agreement_changed(state, new);
+    import::agreement_changed(state, new);
     Ok(Outcome::Done)
 }
 
 /// Activates a new accounting policy.
 ///
 /// # Errors
-/// In this order: [`Refusal::PolicyNotNewer`], [`Refusal::TermsUnsound`].
+/// In this order: [`Refusal::PolicyNotNewer`], [`Refusal::TermsInvalid`].
 pub(crate) fn set_policy(state: &mut State, new: &AccountingPolicy) -> Result<Outcome, Refusal> {
     if new.version <= state.accounting_policy().version {
         return Err(Refusal::PolicyNotNewer);
     }
-    if new.unsound_field().is_some() {
-        return Err(Refusal::TermsUnsound);
+    if new.invalid_field().is_some() {
+        return Err(Refusal::TermsInvalid);
     }
     state.entry.digest.feed(new);
     state.accounting.terms.policy = Arc::new(new.clone());
@@ -60,17 +60,17 @@ pub struct SetLayout {
 
 impl StaffCommand for SetLayout {
     fn case(&self, state: &State) -> Case {
-        Case::new(Act::AgreementMake, self.name).before(state.layout_versions(self.name).last()).after(&self.text)
+        Case::new(Permission::AgreementSet, self.name).before(state.layout_versions(self.name).last()).after(&self.text)
     }
 }
 
 /// Stores the next version of a layout.
 ///
 /// # Errors
-/// [`Refusal::TermsUnsound`] if the definition is too long.
+/// [`Refusal::TermsInvalid`] if the definition is too long.
 pub(crate) fn set_layout(state: &mut State, new: &SetLayout) -> Result<Outcome, Refusal> {
     if new.text.len() > LAYOUT_BYTES_MAX {
-        return Err(Refusal::TermsUnsound);
+        return Err(Refusal::TermsInvalid);
     }
     let mut versions = state.layout_versions(new.name).to_vec();
     versions.push(new.text.clone());
@@ -81,7 +81,7 @@ pub(crate) fn set_layout(state: &mut State, new: &SetLayout) -> Result<Outcome, 
 
 impl StaffCommand for AccountingPolicy {
     fn case(&self, state: &State) -> Case {
-        Case::new(Act::AgreementMake, "accounting-policy")
+        Case::new(Permission::AgreementSet, "accounting-policy")
             .before(state.accounting_policy().to_json())
             .after(self.to_json())
     }
@@ -90,6 +90,6 @@ impl StaffCommand for AccountingPolicy {
 impl StaffCommand for Agreement {
     fn case(&self, state: &State) -> Case {
         let current = state.agreement_versions(&self.counterparty).last().map(|last| last.to_json());
-        Case::new(Act::AgreementMake, &self.counterparty).before(current).after(self.to_json())
+        Case::new(Permission::AgreementSet, &self.counterparty).before(current).after(self.to_json())
     }
 }

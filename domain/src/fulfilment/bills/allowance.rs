@@ -13,9 +13,9 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::table::Table;
 use crate::base::time::BusinessDay;
-use crate::fulfilment::bills::{Allowances, BillCeilings, BillCustomer, BillPolicy, BillUse};
+use crate::fulfilment::bills::{Allowances, BillCustomer, BillLimits, BillPolicy, BillUsage};
 use crate::orders::payment::PaymentStatus;
-use crate::staff::Act;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -29,7 +29,7 @@ impl State {
 
     /// Returns the subscriber's bill usage on `day` for one kind of account.
     #[must_use]
-    pub fn bill_use(&self, msisdn: Msisdn, kind: AccountKind, day: BusinessDay) -> BillUse {
+    pub fn bill_usage(&self, msisdn: Msisdn, kind: AccountKind, day: BusinessDay) -> BillUsage {
         let used = self.bills.allowances.used.get(&(msisdn, kind));
         used.filter(|(of, _)| *of == day).map(|(_, used)| *used).unwrap_or_default()
     }
@@ -77,9 +77,9 @@ pub(crate) fn check_without_password(
     let known = known || state.is_mutant(crate::base::mutant::Mutant::AnyBillWithoutPassword);
     let today = state.now.business_day();
     let kinds = [AccountKind::Communication, AccountKind::StoredValue, AccountKind::Bank];
-    let used = kinds.iter().map(|kind| state.bill_use(msisdn, *kind, today).without_password);
+    let used = kinds.iter().map(|kind| state.bill_usage(msisdn, *kind, today).without_password);
     let used = used.fold(Money::ZERO, |sum, used| sum + used);
-    let BillCeilings { per_payment, daily } = policy.without_password;
+    let BillLimits { per_payment, daily } = policy.without_password;
     if known && amount <= per_payment.min(limit) && used + amount <= daily {
         Ok(())
     } else {
@@ -91,24 +91,24 @@ pub(crate) fn check_without_password(
 ///
 /// # Errors
 /// [`Refusal::PerPaymentLimitExceeded`], then [`Refusal::DailyLimitExceeded`].
-pub(crate) fn check_bill_ceilings(
+pub(crate) fn check_bill_limits(
     state: &State,
     subscriber: &Subscriber,
     kind: AccountKind,
     amount: Money,
 ) -> Result<(), Refusal> {
-    let ceilings = state.bill_policy().ceilings(kind, subscriber.tier);
-    if amount > ceilings.per_payment {
+    let limits = state.bill_policy().limits(kind, subscriber.tier);
+    if amount > limits.per_payment {
         return Err(Refusal::PerPaymentLimitExceeded);
     }
-    let used = state.bill_use(subscriber.msisdn, kind, state.now.business_day()).all;
-    if used + amount > ceilings.daily { Err(Refusal::DailyLimitExceeded) } else { Ok(()) }
+    let used = state.bill_usage(subscriber.msisdn, kind, state.now.business_day()).all;
+    if used + amount > limits.daily { Err(Refusal::DailyLimitExceeded) } else { Ok(()) }
 }
 
 /// Checks that today's recorded bill usage matches the payments, for [`State::check_all`].
-pub(crate) fn check_bill_use(state: &State) -> Result<(), String> {
+pub(crate) fn check_bill_usage(state: &State) -> Result<(), String> {
     let Allowances { payments, used, .. } = &state.bills.allowances;
-    let mut counted = Table::<(Msisdn, AccountKind), BillUse, 64>::default();
+    let mut counted = Table::<(Msisdn, AccountKind), BillUsage, 64>::default();
     for (id, row) in payments.iter() {
         let payment = state.payment(*id).ok_or_else(|| format!("{id} is for a bill but was pruned"))?;
         let key = (payment.msisdn.ok_or_else(|| format!("{id} is for a bill and has no payer"))?, row.kind);
@@ -143,6 +143,6 @@ pub(crate) fn check_bill_use(state: &State) -> Result<(), String> {
 
 impl StaffCommand for BillPolicy {
     fn case(&self, state: &State) -> Case {
-        Case::new(Act::PolicySet, "bill-policy").before(state.bill_policy()).after(self)
+        Case::new(Permission::PolicySet, "bill-policy").before(state.bill_policy()).after(self)
     }
 }

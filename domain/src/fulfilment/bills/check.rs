@@ -24,5 +24,5 @@ pub(crate) fn check_bills(state: &State) -> Result<(), String> {
             return Err(format!("bill {number} is held by {order}, which does not pay it"));
         }
     }
-    allowance::check_bill_use(state)
+    allowance::check_bill_usage(state)
 }

@@ -18,7 +18,7 @@ pub(crate) fn count_bill(
 ) {
     let today = state.now.business_day();
     let without_password = payer.verifier_version.is_none();
-    let mut used = state.bill_use(msisdn, kind, today);
+    let mut used = state.bill_usage(msisdn, kind, today);
     used.all += amount;
     if without_password {
         used.without_password += amount;
@@ -54,7 +54,7 @@ pub(crate) fn counted_day(state: &State, payment: PaymentId) -> Option<BusinessD
 /// payments.
 pub(crate) fn uncount_bill(state: &mut State, id: PaymentId, amount: Money) {
     #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::BillUseKept) {
+    if state.is_mutant(crate::base::mutant::Mutant::BillUsageNotRestored) {
         return;
     }
     let rows = &mut state.bills.allowances;
@@ -77,7 +77,7 @@ pub(crate) fn uncount_bill(state: &mut State, id: PaymentId, amount: Money) {
 }
 
 /// Removes the bill marker of a pruned payment.
-pub(crate) fn forget_bill_payment(state: &mut State, payment: PaymentId) {
+pub(crate) fn prune_bill_payment(state: &mut State, payment: PaymentId) {
     state.bills.allowances.payments.remove(&payment);
 }
 

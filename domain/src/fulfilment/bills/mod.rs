@@ -75,7 +75,7 @@ impl BillCustomer {
 
 /// Per-payment and daily limits for bills.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct BillCeilings {
+pub struct BillLimits {
     /// Maximum amount of one bill, in fen.
     pub per_payment: Money,
     /// Maximum total of one business day's bills, in fen.
@@ -88,15 +88,15 @@ pub struct BillPolicy {
     /// Policy version; each new policy must have a higher one.
     pub version: u64,
     /// Limits by account kind (communication, stored value, bank) and tier (anonymous, basic, full).
-    pub ceilings: [[BillCeilings; 3]; 3],
+    pub limits: [[BillLimits; 3]; 3],
     /// Limits for payments without the password, across all accounts of a subscriber.
-    pub without_password: BillCeilings,
+    pub without_password: BillLimits,
     /// How long a customer stays known after a payment with the password, in ms.
     pub known_for_ms: u64,
 }
 
-const fn yuan(per_payment: i64, daily: i64) -> BillCeilings {
-    BillCeilings { per_payment: Money::yuan(per_payment), daily: Money::yuan(daily) }
+const fn yuan(per_payment: i64, daily: i64) -> BillLimits {
+    BillLimits { per_payment: Money::yuan(per_payment), daily: Money::yuan(daily) }
 }
 
 impl Default for BillPolicy {
@@ -105,7 +105,7 @@ impl Default for BillPolicy {
     fn default() -> Self {
         Self {
             version: 0,
-            ceilings: [
+            limits: [
                 [yuan(200, 400), yuan(500, 1_000), yuan(1_000, 2_000)],
                 [yuan(500, 2_000), yuan(3_000, 10_000), yuan(10_000, 40_000)],
                 [yuan(2_000, 5_000), yuan(10_000, 50_000), yuan(100_000, 400_000)],
@@ -119,29 +119,29 @@ impl Default for BillPolicy {
 impl BillPolicy {
     /// Returns the limits for an account kind and tier.
     #[must_use]
-    pub fn ceilings(&self, kind: AccountKind, tier: Tier) -> &BillCeilings {
-        &self.ceilings[kind as usize][tier as usize]
+    pub fn limits(&self, kind: AccountKind, tier: Tier) -> &BillLimits {
+        &self.limits[kind as usize][tier as usize]
     }
 
     /// Returns `true` if all limits are positive and in range, and no per-payment limit exceeds its daily limit. The
     /// limits without the password may be zero.
     #[must_use]
     pub fn is_consistent(&self) -> bool {
-        let nests = |ceilings: &BillCeilings| {
-            ceilings.per_payment <= ceilings.daily
-                && ceilings.per_payment <= Money::REQUEST_MAX
-                && ceilings.daily <= AMOUNT_SUM_MAX
+        let nests = |limits: &BillLimits| {
+            limits.per_payment <= limits.daily
+                && limits.per_payment <= Money::REQUEST_MAX
+                && limits.daily <= AMOUNT_SUM_MAX
         };
-        let positive = self.ceilings.iter().flatten().all(|ceilings| ceilings.per_payment.is_positive());
+        let positive = self.limits.iter().flatten().all(|limits| limits.per_payment.is_positive());
         positive
             && !self.without_password.per_payment.is_negative()
-            && self.ceilings.iter().flatten().chain([&self.without_password]).all(nests)
+            && self.limits.iter().flatten().chain([&self.without_password]).all(nests)
     }
 }
 
 /// A subscriber's bill usage on one business day.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct BillUse {
+pub struct BillUsage {
     /// Total paid, in fen.
     pub all: Money,
     /// The part paid without the password, in fen.
@@ -171,7 +171,7 @@ pub(crate) struct Allowances {
     /// All retained payments for bills.
     pub(crate) payments: Table<PaymentId, BillPayment, 64>,
     /// Bill usage on the most recent day with a bill, by subscriber and account kind.
-    used: Table<(Msisdn, AccountKind), (BusinessDay, BillUse), 64>,
+    used: Table<(Msisdn, AccountKind), (BusinessDay, BillUsage), 64>,
     known: Table<(Msisdn, BillCustomer), KnownCustomer, 64>,
 }
 

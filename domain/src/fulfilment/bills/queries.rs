@@ -17,7 +17,7 @@ impl State {
 
     /// Returns the status of the order that is paying or has paid an SP's bill.
     #[must_use]
-    pub fn bill_standing(&self, sp: SpId, number: BillNumber) -> Option<OrderStatus> {
+    pub fn bill_status(&self, sp: SpId, number: BillNumber) -> Option<OrderStatus> {
         // An evicted order that still holds the bill has paid it.
         Some(self.order(self.bill_payer(sp, number)?).map_or(OrderStatus::Delivered, |order| order.status))
     }
@@ -41,7 +41,7 @@ pub(crate) fn check_bill(state: &State, terms: &Terms, bill: Option<&Bill>) -> R
         Some(_) if !is_for_bills => Err(Refusal::NotForBills),
         #[cfg(feature = "mutants")]
         Some(_) if state.is_mutant(crate::base::mutant::Mutant::BillPaidTwice) => Ok(()),
-        Some(bill) => match state.bill_standing(terms.sp, bill.number) {
+        Some(bill) => match state.bill_status(terms.sp, bill.number) {
             None => Ok(()),
             Some(OrderStatus::Delivered) => Err(Refusal::BillPaid),
             Some(_) => Err(Refusal::BillBeingPaid),
@@ -57,7 +57,7 @@ pub(crate) fn hold_bill(state: &mut State, order: &Order, bill: Bill) {
 }
 
 /// Releases an order's bill when the order is declined, reversed or fully refunded.
-pub(crate) fn bill_follows(state: &mut State, order: &Order, event: OrderEvent) {
+pub(crate) fn update_bill(state: &mut State, order: &Order, event: OrderEvent) {
     let is_void = match event {
         OrderEvent::Declined(_) | OrderEvent::Reversed => true,
         OrderEvent::Refunded(..) => order.status == OrderStatus::Refunded,
@@ -78,14 +78,14 @@ fn release_bill(state: &mut State, order: &Order, bill: Bill) {
 /// Checks that a refund of a bill payment is for the full amount.
 ///
 /// # Errors
-/// [`Refusal::WholePiecesOnly`].
+/// [`Refusal::WholeUnitsOnly`].
 pub(crate) fn check_bill_to_refund(state: &State, order: &Order, amount: Money) -> Result<(), Refusal> {
     let whole = amount == order.amount || state.bill_of(order.id).is_none();
-    if whole { Ok(()) } else { Err(Refusal::WholePiecesOnly) }
+    if whole { Ok(()) } else { Err(Refusal::WholeUnitsOnly) }
 }
 
 /// Removes the bill of a pruned order. After that, only the SP knows whether the bill is paid.
-pub(crate) fn forget_bill(state: &mut State, order: &Order) {
+pub(crate) fn prune_bill(state: &mut State, order: &Order) {
     if let Some(bill) = state.bills.of_order.remove(&order.id) {
         release_bill(state, order, bill);
     }

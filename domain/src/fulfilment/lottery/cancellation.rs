@@ -15,7 +15,7 @@ use crate::base::time::LogTime;
 use crate::cold::keys;
 use crate::fulfilment::lottery::{DrawCancellation, DrawRecord};
 use crate::orders::{OrderStatus, ReversalReason, refund, reversal};
-use crate::staff::Act;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -37,7 +37,7 @@ pub struct CancelDraw {
 
 impl StaffCommand for CancelDraw {
     fn case(&self, state: &State) -> Case {
-        Case::of_product(state, Act::DrawCancel, self.product).after(json!({ "draw_id": self.draw.to_string() }))
+        Case::of_product(state, Permission::DrawCancel, self.product).after(json!({ "draw_id": self.draw.to_string() }))
     }
 }
 
@@ -75,7 +75,7 @@ pub(crate) fn cancel_draw(state: &mut State, CancelDraw { product, draw }: &Canc
 }
 
 /// Reverses or refunds the next batch of a cancelled draw's bets.
-pub(crate) fn give_bets_back(state: &mut State, timer: Timer, id: ReversalId) {
+pub(crate) fn return_bets(state: &mut State, timer: Timer, id: ReversalId) {
     state.timers.remove(&timer);
     let Some(&(product, draw)) = state.lottery.draw_records.cancelling.get(&id) else { return };
     let from = state.draw_record(product, draw).and_then(|row| row.cancelled.as_ref()?.next);

@@ -17,7 +17,7 @@ use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::fulfilment::lottery::{Draw, DrawRecord};
 use crate::products::{Application, Terms};
-use crate::staff::Act;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -55,7 +55,7 @@ pub struct SetDraw {
 
 impl StaffCommand for SetDraw {
     fn case(&self, state: &State) -> Case {
-        Case::of_product(state, Act::DrawSet, self.product)
+        Case::of_product(state, Permission::DrawSet, self.product)
     }
 }
 

@@ -9,7 +9,8 @@ pub(crate) fn check_codes(state: &State) -> Result<(), String> {
     let mut paid = std::collections::BTreeSet::new();
     for row in state.payment_codes() {
         let code = row.code;
-        let listed = codes.of.get(&(row.msisdn, code)).is_some() && codes.ends.get(&(row.until, code)).is_some();
+        let listed =
+            codes.by_msisdn.get(&(row.msisdn, code)).is_some() && codes.by_expiry.get(&(row.until, code)).is_some();
         if !listed {
             return Err(format!("{code:?} is missing from the index by subscriber or by expiry"));
         }
@@ -26,5 +27,9 @@ pub(crate) fn check_codes(state: &State) -> Result<(), String> {
         }
     }
     let rows = codes.rows.len();
-    if (codes.of.len(), codes.ends.len()) == (rows, rows) { Ok(()) } else { Err("an index lists a pruned code".into()) }
+    if (codes.by_msisdn.len(), codes.by_expiry.len()) == (rows, rows) {
+        Ok(())
+    } else {
+        Err("an index lists a pruned code".into())
+    }
 }

@@ -6,7 +6,7 @@ use crate::base::ids::Msisdn;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::fulfilment::payment_codes::{
-    CodeView, GOOD_MS, IssueCode, IssuedCode, OPEN_MAX, PaymentCode, REMEMBERED_MS,
+    CodeView, IssueCode, IssuedCode, OPEN_MAX, PaymentCode, RETENTION_MS, VALIDITY_MS,
 };
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -18,16 +18,16 @@ use crate::state::outcome::Outcome;
 /// per-payment limit; [`Refusal::PaymentCodesOpen`], also if the code collides with a retained one, in which case a
 /// retry generates another.
 pub(crate) fn issue_code(state: &mut State, command: &IssueCode) -> Result<Outcome, Refusal> {
-    let &IssueCode { account, verdict, amount, code, ref sealed } = command;
+    let &IssueCode { account, password_check, amount, code, ref encrypted } = command;
     amount.check_request()?;
-    let msisdn = password_check::owner_of(state, account, verdict)?;
+    let msisdn = password_check::owner_of(state, account, password_check)?;
     let row = state.account(account).expect("just found");
     if row.kind != AccountKind::StoredValue && state.link(account).is_none() {
         return Err(Refusal::AccountKindUnsupported);
     }
     row.check_active()?;
     let tier = state.subscriber(msisdn).expect("an account belongs to a subscriber").tier;
-    if amount > row.per_payment_limit.min(state.policy.ceilings(row.kind, tier).per_payment) {
+    if amount > row.per_payment_limit.min(state.policy.limits(row.kind, tier).per_payment) {
         return Err(Refusal::PerPaymentLimitExceeded);
     }
     if codes_open(state, msisdn) >= OPEN_MAX || state.payment_code(code).is_some() {
@@ -35,19 +35,19 @@ pub(crate) fn issue_code(state: &mut State, command: &IssueCode) -> Result<Outco
     }
 
     // All checks have passed; nothing below may fail.
-    let until = state.now.plus_ms(GOOD_MS);
+    let until = state.now.plus_ms(VALIDITY_MS);
     let row = IssuedCode { code, account, msisdn, amount, until, used: None };
     state.entry.digest.feed(&row);
     let codes = &mut state.payment_codes;
     codes.rows.insert(code, row);
-    codes.of.insert((msisdn, code), ());
-    codes.ends.insert((until, code), ());
-    Ok(Outcome::PaymentCode(Box::new(CodeView { account, amount, until, sealed: sealed.clone() })))
+    codes.by_msisdn.insert((msisdn, code), ());
+    codes.by_expiry.insert((until, code), ());
+    Ok(Outcome::PaymentCode(Box::new(CodeView { account, amount, until, encrypted: encrypted.clone() })))
 }
 
 /// Returns the number of a subscriber's unused, unexpired codes.
 fn codes_open(state: &State, msisdn: Msisdn) -> usize {
-    let of = state.payment_codes.of.iter_from((msisdn, PaymentCode::new(0)));
+    let of = state.payment_codes.by_msisdn.iter_from((msisdn, PaymentCode::new(0)));
     let codes = of.map(|(key, ())| key).take_while(|(owner, _)| *owner == msisdn);
     let rows = codes.filter_map(|(_, code)| state.payment_code(*code));
     rows.filter(|row| row.used.is_none() && state.now < row.until).count()
@@ -56,24 +56,25 @@ fn codes_open(state: &State, msisdn: Msisdn) -> usize {
 /// Returns the log time at which [`prune_codes`] next has work, if any.
 pub(crate) fn prune_codes_due(state: &State) -> Option<LogTime> {
     let codes = &state.payment_codes;
-    let end = codes.ends.first().map(|((until, _), ())| until.plus_ms(REMEMBERED_MS));
-    let day = codes.wrong.first().map(|((day, _), _)| day.next().start());
+    let end = codes.by_expiry.first().map(|((until, _), ())| until.plus_ms(RETENTION_MS));
+    let day = codes.failures.first().map(|((day, _), _)| day.next().start());
     [end, day].into_iter().flatten().min()
 }
 
-/// Removes codes that expired more than [`REMEMBERED_MS`] ago, and guess counts of past days; up to `rows_max` of each.
+/// Removes codes that expired more than [`RETENTION_MS`] ago, and guess counts of past days; up to `rows_max` of each.
 pub(crate) fn prune_codes(state: &mut State, rows_max: usize) {
     let (now, today) = (state.now, state.now.business_day());
     let codes = &mut state.payment_codes;
-    let expired = codes.ends.iter().map(|(key, ())| *key).take_while(|(until, _)| until.plus_ms(REMEMBERED_MS) < now);
+    let expired =
+        codes.by_expiry.iter().map(|(key, ())| *key).take_while(|(until, _)| until.plus_ms(RETENTION_MS) < now);
     for (until, code) in expired.take(rows_max).collect::<Vec<_>>() {
-        codes.ends.remove(&(until, code));
+        codes.by_expiry.remove(&(until, code));
         if let Some(row) = codes.rows.remove(&code) {
-            codes.of.remove(&(row.msisdn, code));
+            codes.by_msisdn.remove(&(row.msisdn, code));
         }
     }
-    let old = codes.wrong.iter().map(|(key, _)| *key).take_while(|(day, _)| *day < today);
+    let old = codes.failures.iter().map(|(key, _)| *key).take_while(|(day, _)| *day < today);
     for key in old.take(rows_max).collect::<Vec<_>>() {
-        codes.wrong.remove(&key);
+        codes.failures.remove(&key);
     }
 }

@@ -4,7 +4,7 @@ use crate::accounts::AccountSelector;
 use crate::base::ids::{Msisdn, PaymentId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::fulfilment::payment_codes::{PaymentCode, Presenter, WRONG_CODES_MAX};
+use crate::fulfilment::payment_codes::{CODE_FAILURES_MAX, PaymentCode, Presenter};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
@@ -16,8 +16,8 @@ impl State {
     /// [`Refusal::PaymentCodesLocked`].
     pub fn check_presenter(&self, by: Presenter) -> Result<(), Refusal> {
         let today = self.now.business_day();
-        let wrong = self.payment_codes.wrong.get(&(today, by)).copied().unwrap_or_default();
-        if wrong < WRONG_CODES_MAX { Ok(()) } else { Err(Refusal::PaymentCodesLocked(today.next().start())) }
+        let wrong = self.payment_codes.failures.get(&(today, by)).copied().unwrap_or_default();
+        if wrong < CODE_FAILURES_MAX { Ok(()) } else { Err(Refusal::PaymentCodesLocked(today.next().start())) }
     }
 }
 
@@ -71,19 +71,19 @@ pub struct CountGuess {
     pub by: Presenter,
 }
 
-/// Applies [`crate::Verb::CountGuess`].
+/// Applies [`crate::Command::CountGuess`].
 ///
 /// # Errors
 /// Always: [`Refusal::PaymentCodesLocked`] or [`Refusal::PaymentCodeUnknown`].
-pub(crate) fn guessed(state: &mut State, &CountGuess { by }: &CountGuess) -> Result<Outcome, Refusal> {
+pub(crate) fn record_guess(state: &mut State, &CountGuess { by }: &CountGuess) -> Result<Outcome, Refusal> {
     state.check_presenter(by)?;
     Err(count_guess(state, by))
 }
 
 fn count_guess(state: &mut State, by: Presenter) -> Refusal {
     let key = (state.now.business_day(), by);
-    let wrong = state.payment_codes.wrong.get(&key).copied().unwrap_or_default() + 1;
+    let wrong = state.payment_codes.failures.get(&key).copied().unwrap_or_default() + 1;
     state.entry.digest.feed(&(key, wrong));
-    state.payment_codes.wrong.insert(key, wrong);
+    state.payment_codes.failures.insert(key, wrong);
     Refusal::PaymentCodeUnknown
 }

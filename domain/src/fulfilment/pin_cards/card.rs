@@ -5,8 +5,8 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::encrypted::EncryptedPin;
 use crate::base::ids::{BatchId, OrderId, ProductId};
-use crate::base::sealed::SealedPin;
 use crate::base::time::{BusinessDay, IdError};
 
 /// The number printed on a card: 8 to 24 digits. It is not secret, but is masked wherever it is not needed in full.
@@ -53,7 +53,7 @@ pub struct NewCard {
     /// Card number; unique in its SP's stock.
     pub number: CardNumber,
     /// The PIN, encrypted for this product and card number.
-    pub pin: SealedPin,
+    pub pin: EncryptedPin,
     /// Last day on which it is valid, in China time.
     pub expires: BusinessDay,
 }
@@ -72,7 +72,7 @@ pub enum CardState {
     /// Sold with a paid order.
     Sold(OrderId),
     /// Revealed to the order's buyer; it can never return to stock.
-    Shown(OrderId),
+    Revealed(OrderId),
     /// Expired before it was sold.
     Expired,
 }
@@ -85,7 +85,7 @@ pub struct PinCard {
     /// Card number; issued by the SP.
     pub number: CardNumber,
     /// The PIN, encrypted for this product and card number.
-    pub pin: SealedPin,
+    pub pin: EncryptedPin,
     /// Last day on which it is valid, in China time.
     pub expires: BusinessDay,
     /// The batch that loaded it.

@@ -14,7 +14,7 @@ pub(crate) fn check_vault(state: &State) -> Result<(), String> {
     let vault = &state.pin_cards;
     let mut counted = BTreeMap::<ProductId, Stock>::new();
     let mut with_orders = BTreeSet::new();
-    for (order, cards) in vault.dealt.iter() {
+    for (order, cards) in vault.assigned.iter() {
         for serial in cards {
             if !with_orders.insert(*serial) {
                 return Err(format!("{serial:?} is assigned to {order} and to another order"));
@@ -26,7 +26,7 @@ pub(crate) fn check_vault(state: &State) -> Result<(), String> {
         let counted = counted.entry(card.product).or_default();
         *counted.count_mut(card.state) += 1;
         counted.loaded += 1;
-        let in_sale_index = vault.shelf.get(&(card.product, card.expires, *serial)).is_some();
+        let in_sale_index = vault.available.get(&(card.product, card.expires, *serial)).is_some();
         if in_sale_index != (card.state == CardState::InStock) {
             return Err(format!("{} and listed for sale: {in_sale_index}", here()));
         }
@@ -34,30 +34,30 @@ pub(crate) fn check_vault(state: &State) -> Result<(), String> {
         if vault.numbers.get(&(sp, card.number)) != Some(serial) {
             return Err(format!("{} and not found by its number", here()));
         }
-        let dealt_to = match card.state {
+        let assigned_to = match card.state {
             CardState::InStock | CardState::Expired => None,
-            CardState::Reserved(order) | CardState::Sold(order) | CardState::Shown(order) => Some(order),
+            CardState::Reserved(order) | CardState::Sold(order) | CardState::Revealed(order) => Some(order),
         };
         // A card whose order was pruned is retained only to detect duplicate numbers.
-        let expected = dealt_to.is_some_and(|order| state.order(order).is_some());
+        let expected = assigned_to.is_some_and(|order| state.order(order).is_some());
         if with_orders.contains(serial) != expected {
             return Err(format!("{} and no order has it, or another one", here()));
         }
-        let ends = state.timers.get(&Timer::new(card.expires.next().start(), TimerKind::CardEnds(*serial))).is_some();
+        let ends = state.timers.get(&Timer::new(card.expires.next().start(), TimerKind::CardExpiry(*serial))).is_some();
         if card.state == CardState::InStock && !ends {
             return Err(format!("{} and has no timer", here()));
         }
     }
-    for (id, cards) in vault.dealt.iter() {
+    for (id, cards) in vault.assigned.iter() {
         let order = state.order(*id).ok_or_else(|| format!("{id} has cards but was pruned"))?;
-        let expected = match (order.status, order.shown_at()) {
+        let expected = match (order.status, order.revealed_at()) {
             (OrderStatus::AwaitingConfirmation | OrderStatus::Paying | OrderStatus::Reserved, None) => {
                 CardState::Reserved(*id)
             }
             (OrderStatus::Delivered | OrderStatus::PartlyRefunded | OrderStatus::Refunded, None) => {
                 CardState::Sold(*id)
             }
-            (OrderStatus::Delivered | OrderStatus::PartlyRefunded, Some(_)) => CardState::Shown(*id),
+            (OrderStatus::Delivered | OrderStatus::PartlyRefunded, Some(_)) => CardState::Revealed(*id),
             (status, _) => return Err(format!("{id} is {status:?} and has cards")),
         };
         let price = order.amount.as_fen() / i64::from(order.quantity);
@@ -74,10 +74,10 @@ pub(crate) fn check_vault(state: &State) -> Result<(), String> {
     }
     for (product, stock) in vault.stocks.iter() {
         let kept = counted.get(product).copied().unwrap_or_default();
-        let sum = stock.in_stock + stock.reserved + stock.sold + stock.shown + stock.expired;
+        let sum = stock.in_stock + stock.reserved + stock.sold + stock.revealed + stock.expired;
         let exact = (kept.in_stock, kept.reserved) == (stock.in_stock, stock.reserved);
-        let rows_less = kept.sold <= stock.sold && kept.shown <= stock.shown && kept.expired <= stock.expired;
-        if sum != stock.loaded || !exact || !rows_less || kept.loaded + stock.forgotten != stock.loaded {
+        let rows_less = kept.sold <= stock.sold && kept.revealed <= stock.revealed && kept.expired <= stock.expired;
+        if sum != stock.loaded || !exact || !rows_less || kept.loaded + stock.pruned != stock.loaded {
             return Err(format!("{product} counts {stock:?}, its cards {kept:?}"));
         }
     }

@@ -5,7 +5,7 @@ use crate::base::refusal::Refusal;
 use crate::fulfilment::pin_cards::card::{CardLine, CardResult, CardSerial, CardState, NewCard, PinCard};
 use crate::fulfilment::pin_cards::{Batch, Stock};
 use crate::products::Application;
-use crate::staff::Act;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -37,7 +37,7 @@ pub struct LoadCards {
 
 impl StaffCommand for LoadCards {
     fn case(&self, state: &State) -> Case {
-        Case::of_product(state, Act::CardsLoad, self.product).after(json!({ "cards": self.lines.len() }))
+        Case::of_product(state, Permission::CardsLoad, self.product).after(json!({ "cards": self.lines.len() }))
     }
 }
 
@@ -106,7 +106,7 @@ fn insert_card(state: &mut State, command: &LoadCards, sp: crate::base::ids::SpI
     };
     state.entry.digest.feed(&row);
     vault.numbers.insert((sp, card.number), serial);
-    vault.shelf.insert((command.product, card.expires, serial), ());
+    vault.available.insert((command.product, card.expires, serial), ());
     vault.cards.insert(serial, row);
     if vault.stocks.get(&command.product).is_none() {
         vault.stocks.insert(command.product, Stock::default());
@@ -114,12 +114,12 @@ fn insert_card(state: &mut State, command: &LoadCards, sp: crate::base::ids::SpI
     let stock = vault.stocks.get_mut(&command.product).expect("just inserted");
     stock.loaded += 1;
     stock.in_stock += 1;
-    state.timers.insert(Timer::new(card.expires.next().start(), TimerKind::CardEnds(serial)), ());
+    state.timers.insert(Timer::new(card.expires.next().start(), TimerKind::CardExpiry(serial)), ());
 }
 
 /// Prunes the results of batches older than the retention period. Their cards remain, so a resent batch yields
 /// duplicates.
-pub(crate) fn forget_batches(state: &mut State) {
+pub(crate) fn prune_batches(state: &mut State) {
     let keep = state.policy.retention_ms;
     let vault = &mut state.pin_cards;
     for _ in 0..BATCHES_PER_TICK_MAX {

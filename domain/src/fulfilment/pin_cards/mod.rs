@@ -39,11 +39,11 @@ pub struct Stock {
     /// Sold, and not shown yet.
     pub sold: u64,
     /// Sold and shown to the buyer.
-    pub shown: u64,
+    pub revealed: u64,
     /// Expired before they were sold.
     pub expired: u64,
     /// Cards included in the counts above whose rows have been pruned.
-    pub(crate) forgotten: u64,
+    pub(crate) pruned: u64,
 }
 
 impl Stock {
@@ -52,7 +52,7 @@ impl Stock {
             CardState::InStock => &mut self.in_stock,
             CardState::Reserved(_) => &mut self.reserved,
             CardState::Sold(_) => &mut self.sold,
-            CardState::Shown(_) => &mut self.shown,
+            CardState::Revealed(_) => &mut self.revealed,
             CardState::Expired => &mut self.expired,
         }
     }
@@ -77,9 +77,9 @@ pub struct Vault {
     /// By SP and card number, which is unique within the SP's stock.
     pub(crate) numbers: Table<(SpId, CardNumber), CardSerial, 64>,
     /// Cards for sale, in selling order: earliest expiry first.
-    pub(crate) shelf: Table<(ProductId, BusinessDay, CardSerial), (), 64>,
+    pub(crate) available: Table<(ProductId, BusinessDay, CardSerial), (), 64>,
     /// The cards assigned to each order. An order without an entry has none.
-    pub(crate) dealt: Table<OrderId, Vec<CardSerial>, 64>,
+    pub(crate) assigned: Table<OrderId, Vec<CardSerial>, 64>,
     pub(crate) stocks: Table<ProductId, Stock, 32>,
     pub(crate) batches: Table<u64, Batch, 32>,
     pub(crate) last_batch: u64,

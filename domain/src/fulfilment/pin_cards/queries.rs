@@ -18,7 +18,7 @@ impl State {
     pub fn cards_of(&self, order: OrderId) -> Option<Vec<&PinCard>> {
         let vault = &self.pin_cards;
         let card = |serial| vault.cards.get(serial).expect("a card is retained as long as its order");
-        vault.dealt.get(&order).map(|cards| cards.iter().map(card).collect())
+        vault.assigned.get(&order).map(|cards| cards.iter().map(card).collect())
     }
 
     /// Returns all retained cards, in loading order.

@@ -18,7 +18,7 @@ pub(crate) fn sells_from_vault(state: &State, product: ProductId, terms: &Terms)
 
 /// Returns `true` if the order was sold from the vault and still has its cards.
 pub(crate) fn is_from_vault(state: &State, order: OrderId) -> bool {
-    state.pin_cards.dealt.get(&order).is_some()
+    state.pin_cards.assigned.get(&order).is_some()
 }
 
 /// Returns `true` if at least `quantity` cards are for sale.
@@ -29,8 +29,8 @@ pub(crate) fn has_in_stock(state: &State, product: ProductId, quantity: u32) -> 
 /// Returns the next cards to sell, by expiry and then loading order. Skips expired cards whose timer has not fired yet.
 fn for_sale(state: &State, product: ProductId, quantity: u32) -> Vec<CardSerial> {
     let first = (product, state.now.business_day(), CardSerial(0));
-    let shelf = state.pin_cards.shelf.iter_from(first).take_while(|((of, ..), ())| *of == product);
-    shelf.take(quantity as usize).map(|((.., serial), ())| *serial).collect()
+    let store = state.pin_cards.available.iter_from(first).take_while(|((of, ..), ())| *of == product);
+    store.take(quantity as usize).map(|((.., serial), ())| *serial).collect()
 }
 
 /// Reserves an order's cards. The caller has checked the stock.
@@ -41,24 +41,24 @@ pub(crate) fn reserve_cards(state: &mut State, order: &Order) {
     for &serial in &cards {
         move_card(state, serial, CardState::Reserved(order.id));
     }
-    state.pin_cards.dealt.insert(order.id, cards);
+    state.pin_cards.assigned.insert(order.id, cards);
 }
 
 /// Updates an order's cards after an order event.
-pub(crate) fn cards_follow(state: &mut State, order: &Order, event: OrderEvent) {
+pub(crate) fn update_cards(state: &mut State, order: &Order, event: OrderEvent) {
     match event {
         OrderEvent::Delivered => move_cards(state, order.id, CardState::Sold(order.id)),
-        OrderEvent::CardsShown => move_cards(state, order.id, CardState::Shown(order.id)),
+        OrderEvent::CardsRevealed => move_cards(state, order.id, CardState::Revealed(order.id)),
         // The order cannot be revived, so the cards are released before the money is returned.
-        OrderEvent::Declined(_) | OrderEvent::ReversalAsked(..) => {
-            if let Some(cards) = state.pin_cards.dealt.remove(&order.id) {
+        OrderEvent::Declined(_) | OrderEvent::ReversalRequested(..) => {
+            if let Some(cards) = state.pin_cards.assigned.remove(&order.id) {
                 restock(state, &cards);
             }
         }
         OrderEvent::Refunded(_, amount) => {
             let price = order.amount.as_fen() / i64::from(order.quantity);
             let vault = &mut state.pin_cards;
-            if let Some(cards) = vault.dealt.get_mut(&order.id) {
+            if let Some(cards) = vault.assigned.get_mut(&order.id) {
                 // The refund was validated to cover whole cards. The last cards are returned first.
                 let back = usize::try_from(amount.as_fen() / price).expect("no refund exceeds its order");
                 let kept = cards.len().checked_sub(back).expect("no more cards are refunded than were sold");
@@ -71,7 +71,7 @@ pub(crate) fn cards_follow(state: &mut State, order: &Order, event: OrderEvent) 
 }
 
 fn move_cards(state: &mut State, order: OrderId, to: CardState) {
-    for serial in state.pin_cards.dealt.get(&order).cloned().unwrap_or_default() {
+    for serial in state.pin_cards.assigned.get(&order).cloned().unwrap_or_default() {
         move_card(state, serial, to);
     }
 }
@@ -80,8 +80,8 @@ fn move_cards(state: &mut State, order: OrderId, to: CardState) {
 fn restock(state: &mut State, cards: &[CardSerial]) {
     for &serial in cards {
         let card = state.pin_cards.cards.get(&serial).expect("a card is retained as long as its order");
-        let (shown, expired) = (matches!(card.state, CardState::Shown(_)), card.expires < state.now.business_day());
-        assert!(!shown || forgets_what_was_shown(state), "broken invariant: a revealed card returns to stock");
+        let (shown, expired) = (matches!(card.state, CardState::Revealed(_)), card.expires < state.now.business_day());
+        assert!(!shown || restocks_revealed_cards(state), "broken invariant: a revealed card returns to stock");
         if expired {
             move_card(state, serial, CardState::Expired);
             // Replace the expiry timer, which may not have fired yet, with the retention timer.
@@ -104,9 +104,9 @@ fn skips_stock_check(state: &State) -> bool {
 }
 
 /// Returns `true` under the mutant that lets revealed cards return to stock.
-pub(crate) fn forgets_what_was_shown(state: &State) -> bool {
+pub(crate) fn restocks_revealed_cards(state: &State) -> bool {
     #[cfg(feature = "mutants")]
-    return state.is_mutant(crate::base::mutant::Mutant::CardReturnedThoughShown);
+    return state.is_mutant(crate::base::mutant::Mutant::RevealedCardRestocked);
     #[cfg(not(feature = "mutants"))]
     {
         let _ = state;
@@ -125,16 +125,16 @@ fn move_card(state: &mut State, serial: CardSerial, to: CardState) {
     *left = left.checked_sub(1).expect("the card is counted in its previous state");
     *stock.count_mut(to) += 1;
     if from == CardState::InStock {
-        vault.shelf.remove(&key);
+        vault.available.remove(&key);
     }
     if to == CardState::InStock {
-        vault.shelf.insert(key, ());
+        vault.available.insert(key, ());
     }
     state.entry.digest.feed(&(serial, to));
 }
 
 /// Handles a card's timer: its expiry, or the end of its retention period.
-pub(crate) fn card_ends(state: &mut State, timer: Timer, serial: CardSerial) {
+pub(crate) fn on_card_timer(state: &mut State, timer: Timer, serial: CardSerial) {
     state.timers.remove(&timer);
     match state.pin_cards.cards.get(&serial).expect("a card with a timer is retained").state {
         CardState::InStock => {
@@ -142,7 +142,7 @@ pub(crate) fn card_ends(state: &mut State, timer: Timer, serial: CardSerial) {
             schedule_card_pruning(state, serial);
         }
         CardState::Expired => remove_card(state, serial),
-        CardState::Reserved(order) | CardState::Sold(order) | CardState::Shown(order) => {
+        CardState::Reserved(order) | CardState::Sold(order) | CardState::Revealed(order) => {
             // The card of a retained order is pruned with that order.
             if state.order(order).is_none() {
                 remove_card(state, serial);
@@ -154,13 +154,13 @@ pub(crate) fn card_ends(state: &mut State, timer: Timer, serial: CardSerial) {
 /// Schedules an expired card's row for pruning after the retention period.
 fn schedule_card_pruning(state: &mut State, serial: CardSerial) {
     let card = state.pin_cards.cards.get(&serial).expect("the caller has found the card");
-    state.timers.remove(&Timer::new(card.expires.next().start(), TimerKind::CardEnds(serial)));
+    state.timers.remove(&Timer::new(card.expires.next().start(), TimerKind::CardExpiry(serial)));
     let due = state.now.plus_ms(state.policy.retention_ms);
-    state.timers.insert(Timer::new(due, TimerKind::CardEnds(serial)), ());
+    state.timers.insert(Timer::new(due, TimerKind::CardExpiry(serial)), ());
 }
 
 /// Returns `true` if the order has valid cards that have not been revealed. Such an order must be retained.
-pub(crate) fn has_cards_to_show(state: &State, order: OrderId) -> bool {
+pub(crate) fn has_cards_to_reveal(state: &State, order: OrderId) -> bool {
     let today = state.now.business_day();
     state
         .cards_of(order)
@@ -169,10 +169,10 @@ pub(crate) fn has_cards_to_show(state: &State, order: OrderId) -> bool {
 
 /// Releases the cards of a pruned order. A card's number is retained, without the PIN, until it expires, so that it
 /// cannot be loaded and sold again.
-pub(crate) fn forget_cards_of(state: &mut State, order: OrderId) {
-    for serial in state.pin_cards.dealt.remove(&order).unwrap_or_default() {
+pub(crate) fn prune_cards_of(state: &mut State, order: OrderId) {
+    for serial in state.pin_cards.assigned.remove(&order).unwrap_or_default() {
         let card = state.pin_cards.cards.get_mut(&serial).expect("a card is retained as long as its order");
-        if state.timers.get(&Timer::new(card.expires.next().start(), TimerKind::CardEnds(serial))).is_some() {
+        if state.timers.get(&Timer::new(card.expires.next().start(), TimerKind::CardExpiry(serial))).is_some() {
             card.pin.wipe();
         } else {
             remove_card(state, serial);
@@ -185,5 +185,5 @@ fn remove_card(state: &mut State, serial: CardSerial) {
     let card = vault.cards.remove(&serial).expect("the caller has found the card");
     let sp = state.products.by_id.get(&card.product).expect("products are never removed").terms().sp;
     vault.numbers.remove(&(sp, card.number));
-    vault.stocks.get_mut(&card.product).expect("a product with cards has a stock").forgotten += 1;
+    vault.stocks.get_mut(&card.product).expect("a product with cards has a stock").pruned += 1;
 }

@@ -44,21 +44,21 @@ pub(crate) fn reveal_cards(
     }
 
     // All checks have passed; nothing below may fail.
-    if order.shown_at().is_none() {
+    if order.revealed_at().is_none() {
         orders::progress::change_order(state, id, |state, order| {
-            orders::progress::order_event(state, order, OrderEvent::CardsShown)
+            orders::progress::order_event(state, order, OrderEvent::CardsRevealed)
         });
     }
-    Ok(Outcome::CardsShown(id))
+    Ok(Outcome::CardsRevealed(id))
 }
 
 /// Checks that the order's cards have not been revealed, which would prevent its reversal or refund.
 ///
 /// # Errors
-/// [`Refusal::CardShown`].
-pub(crate) fn check_not_shown(state: &State, order: &Order) -> Result<(), Refusal> {
-    if order.shown_at().is_some() && !pin_cards::reservation::forgets_what_was_shown(state) {
-        return Err(Refusal::CardShown);
+/// [`Refusal::CardRevealed`].
+pub(crate) fn check_not_revealed(state: &State, order: &Order) -> Result<(), Refusal> {
+    if order.revealed_at().is_some() && !pin_cards::reservation::restocks_revealed_cards(state) {
+        return Err(Refusal::CardRevealed);
     }
     Ok(())
 }

@@ -22,7 +22,7 @@ pub(crate) fn check_shipments(state: &State) -> Result<(), String> {
         }
         let due = row.sent.as_ref().map(|sent| Timer::new(sent.at.plus_ms(RECEIPT_MS), TimerKind::ReceiptDue(*id)));
         let waited = due.is_some_and(|timer| state.timers.get(&timer).is_some());
-        if waited != shipping::follow::is_on_its_way(state, order) {
+        if waited != shipping::order_hooks::is_in_transit(state, order) {
             return Err(format!("{id} is {} and has a receipt timer: {waited}", row.name()));
         }
     }

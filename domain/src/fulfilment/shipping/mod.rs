@@ -12,7 +12,7 @@
 //! erased on receipt or when the order is void.
 
 pub(crate) mod check;
-pub(crate) mod follow;
+pub(crate) mod order_hooks;
 pub(crate) mod queries;
 pub(crate) mod steps;
 
@@ -67,7 +67,7 @@ impl fmt::Debug for Recipient {
 
 /// Carrier and time of a shipment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Sent {
+pub struct Dispatch {
     /// The carrier's name.
     pub carrier: String,
     /// Tracking number; issued by the carrier.
@@ -82,7 +82,7 @@ pub struct Shipment {
     /// The recipient; `None` once erased.
     pub to: Option<Recipient>,
     /// Carrier and time; `None` before it was shipped.
-    pub sent: Option<Sent>,
+    pub sent: Option<Dispatch>,
     /// Log time of the receipt; `None` until then.
     pub received_at: Option<LogTime>,
 }

@@ -3,12 +3,12 @@
 use crate::base::ids::{Msisdn, OrderId, TrackingNumber};
 use crate::base::refusal::Refusal;
 use crate::fulfilment::shipping;
-use crate::fulfilment::shipping::{RECEIPT_MS, Recipient, Sent};
+use crate::fulfilment::shipping::{Dispatch, RECEIPT_MS, Recipient};
 use crate::orders;
 use crate::orders::{OrderEvent, OrderStatus};
 use crate::products::{Application, Terms};
-use crate::sms::templates::SmsText;
-use crate::staff::Act;
+use crate::sms::templates::SmsContent;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::effect::Effect;
@@ -20,13 +20,13 @@ use serde_json::json;
 /// Checks that a valid recipient is given exactly if the product is shipped.
 ///
 /// # Errors
-/// [`Refusal::RecipientNeeded`], [`Refusal::NotShippedGoods`].
+/// [`Refusal::RecipientNeeded`], [`Refusal::ProductNotShippable`].
 pub(crate) fn check_recipient(terms: &Terms, to: Option<&Recipient>) -> Result<(), Refusal> {
     let is_shipped = terms.application == Application::Shopping;
     match to {
         None if is_shipped => Err(Refusal::RecipientNeeded),
         None => Ok(()),
-        Some(_) if !is_shipped => Err(Refusal::NotShippedGoods),
+        Some(_) if !is_shipped => Err(Refusal::ProductNotShippable),
         Some(to) if !to.is_well_formed() => Err(Refusal::RecipientNeeded),
         Some(_) => Ok(()),
     }
@@ -45,7 +45,7 @@ pub struct RecordShipment {
 
 impl StaffCommand for RecordShipment {
     fn case(&self, state: &State) -> Case {
-        Case::of_order(state, Act::OrderSettleDelivery, self.order)
+        Case::of_order(state, Permission::OrderSettleDelivery, self.order)
             .after(json!({ "carrier": self.carrier, "tracking_number": self.tracking.to_string() }))
     }
 }
@@ -53,7 +53,7 @@ impl StaffCommand for RecordShipment {
 /// Records that an order was shipped and notifies the buyer. Idempotent.
 ///
 /// # Errors
-/// In this order: [`Refusal::OrderNotFound`]; [`Refusal::NotShippedGoods`]; [`Refusal::AlreadyShipped`] if recorded
+/// In this order: [`Refusal::OrderNotFound`]; [`Refusal::ProductNotShippable`]; [`Refusal::AlreadyShipped`] if recorded
 /// with another carrier or tracking number; [`Refusal::WrongOrderStatus`] unless the order is delivered or partly
 /// refunded.
 pub(crate) fn record_shipment(
@@ -63,7 +63,7 @@ pub(crate) fn record_shipment(
     let id = *order;
     let tracking = *tracking;
     let order = state.order(id).ok_or(Refusal::OrderNotFound)?;
-    let row = state.shipment_of(id).ok_or(Refusal::NotShippedGoods)?;
+    let row = state.shipment_of(id).ok_or(Refusal::ProductNotShippable)?;
     if let Some(sent) = &row.sent {
         let same = sent.carrier == *carrier && sent.tracking == tracking;
         return if same { Ok(Outcome::Order(id)) } else { Err(Refusal::AlreadyShipped) };
@@ -73,11 +73,11 @@ pub(crate) fn record_shipment(
     }
 
     // All checks have passed; nothing below may fail.
-    let sent = Sent { carrier: carrier.to_owned(), tracking, at: state.now };
+    let sent = Dispatch { carrier: carrier.to_owned(), tracking, at: state.now };
     let (msisdn, due) = (order.msisdn, state.now.plus_ms(RECEIPT_MS));
     state.entry.digest.feed(&(id, &sent));
-    let text = SmsText::Shipped { order: id, carrier: sent.carrier.clone(), tracking };
-    shipping::follow::change_shipment(state, id, |row| row.sent = Some(sent));
+    let text = SmsContent::Shipped { order: id, carrier: sent.carrier.clone(), tracking };
+    shipping::order_hooks::change_shipment(state, id, |row| row.sent = Some(sent));
     state.timers.insert(Timer::new(due, TimerKind::ReceiptDue(id)), ());
     orders::progress::change_order(state, id, |state, order| {
         orders::progress::order_event(state, order, OrderEvent::Shipped)
@@ -98,7 +98,7 @@ pub struct RecordReceipt {
 /// Records the receipt of a shipment. Idempotent.
 ///
 /// # Errors
-/// In this order: [`Refusal::OrderNotFound`]; [`Refusal::NotTheBuyer`]; [`Refusal::NotShippedGoods`];
+/// In this order: [`Refusal::OrderNotFound`]; [`Refusal::NotTheBuyer`]; [`Refusal::ProductNotShippable`];
 /// [`Refusal::NotShipped`]; [`Refusal::WrongOrderStatus`] if the order is fully refunded.
 pub(crate) fn record_receipt(
     state: &mut State,
@@ -108,7 +108,7 @@ pub(crate) fn record_receipt(
     if order.msisdn != buyer {
         return Err(Refusal::NotTheBuyer);
     }
-    let row = state.shipment_of(id).ok_or(Refusal::NotShippedGoods)?;
+    let row = state.shipment_of(id).ok_or(Refusal::ProductNotShippable)?;
     match (&row.sent, row.received_at) {
         (None, _) => return Err(Refusal::NotShipped),
         (Some(_), Some(_)) => {}
@@ -125,8 +125,8 @@ pub(crate) fn receipt_due(state: &mut State, id: OrderId) {
 
 fn mark_received(state: &mut State, id: OrderId) {
     let at = state.now;
-    shipping::follow::end_shipment(state, id);
-    shipping::follow::change_shipment(state, id, |row| row.received_at = Some(at));
+    shipping::order_hooks::close_shipment(state, id);
+    shipping::order_hooks::change_shipment(state, id, |row| row.received_at = Some(at));
     orders::progress::change_order(state, id, |state, order| {
         orders::progress::order_event(state, order, OrderEvent::Received)
     });
@@ -142,7 +142,7 @@ pub(crate) fn check_not_shipped(state: &State, id: OrderId) -> Result<(), Refusa
 }
 
 /// Sends the buyer an SMS, in the default language if the buyer is homed in another province.
-fn notify_buyer(state: &mut State, msisdn: Msisdn, text: SmsText) {
+fn notify_buyer(state: &mut State, msisdn: Msisdn, content: SmsContent) {
     let language = state.subscriber(msisdn).map(|subscriber| subscriber.language).unwrap_or_default();
-    state.add_effect(Effect::Sms { to: msisdn, language, text });
+    state.add_effect(Effect::Sms { to: msisdn, language, content });
 }

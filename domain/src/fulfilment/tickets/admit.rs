@@ -40,10 +40,10 @@ pub(crate) fn check_ticket(
     // All checks have passed; nothing below may fail.
     let at = state.now;
     tickets::issue::change_tickets(state, id.order, |tickets| {
-        tickets[id.place as usize - 1] = Ticket::Checked { at, gate }
+        tickets[id.position as usize - 1] = Ticket::Checked { at, gate }
     });
     orders::progress::change_order(state, id.order, |state, order| {
-        orders::progress::order_event(state, order, OrderEvent::TicketChecked(id.place))
+        orders::progress::order_event(state, order, OrderEvent::TicketChecked(id.position))
     });
     Ok(Outcome::TicketChecked(id, at))
 }

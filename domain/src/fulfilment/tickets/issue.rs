@@ -13,7 +13,7 @@ use crate::state::State;
 const TICKET_LIFE_MS: u64 = 400 * 86_400_000;
 
 /// Updates an order's tickets after an order event.
-pub(crate) fn tickets_follow(state: &mut State, order: &Order, event: OrderEvent) {
+pub(crate) fn update_tickets(state: &mut State, order: &Order, event: OrderEvent) {
     match event {
         OrderEvent::Delivered if has_tickets(state, order) => {
             let tickets = vec![Ticket::Valid; order.quantity as usize];
@@ -21,7 +21,7 @@ pub(crate) fn tickets_follow(state: &mut State, order: &Order, event: OrderEvent
             state.tickets.issued.insert(order.id, tickets);
         }
         // Void from the end, so that the remaining tickets are the first of the order.
-        OrderEvent::RefundAsked(refund, amount) => {
+        OrderEvent::RefundRequested(refund, amount) => {
             let count = tickets_in(order, amount);
             change_tickets(state, order.id, |tickets| {
                 let valid = tickets.iter_mut().rev().filter(|ticket| **ticket == Ticket::Valid);
@@ -32,7 +32,7 @@ pub(crate) fn tickets_follow(state: &mut State, order: &Order, event: OrderEvent
             let back = tickets.iter_mut().filter(|ticket| **ticket == Ticket::Refunded(refund));
             back.for_each(|ticket| *ticket = Ticket::Valid);
         }),
-        OrderEvent::ReversalAsked(..) => {
+        OrderEvent::ReversalRequested(..) => {
             change_tickets(state, order.id, |tickets| tickets.fill(Ticket::Reversed));
         }
         _ => {}
@@ -64,7 +64,7 @@ pub(crate) fn change_tickets(state: &mut State, order: OrderId, change: impl FnO
 /// [`Refusal::TicketUsed`], with the time of the first check.
 pub(crate) fn check_no_ticket_used(state: &State, order: OrderId) -> Result<(), Refusal> {
     #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::UsedTicketGivenBack) {
+    if state.is_mutant(crate::base::mutant::Mutant::UsedTicketRefunded) {
         return Ok(());
     }
     let used = state.tickets_of(order).unwrap_or_default().iter().filter_map(|ticket| match ticket {
@@ -77,12 +77,12 @@ pub(crate) fn check_no_ticket_used(state: &State, order: OrderId) -> Result<(), 
 /// Checks that a refund covers whole tickets, and only valid ones.
 ///
 /// # Errors
-/// In this order: [`Refusal::WholePiecesOnly`]; [`Refusal::TicketUsed`], with the time of the first check.
+/// In this order: [`Refusal::WholeUnitsOnly`]; [`Refusal::TicketUsed`], with the time of the first check.
 pub(crate) fn check_tickets_to_refund(state: &State, order: &Order, amount: Money) -> Result<(), Refusal> {
     let Some(tickets) = state.tickets_of(order.id) else { return Ok(()) };
     let price = order.amount.as_fen() / i64::from(order.quantity);
     if amount.as_fen() % price != 0 {
-        return Err(Refusal::WholePiecesOnly);
+        return Err(Refusal::WholeUnitsOnly);
     }
     let valid = tickets.iter().filter(|ticket| **ticket == Ticket::Valid).count();
     // Tickets that are neither valid nor used are already refunded, and excluded from the refundable amount.

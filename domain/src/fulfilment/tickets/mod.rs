@@ -34,12 +34,12 @@ pub struct TicketId {
     /// The ticket's order, whose id identifies the selling province.
     pub order: OrderId,
     /// Position in the order, counting from 1.
-    pub place: u32,
+    pub position: u32,
 }
 
 impl fmt::Display for TicketId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}-{}", self.order, self.place)
+        write!(f, "{}-{}", self.order, self.position)
     }
 }
 

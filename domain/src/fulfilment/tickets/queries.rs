@@ -14,7 +14,7 @@ impl State {
     /// Returns the ticket with this id.
     #[must_use]
     pub fn ticket(&self, id: TicketId) -> Option<Ticket> {
-        let at = usize::try_from(id.place.checked_sub(1)?).ok()?;
+        let at = usize::try_from(id.position.checked_sub(1)?).ok()?;
         self.tickets_of(id.order)?.get(at).copied()
     }
 }

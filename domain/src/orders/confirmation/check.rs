@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::orders::OrderStatus;
-use crate::orders::confirmation::{OPEN_MAX, WRONG_CODES_MAX};
+use crate::orders::confirmation::{CODE_FAILURES_MAX, OPEN_MAX};
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
 
@@ -14,8 +14,8 @@ pub(crate) fn check_confirmations(state: &State) -> Result<(), String> {
     let mut codes = BTreeSet::new();
     for row in state.confirmations() {
         let (id, order) = (row.payment, row.order);
-        let listed = rows.of.get(&(row.msisdn, id)).is_some();
-        let ends = state.timers.get(&Timer::new(row.until, TimerKind::ConfirmationLapses(id))).is_some();
+        let listed = rows.by_msisdn.get(&(row.msisdn, id)).is_some();
+        let ends = state.timers.get(&Timer::new(row.until, TimerKind::ConfirmationExpiry(id))).is_some();
         if !listed || !ends {
             return Err(format!("{id} is not indexed by subscriber, or has no expiry timer"));
         }
@@ -28,14 +28,14 @@ pub(crate) fn check_confirmations(state: &State) -> Result<(), String> {
         if row.serving == state.province && !waits {
             return Err(format!("{order} is not awaiting confirmation"));
         }
-        if !codes.insert((row.msisdn, row.code)) || row.wrong_codes >= WRONG_CODES_MAX {
+        if !codes.insert((row.msisdn, row.code)) || row.failed_codes >= CODE_FAILURES_MAX {
             return Err(format!("the code of {id} is invalid"));
         }
         if state.confirmations_of(row.msisdn).count() > OPEN_MAX {
             return Err(format!("the payer of {id} has too many open confirmations"));
         }
     }
-    if rows.of.len() == rows.rows.len() {
+    if rows.by_msisdn.len() == rows.rows.len() {
         Ok(())
     } else {
         Err("the index lists a confirmation that does not exist".into())

@@ -11,10 +11,10 @@
 //! code is valid for one order, amount and merchant. No payment exists while the confirmation is open, so only the
 //! subscriber's reply can cause a debit. Any other ending stores the payment id as declined or reversed.
 
-pub(crate) mod answer;
-pub(crate) mod ask;
 pub(crate) mod check;
 pub(crate) mod queries;
+pub(crate) mod reply;
+pub(crate) mod request;
 
 use std::fmt;
 
@@ -33,7 +33,7 @@ pub const CONFIRM_WITHIN_MS: u64 = 5 * 60_000;
 pub const OPEN_MAX: usize = 5;
 
 /// Number of wrong codes after which a confirmation is declined.
-pub const WRONG_CODES_MAX: u8 = 3;
+pub const CODE_FAILURES_MAX: u8 = 3;
 
 /// An open purchase confirmation, in the subscriber's home province.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,7 +57,7 @@ pub struct Confirmation {
     /// The six-digit code that the subscriber must send back.
     pub code: u32,
     /// Number of wrong codes so far.
-    pub wrong_codes: u8,
+    pub failed_codes: u8,
     /// Log time at which it expires.
     pub until: LogTime,
     /// Whether to place only a pre-authorisation hold (`reservation.rs`).
@@ -110,5 +110,5 @@ pub struct ConfirmationReply {
 pub struct Confirmations {
     pub(crate) rows: Table<PaymentId, Confirmation, 32>,
     /// Index by subscriber number.
-    pub(crate) of: Table<(Msisdn, PaymentId), (), 64>,
+    pub(crate) by_msisdn: Table<(Msisdn, PaymentId), (), 64>,
 }

@@ -19,7 +19,7 @@ impl State {
     /// Returns the open confirmations of a subscriber, oldest first.
     pub fn confirmations_of(&self, msisdn: Msisdn) -> impl Iterator<Item = &Confirmation> {
         let first = (msisdn, PaymentId::from_bits(0));
-        let of = self.orders.confirmations.of.iter_from(first).map(|(key, ())| *key);
+        let of = self.orders.confirmations.by_msisdn.iter_from(first).map(|(key, ())| *key);
         of.take_while(move |(owner, _)| *owner == msisdn).filter_map(|(_, payment)| self.confirmation(payment))
     }
 }

@@ -16,11 +16,11 @@ pub(crate) fn check_bank_top_ups(state: &State, open: &mut BTreeMap<AccountId, u
         let (id, status) = (row.id, row.status);
         let here = || format!("{id} is {status:?}");
         let calls: Vec<_> = state.calls_about(Subject::BankTopUp(id)).collect();
-        let asked = calls.iter().any(|call| call.step.is_asked() && !call.phase.is_final());
+        let requested = calls.iter().any(|call| call.step.is_authorization() && !call.phase.is_final());
         let captured = calls.iter().any(|call| call.step == CallStep::Capture && !call.phase.is_final());
         let expected = (status == BankTopUpStatus::Pending, status == BankTopUpStatus::Capturing);
-        if (asked, captured) != expected {
-            return Err(format!("{}, is requested: {asked}, is captured: {captured}", here()));
+        if (requested, captured) != expected {
+            return Err(format!("{}, is requested: {requested}, is captured: {captured}", here()));
         }
         if status.is_final() != row.final_at.is_some() {
             return Err(format!("{} and its final time is {:?}", here(), row.final_at));
@@ -35,7 +35,7 @@ pub(crate) fn check_bank_top_ups(state: &State, open: &mut BTreeMap<AccountId, u
             *open.entry(row.bank).or_default() += 1;
         }
         let taken = calls.iter().filter(|call| match call.step {
-            CallStep::Take => call.phase == Phase::Approved,
+            CallStep::Debit => call.phase == Phase::Approved,
             // An abandoned capture may have succeeded, so it is credited too.
             CallStep::Capture => matches!(call.phase, Phase::Approved | Phase::Abandoned),
             _ => false,

@@ -18,20 +18,20 @@
 //! accounts count the top-up as open until it is final, so that neither can be closed meanwhile. The balance cap,
 //! limits and password are checked once, at the request; later changes to the account do not prevent the credit.
 
-pub(crate) mod ask;
 pub(crate) mod check;
 pub(crate) mod queries;
+pub(crate) mod request;
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounts::password::PasswordVerdict;
+use crate::accounts::password::PasswordCheck;
 use crate::base::ids::{AccountId, CallId, Msisdn, RailName, TopUpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 
-/// Command to top up a stored-value account by bank card ([`crate::Verb::TopUpByBank`]).
+/// Command to top up a stored-value account by bank card ([`crate::Command::TopUpByBank`]).
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct TopUpByBank {
     /// The stored-value account to credit.
@@ -39,7 +39,7 @@ pub struct TopUpByBank {
     /// Amount in fen.
     pub amount: Money,
     /// Result of verifying the current payment password.
-    pub verdict: PasswordVerdict,
+    pub password_check: PasswordCheck,
 }
 
 /// Life cycle of a top-up by bank card.

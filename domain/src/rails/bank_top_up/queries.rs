@@ -19,7 +19,7 @@ impl State {
 }
 
 /// Returns the sum of an account's open top-ups by bank card, in fen.
-pub(crate) fn coming_from_bank(state: &State, account: AccountId) -> Money {
+pub(crate) fn pending_from_bank(state: &State, account: AccountId) -> Money {
     use crate::base::ids::IssuedId;
     let first = (account, TopUpId::from_bits(0));
     let open = state.rails.bank_top_ups.open.iter_from(first).take_while(|((owner, _), ())| *owner == account);

@@ -11,7 +11,7 @@ pub(crate) fn check_binding_requests(state: &State) -> Result<(), String> {
     for binding_request in state.binding_requests() {
         let (id, open) = (binding_request.id, binding_request.status.is_open());
         let listed = state.rails.binding_requests.open.get(&binding_request.msisdn) == Some(&id);
-        let timer = state.timers.get(&Timer::new(binding_request.until, TimerKind::BindingRequestLapses(id))).is_some();
+        let timer = state.timers.get(&Timer::new(binding_request.until, TimerKind::BindingRequestExpiry(id))).is_some();
         if open != listed || open != timer {
             return Err(format!(
                 "{id} is {:?}, listed: {listed}, and its timer is set: {timer}",
@@ -19,8 +19,8 @@ pub(crate) fn check_binding_requests(state: &State) -> Result<(), String> {
             ));
         }
         let waits = binding_request.status == BindingRequestStatus::Waiting;
-        let effect = state.outbox.effects.get(&binding_request.waits_for).map(|row| &row.effect);
-        let has_effect = matches!(effect, Some(Effect::AskBank { binding_request }) if *binding_request == id);
+        let effect = state.outbox.effects.get(&binding_request.pending_effect).map(|row| &row.effect);
+        let has_effect = matches!(effect, Some(Effect::RequestBinding { binding_request }) if *binding_request == id);
         if waits != has_effect || waits == binding_request.number.as_bytes().is_empty() {
             return Err(format!("{id} is {:?} and waits for {effect:?}", binding_request.status));
         }

@@ -10,14 +10,14 @@
 //!
 //! The card number arrives encrypted and is wiped as soon as the bank acknowledges the request or the request is final.
 
-pub(crate) mod ask;
 pub(crate) mod check;
+pub(crate) mod commands;
 pub(crate) mod queries;
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::encrypted::EncryptedCardNumber;
 use crate::base::ids::{BindingId, BindingRequestId, EffectId, Msisdn};
-use crate::base::sealed::SealedCardNumber;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 use crate::rails::funding::Card;
@@ -34,13 +34,13 @@ pub enum BindingRequestRefusal {
     /// The bank does not offer binding for such a card.
     NotOffered,
     /// No reason given.
-    NotSaid,
+    Unspecified,
 }
 
 impl BindingRequestRefusal {
     /// All reasons.
     pub const ALL: [Self; 5] =
-        [Self::CardUnknown, Self::NotTheHolder, Self::CardUnusable, Self::NotOffered, Self::NotSaid];
+        [Self::CardUnknown, Self::NotTheHolder, Self::CardUnusable, Self::NotOffered, Self::Unspecified];
 
     /// Returns the name used in the API.
     #[must_use]
@@ -50,31 +50,31 @@ impl BindingRequestRefusal {
             Self::NotTheHolder => "not_the_holder",
             Self::CardUnusable => "card_unusable",
             Self::NotOffered => "not_offered",
-            Self::NotSaid => "not_said",
+            Self::Unspecified => "unspecified",
         }
     }
 
     /// Returns the reason as shown to the subscriber, in Chinese.
     #[must_use]
-    pub const fn text_zh(self) -> &'static str {
+    pub const fn message_zh(self) -> &'static str {
         match self {
             Self::CardUnknown => "卡号不存在",
             Self::NotTheHolder => "本号码与持卡人预留号码不符",
             Self::CardUnusable => "该卡不可用",
             Self::NotOffered => "该卡不支持此业务",
-            Self::NotSaid => "银行未受理",
+            Self::Unspecified => "银行未受理",
         }
     }
 
     /// Returns the reason as shown to the subscriber, in English.
     #[must_use]
-    pub const fn text_en(self) -> &'static str {
+    pub const fn message_en(self) -> &'static str {
         match self {
             Self::CardUnknown => "the card is unknown",
             Self::NotTheHolder => "this number is not the card holder's",
             Self::CardUnusable => "the card cannot be used",
             Self::NotOffered => "binding is not offered for this card",
-            Self::NotSaid => "the bank gave no reason",
+            Self::Unspecified => "the bank gave no reason",
         }
     }
 }
@@ -85,13 +85,13 @@ pub enum BindingRequestStatus {
     /// Not acknowledged by the bank yet.
     Waiting,
     /// Acknowledged by the bank, which has not decided yet.
-    Told,
+    Acknowledged,
     /// The bank has started this binding. Final.
     Bound(BindingId),
     /// Refused by the bank. Final.
     Refused(BindingRequestRefusal),
     /// Expired without a decision from the bank. Final.
-    Lapsed,
+    Expired,
 }
 
 impl BindingRequestStatus {
@@ -100,17 +100,17 @@ impl BindingRequestStatus {
     pub const fn name(self) -> &'static str {
         match self {
             Self::Waiting => "waiting",
-            Self::Told => "told",
+            Self::Acknowledged => "acknowledged",
             Self::Bound(_) => "bound",
             Self::Refused(_) => "refused",
-            Self::Lapsed => "lapsed",
+            Self::Expired => "expired",
         }
     }
 
     /// Returns `true` if the bank can still respond.
     #[must_use]
     pub const fn is_open(self) -> bool {
-        matches!(self, Self::Waiting | Self::Told)
+        matches!(self, Self::Waiting | Self::Acknowledged)
     }
 }
 
@@ -126,7 +126,7 @@ pub struct BindingRequest {
     /// Last four digits of the card number.
     pub last_four: String,
     /// Card number, encrypted for this subscriber; empty once the request is acknowledged or final.
-    pub number: SealedCardNumber,
+    pub number: EncryptedCardNumber,
     /// Current status.
     pub status: BindingRequestStatus,
     /// Log time of the request.
@@ -134,12 +134,12 @@ pub struct BindingRequest {
     /// Log time at which the request expires.
     pub until: LogTime,
     /// The effect that sends the request to the bank; 0 if none.
-    pub waits_for: EffectId,
+    pub pending_effect: EffectId,
 }
 
 /// Command from a subscriber to request a card binding. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AskBinding {
+pub struct RequestBinding {
     /// The subscriber's number.
     pub msisdn: Msisdn,
     /// The bank's institution code.
@@ -147,10 +147,10 @@ pub struct AskBinding {
     /// Last four digits of the card number.
     pub last_four: String,
     /// Card number, encrypted for this subscriber.
-    pub number: SealedCardNumber,
+    pub number: EncryptedCardNumber,
 }
 
-/// Command from a bank to bind a card in response to a binding request ([`crate::Verb::BindRequestedCard`]).
+/// Command from a bank to bind a card in response to a binding request ([`crate::Command::BindRequestedCard`]).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BindRequestedCard {
     /// The binding request being granted.

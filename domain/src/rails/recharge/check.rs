@@ -12,7 +12,7 @@ use crate::state::State;
 /// Checks top-ups by recharge card for [`State::check_all`]. Counts open top-ups in `open`, by account.
 pub(crate) fn check_recharges(state: &State, open: &mut BTreeMap<AccountId, u32>) -> Result<(), String> {
     let rows = &state.rails.recharges;
-    let mut clearing = i128::from(rows.forgotten.as_fen());
+    let mut clearing = i128::from(rows.pruned.as_fen());
     let (mut listed, mut with_card) = (0, 0);
     for row in state.recharges() {
         let (id, status) = (row.id, row.status);
@@ -40,7 +40,7 @@ pub(crate) fn check_recharges(state: &State, open: &mut BTreeMap<AccountId, u32>
             listed += 1;
             *open.entry(row.account).or_default() += 1;
         }
-        let used = recharge::ask::used_at_platform(state, id);
+        let used = recharge::request::used_at_platform(state, id);
         if used && status != RechargeStatus::Credited {
             return Err(format!("{} and its card is used", here()));
         }

@@ -18,23 +18,23 @@
 //! while the top-up is open. A card is identified by a keyed digest of its PIN. The PIN itself is stored encrypted, and
 //! only until the hold is final.
 
-pub(crate) mod ask;
 pub(crate) mod check;
 pub(crate) mod queries;
+pub(crate) mod request;
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::encrypted::EncryptedPin;
 use crate::base::ids::{AccountId, CallId, Msisdn, TopUpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::base::sealed::SealedPin;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 
 /// Number of wrong PINs in one business day that locks top-ups by recharge card until the next day.
-pub const WRONG_PINS_MAX: u8 = 5;
+pub const PIN_FAILURES_MAX: u8 = 5;
 
 /// Identifier of a recharge card: the first 16 bytes of a keyed digest of its PIN, computed before proposal. The PIN
 /// cannot be brute-forced from it without the key.
@@ -100,7 +100,7 @@ pub struct Recharge {
     /// Keyed digest of the card's PIN.
     pub card: RechargeCard,
     /// The card's PIN, encrypted for the account; empty once the hold is final.
-    pub pin: SealedPin,
+    pub pin: EncryptedPin,
     /// Current status.
     pub status: RechargeStatus,
     /// Value of the card, in fen; zero until the platform reports it.
@@ -126,7 +126,7 @@ pub struct Recharges {
     /// Top-ups that are checking or using, by account.
     pub(crate) open: Table<(AccountId, TopUpId), (), 64>,
     /// Number of wrong PINs, by business day and subscriber.
-    pub(crate) wrong: Table<(BusinessDay, Msisdn), u8, 64>,
+    pub(crate) failures: Table<(BusinessDay, Msisdn), u8, 64>,
     /// Total value of redeemed cards whose rows were pruned, in fen.
-    pub(crate) forgotten: Money,
+    pub(crate) pruned: Money,
 }

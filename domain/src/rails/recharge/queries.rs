@@ -27,6 +27,6 @@ impl State {
 }
 
 /// Returns the total value of the cards being redeemed for an account, in fen.
-pub(crate) fn coming_by_card(state: &State, account: AccountId) -> Money {
+pub(crate) fn pending_by_card(state: &State, account: AccountId) -> Money {
     state.recharges_open(account).filter(|row| row.status == RechargeStatus::Using).map(|row| row.amount).sum()
 }

@@ -3,7 +3,7 @@
 use crate::base::money::Money;
 use crate::ledger::LedgerAccount;
 use crate::orders::payment::{Payment, PaymentStatus};
-use crate::rails::upp::UppWait;
+use crate::rails::upp::UppNotification;
 use crate::state::State;
 
 /// Returns the amount owed to the UPP for a payment, in fen.
@@ -19,7 +19,7 @@ pub(crate) fn owed_for(payment: &Payment) -> Money {
 /// Checks UPP orders for [`State::check_all`].
 pub(crate) fn check_upp(state: &State) -> Result<(), String> {
     let upp = &state.rails.upp;
-    let mut owed = i128::from(upp.forgotten.as_fen());
+    let mut owed = i128::from(upp.pruned.as_fen());
     for (number, row) in upp.rows.iter() {
         let id = row.payment;
         let payment = state.payment(id).ok_or_else(|| format!("UPP order {number} has lost its payment {id}"))?;
@@ -34,13 +34,13 @@ pub(crate) fn check_upp(state: &State) -> Result<(), String> {
         if row.reversal.is_some() && !undone {
             return Err(format!("{}, and the UPP has reversed it", here()));
         }
-        if row.asked.as_ref().map(|asked| asked.amount) != payment.order.map(|_| payment.amount) {
-            return Err(format!("{}, of {}, and the request was {:?}", here(), payment.amount, row.asked));
+        if row.request.as_ref().map(|requested| requested.amount) != payment.order.map(|_| payment.amount) {
+            return Err(format!("{}, of {}, and the request was {:?}", here(), payment.amount, row.request));
         }
-        if (row.wait == UppWait::Open) != (status == PaymentStatus::Pending) {
-            return Err(format!("{}, and its notification status is: {:?}", here(), row.wait));
+        if (row.notification == UppNotification::Awaited) != (status == PaymentStatus::Pending) {
+            return Err(format!("{}, and its notification status is: {:?}", here(), row.notification));
         }
-        if let UppWait::Told(effect) = row.wait
+        if let UppNotification::Queued(effect) = row.notification
             && effect > state.outbox.last_effect
         {
             return Err(format!("{}, and no effect notifies the UPP", here()));

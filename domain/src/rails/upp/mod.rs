@@ -17,15 +17,15 @@
 //! number maps to an ordinary payment, so rails, reversals and refunds work as for any purchase. A refusal that
 //! concerns the payer is stored with the number; a refusal for a wrong home province or an invalid amount is not.
 
-pub(crate) mod ask;
 pub(crate) mod check;
+pub(crate) mod commands;
 pub(crate) mod notify;
 pub(crate) mod queries;
 
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::AccountKind;
-use crate::accounts::password::PasswordVerdict;
+use crate::accounts::password::PasswordCheck;
 use crate::base::ids::{EffectId, Msisdn, OrderId, PaymentId, RefundId, UppNumber};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -33,7 +33,7 @@ use crate::base::table::Table;
 use crate::base::time::LogTime;
 use crate::orders::payment::PaymentStatus;
 
-/// Command to pay for a UPP order ([`crate::Verb::PayUpp`]).
+/// Command to pay for a UPP order ([`crate::Command::PayUpp`]).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PayUpp {
     /// Order number; issued by the UPP, the same on every retry.
@@ -47,12 +47,12 @@ pub struct PayUpp {
     /// The product's title, for the SMS.
     pub title: String,
     /// Result of verifying the payment password in this province.
-    pub verdict: PasswordVerdict,
+    pub password_check: PasswordCheck,
 }
 
 /// Content of a payment request, stored to detect an order number reused with different content.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct UppAsked {
+pub struct UppRequest {
     /// The kind of account to debit.
     pub kind: AccountKind,
     /// Amount in fen.
@@ -63,20 +63,20 @@ pub struct UppAsked {
 
 /// Status of the notification that gives the UPP the result of a pending payment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum UppWait {
+pub enum UppNotification {
     /// Not needed: the response contained the result.
-    Never,
+    NotNeeded,
     /// Awaited: the payment is still pending.
-    Open,
+    Awaited,
     /// Cancelled: the UPP has reversed the payment itself.
-    CalledOff,
+    Cancelled,
     /// Queued or delivered by this effect.
-    Told(EffectId),
+    Queued(EffectId),
 }
 
 /// Result of a payment that was pending.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum UppEnd {
+pub enum UppResult {
     /// Captured, or held for the UPP.
     Paid,
     /// Declined, for this reason.
@@ -85,7 +85,7 @@ pub enum UppEnd {
     Reversed,
 }
 
-impl UppEnd {
+impl UppResult {
     /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
@@ -107,7 +107,7 @@ pub struct UppOrder {
     /// The payer's number.
     pub msisdn: Msisdn,
     /// Content of the payment request; `None` when a reversal came first.
-    pub asked: Option<UppAsked>,
+    pub request: Option<UppRequest>,
     /// Reversal number, issued by the UPP; `None` when it was not reversed.
     pub reversal: Option<UppNumber>,
     /// Refund numbers, issued by the UPP, and our refund ids, oldest first.
@@ -115,7 +115,7 @@ pub struct UppOrder {
     /// Log time of the UPP's first delivery confirmation.
     pub confirmed_at: Option<LogTime>,
     /// Status of the result notification to the UPP.
-    pub wait: UppWait,
+    pub notification: UppNotification,
 }
 
 impl UppOrder {
@@ -125,11 +125,11 @@ impl UppOrder {
             number,
             payment,
             msisdn,
-            asked: None,
+            request: None,
             reversal: None,
             refunds: Vec::new(),
             confirmed_at: None,
-            wait: UppWait::Never,
+            notification: UppNotification::NotNeeded,
         }
     }
 
@@ -169,5 +169,5 @@ pub struct UppOrders {
     /// The UPP's order number of each payment.
     pub(crate) numbers: Table<PaymentId, UppNumber, 64>,
     /// Amount owed to the UPP for pruned orders, in fen.
-    pub(crate) forgotten: Money,
+    pub(crate) pruned: Money,
 }

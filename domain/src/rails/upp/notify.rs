@@ -2,24 +2,24 @@
 
 use crate::base::ids::{PaymentId, UppNumber};
 use crate::orders::payment::PaymentStatus;
-use crate::rails::upp::{UppEnd, UppOrder, UppWait};
+use crate::rails::upp::{UppNotification, UppOrder, UppResult};
 use crate::state::State;
 use crate::state::effect::Effect;
 
 /// Queues the result notification for a payment that is no longer pending, if it belongs to a UPP order.
-pub(crate) fn tell_upp(state: &mut State, payment: PaymentId) {
+pub(crate) fn notify_upp(state: &mut State, payment: PaymentId) {
     let Some(number) = state.rails.upp.numbers.get(&payment).copied() else { return };
-    let end = match state.payment(payment).expect("a payment is retained with its order").status {
-        PaymentStatus::Declined(refusal) => UppEnd::Declined(refusal),
-        PaymentStatus::Reversed => UppEnd::Reversed,
-        _ => UppEnd::Paid,
+    let result = match state.payment(payment).expect("a payment is retained with its order").status {
+        PaymentStatus::Declined(refusal) => UppResult::Declined(refusal),
+        PaymentStatus::Reversed => UppResult::Reversed,
+        _ => UppResult::Paid,
     };
     #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::UppNotTold) {
+    if state.is_mutant(crate::base::mutant::Mutant::UppNotNotified) {
         return;
     }
-    let effect = state.add_effect(Effect::TellUpp { payment, number, end });
-    change_upp(state, number, |row| row.wait = UppWait::Told(effect));
+    let effect = state.add_effect(Effect::NotifyUpp { payment, number, result });
+    change_upp(state, number, |row| row.notification = UppNotification::Queued(effect));
 }
 
 pub(crate) fn change_upp(state: &mut State, number: UppNumber, change: impl FnOnce(&mut UppOrder)) {

@@ -42,10 +42,10 @@ pub(crate) fn is_for_upp(state: &State, payment: PaymentId) -> bool {
 }
 
 /// Removes the UPP order of a payment that is being pruned, if there is one.
-pub(crate) fn forget_upp(state: &mut State, payment: &Payment) {
+pub(crate) fn prune_upp(state: &mut State, payment: &Payment) {
     let upp = &mut state.rails.upp;
     if let Some(number) = upp.numbers.remove(&payment.id) {
         upp.rows.remove(&number);
-        upp.forgotten += rows::owed_for(payment);
+        upp.pruned += rows::owed_for(payment);
     }
 }

@@ -4,7 +4,7 @@ use crate::base::ids::{SpApplicationId, SpId};
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::sps::admission::{AdmissionStatus, Document, SpApplication};
-use crate::staff::Act;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -52,7 +52,7 @@ pub struct RenewDocument {
 impl StaffCommand for RenewDocument {
     fn case(&self, _: &State) -> Case {
         let Document { file, kind, valid_until, .. } = &*self.document;
-        Case::new(Act::SpDocument, self.application)
+        Case::new(Permission::SpDocument, self.application)
             .after(json!({ "file": file, "kind": kind.name(), "valid_until": valid_until.to_string() }))
     }
 }
@@ -60,7 +60,7 @@ impl StaffCommand for RenewDocument {
 /// Adds a document to an admitted SP, replacing any of the same kind.
 ///
 /// # Errors
-/// In this order: [`Refusal::SpApplicationNotFound`]; [`Refusal::SpApplicationOver`] unless the application was
+/// In this order: [`Refusal::SpApplicationNotFound`]; [`Refusal::SpApplicationInvalidStatus`] unless the application was
 /// admitted; [`Refusal::DocumentExpired`].
 pub(crate) fn renew_document(
     state: &mut State,
@@ -69,7 +69,7 @@ pub(crate) fn renew_document(
     let id = *application;
     let row = state.sp_application(id).ok_or(Refusal::SpApplicationNotFound)?;
     if !matches!(row.status, AdmissionStatus::Admitted { .. }) {
-        return Err(Refusal::SpApplicationOver);
+        return Err(Refusal::SpApplicationInvalidStatus);
     }
     check_documents(state, std::slice::from_ref(document))?;
 

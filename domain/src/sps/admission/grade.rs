@@ -4,7 +4,7 @@ use crate::base::ids::SpId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::sps::admission::{AdmissionPolicy, AdmissionStatus, RiskGrade};
-use crate::staff::Act;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -64,6 +64,6 @@ pub(crate) fn check_grade(state: &State, sp: SpId, price: Money) -> Result<(), R
 
 impl StaffCommand for AdmissionPolicy {
     fn case(&self, state: &State) -> Case {
-        Case::new(Act::PolicySet, "sp-admission-policy").before(state.admission_policy()).after(self)
+        Case::new(Permission::PolicySet, "sp-admission-policy").before(state.admission_policy()).after(self)
     }
 }

@@ -6,20 +6,20 @@
 //!                                          └─ another user gives a reason ───────▶ rejected
 //! ```
 //!
-//! The SP does not exist until it is admitted, so it cannot upload or sell products. [`crate::Verb::AdmitSp`] admits an
+//! The SP does not exist until it is admitted, so it cannot upload or sell products. [`crate::Command::AdmitSp`] admits an
 //! SP directly, without documents or a grade. [`AdmissionPolicy`] sets the price limit of each grade.
 
-pub mod ask;
 pub(crate) mod check;
 pub mod documents;
 pub(crate) mod grade;
 pub(crate) mod queries;
+pub mod review;
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::encrypted::EncryptedBankAccount;
 use crate::base::ids::{SpApplicationId, SpId};
 use crate::base::money::Money;
-use crate::base::sealed::SealedBankAccount;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 
@@ -111,7 +111,7 @@ pub struct SettlementAccount {
     /// Last four digits of the account number.
     pub last_four: String,
     /// Account number, encrypted for this SP's name.
-    pub number: SealedBankAccount,
+    pub number: EncryptedBankAccount,
 }
 
 /// Risk grade of an SP, assigned by its reviewer. It limits the SP's prices.
@@ -187,7 +187,7 @@ pub struct SpApplication {
     /// The SP's name.
     pub name: String,
     /// The SP's webhook URL (HTTP).
-    pub notice_url: String,
+    pub webhook_url: String,
     /// Contact person at the SP.
     pub contact: Contact,
     /// Its documents, in the order of their kinds.

@@ -5,9 +5,9 @@ use crate::state::effect::Effect;
 
 /// Checks SP event numbers for [`State::check_all`].
 pub(crate) fn check_sp_events(state: &State) -> Result<(), String> {
-    for (id, number) in state.sps.events.notices.iter() {
+    for (id, number) in state.sps.events.webhooks.iter() {
         let sp = match state.effect(*id).map(|row| &row.effect) {
-            Some(Effect::DeliveryNotice { sp, .. } | Effect::CancelNotice { sp, .. }) => *sp,
+            Some(Effect::DeliveryWebhook { sp, .. } | Effect::CancelWebhook { sp, .. }) => *sp,
             other => return Err(format!("event {number} is linked to {other:?}")),
         };
         if *number == 0 || *number > state.last_sp_event(sp) {

@@ -24,7 +24,7 @@ use crate::orders::{Order, OrderEvent, OrderStatus};
 /// An event that concerns an SP.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SpEvent {
-    /// An order for one of the SP's products changed. [`OrderEvent::DeliveryAsked`] requests delivery.
+    /// An order for one of the SP's products changed. [`OrderEvent::DeliveryRequested`] requests delivery.
     Order {
         /// Id of the order.
         order: OrderId,
@@ -57,7 +57,7 @@ pub struct SpEvents {
     /// The last event number of each SP that has events.
     pub(crate) last: Table<SpId, u64, 64>,
     /// Event number of each pending webhook.
-    pub(crate) notices: Table<EffectId, u64, 64>,
+    pub(crate) webhooks: Table<EffectId, u64, 64>,
 }
 
 /// Returns `true` if an order event belongs in the SP's stream. In general, an SP sees an order from the delivery
@@ -66,19 +66,19 @@ pub(crate) fn concerns_sp(order: &Order, event: &OrderEvent, from_vault: bool) -
     use OrderEvent as E;
     match event {
         // Numbered by the code that queues the delivery webhook, since not every order has one.
-        E::DeliveryAsked => false,
+        E::DeliveryRequested => false,
         E::Delivered | E::Refunded(..) | E::RefundDeclined(..) => true,
-        E::CardsShown | E::TicketChecked(_) | E::Received => true,
+        E::CardsRevealed | E::TicketChecked(_) | E::Received => true,
         // An order that ended before the SP saw it is irrelevant, unless it awaited confirmation: then the SP may have
         // created it and be waiting for the result.
-        E::ReversalAsked(..) | E::Reversed => {
-            let known = if from_vault { E::Delivered } else { E::DeliveryAsked };
-            happened(order, E::ConfirmationAsked) || happened(order, known)
+        E::ReversalRequested(..) | E::Reversed => {
+            let known = if from_vault { E::Delivered } else { E::DeliveryRequested };
+            happened(order, E::ConfirmationRequested) || happened(order, known)
         }
-        E::Declined(_) | E::Reserved => happened(order, E::ConfirmationAsked),
-        E::Created | E::PaymentAsked | E::Paid | E::ConfirmationAsked => false,
+        E::Declined(_) | E::Reserved => happened(order, E::ConfirmationRequested),
+        E::Created | E::PaymentRequested | E::Paid | E::ConfirmationRequested => false,
         // The SP's own actions, and events that change nothing.
-        E::RefundAsked(..) | E::Shipped | E::Charged(_) | E::LateAcceptance | E::LatePayment => false,
+        E::RefundRequested(..) | E::Shipped | E::Charged(_) | E::LateAcceptance | E::LatePayment => false,
     }
 }
 

@@ -12,7 +12,7 @@ impl State {
 
     /// Returns the event number of a pending webhook, or `None` if it predates event numbering.
     #[must_use]
-    pub fn sp_event_of(&self, notice: EffectId) -> Option<u64> {
-        self.sps.events.notices.get(&notice).copied()
+    pub fn sp_event_of(&self, webhook: EffectId) -> Option<u64> {
+        self.sps.events.webhooks.get(&webhook).copied()
     }
 }

@@ -14,9 +14,12 @@ pub(crate) fn check_sp_keys(state: &State) -> Result<(), String> {
         if state.sp(*sp).is_none() {
             return Err(format!("the key {id} belongs to the unknown SP {sp}"));
         }
-        let wiped = matches!(&key.material, SpKeyMaterial::Secret(sealed) if sealed.as_bytes().is_empty());
-        let kept =
-            if key.ended_at.is_some() { wiped == key.algorithm.is_secret() } else { key.material.fits(key.algorithm) };
+        let wiped = matches!(&key.material, SpKeyMaterial::Secret(encrypted) if encrypted.as_bytes().is_empty());
+        let kept = if key.revoked_at.is_some() {
+            wiped == key.algorithm.is_secret()
+        } else {
+            key.material.fits(key.algorithm)
+        };
         if !kept {
             return Err(format!("the key {id} of {sp} does not fit {}", key.algorithm.name()));
         }

@@ -2,7 +2,7 @@
 //! rotation without downtime, and a compromised key can be revoked immediately.
 //!
 //! ```text
-//!  set ─▶ good_from ─▶ valid ─▶ good_until         the operator can revoke a key at any time
+//!  set ─▶ valid_from ─▶ valid ─▶ valid_until         the operator can revoke a key at any time
 //! ```
 //!
 //! This module stores keys but does not verify signatures. The state machine sees shared secrets only in encrypted
@@ -14,8 +14,8 @@ pub(crate) mod set;
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::encrypted::EncryptedSpSecret;
 use crate::base::ids::{SpId, SpKeyId};
-use crate::base::sealed::SealedSpSecret;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 
@@ -66,7 +66,7 @@ pub enum SpKeyMaterial {
     /// A public key: 32 bytes of Ed25519, or an uncompressed point of SM2 (65 bytes).
     Public(Vec<u8>),
     /// An encrypted shared secret; empty once the key is revoked.
-    Secret(SealedSpSecret),
+    Secret(EncryptedSpSecret),
 }
 
 impl SpKeyMaterial {
@@ -74,7 +74,9 @@ impl SpKeyMaterial {
         match (self, algorithm) {
             (Self::Public(bytes), SpKeyAlgorithm::Ed25519) => bytes.len() == 32,
             (Self::Public(bytes), SpKeyAlgorithm::Sm2Sm3) => bytes.len() == 65 && bytes[0] == 4,
-            (Self::Secret(sealed), SpKeyAlgorithm::HmacSha256 | SpKeyAlgorithm::IsagMd5) => sealed.is_well_formed(),
+            (Self::Secret(encrypted), SpKeyAlgorithm::HmacSha256 | SpKeyAlgorithm::IsagMd5) => {
+                encrypted.is_well_formed()
+            }
             _ => false,
         }
     }
@@ -88,35 +90,35 @@ pub struct SpKey {
     /// The key that verifies its signatures.
     pub material: SpKeyMaterial,
     /// Log time from which it is valid.
-    pub good_from: LogTime,
+    pub valid_from: LogTime,
     /// Log time at which it expires; `None` for never.
-    pub good_until: Option<LogTime>,
+    pub valid_until: Option<LogTime>,
     /// Log time at which it was set.
     pub set_at: LogTime,
     /// Log time of the revocation, if any.
-    pub ended_at: Option<LogTime>,
+    pub revoked_at: Option<LogTime>,
 }
 
 impl SpKey {
     /// Returns `true` if the key is valid at `at` and has not been revoked.
     #[must_use]
-    pub fn is_good_at(&self, at: LogTime) -> bool {
-        self.ended_at.is_none() && self.good_from <= at && self.good_until.is_none_or(|until| at < until)
+    pub fn is_valid_at(&self, at: LogTime) -> bool {
+        self.revoked_at.is_none() && self.valid_from <= at && self.valid_until.is_none_or(|until| at < until)
     }
 
     /// Returns `true` if the key is valid at `at` or will become valid later.
     #[must_use]
     pub fn is_open_at(&self, at: LogTime) -> bool {
-        self.ended_at.is_none() && self.good_until.is_none_or(|until| at < until)
+        self.revoked_at.is_none() && self.valid_until.is_none_or(|until| at < until)
     }
 
     /// Returns the log time of the revocation or expiry, if there is one.
-    fn end(&self) -> Option<LogTime> {
-        self.ended_at.or(self.good_until)
+    fn revoke(&self) -> Option<LogTime> {
+        self.revoked_at.or(self.valid_until)
     }
 }
 
-/// Command to add a signing key to an SP ([`crate::Verb::SetSpKey`]).
+/// Command to add a signing key to an SP ([`crate::Command::SetSpKey`]).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetSpKey {
     /// The SP that signs with it.
@@ -128,9 +130,9 @@ pub struct SetSpKey {
     /// The key that verifies its signatures.
     pub material: SpKeyMaterial,
     /// Log time from which it is valid; `None` for immediately.
-    pub good_from: Option<LogTime>,
+    pub valid_from: Option<LogTime>,
     /// Log time at which it expires; `None` for never.
-    pub good_until: Option<LogTime>,
+    pub valid_until: Option<LogTime>,
 }
 
 /// The keys of all SPs.
@@ -148,15 +150,15 @@ mod tests {
         let key = SpKey {
             algorithm: SpKeyAlgorithm::Ed25519,
             material: SpKeyMaterial::Public(vec![1; 32]),
-            good_from: LogTime(10),
-            good_until: Some(LogTime(20)),
+            valid_from: LogTime(10),
+            valid_until: Some(LogTime(20)),
             set_at: LogTime(5),
-            ended_at: None,
+            revoked_at: None,
         };
-        let valid = |key: &SpKey| [9, 10, 19, 20].map(|at| key.is_good_at(LogTime(at)));
+        let valid = |key: &SpKey| [9, 10, 19, 20].map(|at| key.is_valid_at(LogTime(at)));
         assert_eq!(valid(&key), [false, true, true, false]);
-        assert_eq!(valid(&SpKey { good_until: None, ..key.clone() }), [false, true, true, true]);
-        assert_eq!(valid(&SpKey { ended_at: Some(LogTime(12)), ..key.clone() }), [false; 4]);
+        assert_eq!(valid(&SpKey { valid_until: None, ..key.clone() }), [false, true, true, true]);
+        assert_eq!(valid(&SpKey { revoked_at: Some(LogTime(12)), ..key.clone() }), [false; 4]);
         assert!(key.is_open_at(LogTime(0)) && !key.is_open_at(LogTime(20)));
     }
 }

@@ -4,7 +4,7 @@ use crate::base::ids::{SpId, SpKeyId};
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::sps::keys::{KEYS_MAX, OPEN_KEYS_MAX, SetSpKey, SpKey, SpKeyMaterial};
-use crate::staff::Act;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -20,8 +20,8 @@ pub(crate) fn set_sp_key(state: &mut State, command: &SetSpKey) -> Result<Outcom
     if !command.material.fits(command.algorithm) {
         return Err(Refusal::SpKeyUnusable);
     }
-    let good_from = command.good_from.unwrap_or(state.now);
-    if command.good_until.is_some_and(|until| until <= good_from.max(state.now)) {
+    let valid_from = command.valid_from.unwrap_or(state.now);
+    if command.valid_until.is_some_and(|until| until <= valid_from.max(state.now)) {
         return Err(Refusal::SpKeyPeriod);
     }
     state.sp(command.sp).ok_or(Refusal::SpNotFound)?;
@@ -44,10 +44,10 @@ pub(crate) fn set_sp_key(state: &mut State, command: &SetSpKey) -> Result<Outcom
     let key = SpKey {
         algorithm: command.algorithm,
         material: command.material.clone(),
-        good_from,
-        good_until: command.good_until,
+        valid_from,
+        valid_until: command.valid_until,
         set_at: state.now,
-        ended_at: None,
+        revoked_at: None,
     };
     state.entry.digest.feed(&(command.sp, command.key, &key));
     state.sps.keys.rows.insert((command.sp, command.key), key);
@@ -56,36 +56,36 @@ pub(crate) fn set_sp_key(state: &mut State, command: &SetSpKey) -> Result<Outcom
 
 /// Command to revoke an SP's signing key immediately.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct EndSpKey {
+pub struct RevokeSpKey {
     /// The SP that signs with it.
     pub sp: SpId,
     /// Key id; unique within the SP.
     pub key: SpKeyId,
 }
 
-impl StaffCommand for EndSpKey {
+impl StaffCommand for RevokeSpKey {
     fn case(&self, _: &State) -> Case {
-        Case::of_sp(Act::SpKeyEnd, self.sp).before(json!({ "key_id": self.key.to_string() }))
+        Case::of_sp(Permission::SpKeyRevoke, self.sp).before(json!({ "key_id": self.key.to_string() }))
     }
 }
 
 /// Revokes a key and wipes its secret.
 ///
 /// # Errors
-/// In this order: [`Refusal::SpNotFound`], [`Refusal::SpKeyNotFound`], [`Refusal::SpKeyEnded`].
-pub(crate) fn end_sp_key(state: &mut State, &EndSpKey { sp, key: id }: &EndSpKey) -> Result<Outcome, Refusal> {
+/// In this order: [`Refusal::SpNotFound`], [`Refusal::SpKeyNotFound`], [`Refusal::SpKeyRevoked`].
+pub(crate) fn revoke_sp_key(state: &mut State, &RevokeSpKey { sp, key: id }: &RevokeSpKey) -> Result<Outcome, Refusal> {
     state.sp(sp).ok_or(Refusal::SpNotFound)?;
     let key = state.sp_key(sp, id).ok_or(Refusal::SpKeyNotFound)?;
     if !key.is_open_at(state.now) {
-        return Err(Refusal::SpKeyEnded);
+        return Err(Refusal::SpKeyRevoked);
     }
 
     // All checks have passed; nothing below may fail.
     let now = state.now;
     let key = state.sps.keys.rows.get_mut(&(sp, id)).expect("just found");
-    key.ended_at = Some(now);
-    if let SpKeyMaterial::Secret(sealed) = &mut key.material {
-        sealed.wipe();
+    key.revoked_at = Some(now);
+    if let SpKeyMaterial::Secret(encrypted) = &mut key.material {
+        encrypted.wipe();
     }
     state.entry.digest.feed(&(sp, id, &*key));
     Ok(Outcome::Sp(sp))
@@ -95,7 +95,7 @@ pub(crate) fn end_sp_key(state: &mut State, &EndSpKey { sp, key: id }: &EndSpKey
 /// is added, to free capacity under [`KEYS_MAX`].
 fn prunable_keys(state: &State, sp: SpId) -> Vec<SpKeyId> {
     let before = LogTime(state.now.0.saturating_sub(state.policy.retention_ms));
-    let expired = state.sp_keys(sp).filter(|(_, key)| key.end().is_some_and(|end| end < before));
+    let expired = state.sp_keys(sp).filter(|(_, key)| key.revoke().is_some_and(|end| end < before));
     expired.map(|(id, _)| id).collect()
 }
 
@@ -105,7 +105,7 @@ impl StaffCommand for SetSpKey {
             SpKeyMaterial::Public(bytes) => Some(hex::encode(bytes)),
             SpKeyMaterial::Secret(_) => None,
         };
-        Case::of_sp(Act::SpKeySet, self.sp).after(
+        Case::of_sp(Permission::SpKeySet, self.sp).after(
             json!({ "algorithm": self.algorithm.name(), "key_id": self.key.to_string(), "public_key": public_key }),
         )
     }

@@ -1,10 +1,10 @@
 //! Checks of the authenticated caller that handlers make after parsing a request.
 
-use mpss_core::caller::Who;
-use mpss_domain::audit::notes::Note;
-use mpss_domain::staff::{Act, Outsider, Rights};
+use mpss_core::caller::CallerIdentity;
+use mpss_domain::audit::events::AuditEvent;
+use mpss_domain::staff::{CallerType, Permission, Principal};
 use mpss_domain::{Msisdn, ProvinceId, Refusal};
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 
 use super::identity::wrong_province;
 use crate::api_request::ApiRequest;
@@ -12,8 +12,8 @@ use crate::api_state::ApiParts;
 
 impl ApiRequest {
     /// Returns the permissions of the authenticated staff user, script or channel.
-    pub(crate) fn staff(&self) -> Result<&Rights, Problem> {
-        self.caller.rights().ok_or_else(|| EdgeCode::CredentialNeeded.into())
+    pub(crate) fn staff(&self) -> Result<&Principal, Problem> {
+        self.caller.principal().ok_or_else(|| ErrorCode::CredentialNeeded.into())
     }
 
     /// Returns the name of the authenticated staff user or, for a script's token, of its owner.
@@ -25,41 +25,43 @@ impl ApiRequest {
 impl ApiParts {
     /// Writes an audit record for a request of a channel or node. The state machine does not audit their commands, so
     /// the record is written first.
-    pub(crate) async fn note_request(
+    pub(crate) async fn audit_request(
         &self,
         call: &ApiRequest,
-        act: Act,
+        permission: Permission,
         about: String,
         customer: Option<Msisdn>,
     ) -> Result<(), Problem> {
-        let who = match &call.caller.who {
-            Who::Staff(rights, _) => rights.to_string(),
-            Who::Replica(number) => format!("node:{number}"),
+        let who = match &call.caller.identity {
+            CallerIdentity::Staff(principal, _) => principal.to_string(),
+            CallerIdentity::Replica(number) => format!("node:{number}"),
             _ => return Ok(()),
         };
-        let note = Note {
-            act: act.rule().name.to_owned(),
+        let note = AuditEvent {
+            action: permission.rule().name.to_owned(),
             who,
             about: vec![about],
             customer,
             reason: String::new(),
             refused: None,
         };
-        self.staff.note_before(note).await.map_err(Problem::unanswered)
+        self.staff.audit_before(note).await.map_err(Problem::from_read_error)
     }
 
     /// Checks that a subscriber uses their own number, and a channel only numbers of its province.
     pub(crate) fn check_number(&self, call: &ApiRequest, msisdn: Msisdn) -> Result<(), Problem> {
-        match call.caller.who {
-            Who::Subscriber(own) if own != msisdn => Err(Problem::refused(Refusal::NotPermitted).blaming("msisdn")),
-            Who::Staff(..) => self.check_province(self.home_elsewhere(msisdn)?),
+        match call.caller.identity {
+            CallerIdentity::Subscriber(own) if own != msisdn => {
+                Err(Problem::refused(Refusal::NotPermitted).with_field("msisdn"))
+            }
+            CallerIdentity::Staff(..) => self.check_province(self.remote_home(msisdn)?),
             _ => Ok(()),
         }
     }
 
     /// Returns the name of the authenticated cash agent, which may handle cash only for accounts of its own province.
     pub(crate) fn cash_agent(&self, call: &ApiRequest, home: Option<ProvinceId>) -> Result<String, Problem> {
-        if call.staff()?.channel != Some(Outsider::Agent) {
+        if call.staff()?.channel != Some(CallerType::Agent) {
             return Err(Refusal::NotPermitted.into());
         }
         self.check_province(home)?;
@@ -68,6 +70,6 @@ impl ApiParts {
 
     /// Refuses a request about a record of another province. Staff and cash agents have permissions only in their own.
     pub(crate) fn check_province(&self, owner: Option<ProvinceId>) -> Result<(), Problem> {
-        self.elsewhere(owner).map_or(Ok(()), |owner| Err(wrong_province(owner)))
+        self.remote_province(owner).map_or(Ok(()), |owner| Err(wrong_province(owner)))
     }
 }

@@ -1,7 +1,7 @@
 //! Token buckets of each caller type.
 
 use mpss_core::context::Context;
-use mpss_http::rate_limit::Rates;
+use mpss_http::rate_limit::RateLimiter;
 
 /// Sign-in attempts per second for one user name.
 const SIGN_INS_PER_NAME: u32 = 1;
@@ -10,26 +10,27 @@ const SIGN_INS_PER_ADDRESS: u32 = 5;
 
 /// The rate limiters of one node, by caller type.
 pub(crate) struct CallerRates {
-    pub(super) addresses: Rates,
-    pub(super) subscribers: Rates,
-    pub(super) channels: Rates,
-    pub(super) people: Rates,
-    pub(super) tokens: Rates,
-    pub(super) provinces: Rates,
-    pub(super) sign_in_names: Rates,
-    pub(super) sign_in_addresses: Rates,
+    pub(super) addresses: RateLimiter,
+    pub(super) subscribers: RateLimiter,
+    pub(super) channels: RateLimiter,
+    pub(super) users: RateLimiter,
+    pub(super) tokens: RateLimiter,
+    pub(super) provinces: RateLimiter,
+    pub(super) sign_in_names: RateLimiter,
+    pub(super) sign_in_addresses: RateLimiter,
 }
 
 impl CallerRates {
     pub(crate) fn new(context: &Context) -> Self {
-        let (door, rates) = (&context.settings.door, |per_second| Rates::new(per_second, &*context.seams.random));
+        let (listener, rates) =
+            (&context.settings.http, |per_second| RateLimiter::new(per_second, &*context.env.random));
         Self {
-            addresses: rates(door.address_requests_per_second),
-            subscribers: rates(door.subscriber_requests_per_second),
-            channels: rates(door.channel_requests_per_second),
-            people: rates(door.person_requests_per_second),
-            tokens: rates(door.token_requests_per_second),
-            provinces: rates(door.province_requests_per_second),
+            addresses: rates(listener.address_requests_per_second),
+            subscribers: rates(listener.subscriber_requests_per_second),
+            channels: rates(listener.channel_requests_per_second),
+            users: rates(listener.user_requests_per_second),
+            tokens: rates(listener.token_requests_per_second),
+            provinces: rates(listener.province_requests_per_second),
             sign_in_names: rates(SIGN_INS_PER_NAME),
             sign_in_addresses: rates(SIGN_INS_PER_ADDRESS),
         }

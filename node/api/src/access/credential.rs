@@ -2,8 +2,8 @@
 //! has been read and before the handler runs.
 
 use mpss_config::VersionedKey;
-use mpss_core::caller::{Caller, Proof, Who};
-use mpss_http::{EdgeCode, Problem};
+use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
+use mpss_http::{ErrorCode, Problem};
 use mpss_secrets::shared_key_signature::verify;
 
 use crate::api_request::ApiRequest;
@@ -28,15 +28,15 @@ impl ApiParts {
     /// Verifies the request's signature and returns the partner that signed it.
     ///
     /// # Errors
-    /// [`EdgeCode::BadSignature`], or for an SP the errors of [`ApiParts::signed_by`].
+    /// [`ErrorCode::BadSignature`], or for an SP the errors of [`ApiParts::signed_by`].
     pub(crate) async fn authenticate(&self, call: &ApiRequest, credential: Credential) -> Result<Caller, Problem> {
         let settings = &self.context.settings;
-        let shared = |who: Who, key: Option<&[u8]>, no_key_detail: &'static str| {
+        let shared = |who: CallerIdentity, key: Option<&[u8]>, no_key_detail: &'static str| {
             let signed = self.verify_shared_key(call, key, no_key_detail).or_else(|problem| {
                 let name = match who {
-                    Who::Bank => VersionedKey::Bank,
-                    Who::Upp => VersionedKey::Upp,
-                    Who::SmsCentre => VersionedKey::Sms,
+                    CallerIdentity::Bank => VersionedKey::Bank,
+                    CallerIdentity::Upp => VersionedKey::Upp,
+                    CallerIdentity::Smsc => VersionedKey::Sms,
                     _ => return Err(problem),
                 };
                 settings
@@ -47,29 +47,35 @@ impl ApiParts {
                 metrics::counter!("mpss_other_key_requests_total", "key" => name.name()).increment(1);
                 Ok(())
             });
-            signed.map(|()| Caller::new(who, Proof::SharedKey))
+            signed.map(|()| Caller::new(who, AuthMethod::SharedKey))
         };
         match credential {
-            Credential::Sp => Ok(Caller::new(Who::Sp(Box::pin(self.signed_by(call)).await?), Proof::Signature)),
-            Credential::Bank => shared(Who::Bank, self.context.rails.bank_door_key.as_deref(), "no bank is configured"),
-            Credential::Upp => shared(Who::Upp, self.context.rails.upp_door_key.as_deref(), "no UPP is configured"),
+            Credential::Sp => {
+                Ok(Caller::new(CallerIdentity::Sp(Box::pin(self.signed_by(call)).await?), AuthMethod::Signature))
+            }
+            Credential::Bank => {
+                shared(CallerIdentity::Bank, self.context.rails.bank_inbound_key.as_deref(), "no bank is configured")
+            }
+            Credential::Upp => {
+                shared(CallerIdentity::Upp, self.context.rails.upp_inbound_key.as_deref(), "no UPP is configured")
+            }
             // A missing idempotency key is reported before a bad signature.
             Credential::SmsCentre => {
                 call.key()?;
-                let key = settings.outbox.sms_door_key_bytes();
-                shared(Who::SmsCentre, key.as_ref().map(|key| key.as_slice()), "no SMSC is configured")
+                let key = settings.outbox.sms_inbound_key_bytes();
+                shared(CallerIdentity::Smsc, key.as_ref().map(|key| key.as_slice()), "no SMSC is configured")
             }
             Credential::VoiceGateway => {
                 call.key()?;
                 let mut refusal = None;
                 for (name, gateway) in &settings.ivr_gateways {
-                    match shared(Who::VoiceGateway(name.clone()), Some(&gateway.key_bytes()), "") {
+                    match shared(CallerIdentity::VoiceGateway(name.clone()), Some(&gateway.key_bytes()), "") {
                         Ok(caller) => return Ok(caller),
                         Err(problem) => refusal = Some(problem),
                     }
                 }
                 let detail = "no voice gateway is configured";
-                Err(refusal.unwrap_or_else(|| Problem::field(EdgeCode::BadSignature, "mpss-signature", detail)))
+                Err(refusal.unwrap_or_else(|| Problem::field(ErrorCode::BadSignature, "mpss-signature", detail)))
             }
         }
     }
@@ -81,7 +87,7 @@ impl ApiParts {
         key: Option<&[u8]>,
         no_key_detail: &'static str,
     ) -> Result<(), Problem> {
-        let refused = |detail: &'static str| Err(Problem::field(EdgeCode::BadSignature, "mpss-signature", detail));
+        let refused = |detail: &'static str| Err(Problem::field(ErrorCode::BadSignature, "mpss-signature", detail));
         let Some(key) = key else { return refused(no_key_detail) };
         let given = call.headers().get("mpss-signature").and_then(|value| value.to_str().ok()).unwrap_or_default();
         match verify(key, given, self.real_ms(), call.method().as_str(), call.target(), &call.body) {

@@ -7,16 +7,16 @@ use axum::extract::{MatchedPath, Request};
 use axum::http::{HeaderMap, Method};
 use bytes::Bytes;
 use mpss_api_types::Client;
-use mpss_core::staff::SessionOf;
+use mpss_core::staff::SessionHolder;
 use mpss_core::staff::built_in::{self, AGENT, CHANNEL, NODE_TOKEN_PREFIX, USERS};
-use mpss_domain::staff::{Act, Actor, Outsider, Role};
+use mpss_domain::staff::{Actor, CallerType, Permission, Role};
 use mpss_routing::http::{NoReply, NodeLink, client_builder, sockets_of};
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::BoxFuture;
 use mpss_secrets::staff_keys::{digest, is_token};
 use serde_json::Value;
 
-use super::Door;
+use super::Listener;
 use super::identity::bearer;
 use super::operations::Operation;
 use crate::TO_LEADER;
@@ -25,11 +25,11 @@ use crate::routes::ROUTES;
 
 /// Settings that lift the limits per caller, for tools that send a whole population's requests from one address as a few users.
 pub const UNLIMITED_CALLERS: [&str; 5] = [
-    "door.address_connections_max = 1000000",
-    "door.address_requests_per_second = 0",
-    "door.channel_requests_per_second = 0",
-    "door.person_requests_per_second = 0",
-    "door.province_requests_per_second = 0",
+    "http.address_connections_max = 1000000",
+    "http.address_requests_per_second = 0",
+    "http.channel_requests_per_second = 0",
+    "http.user_requests_per_second = 0",
+    "http.province_requests_per_second = 0",
 ];
 
 const AUTHORIZATION: &str = "authorization";
@@ -47,20 +47,20 @@ pub(super) fn node(api: &ApiParts, headers: &HeaderMap) -> Option<u64> {
 }
 
 /// The listener to which this request would be sent in production.
-pub(super) fn listener_for(api: &ApiParts, request: &Request) -> Door {
+pub(super) fn listener_for(api: &ApiParts, request: &Request) -> Listener {
     let is_staff = bearer(request.headers()).is_some_and(|token| match actor(api, token) {
-        Some(actor) => matches!(actor, Actor::Person(_)),
+        Some(actor) => matches!(actor, Actor::User(_)),
         None if is_token(token) => api
             .context
             .replica
-            .read(|state| state.token_with(&digest(token)).is_some_and(|row| row.made.maker().is_some())),
-        None => api.staff.open_session(token).is_some_and(|session| matches!(session.of, SessionOf::Person(..))),
+            .read(|state| state.token_with(&digest(token)).is_some_and(|row| row.created.maker().is_some())),
+        None => api.staff.open_session(token).is_some_and(|session| matches!(session.of, SessionHolder::User(..))),
     });
     // Only operator tools and nodes request a follower's local view.
     let listeners = if is_staff || request.headers().contains_key(TO_LEADER) {
-        [Door::Operator, Door::Metrics, Door::Public, Door::Sp]
+        [Listener::Operator, Listener::Metrics, Listener::Public, Listener::Sp]
     } else {
-        [Door::Public, Door::Sp, Door::Operator, Door::Metrics]
+        [Listener::Public, Listener::Sp, Listener::Operator, Listener::Metrics]
     };
     let path = request.extensions().get::<MatchedPath>();
     let operations = path.and_then(|path| ROUTES.operations.get(path.as_str())).map_or(&[][..], Vec::as_slice);
@@ -70,7 +70,7 @@ pub(super) fn listener_for(api: &ApiParts, request: &Request) -> Door {
     listeners
         .into_iter()
         .find(|listener| operation.is_some_and(|found| found.is_served_at(*listener)))
-        .unwrap_or(Door::Public)
+        .unwrap_or(Listener::Public)
 }
 
 /// Finds the operation as the router does: a literal path segment wins over a placeholder.
@@ -88,8 +88,9 @@ fn operation_of(method: &str, target: &str) -> Option<&'static Operation> {
 /// Returns `true` if a subscriber needs a session for this request, to read or change their own data.
 #[must_use]
 pub fn accepts_subscriber_session(method: &str, target: &str) -> bool {
-    operation_of(method, target)
-        .is_some_and(|operation| operation.is_open_to(Outsider::Subscriber) && operation.acts != [Act::AccountOpen])
+    operation_of(method, target).is_some_and(|operation| {
+        operation.is_open_to(CallerType::Subscriber) && operation.permissions != [Permission::AccountOpen]
+    })
 }
 
 /// Returns the token of a built-in user or channel that may make this request, or `None` if the request needs no token or
@@ -100,17 +101,17 @@ pub fn default_token(call: &PeerCall) -> Option<&'static str> {
     let body = || serde_json::from_slice::<Value>(&call.body).unwrap_or_default();
     match operation.id.as_str() {
         // `send` approves stored commands itself, so this is an award, an adjustment or a settlement.
-        "decide_act" => return Some("dev-finance-2"),
+        "decide_approval" => return Some("dev-finance-2"),
         "open_account" => return Some(CHANNEL.token),
         "top_up_account" => return (body()["method"] == "cash").then_some(AGENT.token),
         "close_account" => return (body()["pay_out"] == true).then_some(AGENT.token),
         _ => {}
     }
-    let act = operation.acts[0];
-    let Some(role) = act.rule().begins.iter().find(|role| **role != Role::Sp) else {
-        return operation.is_open_to(Outsider::Replica).then_some("dev-node-1");
+    let permission = operation.permissions[0];
+    let Some(role) = permission.rule().makers.iter().find(|role| **role != Role::Sp) else {
+        return operation.is_open_to(CallerType::Replica).then_some("dev-node-1");
     };
-    let is_check = matches!(act, Act::ProductReview | Act::SpAdmit);
+    let is_check = matches!(permission, Permission::ProductReview | Permission::SpAdmit);
     USERS.iter().filter(|user| user.role == *role).nth(usize::from(is_check)).map(|user| user.token)
 }
 
@@ -131,7 +132,7 @@ where
     let Some(maker) = default_token(&call).filter(|_| !has_caller) else { return transport(call).await };
     call.headers.push(authorization(maker));
     let first = transport(call.clone()).await?;
-    let Some(path) = first.header("location").filter(|path| first.status == 202 && path.starts_with("/v1/acts/"))
+    let Some(path) = first.header("location").filter(|path| first.status == 202 && path.starts_with("/v1/approvals/"))
     else {
         return Ok(first);
     };
@@ -146,7 +147,7 @@ where
     let headers = vec![
         authorization(checker.token),
         ("content-type".to_owned(), "application/json".to_owned()),
-        ("idempotency-key".to_owned(), path.replace("/v1/acts/", "approve-")),
+        ("idempotency-key".to_owned(), path.replace("/v1/approvals/", "approve-")),
     ];
     let body = Bytes::from_static(br#"{"approved":true}"#);
     let decision =
@@ -164,13 +165,13 @@ where
 pub struct BuiltInUsers(pub Arc<dyn NodeLink>);
 
 impl NodeLink for BuiltInUsers {
-    fn ask<'a>(
+    fn send<'a>(
         &'a self,
         url: &'a str,
         call: &'a PeerCall,
         timeout: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
-        Box::pin(send(call.clone(), move |call| async move { self.0.ask(url, &call, timeout).await }))
+        Box::pin(send(call.clone(), move |call| async move { self.0.send(url, &call, timeout).await }))
     }
 }
 

@@ -3,20 +3,20 @@
 use axum::http::HeaderMap;
 use axum::http::header::AUTHORIZATION;
 use ipnet::IpNet;
-use mpss_core::caller::{Caller, Proof, Who};
+use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_core::request_error::RequestError;
-use mpss_core::staff::{SessionOf, built_in, rights_in_session};
-use mpss_domain::staff::{Act, Actor, Outsider, Rights};
+use mpss_core::staff::{SessionHolder, built_in, principal_in_session};
+use mpss_domain::staff::{Actor, CallerType, Permission, Principal};
 use mpss_domain::{Msisdn, ProvinceId, State};
 use mpss_http::validation::{field, text};
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 use mpss_routing::PeerCall;
 use mpss_routing::wire::{FORWARDED_FOR_HEADER, FORWARDED_HEADER};
 use mpss_runtime::NodeName;
 use mpss_runtime::real::handshake::Client;
 use mpss_secrets::staff_keys::{digest, is_token, issuer_of};
 
-use super::{AccessCheck, Door, SESSION, development};
+use super::{AccessCheck, Listener, SESSION, development};
 use crate::api_request::ApiRequest;
 use crate::api_state::ApiParts;
 
@@ -24,7 +24,7 @@ use crate::api_state::ApiParts;
 const REASON: &str = "mpss-reason";
 /// The minimum interval between two recorded uses of a token, in ms.
 const TOKEN_USE_INTERVAL_MS: u64 = 3_600_000;
-const INVALID: EdgeCode = EdgeCode::CredentialInvalid;
+const INVALID: ErrorCode = ErrorCode::CredentialInvalid;
 
 pub(super) fn bearer(headers: &HeaderMap) -> Option<&str> {
     let (scheme, token) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
@@ -47,38 +47,40 @@ impl AccessCheck<'_> {
             return Ok((known.clone(), None));
         }
         let (headers, listener) = (&self.parts.headers, self.listener);
-        if matches!(listener, Some(Door::Public | Door::Forwarded)) && self.operation.is_open_to(Outsider::Subscriber) {
+        if matches!(listener, Some(Listener::Public | Listener::Forwarded))
+            && self.operation.is_open_to(CallerType::Subscriber)
+        {
             if let Some(number) = headers.get(FORWARDED_FOR_HEADER).filter(|_| self.forwarder().is_some()) {
                 let msisdn = field::msisdn(FORWARDED_FOR_HEADER, number.to_str().unwrap_or_default())?;
-                return Ok((Caller::new(Who::Subscriber(msisdn), Proof::Certificate), None));
+                return Ok((Caller::new(CallerIdentity::Subscriber(msisdn), AuthMethod::Certificate), None));
             }
             if let Some(token) = session(headers) {
                 let (msisdn, renewed) = self.subscriber(token).await?;
-                return Ok((Caller::new(Who::Subscriber(msisdn), Proof::Session), renewed));
+                return Ok((Caller::new(CallerIdentity::Subscriber(msisdn), AuthMethod::Session), renewed));
             }
         }
-        let (rights, renewed) = match (listener, bearer(headers)) {
-            (Some(Door::Public | Door::Operator | Door::Metrics), Some(token))
+        let (principal, renewed) = match (listener, bearer(headers)) {
+            (Some(Listener::Public | Listener::Operator | Listener::Metrics), Some(token))
                 if built_in::actor_of(token).is_some() =>
             {
                 (self.built_in(token).await?, None)
             }
-            (Some(Door::Public | Door::Operator | Door::Metrics), Some(token)) if is_token(token) => {
+            (Some(Listener::Public | Listener::Operator | Listener::Metrics), Some(token)) if is_token(token) => {
                 (self.token(Some(token)).await?, None)
             }
-            (Some(Door::Operator | Door::Metrics), Some(token)) => self.staff_user(token).await?,
-            (Some(Door::Public), _) if self.client().is_some() => (self.token(None).await?, None),
-            _ => return Ok((Caller::ANYBODY, None)),
+            (Some(Listener::Operator | Listener::Metrics), Some(token)) => self.staff_user(token).await?,
+            (Some(Listener::Public), _) if self.client().is_some() => (self.token(None).await?, None),
+            _ => return Ok((Caller::ANONYMOUS, None)),
         };
         let reason = headers.get(REASON).map(|value| String::from_utf8_lossy(value.as_bytes()));
         let reason = reason.map(|reason| text::text(REASON, &reason, text::REASON_CHARS_MAX)).transpose()?;
-        let proof = if rights.is_person() { Proof::Session } else { Proof::Token };
-        Ok((Caller::new(Who::Staff(Box::new(rights), reason.unwrap_or_default()), proof), renewed))
+        let proof = if principal.is_user() { AuthMethod::Session } else { AuthMethod::Token };
+        Ok((Caller::new(CallerIdentity::Staff(Box::new(principal), reason.unwrap_or_default()), proof), renewed))
     }
 
     /// Returns the forwarding province, from its certificate. In development mode without TLS, the header is trusted.
     pub(super) fn forwarder(&self) -> Option<ProvinceId> {
-        if self.listener != Some(Door::Forwarded) {
+        if self.listener != Some(Listener::Forwarded) {
             return None;
         }
         match self.parts.extensions.get::<NodeName>() {
@@ -91,21 +93,21 @@ impl AccessCheck<'_> {
     }
 
     /// Returns the permissions of a built-in user or channel. Their tokens are valid in development mode only.
-    async fn built_in(&self, token: &str) -> Result<Rights, Problem> {
-        let (actor, now) = (development::actor(self.api, token).ok_or(INVALID)?, self.api.wall());
+    async fn built_in(&self, token: &str) -> Result<Principal, Problem> {
+        let (actor, now) = (development::actor(self.api, token).ok_or(INVALID)?, self.api.wall_time());
         if !self.api.context.replica.read(built_in::is_provisioned) {
-            return Err(Problem::detailed(EdgeCode::Unavailable, "the built-in users do not exist yet"));
+            return Err(Problem::detailed(ErrorCode::Unavailable, "the built-in users do not exist yet"));
         }
         let read = |state: &State| {
-            let rights = state.rights_of(actor, now.max(state.now()))?;
-            let used_at = state.token(rights.name).filter(|_| rights.channel.is_some()).map(|row| row.used_at);
-            (rights.channel.is_some() == (self.listener == Some(Door::Public))).then_some((rights, used_at))
+            let principal = state.principal_of(actor, now.max(state.now()))?;
+            let used_at = state.token(principal.name).filter(|_| principal.channel.is_some()).map(|row| row.used_at);
+            (principal.channel.is_some() == (self.listener == Some(Listener::Public))).then_some((principal, used_at))
         };
-        let (rights, used_at) = self.read_credential(read).await?;
+        let (principal, used_at) = self.read_credential(read).await?;
         if used_at.is_some_and(|used_at| now.ms_since(used_at) > TOKEN_USE_INTERVAL_MS) {
-            self.api.staff.note_use(rights.name);
+            self.api.staff.record_token_use(principal.name);
         }
-        Ok(rights)
+        Ok(principal)
     }
 
     /// Looks up a credential with a linearizable read, so that a revocation takes effect on all nodes at once. Cluster
@@ -113,10 +115,12 @@ impl AccessCheck<'_> {
     async fn read_credential<R>(&self, read: impl Fn(&State) -> Option<R>) -> Result<R, Problem> {
         let replica = &self.api.context.replica;
         match replica.read(&read) {
-            Some(found) if matches!(self.operation.acts, [Act::GroupLook | Act::MetricsRead]) => return Ok(found),
+            Some(found) if matches!(self.operation.permissions, [Permission::GroupRead | Permission::MetricsRead]) => {
+                return Ok(found);
+            }
             Some(_) => {}
             // The credential is probably invalid, so the anonymous rate limit applies before the Raft round trip.
-            None => self.check_rate(&Caller::ANYBODY)?,
+            None => self.check_rate(&Caller::ANONYMOUS)?,
         }
         replica.read_linearizable(read).await.map_err(RequestError::from)?.ok_or_else(|| INVALID.into())
     }
@@ -127,36 +131,36 @@ impl AccessCheck<'_> {
 
     /// Returns the permissions of a token or, without one, of the channel named by the client certificate. Issuing a
     /// new channel token invalidates the old token and older certificates.
-    async fn token(&self, token: Option<&str>) -> Result<Rights, Problem> {
-        let (digest, now, address) = (token.map(digest), self.api.wall(), self.address());
+    async fn token(&self, token: Option<&str>) -> Result<Principal, Problem> {
+        let (digest, now, address) = (token.map(digest), self.api.wall_time(), self.address());
         let read = |state: &State| {
             let token = match (&digest, self.client()) {
                 (Some(digest), _) => state.token_with(digest)?,
                 (None, Some(client)) => {
-                    let issued_ms = self.api.context.seams.clock.wall_ms_of(client.issued_ms);
-                    state.token(client.name.parse().ok()?).filter(|row| row.made_at().0 <= issued_ms)?
+                    let issued_ms = self.api.context.env.clock.wall_ms_of(client.issued_ms);
+                    state.token(client.name.parse().ok()?).filter(|row| row.created_at().0 <= issued_ms)?
                 }
                 (None, None) => return None,
             };
-            let mut networks = token.made.from.iter().filter_map(|network| network.parse::<IpNet>().ok());
-            let is_allowed_address =
-                token.made.from.is_empty() || networks.any(|network| address.is_some_and(|at| network.contains(&at)));
-            let rights = state.rights_of(Actor::Token(token.made.name), now.max(state.now()))?;
-            let is_at_its_listener = rights.channel.is_some() == (self.listener == Some(Door::Public));
-            (is_allowed_address && is_at_its_listener).then_some((rights, token.made.name, token.used_at))
+            let mut networks = token.created.from.iter().filter_map(|network| network.parse::<IpNet>().ok());
+            let is_allowed_address = token.created.from.is_empty()
+                || networks.any(|network| address.is_some_and(|at| network.contains(&at)));
+            let principal = state.principal_of(Actor::Token(token.created.name), now.max(state.now()))?;
+            let is_at_its_listener = principal.channel.is_some() == (self.listener == Some(Listener::Public));
+            (is_allowed_address && is_at_its_listener).then_some((principal, token.created.name, token.used_at))
         };
-        let (rights, name, used_at) = self.read_credential(read).await?;
+        let (principal, name, used_at) = self.read_credential(read).await?;
         if now.ms_since(used_at) > TOKEN_USE_INTERVAL_MS {
-            self.api.staff.note_use(name);
+            self.api.staff.record_token_use(name);
         }
-        Ok(rights)
+        Ok(principal)
     }
 
-    async fn staff_user(&self, token: &str) -> Result<(Rights, Option<String>), Problem> {
+    async fn staff_user(&self, token: &str) -> Result<(Principal, Option<String>), Problem> {
         let session = self.api.staff.open_session(token).ok_or(INVALID)?;
-        let SessionOf::Person(name, begun) = &session.of else { return Err(INVALID.into()) };
-        let rights = self.read_credential(|state| rights_in_session(state, name.parse().ok()?, *begun)).await?;
-        Ok((rights, Some(self.api.staff.renew_session(session))))
+        let SessionHolder::User(name, begun) = &session.of else { return Err(INVALID.into()) };
+        let principal = self.read_credential(|state| principal_in_session(state, name.parse().ok()?, *begun)).await?;
+        Ok((principal, Some(self.api.staff.renew_session(session))))
     }
 
     async fn subscriber(&self, token: &str) -> Result<(Msisdn, Option<String>), Problem> {
@@ -165,7 +169,7 @@ impl AccessCheck<'_> {
             return self.roaming_subscriber(issuer, token).await;
         }
         let session = self.api.staff.open_session(token).ok_or(INVALID)?;
-        let SessionOf::Subscriber(msisdn, password) = session.of else { return Err(INVALID.into()) };
+        let SessionHolder::Subscriber(msisdn, password) = session.of else { return Err(INVALID.into()) };
         self.read_credential(|state| (state.subscriber(msisdn)?.credential.version == password).then_some(())).await?;
         Ok((msisdn, Some(self.api.staff.renew_session(session))))
     }
@@ -177,7 +181,7 @@ impl AccessCheck<'_> {
         if channel.is_some() || self.client().is_some() {
             self.check_rate_of(&self.token(channel).await?)?;
         } else {
-            self.check_rate(&Caller::ANYBODY)?;
+            self.check_rate(&Caller::ANONYMOUS)?;
         }
         let headers = vec![(SESSION.to_string(), token.to_owned())];
         let call = PeerCall {
@@ -186,10 +190,15 @@ impl AccessCheck<'_> {
             headers,
             body: Default::default(),
         };
-        let reply =
-            self.api.context.dispatch.forward(issuer, call).await.map_err(|error| Problem::unanswered(error.into()))?;
+        let reply = self
+            .api
+            .context
+            .dispatch
+            .forward(issuer, call)
+            .await
+            .map_err(|error| Problem::from_read_error(error.into()))?;
         if matches!(reply.status, 429 | 500..) {
-            return Err(Problem::detailed(EdgeCode::Unavailable, "the home province cannot confirm the session now"));
+            return Err(Problem::detailed(ErrorCode::Unavailable, "the home province cannot confirm the session now"));
         }
         let body: serde_json::Value = serde_json::from_slice(&reply.body).unwrap_or_default();
         match body["msisdn"].as_str().and_then(|number| number.parse().ok()) {
@@ -209,15 +218,17 @@ impl ApiParts {
     /// Returns the header that identifies the caller of a forwarded request, if it is a subscriber.
     ///
     /// # Errors
-    /// [`EdgeCode::NotYourProvince`] for staff, whose permissions are valid only in their own province.
+    /// [`ErrorCode::NotYourProvince`] for staff, whose permissions are valid only in their own province.
     pub(crate) fn caller_header(&self, call: &ApiRequest, to: ProvinceId) -> Result<Option<(String, String)>, Problem> {
-        Ok(match &call.caller.who {
-            Who::Staff(rights, _) if rights.channel.is_none() => return Err(wrong_province(to)),
+        Ok(match &call.caller.identity {
+            CallerIdentity::Staff(principal, _) if principal.channel.is_none() => return Err(wrong_province(to)),
             // The home province asserts the number instead of disclosing the session token.
-            Who::Subscriber(msisdn) => match session(call.headers()).filter(|_| !self.is_home(self.here(), *msisdn)) {
-                Some(token) => Some((SESSION.to_string(), token.to_owned())),
-                None => Some((FORWARDED_FOR_HEADER.to_owned(), msisdn.to_string())),
-            },
+            CallerIdentity::Subscriber(msisdn) => {
+                match session(call.headers()).filter(|_| !self.is_home(self.here(), *msisdn)) {
+                    Some(token) => Some((SESSION.to_string(), token.to_owned())),
+                    None => Some((FORWARDED_FOR_HEADER.to_owned(), msisdn.to_string())),
+                }
+            }
             _ => None,
         })
     }
@@ -225,7 +236,7 @@ impl ApiParts {
 
 pub(super) fn wrong_province(owner: ProvinceId) -> Problem {
     Problem::detailed(
-        EdgeCode::NotYourProvince,
+        ErrorCode::NotYourProvince,
         format!("this belongs to province {owner}; send the request there, with a credential of that province"),
     )
 }

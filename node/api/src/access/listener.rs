@@ -2,7 +2,7 @@
 
 /// A listener of the API. Each caller type has its own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Door {
+pub enum Listener {
     /// Subscribers and channels.
     Public,
     /// SPs, other partners and ticket gates.

@@ -5,13 +5,13 @@ use axum::response::Response;
 use http_body_util::BodyExt;
 use mpss_core::caller::Caller;
 use mpss_domain::Msisdn;
-use mpss_domain::staff::Outsider;
-use mpss_http::{EdgeCode, Problem};
+use mpss_domain::staff::CallerType;
+use mpss_http::{ErrorCode, Problem};
 use serde_json::Value;
 
-use super::Door;
+use super::Listener;
 use super::operations::Operation;
-use crate::api_request::Answer;
+use crate::api_request::HandlerResult;
 
 /// Fields that hold a paging cursor, which can have the format of a phone number.
 const CURSORS: [&str; 2] = ["next_cursor", "next_after"];
@@ -28,11 +28,12 @@ pub(super) enum Masking {
 
 impl Operation {
     /// Returns `true` if the response to `caller` is masked. `listener` is `None` for an in-process request.
-    pub(super) fn is_masked_for(&self, caller: &Caller, listener: Option<Door>) -> bool {
+    pub(super) fn is_masked_for(&self, caller: &Caller, listener: Option<Listener>) -> bool {
         match self.masking {
             // Staff could read an endpoint that is open to anonymous callers without their credential.
             Masking::ForStaff => {
-                caller.rights().is_some_and(|rights| rights.channel.is_none()) && !self.is_open_to(Outsider::Nobody)
+                caller.principal().is_some_and(|principal| principal.channel.is_none())
+                    && !self.is_open_to(CallerType::Anonymous)
             }
             Masking::ForAll => listener.is_some(),
             Masking::Off => false,
@@ -43,17 +44,17 @@ impl Operation {
 /// Masks every phone number in a JSON response. A response without one is returned byte for byte.
 ///
 /// # Errors
-/// [`EdgeCode::Internal`] if a successful response is not JSON, because it could not be checked.
-pub(super) async fn masked(response: Response) -> Answer {
+/// [`ErrorCode::Internal`] if a successful response is not JSON, because it could not be checked.
+pub(super) async fn masked(response: Response) -> HandlerResult {
     let (mut parts, body) = response.into_parts();
-    let mut bytes = body.collect().await.map_err(|_| EdgeCode::Internal)?.to_bytes();
+    let mut bytes = body.collect().await.map_err(|_| ErrorCode::Internal)?.to_bytes();
     if let Ok(mut json) = serde_json::from_slice::<Value>(&bytes) {
         if mask(&mut json) > 0 {
             bytes = json.to_string().into();
             parts.headers.remove(CONTENT_LENGTH);
         }
     } else if parts.status.is_success() && !bytes.is_empty() {
-        return Err(Problem::detailed(EdgeCode::Internal, "the response is not JSON and cannot be masked"));
+        return Err(Problem::detailed(ErrorCode::Internal, "the response is not JSON and cannot be masked"));
     }
     Ok(Response::from_parts(parts, bytes.into()))
 }

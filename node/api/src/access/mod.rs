@@ -17,13 +17,13 @@ use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue, Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use mpss_core::caller::{Caller, Proof, Who};
+use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_domain::audit::UNKNOWN;
-use mpss_domain::audit::notes::Note;
-use mpss_domain::staff::{Act, Outsider};
+use mpss_domain::audit::events::AuditEvent;
+use mpss_domain::staff::{CallerType, Permission};
 use mpss_domain::{ProvinceId, Refusal};
-use mpss_http::guard::is_change;
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::guard::is_write;
+use mpss_http::{ErrorCode, Problem};
 use mpss_routing::wire::FORWARDED_HEADER;
 use mpss_runtime::NodeName;
 
@@ -39,10 +39,10 @@ mod owner;
 mod rates;
 
 use crate::TO_LEADER;
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::routes::ROUTES;
-pub use listener::Door;
+pub use listener::Listener;
 use operations::Operation;
 pub(super) use operations::{Route, route};
 
@@ -53,7 +53,7 @@ pub(super) const SESSION: HeaderName = HeaderName::from_static("mpss-session");
 struct AccessCheck<'a> {
     api: &'a ApiState,
     /// `None` for an in-process request from the portal, which has already authenticated the caller.
-    listener: Option<Door>,
+    listener: Option<Listener>,
     operation: &'a Operation,
     route: &'a str,
     parts: Parts,
@@ -61,14 +61,17 @@ struct AccessCheck<'a> {
 
 /// Applies access control to a request and adds the security headers to its response.
 pub(super) async fn admit(
-    State((api, listener)): State<(ApiState, Option<Door>)>,
+    State((api, listener)): State<(ApiState, Option<Listener>)>,
     request: Request,
     next: Next,
 ) -> Response {
-    let listener =
-        if listener == Some(Door::Development) { Some(development::listener_for(&api, &request)) } else { listener };
+    let listener = if listener == Some(Listener::Development) {
+        Some(development::listener_for(&api, &request))
+    } else {
+        listener
+    };
     let mut response = Box::pin(handle(&api, listener, request, next)).await.into_response();
-    if response.status() == StatusCode::UNAUTHORIZED && listener != Some(Door::Sp) {
+    if response.status() == StatusCode::UNAUTHORIZED && listener != Some(Listener::Sp) {
         response.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
     }
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
@@ -84,30 +87,30 @@ pub async fn with_browser_headers(mut response: Response) -> Response {
     response
 }
 
-async fn handle(api: &ApiState, listener: Option<Door>, request: Request, next: Next) -> Answer {
+async fn handle(api: &ApiState, listener: Option<Listener>, request: Request, next: Next) -> HandlerResult {
     let (mut parts, body) = request.into_parts();
     let replica = parts.extensions.get::<NodeName>().map(|node| node.number);
     let replica =
-        replica.or_else(|| development::node(api, &parts.headers)).filter(|_| listener != Some(Door::Forwarded));
+        replica.or_else(|| development::node(api, &parts.headers)).filter(|_| listener != Some(Listener::Forwarded));
     let route = parts.extensions.get::<MatchedPath>().and_then(|path| ROUTES.operations.get_key_value(path.as_str()));
-    let (route, operations) = route.ok_or(EdgeCode::UnknownRoute)?;
+    let (route, operations) = route.ok_or(ErrorCode::UnknownRoute)?;
     let is_served =
         |operation: &&Operation| replica.is_some() || listener.is_none_or(|listener| operation.is_served_at(listener));
     let method = if parts.method == Method::HEAD { "GET" } else { parts.method.as_str() };
     let operation = match operations.iter().find(|operation| operation.method == method) {
-        None if operations.iter().any(|other| is_served(&other)) => return Err(EdgeCode::MethodNotAllowed.into()),
-        found => found.filter(is_served).ok_or(EdgeCode::UnknownRoute)?,
+        None if operations.iter().any(|other| is_served(&other)) => return Err(ErrorCode::MethodNotAllowed.into()),
+        found => found.filter(is_served).ok_or(ErrorCode::UnknownRoute)?,
     };
     if let Some(number) = replica {
-        parts.extensions.insert(Caller::new(Who::Replica(number), Proof::Certificate));
-    } else if listener != Some(Door::Forwarded) {
+        parts.extensions.insert(Caller::new(CallerIdentity::Replica(number), AuthMethod::Certificate));
+    } else if listener != Some(Listener::Forwarded) {
         reject_internal_headers(&parts, listener)?;
     }
 
     let mut check = AccessCheck { api, listener, operation, route, parts };
     let (caller, session) = check.authorize().await?;
     let is_masked = operation.is_masked_for(&caller, listener);
-    let is_staff = caller.rights().is_some();
+    let is_staff = caller.principal().is_some();
     check.parts.extensions.insert(caller);
     if let Some(credential) = operation.credential {
         check.parts.extensions.insert(credential);
@@ -120,29 +123,29 @@ async fn handle(api: &ApiState, listener: Option<Door>, request: Request, next: 
         Err(problem) => problem.into_response(),
     };
     response.headers_mut().extend(session.and_then(|token| Some((SESSION, HeaderValue::try_from(token).ok()?))));
-    if is_staff || operation.acts == [Act::PartnerCall] && response.status().is_success() {
-        response.extensions_mut().insert(mpss_http::accept::Proved);
+    if is_staff || operation.permissions == [Permission::PartnerCall] && response.status().is_success() {
+        response.extensions_mut().insert(mpss_http::accept::Authenticated);
     }
     if is_masked { masking::masked(response).await } else { Ok(response) }
 }
 
 /// Forwards a request in place of its handler. The body limit and a partner's signature are checked here first.
-async fn forward(api: &ApiState, request: Request, province: ProvinceId) -> Answer {
+async fn forward(api: &ApiState, request: Request, province: ProvinceId) -> HandlerResult {
     let request = ApiRequest::from_request(request, api).await?;
-    if is_change(request.method()) {
+    if is_write(request.method()) {
         request.key()?;
     }
     api.forward(&request, province).await
 }
 
-fn reject_internal_headers(parts: &Parts, listener: Option<Door>) -> Result<(), Problem> {
+fn reject_internal_headers(parts: &Parts, listener: Option<Listener>) -> Result<(), Problem> {
     let is_internal = |name: &&HeaderName| {
         // Staff may read a follower's local view.
-        let is_to_leader = **name == TO_LEADER && matches!(listener, Some(Door::Public | Door::Sp));
+        let is_to_leader = **name == TO_LEADER && matches!(listener, Some(Listener::Public | Listener::Sp));
         is_to_leader || name.as_str().starts_with(FORWARDED_HEADER) || **name == crate::rails::former_home::FORMER_HOME
     };
     match parts.headers.keys().find(is_internal) {
-        Some(name) => Err(Problem::field(EdgeCode::InvalidValue, name.to_string(), "only nodes may send this header")),
+        Some(name) => Err(Problem::field(ErrorCode::InvalidValue, name.to_string(), "only nodes may send this header")),
         None => Ok(()),
     }
 }
@@ -150,72 +153,78 @@ fn reject_internal_headers(parts: &Parts, listener: Option<Door>) -> Result<(), 
 impl AccessCheck<'_> {
     /// Authenticates and authorizes the request. Returns the caller and its renewed session token, if any.
     async fn authorize(&mut self) -> Result<(Caller, Option<String>), Problem> {
-        let act = self.operation.acts[0];
-        let is_local_monitor = act == Act::MetricsRead && self.api.context.settings.listen.metrics.ip().is_loopback();
+        let permission = self.operation.permissions[0];
+        let is_local_monitor =
+            permission == Permission::MetricsRead && self.api.context.settings.listen.metrics.ip().is_loopback();
         // A partner's signature covers the body, so it is verified after the body has been read.
-        if is_local_monitor || matches!(act, Act::HealthRead | Act::PartnerCall) {
-            return Ok((Caller::ANYBODY, None));
+        if is_local_monitor || matches!(permission, Permission::HealthRead | Permission::PartnerCall) {
+            return Ok((Caller::ANONYMOUS, None));
         }
         let (caller, session) = match self.identify().await {
             Ok(found) => found,
             Err(problem) => {
-                self.check_rate(&Caller::ANYBODY)?;
-                return Err(self.audit_refusal(&Caller::ANYBODY, problem));
+                self.check_rate(&Caller::ANONYMOUS)?;
+                return Err(self.audit_refusal(&Caller::ANONYMOUS, problem));
             }
         };
         self.check_rate(&caller)?;
         self.bucket(&caller).map(|bucket| self.parts.extensions.insert(bucket));
         self.check_permission(&caller).map_err(|problem| self.audit_refusal(&caller, problem))?;
         let row = self.check_ownership(&caller).await.map_err(|problem| self.audit_refusal(&caller, problem))?;
-        if caller.rights().is_some() && act.is_recorded_look() {
-            let mut note = Note { customer: row.customer, ..self.note(&caller) };
+        if caller.principal().is_some() && permission.is_audited_read() {
+            let mut note = AuditEvent { customer: row.customer, ..self.audit_event(&caller) };
             note.about.extend(row.id);
-            self.api.staff.note_before(note).await.map_err(Problem::unanswered)?;
+            self.api.staff.audit_before(note).await.map_err(Problem::from_read_error)?;
         }
         Ok((caller, session))
     }
 
     fn check_permission(&self, caller: &Caller) -> Result<(), Problem> {
         let operation = self.operation;
-        let is_permitted = match &caller.who {
-            _ if operation.is_open_to(Outsider::Nobody) => true,
+        let is_permitted = match &caller.identity {
+            _ if operation.is_open_to(CallerType::Anonymous) => true,
             // The state machine refuses a decision made with a token, and reports self-approval more precisely.
-            Who::Staff(rights, _) if operation.acts == [Act::ActDecide] => rights.channel.is_none(),
-            Who::Staff(rights, _) => operation.acts.iter().any(|act| rights.may_begin(*act)),
-            Who::Subscriber(_) => operation.is_open_to(Outsider::Subscriber),
-            Who::Replica(_) => operation.is_open_to(Outsider::Replica),
-            _ => return Err(EdgeCode::CredentialNeeded.into()),
+            CallerIdentity::Staff(principal, _) if operation.permissions == [Permission::ApprovalDecide] => {
+                principal.channel.is_none()
+            }
+            CallerIdentity::Staff(principal, _) => {
+                operation.permissions.iter().any(|permission| principal.may_initiate(*permission))
+            }
+            CallerIdentity::Subscriber(_) => operation.is_open_to(CallerType::Subscriber),
+            CallerIdentity::Replica(_) => operation.is_open_to(CallerType::Replica),
+            _ => return Err(ErrorCode::CredentialNeeded.into()),
         };
         let detail = || {
             format!(
-                "this requires the permission {}; `mpss acts` lists the roles that have it",
-                operation.acts[0].rule().name
+                "this requires the permission {}; `mpss permissions` lists the roles that have it",
+                operation.permissions[0].rule().name
             )
         };
-        if is_permitted { Ok(()) } else { Err(Problem::refused(Refusal::NotPermitted).because(detail())) }
+        if is_permitted { Ok(()) } else { Err(Problem::refused(Refusal::NotPermitted).with_detail(detail())) }
     }
 
     /// Writes the refusal to the audit log if the caller is staff or presented a credential at the operator listener.
     fn audit_refusal(&self, caller: &Caller, problem: Problem) -> Problem {
-        let claims_staff = self.listener == Some(Door::Operator) && self.parts.headers.contains_key(AUTHORIZATION);
-        if matches!(problem.status(), 401..=404) && (claims_staff || caller.rights().is_some()) {
-            let mut note = Note { refused: Some(problem.code().to_owned()), ..self.note(caller) };
+        let claims_staff = self.listener == Some(Listener::Operator) && self.parts.headers.contains_key(AUTHORIZATION);
+        if matches!(problem.status(), 401..=404) && (claims_staff || caller.principal().is_some()) {
+            let mut note = AuditEvent { refused: Some(problem.code().to_owned()), ..self.audit_event(caller) };
             note.about.extend(self.address().map(|address| address.to_string()));
-            self.api.staff.note_refusal(note);
+            self.api.staff.audit_refusal(note);
         }
         problem
     }
 
-    fn note(&self, caller: &Caller) -> Note {
-        let (who, reason) = match &caller.who {
-            Who::Staff(rights, reason) => (rights.to_string(), reason.clone()),
+    fn audit_event(&self, caller: &Caller) -> AuditEvent {
+        let (who, reason) = match &caller.identity {
+            CallerIdentity::Staff(principal, reason) => (principal.to_string(), reason.clone()),
             _ => (UNKNOWN.to_owned(), String::new()),
         };
-        let (act, about) = (self.operation.acts[0].rule().name.to_owned(), vec![self.operation.id.clone()]);
-        Note { act, who, about, customer: None, reason, refused: None }
+        let (permission, about) =
+            (self.operation.permissions[0].rule().name.to_owned(), vec![self.operation.id.clone()]);
+        AuditEvent { action: permission, who, about, customer: None, reason, refused: None }
     }
 
     fn address(&self) -> Option<IpAddr> {
-        self.parts.extensions.get::<mpss_http::accept::From>().map(|from| from.0.to_canonical())
+        self.parts.extensions.get::<mpss_http::accept::RemoteAddress>().map(|from| from.0.to_canonical())
     }
 }

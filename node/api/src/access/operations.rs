@@ -7,8 +7,8 @@ use std::str::FromStr;
 use mpss_domain::ProvinceId;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::staff::Act::{self, *};
-use mpss_domain::staff::Outsider;
+use mpss_domain::staff::CallerType;
+use mpss_domain::staff::Permission::{self, *};
 use mpss_http::Problem;
 use utoipa::openapi::path::Operation as Described;
 use utoipa::openapi::response::ResponseBuilder;
@@ -16,7 +16,7 @@ use utoipa::openapi::security::SecurityRequirement;
 use utoipa::openapi::{Content, Ref};
 use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouter};
 
-use super::Door;
+use super::Listener;
 use super::credential::Credential;
 use super::masking::Masking;
 use crate::api_state::{ApiParts, ApiState};
@@ -24,16 +24,16 @@ use crate::api_state::{ApiParts, ApiState};
 /// Declares the [`Route`] of a `#[utoipa::path]` handler.
 ///
 /// ```text
-/// route!(show, OrderLook)                 requires a permission
+/// route!(show, OrderRead)                 requires a permission
 /// route!(refund, OrderRefund | OwnOrder)  requires either; the first determines the listeners and the audit action
 /// route!(pay, Credential::Upp)            requires a partner's signature
 /// ```
 macro_rules! route {
     ($handler:ident, Credential::$credential:ident) => {
-        Route::new(utoipa_axum::routes!($handler), &[mpss_domain::staff::Act::PartnerCall], Some(Credential::$credential))
+        Route::new(utoipa_axum::routes!($handler), &[mpss_domain::staff::Permission::PartnerCall], Some(Credential::$credential))
     };
     ($handler:ident, $($permission:ident)|+) => {
-        Route::new(utoipa_axum::routes!($handler), &[$(mpss_domain::staff::Act::$permission),+], None)
+        Route::new(utoipa_axum::routes!($handler), &[$(mpss_domain::staff::Permission::$permission),+], None)
     };
 }
 pub(crate) use route;
@@ -52,18 +52,22 @@ impl Route {
     /// Panics if a partner's route has no credential, because it would be served without authentication.
     pub(crate) fn new(
         mut handler: UtoipaMethodRouter<ApiState>,
-        acts: &'static [Act],
+        permissions: &'static [Permission],
         credential: Option<Credential>,
     ) -> Self {
         let (path, item) = handler.1.paths.iter_mut().next().expect("a handler has one path");
-        assert_eq!(acts.contains(&PartnerCall), credential.is_some(), "{path}: declare the partner's `Credential`");
+        assert_eq!(
+            permissions.contains(&PartnerCall),
+            credential.is_some(),
+            "{path}: declare the partner's `Credential`"
+        );
         let (method, described) =
             [("GET", &mut item.get), ("POST", &mut item.post), ("PUT", &mut item.put), ("PATCH", &mut item.patch)]
                 .into_iter()
                 .find_map(|(method, described)| Some((method, described.as_mut()?)))
                 .expect("a handler serves GET, POST, PUT or PATCH");
         let id = described.operation_id.clone().unwrap_or_default();
-        let operation = Operation { method, id, acts, credential, masking: Masking::ForStaff, owner: None };
+        let operation = Operation { method, id, permissions, credential, masking: Masking::ForStaff, owner: None };
         operation.describe(described);
         let path = path.clone();
         Self { handler, path, operation }
@@ -71,18 +75,18 @@ impl Route {
 
     /// Forwards the request to the province that issued the id in the path. Staff get `not_your_province` instead.
     pub(crate) fn forward_by_id<I: IssuedId + FromStr>(self) -> Self {
-        self.forward_by(|api, id| Ok(api.elsewhere(id.parse().ok().and_then(I::province))))
+        self.forward_by(|api, id| Ok(api.remote_province(id.parse().ok().and_then(I::province))))
     }
 
     /// Like [`Self::forward_by_id`], to the home province of the phone number in the path.
     pub(crate) fn forward_by_msisdn(self) -> Self {
-        self.forward_by(|api, number| number.parse().map_or(Ok(None), |msisdn| api.home_elsewhere(msisdn)))
+        self.forward_by(|api, number| number.parse().map_or(Ok(None), |msisdn| api.remote_home(msisdn)))
     }
 
     /// Like [`Self::forward_by_id`], if the counterparty in the path is an SP.
     pub(crate) fn forward_by_counterparty(self) -> Self {
         self.forward_by(|api, counterparty| match counterparty.parse() {
-            Ok(Counterparty::Sp(sp)) => Ok(api.elsewhere(sp.province())),
+            Ok(Counterparty::Sp(sp)) => Ok(api.remote_province(sp.province())),
             _ => Ok(None),
         })
     }
@@ -128,7 +132,7 @@ pub(crate) struct Operation {
     pub(super) method: &'static str,
     pub(super) id: String,
     /// The permissions, of which the caller needs one. Never empty.
-    pub(super) acts: &'static [Act],
+    pub(super) permissions: &'static [Permission],
     /// The signature that a partner must present; `None` for other callers.
     pub(super) credential: Option<Credential>,
     pub(super) masking: Masking,
@@ -140,42 +144,51 @@ pub(crate) struct Operation {
 pub(crate) type Operations = BTreeMap<String, Vec<Operation>>;
 
 impl Operation {
-    pub(super) fn is_open_to(&self, outsider: Outsider) -> bool {
-        self.acts.iter().any(|act| act.rule().outsiders.contains(&outsider))
+    pub(super) fn is_open_to(&self, caller_type: CallerType) -> bool {
+        self.permissions.iter().any(|permission| permission.rule().caller_types.contains(&caller_type))
     }
 
-    pub(super) fn is_served_at(&self, listener: Door) -> bool {
-        match (self.acts[0], listener) {
-            (_, Door::Forwarded) => self.is_served_at(Door::Public) || self.is_served_at(Door::Sp),
-            (HealthRead, _) | (_, Door::Development) => true,
-            (DocsRead, _) => listener != Door::Metrics,
-            (PartnerCall | TicketCheck, _) => listener == Door::Sp,
-            (MetricsRead, _) => listener == Door::Metrics,
-            (SignIn | PersonRecover | CaInstall | SecretRotate, _) => listener == Door::Operator,
-            (act, Door::Operator) => !act.rule().begins.is_empty(),
-            (act, Door::Public) => act.rule().outsiders.iter().any(|caller| *caller != Outsider::Replica),
-            (_, Door::Sp | Door::Metrics) => false,
+    pub(super) fn is_served_at(&self, listener: Listener) -> bool {
+        match (self.permissions[0], listener) {
+            (_, Listener::Forwarded) => self.is_served_at(Listener::Public) || self.is_served_at(Listener::Sp),
+            (HealthRead, _) | (_, Listener::Development) => true,
+            (DocsRead, _) => listener != Listener::Metrics,
+            (PartnerCall | TicketCheck, _) => listener == Listener::Sp,
+            (MetricsRead, _) => listener == Listener::Metrics,
+            (SignIn | UserRecover | CaInstall | SecretRotate, _) => listener == Listener::Operator,
+            (permission, Listener::Operator) => !permission.rule().makers.is_empty(),
+            (permission, Listener::Public) => {
+                permission.rule().caller_types.iter().any(|caller| *caller != CallerType::Replica)
+            }
+            (_, Listener::Sp | Listener::Metrics) => false,
         }
     }
 
     fn describe(&self, described: &mut Described) {
-        let listeners =
-            [(Door::Public, "public"), (Door::Sp, "sp"), (Door::Operator, "operator"), (Door::Metrics, "metrics")];
+        let listeners = [
+            (Listener::Public, "public"),
+            (Listener::Sp, "sp"),
+            (Listener::Operator, "operator"),
+            (Listener::Metrics, "metrics"),
+        ];
         let listeners =
             listeners.into_iter().filter(|(listener, _)| self.is_served_at(*listener)).map(|(_, name)| name);
         let extensions = described.extensions.get_or_insert_default();
-        extensions.insert("x-mpss-act".to_owned(), self.acts.iter().map(|act| act.rule().name).collect());
-        extensions.insert("x-mpss-door".to_owned(), listeners.collect());
+        extensions.insert(
+            "x-mpss-permission".to_owned(),
+            self.permissions.iter().map(|permission| permission.rule().name).collect(),
+        );
+        extensions.insert("x-mpss-listener".to_owned(), listeners.collect());
         let scheme = match self.credential {
             Some(Credential::Sp) => Some("sp_signature"),
             Some(_) => Some("shared_key"),
-            None => (!self.is_open_to(Outsider::Nobody)).then_some("bearer"),
+            None => (!self.is_open_to(CallerType::Anonymous)).then_some("bearer"),
         };
         described.security = Some(scheme.into_iter().map(|name| SecurityRequirement::new(name, [""; 0])).collect());
-        if self.acts.iter().any(|act| act.always_needs_approval()) {
+        if self.permissions.iter().any(|permission| permission.always_needs_approval()) {
             let pending = ResponseBuilder::new()
                 .description("Pending approval by a second user; nothing has changed yet")
-                .content("application/json", Content::new(Some(Ref::from_schema_name("ActTaken"))));
+                .content("application/json", Content::new(Some(Ref::from_schema_name("OperationResult"))));
             described.responses.responses.insert("202".to_owned(), pending.build().into());
         }
     }

@@ -5,17 +5,17 @@ use std::fmt::Display;
 use std::str::FromStr;
 
 use axum::extract::{FromRequestParts, RawPathParams};
-use mpss_core::caller::{Caller, Proof, Who};
+use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_core::request_error::RequestError;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::base::time::IdError;
-use mpss_domain::staff::{Act, Outsider};
+use mpss_domain::staff::{CallerType, Permission};
 use mpss_domain::{Msisdn, ProvinceId, Refusal, SpId, State};
-use mpss_http::guard::is_change;
+use mpss_http::guard::is_write;
 use mpss_http::query::Query;
 use mpss_http::validation::field;
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 
 use super::AccessCheck;
 
@@ -44,25 +44,26 @@ fn of_sp(sp: SpId) -> Row {
 impl AccessCheck<'_> {
     /// Returns the record named by the request, if the caller may access it.
     pub(super) async fn check_ownership(&mut self, caller: &Caller) -> Result<Row, Problem> {
-        if self.operation.is_open_to(Outsider::Nobody) {
+        if self.operation.is_open_to(CallerType::Anonymous) {
             return Ok(Row::default());
         }
         let row = self.row().await?;
         // A write without a record in the path names its owner in the body, which the handler and the state machine
         // check.
         let has_no_row = row.missing.is_none()
-            && (is_change(&self.parts.method)
-                || self.operation.acts == [Act::ActLook]
-                || self.operation.id == "show_session");
-        let is_own = match &caller.who {
-            Who::Subscriber(msisdn) => {
+            && (is_write(&self.parts.method)
+                || self.operation.permissions == [Permission::ApprovalRead]
+                || self.operation.id == "get_session");
+        let is_own = match &caller.identity {
+            CallerIdentity::Subscriber(msisdn) => {
                 // A province may assert the identity of its own subscribers, and of roaming ones for orders placed
                 // there.
                 let may_vouch = |province| self.api.is_home(province, *msisdn) || row.location == Some(province);
-                let is_authenticated = caller.proof != Proof::Certificate || self.forwarder().is_some_and(may_vouch);
+                let is_authenticated =
+                    caller.auth != AuthMethod::Certificate || self.forwarder().is_some_and(may_vouch);
                 is_authenticated && (has_no_row || row.customer == Some(*msisdn))
             }
-            Who::Staff(rights, _) if rights.sp.is_some() => has_no_row || row.sp == rights.sp,
+            CallerIdentity::Staff(principal, _) if principal.sp.is_some() => has_no_row || row.sp == principal.sp,
             _ => true,
         };
         if is_own || row.is_remote && self.operation.owner.is_some() {
@@ -80,15 +81,15 @@ impl AccessCheck<'_> {
     }
 
     async fn row(&mut self) -> Result<Row, Problem> {
-        let params = RawPathParams::from_request_parts(&mut self.parts, &()).await.map_err(|_| EdgeCode::InvalidId)?;
+        let params = RawPathParams::from_request_parts(&mut self.parts, &()).await.map_err(|_| ErrorCode::InvalidId)?;
         let number = |text: &str| {
             Ok(Row {
-                missing: Some(EdgeCode::SubscriberNotFound.into()),
+                missing: Some(ErrorCode::SubscriberNotFound.into()),
                 ..of_customer(field::msisdn("msisdn", text)?)
             })
         };
         let kind = self.route.split('/').nth(2).unwrap_or_default();
-        if kind == "texts" {
+        if kind == "sms" {
             let query = Query::read(self.parts.uri.query().unwrap_or_default(), &["msisdn", "limit"])?;
             return query.get("msisdn").map_or_else(|| Ok(Row::default()), number);
         }
@@ -135,12 +136,12 @@ impl AccessCheck<'_> {
         I: IssuedId + Display + FromStr<Err = IdError>,
     {
         let id: I = field::id("id", id)?;
-        let row = if self.api.elsewhere(id.province()).is_some() {
+        let row = if self.api.remote_province(id.province()).is_some() {
             Row { is_remote: true, ..Row::default() }
         } else {
-            let found = self.api.context.replica.read_linearizable_about(id, |state| find(state, id)).await;
+            let found = self.api.context.replica.read_linearizable_with_cold(id, |state| find(state, id)).await;
             found.map_err(RequestError::from)?.unwrap_or_default()
         };
-        Ok(Row { id: Some(id.to_string()), missing: Some(missing.into().of_path()), ..row })
+        Ok(Row { id: Some(id.to_string()), missing: Some(missing.into().for_path_resource()), ..row })
     }
 }

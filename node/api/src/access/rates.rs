@@ -1,11 +1,11 @@
 //! Rate limits by caller type. Each node counts separately.
 
-use mpss_core::caller::{Caller, Who};
+use mpss_core::caller::{Caller, CallerIdentity};
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::staff::{Name, Rights};
+use mpss_domain::staff::{Name, Principal};
 use mpss_http::Problem;
-use mpss_http::accept::key_of_address;
-use mpss_http::rate_limit::Rates;
+use mpss_http::accept::address_key;
+use mpss_http::rate_limit::RateLimiter;
 
 use super::AccessCheck;
 use super::caller_rates::CallerRates;
@@ -18,37 +18,37 @@ fn key_of(name: impl ToString) -> u64 {
 }
 
 impl ApiParts {
-    fn charge(&self, kind: fn(&CallerRates) -> &Rates, key: u64) -> Result<(), Problem> {
-        kind(&self.caller_rates).admit(key, self.context.seams.clock.monotonic())
+    fn charge(&self, kind: fn(&CallerRates) -> &RateLimiter, key: u64) -> Result<(), Problem> {
+        kind(&self.caller_rates).admit(key, self.context.env.clock.monotonic())
     }
 
     /// Counts a sign-in attempt against the limits per address and per user name.
     pub(crate) fn admit_sign_in(&self, name: Option<Name>, address: &str) -> Result<(), Problem> {
-        self.charge(|rates| &rates.sign_in_addresses, key_of_address(address.parse().ok()))?;
+        self.charge(|rates| &rates.sign_in_addresses, address_key(address.parse().ok()))?;
         name.map_or(Ok(()), |name| self.charge(|rates| &rates.sign_in_names, key_of(name)))
     }
 }
 
 /// The token bucket that a request was charged to. Further lines of a batch are charged to the same one.
 #[derive(Clone, Copy)]
-pub(super) struct Bucket(fn(&CallerRates) -> &Rates, u64);
+pub(super) struct Bucket(fn(&CallerRates) -> &RateLimiter, u64);
 
 impl Bucket {
-    fn of(rights: &Rights) -> Self {
-        let kind: fn(&CallerRates) -> &Rates = match rights.channel {
+    fn of(principal: &Principal) -> Self {
+        let kind: fn(&CallerRates) -> &RateLimiter = match principal.channel {
             Some(_) => |rates| &rates.channels,
-            None if rights.is_person() => |rates| &rates.people,
+            None if principal.is_user() => |rates| &rates.users,
             None => |rates| &rates.tokens,
         };
-        Self(kind, key_of(rights.actor))
+        Self(kind, key_of(principal.actor))
     }
 }
 
 impl ApiParts {
     /// Counts one more line of a batch against the caller's rate limit.
-    pub(crate) fn admit_further(&self, call: &ApiRequest) -> Result<(), Problem> {
-        match (&call.caller.who, call.parts.extensions.get::<Bucket>()) {
-            (Who::Sp(sp), _) => self.sp_rates.admit(sp.bits(), self.context.seams.clock.monotonic()),
+    pub(crate) fn admit_batch_line(&self, call: &ApiRequest) -> Result<(), Problem> {
+        match (&call.caller.identity, call.parts.extensions.get::<Bucket>()) {
+            (CallerIdentity::Sp(sp), _) => self.sp_rates.admit(sp.bits(), self.context.env.clock.monotonic()),
             (_, Some(&Bucket(kind, key))) => self.charge(kind, key),
             (_, None) => Ok(()),
         }
@@ -58,14 +58,14 @@ impl ApiParts {
 impl AccessCheck<'_> {
     /// Returns the caller's token bucket, or `None` if the caller has no rate limit here.
     pub(super) fn bucket(&self, caller: &Caller) -> Option<Bucket> {
-        Some(match (&caller.who, self.forwarder()) {
+        Some(match (&caller.identity, self.forwarder()) {
             // The portal has its own limit, and one page makes many requests.
             _ if self.listener.is_none() => return None,
-            (Who::Replica(_), _) => return None,
+            (CallerIdentity::Replica(_), _) => return None,
             (_, Some(province)) => Bucket(|rates| &rates.provinces, !u64::from(province.code())),
-            (Who::Subscriber(msisdn), _) => Bucket(|rates| &rates.subscribers, msisdn.number()),
-            (Who::Staff(rights, _), _) => Bucket::of(rights),
-            _ => Bucket(|rates| &rates.addresses, key_of_address(self.address())),
+            (CallerIdentity::Subscriber(msisdn), _) => Bucket(|rates| &rates.subscribers, msisdn.number()),
+            (CallerIdentity::Staff(principal, _), _) => Bucket::of(principal),
+            _ => Bucket(|rates| &rates.addresses, address_key(self.address())),
         })
     }
 
@@ -73,8 +73,8 @@ impl AccessCheck<'_> {
         self.bucket(caller).map_or(Ok(()), |Bucket(kind, key)| self.api.charge(kind, key))
     }
 
-    pub(super) fn check_rate_of(&self, rights: &Rights) -> Result<(), Problem> {
-        let Bucket(kind, key) = Bucket::of(rights);
+    pub(super) fn check_rate_of(&self, principal: &Principal) -> Result<(), Problem> {
+        let Bucket(kind, key) = Bucket::of(principal);
         self.api.charge(kind, key)
     }
 }

@@ -1,14 +1,14 @@
 //! Accounting alarms (accounting 8.2).
 
 use axum::extract::State;
-use mpss_core::accounting::alarms::holding;
+use mpss_core::accounting::alarms::active;
 use mpss_core::request_error::RequestError;
 use mpss_http::response;
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -18,15 +18,15 @@ pub(super) fn routes() -> Vec<Route> {
 /// The active alarms.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = AccountingAlarms)]
-struct AlarmsBody {
+struct AlarmsResponse {
     /// Alarms by cause, oldest first; at most 100 for each cause.
-    alarms: Vec<AlarmBody>,
+    alarms: Vec<AlarmInfo>,
 }
 
 /// A condition that needs the attention of finance staff.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = AccountingAlarm)]
-struct AlarmBody {
+struct AlarmInfo {
     /// Cause of the alarm, such as `file_missing`.
     #[schema(example = "file_missing")]
     code: &'static str,
@@ -43,13 +43,13 @@ struct AlarmBody {
 /// Returns the province's alarms, and those about the disk of the responding node.
 #[utoipa::path(
     get, path = "/v1/accounting/alarms", tag = "accounting", operation_id = "list_accounting_alarms",
-    responses((status = 200, description = "The active alarms", body = AlarmsBody)),
+    responses((status = 200, description = "The active alarms", body = AlarmsResponse)),
 )]
-async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     api.context.replica.read_linearizable(|_| ()).await.map_err(RequestError::from)?;
-    let alarms = holding(&api.context).into_iter();
+    let alarms = active(&api.context).into_iter();
     let alarms =
-        alarms.map(|alarm| AlarmBody { code: alarm.code.name(), about: alarm.about, since: alarm.since.to_string() });
-    Ok(response::found(&AlarmsBody { alarms: alarms.collect() }))
+        alarms.map(|alarm| AlarmInfo { code: alarm.code.name(), about: alarm.about, since: alarm.since.to_string() });
+    Ok(response::found(&AlarmsResponse { alarms: alarms.collect() }))
 }

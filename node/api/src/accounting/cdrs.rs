@@ -6,16 +6,16 @@ use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, ETAG};
 use axum::response::IntoResponse;
 use mpss_core::accounting::{cdr_files, journal};
 use mpss_core::request_error::RequestError;
-use mpss_domain::accounting::cdrs::{CdrFile, Receipt, Rendered};
-use mpss_domain::{Outcome, Verb};
+use mpss_domain::accounting::cdrs::{CdrFile, Receipt, RenderedDigest};
+use mpss_domain::{Command, Outcome};
 use mpss_http::validation::field;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::uploads::request_of_file;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -28,9 +28,9 @@ const PAGE: (usize, usize) = (100, 1_000);
 /// A page of CDR files.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = CdrFilePage)]
-struct PageBody {
+struct CdrFilePage {
     /// Files in order of their numbers, without gaps.
-    files: Vec<FileBody>,
+    files: Vec<CdrFileResponse>,
     /// Number of the newest file; 0 before the first.
     newest: u64,
 }
@@ -38,7 +38,7 @@ struct PageBody {
 /// A closed CDR file.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = CdrFile)]
-struct FileBody {
+struct CdrFileResponse {
     /// Sequence number, counting from 1 without gaps.
     number: u64,
     /// File name.
@@ -60,13 +60,13 @@ struct FileBody {
     /// Its length in bytes.
     bytes: u64,
     /// The billing system's receipt; null until it arrives, and after 400 days.
-    receipt: Option<ReceiptBody>,
+    receipt: Option<ReceiptResponse>,
 }
 
 /// The billing system's receipt for a file.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = CdrReceipt)]
-struct ReceiptBody {
+struct ReceiptResponse {
     /// The file's number.
     number: u64,
     /// Number of records accepted.
@@ -75,23 +75,25 @@ struct ReceiptBody {
     rejected: u64,
 }
 
-impl ReceiptBody {
+impl ReceiptResponse {
     const fn of(number: u64, receipt: &Receipt) -> Self {
         Self { number, accepted: receipt.accepted, rejected: receipt.rejected.len() as u64 }
     }
 }
 
-impl FileBody {
+impl CdrFileResponse {
     async fn of(api: &ApiState, number: u64) -> Result<Self, Problem> {
         let context = &api.context;
         let row = context.replica.read(|state| {
-            state.cdr_file(number).map(|row| (row.file, row.receipt.as_ref().map(|told| ReceiptBody::of(number, told))))
+            state
+                .cdr_file(number)
+                .map(|row| (row.file, row.receipt.as_ref().map(|response| ReceiptResponse::of(number, response))))
         });
         let (file, receipt): (CdrFile, _) = match row {
             Some(row) => row,
-            None => (journal::read(context, move |history| journal::cdr_file(history, number)).await?, None),
+            None => (journal::read(context, move |journal| journal::cdr_file(journal, number)).await?, None),
         };
-        let Rendered { sha256, bytes } = cdr_files::digest(context, number).await?;
+        let RenderedDigest { sha256, bytes } = cdr_files::digest(context, number).await?;
         Ok(Self {
             number,
             name: file.name(),
@@ -109,7 +111,7 @@ impl FileBody {
 
 fn whole_number(name: &'static str, text: &str) -> Result<u64, Problem> {
     let number = text.parse().ok().filter(|number| *number <= field::NUMBER_MAX);
-    number.ok_or_else(|| Problem::field(EdgeCode::OutOfRange, name, "a whole number"))
+    number.ok_or_else(|| Problem::field(ErrorCode::OutOfRange, name, "a whole number"))
 }
 
 /// Returns the number of the newest file, by a linearizable read.
@@ -126,41 +128,41 @@ async fn newest(api: &ApiState) -> Result<u64, RequestError> {
         ("after" = Option<u64>, Query, description = "Only files with a higher number"),
         ("limit" = Option<u64>, Query, description = "Page size, 1 to 1000; default 100"),
     ),
-    responses((status = 200, description = "A page", body = PageBody)),
+    responses((status = 200, description = "A page", body = CdrFilePage)),
 )]
-async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["after", "limit"])?;
     let after = query.get("after").map_or(Ok(0), |text| whole_number("after", text))?;
     let (limit, newest) = (query.limit("limit", PAGE.0, PAGE.1)?, newest(&api).await?);
-    let (clock, mut files) = (&api.context.seams.clock, Vec::new());
+    let (clock, mut files) = (&api.context.env.clock, Vec::new());
     // A file without a recorded digest has to be rendered. Return a short page rather than time out.
-    let enough = clock.monotonic() + api.options.request_deadline / 2;
+    let enough = clock.monotonic() + api.options.request_timeout / 2;
     for number in (after + 1..=newest).take(limit) {
-        files.push(FileBody::of(&api, number).await?);
+        files.push(CdrFileResponse::of(&api, number).await?);
         if clock.monotonic() > enough {
             break;
         }
     }
-    Ok(response::found(&PageBody { files, newest }))
+    Ok(response::found(&CdrFilePage { files, newest }))
 }
 
 /// Get a CDR file.
 ///
 /// Every node always returns the same bytes.
 #[utoipa::path(
-    get, path = "/v1/cdr-files/{number}", tag = "accounting", operation_id = "show_cdr_file",
+    get, path = "/v1/cdr-files/{number}", tag = "accounting", operation_id = "get_cdr_file",
     params(("number" = u64, Path, description = "The file's number", example = 1)),
     responses((
         status = 200, description = "The file", body = String, content_type = "text/plain",
         headers(("ETag" = String, description = "Its SHA-256 in hex, in quotes")),
     )),
 )]
-async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let number = whole_number("number", call.param("number"))?;
     newest(&api).await?;
     let cdr_files::RenderedFile { file, bytes, digest } =
-        cdr_files::rendered(&api.context, number).await.map_err(|error| Problem::from(error).of_path())?;
+        cdr_files::rendered(&api.context, number).await.map_err(|error| Problem::from(error).for_path_resource())?;
     let recorded = api.context.replica.read(|state| state.cdr_file(number)?.rendered);
     let sha256 = hex::encode(recorded.unwrap_or(digest).sha256);
     let headers = [
@@ -183,15 +185,15 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
         ("Idempotency-Key" = Option<String>, Header, description = "Not needed: the same receipt again changes nothing"),
     ),
     request_body(content = String, content_type = "text/plain"),
-    responses((status = 200, description = "Recorded", body = ReceiptBody)),
+    responses((status = 200, description = "Recorded", body = ReceiptResponse)),
 )]
-async fn receipt(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn receipt(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let number = whole_number("number", call.param("number"))?;
-    let request = request_of_file(&call, Rendered::of(&call.body).sha256)?;
+    let request = request_of_file(&call, RenderedDigest::of(&call.body).sha256)?;
     let recorded = cdr_files::receipt::record(&api.context, &request, Some(number), &call.body).await;
-    let (reply, told) = recorded.map_err(|error| Problem::from(error).of_path())?;
-    let body = ReceiptBody { number, accepted: told.accepted, rejected: told.rejected.len() as u64 };
+    let (reply, response) = recorded.map_err(|error| Problem::from(error).for_path_resource())?;
+    let body = ReceiptResponse { number, accepted: response.accepted, rejected: response.rejected.len() as u64 };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }
 
@@ -200,16 +202,16 @@ async fn receipt(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 /// The file is empty if there has been no record since the previous one.
 #[utoipa::path(
     post, path = "/v1/cdr-files/close", tag = "accounting", operation_id = "close_cdr_file",
-    responses((status = 200, description = "The file", body = FileBody)),
+    responses((status = 200, description = "The file", body = CdrFileResponse)),
 )]
-async fn close(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn close(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
     call.query(&[])?;
     call.no_body()?;
-    let reply = api.propose(call.request(key, &()), Verb::CloseCdrFile(mpss_domain::command::CloseCdrFile)).await?;
-    let Outcome::CdrFile(number) = reply.outcome else { return Err(EdgeCode::Internal.into()) };
+    let reply = api.propose(call.request(key, &()), Command::CloseCdrFile(mpss_domain::command::CloseCdrFile)).await?;
+    let Outcome::CdrFile(number) = reply.outcome else { return Err(ErrorCode::Internal.into()) };
     // The file is closed, so a later failure must be reported as an unknown outcome.
-    api.context.replica.read_at(reply.index, |_| ()).await.map_err(|_| EdgeCode::OutcomeUnknown)?;
-    let file = FileBody::of(&api, number).await.map_err(|_| EdgeCode::OutcomeUnknown)?;
-    Ok(response::changed(StatusCode::OK, &FileBody { receipt: None, ..file }, &reply))
+    api.context.replica.read_at(reply.index, |_| ()).await.map_err(|_| ErrorCode::OutcomeUnknown)?;
+    let file = CdrFileResponse::of(&api, number).await.map_err(|_| ErrorCode::OutcomeUnknown)?;
+    Ok(response::changed(StatusCode::OK, &CdrFileResponse { receipt: None, ..file }, &reply))
 }

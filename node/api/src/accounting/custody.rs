@@ -6,9 +6,9 @@ use mpss_http::response;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::days::{day_in_path, not_there, view};
+use super::days::{day_in_path, missing_day, view};
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -18,7 +18,7 @@ pub(super) fn routes() -> Vec<Route> {
 /// Client money at a day cut, and its coverage.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Custody)]
-struct CustodyBody {
+struct CustodyResponse {
     /// The date in China.
     #[schema(example = "2026-11-23")]
     day: String,
@@ -35,13 +35,13 @@ struct CustodyBody {
     #[schema(example = "passed")]
     with_due: &'static str,
     /// The 50 largest receivables, overdue ones first.
-    receivables: Vec<ReceivableBody>,
+    receivables: Vec<Receivable>,
 }
 
 /// Money that a counterparty has not paid in yet.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = CustodyReceivable)]
-struct ReceivableBody {
+struct Receivable {
     /// The party that has collected the money and not paid it in yet.
     #[schema(example = "bank")]
     counterparty: String,
@@ -58,21 +58,21 @@ struct ReceivableBody {
 ///
 /// Refused as `day_open` until the day is cut.
 #[utoipa::path(
-    get, path = "/v1/custody/{day}", tag = "accounting", operation_id = "show_custody",
+    get, path = "/v1/custody/{day}", tag = "accounting", operation_id = "get_custody",
     params(("day" = String, Path, format = Date, description = "The date in China", example = "2026-11-23")),
-    responses((status = 200, description = "The figures", body = CustodyBody)),
+    responses((status = 200, description = "The figures", body = CustodyResponse)),
 )]
-async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (day, state) = (day_in_path(&call)?, view(&api, &call).await?);
     let custody =
-        state.custody(day).ok_or_else(|| not_there(&state, day, "the day is unknown or no longer retained"))?;
-    let receivables = custody.money.receivables.iter().map(|row| ReceivableBody {
+        state.custody(day).ok_or_else(|| missing_day(&state, day, "the day is unknown or no longer retained"))?;
+    let receivables = custody.money.receivables.iter().map(|row| Receivable {
         counterparty: row.counterparty.to_string(),
         fen: row.amount.as_fen(),
         since: row.since.to_string(),
         overdue: row.overdue,
     });
-    Ok(response::found(&CustodyBody {
+    Ok(response::found(&CustodyResponse {
         day: day.to_string(),
         client_fen: custody.money.client.as_fen(),
         balance_fen: custody.balance.map(Money::as_fen),

@@ -9,13 +9,13 @@ use mpss_domain::accounting::certificate_stream;
 use mpss_domain::accounting::days::{Check, Day, DayStatus};
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{BusinessDay, Refusal};
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::positions::PairBody;
+use super::positions::PairPosition;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -25,7 +25,7 @@ pub(super) fn routes() -> Vec<Route> {
 /// Status of an accounting day.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = AccountingDayHead)]
-struct HeadBody {
+struct DaySummary {
     /// The date in China.
     #[schema(example = "2026-11-23")]
     day: String,
@@ -37,7 +37,7 @@ struct HeadBody {
     /// Index of its last log entry so far; less than `first_index` if it has none.
     last_index: u64,
     /// Checks K1 to K9; empty until the day is checked.
-    checks: Vec<CheckBody>,
+    checks: Vec<CheckResult>,
     /// SHA-256 of its certificate's payload, in hex.
     certificate_sha256: Option<String>,
 }
@@ -45,7 +45,7 @@ struct HeadBody {
 /// One of the checks at the cut.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = DayCheck)]
-struct CheckBody {
+struct CheckResult {
     /// `K1`, `K2`, `K3`, `K4`, `K5`, `K6`, `K7`, `K8` or `K9`.
     #[schema(example = "K1")]
     id: String,
@@ -65,23 +65,23 @@ struct CheckBody {
 /// An accounting day.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = AccountingDay)]
-struct DayBody {
+struct DayResponse {
     #[serde(flatten)]
-    head: HeadBody,
+    summary: DaySummary,
     /// Trial balance at the cut, or now for the open day. It is retained for 40 days.
-    accounts: Vec<AccountBody>,
+    accounts: Vec<AccountTotals>,
     /// The positions with other provinces that were posted with it.
-    positions: Vec<PairBody>,
+    positions: Vec<PairPosition>,
     /// Provinces whose positions are deferred to a later day.
     deferred: Vec<String>,
     /// The first 1 000 events that only one of this province and a responding province had recorded.
-    disagreements: Vec<DisagreementBody>,
+    disagreements: Vec<Disagreement>,
 }
 
 /// One account at a cut.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = DayAccount)]
-struct AccountBody {
+struct AccountTotals {
     /// Its name in the trial balance.
     #[schema(example = "due_to:51")]
     account: String,
@@ -99,7 +99,7 @@ struct AccountBody {
 /// An event on which two provinces have disagreed.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = DayDisagreement)]
-struct DisagreementBody {
+struct Disagreement {
     /// The responding province.
     #[schema(example = "51")]
     province: String,
@@ -110,14 +110,14 @@ struct DisagreementBody {
 /// The retained accounting days.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = AccountingDays)]
-struct DaysBody {
+struct DaysResponse {
     /// The open day, then the last 400, newest first.
-    days: Vec<HeadBody>,
+    days: Vec<DaySummary>,
 }
 
-impl HeadBody {
+impl DaySummary {
     fn of(row: &Day) -> Self {
-        let check = |check: &Check| CheckBody {
+        let check = |check: &Check| CheckResult {
             id: format!("K{}", check.number),
             ok: check.ok,
             books_fen: check.books,
@@ -149,42 +149,42 @@ impl HeadBody {
 /// List accounting days.
 #[utoipa::path(
     get, path = "/v1/accounting/days", tag = "accounting", operation_id = "list_accounting_days",
-    responses((status = 200, description = "The days", body = DaysBody)),
+    responses((status = 200, description = "The days", body = DaysResponse)),
 )]
-async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let state = view(&api, &call).await?;
-    let mut days: Vec<_> = state.days().map(HeadBody::of).chain([HeadBody::open(&state)]).collect();
+    let mut days: Vec<_> = state.days().map(DaySummary::of).chain([DaySummary::open(&state)]).collect();
     days.reverse();
-    Ok(response::found(&DaysBody { days }))
+    Ok(response::found(&DaysResponse { days }))
 }
 
 /// Get an accounting day.
 ///
 /// Returns the day of the responding node's province. A day that has not begun is refused as `day_open`.
 #[utoipa::path(
-    get, path = "/v1/accounting/days/{day}", tag = "accounting", operation_id = "show_accounting_day",
+    get, path = "/v1/accounting/days/{day}", tag = "accounting", operation_id = "get_accounting_day",
     params(("day" = String, Path, format = Date, description = "The date in China", example = "2026-11-23")),
-    responses((status = 200, description = "The day", body = DayBody)),
+    responses((status = 200, description = "The day", body = DayResponse)),
 )]
-async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (day, state) = (day_in_path(&call)?, view(&api, &call).await?);
     let row = state.day(day);
-    let head = if day == state.open_day() { Some(HeadBody::open(&state)) } else { row.map(HeadBody::of) };
-    let head = head.ok_or_else(|| not_there(&state, day, "the day is unknown or no longer retained"))?;
-    let accounts = state.books_at(day).unwrap_or_default().into_iter().map(|line| AccountBody {
+    let summary = if day == state.open_day() { Some(DaySummary::open(&state)) } else { row.map(DaySummary::of) };
+    let summary = summary.ok_or_else(|| missing_day(&state, day, "the day is unknown or no longer retained"))?;
+    let accounts = state.books_at(day).unwrap_or_default().into_iter().map(|line| AccountTotals {
         account: line.name,
         debit_fen: line.debit,
         credit_fen: line.credit,
         balance_fen: line.debit - line.credit,
     });
     let disagreements = row.iter().flat_map(|row| &row.disagreements);
-    Ok(response::found(&DayBody {
-        head,
+    Ok(response::found(&DayResponse {
+        summary,
         accounts: accounts.collect(),
-        positions: row.iter().flat_map(|row| &row.positions).map(PairBody::of).collect(),
+        positions: row.iter().flat_map(|row| &row.positions).map(PairPosition::of).collect(),
         deferred: row.iter().flat_map(|row| &row.deferred).map(ToString::to_string).collect(),
         disagreements: disagreements
-            .map(|(peer, detail)| DisagreementBody { province: peer.to_string(), detail: detail.clone() })
+            .map(|(peer, detail)| Disagreement { province: peer.to_string(), detail: detail.clone() })
             .collect(),
     }))
 }
@@ -195,26 +195,27 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 /// by the national platform. Its bytes never change. 404 until the day is certified. `mpss verify-close` checks it
 /// offline.
 #[utoipa::path(
-    get, path = "/v1/accounting/days/{day}/certificate", tag = "accounting", operation_id = "show_day_certificate",
+    get, path = "/v1/accounting/days/{day}/certificate", tag = "accounting", operation_id = "get_day_certificate",
     params(("day" = String, Path, format = Date, description = "The date in China", example = "2026-11-23")),
     responses((status = 200, description = "The JWS", body = Object, content_type = "application/json")),
 )]
-async fn certificate(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn certificate(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (day, state) = (day_in_path(&call)?, view(&api, &call).await?);
     let is_certified = state.day(day).is_some_and(|row| row.status == DayStatus::Certified);
-    let found = journal::read(&api.context, move |history| {
+    let found = journal::read(&api.context, move |journal| {
         let mut found = None;
-        let read = journal::each_record(history, certificate_stream(day), 1..=1, |record| found = Some(record.body));
+        let read =
+            journal::for_each_record(journal, certificate_stream(day), 1..=1, |record| found = Some(record.body));
         match read {
             // The journal retains certificates longer than the state retains days. Wait only for one that the state
             // knows.
-            Err(JournalError::NotYet(_)) if !is_certified => Ok(None),
+            Err(JournalError::Behind(_)) if !is_certified => Ok(None),
             read => read.map(|()| found),
         }
     });
     match found.await? {
         Some(JournalBody::DayCertified(_, jws)) => Ok(([(CONTENT_TYPE, "application/json")], jws).into_response()),
-        _ => Err(not_there(&state, day, "the day is not certified")),
+        _ => Err(missing_day(&state, day, "the day is not certified")),
     }
 }
 
@@ -225,14 +226,14 @@ pub(super) async fn view(api: &ApiState, call: &ApiRequest) -> Result<mpss_domai
 }
 
 pub(super) fn day_in_path(call: &ApiRequest) -> Result<BusinessDay, Problem> {
-    call.param("day").parse().map_err(|_| Problem::field(EdgeCode::InvalidTime, "day", "a date such as 2026-11-23"))
+    call.param("day").parse().map_err(|_| Problem::field(ErrorCode::InvalidTime, "day", "a date such as 2026-11-23"))
 }
 
 /// Returns `day_open` for a day that is not cut yet, and otherwise a 404.
-pub(super) fn not_there(state: &mpss_domain::State, day: BusinessDay, why: &'static str) -> Problem {
+pub(super) fn missing_day(state: &mpss_domain::State, day: BusinessDay, reason: &'static str) -> Problem {
     if day >= state.open_day() {
         Problem::refused(Refusal::DayOpen)
     } else {
-        Problem::detailed(EdgeCode::UnknownRoute, why)
+        Problem::detailed(ErrorCode::UnknownRoute, reason)
     }
 }

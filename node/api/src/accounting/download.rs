@@ -5,9 +5,9 @@ use axum::http::HeaderValue;
 use axum::http::header::{ACCEPT, CONTENT_DISPOSITION, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
 use axum::response::Response;
 use futures::StreamExt as _;
-use mpss_core::accounting::sheet::Download;
+use mpss_core::accounting::csv_writer::Download;
 
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 
 pub(super) const CSV: &str = "text/csv; charset=utf-8";
 
@@ -24,7 +24,7 @@ pub(super) fn as_file(mut response: Response, media_type: &'static str, name: &s
 }
 
 /// Streams a CSV file. A failure before the first part is a problem response; a later one aborts the connection.
-pub(super) async fn csv(name: &str, mut parts: Download) -> Answer {
+pub(super) async fn csv(name: &str, mut parts: Download) -> HandlerResult {
     let first = parts.next().await.transpose()?;
     let body = Body::from_stream(futures::stream::iter(first.map(Ok)).chain(parts));
     Ok(as_file(Response::default(), CSV, &format!("{name}.csv"), body))

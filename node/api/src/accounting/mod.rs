@@ -5,10 +5,10 @@ use crate::access::Route;
 mod alarms;
 mod balancing;
 mod cdrs;
+mod clearing;
 mod custody;
 mod days;
 mod download;
-mod lines;
 mod positions;
 mod reconciliations;
 mod reports;
@@ -22,7 +22,7 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     cdrs::routes,
     uploads::routes,
     reconciliations::routes,
-    lines::routes,
+    clearing::routes,
     alarms::routes,
     terms::routes,
     balancing::routes,

@@ -9,9 +9,9 @@ use mpss_http::response;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::days::{day_in_path, not_there, view};
+use super::days::{day_in_path, missing_day, view};
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -21,7 +21,7 @@ pub(super) fn routes() -> Vec<Route> {
 /// The debts between two provinces.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = PositionPair)]
-pub(super) struct PairBody {
+pub(super) struct PairPosition {
     /// The province with the lower code.
     #[schema(example = "44")]
     one: String,
@@ -37,7 +37,7 @@ pub(super) struct PairBody {
     from_day: String,
 }
 
-impl PairBody {
+impl PairPosition {
     pub(super) fn of(pair: &Position) -> Self {
         Self {
             one: pair.one.to_string(),
@@ -52,7 +52,7 @@ impl PairBody {
 /// A province's net position.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = PositionNet)]
-struct NetBody {
+struct NetPosition {
     /// Code of the province.
     #[schema(example = "44")]
     province: String,
@@ -63,16 +63,16 @@ struct NetBody {
 /// The positions of a day.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Positions)]
-struct PositionsBody {
+struct PositionsResponse {
     /// The date in China.
     #[schema(example = "2026-11-23")]
     day: String,
     /// False while a province reports only the sums of its own entries.
     netted: bool,
     /// Pairs of provinces that had entries.
-    pairs: Vec<PairBody>,
+    pairs: Vec<PairPosition>,
     /// The net of each province.
-    nets: Vec<NetBody>,
+    nets: Vec<NetPosition>,
     /// Sum of the nets: 0.
     sum_fen: i64,
     /// Provinces whose positions are deferred to a later day.
@@ -86,24 +86,24 @@ struct PositionsBody {
 /// The national platform returns its netting, or 404 until there is one. A province returns its own pairs, even before
 /// netting.
 #[utoipa::path(
-    get, path = "/v1/positions/{day}", tag = "accounting", operation_id = "show_positions",
+    get, path = "/v1/positions/{day}", tag = "accounting", operation_id = "get_positions",
     params(("day" = String, Path, format = Date, description = "The date in China", example = "2026-11-23")),
-    responses((status = 200, description = "The positions", body = PositionsBody)),
+    responses((status = 200, description = "The positions", body = PositionsResponse)),
 )]
-async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (day, state) = (day_in_path(&call)?, view(&api, &call).await?);
     let (netting, netted) = if api.here().is_national() {
-        (state.netting(day).cloned().ok_or_else(|| not_there(&state, day, "the day is not netted"))?, true)
+        (state.netting(day).cloned().ok_or_else(|| missing_day(&state, day, "the day is not netted"))?, true)
     } else {
-        own_pairs(&state, day).ok_or_else(|| not_there(&state, day, "the day is unknown or no longer retained"))?
+        own_pairs(&state, day).ok_or_else(|| missing_day(&state, day, "the day is unknown or no longer retained"))?
     };
     let nets = netting.nets().into_iter();
     let nets: Vec<_> =
-        nets.map(|(province, net)| NetBody { province: province.to_string(), net_fen: net.as_fen() }).collect();
-    Ok(response::found(&PositionsBody {
+        nets.map(|(province, net)| NetPosition { province: province.to_string(), net_fen: net.as_fen() }).collect();
+    Ok(response::found(&PositionsResponse {
         day: day.to_string(),
         netted,
-        pairs: netting.pairs.iter().map(PairBody::of).collect(),
+        pairs: netting.pairs.iter().map(PairPosition::of).collect(),
         sum_fen: nets.iter().map(|net| net.net_fen).sum(),
         nets,
         absent: netting.absent.iter().map(ToString::to_string).collect(),

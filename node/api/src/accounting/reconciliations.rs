@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use axum::extract::State;
-use mpss_core::accounting::desk::Phase;
+use mpss_core::accounting::local_state::Phase;
 use mpss_core::request_error::RequestError;
 use mpss_core::wait_for_state::wait_for_state;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::reconciliation::{Run, RunStatus};
 use mpss_domain::base::ids::RunId;
 use mpss_domain::{Money, Refusal, State as ProvinceState};
-use mpss_http::prefer::wait_preferred;
+use mpss_http::prefer::requested_wait;
 use mpss_http::validation::field;
 use mpss_http::{Problem, response};
 use serde::Serialize;
@@ -18,7 +18,7 @@ use utoipa::ToSchema;
 
 use super::uploads::day_of;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::orders::preference_applied;
 
@@ -32,9 +32,9 @@ const PAGE: (usize, usize) = (200, 1_000);
 /// A page of runs.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ReconciliationPage)]
-struct PageBody {
+struct RunPage {
     /// Runs, oldest first.
-    runs: Vec<RunBody>,
+    runs: Vec<RunResponse>,
     /// Value of `after` for the next page; null on the last page.
     next_after: Option<String>,
 }
@@ -42,7 +42,7 @@ struct PageBody {
 /// The reconciliation of one counterparty and one day.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Reconciliation)]
-struct RunBody {
+struct RunResponse {
     /// Run id.
     #[schema(example = "X20261124020000000-44-00001")]
     run_id: String,
@@ -58,7 +58,7 @@ struct RunBody {
     #[schema(example = "matched")]
     status: &'static str,
     /// The current file; null before the first.
-    file: Option<FileBody>,
+    file: Option<ImportedFileInfo>,
     /// Number of lines in each class, in the newest complete result.
     #[schema(value_type = BTreeMap<String, u64>)]
     counts: BTreeMap<&'static str, u64>,
@@ -66,7 +66,7 @@ struct RunBody {
     #[schema(value_type = BTreeMap<String, i64>)]
     sums_fen: BTreeMap<&'static str, i64>,
     /// Progress of the matching.
-    progress: ProgressBody,
+    progress: MatchProgress,
     /// True when differences of this run were parked in suspense.
     posted: bool,
     /// Amount that its differences currently hold in suspense, in fen; positive for a credit.
@@ -80,7 +80,7 @@ struct RunBody {
 /// An imported file of a counterparty.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ReconciliationFile)]
-struct FileBody {
+struct ImportedFileInfo {
     /// SHA-256 of its bytes, in hex.
     sha256: String,
     /// Number of its lines, without the total.
@@ -93,13 +93,13 @@ struct FileBody {
     by: String,
     /// Time of the import.
     #[schema(format = DateTime)]
-    taken_at: String,
+    imported_at: String,
 }
 
 /// Progress of the matching.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ReconciliationProgress)]
-struct ProgressBody {
+struct MatchProgress {
     /// `waiting` (for the file or its turn), `reading` (our entries), `matching`, `recording` (the result) or `done`.
     #[schema(example = "done")]
     phase: &'static str,
@@ -109,15 +109,15 @@ struct ProgressBody {
     of: u64,
 }
 
-impl RunBody {
+impl RunResponse {
     fn of(api: &ApiState, state: &ProvinceState, run: &Run) -> Self {
         let (status, lines) = (status_of(api, state, run), run.file().map_or(0, |file| file.lines));
-        let progress = match (api.context.desk.progress_of(run.id), status) {
+        let progress = match (api.context.accounting.progress_of(run.id), status) {
             (_, RunStatus::Matched | RunStatus::Differs | RunStatus::Closed) => {
-                ProgressBody { phase: "done", done: lines, of: lines }
+                MatchProgress { phase: "done", done: lines, of: lines }
             }
-            (Some(progress), _) => ProgressBody { phase: progress.phase.name(), done: progress.done, of: progress.of },
-            (None, _) => ProgressBody { phase: "waiting", done: 0, of: lines },
+            (Some(progress), _) => MatchProgress { phase: progress.phase.name(), done: progress.done, of: progress.of },
+            (None, _) => MatchProgress { phase: "waiting", done: 0, of: lines },
         };
         let (counts, result) = (state.run_counts(run), run.result.as_deref());
         Self {
@@ -126,13 +126,13 @@ impl RunBody {
             day: run.day.to_string(),
             version: run.files.len(),
             status: status.name(),
-            file: run.files.last().map(|(file, at, by)| FileBody {
+            file: run.files.last().map(|(file, at, by)| ImportedFileInfo {
                 sha256: hex::encode(file.sha256),
                 lines: file.lines,
                 sum_fen: file.sum.as_fen(),
                 layout: file.layout.to_string(),
                 by: by.clone(),
-                taken_at: at.to_string(),
+                imported_at: at.to_string(),
             }),
             counts: counts.iter().map(|(class, count)| (class.name(), count.lines)).collect(),
             sums_fen: counts.iter().map(|(class, count)| (class.name(), count.sum.as_fen())).collect(),
@@ -146,7 +146,8 @@ impl RunBody {
 }
 
 fn status_of(api: &ApiState, state: &ProvinceState, run: &Run) -> RunStatus {
-    let is_read = || api.context.desk.progress_of(run.id).is_some_and(|progress| progress.phase == Phase::Reading);
+    let is_read =
+        || api.context.accounting.progress_of(run.id).is_some_and(|progress| progress.phase == Phase::Reading);
     match state.run_status(run) {
         RunStatus::Matching if is_read() => RunStatus::Reading,
         status => status,
@@ -163,15 +164,15 @@ fn status_of(api: &ApiState, state: &ProvinceState, run: &Run) -> RunStatus {
         ("after" = Option<String>, Query, description = "Only runs after this one", example = "X20261124020000000-44-00001"),
         ("limit" = Option<u64>, Query, description = "Page size, 1 to 1000; default 200"),
     ),
-    responses((status = 200, description = "A page", body = PageBody)),
+    responses((status = 200, description = "A page", body = RunPage)),
 )]
-async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["day", "counterparty", "status", "after", "limit"])?;
     let day = query.get("day").map(day_of).transpose()?;
     let party: Option<Counterparty> =
         query.get("counterparty").map(|text| field::id("counterparty", text)).transpose()?;
-    let words: Vec<_> = RunStatus::ALL.iter().map(|status| (status.name(), *status)).collect();
-    let status = query.get("status").map(|word| field::choice("status", word, &words)).transpose()?;
+    let names: Vec<_> = RunStatus::ALL.iter().map(|status| (status.name(), *status)).collect();
+    let status = query.get("status").map(|name| field::choice("status", name, &names)).transpose()?;
     let after: Option<RunId> = query.get("after").map(|text| field::id("after", text)).transpose()?;
     let limit = query.limit("limit", PAGE.0, PAGE.1)?;
 
@@ -183,27 +184,27 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
             && party.as_ref().is_none_or(|party| *party == run.counterparty)
             && status.is_none_or(|status| status == status_of(&api, &state, run))
     });
-    let runs: Vec<_> = found.by_ref().take(limit).map(|run| RunBody::of(&api, &state, run)).collect();
+    let runs: Vec<_> = found.by_ref().take(limit).map(|run| RunResponse::of(&api, &state, run)).collect();
     let next_after = found.next().and(runs.last()).map(|run| run.run_id.clone());
-    Ok(response::found(&PageBody { runs, next_after }))
+    Ok(response::found(&RunPage { runs, next_after }))
 }
 
 /// Get a reconciliation run.
 #[utoipa::path(
-    get, path = "/v1/reconciliations/{run_id}", tag = "accounting", operation_id = "show_reconciliation",
+    get, path = "/v1/reconciliations/{run_id}", tag = "accounting", operation_id = "get_reconciliation",
     params(
         ("run_id" = String, Path, description = "Run id", example = "X20261124020000000-44-00001"),
         ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N seconds (60 at most) until all runs of its counterparty are matched"),
     ),
-    responses((status = 200, description = "The run", body = RunBody)),
+    responses((status = 200, description = "The run", body = RunResponse)),
 )]
-async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let (id, context): (RunId, _) = (field::id("run_id", call.param("run_id"))?, &api.context);
-    let missing = || Problem::refused(Refusal::RunNotFound).of_path();
+    let missing = || Problem::refused(Refusal::RunNotFound).for_path_resource();
     let party = context.replica.read_linearizable(|state| Some(state.run(id)?.counterparty.clone())).await;
     let party = party.map_err(RequestError::from)?.ok_or_else(missing)?;
-    let wait = wait_preferred(call.headers()).and_then(|wait| Some((wait, api.waits.enter()?)));
+    let wait = requested_wait(call.headers()).and_then(|wait| Some((wait, api.waits.try_acquire()?)));
     if let Some((wait, _)) = wait {
         // A file changes the results of the adjacent days, which are matched again after it.
         wait_for_state(context, wait, |state| state.runs_of(&party).all(|run| !state.is_to_match(run)).then_some(()))
@@ -211,7 +212,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     }
     let state = context.replica.read(ProvinceState::clone);
     let run = state.run(id).ok_or_else(missing)?;
-    let mut response = response::found(&RunBody::of(&api, &state, run));
+    let mut response = response::found(&RunResponse::of(&api, &state, run));
     if let Some((wait, _)) = wait {
         preference_applied(&mut response, wait);
     }

@@ -7,7 +7,7 @@ use mpss_domain::base::time::IdError;
 use mpss_domain::{BusinessDay, Reply, State};
 use mpss_http::query::Query;
 use mpss_http::validation::field;
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 
 use crate::api_state::ApiParts;
 
@@ -21,15 +21,15 @@ pub(super) async fn newest(api: &ApiParts) -> Result<State, Problem> {
 
 /// Returns a state that includes the change of `reply`. The change is applied, so a failure is an unknown outcome.
 pub(super) async fn after(api: &ApiParts, reply: &Reply) -> Result<State, Problem> {
-    api.context.replica.read_at(reply.index, State::clone).await.map_err(|_| EdgeCode::OutcomeUnknown.into())
+    api.context.replica.read_at(reply.index, State::clone).await.map_err(|_| ErrorCode::OutcomeUnknown.into())
 }
 
 pub(super) fn day(name: &'static str, text: &str) -> Result<BusinessDay, Problem> {
-    text.parse().map_err(|IdError(what)| Problem::field(EdgeCode::InvalidTime, name, what))
+    text.parse().map_err(|IdError(what)| Problem::field(ErrorCode::InvalidTime, name, what))
 }
 
 /// Returns the element of `all` whose name is `text`.
-pub(super) fn word<T: Copy>(
+pub(super) fn by_name<T: Copy>(
     name: &'static str,
     text: &str,
     all: &[T],
@@ -39,7 +39,7 @@ pub(super) fn word<T: Copy>(
 }
 
 /// Parses an optional query parameter.
-pub(super) fn chosen<T>(
+pub(super) fn optional<T>(
     query: &Query,
     name: &'static str,
     read: impl FnOnce(&'static str, &str) -> Result<T, Problem>,
@@ -53,7 +53,7 @@ pub(super) fn page<R, I: FromStr<Err = IdError> + Ord + ToString>(
     rows: impl Iterator<Item = R>,
     id: impl Fn(&R) -> I,
 ) -> Result<(Vec<R>, Option<String>), Problem> {
-    let (after, limit) = (chosen(query, "cursor", field::id::<I>)?, query.limit("limit", PAGE.0, PAGE.1)?);
+    let (after, limit) = (optional(query, "cursor", field::id::<I>)?, query.limit("limit", PAGE.0, PAGE.1)?);
     let mut rows = rows.skip_while(|row| Some(id(row)) <= after);
     let page: Vec<R> = rows.by_ref().take(limit).collect();
     let next = rows.next().and(page.last()).map(|last| id(last).to_string());

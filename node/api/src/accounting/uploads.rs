@@ -6,22 +6,22 @@ use axum::extract::{FromRequest, Request, State};
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_ENCODING, CONTENT_LENGTH};
 use http_body_util::BodyExt;
-use mpss_cluster::papers::{Finished, PaperError};
-use mpss_core::accounting::take::{Awaited, Offer, TakeError, not_stored};
+use mpss_cluster::blobs::{BlobError, Finished};
+use mpss_core::accounting::import::{FileMetadata, ImportError, PendingImport, not_stored};
 use mpss_core::caller::CallerRequest;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::{BusinessDay, Outcome, Refusal};
-use mpss_formats::{Checked, Fault};
+use mpss_formats::{CheckReport, Fault};
 use mpss_http::query::Query;
 use mpss_http::validation::field;
 use mpss_http::validation::request_id::IDEMPOTENCY_KEY;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -38,13 +38,13 @@ pub(super) fn request_of_file(call: &ApiRequest, sha256: [u8; 32]) -> Result<Cal
 }
 
 pub(super) fn day_of(text: &str) -> Result<BusinessDay, Problem> {
-    text.parse().map_err(|_| Problem::field(EdgeCode::InvalidTime, "day", "a day is written as 2026-11-23"))
+    text.parse().map_err(|_| Problem::field(ErrorCode::InvalidTime, "day", "a day is written as 2026-11-23"))
 }
 
 /// Result of importing a file.
 #[derive(Debug, Serialize, ToSchema)]
-#[schema(as = ReconciliationFileTaken)]
-struct TakenBody {
+#[schema(as = ReconciliationFileImported)]
+struct ImportResponse {
     /// The run of its counterparty and day.
     #[schema(example = "X20261124020000000-44-00001")]
     run_id: String,
@@ -57,13 +57,13 @@ struct TakenBody {
 /// Result of checking a file without importing it.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ReconciliationFileChecked)]
-struct CheckedBody {
+struct CheckResponse {
     /// Number of its lines, without the total.
     lines: u64,
     /// Sums of its completed lines.
-    sums: SumsBody,
+    sums: FileSums,
     /// The first 100 parse errors.
-    unreadable: Vec<FaultBody>,
+    unreadable: Vec<ParseError>,
     /// Error code with which the import would be refused; null if it would succeed.
     #[schema(example = "file_incomplete")]
     refusal: Option<&'static str>,
@@ -72,7 +72,7 @@ struct CheckedBody {
 /// Unsigned sums of a file.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ReconciliationFileSums)]
-struct SumsBody {
+struct FileSums {
     /// Amounts, in fen.
     amount_fen: u64,
     /// Fees, in fen.
@@ -82,7 +82,7 @@ struct SumsBody {
 /// A parse error in a file.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ReconciliationFileFault)]
-struct FaultBody {
+struct ParseError {
     /// The line; the header is 1, and 0 is the file as a whole.
     line: u64,
     /// The column's name; may be empty.
@@ -94,26 +94,26 @@ struct FaultBody {
 /// The body of a 200 response.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(untagged)]
-#[schema(as = ReconciliationFileSeen)]
-enum SeenBody {
-    Repeated(TakenBody),
-    Checked(CheckedBody),
+#[schema(as = ReconciliationFileResult)]
+enum UploadResponse {
+    Repeated(ImportResponse),
+    Checked(CheckResponse),
 }
 
-impl From<Checked> for CheckedBody {
-    fn from(Checked { summary, mut unreadable, faults, refusal }: Checked) -> Self {
+impl From<CheckReport> for CheckResponse {
+    fn from(CheckReport { summary, mut unreadable, faults, refusal }: CheckReport) -> Self {
         let mut code = None;
-        if let Some(TakeError::At(refusal, fault)) = refusal.map(TakeError::from) {
+        if let Some(ImportError::At(refusal, fault)) = refusal.map(ImportError::from) {
             code = Some(refusal.code());
             if faults < 100 && !unreadable.contains(&fault) {
                 unreadable.push(fault);
             }
         }
-        let place = |Fault { line, column, reason }| FaultBody { line, column, reason };
+        let position = |Fault { line, column, reason }| ParseError { line, column, reason };
         Self {
             lines: summary.lines,
-            sums: SumsBody { amount_fen: summary.sum_fen, fee_fen: summary.fee_fen },
-            unreadable: unreadable.into_iter().map(place).collect(),
+            sums: FileSums { amount_fen: summary.sum_fen, fee_fen: summary.fee_fen },
+            unreadable: unreadable.into_iter().map(position).collect(),
             refusal: code,
         }
     }
@@ -122,7 +122,7 @@ impl From<Checked> for CheckedBody {
 /// Upload a counterparty's file of a day (对账文件).
 ///
 /// The body is the unmodified file, of any media type. It is imported completely or not at all: `file_incomplete` and
-/// `file_not_this_one` name `line`, `column` and `reason`. A different file for the same day becomes its next version.
+/// `file_mismatch` name `line`, `column` and `reason`. A different file for the same day becomes its next version.
 #[utoipa::path(
     post, path = "/v1/reconciliations/{counterparty}/files", tag = "accounting", operation_id = "send_reconciliation_file",
     params(
@@ -134,11 +134,11 @@ impl From<Checked> for CheckedBody {
     ),
     request_body(content = String, content_type = "text/csv"),
     responses(
-        (status = 202, description = "Imported; matching has started", body = TakenBody),
-        (status = 200, description = "The same bytes again, or the result of a check", body = SeenBody),
+        (status = 202, description = "Imported; matching has started", body = ImportResponse),
+        (status = 200, description = "The same bytes again, or the result of a check", body = UploadResponse),
     ),
 )]
-async fn send(State(api): State<ApiState>, request: Request) -> Answer {
+async fn send(State(api): State<ApiState>, request: Request) -> HandlerResult {
     let (mut parts, body) = request.into_parts();
     let announced = parts.headers.remove(CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());
     let call = ApiRequest::from_request(Request::from_parts(parts, Body::empty()), &api).await?;
@@ -149,7 +149,7 @@ async fn send(State(api): State<ApiState>, request: Request) -> Answer {
     if call.staff()?.sp.is_some_and(|own| counterparty != Counterparty::Sp(own)) {
         return Err(Refusal::NotPermitted.into());
     }
-    Box::pin(take(&api, &call, &query, Offer { counterparty, day, layout: None }, (body, announced))).await
+    Box::pin(import(&api, &call, &query, FileMetadata { counterparty, day, layout: None }, (body, announced))).await
 }
 
 /// Upload the SP's own file of a day.
@@ -164,18 +164,24 @@ async fn send(State(api): State<ApiState>, request: Request) -> Answer {
     ),
     request_body(content = String, content_type = "text/csv"),
     responses(
-        (status = 202, description = "Imported; matching has started", body = TakenBody),
-        (status = 200, description = "The same bytes again, or the result of a check", body = SeenBody),
+        (status = 202, description = "Imported; matching has started", body = ImportResponse),
+        (status = 200, description = "The same bytes again, or the result of a check", body = UploadResponse),
     ),
 )]
-async fn send_own(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn send_own(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let counterparty = Counterparty::Sp(call.sp()?);
     let query = call.query(&["layout", "check"])?;
-    let offer = Offer { counterparty, day: day_of(call.param("day"))?, layout: None };
-    Box::pin(take(&api, &call, &query, offer, (call.body.clone().into(), None))).await
+    let offer = FileMetadata { counterparty, day: day_of(call.param("day"))?, layout: None };
+    Box::pin(import(&api, &call, &query, offer, (call.body.clone().into(), None))).await
 }
 
-async fn take(api: &ApiState, call: &ApiRequest, query: &Query, offer: Offer, body: (Body, Option<u64>)) -> Answer {
+async fn import(
+    api: &ApiState,
+    call: &ApiRequest,
+    query: &Query,
+    offer: FileMetadata,
+    body: (Body, Option<u64>),
+) -> HandlerResult {
     let layout = query.get("layout").map(|name| field::id("layout", name)).transpose()?;
     let is_check = query.flag("check")?;
     // Validate the key before receiving what may be a gigabyte.
@@ -188,43 +194,47 @@ async fn take(api: &ApiState, call: &ApiRequest, query: &Query, offer: Offer, bo
         .iter()
         .any(|encoding| !encoding.as_bytes().eq_ignore_ascii_case(b"identity"))
     {
-        return Err(Problem::field(EdgeCode::UnsupportedMediaType, "content-encoding", "send the file uncompressed"));
+        return Err(Problem::field(ErrorCode::UnsupportedMediaType, "content-encoding", "send the file uncompressed"));
     }
-    let awaited =
-        Awaited::of(&api.context, Offer { layout, ..offer }).await.map_err(|error| match Problem::from(error) {
-            problem if problem.code() == Refusal::SpNotFound.code() => problem.of_path(),
-            problem => problem,
-        })?;
-    let paper = stored(api, body).await?;
+    let pending_import =
+        PendingImport::of(&api.context, FileMetadata { layout, ..offer }).await.map_err(
+            |error| match Problem::from(error) {
+                problem if problem.code() == Refusal::SpNotFound.code() => problem.for_path_resource(),
+                problem => problem,
+            },
+        )?;
+    let blob = store_blob(api, body).await?;
     if is_check {
-        return Ok(response::found(&SeenBody::Checked(awaited.check(&api.context, paper).await?.into())));
+        return Ok(response::found(&UploadResponse::Checked(pending_import.check(&api.context, blob).await?.into())));
     }
-    let reply = awaited.take(&api.context, &request_of_file(call, paper.id())?, paper).await?;
-    let Outcome::FileTaken { run, version, repeated } = reply.outcome else { return Err(EdgeCode::Internal.into()) };
-    let body = TakenBody { run_id: run.to_string(), version, repeated };
+    let reply = pending_import.import(&api.context, &request_of_file(call, blob.id())?, blob).await?;
+    let Outcome::FileImported { run, version, repeated } = reply.outcome else {
+        return Err(ErrorCode::Internal.into());
+    };
+    let body = ImportResponse { run_id: run.to_string(), version, repeated };
     Ok(if repeated {
-        response::changed(StatusCode::OK, &SeenBody::Repeated(body), &reply)
+        response::changed(StatusCode::OK, &UploadResponse::Repeated(body), &reply)
     } else {
         response::accepted(&body, &reply, &format!("/v1/reconciliations/{run}"))
     })
 }
 
 /// Streams the body into an uncommitted blob. The timeout applies to each frame, not to the whole upload.
-async fn stored(api: &ApiState, (mut body, announced): (Body, Option<u64>)) -> Result<Finished, Problem> {
+async fn store_blob(api: &ApiState, (mut body, announced): (Body, Option<u64>)) -> Result<Finished, Problem> {
     let (context, bytes_max) = (&api.context, api.context.settings.accounting.file_bytes_max);
-    let failed = |error: PaperError| Problem::from(not_stored(context, &error));
+    let failed = |error: BlobError| Problem::from(not_stored(context, &error));
     if announced.is_some_and(|bytes| bytes > bytes_max) {
-        return Err(failed(PaperError::TooLarge { bytes_max }));
+        return Err(failed(BlobError::TooLarge { bytes_max }));
     }
-    let mut draft = context.replica.papers().begin(bytes_max).await.map_err(failed)?;
+    let mut draft = context.replica.blobs().begin(bytes_max).await.map_err(failed)?;
     loop {
         let frame = tokio::select! {
             biased;
             frame = body.frame() => frame,
-            () = context.seams.clock.sleep(api.options.body_deadline) => return Err(EdgeCode::BodyIncomplete.into()),
+            () = context.env.clock.sleep(api.options.body_timeout) => return Err(ErrorCode::BodyIncomplete.into()),
         };
         let Some(frame) = frame else { return draft.finish().await.map_err(failed) };
-        if let Ok(data) = frame.map_err(|_| EdgeCode::BodyIncomplete)?.into_data() {
+        if let Ok(data) = frame.map_err(|_| ErrorCode::BodyIncomplete)?.into_data() {
             draft.write(&data).await.map_err(failed)?;
         }
     }

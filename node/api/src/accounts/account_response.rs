@@ -5,14 +5,14 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{Account, AccountStatus, BusinessDay, Money, ProvinceId};
 
 /// Describes `account` on `today` at `log_index`. The balance is included only if the platform holds the funds
-/// (`kept_here`).
+/// (`is_held_here`).
 pub(crate) fn account_response(
     account: &Account,
-    kept_here: bool,
+    is_held_here: bool,
     today: BusinessDay,
     log_index: u64,
 ) -> AccountResponse {
-    let money = |amount: Money| kept_here.then(|| amount.to_string());
+    let money = |amount: Money| is_held_here.then(|| amount.to_string());
     let frozen_until = match account.status {
         AccountStatus::Frozen { until } => until.map(|until| until.to_string()),
         _ => None,

@@ -7,24 +7,24 @@ use mpss_domain::state::journal::{JournalBody, PostingReason, StatementLine};
 use mpss_domain::{AccountId, JournalRecord, LogTime, RecordPosition, Refusal};
 use mpss_http::query::Query;
 use mpss_http::validation::field;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::{ApiParts, ApiState};
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(show, SubscriberLook).forward_by_id::<AccountId>()]
+    vec![route!(show, SubscriberRead).forward_by_id::<AccountId>()]
 }
 
 /// The maximum page size.
 const PAGE_MAX: usize = 500;
 /// The default page size.
-const PAGE_USUAL: usize = 100;
+const PAGE_DEFAULT: usize = 100;
 /// The maximum number of records scanned for one page. A page that is not full by then returns a cursor.
 const RECORDS_MAX: usize = 5_000;
 /// The number of records in one journal read.
-const RECORDS_AT_ONCE: usize = 128;
+const RECORDS_PER_READ: usize = 128;
 
 /// Returns the statement entry of `account` in `record`, if any.
 fn statement_entry(record: &JournalRecord, account: AccountId) -> Option<StatementEntry> {
@@ -33,7 +33,7 @@ fn statement_entry(record: &JournalRecord, account: AccountId) -> Option<Stateme
     if line.account != account {
         return None;
     }
-    let (kind, reference, refund_id) = reason_in_words(reason)?;
+    let (kind, reference, refund_id) = describe_reason(reason)?;
     Some(StatementEntry {
         at: record.at.to_string(),
         kind: kind.to_owned(),
@@ -49,7 +49,7 @@ fn statement_entry(record: &JournalRecord, account: AccountId) -> Option<Stateme
 }
 
 /// Returns the kind, reference and refund id of a posting, as the API reports them.
-pub(crate) fn reason_in_words(reason: &PostingReason) -> Option<(&'static str, Option<String>, Option<String>)> {
+pub(crate) fn describe_reason(reason: &PostingReason) -> Option<(&'static str, Option<String>, Option<String>)> {
     Some(match reason {
         PostingReason::Purchase(order) => ("purchase", Some(order.to_string()), None),
         PostingReason::Clearing(order) => ("clearing", Some(order.to_string()), None),
@@ -75,8 +75,10 @@ pub(crate) fn reason_in_words(reason: &PostingReason) -> Option<(&'static str, O
 pub(crate) fn journal_cursor(query: &Query) -> Result<Option<RecordPosition>, Problem> {
     let cursor = query.get("cursor").map(|text| {
         let number = text.parse().ok().filter(|_| text.bytes().all(|byte| byte.is_ascii_digit()));
-        let what = "use next_cursor of the previous page";
-        number.map(RecordPosition::from_number).ok_or_else(|| Problem::field(EdgeCode::InvalidCursor, "cursor", what))
+        let detail = "use next_cursor of the previous page";
+        number
+            .map(RecordPosition::from_number)
+            .ok_or_else(|| Problem::field(ErrorCode::InvalidCursor, "cursor", detail))
     });
     cursor.transpose()
 }
@@ -92,7 +94,7 @@ struct Period {
 ///
 /// The first page has the newest entries. The cursor leads to older ones.
 #[utoipa::path(
-    get, path = "/v1/accounts/{id}/statement", tag = "accounts", operation_id = "show_statement",
+    get, path = "/v1/accounts/{id}/statement", tag = "accounts", operation_id = "get_statement",
     params(
         ("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001"),
         ("from" = Option<String>, Query, format = DateTime, description = "Not before this time (RFC 3339)", example = "2026-01-01T00:00:00+08:00"),
@@ -102,17 +104,17 @@ struct Period {
     ),
     responses((status = 200, description = "A page", body = StatementResponse)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["from", "to", "cursor", "limit"])?;
     let account: AccountId = call.id()?;
     let time = |name: &'static str| query.get(name).map(|text| field::time(name, text)).transpose();
-    let period = Period { from: time("from")?, to: time("to")?, limit: query.limit("limit", PAGE_USUAL, PAGE_MAX)? };
+    let period = Period { from: time("from")?, to: time("to")?, limit: query.limit("limit", PAGE_DEFAULT, PAGE_MAX)? };
     let cursor = journal_cursor(&query)?;
-    let look = |state: &mpss_domain::State| state.account(account).map(|found| (found.last_record, state.index()));
-    let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
-    let (newest, log_index) = found.ok_or_else(|| Problem::refused(Refusal::AccountNotFound).of_path())?;
+    let read = |state: &mpss_domain::State| state.account(account).map(|found| (found.last_record, state.index()));
+    let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
+    let (newest, log_index) = found.ok_or_else(|| Problem::refused(Refusal::AccountNotFound).for_path_resource())?;
     if cursor.is_some_and(|cursor| newest.is_none_or(|newest| cursor > newest)) {
-        return Err(Problem::field(EdgeCode::InvalidCursor, "cursor", "this account has no such record"));
+        return Err(Problem::field(ErrorCode::InvalidCursor, "cursor", "this account has no such record"));
     }
     let (entries, next) = api.statement(account, cursor.or(newest), &period).await?;
     let next_cursor = next.map(|next| next.number().to_string());
@@ -127,18 +129,18 @@ impl ApiParts {
         newest: Option<RecordPosition>,
         period: &Period,
     ) -> Result<(Vec<StatementEntry>, Option<RecordPosition>), Problem> {
-        let (mut entries, mut looked_at, mut next) = (Vec::new(), 0, newest);
+        let (mut entries, mut scanned, mut next) = (Vec::new(), 0, newest);
         'pages: while let Some(position) = next {
-            let records = self.home.records_back_from(position, RECORDS_AT_ONCE).await?;
+            let records = self.home.records_back_from(position, RECORDS_PER_READ).await?;
             for record in records {
-                if entries.len() == period.limit || looked_at == RECORDS_MAX {
+                if entries.len() == period.limit || scanned == RECORDS_MAX {
                     break 'pages;
                 }
                 if !belongs_to(&record, account) {
                     // The cursor was not issued for this account.
-                    return Err(Problem::field(EdgeCode::InvalidCursor, "cursor", "this account has no such record"));
+                    return Err(Problem::field(ErrorCode::InvalidCursor, "cursor", "this account has no such record"));
                 }
-                looked_at += 1;
+                scanned += 1;
                 next = record.previous;
                 if period.from.is_some_and(|from| record.at < from) {
                     next = None;

@@ -5,37 +5,37 @@ use axum::http::StatusCode;
 use mpss_api_types::SubscriberResponse;
 use mpss_core::request_error::RequestError;
 use mpss_domain::accounts::Tier;
-use mpss_domain::{Msisdn, NumberPlan, Refusal, Verb, command};
-use mpss_http::validation::field::{self, Shown};
+use mpss_domain::{Command, Msisdn, NumberPlan, Refusal, command};
+use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::json::Str;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use mpss_routing::plan_file::operator_name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::account_response::account_response;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        route!(show, SubscriberLook).forward_by_msisdn(),
+        route!(show, SubscriberRead).forward_by_msisdn(),
         route!(record_tier, SubscriberTier).forward_by_msisdn().unmasked(),
     ]
 }
 
 /// Get a subscriber with its accounts.
 #[utoipa::path(
-    get, path = "/v1/subscribers/{msisdn}", tag = "accounts", operation_id = "show_subscriber",
+    get, path = "/v1/subscribers/{msisdn}", tag = "accounts", operation_id = "get_subscriber",
     params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
     responses((status = 200, description = "The subscriber", body = SubscriberResponse)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let msisdn = call.msisdn()?;
     api.admit(msisdn.number())?;
-    let wall = api.wall();
+    let wall = api.wall_time();
     let found = api.context.replica.read_linearizable(|state| {
         let now = state.now().max(wall);
         let plan: &NumberPlan = state.plan();
@@ -59,23 +59,25 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
             .to_owned(),
             accounts: accounts
                 .map(|account| {
-                    let kept_here = state.link(account.id).is_none();
-                    account_response(account, kept_here, now.business_day(), state.index())
+                    let is_held_here = state.link(account.id).is_none();
+                    account_response(account, is_held_here, now.business_day(), state.index())
                 })
                 .collect(),
             log_index: state.index(),
         }))
     });
-    let found =
-        found.await.map_err(RequestError::from)?.map_err(|refusal: Refusal| Problem::refused(refusal).of_path())?;
-    Ok(response::found(&found.ok_or(EdgeCode::SubscriberNotFound)?))
+    let found = found
+        .await
+        .map_err(RequestError::from)?
+        .map_err(|refusal: Refusal| Problem::refused(refusal).for_path_resource())?;
+    Ok(response::found(&found.ok_or(ErrorCode::SubscriberNotFound)?))
 }
 
 /// Result of an identity check.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = RecordTier)]
-pub(crate) struct TierAsk<'a> {
+pub(crate) struct TierRequest<'a> {
     /// The real-name tier established by the check: `anonymous`, `basic` or `full`.
     #[serde(borrow)]
     #[schema(value_type = String, example = "full")]
@@ -85,10 +87,10 @@ pub(crate) struct TierAsk<'a> {
 /// The tier of a subscriber.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = RecordedTier)]
-pub(crate) struct TierBody {
+pub(crate) struct TierResponse {
     /// The subscriber's phone number.
     #[schema(value_type = String, example = "18912345678")]
-    msisdn: Shown<Msisdn>,
+    msisdn: AsString<Msisdn>,
     /// The new real-name tier.
     #[schema(example = "full")]
     tier: &'static str,
@@ -102,16 +104,16 @@ pub(crate) struct TierBody {
 #[utoipa::path(
     put, path = "/v1/subscribers/{msisdn}/tier", tag = "accounts", operation_id = "record_tier",
     params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
-    request_body = TierAsk<'_>,
-    responses((status = 200, description = "Recorded", body = TierBody)),
+    request_body = TierRequest<'_>,
+    responses((status = 200, description = "Recorded", body = TierResponse)),
 )]
-pub(crate) async fn record_tier(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn record_tier(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, msisdn) = (call.key()?, call.msisdn()?);
-    let ask: TierAsk<'_> = call.json()?;
+    let input: TierRequest<'_> = call.json()?;
     let tiers = Tier::ALL.map(|tier| (tier.name(), tier));
-    let tier = field::choice("tier", ask.tier.as_str(), &tiers)?;
-    let verb = Verb::RecordTier(command::RecordTier { msisdn, tier });
-    let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
-    let body = TierBody { msisdn: Shown(msisdn), tier: tier.name(), log_index: reply.index };
+    let tier = field::choice("tier", input.tier.as_str(), &tiers)?;
+    let command = Command::RecordTier(command::RecordTier { msisdn, tier });
+    let reply = api.propose(call.request(key, &input), command).await.map_err(Problem::for_path_resource)?;
+    let body = TierResponse { msisdn: AsString(msisdn), tier: tier.name(), log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }

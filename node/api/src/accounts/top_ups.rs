@@ -9,17 +9,17 @@ use mpss_domain::rails::bank_top_up::BankTopUpStatus;
 use mpss_domain::rails::call::{Call as RailCall, Subject};
 use mpss_domain::rails::recharge::RechargeStatus;
 use mpss_domain::{AccountId, LogTime, Money, Outcome, Refusal, Reply, State as ProvinceState, TopUpId};
-use mpss_http::prefer::wait_preferred;
+use mpss_http::prefer::requested_wait;
 use mpss_http::validation::amount::amount;
-use mpss_http::validation::field::{self, Shown};
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::validation::field::{self, AsString};
+use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::card_cipher::CardPin;
 use mpss_secrets::password::PaymentPassword;
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::{ApiParts, ApiState};
 use crate::errors::{of_path, unexpected};
 use crate::orders::order_response::call_info;
@@ -27,11 +27,14 @@ use crate::orders::preference_applied;
 use crate::rails::{bank_top_up, recharge};
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(make, AccountUse | CashTopUp).masked_for_all(), route!(show, SubscriberLook).forward_by_id::<TopUpId>()]
+    vec![
+        route!(create, AccountUse | CashTopUp).masked_for_all(),
+        route!(show, SubscriberRead).forward_by_id::<TopUpId>(),
+    ]
 }
 
 /// Rejects fields that the top-up method does not use.
-pub(crate) fn only_fields(request: &TopUpRequest<'_>, fields: &[&str], way: &str) -> Result<(), Problem> {
+pub(crate) fn only_fields(request: &TopUpRequest<'_>, fields: &[&str], method: &str) -> Result<(), Problem> {
     let given = [
         ("amount", request.amount.is_some()),
         ("card_pin", request.card_pin.is_some()),
@@ -40,27 +43,27 @@ pub(crate) fn only_fields(request: &TopUpRequest<'_>, fields: &[&str], way: &str
     match given.into_iter().find(|(field, given)| *given && !fields.contains(field)) {
         None => Ok(()),
         Some((field, _)) => {
-            let what = format!("not allowed for a top-up {way}");
-            Err(Problem::field(EdgeCode::ConflictingFields, field, what))
+            let detail = format!("not allowed for a top-up {method}");
+            Err(Problem::field(ErrorCode::ConflictingFields, field, detail))
         }
     }
 }
 
 /// Returns a field that the top-up method requires.
-pub(crate) fn needed<T>(field: &'static str, given: Option<T>, way: &str) -> Result<T, Problem> {
-    given.ok_or_else(|| Problem::field(EdgeCode::MissingField, field, format!("required for a top-up {way}")))
+pub(crate) fn required_field<T>(field: &'static str, given: Option<T>, method: &str) -> Result<T, Problem> {
+    given.ok_or_else(|| Problem::field(ErrorCode::MissingField, field, format!("required for a top-up {method}")))
 }
 
 /// A top-up in cash.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = TopUp)]
-pub(crate) struct TopUpBody {
+pub(crate) struct CashTopUpResponse {
     /// The top-up's id.
     #[schema(value_type = String, example = "U20260101120000000-44-00001")]
-    top_up_id: Shown<TopUpId>,
+    top_up_id: AsString<TopUpId>,
     /// The account to credit.
     #[schema(value_type = String, example = "A20260101120000000-44-00001")]
-    account_id: Shown<AccountId>,
+    account_id: AsString<AccountId>,
     /// Amount in yuan.
     #[schema(value_type = String, example = "100.00")]
     amount: Yuan,
@@ -73,9 +76,9 @@ pub(crate) struct TopUpBody {
 
 /// A snapshot of a top-up by recharge card or bank card.
 #[derive(Debug, Clone)]
-pub(crate) struct Found {
+pub(crate) struct TopUpSnapshot {
     /// The response at the time of acceptance, which never changes.
-    taken: CardTopUpResponse,
+    initial: CardTopUpResponse,
     status: &'static str,
     amount: Money,
     balance: Option<Money>,
@@ -84,10 +87,10 @@ pub(crate) struct Found {
     calls: Vec<RailCall>,
 }
 
-impl Found {
+impl TopUpSnapshot {
     fn find(state: &ProvinceState, id: TopUpId) -> Option<Self> {
         let by_recharge_card = state.recharge(id).map(|row| Self {
-            taken: CardTopUpResponse {
+            initial: CardTopUpResponse {
                 top_up_id: id.to_string(),
                 method: "recharge_card".to_owned(),
                 status: RechargeStatus::Checking.name().to_owned(),
@@ -114,7 +117,7 @@ impl Found {
         });
         let by_bank_card = || {
             state.bank_top_up(id).map(|row| Self {
-                taken: CardTopUpResponse {
+                initial: CardTopUpResponse {
                     top_up_id: id.to_string(),
                     method: "bank_card".to_owned(),
                     status: BankTopUpStatus::Pending.name().to_owned(),
@@ -143,11 +146,11 @@ impl Found {
         by_recharge_card.or_else(by_bank_card)
     }
 
-    fn into_taken(self, log_index: u64) -> CardTopUpResponse {
-        CardTopUpResponse { log_index, ..self.taken }
+    fn into_initial(self, log_index: u64) -> CardTopUpResponse {
+        CardTopUpResponse { log_index, ..self.initial }
     }
 
-    fn into_now(self, log_index: u64) -> CardTopUpResponse {
+    fn into_current(self, log_index: u64) -> CardTopUpResponse {
         CardTopUpResponse {
             status: self.status.to_owned(),
             amount: self.amount.is_positive().then(|| self.amount.to_string()),
@@ -156,7 +159,7 @@ impl Found {
             final_at: self.final_at.map(|(at, _)| at.to_string()),
             calls: self.calls.iter().map(call_info).collect(),
             log_index,
-            ..self.taken
+            ..self.initial
         }
     }
 }
@@ -173,7 +176,7 @@ const METHODS: [(&str, Method); 3] =
     [("cash", Method::Cash), ("recharge_card", Method::RechargeCard), ("bank_card", Method::BankCard)];
 
 /// Data of a top-up, by payment method.
-enum Paid {
+enum TopUpPayment {
     Cash(Money),
     RechargeCard(CardPin),
     BankCard(Money, PaymentPassword),
@@ -190,45 +193,45 @@ const IN_CASH: &str = "in cash";
     params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
     request_body = TopUpRequest<'_>,
     responses(
-        (status = 201, description = "Topped up in cash", body = TopUpBody),
+        (status = 201, description = "Topped up in cash", body = CashTopUpResponse),
         (status = 202, description = "Accepted; the request to the recharge platform or bank is pending", body = CardTopUpResponse),
     ),
 )]
-pub(crate) async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, account): (_, AccountId) = (call.key()?, call.id()?);
-    let ask: TopUpRequest<'_> = call.json()?;
-    let money = ask.amount.as_ref().map(|text| amount("amount", text.as_str())).transpose()?;
-    let paid = match field::choice("method", ask.method.as_str(), &METHODS)? {
+    let input: TopUpRequest<'_> = call.json()?;
+    let money = input.amount.as_ref().map(|text| amount("amount", text.as_str())).transpose()?;
+    let paid = match field::choice("method", input.method.as_str(), &METHODS)? {
         Method::Cash => {
-            only_fields(&ask, &["amount"], IN_CASH)?;
-            let money = needed("amount", money, IN_CASH)?;
+            only_fields(&input, &["amount"], IN_CASH)?;
+            let money = required_field("amount", money, IN_CASH)?;
             api.cash_agent(&call, account.province())?;
-            Paid::Cash(money)
+            TopUpPayment::Cash(money)
         }
-        Method::RechargeCard => Paid::RechargeCard(recharge::card_of(&ask)?),
+        Method::RechargeCard => TopUpPayment::RechargeCard(recharge::card_of(&input)?),
         Method::BankCard => {
-            let (money, password) = bank_top_up::paid_by(&ask, money)?;
-            Paid::BankCard(money, password)
+            let (money, password) = bank_top_up::paid_by(&input, money)?;
+            TopUpPayment::BankCard(money, password)
         }
     };
     api.admit(account.bits())?;
-    if let Some(elsewhere) = api.elsewhere(account.province()) {
-        return api.forward(&call, elsewhere).await;
+    if let Some(owner) = api.remote_province(account.province()) {
+        return api.forward(&call, owner).await;
     }
     let money = match paid {
-        Paid::Cash(money) => money,
-        Paid::RechargeCard(pin) => return recharge::take(&api, &call, &ask, account, pin).await,
-        Paid::BankCard(money, password) => {
-            return bank_top_up::take(&api, &call, &ask, (account, money), password).await;
+        TopUpPayment::Cash(money) => money,
+        TopUpPayment::RechargeCard(pin) => return recharge::accept(&api, &call, &input, account, pin).await,
+        TopUpPayment::BankCard(money, password) => {
+            return bank_top_up::accept(&api, &call, &input, (account, money), password).await;
         }
     };
-    let reply = api.home.top_up_cash(call.request(key, &ask), account, money).await.map_err(of_path)?;
+    let reply = api.home.top_up_cash(call.request(key, &input), account, money).await.map_err(of_path)?;
     let Outcome::ToppedUp { top_up, account, amount, balance } = reply.outcome else {
         return Err(unexpected(&reply));
     };
-    let body = TopUpBody {
-        top_up_id: Shown(top_up),
-        account_id: Shown(account),
+    let body = CashTopUpResponse {
+        top_up_id: AsString(top_up),
+        account_id: AsString(account),
         amount: Yuan(amount),
         balance: Yuan(balance),
         log_index: reply.index,
@@ -237,9 +240,9 @@ pub(crate) async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answe
 }
 
 /// Returns the 202 response for an accepted top-up by card.
-pub(crate) async fn taken(api: &ApiState, reply: &Reply) -> Answer {
-    let Outcome::TopUpTaken(id) = reply.outcome else { return Err(unexpected(reply)) };
-    let body = api.top_up_of(reply, id).await?.into_taken(reply.index);
+pub(crate) async fn top_up_accepted(api: &ApiState, reply: &Reply) -> HandlerResult {
+    let Outcome::TopUpAccepted(id) = reply.outcome else { return Err(unexpected(reply)) };
+    let body = api.top_up_of(reply, id).await?.into_initial(reply.index);
     Ok(response::accepted(&body, reply, &format!("/v1/top-ups/{id}")))
 }
 
@@ -247,22 +250,22 @@ pub(crate) async fn taken(api: &ApiState, reply: &Reply) -> Answer {
 ///
 /// With `Prefer: wait=N` the request waits up to N seconds for a final status.
 #[utoipa::path(
-    get, path = "/v1/top-ups/{id}", tag = "accounts", operation_id = "show_top_up",
+    get, path = "/v1/top-ups/{id}", tag = "accounts", operation_id = "get_top_up",
     params(
         ("id" = String, Path, description = "The top-up", example = "U20260101120000000-44-00001"),
         ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N (at most 60) seconds for a final status", example = "wait=10"),
     ),
     responses((status = 200, description = "The top-up", body = CardTopUpResponse)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let id: TopUpId = call.id()?;
-    let wait = wait_preferred(call.headers());
-    let look = |state: &ProvinceState| Found::find(state, id);
-    let is_final = |found: &Found| found.final_at.is_some();
-    let found = api.now_or_final(id, wait.unwrap_or_default(), look, is_final).await?;
-    let (found, index) = found.ok_or_else(|| Problem::refused(Refusal::TopUpNotFound).of_path())?;
-    let mut response = response::found(&found.into_now(index));
+    let wait = requested_wait(call.headers());
+    let read = |state: &ProvinceState| TopUpSnapshot::find(state, id);
+    let is_final = |found: &TopUpSnapshot| found.final_at.is_some();
+    let found = api.now_or_final(id, wait.unwrap_or_default(), read, is_final).await?;
+    let (found, index) = found.ok_or_else(|| Problem::refused(Refusal::TopUpNotFound).for_path_resource())?;
+    let mut response = response::found(&found.into_current(index));
     if let Some(wait) = wait {
         preference_applied(&mut response, wait);
     }
@@ -271,8 +274,8 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
 
 impl ApiParts {
     /// Returns the top-up that `reply` accepted. If this replica cannot read it in time, the caller must retry.
-    async fn top_up_of(&self, reply: &Reply, id: TopUpId) -> Result<Found, Problem> {
-        let found = self.context.replica.read_at(reply.index, |state| Found::find(state, id)).await;
-        found.map_err(|_| Problem::edge(EdgeCode::OutcomeUnknown))?.ok_or_else(|| unexpected(reply))
+    async fn top_up_of(&self, reply: &Reply, id: TopUpId) -> Result<TopUpSnapshot, Problem> {
+        let found = self.context.replica.read_at(reply.index, |state| TopUpSnapshot::find(state, id)).await;
+        found.map_err(|_| Problem::new(ErrorCode::OutcomeUnknown))?.ok_or_else(|| unexpected(reply))
     }
 }

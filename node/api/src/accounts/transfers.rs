@@ -6,15 +6,15 @@ use mpss_core::request_error::RequestError;
 use mpss_domain::{Outcome, Refusal, Transfer, TransferId, TransferStatus};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::errors::unexpected;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(make, AccountUse), route!(show, SubscriberLook).forward_by_id::<TransferId>()]
+    vec![route!(create, AccountUse), route!(show, SubscriberRead).forward_by_id::<TransferId>()]
 }
 
 /// Returns `transfer` as it was after log entry `index`.
@@ -43,41 +43,41 @@ fn transfer_as_of(transfer: &Transfer, index: u64) -> TransferResponse {
 ///
 /// The payee may belong to any province.
 #[utoipa::path(
-    post, path = "/v1/transfers", tag = "transfers", operation_id = "make_transfer",
+    post, path = "/v1/transfers", tag = "transfers", operation_id = "create_transfer",
     request_body = TransferRequest<'_>,
     responses((status = 201, description = "Debited; `completed` once it is credited", body = TransferResponse)),
 )]
-pub(crate) async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let ask: TransferRequest<'_> = call.json()?;
-    let payer = field::msisdn("payer_msisdn", ask.payer_msisdn.as_str())?;
-    let payee = field::msisdn("payee_msisdn", ask.payee_msisdn.as_str())?;
-    let money = amount("amount", ask.amount.as_str())?;
-    let password = field::password("payment_password", ask.payment_password.reveal())?;
+    let input: TransferRequest<'_> = call.json()?;
+    let payer = field::msisdn("payer_msisdn", input.payer_msisdn.as_str())?;
+    let payee = field::msisdn("payee_msisdn", input.payee_msisdn.as_str())?;
+    let money = amount("amount", input.amount.as_str())?;
+    let password = field::password("payment_password", input.payment_password.reveal())?;
     api.admit(payer.number())?;
-    if let Some(elsewhere) = api.home_elsewhere(payer)? {
-        return api.forward(&call, elsewhere).await;
+    if let Some(owner) = api.remote_home(payer)? {
+        return api.forward(&call, owner).await;
     }
-    let reply = api.home.transfer(call.request(key, &ask), payer, payee, money, password).await?;
+    let reply = api.home.transfer(call.request(key, &input), payer, payee, money, password).await?;
     let Outcome::Transfer(id) = reply.outcome else { return Err(unexpected(&reply)) };
     tracing::Span::current().record("transfer_id", tracing::field::display(id));
-    let look = |state: &mpss_domain::State| state.transfer(id).map(|transfer| transfer_as_of(transfer, reply.index));
+    let read = |state: &mpss_domain::State| state.transfer(id).map(|transfer| transfer_as_of(transfer, reply.index));
     // The transfer is applied. If this replica cannot read it in time, the caller must retry.
-    let body = api.context.replica.read_at(reply.index, look).await;
-    let body = body.map_err(|_| Problem::edge(EdgeCode::OutcomeUnknown))?.ok_or_else(|| unexpected(&reply))?;
+    let body = api.context.replica.read_at(reply.index, read).await;
+    let body = body.map_err(|_| Problem::new(ErrorCode::OutcomeUnknown))?.ok_or_else(|| unexpected(&reply))?;
     Ok(response::created(&body, &reply, &format!("/v1/transfers/{id}")))
 }
 
 /// Get a transfer.
 #[utoipa::path(
-    get, path = "/v1/transfers/{id}", tag = "transfers", operation_id = "show_transfer",
+    get, path = "/v1/transfers/{id}", tag = "transfers", operation_id = "get_transfer",
     params(("id" = String, Path, description = "The transfer", example = "T20260101120000000-44-00001")),
     responses((status = 200, description = "The transfer", body = TransferResponse)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let id: TransferId = call.id()?;
-    let look = |state: &mpss_domain::State| state.transfer(id).map(|transfer| transfer_as_of(transfer, state.index()));
-    let body = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
-    Ok(response::found(&body.ok_or_else(|| Problem::refused(Refusal::TransferNotFound).of_path())?))
+    let read = |state: &mpss_domain::State| state.transfer(id).map(|transfer| transfer_as_of(transfer, state.index()));
+    let body = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
+    Ok(response::found(&body.ok_or_else(|| Problem::refused(Refusal::TransferNotFound).for_path_resource())?))
 }

@@ -9,7 +9,7 @@ use axum::http::header::{CONTENT_TYPE, HOST};
 use axum::http::{HeaderMap, HeaderValue};
 use axum::response::{IntoResponse, Response};
 use mpss_domain::Refusal;
-use mpss_http::EdgeCode;
+use mpss_http::ErrorCode;
 use pulldown_cmark::{Options, Parser, html::push_html};
 use serde::Deserialize;
 use serde_json::Value;
@@ -92,13 +92,13 @@ fn pages(document: &[u8]) -> &'static Pages {
 
 fn build_pages(document: &[u8]) -> Pages {
     let document: Value = serde_json::from_slice(document).expect("the document is JSON");
-    let of_edge = EdgeCode::ALL.iter().map(|code| ErrorRow {
+    let of_edge = ErrorCode::ALL.iter().map(|code| ErrorRow {
         number: code.number(),
         code: code.code(),
         status: code.status(),
         retryable: code.retryable(),
         en: code.title(),
-        zh: code.text_zh(),
+        zh: code.message_zh(),
     });
     let of_rules = Refusal::LIST.iter().map(|refusal| ErrorRow {
         number: refusal.number,
@@ -141,12 +141,12 @@ fn markdown(text: &str) -> String {
 )]
 pub(crate) async fn show(
     State(api): State<ApiState>,
-    asked: Result<Query<Asked>, QueryRejection>,
+    request: Result<Query<ReferenceQuery>, QueryRejection>,
     headers: HeaderMap,
 ) -> Response {
     let pages = pages(&api.document);
     // An invalid query shows the index page.
-    let tag = asked.ok().and_then(|Query(asked)| asked.tag);
+    let tag = request.ok().and_then(|Query(request)| request.tag);
     let shown = tag.and_then(|tag| pages.sections.iter().find(|section| section.name == tag));
     let host = headers.get(HOST).and_then(|host| host.to_str().ok()).unwrap_or("localhost").to_owned();
     let (sections, intro) = (&pages.sections[..], pages.intro.as_str());
@@ -155,7 +155,7 @@ pub(crate) async fn show(
 
 /// The query of the reference page. Without a tag, the page lists all operations.
 #[derive(Debug, Default, Deserialize)]
-pub(crate) struct Asked {
+pub(crate) struct ReferenceQuery {
     tag: Option<String>,
 }
 

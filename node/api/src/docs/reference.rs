@@ -27,8 +27,8 @@ pub(super) struct Operation {
     pub(super) body: Vec<Field>,
     /// An example body, as JSON.
     pub(super) body_sample: Option<String>,
-    pub(super) answer: Vec<Field>,
-    pub(super) answer_sample: Option<String>,
+    pub(super) response: Vec<Field>,
+    pub(super) response_sample: Option<String>,
 }
 
 /// A parameter, or a field of a body.
@@ -45,7 +45,7 @@ pub(super) struct Field {
 /// The maximum depth to which nested objects are expanded.
 const DEPTH_MAX: u8 = 2;
 /// Headers common to all operations, which the introduction describes once.
-const EVERYWHERE: [&str; 2] = ["traceparent", "Idempotency-Key"];
+const COMMON_HEADERS: [&str; 2] = ["traceparent", "Idempotency-Key"];
 
 /// Returns the sections in the order of the document's tags.
 pub(super) fn sections(document: &Value) -> Vec<Section> {
@@ -71,7 +71,7 @@ pub(super) fn sections(document: &Value) -> Vec<Section> {
 fn described(document: &Value, path: Option<String>, method: &str, operation: &Value) -> Operation {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let parameters = operation["parameters"].as_array().into_iter().flatten();
-    let parameters = parameters.filter(|parameter| EVERYWHERE.iter().all(|known| parameter["name"] != *known));
+    let parameters = parameters.filter(|parameter| COMMON_HEADERS.iter().all(|known| parameter["name"] != *known));
     let parameters = parameters.map(|parameter| Field {
         name: text(&parameter["name"]),
         depth: 0,
@@ -80,13 +80,13 @@ fn described(document: &Value, path: Option<String>, method: &str, operation: &V
         about: markdown(parameter["description"].as_str().unwrap_or_default()),
     });
     let done = operation["responses"].as_object().into_iter().flatten().find(|(status, _)| status.starts_with('2'));
-    let (body, answer) = (&operation["requestBody"]["content"], done.map(|(_, response)| &response["content"]));
+    let (body, reply) = (&operation["requestBody"]["content"], done.map(|(_, response)| &response["content"]));
     let schema = |content: &Value| content.get("application/json").map(|json| json["schema"].clone());
-    let (body, answer) = (schema(body), answer.and_then(schema));
+    let (body, reply) = (schema(body), reply.and_then(schema));
     // The platform sends a webhook's request, so its example shows all fields.
-    let (of_body, of_answer) = match path {
-        Some(_) => (sample::Kind::Request, sample::Kind::Answer),
-        None => (sample::Kind::Answer, sample::Kind::Answer),
+    let (of_body, of_response) = match path {
+        Some(_) => (sample::Kind::Request, sample::Kind::Response),
+        None => (sample::Kind::Response, sample::Kind::Response),
     };
     let sample = |schema: &Value, kind| {
         serde_json::to_string_pretty(&sample::of(document, schema, kind, 0)).expect("a value can be written")
@@ -111,8 +111,8 @@ fn described(document: &Value, path: Option<String>, method: &str, operation: &V
         parameters: parameters.collect(),
         body: all(&body),
         body_sample: body.as_ref().map(|schema| sample(schema, of_body)),
-        answer: all(&answer),
-        answer_sample: answer.as_ref().map(|schema| sample(schema, of_answer)),
+        response: all(&reply),
+        response_sample: reply.as_ref().map(|schema| sample(schema, of_response)),
     }
 }
 

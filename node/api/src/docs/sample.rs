@@ -11,7 +11,7 @@ pub(super) enum Kind {
     /// Only required fields, because optional ones may conflict.
     Request,
     /// All fields that have an example.
-    Answer,
+    Response,
 }
 
 /// Returns an example value of `schema`.
@@ -32,7 +32,7 @@ pub(super) fn of(document: &Value, schema: &Value, sample: Kind, depth: u8) -> V
     if let Some(first) = ["oneOf", "anyOf"].iter().find_map(|any| schema[any].as_array()?.last()) {
         return of(document, first, sample, depth);
     }
-    if let Some(first) = schema["enum"].as_array().and_then(|words| words.first()) {
+    if let Some(first) = schema["enum"].as_array().and_then(|values| values.first()) {
         return first.clone();
     }
     let kind = schema["type"].as_str().or_else(|| schema["type"].as_array()?.iter().find_map(Value::as_str));
@@ -52,7 +52,7 @@ fn object(document: &Value, schema: &Value, sample: Kind, depth: u8) -> Map<Stri
     let required = schema["required"].as_array();
     let must = |name: &String| required.is_some_and(|names| names.iter().any(|known| known == name));
     let fields = schema["properties"].as_object().into_iter().flatten();
-    let shown = fields.filter(|(name, field)| must(name) || sample == Kind::Answer && field.get("example").is_some());
+    let shown = fields.filter(|(name, field)| must(name) || sample == Kind::Response && field.get("example").is_some());
     shown.map(|(name, field)| (name.clone(), of(document, field, sample, depth + 1))).collect()
 }
 

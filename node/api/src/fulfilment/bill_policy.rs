@@ -4,18 +4,18 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use mpss_core::request_error::RequestError;
 use mpss_domain::accounts::Tier;
-use mpss_domain::fulfilment::bills::{BillCeilings, BillPolicy};
-use mpss_domain::{AccountKind, Verb};
+use mpss_domain::fulfilment::bills::{BillLimits, BillPolicy};
+use mpss_domain::{AccountKind, Command};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
 use mpss_http::validation::json::Str;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
 use crate::accounts::policy::SPAN_MS_MAX;
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -28,14 +28,14 @@ const KINDS: [AccountKind; 3] = [AccountKind::Communication, AccountKind::Stored
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = BillPolicy)]
-pub(crate) struct BillPolicyWire<'a> {
+pub(crate) struct BillPolicyDocument<'a> {
     /// The policy version. Must increase with each change; the built-in default is 0.
     version: u64,
     /// The limits, one entry per account kind and real-name tier. The account's own limits do not apply to bills, whose
     /// daily total is counted separately.
     #[serde(borrow)]
-    #[schema(min_items = 9, max_items = 9, example = json!(show_policy(&BillPolicy::default()).ceilings))]
-    ceilings: Vec<BillCeilingsWire<'a>>,
+    #[schema(min_items = 9, max_items = 9, example = json!(show_policy(&BillPolicy::default()).limits))]
+    limits: Vec<BillLimitsDocument<'a>>,
     /// The largest bill that can be paid without the payment password, in yuan. With 0.00 the password is always
     /// required.
     #[serde(borrow)]
@@ -54,7 +54,7 @@ pub(crate) struct BillPolicyWire<'a> {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = BillLimits)]
-pub(crate) struct BillCeilingsWire<'a> {
+pub(crate) struct BillLimitsDocument<'a> {
     /// `communication`, `virtual` or `bank`.
     #[serde(borrow)]
     #[schema(value_type = String, example = "virtual")]
@@ -73,71 +73,71 @@ pub(crate) struct BillCeilingsWire<'a> {
     daily: Str<'a>,
 }
 
-fn show_policy(policy: &BillPolicy) -> BillPolicyWire<'static> {
-    let ceilings =
-        KINDS.into_iter().flat_map(|kind| Tier::ALL.map(|tier| (kind, tier.name(), policy.ceilings(kind, tier))));
-    BillPolicyWire {
+fn show_policy(policy: &BillPolicy) -> BillPolicyDocument<'static> {
+    let limits =
+        KINDS.into_iter().flat_map(|kind| Tier::ALL.map(|tier| (kind, tier.name(), policy.limits(kind, tier))));
+    BillPolicyDocument {
         version: policy.version,
-        ceilings: ceilings
-            .map(|(kind, tier, ceilings)| BillCeilingsWire {
-                account_kind: Str::shown(&kind.name()),
-                tier: Str::shown(&tier),
-                per_payment: Str::shown(&ceilings.per_payment),
-                daily: Str::shown(&ceilings.daily),
+        limits: limits
+            .map(|(kind, tier, limits)| BillLimitsDocument {
+                account_kind: Str::from_display(&kind.name()),
+                tier: Str::from_display(&tier),
+                per_payment: Str::from_display(&limits.per_payment),
+                daily: Str::from_display(&limits.daily),
             })
             .collect(),
-        without_password_per_payment: Str::shown(&policy.without_password.per_payment),
-        without_password_daily: Str::shown(&policy.without_password.daily),
+        without_password_per_payment: Str::from_display(&policy.without_password.per_payment),
+        without_password_daily: Str::from_display(&policy.without_password.daily),
         known_for_ms: policy.known_for_ms,
     }
 }
 
-fn understand(wire: &BillPolicyWire<'_>) -> Result<BillPolicy, Problem> {
-    let mut ceilings = [[None; 3]; 3];
-    for line in &wire.ceilings {
-        let kind = field::account_kind("ceilings.*.account_kind", line.account_kind.as_str())?;
-        let tier = field::choice("ceilings.*.tier", line.tier.as_str(), &Tier::ALL.map(|tier| (tier.name(), tier)))?;
-        let of = BillCeilings {
-            per_payment: amount("ceilings.*.per_payment", line.per_payment.as_str())?,
-            daily: amount("ceilings.*.daily", line.daily.as_str())?,
+fn validate(input: &BillPolicyDocument<'_>) -> Result<BillPolicy, Problem> {
+    let mut limits = [[None; 3]; 3];
+    for line in &input.limits {
+        let kind = field::account_kind("limits.*.account_kind", line.account_kind.as_str())?;
+        let tier = field::choice("limits.*.tier", line.tier.as_str(), &Tier::ALL.map(|tier| (tier.name(), tier)))?;
+        let of = BillLimits {
+            per_payment: amount("limits.*.per_payment", line.per_payment.as_str())?,
+            daily: amount("limits.*.daily", line.daily.as_str())?,
         };
-        if ceilings[kind as usize][tier as usize].replace(of).is_some() {
-            return Err(Problem::field(EdgeCode::InvalidPolicy, "ceilings", "an account kind and tier appear twice"));
+        if limits[kind as usize][tier as usize].replace(of).is_some() {
+            return Err(Problem::field(ErrorCode::InvalidPolicy, "limits", "an account kind and tier appear twice"));
         }
     }
     let missing =
-        || Problem::field(EdgeCode::InvalidPolicy, "ceilings", "provide one entry for each account kind and tier");
-    let mut whole = BillPolicy::default().ceilings;
-    for (to, from) in whole.iter_mut().flatten().zip(ceilings.iter().flatten()) {
+        || Problem::field(ErrorCode::InvalidPolicy, "limits", "provide one entry for each account kind and tier");
+    let mut whole = BillPolicy::default().limits;
+    for (to, from) in whole.iter_mut().flatten().zip(limits.iter().flatten()) {
         *to = from.ok_or_else(missing)?;
     }
     let policy = BillPolicy {
-        version: field::within("version", wire.version, 1..=field::NUMBER_MAX)?,
-        ceilings: whole,
-        without_password: BillCeilings {
-            per_payment: amount("without_password_per_payment", wire.without_password_per_payment.as_str())?,
-            daily: amount("without_password_daily", wire.without_password_daily.as_str())?,
+        version: field::within("version", input.version, 1..=field::NUMBER_MAX)?,
+        limits: whole,
+        without_password: BillLimits {
+            per_payment: amount("without_password_per_payment", input.without_password_per_payment.as_str())?,
+            daily: amount("without_password_daily", input.without_password_daily.as_str())?,
         },
-        known_for_ms: field::within("known_for_ms", wire.known_for_ms, 1..=SPAN_MS_MAX)?,
+        known_for_ms: field::within("known_for_ms", input.known_for_ms, 1..=SPAN_MS_MAX)?,
     };
     if policy.is_consistent() {
         return Ok(policy);
     }
-    let what = "each limit must be positive, within the maximum amount of a request, and not above the daily limit";
-    Err(Problem::field(EdgeCode::InvalidPolicy, "ceilings", what))
+    let detail = "each limit must be positive, within the maximum amount of a request, and not above the daily limit";
+    Err(Problem::field(ErrorCode::InvalidPolicy, "limits", detail))
 }
 
 /// Get the limits of bill payments.
 ///
 /// Returns the active policy of this province.
 #[utoipa::path(
-    get, path = "/v1/bill-policy", tag = "operation", operation_id = "show_bill_policy",
-    responses((status = 200, description = "The policy", body = BillPolicyWire<'_>)),
+    get, path = "/v1/bill-policy", tag = "operation", operation_id = "get_bill_policy",
+    responses((status = 200, description = "The policy", body = BillPolicyDocument<'_>)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
-    let look = |state: &mpss_domain::State| state.bill_policy().clone();
-    let policy = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
+    let read = |state: &mpss_domain::State| state.bill_policy().clone();
+    let policy = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
     Ok(response::found(&show_policy(&policy)))
 }
 
@@ -156,14 +156,14 @@ pub(crate) struct BillPolicySet {
 /// Applies to this province. Send the complete policy, with a version higher than the active one.
 #[utoipa::path(
     put, path = "/v1/bill-policy", tag = "operation", operation_id = "set_bill_policy",
-    request_body = BillPolicyWire<'_>,
+    request_body = BillPolicyDocument<'_>,
     responses((status = 200, description = "The new version is active", body = BillPolicySet)),
 )]
-pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let wire: BillPolicyWire<'_> = call.json()?;
-    let policy = understand(&wire)?;
+    let input: BillPolicyDocument<'_> = call.json()?;
+    let policy = validate(&input)?;
     let version = policy.version;
-    let reply = api.propose(call.request(key, &wire), Verb::SetBillPolicy(Box::new(policy))).await?;
+    let reply = api.propose(call.request(key, &input), Command::SetBillPolicy(Box::new(policy))).await?;
     Ok(response::changed(StatusCode::OK, &BillPolicySet { version, log_index: reply.index }, &reply))
 }

@@ -3,14 +3,14 @@
 
 use axum::extract::State;
 use mpss_api_types::BillResponse;
-use mpss_core::serving::BillStanding;
+use mpss_core::serving::BillDetails;
 use mpss_domain::ProductId;
 use mpss_gateways::sp::BillStatus;
 use mpss_http::validation::field;
 use mpss_http::{Problem, response};
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -28,13 +28,13 @@ pub(crate) fn routes() -> Vec<Route> {
     ),
     responses((status = 200, description = "The bill's current status", body = BillResponse)),
 )]
-pub(crate) async fn query(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn query(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["number"])?;
     let id: ProductId = call.id()?;
     let text = query.required("number")?;
     let number = field::id("number", text)?;
-    let standing = api.serving.query_bill(id, number).await.map_err(|not_done| Problem::from(not_done).of_path())?;
-    let BillStanding { status, amount, payer, period, customer: _, being_paid } = standing;
+    let details = api.serving.query_bill(id, number).await.map_err(|error| Problem::from(error).for_path_resource())?;
+    let BillDetails { status, amount, payer, period, customer: _, being_paid } = details;
     let status = match status {
         BillStatus::Due | BillStatus::Unknown if being_paid => "being_paid",
         BillStatus::Due => "due",

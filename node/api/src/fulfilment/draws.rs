@@ -5,15 +5,15 @@ use axum::http::StatusCode;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::DrawId;
 use mpss_domain::fulfilment::lottery::Draw;
-use mpss_domain::{LogTime, ProductId, Refusal, State as ProvinceState, Verb, command};
-use mpss_http::validation::field::{self, Shown};
+use mpss_domain::{Command, LogTime, ProductId, Refusal, State as ProvinceState, command};
+use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::json::Str;
 use mpss_http::{Problem, response};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -28,7 +28,7 @@ pub(crate) fn routes() -> Vec<Route> {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SetDraw)]
-pub(crate) struct DrawAsk<'a> {
+pub(crate) struct DrawRequest<'a> {
     /// The SP's id of the draw.
     #[serde(borrow)]
     #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "26130")]
@@ -42,30 +42,30 @@ pub(crate) struct DrawAsk<'a> {
 /// A draw.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Draw)]
-pub(crate) struct DrawBody {
+pub(crate) struct DrawResponse {
     /// The lottery.
     #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    product_id: Shown<ProductId>,
+    product_id: AsString<ProductId>,
     /// The SP's id of the draw.
     #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "26130")]
-    draw_id: Shown<DrawId>,
+    draw_id: AsString<DrawId>,
     /// The time from which bets are refused.
     #[schema(value_type = String, format = DateTime)]
-    closes_at: Shown<LogTime>,
+    closes_at: AsString<LogTime>,
     /// The time of cancellation, after which all bets are refunded.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
-    cancelled_at: Option<Shown<LogTime>>,
+    cancelled_at: Option<AsString<LogTime>>,
     /// The log index at which this was read.
     log_index: u64,
 }
 
-fn body(product: ProductId, draw: Draw, cancelled_at: Option<LogTime>, log_index: u64) -> DrawBody {
-    DrawBody {
-        product_id: Shown(product),
-        draw_id: Shown(draw.id),
-        closes_at: Shown(draw.closes_at),
-        cancelled_at: cancelled_at.map(Shown),
+fn body(product: ProductId, draw: Draw, cancelled_at: Option<LogTime>, log_index: u64) -> DrawResponse {
+    DrawResponse {
+        product_id: AsString(product),
+        draw_id: AsString(draw.id),
+        closes_at: AsString(draw.closes_at),
+        cancelled_at: cancelled_at.map(AsString),
         log_index,
     }
 }
@@ -76,30 +76,30 @@ fn body(product: ProductId, draw: Draw, cancelled_at: Option<LogTime>, log_index
 #[utoipa::path(
     put, path = "/v1/products/{id}/draw", tag = "catalogue", operation_id = "set_draw",
     params(("id" = String, Path, description = "The lottery", example = "G20260101120000000-44-00001")),
-    request_body = DrawAsk<'_>,
-    responses((status = 200, description = "Open", body = DrawBody)),
+    request_body = DrawRequest<'_>,
+    responses((status = 200, description = "Open", body = DrawResponse)),
 )]
-pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, product): (_, ProductId) = (call.key()?, call.id()?);
-    let ask: DrawAsk<'_> = call.json()?;
+    let input: DrawRequest<'_> = call.json()?;
     let draw = Draw {
-        id: field::id("draw_id", ask.draw_id.as_str())?,
-        closes_at: field::time("closes_at", ask.closes_at.as_str())?,
+        id: field::id("draw_id", input.draw_id.as_str())?,
+        closes_at: field::time("closes_at", input.closes_at.as_str())?,
     };
-    let verb = Verb::SetDraw(command::SetDraw { product, draw });
-    let reply = api.propose(call.request(key, &ask), verb).await.map_err(of_part)?;
+    let command = Command::SetDraw(command::SetDraw { product, draw });
+    let reply = api.propose(call.request(key, &input), command).await.map_err(attribute_error)?;
     Ok(response::changed(StatusCode::OK, &body(product, draw, None, reply.index), &reply))
 }
 
-fn of_part(problem: Problem) -> Problem {
-    if problem.code() == "draw_in_past" { problem.blaming("closes_at") } else { problem.of_path() }
+fn attribute_error(problem: Problem) -> Problem {
+    if problem.code() == "draw_in_past" { problem.with_field("closes_at") } else { problem.for_path_resource() }
 }
 
 /// Cancellation of a draw.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = CancelDraw)]
-pub(crate) struct CancelAsk<'a> {
+pub(crate) struct CancelDrawRequest<'a> {
     /// The SP's id of the draw, which may be open or closed.
     #[serde(borrow)]
     #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "26130")]
@@ -109,13 +109,13 @@ pub(crate) struct CancelAsk<'a> {
 /// A draw that was cancelled.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = CancelledDraw)]
-pub(crate) struct CancelledBody {
+pub(crate) struct CancelledDrawResponse {
     /// The lottery.
     #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    product_id: Shown<ProductId>,
+    product_id: AsString<ProductId>,
     /// The SP's id of the draw.
     #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "26130")]
-    draw_id: Shown<DrawId>,
+    draw_id: AsString<DrawId>,
     /// Position in the province's log.
     log_index: u64,
 }
@@ -127,16 +127,16 @@ pub(crate) struct CancelledBody {
 #[utoipa::path(
     post, path = "/v1/products/{id}/draw/cancel", tag = "catalogue", operation_id = "cancel_draw",
     params(("id" = String, Path, description = "The lottery", example = "G20260101120000000-44-00001")),
-    request_body = CancelAsk<'_>,
-    responses((status = 200, description = "Cancelled", body = CancelledBody)),
+    request_body = CancelDrawRequest<'_>,
+    responses((status = 200, description = "Cancelled", body = CancelledDrawResponse)),
 )]
-pub(crate) async fn cancel(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn cancel(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, product): (_, ProductId) = (call.key()?, call.id()?);
-    let ask: CancelAsk<'_> = call.json()?;
-    let draw: DrawId = field::id("draw_id", ask.draw_id.as_str())?;
-    let verb = Verb::CancelDraw(command::CancelDraw { product, draw });
-    let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
-    let body = CancelledBody { product_id: Shown(product), draw_id: Shown(draw), log_index: reply.index };
+    let input: CancelDrawRequest<'_> = call.json()?;
+    let draw: DrawId = field::id("draw_id", input.draw_id.as_str())?;
+    let command = Command::CancelDraw(command::CancelDraw { product, draw });
+    let reply = api.propose(call.request(key, &input), command).await.map_err(Problem::for_path_resource)?;
+    let body = CancelledDrawResponse { product_id: AsString(product), draw_id: AsString(draw), log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }
 
@@ -144,22 +144,23 @@ pub(crate) async fn cancel(State(api): State<ApiState>, call: ApiRequest) -> Ans
 ///
 /// It may have closed.
 #[utoipa::path(
-    get, path = "/v1/products/{id}/draw", tag = "catalogue", operation_id = "show_draw",
+    get, path = "/v1/products/{id}/draw", tag = "catalogue", operation_id = "get_draw",
     params(("id" = String, Path, description = "The lottery", example = "G20260101120000000-44-00001")),
-    responses((status = 200, description = "The draw", body = DrawBody)),
+    responses((status = 200, description = "The draw", body = DrawResponse)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let product: ProductId = call.id()?;
-    let look = |state: &ProvinceState| {
+    let read = |state: &ProvinceState| {
         state.product(product).ok_or(Refusal::ProductNotFound)?;
         let draw = state.draw_of_product(product);
         let record = draw.and_then(|draw| state.draw_record(product, draw.id));
         let cancelled_at = record.and_then(|record| record.cancelled.as_ref()).map(|cancelled| cancelled.at);
         Ok((draw, cancelled_at, state.index()))
     };
-    let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
-    let (draw, cancelled_at, index) = found.map_err(|refusal: Refusal| Problem::refused(refusal).of_path())?;
-    let draw = draw.ok_or_else(|| Problem::edge(mpss_http::EdgeCode::DrawNotFound).of_path())?;
+    let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
+    let (draw, cancelled_at, index) =
+        found.map_err(|refusal: Refusal| Problem::refused(refusal).for_path_resource())?;
+    let draw = draw.ok_or_else(|| Problem::new(mpss_http::ErrorCode::DrawNotFound).for_path_resource())?;
     Ok(response::found(&body(product, draw, cancelled_at, index)))
 }

@@ -11,13 +11,13 @@ use mpss_domain::{AccountId, Outcome, ProductId};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field::{self, QUANTITY_MAX};
 use mpss_http::validation::json::{Secret, Str};
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::code_digits::CodeDigits;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::errors::{of_path, unexpected};
 
@@ -34,28 +34,29 @@ pub(crate) fn routes() -> Vec<Route> {
     request_body = PaymentCodeRequest<'_>,
     responses((status = 201, description = "The code", body = PaymentCodeResponse)),
 )]
-pub(crate) async fn issue(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn issue(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, account): (_, AccountId) = (call.key()?, call.id()?);
-    let ask: PaymentCodeRequest<'_> = call.json()?;
+    let input: PaymentCodeRequest<'_> = call.json()?;
     let issue = IssueCode {
         account,
-        amount: amount("amount", ask.amount.as_str())?,
-        password: field::password("payment_password", ask.payment_password.reveal())?,
+        amount: amount("amount", input.amount.as_str())?,
+        password: field::password("payment_password", input.payment_password.reveal())?,
     };
     api.admit(account.bits())?;
-    let safe = api.context.pins.as_ref().ok_or_else(|| Problem::edge(EdgeCode::VaultClosed))?;
-    let reply = api.home.issue_code(call.request(key, &ask), safe, issue).await.map_err(of_path)?;
+    let cipher = api.context.pins.as_ref().ok_or_else(|| Problem::new(ErrorCode::VaultNotConfigured))?;
+    let reply = api.home.issue_code(call.request(key, &input), cipher, issue).await.map_err(of_path)?;
     let Outcome::PaymentCode(view) = &reply.outcome else { return Err(unexpected(&reply)) };
     if reply.replayed {
         // A replay skips the password check, but this response is worth money: a guessed idempotency key must not
         // reveal it.
         let owner =
             api.context.replica.read_at(reply.index, |state| state.account(account).map(|row| row.msisdn)).await;
-        let password = field::password("payment_password", ask.payment_password.reveal())?;
-        api.home.sign_in(call.caller.clone(), owner.ok().flatten().ok_or(EdgeCode::OutcomeUnknown)?, password).await?;
+        let password = field::password("payment_password", input.payment_password.reveal())?;
+        api.home.sign_in(call.caller.clone(), owner.ok().flatten().ok_or(ErrorCode::OutcomeUnknown)?, password).await?;
     }
     // This node may lack the key that the code was encrypted with.
-    let digits = safe.open_code(view.account, &view.sealed).map_err(|_| Problem::edge(EdgeCode::OutcomeUnknown))?;
+    let digits =
+        cipher.decrypt_code(view.account, &view.encrypted).map_err(|_| Problem::new(ErrorCode::OutcomeUnknown))?;
     let body = PaymentCodeResponse {
         payment_code: digits.reveal().to_owned(),
         account_id: view.account.to_string(),
@@ -70,7 +71,7 @@ pub(crate) async fn issue(State(api): State<ApiState>, call: ApiRequest) -> Answ
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = PlaceOrderByCode)]
-pub(crate) struct OrderAsk<'a> {
+pub(crate) struct OrderByCodeRequest<'a> {
     /// Id of a product of application `pay_per_use`.
     #[serde(borrow)]
     #[schema(value_type = String, example = "G20260101120000000-44-00001")]
@@ -93,27 +94,27 @@ pub(crate) struct OrderAsk<'a> {
 /// For vending machines and similar devices. The one-time code replaces the phone number and password.
 #[utoipa::path(
     post, path = "/v1/pay-per-use/orders", tag = "orders", operation_id = "place_order_by_code",
-    request_body = OrderAsk<'_>,
+    request_body = OrderByCodeRequest<'_>,
     responses((status = 201, description = "Accepted", body = OrderResponse)),
 )]
-pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let ask: OrderAsk<'_> = call.json()?;
-    let asked_at = call.forwarded_by().unwrap_or_else(|| api.here());
-    let malformed = || Problem::field(EdgeCode::InvalidValue, "payment_code", "not a valid payment code");
+    let input: OrderByCodeRequest<'_> = call.json()?;
+    let requested_at = call.forwarded_by().unwrap_or_else(|| api.here());
+    let malformed = || Problem::field(ErrorCode::InvalidValue, "payment_code", "not a valid payment code");
     let order = OrderByCode {
-        product: field::id::<ProductId>("product_id", ask.product_id.as_str())?,
-        quantity: field::within("quantity", ask.quantity, 1..=QUANTITY_MAX)?,
-        code: CodeDigits::parse(ask.payment_code.reveal()).ok_or_else(malformed)?,
-        location: (ask.location.as_ref())
-            .map_or(Ok(asked_at), |province| field::province("location", province.as_str()))?,
+        product: field::id::<ProductId>("product_id", input.product_id.as_str())?,
+        quantity: field::within("quantity", input.quantity, 1..=QUANTITY_MAX)?,
+        code: CodeDigits::parse(input.payment_code.reveal()).ok_or_else(malformed)?,
+        location: (input.location.as_ref())
+            .map_or(Ok(requested_at), |province| field::province("location", province.as_str()))?,
     };
-    if let Some(elsewhere) = api.elsewhere(order.product.province()) {
-        return api.forward(&call, elsewhere).await;
+    if let Some(owner) = api.remote_province(order.product.province()) {
+        return api.forward(&call, owner).await;
     }
     // The request id covers a keyed digest of the code, because the code itself must not be stored.
-    let safe = api.context.pins.as_ref().ok_or_else(|| Problem::edge(EdgeCode::VaultClosed))?;
-    let request = call.request(key, &(&ask, safe.digest([order.code.reveal()])));
+    let cipher = api.context.pins.as_ref().ok_or_else(|| Problem::new(ErrorCode::VaultNotConfigured))?;
+    let request = call.request(key, &(&input, cipher.digest([order.code.reveal()])));
     let reply = api.serving.place_by_code(request, order).await?;
     let Outcome::Order(id) = reply.outcome else { return Err(unexpected(&reply)) };
     let found = api.order_of(&reply, id).await?;

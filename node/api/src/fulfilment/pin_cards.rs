@@ -7,23 +7,23 @@ use axum::http::{HeaderValue, StatusCode};
 use mpss_api_types::{CardsResponse, RevealCardsRequest, RevealedCard};
 use mpss_core::request_error::RequestError;
 use mpss_domain::fulfilment::pin_cards::card::{CardLine, CardNumber, CardResult, NewCard};
-use mpss_domain::{OrderId, Outcome, ProductId, Refusal, State as ProvinceState, Verb, command};
-use mpss_http::validation::field::{self, Shown};
+use mpss_domain::{Command, OrderId, Outcome, ProductId, Refusal, State as ProvinceState, command};
+use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::json::{Secret, Str};
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::card_cipher::{CardCipher, CardPin};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::{ApiParts, ApiState};
 use crate::errors::unexpected;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
         route!(load, CardsLoad).forward_by_id::<ProductId>().unmasked(),
-        route!(stock, SpLook).forward_by_id::<ProductId>().unmasked(),
+        route!(stock, SpRead).forward_by_id::<ProductId>().unmasked(),
         route!(reveal, OwnUse).forward_by_id::<OrderId>(),
     ]
 }
@@ -32,7 +32,7 @@ pub(crate) fn routes() -> Vec<Route> {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = LoadCards)]
-pub(crate) struct LoadAsk<'a> {
+pub(crate) struct LoadCardsRequest<'a> {
     /// The SP's id of the batch: 1 to 32 printable ASCII characters without spaces. Loading the same batch again has no
     /// effect.
     #[serde(borrow)]
@@ -41,14 +41,14 @@ pub(crate) struct LoadAsk<'a> {
     /// The cards, at most 500. An invalid card is reported in its own result.
     #[serde(borrow)]
     #[schema(max_items = 500)]
-    cards: Vec<CardAsk<'a>>,
+    cards: Vec<CardToLoad<'a>>,
 }
 
 /// A card to load.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = CardToLoad)]
-pub(crate) struct CardAsk<'a> {
+pub(crate) struct CardToLoad<'a> {
     /// The card number: 8 to 24 digits, unique among the SP's cards.
     #[serde(borrow)]
     #[schema(value_type = String, example = "8888123456789012")]
@@ -63,18 +63,18 @@ pub(crate) struct CardAsk<'a> {
     expires: Str<'a>,
 }
 
-impl CardAsk<'_> {
+impl CardToLoad<'_> {
     fn number(&self) -> Option<CardNumber> {
         self.number.as_str().parse().ok()
     }
 
     /// Returns the card with its PIN encrypted, or [`CardLine::Malformed`].
-    fn seal(&self, product: ProductId, safe: &CardCipher, api: &ApiParts) -> CardLine {
+    fn encrypt(&self, product: ProductId, cipher: &CardCipher, api: &ApiParts) -> CardLine {
         let (number, expires) = (self.number(), self.expires.as_str().parse().ok());
         let (Some(number), Some(expires), Some(pin)) = (number, expires, CardPin::parse(self.pin.reveal())) else {
             return CardLine::Malformed;
         };
-        let pin = safe.seal(product, number, &pin, &*api.context.seams.random);
+        let pin = cipher.encrypt_card_pin(product, number, &pin, &*api.context.env.random);
         CardLine::Card(NewCard { number, pin, expires })
     }
 }
@@ -82,17 +82,17 @@ impl CardAsk<'_> {
 /// Result of loading a batch of cards.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = CardsLoaded)]
-pub(crate) struct LoadedBody<'a> {
+pub(crate) struct LoadCardsResponse<'a> {
     /// The product that the cards belong to.
     #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    product_id: Shown<ProductId>,
+    product_id: AsString<ProductId>,
     /// The batch.
     #[schema(value_type = String, example = "2026-11-23/001")]
     batch_id: &'a str,
     /// Number of cards added to the stock.
     loaded: usize,
     /// One result per card, in batch order.
-    results: Vec<ResultPart>,
+    results: Vec<CardLoadResult>,
     /// Position in the province's log.
     log_index: u64,
 }
@@ -100,7 +100,7 @@ pub(crate) struct LoadedBody<'a> {
 /// Result of loading one card.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = CardResult)]
-pub(crate) struct ResultPart {
+pub(crate) struct CardLoadResult {
     /// The card's position in the batch, starting at 1.
     line: usize,
     /// The masked card number. Absent if the number is malformed.
@@ -119,41 +119,42 @@ pub(crate) struct ResultPart {
 #[utoipa::path(
     post, path = "/v1/products/{id}/cards", tag = "catalogue", operation_id = "load_cards",
     params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
-    request_body = LoadAsk<'_>,
-    responses((status = 200, description = "Each card has its result", body = LoadedBody<'_>)),
+    request_body = LoadCardsRequest<'_>,
+    responses((status = 200, description = "Each card has its result", body = LoadCardsResponse<'_>)),
 )]
-pub(crate) async fn load(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn load(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, ProductId) = (call.key()?, call.id()?);
-    let ask: LoadAsk<'_> = call.json()?;
-    let batch = field::id("batch_id", ask.batch_id.as_str())?;
-    let safe = api.pin_safe()?;
-    let parts = ask.cards.iter().flat_map(|card| [card.number.as_str(), card.pin.reveal(), card.expires.as_str()]);
-    let content = safe.digest(parts);
-    let lines = ask.cards.iter().map(|card| card.seal(id, safe, &api)).collect();
-    let verb = Verb::LoadCards(command::LoadCards { product: id, batch, content, lines });
+    let input: LoadCardsRequest<'_> = call.json()?;
+    let batch = field::id("batch_id", input.batch_id.as_str())?;
+    let cipher = api.card_cipher()?;
+    let parts = input.cards.iter().flat_map(|card| [card.number.as_str(), card.pin.reveal(), card.expires.as_str()]);
+    let content = cipher.digest(parts);
+    let lines = input.cards.iter().map(|card| card.encrypt(id, cipher, &api)).collect();
+    let command = Command::LoadCards(command::LoadCards { product: id, batch, content, lines });
     // The request id covers the digest, because PINs must not be stored in plaintext.
-    let reply = api.propose(call.request(key, &(&ask, content)), verb).await.map_err(Problem::of_path)?;
+    let reply =
+        api.propose(call.request(key, &(&input, content)), command).await.map_err(Problem::for_path_resource)?;
     let Outcome::CardsLoaded(results) = &reply.outcome else { return Err(unexpected(&reply)) };
-    let results: Vec<_> = (ask.cards.iter().zip(results).enumerate())
-        .map(|(at, (card, result))| ResultPart {
+    let results: Vec<_> = (input.cards.iter().zip(results).enumerate())
+        .map(|(at, (card, result))| CardLoadResult {
             line: at + 1,
             number: card.number().map(CardNumber::masked),
             result: result.name(),
         })
         .collect();
     let loaded = results.iter().filter(|part| part.result == CardResult::Loaded.name()).count();
-    let (product_id, batch_id) = (Shown(id), ask.batch_id.as_str());
-    let body = LoadedBody { product_id, batch_id, loaded, results, log_index: reply.index };
+    let (product_id, batch_id) = (AsString(id), input.batch_id.as_str());
+    let body = LoadCardsResponse { product_id, batch_id, loaded, results, log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }
 
 /// The number of a product's cards by status. `loaded` is the sum of the other five counts.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Stock)]
-pub(crate) struct StockBody {
+pub(crate) struct StockResponse {
     /// The product.
     #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    product_id: Shown<ProductId>,
+    product_id: AsString<ProductId>,
     /// Cards ever loaded. If there are none, the SP delivers the product.
     loaded: u64,
     /// Cards for sale.
@@ -163,7 +164,7 @@ pub(crate) struct StockBody {
     /// Cards sold and not revealed yet.
     sold: u64,
     /// Cards sold and revealed.
-    shown: u64,
+    revealed: u64,
     /// Cards that expired unsold.
     expired: u64,
     /// The log index at which this was read.
@@ -172,25 +173,25 @@ pub(crate) struct StockBody {
 
 /// Get the card stock of a product.
 #[utoipa::path(
-    get, path = "/v1/products/{id}/stock", tag = "catalogue", operation_id = "show_stock",
+    get, path = "/v1/products/{id}/stock", tag = "catalogue", operation_id = "get_stock",
     params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
-    responses((status = 200, description = "Cards by status", body = StockBody)),
+    responses((status = 200, description = "Cards by status", body = StockResponse)),
 )]
-pub(crate) async fn stock(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn stock(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let id: ProductId = call.id()?;
-    let look = |state: &ProvinceState| {
+    let read = |state: &ProvinceState| {
         state.product(id).is_some().then(|| (state.stock(id).unwrap_or_default(), state.index()))
     };
-    let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
-    let (stock, log_index) = found.ok_or_else(|| Problem::refused(Refusal::ProductNotFound).of_path())?;
-    let body = StockBody {
-        product_id: Shown(id),
+    let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
+    let (stock, log_index) = found.ok_or_else(|| Problem::refused(Refusal::ProductNotFound).for_path_resource())?;
+    let body = StockResponse {
+        product_id: AsString(id),
         loaded: stock.loaded,
         in_stock: stock.in_stock,
         reserved: stock.reserved,
         sold: stock.sold,
-        shown: stock.shown,
+        revealed: stock.revealed,
         expired: stock.expired,
         log_index,
     };
@@ -206,22 +207,22 @@ pub(crate) async fn stock(State(api): State<ApiState>, call: ApiRequest) -> Answ
     request_body = RevealCardsRequest<'_>,
     responses((status = 200, description = "The cards", body = CardsResponse)),
 )]
-pub(crate) async fn reveal(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn reveal(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
-    let ask: RevealCardsRequest<'_> = call.json()?;
-    let buyer = field::msisdn("msisdn", ask.msisdn.as_str())?;
+    let input: RevealCardsRequest<'_> = call.json()?;
+    let buyer = field::msisdn("msisdn", input.msisdn.as_str())?;
     api.admit(buyer.number())?;
-    let safe = api.pin_safe()?;
+    let cipher = api.card_cipher()?;
     // Decrypt first: once the reveal is recorded, the order cannot be undone even if decryption fails.
-    api.context.replica.read(|state| open(state, id, safe))?;
-    let verb = Verb::RevealCards(command::RevealCards { order: id, buyer });
-    let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
-    let look = |state: &ProvinceState| {
-        let shown_at = state.order(id).and_then(mpss_domain::Order::shown_at);
-        Ok::<_, Problem>((shown_at.ok_or_else(|| unexpected(&reply))?, open(state, id, safe)?))
+    api.context.replica.read(|state| decrypt_cards(state, id, cipher))?;
+    let command = Command::RevealCards(command::RevealCards { order: id, buyer });
+    let reply = api.propose(call.request(key, &input), command).await.map_err(Problem::for_path_resource)?;
+    let read = |state: &ProvinceState| {
+        let shown_at = state.order(id).and_then(mpss_domain::Order::revealed_at);
+        Ok::<_, Problem>((shown_at.ok_or_else(|| unexpected(&reply))?, decrypt_cards(state, id, cipher)?))
     };
-    let seen = api.context.replica.read_at(reply.index, look).await;
-    let (shown_at, cards) = seen.map_err(|_| Problem::edge(EdgeCode::OutcomeUnknown))??;
+    let seen = api.context.replica.read_at(reply.index, read).await;
+    let (shown_at, cards) = seen.map_err(|_| Problem::new(ErrorCode::OutcomeUnknown))??;
     let body =
         CardsResponse { order_id: id.to_string(), shown_at: shown_at.to_string(), cards, log_index: reply.index };
     let mut response = response::changed(StatusCode::OK, &body, &reply);
@@ -230,12 +231,12 @@ pub(crate) async fn reveal(State(api): State<ApiState>, call: ApiRequest) -> Ans
 }
 
 /// Returns the order's cards with their decrypted PINs.
-fn open(state: &ProvinceState, order: OrderId, safe: &CardCipher) -> Result<Vec<RevealedCard>, Problem> {
+fn decrypt_cards(state: &ProvinceState, order: OrderId, cipher: &CardCipher) -> Result<Vec<RevealedCard>, Problem> {
     let cards = state.cards_of(order).unwrap_or_default();
     let opened = cards.into_iter().map(|card| {
-        let pin = safe.open(card.product, card.number, &card.pin).map_err(|error| {
+        let pin = cipher.decrypt_card_pin(card.product, card.number, &card.pin).map_err(|error| {
             tracing::error!(%order, card = card.number.masked(), %error, "cannot decrypt the PIN of a card");
-            Problem::detailed(EdgeCode::Internal, "this node cannot decrypt a card's PIN")
+            Problem::detailed(ErrorCode::Internal, "this node cannot decrypt a card's PIN")
         })?;
         Ok(RevealedCard {
             number: card.number.to_string(),
@@ -247,7 +248,7 @@ fn open(state: &ProvinceState, order: OrderId, safe: &CardCipher) -> Result<Vec<
 }
 
 impl ApiParts {
-    pub(crate) fn pin_safe(&self) -> Result<&CardCipher, Problem> {
-        self.context.pins.as_ref().ok_or_else(|| Problem::edge(EdgeCode::VaultClosed))
+    pub(crate) fn card_cipher(&self) -> Result<&CardCipher, Problem> {
+        self.context.pins.as_ref().ok_or_else(|| Problem::new(ErrorCode::VaultNotConfigured))
     }
 }

@@ -5,17 +5,17 @@ use axum::extract::State;
 use mpss_api_types::{OrderResponse, OrderShipment, ReceiptRequest};
 use mpss_domain::base::ids::TrackingNumber;
 use mpss_domain::fulfilment::shipping;
-use mpss_domain::fulfilment::shipping::{Recipient, Sent, Shipment};
-use mpss_domain::{OrderId, Verb, command};
+use mpss_domain::fulfilment::shipping::{Dispatch, Recipient, Shipment};
+use mpss_domain::{Command, OrderId, command};
 use mpss_http::validation::field;
 use mpss_http::validation::json::Str;
 use mpss_http::validation::text;
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -30,7 +30,7 @@ pub(crate) fn order_shipment(row: &Shipment) -> OrderShipment {
     OrderShipment {
         status: row.name().to_owned(),
         carrier: sent.map(|sent| sent.carrier.clone()),
-        tracking_number: sent.map(|sent: &Sent| sent.tracking.to_string()),
+        tracking_number: sent.map(|sent: &Dispatch| sent.tracking.to_string()),
         shipped_at: sent.map(|sent| sent.at.to_string()),
         received_at: row.received_at.as_ref().map(ToString::to_string),
     }
@@ -45,12 +45,12 @@ pub(crate) fn recipient(
     if [name, phone, address].iter().all(Option::is_none) {
         return Ok(None);
     }
-    let part = |field, given: Option<&Str<'_>>, most| {
-        let missing = || Problem::field(EdgeCode::MissingField, field, "a recipient needs a name, phone and address");
+    let part = |field, given: Option<&Str<'_>>, max| {
+        let missing = || Problem::field(ErrorCode::MissingField, field, "a recipient needs a name, phone and address");
         // A pasted address may contain line breaks.
         let lines = given.ok_or_else(missing)?.as_str().split(['\r', '\n', '\t']).map(str::trim);
         let one_line = lines.filter(|line| !line.is_empty()).collect::<Vec<_>>().join(" ");
-        text::text(field, &one_line, most)
+        text::text(field, &one_line, max)
     };
     Ok(Some(Recipient {
         name: part("recipient_name", name, shipping::NAME_CHARS_MAX)?,
@@ -63,7 +63,7 @@ pub(crate) fn recipient(
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = RecordShipment)]
-pub(crate) struct ShipmentAsk<'a> {
+pub(crate) struct ShipmentRequest<'a> {
     /// The carrier's name.
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 64, example = "顺丰")]
@@ -80,16 +80,16 @@ pub(crate) struct ShipmentAsk<'a> {
 #[utoipa::path(
     post, path = "/v1/orders/{id}/shipment", tag = "orders", operation_id = "record_shipment",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
-    request_body = ShipmentAsk<'_>,
+    request_body = ShipmentRequest<'_>,
     responses((status = 200, description = "Shipped", body = OrderResponse)),
 )]
-pub(crate) async fn ship(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn ship(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
-    let ask: ShipmentAsk<'_> = call.json()?;
-    let carrier = text::text("carrier", ask.carrier.as_str(), shipping::NAME_CHARS_MAX)?;
-    let tracking: TrackingNumber = field::id("tracking_number", ask.tracking_number.as_str())?;
-    let verb = Verb::RecordShipment(command::RecordShipment { order: id, carrier, tracking });
-    let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
+    let input: ShipmentRequest<'_> = call.json()?;
+    let carrier = text::text("carrier", input.carrier.as_str(), shipping::NAME_CHARS_MAX)?;
+    let tracking: TrackingNumber = field::id("tracking_number", input.tracking_number.as_str())?;
+    let command = Command::RecordShipment(command::RecordShipment { order: id, carrier, tracking });
+    let reply = api.propose(call.request(key, &input), command).await.map_err(Problem::for_path_resource)?;
     api.order_changed(&reply, id).await
 }
 
@@ -102,11 +102,11 @@ pub(crate) async fn ship(State(api): State<ApiState>, call: ApiRequest) -> Answe
     request_body = ReceiptRequest<'_>,
     responses((status = 200, description = "Received", body = OrderResponse)),
 )]
-pub(crate) async fn receive(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn receive(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
-    let ask: ReceiptRequest<'_> = call.json()?;
-    let buyer = field::msisdn("msisdn", ask.msisdn.as_str())?;
-    let verb = Verb::RecordReceipt(command::RecordReceipt { order: id, buyer });
-    let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
+    let input: ReceiptRequest<'_> = call.json()?;
+    let buyer = field::msisdn("msisdn", input.msisdn.as_str())?;
+    let command = Command::RecordReceipt(command::RecordReceipt { order: id, buyer });
+    let reply = api.propose(call.request(key, &input), command).await.map_err(Problem::for_path_resource)?;
     api.order_changed(&reply, id).await
 }

@@ -8,7 +8,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -18,7 +18,7 @@ pub(crate) fn routes() -> Vec<Route> {
 /// The trial balance at one log index. Debits equal credits.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = TrialBalance)]
-pub(crate) struct TrialBalanceBody {
+pub(crate) struct TrialBalanceResponse {
     /// The ledger accounts. All subscribers' wallets are combined into one.
     accounts: Vec<TrialBalanceLine>,
     /// Sum of debits, in yuan.
@@ -53,17 +53,17 @@ pub(crate) struct TrialBalanceLine {
 ///
 /// Covers this province.
 #[utoipa::path(
-    get, path = "/v1/trial-balance", tag = "operation", operation_id = "show_trial_balance",
-    responses((status = 200, description = "The trial balance", body = TrialBalanceBody)),
+    get, path = "/v1/trial-balance", tag = "operation", operation_id = "get_trial_balance",
+    responses((status = 200, description = "The trial balance", body = TrialBalanceResponse)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     // Sum a clone of the state, so that a large ledger does not block other requests.
     let view = api.context.replica.read_linearizable(mpss_domain::State::clone).await.map_err(RequestError::from)?;
-    Ok(response::found(&TrialBalanceBody::of(&view)))
+    Ok(response::found(&TrialBalanceResponse::of(&view)))
 }
 
-impl TrialBalanceBody {
+impl TrialBalanceResponse {
     /// Returns the trial balance of `state`.
     pub(crate) fn of(state: &mpss_domain::State) -> Self {
         let books = state.trial_balance();

@@ -8,26 +8,26 @@ use mpss_cluster::{Contact, Member, MembershipError, ReplicaStatus, Role};
 use mpss_core::request_error::RequestError;
 use mpss_domain::ProvinceId;
 use mpss_domain::command::PermitGroupChange;
-use mpss_domain::staff::Act;
-use mpss_http::validation::field::{self, Shown};
+use mpss_domain::staff::Permission;
+use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::json::Str;
 use mpss_http::validation::text;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::leader::TO_LEADER;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::staff::approvals::permit_group_change;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(show, GroupLook), route!(change_members, GroupChange | LeaderTransfer)]
+    vec![route!(show, GroupRead), route!(change_members, GroupChange | LeaderTransfer)]
 }
 
 /// The number of log entries that a replica may lag and still count as up to date.
-const LAG_USUAL: u64 = 1_000;
+const LAG_MAX: u64 = 1_000;
 /// The maximum number of voters.
 const VOTERS_MAX: usize = 9;
 /// The maximum length of an address.
@@ -36,10 +36,10 @@ const ADDRESS_CHARS_MAX: usize = 255;
 /// The province's Raft group.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Cluster)]
-pub(crate) struct ClusterBody {
+pub(crate) struct ClusterResponse {
     /// The province.
     #[schema(value_type = String, example = "44")]
-    province: Shown<ProvinceId>,
+    province: AsString<ProvinceId>,
     /// The province's name in English.
     #[schema(example = "Guangdong")]
     name: &'static str,
@@ -47,7 +47,7 @@ pub(crate) struct ClusterBody {
     #[schema(example = "广东")]
     name_zh: &'static str,
     /// The reporting replica. Only the leader knows the progress of the others.
-    told_by: u64,
+    reported_by: u64,
     /// A replica number that has never been used, for a new replica.
     unused_number: u64,
     /// Number of the leader; null while there is none.
@@ -58,11 +58,11 @@ pub(crate) struct ClusterBody {
     #[schema(example = 2)]
     state_version: u16,
     /// Every replica of the group.
-    replicas: Vec<ReplicaBody>,
+    replicas: Vec<ReplicaInfo>,
     /// Other provinces that this node is connected to, and the national platform (`00`).
     provinces: Vec<ConnectedProvince>,
     /// The log positions of the reporting replica.
-    log: LogBody,
+    log: LogInfo,
     /// Number of requests in flight at the reporting node.
     requests_in_flight: usize,
     /// Fingerprints of the secrets that all nodes of a province share, by setting. A difference between two nodes is a
@@ -77,13 +77,13 @@ pub(crate) struct ClusterBody {
 pub(crate) struct ConnectedProvince {
     /// The province.
     #[schema(value_type = String, example = "51")]
-    province: Shown<ProvinceId>,
+    province: AsString<ProvinceId>,
 }
 
 /// A replica of the group.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ClusterReplica)]
-pub(crate) struct ReplicaBody {
+pub(crate) struct ReplicaInfo {
     /// The replica's number.
     pub(crate) node: u64,
     /// `leader`, `follower`, `candidate`, `learner`, `stopped`, or `voter` if the role is unknown.
@@ -117,7 +117,7 @@ pub(crate) struct ReplicaBody {
 /// Log positions of a replica.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ClusterLog)]
-pub(crate) struct LogBody {
+pub(crate) struct LogInfo {
     /// Oldest log entry it still has.
     first: u64,
     /// Last log entry it has.
@@ -130,33 +130,33 @@ pub(crate) struct LogBody {
     snapshot: u64,
 }
 
-impl ClusterBody {
+impl ClusterResponse {
     /// Returns this replica's view of the group.
     pub(crate) fn new(api: &ApiState) -> Self {
         let (province, replica, requests_in_flight) = (api.here(), &api.context.replica, api.in_flight.count());
         let provinces =
-            api.context.peer_urls().into_keys().map(|province| ConnectedProvince { province: Shown(province) });
+            api.context.peer_urls().into_keys().map(|province| ConnectedProvince { province: AsString(province) });
         let status = &replica.watch().borrow().clone();
         let (versions, contact) = (replica.versions(), replica.contact());
-        let replica = |node: &u64, member: &Member, votes: bool| ReplicaBody {
-            oldest_state_version: versions.executed.get(node).map(|range| range.oldest.0),
-            newest_state_version: versions.executed.get(node).map(|range| range.newest.0),
+        let replica = |node: &u64, member: &Member, votes: bool| ReplicaInfo {
+            oldest_state_version: versions.supported.get(node).map(|range| range.oldest.0),
+            newest_state_version: versions.supported.get(node).map(|range| range.newest.0),
             ..self::replica((status, &contact), *node, member, votes)
         };
         let voters = status.voters.iter().map(|(node, member)| replica(node, member, true));
         let learners = status.learners.iter().map(|(node, member)| replica(node, member, false));
         Self {
-            province: Shown(province),
+            province: AsString(province),
             name: province.name_en(),
             name_zh: province.name_zh(),
-            told_by: status.node,
+            reported_by: status.node,
             unused_number: api.context.replica.unused_number(),
             leader: status.leader,
             term: status.term,
-            state_version: versions.in_force.0,
+            state_version: versions.active.0,
             replicas: voters.chain(learners).collect(),
             provinces: provinces.collect(),
-            log: LogBody {
+            log: LogInfo {
                 first: status.first_log,
                 last: status.last_log,
                 committed: status.committed,
@@ -168,17 +168,17 @@ impl ClusterBody {
         }
     }
 
-    pub(crate) fn replicas(&self) -> &[ReplicaBody] {
+    pub(crate) fn replicas(&self) -> &[ReplicaInfo] {
         &self.replicas
     }
 }
 
-fn replica((status, contact): (&ReplicaStatus, &Contact), node: u64, member: &Member, votes: bool) -> ReplicaBody {
+fn replica((status, contact): (&ReplicaStatus, &Contact), node: u64, member: &Member, votes: bool) -> ReplicaInfo {
     let itself = node == status.node;
     let replicated = if itself { Some(status.last_log) } else { status.replicated.get(&node).copied() };
     // Measure against the commit index, because the leader's last entries may still be in flight.
     let lag = replicated.map(|replicated| status.committed.saturating_sub(replicated));
-    ReplicaBody {
+    ReplicaInfo {
         node,
         role: match (itself, status.leader == Some(node), votes) {
             (true, ..) => role_name(status.role),
@@ -193,8 +193,8 @@ fn replica((status, contact): (&ReplicaStatus, &Contact), node: u64, member: &Me
         replicated,
         lag,
         health: match lag {
-            _ if contact.hears(node) == Some(false) => "unreachable",
-            Some(lag) if lag <= LAG_USUAL => "up_to_date",
+            _ if contact.is_connected(node) == Some(false) => "unreachable",
+            Some(lag) if lag <= LAG_MAX => "up_to_date",
             Some(_) => "behind",
             None => "unknown",
         },
@@ -218,23 +218,23 @@ pub(crate) const fn role_name(role: Role) -> &'static str {
 ///
 /// Returns the leader's view, or this node's if the leader is unreachable.
 #[utoipa::path(
-    get, path = "/v1/cluster", tag = "operation", operation_id = "show_cluster",
-    responses((status = 200, description = "The cluster", body = ClusterBody)),
+    get, path = "/v1/cluster", tag = "operation", operation_id = "get_cluster",
+    responses((status = 200, description = "The cluster", body = ClusterResponse)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let status = api.context.replica.watch().borrow().clone();
-    if let Some(leader) = leader_elsewhere(&status)
+    if let Some(leader) = remote_leader(&status)
         && !call.headers().contains_key(TO_LEADER)
-        && let Ok(answer) = api.leader.pass(&call, leader).await
-        && answer.status() == StatusCode::OK
+        && let Ok(response) = api.leader.forward(&call, leader).await
+        && response.status() == StatusCode::OK
     {
-        return Ok(answer);
+        return Ok(response);
     }
-    Ok(response::found(&ClusterBody::new(&api)))
+    Ok(response::found(&ClusterResponse::new(&api)))
 }
 
-pub(crate) fn leader_elsewhere(status: &ReplicaStatus) -> Option<&Member> {
+pub(crate) fn remote_leader(status: &ReplicaStatus) -> Option<&Member> {
     status.leader.filter(|leader| *leader != status.node).and_then(|leader| status.voters.get(&leader))
 }
 
@@ -242,7 +242,7 @@ pub(crate) fn leader_elsewhere(status: &ReplicaStatus) -> Option<&Member> {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = ChangeMembers, example = json!({ "change": "transfer_leadership", "node": 2 }))]
-pub(crate) struct MembersAsk<'a> {
+pub(crate) struct MembersRequest<'a> {
     /// `add_learner` (with node, raft_address, http_url), `change_voters` (with voters),
     /// `remove_learner` (with node) or `transfer_leadership` (with node).
     #[serde(borrow)]
@@ -286,46 +286,46 @@ const CHANGES: [(&str, MembersChange); 4] = [
 /// Adds or removes a replica, changes who votes, or transfers leadership. Any node forwards it to the leader.
 #[utoipa::path(
     post, path = "/v1/cluster/members", tag = "operation", operation_id = "change_members",
-    request_body = MembersAsk<'_>,
-    responses((status = 200, description = "Done; the cluster as the leader sees it now", body = ClusterBody)),
+    request_body = MembersRequest<'_>,
+    responses((status = 200, description = "Done; the cluster as the leader sees it now", body = ClusterResponse)),
 )]
-pub(crate) async fn change_members(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn change_members(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.key()?;
-    let ask: MembersAsk<'_> = call.json()?;
-    let change = field::choice("change", ask.change.as_str(), &CHANGES)?;
-    ask.only_what_belongs_to(change)?;
-    let permit = ask.permit(change)?;
-    if call.caller.rights().is_some() {
+    let input: MembersRequest<'_> = call.json()?;
+    let change = field::choice("change", input.change.as_str(), &CHANGES)?;
+    input.check_fields(change)?;
+    let permit = input.permit(change)?;
+    if call.caller.principal().is_some() {
         permit_group_change(&api, &call, permit).await?;
     } else {
-        let act = if permit.of_members { Act::GroupChange } else { Act::LeaderTransfer };
-        api.note_request(&call, act, permit.change, None).await?;
+        let permission = if permit.of_members { Permission::GroupChange } else { Permission::LeaderTransfer };
+        api.audit_request(&call, permission, permit.change, None).await?;
     }
     let replica = &api.context.replica;
     let done = match change {
-        MembersChange::AddLearner => replica.add_learner(ask.node()?, ask.member()?).await,
-        MembersChange::ChangeVoters => replica.change_voters(ask.voters()?).await,
-        MembersChange::RemoveLearner => replica.remove_learner(ask.node()?).await,
-        MembersChange::TransferLeadership => replica.transfer_leadership(ask.node()?).await,
+        MembersChange::AddLearner => replica.add_learner(input.node()?, input.member()?).await,
+        MembersChange::ChangeVoters => replica.change_voters(input.voters()?).await,
+        MembersChange::RemoveLearner => replica.remove_learner(input.node()?).await,
+        MembersChange::TransferLeadership => replica.transfer_leadership(input.node()?).await,
     };
     match done {
         Ok(()) => {
-            tracing::warn!(change = ask.change.as_str(), node = ask.node, voters = ?ask.voters, "the group was changed");
-            Ok(response::found(&ClusterBody::new(&api)))
+            tracing::warn!(change = input.change.as_str(), node = input.node, voters = ?input.voters, "the group was changed");
+            Ok(response::found(&ClusterResponse::new(&api)))
         }
-        Err(MembershipError::NotLeader(Some(leader))) => api.leader.pass(&call, &leader).await,
+        Err(MembershipError::NotLeader(Some(leader))) => api.leader.forward(&call, &leader).await,
         Err(MembershipError::NotLeader(None)) => {
             Err(RequestError::Unavailable("the province has no leader now".to_owned()).into())
         }
-        Err(MembershipError::Refused(why)) => Err(Problem::detailed(EdgeCode::ClusterChangeRefused, why)),
-        Err(MembershipError::Unknown) => Err(EdgeCode::OutcomeUnknown.into()),
+        Err(MembershipError::Refused(reason)) => Err(Problem::detailed(ErrorCode::ClusterChangeRefused, reason)),
+        Err(MembershipError::Unknown) => Err(ErrorCode::OutcomeUnknown.into()),
     }
 }
 
-impl MembersAsk<'_> {
+impl MembersRequest<'_> {
     /// Returns the command that authorizes this change, with the description that the checker reads.
     fn permit(&self, change: MembersChange) -> Result<PermitGroupChange, Problem> {
-        let whom = match change {
+        let target = match change {
             MembersChange::AddLearner => {
                 let Member { raft_address, http_url } = self.member()?;
                 format!("{} {raft_address} {http_url}", self.node()?)
@@ -334,10 +334,10 @@ impl MembersAsk<'_> {
             MembersChange::RemoveLearner | MembersChange::TransferLeadership => self.node()?.to_string(),
         };
         let of_members = !matches!(change, MembersChange::TransferLeadership);
-        Ok(PermitGroupChange { of_members, change: format!("{} {whom}", self.change.as_str()) })
+        Ok(PermitGroupChange { of_members, change: format!("{} {target}", self.change.as_str()) })
     }
 
-    fn only_what_belongs_to(&self, change: MembersChange) -> Result<(), Problem> {
+    fn check_fields(&self, change: MembersChange) -> Result<(), Problem> {
         let given = BTreeMap::from([
             ("node", self.node.is_some()),
             ("raft_address", self.raft_address.is_some()),
@@ -352,10 +352,10 @@ impl MembersAsk<'_> {
         for (field, given) in given {
             match (given, wanted.contains(&field)) {
                 (true, false) => {
-                    return Err(Problem::field(EdgeCode::ConflictingFields, field, "not allowed for this change"));
+                    return Err(Problem::field(ErrorCode::ConflictingFields, field, "not allowed for this change"));
                 }
                 (false, true) => {
-                    return Err(Problem::field(EdgeCode::MissingField, field, "required for this change"));
+                    return Err(Problem::field(ErrorCode::MissingField, field, "required for this change"));
                 }
                 _ => {}
             }
@@ -377,7 +377,7 @@ impl MembersAsk<'_> {
                     && port.parse::<u16>().is_ok_and(|port| port > 0)
             });
         if !is_address {
-            return Err(Problem::field(EdgeCode::InvalidUrl, "raft_address", "expected host:port"));
+            return Err(Problem::field(ErrorCode::InvalidUrl, "raft_address", "expected host:port"));
         }
         Ok(Member { raft_address: raft_address.to_owned(), http_url: text::url("http_url", http_url)? })
     }
@@ -389,7 +389,7 @@ impl MembersAsk<'_> {
         sorted.dedup();
         if sorted.is_empty() || sorted.len() > VOTERS_MAX || sorted.len() != voters.len() || sorted[0] == 0 {
             return Err(Problem::field(
-                EdgeCode::OutOfRange,
+                ErrorCode::OutOfRange,
                 "voters",
                 format!("1 to {VOTERS_MAX} different replicas"),
             ));

@@ -9,13 +9,13 @@ use parking_lot::Mutex;
 
 /// The sales of the current day (China Standard Time).
 #[derive(Debug, Clone, Default)]
-pub(super) struct Today {
+pub(super) struct DailySales {
     pub(super) orders: u64,
     /// The value of orders delivered and not returned, in yuan.
     pub(super) sold: String,
 }
 
-impl Today {
+impl DailySales {
     fn of(state: &ProvinceState, day: BusinessDay) -> Self {
         let Sales { orders, sold } = state.sales_on(day, None);
         Self { orders, sold: Yuan(sold).to_string() }
@@ -24,18 +24,18 @@ impl Today {
 
 /// The last computed totals and their time, so that frequent requests do not rescan the day's orders.
 #[derive(Debug, Default)]
-pub(crate) struct Recent(Mutex<Option<(Duration, Today)>>);
+pub(crate) struct DailySalesCache(Mutex<Option<(Duration, DailySales)>>);
 
-impl Recent {
+impl DailySalesCache {
     /// The time for which cached totals are reused.
-    const GOOD: Duration = Duration::from_secs(5);
+    const TTL: Duration = Duration::from_secs(5);
 
-    pub(super) fn today(&self, state: &ProvinceState, wall: LogTime, now: Duration) -> Today {
+    pub(super) fn today(&self, state: &ProvinceState, wall: LogTime, now: Duration) -> DailySales {
         let mut last = self.0.lock();
         match &*last {
-            Some((counted, today)) if now.saturating_sub(*counted) < Self::GOOD => today.clone(),
+            Some((counted, today)) if now.saturating_sub(*counted) < Self::TTL => today.clone(),
             _ => {
-                let today = Today::of(state, state.now().max(wall).business_day());
+                let today = DailySales::of(state, state.now().max(wall).business_day());
                 *last = Some((now, today.clone()));
                 today
             }

@@ -6,13 +6,13 @@ use axum::http::HeaderValue;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::Response;
 use mpss_cluster::Role;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::cluster::role_name;
 use crate::access::{Route, route};
-use crate::api_request::Answer;
+use crate::api_request::HandlerResult;
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -22,7 +22,7 @@ pub(crate) fn routes() -> Vec<Route> {
 /// The result of a successful health check.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Health)]
-pub(crate) struct HealthBody {
+pub(crate) struct HealthResponse {
     /// `ok` for the liveness check, `ready` for the readiness check.
     #[schema(example = "ok")]
     status: &'static str,
@@ -36,14 +36,14 @@ pub(crate) struct HealthBody {
 /// Returns 200 while the node's replica is running.
 #[utoipa::path(
     get, path = "/healthz", tag = "operation", operation_id = "health",
-    responses((status = 200, description = "The node is alive", body = HealthBody)),
+    responses((status = 200, description = "The node is alive", body = HealthResponse)),
 )]
-pub(crate) async fn live(State(api): State<ApiState>) -> Answer {
+pub(crate) async fn live(State(api): State<ApiState>) -> HandlerResult {
     let role = api.context.replica.watch().borrow().role;
     if role == Role::Stopped {
-        return Err(Problem::detailed(EdgeCode::NotReady, "the replica has stopped"));
+        return Err(Problem::detailed(ErrorCode::NotReady, "the replica has stopped"));
     }
-    Ok(response::found(&HealthBody { status: "ok", role: role_name(role) }))
+    Ok(response::found(&HealthResponse { status: "ok", role: role_name(role) }))
 }
 
 /// Readiness check.
@@ -52,22 +52,22 @@ pub(crate) async fn live(State(api): State<ApiState>) -> Answer {
 /// number plan is active.
 #[utoipa::path(
     get, path = "/readyz", tag = "operation", operation_id = "ready",
-    responses((status = 200, description = "The node is ready", body = HealthBody)),
+    responses((status = 200, description = "The node is ready", body = HealthResponse)),
 )]
-pub(crate) async fn ready(State(api): State<ApiState>) -> Answer {
+pub(crate) async fn ready(State(api): State<ApiState>) -> HandlerResult {
     let (role, leader) = {
         let changes = api.context.replica.watch();
         let status = changes.borrow();
         (status.role, status.leader)
     };
-    let not_ready = |why: &'static str| Err(Problem::detailed(EdgeCode::NotReady, why));
+    let not_ready = |reason: &'static str| Err(Problem::detailed(ErrorCode::NotReady, reason));
     if role == Role::Stopped {
         return not_ready("the replica has stopped");
     }
     if leader.is_none() {
         return not_ready("the province has no leader now");
     }
-    if !api.context.replica.contact().is_led {
+    if !api.context.replica.contact().has_leader {
         return not_ready(if role == Role::Leader {
             "this node is the leader but has no contact with a quorum"
         } else {
@@ -82,7 +82,7 @@ pub(crate) async fn ready(State(api): State<ApiState>) -> Answer {
     {
         return not_ready("the built-in users do not exist yet");
     }
-    Ok(response::found(&HealthBody { status: "ready", role: role_name(role) }))
+    Ok(response::found(&HealthResponse { status: "ready", role: role_name(role) }))
 }
 
 /// Metrics in Prometheus' text format.

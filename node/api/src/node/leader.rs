@@ -9,11 +9,11 @@ use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
 use mpss_cluster::Member;
 use mpss_http::validation::request_id::IDEMPOTENCY_KEY;
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 use mpss_routing::PeerCall;
 use mpss_routing::http::{NoReply, NodeLink};
 
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 
 /// Marks a request that a node forwarded to its leader. It is not forwarded again.
 pub const TO_LEADER: HeaderName = HeaderName::from_static("mpss-to-leader");
@@ -21,17 +21,17 @@ pub const TO_LEADER: HeaderName = HeaderName::from_static("mpss-to-leader");
 /// The client for requests to the current leader.
 pub(crate) struct LeaderLink {
     link: Arc<dyn NodeLink>,
-    deadline: Duration,
+    timeout: Duration,
 }
 
 impl LeaderLink {
-    pub(crate) fn new(link: Arc<dyn NodeLink>, deadline: Duration) -> Self {
-        Self { link, deadline }
+    pub(crate) fn new(link: Arc<dyn NodeLink>, timeout: Duration) -> Self {
+        Self { link, timeout }
     }
 
     /// Forwards the request to `leader` and returns its response.
-    pub(crate) async fn pass(&self, call: &ApiRequest, leader: &Member) -> Answer {
-        let none = || Problem::detailed(EdgeCode::Unavailable, "the leader of this province cannot be reached");
+    pub(crate) async fn forward(&self, call: &ApiRequest, leader: &Member) -> HandlerResult {
+        let none = || Problem::detailed(ErrorCode::Unavailable, "the leader of this province cannot be reached");
         if call.headers().contains_key(TO_LEADER) {
             return Err(none());
         }
@@ -47,10 +47,10 @@ impl LeaderLink {
             headers,
             body: call.body.clone(),
         };
-        let reply = match self.link.ask(&leader.http_url, &passed, self.deadline).await {
+        let reply = match self.link.send(&leader.http_url, &passed, self.timeout).await {
             Ok(reply) => reply,
             Err(NoReply::NotSent) => return Err(none()),
-            Err(NoReply::Unknown) => return Err(EdgeCode::OutcomeUnknown.into()),
+            Err(NoReply::Unknown) => return Err(ErrorCode::OutcomeUnknown.into()),
         };
         let status = StatusCode::from_u16(reply.status).map_err(|_| none())?;
         let media = reply.header(CONTENT_TYPE.as_str()).and_then(|media| HeaderValue::from_str(media).ok());

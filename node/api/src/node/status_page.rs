@@ -12,13 +12,13 @@ use axum::response::{IntoResponse, Response};
 use mpss_core::amount::YuanSum;
 use mpss_domain::{RowCounts, State as ProvinceState};
 
-use super::cluster::{ClusterBody, ReplicaBody};
-use super::daily_sales::Today;
+use super::cluster::{ClusterResponse, ReplicaInfo};
+use super::daily_sales::DailySales;
 use crate::access::{Route, route};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(show, GroupLook).unmasked()]
+    vec![route!(show, GroupRead).unmasked()]
 }
 
 /// The content security policy of the API's pages: no external resources, scripts or framing.
@@ -43,12 +43,12 @@ struct NodePage<'a> {
     zh: &'static str,
     en: &'static str,
     /// The node that renders the page.
-    told_by: u64,
-    replicas: &'a [ReplicaBody],
+    reported_by: u64,
+    replicas: &'a [ReplicaInfo],
     term: u64,
     version: String,
     index: u64,
-    today: Today,
+    today: DailySales,
     wallets: String,
     /// `true` if the page explains that only the leader knows the health of some replicas.
     explains: bool,
@@ -94,19 +94,19 @@ fn balance(debit: i128, credit: i128) -> String {
 fn groups(state: &ProvinceState) -> Vec<Group> {
     let mut kinds = BTreeMap::<usize, (i128, i128, Vec<(String, String)>)>::new();
     for line in state.trial_balance().lines {
-        let (kind, whose) = line.name.split_once(':').unwrap_or((&line.name, ""));
-        let place = KINDS.iter().position(|(name, ..)| *name == kind).unwrap_or(KINDS.len());
-        let group = kinds.entry(place).or_default();
+        let (kind, owner) = line.name.split_once(':').unwrap_or((&line.name, ""));
+        let position = KINDS.iter().position(|(name, ..)| *name == kind).unwrap_or(KINDS.len());
+        let group = kinds.entry(position).or_default();
         (group.0, group.1) = (group.0 + line.debit, group.1 + line.credit);
-        if !whose.is_empty() {
-            let sp = whose.parse().ok().and_then(|sp| state.sp(sp)).map(|sp| sp.name.clone());
-            let province = || whose.parse().ok().map(|province: mpss_domain::ProvinceId| province.name_zh().to_owned());
-            let name = sp.or_else(province).unwrap_or_else(|| whose.to_owned());
+        if !owner.is_empty() {
+            let sp = owner.parse().ok().and_then(|sp| state.sp(sp)).map(|sp| sp.name.clone());
+            let province = || owner.parse().ok().map(|province: mpss_domain::ProvinceId| province.name_zh().to_owned());
+            let name = sp.or_else(province).unwrap_or_else(|| owner.to_owned());
             group.2.push((name, balance(line.debit, line.credit)));
         }
     }
-    let named = kinds.into_iter().map(|(place, (debit, credit, lines))| {
-        let (_, zh, en) = KINDS.get(place).copied().unwrap_or(("", "其他", "Other"));
+    let named = kinds.into_iter().map(|(position, (debit, credit, lines))| {
+        let (_, zh, en) = KINDS.get(position).copied().unwrap_or(("", "其他", "Other"));
         Group { zh, en, balance: balance(debit, credit), lines }
     });
     named.collect()
@@ -121,7 +121,7 @@ fn groups(state: &ProvinceState) -> Vec<Group> {
 )]
 pub(crate) async fn show(State(api): State<ApiState>) -> Response {
     let term = api.context.replica.watch().borrow().term;
-    let cluster = ClusterBody::new(&api);
+    let cluster = ClusterResponse::new(&api);
     // Read locally, so that the page also works without a leader.
     let state = api.context.replica.view();
     let books = state.trial_balance();
@@ -131,12 +131,12 @@ pub(crate) async fn show(State(api): State<ApiState>) -> Response {
         province: api.here().to_string(),
         zh,
         en,
-        told_by: api.context.replica.watch().borrow().node,
+        reported_by: api.context.replica.watch().borrow().node,
         replicas: cluster.replicas(),
         term,
         version: state.version().to_string(),
         index: state.index(),
-        today: api.today.today(&state, api.wall(), api.context.seams.clock.monotonic()),
+        today: api.today.today(&state, api.wall_time(), api.context.env.clock.monotonic()),
         wallets: YuanSum(in_wallets.sum()).to_string(),
         explains: cluster.replicas().iter().any(|replica| replica.health == "unknown"),
         balanced: books.debits == books.credits,

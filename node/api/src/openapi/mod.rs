@@ -7,8 +7,8 @@ use axum::http::HeaderValue;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::Response;
 use mpss_domain::Refusal;
-use mpss_http::EdgeCode;
-use mpss_http::problem::ProblemBody;
+use mpss_http::ErrorCode;
+use mpss_http::problem::ProblemDocument;
 use utoipa::openapi::content::ContentBuilder;
 use utoipa::openapi::header::HeaderBuilder;
 use utoipa::openapi::path::{Operation, Parameter, ParameterBuilder, ParameterIn};
@@ -37,7 +37,7 @@ Amounts are decimal strings in yuan with two decimals, never numbers. Times are 
 Subscriber numbers have 11 digits; the prefixes `+86`, `86` and `tel:` are removed. Unknown fields are refused.\n\n\
 Every write requires an `Idempotency-Key`: the same key with the same content replays the first response, with `Idempotent-Replayed: true`; \
 with other content it is refused as `duplicate_request`. Subscribers may send requests to any node of any province.\n\n\
-`x-mpss-door` names the listeners at which an operation is served, and `x-mpss-act` its permissions in the table that `mpss acts` prints. \
+`x-mpss-listener` names the listeners at which an operation is served, and `x-mpss-permission` its permissions in the table that `mpss permissions` prints. \
 In development mode one listener serves all operations and accepts the built-in tokens.\n\n\
 Errors are `application/problem+json` (RFC 9457) with a stable `code` and `number`: 400 malformed, 404 not found, 422 refused by a business rule, \
 429 and 503 not applied, retry later (`Retry-After`, `mpss-not-done: 1`), 504 outcome unknown, retry with the same key.",
@@ -110,8 +110,8 @@ fn header_parameter(name: &str, description: &str, required: Required) -> Parame
 pub(crate) fn complete(document: &mut Document) {
     document.info.version = env!("CARGO_PKG_VERSION").to_owned();
     for (path, item) in &mut document.paths.paths {
-        let questions = [&mut item.get];
-        for operation in questions.into_iter().flatten() {
+        let reads = [&mut item.get];
+        for operation in reads.into_iter().flatten() {
             complete_one(operation, path, false);
         }
         let changes = [&mut item.post, &mut item.put, &mut item.patch, &mut item.delete];
@@ -122,7 +122,7 @@ pub(crate) fn complete(document: &mut Document) {
     document.servers = Some(vec![Server::new("/")]);
     webhooks::describe(document);
     let components = document.components.get_or_insert_default();
-    components.schemas.insert(ProblemBody::name().into_owned(), open_to_newer_codes(ProblemBody::schema()));
+    components.schemas.insert(ProblemDocument::name().into_owned(), open_to_newer_codes(ProblemDocument::schema()));
     components.schemas.insert("ErrorCode".to_owned(), error_codes());
     for ((name, description), header) in [(SP_SIGNATURE, "Signature"), (SHARED_KEY, "mpss-signature")] {
         let key = ApiKeyValue::with_description(header, description);
@@ -130,12 +130,12 @@ pub(crate) fn complete(document: &mut Document) {
     }
     let bearer = HttpBuilder::new().scheme(HttpAuthScheme::Bearer).description(Some(BEARER)).build();
     components.security_schemes.insert("bearer".to_owned(), SecurityScheme::Http(bearer).into());
-    schemas::say(document);
+    schemas::add_constraints(document);
 }
 
 /// Returns the schema of all current error codes.
 fn error_codes() -> RefOr<Schema> {
-    let codes = EdgeCode::ALL.iter().map(|code| code.code()).chain(Refusal::LIST.iter().map(|refusal| refusal.code));
+    let codes = ErrorCode::ALL.iter().map(|code| code.code()).chain(Refusal::LIST.iter().map(|refusal| refusal.code));
     let schema = ObjectBuilder::new()
         .schema_type(SchemaType::new(Type::String))
         .description(Some("Stable error codes; `/docs/errors` explains each"))
@@ -172,7 +172,7 @@ fn complete_one(operation: &mut Operation, path: &str, changes: bool) {
         let key = "Idempotency key: the same key with the same content gets the same response";
         // An operation that derives its key from the body declares the header itself.
         let is_key = |parameter: &RefOr<Parameter>| matches!(parameter, RefOr::T(own) if own.name == "Idempotency-Key");
-        let own = parameters.iter().position(is_key).map(|place| parameters.remove(place));
+        let own = parameters.iter().position(is_key).map(|position| parameters.remove(position));
         parameters.push(RefOr::T(match &own {
             Some(RefOr::T(own)) => {
                 header_parameter(&own.name, own.description.as_deref().unwrap_or(key), Required::False)
@@ -183,20 +183,20 @@ fn complete_one(operation: &mut Operation, path: &str, changes: bool) {
             if let RefOr::T(response) = response
                 && status.starts_with('2')
             {
-                answer_header(
+                response_header(
                     response,
                     "Mpss-Log-Index",
                     "Position of the change in the province's log",
                     Type::Integer,
                 );
-                answer_header(
+                response_header(
                     response,
                     "Idempotent-Replayed",
                     "`true` if this is a replay of the first response",
                     Type::String,
                 );
                 if matches!(status.as_str(), "201" | "202") {
-                    answer_header(response, "Location", "URL of the new resource", Type::String);
+                    response_header(response, "Location", "URL of the new resource", Type::String);
                 }
             }
         }
@@ -221,17 +221,17 @@ fn complete_one(operation: &mut Operation, path: &str, changes: bool) {
 }
 
 fn problem(operation: &mut Operation, status: &str, description: &str, retry_after: bool) {
-    let reference = RefOr::Ref(Ref::from_schema_name(ProblemBody::name()));
+    let reference = RefOr::Ref(Ref::from_schema_name(ProblemDocument::name()));
     let content = ContentBuilder::new().schema(Some(reference)).build();
     let mut response = ResponseBuilder::new().description(description).content(PROBLEM, content).build();
     if retry_after {
-        answer_header(&mut response, "Retry-After", "Seconds to wait before retrying", Type::Integer);
-        answer_header(&mut response, "mpss-not-done", "`1`: the request was definitely not applied", Type::String);
+        response_header(&mut response, "Retry-After", "Seconds to wait before retrying", Type::Integer);
+        response_header(&mut response, "mpss-not-done", "`1`: the request was definitely not applied", Type::String);
     }
     operation.responses.responses.insert(status.to_owned(), RefOr::T(response));
 }
 
-fn answer_header(response: &mut Described, name: &str, description: &str, kind: Type) {
+fn response_header(response: &mut Described, name: &str, description: &str, kind: Type) {
     let schema = ObjectBuilder::new().schema_type(SchemaType::new(kind));
     let header = HeaderBuilder::new().schema(Some(schema)).description(Some(description)).build();
     response.headers.insert(name.to_owned(), header.into());

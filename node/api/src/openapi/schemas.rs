@@ -27,7 +27,7 @@ const COUNTERPARTY: &str =
     r"bank|ismp|recharge|upp|upp_accounts|billing|custody|carried_over|sp:\*|agent:[^\x00-\x1f\x7f-\x9f]{1,400}";
 
 /// A generated id without its type letter: a time from 2020 on, a province and a serial number.
-static IDENTITY: LazyLock<String> = LazyLock::new(|| {
+static ID_PATTERN: LazyLock<String> = LazyLock::new(|| {
     const DAY: &str = "((0[1-9]|1[0-2])(0[1-9]|1[0-9]|2[0-8])|(0[13-9]|1[0-2])(29|30)|(0[13578]|1[02])31)";
     const LEAP_DAY: &str = "20([2468][048]|[357][26])0229";
     const TIME: &str = "([01][0-9]|2[0-3])[0-5][0-9][0-5][0-9][0-9]{3}";
@@ -43,14 +43,14 @@ fn provinces() -> Vec<String> {
 }
 
 /// Adds constraints to every parameter and body field.
-pub(crate) fn say(document: &mut Document) {
-    let mut asked = BTreeSet::new();
+pub(crate) fn add_constraints(document: &mut Document) {
+    let mut request = BTreeSet::new();
     for item in document.paths.paths.values_mut() {
         let operations = [&mut item.get, &mut item.post, &mut item.put, &mut item.patch, &mut item.delete];
         for operation in operations.into_iter().flatten() {
             operation.parameters.iter_mut().flatten().for_each(|parameter| {
                 if let RefOr::T(parameter) = parameter {
-                    of_parameter(parameter);
+                    constrain_parameter(parameter);
                 }
             });
             let content = operation.request_body.iter().flat_map(|body| match body {
@@ -61,27 +61,27 @@ pub(crate) fn say(document: &mut Document) {
                 if let RefOr::T(content) = content
                     && let Some(schema) = &content.schema
                 {
-                    references(schema, &mut asked);
+                    references(schema, &mut request);
                 }
             }
         }
     }
     let Some(components) = &mut document.components else { return };
-    let mut open: Vec<String> = asked.iter().cloned().collect();
+    let mut open: Vec<String> = request.iter().cloned().collect();
     while let Some(name) = open.pop() {
         let Some(schema) = components.schemas.get_mut(&name) else { continue };
         let mut inner = BTreeSet::new();
         references(schema, &mut inner);
-        open.extend(inner.into_iter().filter(|name| asked.insert(name.clone())));
+        open.extend(inner.into_iter().filter(|name| request.insert(name.clone())));
         for (field, description, example) in fields(schema) {
-            of_value(field, &description, example.as_ref());
+            constrain_value(field, &description, example.as_ref());
         }
     }
     // Responses get only enumerations, because a pattern would tie clients to the current formats.
     for (name, schema) in &mut components.schemas {
-        for (field, description, example) in fields(schema).filter(|_| !asked.contains(name)) {
+        for (field, description, example) in fields(schema).filter(|_| !request.contains(name)) {
             if is(field, &Type::String) && field.enum_values.is_none() {
-                of_its_words(field, &description, example.as_ref());
+                enumerate_backticked(field, &description, example.as_ref());
             }
         }
     }
@@ -121,42 +121,42 @@ fn references(schema: &RefOr<Schema>, into: &mut BTreeSet<String>) {
     }
 }
 
-fn of_parameter(parameter: &mut Parameter) {
+fn constrain_parameter(parameter: &mut Parameter) {
     let description = parameter.description.clone().unwrap_or_default();
     // utoipa serializes a parameter's example but has no accessor for it.
     let written = serde_json::to_value(&*parameter).expect("a parameter can be written as JSON");
     let example = written.get("example").cloned();
     if let Some(RefOr::T(Schema::Object(value))) = &mut parameter.schema {
-        of_value(value, &description, example.as_ref());
+        constrain_value(value, &description, example.as_ref());
     }
 }
 
 /// Adds the constraints of one value.
-fn of_value(value: &mut Object, description: &str, example: Option<&Value>) {
+fn constrain_value(value: &mut Object, description: &str, example: Option<&Value>) {
     if is(value, &Type::Integer) {
-        if let Some((least, most)) = bounds(description) {
-            (value.minimum, value.maximum) = (Some(Number::UInt(least)), Some(Number::UInt(most)));
+        if let Some((min, max)) = parse_range(description) {
+            (value.minimum, value.maximum) = (Some(Number::UInt(min)), Some(Number::UInt(max)));
         }
         return;
     }
     if !is(value, &Type::String) || value.pattern.is_some() || value.enum_values.is_some() {
         return;
     }
-    if of_its_words(value, description, example) {
+    if enumerate_backticked(value, description, example) {
         return;
     }
     let example = example.and_then(Value::as_str).unwrap_or_default();
     if example.len() == 2 && example.parse::<ProvinceId>().is_ok() {
-        of_words(value, provinces().into_iter());
+        set_enumeration(value, provinces().into_iter());
     } else if example.len() == 11 && example.parse::<Msisdn>().is_ok() {
         value.pattern = Some(MSISDN.to_owned());
     } else if is_amount(example) {
         value.pattern = Some(AMOUNT.to_owned());
-    } else if example == "bank" || example.strip_prefix("sp:").is_some_and(is_identity) {
-        let (provinces, identity) = (provinces().join("|"), IDENTITY.trim_end_matches('$'));
+    } else if example == "bank" || example.strip_prefix("sp:").is_some_and(is_id) {
+        let (provinces, identity) = (provinces().join("|"), ID_PATTERN.trim_end_matches('$'));
         value.pattern = Some(format!("^({COUNTERPARTY}|province:({provinces})|sp:S{identity})$"));
-    } else if is_identity(example) {
-        value.pattern = Some(format!("^{}{}", &example[..1], *IDENTITY));
+    } else if is_id(example) {
+        value.pattern = Some(format!("^{}{}", &example[..1], *ID_PATTERN));
     } else if value.max_length.is_some() && value.format.is_none() {
         value.min_length = Some(1);
         value.pattern = Some(TEXT.to_owned());
@@ -165,22 +165,22 @@ fn of_value(value: &mut Object, description: &str, example: Option<&Value>) {
 
 /// Turns the values in backticks into an enumeration, if there are several, the example is one of them, and the
 /// description does not mark them as examples.
-fn of_its_words(value: &mut Object, description: &str, example: Option<&Value>) -> bool {
+fn enumerate_backticked(value: &mut Object, description: &str, example: Option<&Value>) -> bool {
     // Client generators reject an enumeration with duplicates.
     let mut seen = BTreeSet::new();
-    let words: Vec<&str> = description.split('`').skip(1).step_by(2).filter(|word| seen.insert(*word)).collect();
+    let values: Vec<&str> = description.split('`').skip(1).step_by(2).filter(|choice| seen.insert(*choice)).collect();
     let is_open = ["such as", "and so on"].iter().any(|open| description.contains(open));
-    let is_one = example.and_then(Value::as_str).is_some_and(|example| words.contains(&example));
-    let is_list = is_one && !is_open && words.len() > 1;
+    let is_one = example.and_then(Value::as_str).is_some_and(|example| values.contains(&example));
+    let is_list = is_one && !is_open && values.len() > 1;
     if is_list {
-        of_words(value, words.into_iter().map(str::to_owned));
+        set_enumeration(value, values.into_iter().map(str::to_owned));
     }
     is_list
 }
 
-fn of_words(value: &mut Object, words: impl Iterator<Item = String>) {
+fn set_enumeration(value: &mut Object, values: impl Iterator<Item = String>) {
     let none = matches!(&value.schema_type, SchemaType::Array(types) if types.contains(&Type::Null));
-    value.enum_values = Some(words.map(Value::String).chain(none.then_some(Value::Null)).collect());
+    value.enum_values = Some(values.map(Value::String).chain(none.then_some(Value::Null)).collect());
 }
 
 fn is(value: &Object, kind: &Type) -> bool {
@@ -192,19 +192,19 @@ fn is(value: &Object, kind: &Type) -> bool {
 }
 
 fn is_amount(example: &str) -> bool {
-    let digits = |part: &str, most: usize| (1..=most).contains(&part.len()) && part.bytes().all(|b| b.is_ascii_digit());
+    let digits = |part: &str, max: usize| (1..=max).contains(&part.len()) && part.bytes().all(|b| b.is_ascii_digit());
     example.split_once('.').is_some_and(|(yuan, fen)| digits(yuan, 8) && fen.len() == 2 && digits(fen, 2))
 }
 
-fn is_identity(example: &str) -> bool {
+fn is_id(example: &str) -> bool {
     example.len() == 27 && example.is_ascii() && example.as_bytes()[18] == b'-' && example.as_bytes()[21] == b'-'
 }
 
 /// Parses the range `A to B` in a description.
-fn bounds(description: &str) -> Option<(usize, usize)> {
-    let words: Vec<&str> = description.split([' ', ';', ',', '.']).collect();
-    words.windows(3).find_map(|three| match three {
-        [least, "to", most] => Some((least.parse().ok()?, most.parse().ok()?)),
+fn parse_range(description: &str) -> Option<(usize, usize)> {
+    let values: Vec<&str> = description.split([' ', ';', ',', '.']).collect();
+    values.windows(3).find_map(|three| match three {
+        [min, "to", max] => Some((min.parse().ok()?, max.parse().ok()?)),
         _ => None,
     })
 }
@@ -215,8 +215,8 @@ mod tests {
 
     #[test]
     fn range_is_parsed_from_the_description() {
-        assert_eq!(bounds("Maximum number of SMS, 1 to 500; default 100"), Some((1, 500)));
-        assert_eq!(bounds("Written to the log"), None);
+        assert_eq!(parse_range("Maximum number of SMS, 1 to 500; default 100"), Some((1, 500)));
+        assert_eq!(parse_range("Written to the log"), None);
     }
 
     #[test]
@@ -224,8 +224,8 @@ mod tests {
         let text = || Object::with_type(Type::String);
         let formed = |description: &str, example: &str| {
             let mut value = text();
-            of_value(&mut value, description, Some(&Value::from(example)));
-            (value.pattern, value.enum_values.map(|words| words.len()))
+            constrain_value(&mut value, description, Some(&Value::from(example)));
+            (value.pattern, value.enum_values.map(|values| values.len()))
         };
         assert_eq!(formed("Who", "18912345678"), (Some(MSISDN.to_owned()), None));
         assert_eq!(formed("How much", "86.50"), (Some(AMOUNT.to_owned()), None));

@@ -6,21 +6,21 @@ use utoipa::{OpenApi, ToSchema};
 
 /// Orders to deliver or to cancel.
 #[derive(ToSchema)]
-#[schema(as = Webhooks)]
+#[schema(as = WebhookPaths)]
 #[allow(dead_code, reason = "only describes the schema")]
-struct Notices {
+struct WebhookBatch {
     /// One or more entries, each for a different order.
-    notices: Vec<Notice>,
+    webhooks: Vec<Webhook>,
 }
 
 /// One order to deliver or to cancel.
 #[derive(ToSchema)]
 #[schema(as = Webhook)]
 #[allow(dead_code, reason = "only describes the schema")]
-struct Notice {
+struct Webhook {
     /// The idempotency key, identical in every retry. Do not process a repeated entry again; return the first result.
     #[schema(example = "44-1234")]
-    notice_id: String,
+    webhook_id: String,
     /// The number of the corresponding event at `GET /v1/sp/events`.
     #[schema(example = 34)]
     event_number: Option<u64>,
@@ -88,16 +88,16 @@ struct Recipient {
 #[derive(ToSchema)]
 #[schema(as = WebhookResults)]
 #[allow(dead_code, reason = "only describes the schema")]
-struct Answers {
+struct WebhookResults {
     /// One result per order. An order without a result is sent again.
-    answers: Vec<NoticeAnswer>,
+    results: Vec<WebhookResult>,
 }
 
 /// The SP's result for one order.
 #[derive(ToSchema)]
 #[schema(as = WebhookResult)]
 #[allow(dead_code, reason = "only describes the schema")]
-struct NoticeAnswer {
+struct WebhookResult {
     /// The order.
     #[schema(example = "O20260101120000000-44-00001")]
     order_id: String,
@@ -110,7 +110,7 @@ struct NoticeAnswer {
 #[derive(ToSchema)]
 #[schema(as = BillQueryRequest)]
 #[allow(dead_code, reason = "only describes the schema")]
-struct BillQuestion {
+struct BillQueryRequest {
     /// The bill.
     bill_query: BillQuery,
 }
@@ -135,16 +135,16 @@ struct BillQuery {
 #[derive(ToSchema)]
 #[schema(as = BillQueryResponse)]
 #[allow(dead_code, reason = "only describes the schema")]
-struct BillAnswer {
+struct BillQueryResponse {
     /// Status of the bill, with its amount while it is due.
-    bill: BillStanding,
+    bill: BillDetails,
 }
 
 /// Status of a bill; issued by the SP.
 #[derive(ToSchema)]
 #[schema(as = BillDetails)]
 #[allow(dead_code, reason = "only describes the schema")]
-struct BillStanding {
+struct BillDetails {
     /// `due`, `paid` or `unknown`.
     #[schema(example = "due")]
     status: String,
@@ -168,31 +168,31 @@ struct BillStanding {
 /// Posted to your webhook URL, signed with the platform's key (`GET /v1/keys`), and retried until each order has a
 /// result. Respond within seconds; if delivery takes longer, accept the order first.
 #[utoipa::path(
-    post, path = "notices", tag = "sp", operation_id = "receive_notices",
-    request_body = Notices,
-    responses((status = 200, description = "The SP's response", body = Answers)),
+    post, path = "webhooks", tag = "sp", operation_id = "receive_webhooks",
+    request_body = WebhookBatch,
+    responses((status = 200, description = "The SP's response", body = WebhookResults)),
 )]
 #[allow(dead_code, reason = "only describes the operation")]
-fn notices() {}
+fn webhooks() {}
 
 /// Bill query (账单查询).
 ///
 /// Posted to the same URL when a subscriber looks up a bill. Only SPs with bill products receive it.
 #[utoipa::path(
-    post, path = "bill_query", tag = "sp", operation_id = "answer_bill_query",
-    request_body = BillQuestion,
-    responses((status = 200, description = "The SP's response", body = BillAnswer)),
+    post, path = "bill_query", tag = "sp", operation_id = "receive_bill_query",
+    request_body = BillQueryRequest,
+    responses((status = 200, description = "The SP's response", body = BillQueryResponse)),
 )]
 #[allow(dead_code, reason = "only describes the operation")]
 fn bill_query() {}
 
 #[derive(OpenApi)]
-#[openapi(paths(notices, bill_query))]
-struct Webhooks;
+#[openapi(paths(webhooks, bill_query))]
+struct WebhookPaths;
 
 /// Adds the webhooks to the document.
 pub(crate) fn describe(document: &mut Document) {
-    let webhooks = Webhooks::openapi();
+    let webhooks = WebhookPaths::openapi();
     document.webhooks = Some(webhooks.paths);
     let schemas = webhooks.components.map(|components| components.schemas).unwrap_or_default();
     document.components.get_or_insert_default().schemas.extend(schemas);

@@ -7,30 +7,30 @@ use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
 use mpss_api_types::{OrderResponse, PlaceOrderRequest, RefundOrderRequest, ReverseOrderRequest};
 use mpss_core::request_error::RequestError;
-use mpss_core::serving::{PlaceOrder, PurchaseKind};
+use mpss_core::serving::{OrderKind, PlaceOrder};
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::cold::Name;
+use mpss_domain::cold::ColdRef;
 use mpss_domain::command;
 use mpss_domain::fulfilment::bills::Bill;
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::{
-    AccountKind, AccountSelector, Channel, OrderId, Outcome, ProductId, ProvinceId, Refusal, Reply, Verb,
+    AccountKind, AccountSelector, Channel, Command, OrderId, Outcome, ProductId, ProvinceId, Refusal, Reply,
 };
-use mpss_http::prefer::{preferences, wait_preferred};
+use mpss_http::prefer::{preferences, requested_wait};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field::{self, QUANTITY_MAX};
 use mpss_http::validation::json::Str;
 use mpss_http::validation::text;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::password::PaymentPassword;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use self::order_response::{OrderFound, RefundPart};
+use self::order_response::{OrderSnapshot, RefundSummary};
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::{ApiParts, ApiState};
-use crate::batch::Taken;
+use crate::batch::AcceptedRequest;
 use crate::errors::{of_path, unexpected};
 use crate::fulfilment::shipping;
 
@@ -41,7 +41,7 @@ pub(crate) mod order_response;
 pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(place, AccountUse),
-        route!(show, OrderLook).forward_by_id::<OrderId>(),
+        route!(show, OrderRead).forward_by_id::<OrderId>(),
         route!(reverse, OrderReverse | OwnOrder).forward_by_id::<OrderId>(),
         route!(refund, OrderRefund | OwnOrder).forward_by_id::<OrderId>(),
         route!(deliver, OrderSettleDelivery | OwnOrder).forward_by_id::<OrderId>(),
@@ -51,12 +51,12 @@ pub(super) fn routes() -> Vec<Route> {
 /// The response header that confirms a `Prefer` preference (RFC 7240).
 const PREFERENCE_APPLIED: HeaderName = HeaderName::from_static("preference-applied");
 
-/// Validates a purchase. The buyer's location defaults to `asked_at`.
-pub(super) fn validate_order(request: &PlaceOrderRequest<'_>, asked_at: ProvinceId) -> Result<PlaceOrder, Problem> {
+/// Validates a purchase. The buyer's location defaults to `requested_at`.
+pub(super) fn validate_order(request: &PlaceOrderRequest<'_>, requested_at: ProvinceId) -> Result<PlaceOrder, Problem> {
     let account = match (&request.account_id, &request.account_kind) {
         (Some(_), Some(_)) => {
-            let what = "name the account by account_id or by account_kind, not both";
-            return Err(Problem::field(EdgeCode::ConflictingFields, "account_kind", what));
+            let detail = "name the account by account_id or by account_kind, not both";
+            return Err(Problem::field(ErrorCode::ConflictingFields, "account_kind", detail));
         }
         (Some(id), None) => AccountSelector::Id(field::id("account_id", id.as_str())?),
         (None, Some(kind)) => AccountSelector::Kind(field::account_kind("account_kind", kind.as_str())?),
@@ -70,26 +70,26 @@ pub(super) fn validate_order(request: &PlaceOrderRequest<'_>, asked_at: Province
         password: payment_password(request)?,
         channel: field::choice("channel", request.channel.as_str(), &CHANNELS)?,
         location: (request.location.as_ref())
-            .map_or(Ok(asked_at), |province| field::province("location", province.as_str()))?,
-        with: purchase_kind(request)?,
+            .map_or(Ok(requested_at), |province| field::province("location", province.as_str()))?,
+        kind: purchase_kind(request)?,
     })
 }
 
-fn purchase_kind(request: &PlaceOrderRequest<'_>) -> Result<PurchaseKind, Problem> {
+fn purchase_kind(request: &PlaceOrderRequest<'_>) -> Result<OrderKind, Problem> {
     let parts = [&request.recipient_name, &request.recipient_phone, &request.recipient_address].map(Option::as_ref);
     let [name, phone, address] = parts;
     match (bill_of(request)?, shipping::recipient(name, phone, address)?) {
-        (None, None) if request.confirm_by_sms => Ok(PurchaseKind::Consent { reserve: false }),
+        (None, None) if request.confirm_by_sms => Ok(OrderKind::Consent { reserve: false }),
         (_, _) if request.confirm_by_sms => {
-            let what = "cannot be combined with a bill or a recipient";
-            Err(Problem::field(EdgeCode::ConflictingFields, "confirm_by_sms", what))
+            let detail = "cannot be combined with a bill or a recipient";
+            Err(Problem::field(ErrorCode::ConflictingFields, "confirm_by_sms", detail))
         }
-        (None, None) => Ok(PurchaseKind::Nothing),
-        (Some(bill), None) => Ok(PurchaseKind::Bill(bill)),
-        (None, Some(to)) => Ok(PurchaseKind::Recipient(to)),
+        (None, None) => Ok(OrderKind::Plain),
+        (Some(bill), None) => Ok(OrderKind::Bill(bill)),
+        (None, Some(to)) => Ok(OrderKind::Recipient(to)),
         (Some(_), Some(_)) => {
-            let what = "a bill cannot have a recipient";
-            Err(Problem::field(EdgeCode::ConflictingFields, "recipient_name", what))
+            let detail = "a bill cannot have a recipient";
+            Err(Problem::field(ErrorCode::ConflictingFields, "recipient_name", detail))
         }
     }
 }
@@ -97,22 +97,22 @@ fn purchase_kind(request: &PlaceOrderRequest<'_>) -> Result<PurchaseKind, Proble
 fn payment_password(request: &PlaceOrderRequest<'_>) -> Result<Option<PaymentPassword>, Problem> {
     match &request.payment_password {
         Some(_) if request.confirm_by_sms => {
-            let what = "provide payment_password or confirm_by_sms, not both";
-            Err(Problem::field(EdgeCode::ConflictingFields, "confirm_by_sms", what))
+            let detail = "provide payment_password or confirm_by_sms, not both";
+            Err(Problem::field(ErrorCode::ConflictingFields, "confirm_by_sms", detail))
         }
         None if request.confirm_by_sms => Ok(None),
         Some(password) => field::password("payment_password", password.reveal()).map(Some),
         None if request.bill_number.is_some() => Ok(None),
         None => {
-            let what = "required unless the order pays a bill";
-            Err(Problem::field(EdgeCode::MissingField, "payment_password", what))
+            let detail = "required unless the order pays a bill";
+            Err(Problem::field(ErrorCode::MissingField, "payment_password", detail))
         }
     }
 }
 
 fn bill_of(request: &PlaceOrderRequest<'_>) -> Result<Option<Bill>, Problem> {
     let missing =
-        |field| Problem::field(EdgeCode::MissingField, field, "a bill needs both bill_number and bill_amount");
+        |field| Problem::field(ErrorCode::MissingField, field, "a bill needs both bill_number and bill_amount");
     match (&request.bill_number, &request.bill_amount) {
         (None, None) => Ok(None),
         (Some(_), None) => Err(missing("bill_amount")),
@@ -142,20 +142,20 @@ const CHANNELS: [(&str, Channel); 5] = [
     request_body = PlaceOrderRequest<'_>,
     responses((status = 201, description = "Accepted", body = OrderResponse)),
 )]
-pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let ask: PlaceOrderRequest<'_> = call.json()?;
+    let input: PlaceOrderRequest<'_> = call.json()?;
     // The forwarding province is the default location. It travels in a header, so that the body and the request id are
     // the same at every node.
-    let order = validate_order(&ask, call.forwarded_by().unwrap_or_else(|| api.here()))?;
+    let order = validate_order(&input, call.forwarded_by().unwrap_or_else(|| api.here()))?;
     api.admit(order.msisdn.number())?;
-    if let Some(elsewhere) = api.elsewhere(order.product.province()) {
-        return api.forward(&call, elsewhere).await;
+    if let Some(owner) = api.remote_province(order.product.province()) {
+        return api.forward(&call, owner).await;
     }
-    let reply = api.serving.place_order(call.request(key, &ask), order).await?;
+    let reply = api.serving.place_order(call.request(key, &input), order).await?;
     let Outcome::Order(id) = reply.outcome else { return Err(unexpected(&reply)) };
     if preferences(call.headers(), "return").any(|wanted| wanted.eq_ignore_ascii_case("minimal")) {
-        let mut response = response::created(&api.order_taken(&reply).await?, &reply, &format!("/v1/orders/{id}"));
+        let mut response = response::created(&api.order_accepted(&reply).await?, &reply, &format!("/v1/orders/{id}"));
         response.headers_mut().insert(PREFERENCE_APPLIED, HeaderValue::from_static("return=minimal"));
         return Ok(response);
     }
@@ -167,17 +167,17 @@ pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Answ
 ///
 /// With `Prefer: wait=N` the request waits up to N seconds for a final status.
 #[utoipa::path(
-    get, path = "/v1/orders/{id}", tag = "orders", operation_id = "show_order",
+    get, path = "/v1/orders/{id}", tag = "orders", operation_id = "get_order",
     params(
         ("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001"),
         ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N (at most 60) seconds for a final status", example = "wait=10"),
     ),
     responses((status = 200, description = "The order", body = OrderResponse)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let id: OrderId = call.id()?;
-    let wait = wait_preferred(call.headers());
+    let wait = requested_wait(call.headers());
     let (found, index) = api.order_now(id, wait.unwrap_or_default()).await?;
     let mut response = response::found(&found.now(index));
     if let Some(wait) = wait {
@@ -201,22 +201,22 @@ pub(super) fn preference_applied(response: &mut Response, wait: Duration) {
     request_body = ReverseOrderRequest<'_>,
     responses((status = 200, description = "Reversed, or in progress (`reversing`)", body = OrderResponse)),
 )]
-pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
-    let ask: ReverseOrderRequest<'_> = call.json()?;
-    let note = text::text("reason", ask.reason.as_str(), text::REASON_CHARS_MAX)?;
-    let reason = if call.staff()?.sp.is_some() { ReversalReason::SpAsked } else { ReversalReason::Requested };
-    let reply = api.serving.reverse_order(call.request(key, &ask), id, reason, note).await.map_err(of_path)?;
+    let input: ReverseOrderRequest<'_> = call.json()?;
+    let note = text::text("reason", input.reason.as_str(), text::REASON_CHARS_MAX)?;
+    let reason = if call.staff()?.sp.is_some() { ReversalReason::SpRequested } else { ReversalReason::Requested };
+    let reply = api.serving.reverse_order(call.request(key, &input), id, reason, note).await.map_err(of_path)?;
     api.order_changed(&reply, id).await
 }
 
 /// A refund and its order.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Refund)]
-pub(crate) struct RefundBody {
+pub(crate) struct RefundResponse {
     /// The refund.
     #[serde(flatten)]
-    refund: RefundPart,
+    refund: RefundSummary,
     /// The order.
     order: OrderResponse,
     /// Position in the serving province's log.
@@ -230,18 +230,18 @@ pub(crate) struct RefundBody {
     post, path = "/v1/orders/{id}/refunds", tag = "orders", operation_id = "refund_order",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
     request_body = RefundOrderRequest<'_>,
-    responses((status = 201, description = "Refunded, or in progress (`pending`)", body = RefundBody)),
+    responses((status = 201, description = "Refunded, or in progress (`pending`)", body = RefundResponse)),
 )]
-pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
-    let ask: RefundOrderRequest<'_> = call.json()?;
-    let money = amount("amount", ask.amount.as_str())?;
-    let note = text::text("reason", ask.reason.as_str(), text::REASON_CHARS_MAX)?;
-    let reply = api.serving.refund_order(call.request(key, &ask), id, money, note).await.map_err(of_path)?;
+    let input: RefundOrderRequest<'_> = call.json()?;
+    let money = amount("amount", input.amount.as_str())?;
+    let note = text::text("reason", input.reason.as_str(), text::REASON_CHARS_MAX)?;
+    let reply = api.serving.refund_order(call.request(key, &input), id, money, note).await.map_err(of_path)?;
     let Outcome::Refund(_, refund) = reply.outcome else { return Err(unexpected(&reply)) };
     let found = api.order_of(&reply, id).await?;
     let refund = found.refund(refund, reply.index).ok_or_else(|| unexpected(&reply))?;
-    let body = RefundBody { refund, order: found.as_of(reply.index), log_index: reply.index };
+    let body = RefundResponse { refund, order: found.as_of(reply.index), log_index: reply.index };
     Ok(response::changed(StatusCode::CREATED, &body, &reply))
 }
 
@@ -249,7 +249,7 @@ pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Ans
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = RecordDelivery)]
-pub(crate) struct DeliveryAsk<'a> {
+pub(crate) struct DeliveryRequest<'a> {
     /// `accepted` or `refused`.
     #[serde(borrow)]
     #[schema(value_type = String, example = "accepted")]
@@ -266,92 +266,95 @@ pub(crate) struct DeliveryAsk<'a> {
 #[utoipa::path(
     post, path = "/v1/orders/{id}/delivery", tag = "orders", operation_id = "record_delivery",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
-    request_body = DeliveryAsk<'_>,
+    request_body = DeliveryRequest<'_>,
     responses((status = 200, description = "Recorded; `status` has the result", body = OrderResponse)),
 )]
-pub(crate) async fn deliver(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn deliver(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
-    let ask: DeliveryAsk<'_> = call.json()?;
-    let accepted = field::choice("result", ask.result.as_str(), &[("accepted", true), ("refused", false)])?;
-    if let Some(reason) = &ask.reason {
+    let input: DeliveryRequest<'_> = call.json()?;
+    let accepted = field::choice("result", input.result.as_str(), &[("accepted", true), ("refused", false)])?;
+    if let Some(reason) = &input.reason {
         text::text("reason", reason.as_str(), text::REASON_CHARS_MAX)?;
     }
     // The command ignores unknown orders, so check first rather than create a pointless approval request.
-    let is_known = api.context.replica.read_linearizable_about(id, |state| state.order(id).is_some()).await;
+    let is_known = api.context.replica.read_linearizable_with_cold(id, |state| state.order(id).is_some()).await;
     if !is_known.map_err(RequestError::from)? {
-        return Err(Problem::refused(Refusal::OrderNotFound).of_path());
+        return Err(Problem::refused(Refusal::OrderNotFound).for_path_resource());
     }
-    let answers = vec![(id, accepted)];
-    let reply =
-        api.propose(call.request(key, &ask), Verb::RecordDeliveries(command::RecordDeliveries { answers })).await?;
+    let results = vec![(id, accepted)];
+    let reply = api
+        .propose(call.request(key, &input), Command::RecordDeliveries(command::RecordDeliveries { responses: results }))
+        .await?;
     api.order_changed(&reply, id).await
 }
 
 impl ApiParts {
     /// Returns the order that `reply` changed. If this replica cannot read it in time, the outcome is reported as
     /// unknown.
-    pub(super) async fn order_of(&self, reply: &Reply, id: OrderId) -> Result<OrderFound, Problem> {
-        self.after_reply(reply, id, |state| OrderFound::find(state, id)).await
+    pub(super) async fn order_of(&self, reply: &Reply, id: OrderId) -> Result<OrderSnapshot, Problem> {
+        self.after_reply(reply, id, |state| OrderSnapshot::find(state, id)).await
     }
 
-    /// Reads the order that `reply` changed with `look`, loading it from the journal if it was evicted.
+    /// Reads the order that `reply` changed with `read`, loading it from the journal if it was evicted.
     pub(super) async fn after_reply<R>(
         &self,
         reply: &Reply,
         id: OrderId,
-        look: impl Fn(&mpss_domain::State) -> Option<R>,
+        read: impl Fn(&mpss_domain::State) -> Option<R>,
     ) -> Result<R, Problem> {
         let replica = &self.context.replica;
-        let found = match replica.read_at(reply.index, &look).await {
-            Ok(None) => replica.read_about(&[id.into()], look).await,
+        let found = match replica.read_at(reply.index, &read).await {
+            Ok(None) => replica.read_with_cold(&[id.into()], read).await,
             found => found,
         };
-        found.map_err(|_| EdgeCode::OutcomeUnknown)?.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).of_path())
+        found
+            .map_err(|_| ErrorCode::OutcomeUnknown)?
+            .ok_or_else(|| Problem::refused(Refusal::OrderNotFound).for_path_resource())
     }
 
     /// Returns the id and status of the order that `reply` created.
-    pub(super) async fn order_taken(&self, reply: &Reply) -> Result<Taken, Problem> {
+    pub(super) async fn order_accepted(&self, reply: &Reply) -> Result<AcceptedRequest, Problem> {
         let Outcome::Order(id) = reply.outcome else { return Err(unexpected(reply)) };
-        let look = |state: &mpss_domain::State| Some(state.order(id)?.as_of(reply.index).status.name());
-        let status = self.after_reply(reply, id, look).await?;
-        Ok(Taken { order_id: field::Shown(id), award_id: None, status, log_index: reply.index })
+        let read = |state: &mpss_domain::State| Some(state.order(id)?.as_of(reply.index).status.name());
+        let status = self.after_reply(reply, id, read).await?;
+        Ok(AcceptedRequest { order_id: field::AsString(id), award_id: None, status, log_index: reply.index })
     }
 
     /// Returns the response for an order that `reply` changed.
-    pub(super) async fn order_changed(&self, reply: &Reply, id: OrderId) -> Answer {
+    pub(super) async fn order_changed(&self, reply: &Reply, id: OrderId) -> HandlerResult {
         let found = self.order_of(reply, id).await?;
         Ok(response::changed(StatusCode::OK, &found.as_of(reply.index), reply))
     }
 
     /// Returns the order once it is final, or as it is after `wait`.
-    async fn order_now(&self, id: OrderId, wait: Duration) -> Result<(OrderFound, u64), Problem> {
-        let look = |state: &mpss_domain::State| OrderFound::find(state, id);
-        let found = self.now_or_final(id, wait, look, OrderFound::is_final).await?;
-        found.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).of_path())
+    async fn order_now(&self, id: OrderId, wait: Duration) -> Result<(OrderSnapshot, u64), Problem> {
+        let read = |state: &mpss_domain::State| OrderSnapshot::find(state, id);
+        let found = self.now_or_final(id, wait, read, OrderSnapshot::is_final).await?;
+        found.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).for_path_resource())
     }
 
-    /// Returns the result of `look` once it is final, or as it is after `wait`, with the log index of the read.
+    /// Returns the result of `read` once it is final, or as it is after `wait`, with the log index of the read.
     pub(super) async fn now_or_final<F: Clone + Send>(
         &self,
-        id: impl Into<Name>,
+        id: impl Into<ColdRef>,
         wait: Duration,
-        look: impl Fn(&mpss_domain::State) -> Option<F> + Send + Sync,
+        read: impl Fn(&mpss_domain::State) -> Option<F> + Send + Sync,
         is_final: impl Fn(&F) -> bool,
     ) -> Result<Option<(F, u64)>, Problem> {
         let replica = &self.context.replica;
-        let look = |state: &mpss_domain::State| look(state).map(|found| (found, state.index()));
-        let found = replica.read_linearizable_about(id, look).await.map_err(RequestError::from)?;
+        let read = |state: &mpss_domain::State| read(state).map(|found| (found, state.index()));
+        let found = replica.read_linearizable_with_cold(id, read).await.map_err(RequestError::from)?;
         let Some((mut found, mut index)) = found else { return Ok(None) };
         if wait.is_zero() || is_final(&found) {
             return Ok(Some((found, index)));
         }
         // `Prefer: wait` is optional, so respond immediately if too many requests are waiting.
-        let Some(_place) = self.waits.enter() else { return Ok(Some((found, index))) };
+        let Some(_slot) = self.waits.try_acquire() else { return Ok(Some((found, index))) };
         let mut changes = replica.watch();
-        let mut over = self.context.seams.clock.sleep(wait);
+        let mut timeout = self.context.env.clock.sleep(wait);
         loop {
             changes.borrow_and_update();
-            match replica.read(look) {
+            match replica.read(read) {
                 // The record was evicted or pruned.
                 None => return Ok(Some((found, index))),
                 Some(newer) => (found, index) = newer,
@@ -362,7 +365,7 @@ impl ApiParts {
             tokio::select! {
                 biased;
                 changed = changes.changed() => if changed.is_err() { return Ok(Some((found, index))) },
-                () = &mut over => return Ok(Some((found, index))),
+                () = &mut timeout => return Ok(Some((found, index))),
             }
         }
     }

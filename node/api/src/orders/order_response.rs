@@ -11,7 +11,7 @@ use mpss_domain::orders::{OrderAsOf, OrderEvent, TimelineEntry};
 use mpss_domain::products::Terms;
 use mpss_domain::rails::call::Call;
 use mpss_domain::{AccountKind, AccountSelector, LogTime, Order, OrderId, ProvinceId, Refusal, State};
-use mpss_http::validation::field::Shown;
+use mpss_http::validation::field::AsString;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -20,7 +20,7 @@ use crate::staff::approvals::order_approval;
 
 /// A snapshot of an order and its related rows.
 #[derive(Debug, Clone)]
-pub(crate) struct OrderFound {
+pub(crate) struct OrderSnapshot {
     order: Order,
     terms: Option<Terms>,
     sp_name: String,
@@ -33,7 +33,7 @@ pub(crate) struct OrderFound {
     approvals: Vec<OrderApproval>,
 }
 
-impl OrderFound {
+impl OrderSnapshot {
     /// Copies the order out of the state, so that serialization does not hold the state.
     pub(crate) fn find(state: &State, id: OrderId) -> Option<Self> {
         let order = state.order(id)?;
@@ -71,7 +71,7 @@ impl OrderFound {
     /// Returns the current order, read at log entry `index`.
     pub(crate) fn now(&self, index: u64) -> OrderResponse {
         let order = &self.order;
-        let clock = (order.waits_until > LogTime(0) && !self.is_final()).then(|| Text::new(&order.waits_until));
+        let clock = (order.wait_deadline > LogTime(0) && !self.is_final()).then(|| Text::new(&order.wait_deadline));
         OrderResponse {
             calls: self.calls.iter().map(call_info).collect(),
             shipment: self.shipment.as_ref().map(order_shipment),
@@ -81,12 +81,12 @@ impl OrderFound {
     }
 
     /// Returns the amount of one refund and its status after log entry `index`.
-    pub(crate) fn refund(&self, refund: mpss_domain::RefundId, index: u64) -> Option<RefundPart> {
-        let mut part: Option<RefundPart> = None;
+    pub(crate) fn refund(&self, refund: mpss_domain::RefundId, index: u64) -> Option<RefundSummary> {
+        let mut part: Option<RefundSummary> = None;
         for entry in self.order.as_of(index).timeline {
             match entry.event {
-                OrderEvent::RefundAsked(id, amount) if id == refund => {
-                    part = Some(RefundPart { refund_id: Shown(id), amount: Yuan(amount), status: "pending" });
+                OrderEvent::RefundRequested(id, amount) if id == refund => {
+                    part = Some(RefundSummary { refund_id: AsString(id), amount: Yuan(amount), status: "pending" });
                 }
                 OrderEvent::Refunded(id, _) if id == refund => part = part.map(|part| part.with("refunded")),
                 OrderEvent::RefundDeclined(id, _) if id == refund => part = part.map(|part| part.with("declined")),
@@ -100,8 +100,8 @@ impl OrderFound {
         let order = &self.order;
         let terms = self.terms.as_ref();
         let deadline = terms.map_or(0, |terms| u64::from(terms.delivery_deadline_ms));
-        let asked = then.timeline.iter().find(|entry| entry.event == OrderEvent::DeliveryAsked);
-        let asked = asked.filter(|_| !is_from_stock(then.timeline));
+        let request = then.timeline.iter().find(|entry| entry.event == OrderEvent::DeliveryRequested);
+        let request = request.filter(|_| !is_from_stock(then.timeline));
         let account_id = match order.account {
             AccountSelector::Id(id) => Some(Text::new(&id)),
             AccountSelector::Kind(_) => None,
@@ -133,7 +133,7 @@ impl OrderFound {
             account_kind: self.account_kind.map(AccountKind::name).map(Text::from),
             account_id,
             channel: order.channel.name().into(),
-            deliver_by: asked.map(|entry| {
+            deliver_by: request.map(|entry| {
                 let closes_at = self.draw.map(|draw| draw.closes_at.max(entry.at));
                 let usual = entry.at.plus_ms(deadline);
                 Text::new(&closes_at.map_or(usual, |at| usual.min(at)))
@@ -157,10 +157,10 @@ pub(crate) fn call_info(call: &Call) -> RailCallInfo {
         amount: call.amount.to_string(),
         may_have_happened: call.phase.may_have_happened(),
         sent: call.sent,
-        asked: call.asked,
-        asks_left: call.asks_left(),
+        queries: call.queries,
+        queries_left: call.queries_left(),
         next_at: (call.next_at > LogTime(0)).then(|| call.next_at.to_string()),
-        bound: call.bound.to_string(),
+        deadline: call.deadline.to_string(),
     }
 }
 
@@ -178,7 +178,7 @@ fn timeline(entries: &[TimelineEntry]) -> Vec<TimelineItem> {
 /// Returns `true` if the order was delivered from stock, which happens in the same log entry that requests delivery.
 fn is_from_stock(timeline: &[TimelineEntry]) -> bool {
     let index = |event| timeline.iter().find(|entry| entry.event == event).map(|entry| entry.index);
-    index(OrderEvent::Delivered).is_some_and(|delivered| index(OrderEvent::DeliveryAsked) == Some(delivered))
+    index(OrderEvent::Delivered).is_some_and(|delivered| index(OrderEvent::DeliveryRequested) == Some(delivered))
 }
 
 /// The human-readable description of an order event.
@@ -191,30 +191,30 @@ struct Detail {
 impl fmt::Display for Detail {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let refused =
-            |f: &mut fmt::Formatter<'_>, refusal: Refusal| write!(f, "{}: {}", refusal.code(), refusal.text_en());
+            |f: &mut fmt::Formatter<'_>, refusal: Refusal| write!(f, "{}: {}", refusal.code(), refusal.message_en());
         match self.event {
             OrderEvent::Created => f.write_str("order placed"),
-            OrderEvent::ConfirmationAsked => f.write_str("confirmation requested by SMS"),
+            OrderEvent::ConfirmationRequested => f.write_str("confirmation requested by SMS"),
             OrderEvent::Reserved => f.write_str("the amount is reserved"),
             OrderEvent::Charged(pieces) => write!(f, "the SP captures {pieces} of the reserved units"),
-            OrderEvent::PaymentAsked => f.write_str("payment requested from the home province"),
+            OrderEvent::PaymentRequested => f.write_str("payment requested from the home province"),
             OrderEvent::Paid => f.write_str("debited by the home province"),
             OrderEvent::Declined(refusal) => refused(f, refusal),
-            OrderEvent::DeliveryAsked if self.from_stock => f.write_str("to be delivered from stock"),
-            OrderEvent::DeliveryAsked => f.write_str("delivery requested from the SP"),
+            OrderEvent::DeliveryRequested if self.from_stock => f.write_str("to be delivered from stock"),
+            OrderEvent::DeliveryRequested => f.write_str("delivery requested from the SP"),
             OrderEvent::Delivered if self.from_stock => f.write_str("delivered from stock"),
             OrderEvent::Delivered => f.write_str("the SP has accepted"),
-            OrderEvent::ReversalAsked(id, reason) => write!(f, "{} ({id})", reason.name()),
+            OrderEvent::ReversalRequested(id, reason) => write!(f, "{} ({id})", reason.name()),
             OrderEvent::Reversed => f.write_str("the money was returned, or never debited"),
-            OrderEvent::RefundAsked(id, amount) => write!(f, "{amount} yuan ({id})"),
+            OrderEvent::RefundRequested(id, amount) => write!(f, "{amount} yuan ({id})"),
             OrderEvent::Refunded(id, amount) => write!(f, "{amount} yuan refunded ({id})"),
             OrderEvent::RefundDeclined(id, refusal) => {
                 refused(f, refusal)?;
                 write!(f, " ({id})")
             }
             OrderEvent::LateAcceptance => f.write_str("the SP accepted too late; nothing changes"),
-            OrderEvent::TicketChecked(place) => write!(f, "ticket {place} was checked"),
-            OrderEvent::CardsShown => f.write_str("the buyer has seen the cards"),
+            OrderEvent::TicketChecked(position) => write!(f, "ticket {position} was checked"),
+            OrderEvent::CardsRevealed => f.write_str("the buyer has seen the cards"),
             OrderEvent::Shipped => f.write_str("the order was shipped"),
             OrderEvent::Received => f.write_str("the order was received"),
             OrderEvent::LatePayment => f.write_str("the payment was confirmed too late; nothing changes"),
@@ -225,10 +225,10 @@ impl fmt::Display for Detail {
 /// A refund of an order.
 #[derive(Debug, Clone, Serialize, ToSchema)]
 #[schema(as = RefundSummary)]
-pub(crate) struct RefundPart {
+pub(crate) struct RefundSummary {
     /// The refund's id.
     #[schema(value_type = String, example = "R20260101120000000-44-00001")]
-    refund_id: Shown<mpss_domain::RefundId>,
+    refund_id: AsString<mpss_domain::RefundId>,
     /// Amount in yuan.
     #[schema(value_type = String, example = "2.00")]
     amount: Yuan,
@@ -237,7 +237,7 @@ pub(crate) struct RefundPart {
     status: &'static str,
 }
 
-impl RefundPart {
+impl RefundSummary {
     fn with(self, status: &'static str) -> Self {
         Self { status, ..self }
     }

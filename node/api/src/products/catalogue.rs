@@ -9,10 +9,10 @@ use mpss_domain::number_plan::visibility::visible;
 use mpss_domain::products::{Product, ProductStatus};
 use mpss_domain::{ProvinceId, Refusal};
 use mpss_http::validation::field;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -23,7 +23,7 @@ pub(crate) fn routes() -> Vec<Route> {
 ///
 /// Availability depends on the subscriber's home province and current location.
 #[utoipa::path(
-    get, path = "/v1/catalogue", tag = "catalogue", operation_id = "show_catalogue",
+    get, path = "/v1/catalogue", tag = "catalogue", operation_id = "get_catalogue",
     params(
         ("msisdn" = String, Query, description = "The subscriber's number", example = "18912345678"),
         ("location" = Option<String>, Query, description = "The subscriber's current province; defaults to the province of the receiving node", example = "44"),
@@ -31,7 +31,7 @@ pub(crate) fn routes() -> Vec<Route> {
     ),
     responses((status = 200, description = "Products available", body = CatalogueResponse)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["msisdn", "location", "explain"])?;
     let msisdn = field::msisdn("msisdn", query.required("msisdn")?)?;
     let location = query.get("location").map_or(Ok(api.here()), |province| field::province("location", province))?;
@@ -41,22 +41,22 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     }
     let view = api.context.replica.read_linearizable(mpss_domain::State::clone).await.map_err(RequestError::from)?;
     if view.plan().epoch == 0 {
-        return Err(Problem::detailed(EdgeCode::Unavailable, "no number plan is installed yet"));
+        return Err(Problem::detailed(ErrorCode::Unavailable, "no number plan is installed yet"));
     }
     let belonging = view
         .plan()
-        .home_of(msisdn, view.now().max(api.wall()))
-        .map_err(|refusal| Problem::refused(refusal).blaming("msisdn"))?;
+        .home_of(msisdn, view.now().max(api.wall_time()))
+        .map_err(|refusal| Problem::refused(refusal).with_field("msisdn"))?;
     let (mut products, mut hidden) = (Vec::new(), Vec::new());
     for product in view.products().filter(|product| product.status != ProductStatus::Deleted) {
-        let hides = hidden_because(&view, product, belonging.home, location);
-        match hides {
-            None => products.push(shown(&view, product)),
+        let hidden_reason = hidden_because(&view, product, belonging.home, location);
+        match hidden_reason {
+            None => products.push(catalogue_product(&view, product)),
             // Unpublished products are not disclosed.
             Some(_) if product.status != ProductStatus::Published => {}
             Some((because, reason)) if explain => {
                 hidden.push(HiddenProduct {
-                    product: shown(&view, product),
+                    product: catalogue_product(&view, product),
                     because: because.to_owned(),
                     reason: reason.to_owned(),
                 });
@@ -66,7 +66,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     }
     let mut complete = true;
     if !api.here().is_national() {
-        match api.national_goods(&view, msisdn).await {
+        match api.national_products(&view, msisdn).await {
             Some(goods) => products.extend(goods),
             None => complete = false,
         }
@@ -77,7 +77,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
         location: location.to_string(),
         products,
         complete,
-        national_upto: Some(view.national_goods_upto()).filter(|upto| *upto > 0),
+        national_upto: Some(view.national_products_upto()).filter(|upto| *upto > 0),
         hidden: explain.then_some(hidden),
         log_index: view.index(),
     }))
@@ -89,7 +89,7 @@ fn hidden_because(
     home: ProvinceId,
     location: ProvinceId,
 ) -> Option<(&'static str, &'static str)> {
-    let refused = |refusal: Refusal| Some((refusal.code(), refusal.text_en()));
+    let refused = |refusal: Refusal| Some((refusal.code(), refusal.message_en()));
     if product.status != ProductStatus::Published {
         return refused(Refusal::ProductNotPublished);
     }
@@ -100,7 +100,7 @@ fn hidden_because(
     Some((hidden.name(), hidden.explain()))
 }
 
-fn shown(state: &mpss_domain::State, product: &Product) -> CatalogueProduct {
+fn catalogue_product(state: &mpss_domain::State, product: &Product) -> CatalogueProduct {
     let terms = product.terms();
     CatalogueProduct {
         product_id: product.id.to_string(),

@@ -7,29 +7,29 @@ use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::products::{Application, Product, ProductStatus, Terms};
-use mpss_domain::{Outcome, ProductId, ProvinceId, Refusal, Scope, SpId, Verb, command};
+use mpss_domain::{Command, Outcome, ProductId, ProvinceId, Refusal, Scope, SpId, command};
 use mpss_http::validation::amount::amount;
-use mpss_http::validation::field::{self, Shown};
+use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::text;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::errors::unexpected;
 
 pub(crate) mod catalogue;
 pub(crate) mod files;
 pub(crate) mod national_cache;
-pub(crate) mod national_goods;
+pub(crate) mod national_products;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(upload, ProductUpload).unmasked(),
-        route!(list, GoodsLook).unmasked(),
-        route!(show, SpLook).forward_by_id::<ProductId>().unmasked(),
+        route!(list, ProductRead).unmasked(),
+        route!(show, SpRead).forward_by_id::<ProductId>().unmasked(),
         route!(change, ProductUpload).forward_by_id::<ProductId>().unmasked(),
         route!(review, ProductReview).forward_by_id::<ProductId>(),
         route!(publish, ProductPublish).forward_by_id::<ProductId>(),
@@ -41,7 +41,7 @@ pub(super) fn routes() -> Vec<Route> {
 /// The maximum page size.
 const PAGE_MAX: usize = 500;
 /// The default page size.
-const PAGE_USUAL: usize = 100;
+const PAGE_DEFAULT: usize = 100;
 /// The maximum delivery deadline: one day, in ms.
 const DELIVERY_DEADLINE_MS_MAX: u32 = 86_400_000;
 
@@ -114,10 +114,11 @@ fn upload_response(id: ProductId, terms: &Terms, by: &str, log_index: u64) -> Pr
 }
 
 /// Proposes a new product for an authenticated caller.
-pub(super) async fn record(api: &ApiState, request: CallerRequest, ask: &ProductRequest<'_>) -> Answer {
-    let (terms, by) = (validate_terms(ask)?, request.caller.name().map(|name| name.to_string()).unwrap_or_default());
-    let verb = Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms: terms.clone() });
-    let reply = api.propose(request, verb).await?;
+pub(super) async fn record(api: &ApiState, request: CallerRequest, input: &ProductRequest<'_>) -> HandlerResult {
+    let (terms, by) = (validate_terms(input)?, request.caller.name().map(|name| name.to_string()).unwrap_or_default());
+    let command =
+        Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms: terms.clone() });
+    let reply = api.propose(request, command).await?;
     let Outcome::Product(id) = reply.outcome else { return Err(unexpected(&reply)) };
     let body = upload_response(id, &terms, &by, reply.index);
     Ok(response::created(&body, &reply, &format!("/v1/products/{id}")))
@@ -131,12 +132,12 @@ pub(super) async fn record(api: &ApiState, request: CallerRequest, ask: &Product
     request_body = ProductRequest<'_>,
     responses((status = 201, description = "Uploaded, in review", body = ProductResponse)),
 )]
-pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let ask: ProductRequest<'_> = call.json()?;
-    let terms = validate_terms(&ask)?;
+    let input: ProductRequest<'_> = call.json()?;
+    let terms = validate_terms(&input)?;
     api.check_province(terms.sp.province())?;
-    record(&api, call.request(key, &ask), &ask).await
+    record(&api, call.request(key, &input), &input).await
 }
 
 /// Change a product.
@@ -149,15 +150,15 @@ pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> Ans
     request_body = ProductRequest<'_>,
     responses((status = 200, description = "Changed; in review, unless only the delivery deadline changed", body = ProductResponse)),
 )]
-pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, ProductId) = (call.key()?, call.id()?);
-    let ask: ProductRequest<'_> = call.json()?;
-    let (terms, by) = (validate_terms(&ask)?, call.staff_name()?);
-    let verb = Verb::UploadProduct(command::UploadProduct {
+    let input: ProductRequest<'_> = call.json()?;
+    let (terms, by) = (validate_terms(&input)?, call.staff_name()?);
+    let command = Command::UploadProduct(command::UploadProduct {
         target: command::UploadTarget::Existing(id),
         terms: terms.clone(),
     });
-    let reply = api.propose(call.request(key, &ask), verb).await.map_err(missing_product)?;
+    let reply = api.propose(call.request(key, &input), command).await.map_err(missing_product)?;
     let status = match reply.outcome {
         Outcome::DeadlineChanged { on_sale: true, .. } => ProductStatus::Published,
         Outcome::DeadlineChanged { on_sale: false, .. } => ProductStatus::Approved,
@@ -169,21 +170,21 @@ pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Ans
 
 /// Returns 404 for a missing product only, because the SP is named in the body.
 fn missing_product(problem: Problem) -> Problem {
-    if problem.code() == Refusal::ProductNotFound.code() { problem.of_path() } else { problem }
+    if problem.code() == Refusal::ProductNotFound.code() { problem.for_path_resource() } else { problem }
 }
 
 /// Get a product.
 #[utoipa::path(
-    get, path = "/v1/products/{id}", tag = "catalogue", operation_id = "show_product",
+    get, path = "/v1/products/{id}", tag = "catalogue", operation_id = "get_product",
     params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
     responses((status = 200, description = "The product", body = ProductResponse)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let id: ProductId = call.id()?;
-    let look = |state: &mpss_domain::State| state.listed_product(id).cloned().map(|product| (product, state.index()));
-    let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
-    let (product, index) = found.ok_or_else(|| Problem::refused(Refusal::ProductNotFound).of_path())?;
+    let read = |state: &mpss_domain::State| state.listed_product(id).cloned().map(|product| (product, state.index()));
+    let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
+    let (product, index) = found.ok_or_else(|| Problem::refused(Refusal::ProductNotFound).for_path_resource())?;
     Ok(response::found(&product_response(&product, index)))
 }
 
@@ -214,9 +215,9 @@ pub(crate) struct ProductPage {
     ),
     responses((status = 200, description = "A page", body = ProductPage)),
 )]
-pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["sp_id", "status", "cursor", "limit"])?;
-    let limit = query.limit("limit", PAGE_USUAL, PAGE_MAX)?;
+    let limit = query.limit("limit", PAGE_DEFAULT, PAGE_MAX)?;
     let sp: Option<SpId> = query.get("sp_id").map(|text| field::id("sp_id", text)).transpose()?;
     let after: Option<ProductId> = query.get("cursor").map(|text| field::id("cursor", text)).transpose()?;
     let statuses = ["in_review", "rejected", "approved", "published", "withdrawn"].map(|name| (name, name));
@@ -239,10 +240,10 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answe
 /// The result of changing a product's status.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ProductStatusChange)]
-pub(crate) struct ProductMoved {
+pub(crate) struct ProductStatusChange {
     /// Id of the product.
     #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    product_id: Shown<ProductId>,
+    product_id: AsString<ProductId>,
     /// The new status.
     #[schema(example = "approved")]
     status: &'static str,
@@ -255,30 +256,30 @@ pub(crate) struct ProductMoved {
     post, path = "/v1/products/{id}/review", tag = "catalogue", operation_id = "review_product",
     params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
     request_body = ReviewProductRequest<'_>,
-    responses((status = 200, description = "Approved or rejected", body = ProductMoved)),
+    responses((status = 200, description = "Approved or rejected", body = ProductStatusChange)),
 )]
-pub(crate) async fn review(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn review(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, product): (_, ProductId) = (call.key()?, call.id()?);
-    let ask: ReviewProductRequest<'_> = call.json()?;
-    let approve = field::choice("decision", ask.decision.as_str(), &[("approve", true), ("reject", false)])?;
-    let reason = ask.reason.as_ref().map(|reason| text::text("reason", reason.as_str(), text::REASON_CHARS_MAX));
+    let input: ReviewProductRequest<'_> = call.json()?;
+    let approve = field::choice("decision", input.decision.as_str(), &[("approve", true), ("reject", false)])?;
+    let reason = input.reason.as_ref().map(|reason| text::text("reason", reason.as_str(), text::REASON_CHARS_MAX));
     let rejected = match (approve, reason.transpose()?) {
         (true, _) => None,
         (false, Some(reason)) => Some(reason),
-        (false, None) => return Err(Problem::field(EdgeCode::MissingField, "reason", "required to reject")),
+        (false, None) => return Err(Problem::field(ErrorCode::MissingField, "reason", "required to reject")),
     };
     let status = if approve { ProductStatus::Approved.name() } else { "rejected" };
-    let request = call.request(key, &ask);
-    step(&api, request, product, Verb::ReviewProduct(command::ReviewProduct { product, rejected }), status).await
+    let request = call.request(key, &input);
+    step(&api, request, product, Command::ReviewProduct(command::ReviewProduct { product, rejected }), status).await
 }
 
 /// Publish an approved product (上架).
 #[utoipa::path(
     post, path = "/v1/products/{id}/publish", tag = "catalogue", operation_id = "publish_product",
     params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
-    responses((status = 200, description = "Published", body = ProductMoved)),
+    responses((status = 200, description = "Published", body = ProductStatusChange)),
 )]
-pub(crate) async fn publish(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn publish(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, product): (_, ProductId) = (call.key()?, call.id()?);
     call.no_body()?;
     let request = call.request(key, &());
@@ -286,7 +287,7 @@ pub(crate) async fn publish(State(api): State<ApiState>, call: ApiRequest) -> An
         &api,
         request,
         product,
-        Verb::PublishProduct(command::PublishProduct { product }),
+        Command::PublishProduct(command::PublishProduct { product }),
         ProductStatus::Published.name(),
     )
     .await
@@ -296,9 +297,9 @@ pub(crate) async fn publish(State(api): State<ApiState>, call: ApiRequest) -> An
 #[utoipa::path(
     post, path = "/v1/products/{id}/withdraw", tag = "catalogue", operation_id = "withdraw_product",
     params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
-    responses((status = 200, description = "Withdrawn", body = ProductMoved)),
+    responses((status = 200, description = "Withdrawn", body = ProductStatusChange)),
 )]
-pub(crate) async fn withdraw(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn withdraw(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, product): (_, ProductId) = (call.key()?, call.id()?);
     call.no_body()?;
     let request = call.request(key, &());
@@ -306,7 +307,7 @@ pub(crate) async fn withdraw(State(api): State<ApiState>, call: ApiRequest) -> A
         &api,
         request,
         product,
-        Verb::WithdrawProduct(command::WithdrawProduct { product }),
+        Command::WithdrawProduct(command::WithdrawProduct { product }),
         ProductStatus::Withdrawn.name(),
     )
     .await
@@ -318,19 +319,31 @@ pub(crate) async fn withdraw(State(api): State<ApiState>, call: ApiRequest) -> A
 #[utoipa::path(
     post, path = "/v1/products/{id}/delete", tag = "catalogue", operation_id = "delete_product",
     params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
-    responses((status = 200, description = "Deleted", body = ProductMoved)),
+    responses((status = 200, description = "Deleted", body = ProductStatusChange)),
 )]
-pub(crate) async fn delete(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn delete(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, product): (_, ProductId) = (call.key()?, call.id()?);
     call.no_body()?;
     let request = call.request(key, &());
-    step(&api, request, product, Verb::DeleteProduct(command::DeleteProduct { product }), ProductStatus::Deleted.name())
-        .await
+    step(
+        &api,
+        request,
+        product,
+        Command::DeleteProduct(command::DeleteProduct { product }),
+        ProductStatus::Deleted.name(),
+    )
+    .await
 }
 
 /// Proposes a status change. The new status follows from the command, so it is not read back.
-async fn step(api: &ApiState, request: CallerRequest, product: ProductId, verb: Verb, status: &'static str) -> Answer {
-    let reply = api.propose(request, verb).await.map_err(Problem::of_path)?;
-    let body = ProductMoved { product_id: Shown(product), status, log_index: reply.index };
+async fn step(
+    api: &ApiState,
+    request: CallerRequest,
+    product: ProductId,
+    command: Command,
+    status: &'static str,
+) -> HandlerResult {
+    let reply = api.propose(request, command).await.map_err(Problem::for_path_resource)?;
+    let body = ProductStatusChange { product_id: AsString(product), status, log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_api_types::CatalogueProduct;
-use mpss_core::national_goods::{ChangeBody, ChangesBody};
-use mpss_domain::products::national_goods::{GoodsChange, NationalProduct, NationalSp};
+use mpss_core::national_products::{ProductChangeMessage, ProductChangesResponse};
+use mpss_domain::products::national_products::{NationalProduct, NationalSp, ProductChange};
 use mpss_domain::{Msisdn, ProvinceId, State};
 use mpss_routing::PeerCall;
 use mpss_routing::wire::DEADLINE_HEADER;
@@ -17,7 +17,7 @@ use crate::api_state::ApiParts;
 
 /// The time for which a response of the national platform is cached. Failures are cached too, so that an outage does
 /// not slow down every catalogue request.
-const FRESH: Duration = Duration::from_secs(2);
+const CACHE_TTL: Duration = Duration::from_secs(2);
 
 /// Converts a replicated national product to a catalogue entry.
 fn national_product((product, sp): &(NationalProduct, NationalSp)) -> CatalogueProduct {
@@ -38,29 +38,29 @@ fn national_product((product, sp): &(NationalProduct, NationalSp)) -> CatalogueP
 
 /// Cached catalogue of the national platform.
 #[derive(Default)]
-pub(crate) struct NationalGoods {
+pub(crate) struct NationalCache {
     /// The whole catalogue, used while there are no copies.
-    all: Mutex<Kept<Vec<CatalogueProduct>>>,
+    all: Mutex<CacheEntry<Vec<CatalogueProduct>>>,
     /// Changes newer than the copies.
-    news: Mutex<Kept<News>>,
+    updates: Mutex<CacheEntry<NationalUpdates>>,
 }
 
-struct Kept<T> {
+struct CacheEntry<T> {
     at: Option<Duration>,
-    said: Option<Arc<T>>,
-    asking: bool,
+    value: Option<Arc<T>>,
+    is_refreshing: bool,
 }
 
-impl<T> Default for Kept<T> {
+impl<T> Default for CacheEntry<T> {
     fn default() -> Self {
-        Self { at: None, said: None, asking: false }
+        Self { at: None, value: None, is_refreshing: false }
     }
 }
 
 /// Changes that are not in the log of this province yet.
-struct News {
+struct NationalUpdates {
     upto: u64,
-    changes: Vec<GoodsChange>,
+    changes: Vec<ProductChange>,
 }
 
 /// The fields of the national platform's catalogue that are read here.
@@ -72,53 +72,56 @@ struct NationalCatalogue {
 impl ApiParts {
     /// Returns the national products, or `None` if there are no copies and the national platform does not respond. They
     /// are visible to all subscribers, so one cached response serves all.
-    pub(crate) async fn national_goods(&self, view: &State, msisdn: Msisdn) -> Option<Vec<CatalogueProduct>> {
-        let upto = view.national_goods_upto();
+    pub(crate) async fn national_products(&self, view: &State, msisdn: Msisdn) -> Option<Vec<CatalogueProduct>> {
+        let upto = view.national_products_upto();
         if upto == 0 {
             let path = format!("/v1/catalogue?msisdn={msisdn}&location={}", self.here());
-            let understand = |body: &[u8]| Some(serde_json::from_slice::<NationalCatalogue>(body).ok()?.products);
-            return self.said(&self.goods.all, path, None, understand).await.map(|goods| (*goods).clone());
+            let parse = |body: &[u8]| Some(serde_json::from_slice::<NationalCatalogue>(body).ok()?.products);
+            return self
+                .cached_response(&self.national_cache.all, path, None, parse)
+                .await
+                .map(|products| (*products).clone());
         }
         // The leader updates the copies periodically. Newer changes are fetched here, so that a product that was just
         // withdrawn is not shown. Without a response, the copies are used alone.
-        let path = format!("/v1/national-goods?after={upto}");
-        let understand = |body: &[u8]| {
-            let told: ChangesBody = serde_json::from_slice(body).ok()?;
-            let changes = told.changes.into_iter().filter_map(ChangeBody::understand).collect();
-            Some(News { upto: told.upto, changes })
+        let path = format!("/v1/national-products?after={upto}");
+        let parse = |body: &[u8]| {
+            let response: ProductChangesResponse = serde_json::from_slice(body).ok()?;
+            let changes = response.changes.into_iter().filter_map(ProductChangeMessage::parse).collect();
+            Some(NationalUpdates { upto: response.upto, changes })
         };
-        let patience = self.context.settings.dispatch.try_deadline();
-        let news = self.said(&self.goods.news, path, Some(patience), understand).await;
+        let timeout = self.context.settings.dispatch.attempt_timeout();
+        let updates = self.cached_response(&self.national_cache.updates, path, Some(timeout), parse).await;
         // Cached changes older than the copies would undo newer ones.
-        let news = news.filter(|news| news.upto > upto);
-        let changes = news.as_ref().map_or(&[][..], |news| &news.changes);
-        Some(view.national_goods_with(changes).iter().map(national_product).collect())
+        let updates = updates.filter(|updates| updates.upto > upto);
+        let changes = updates.as_ref().map_or(&[][..], |updates| &updates.changes);
+        Some(view.national_products_with(changes).iter().map(national_product).collect())
     }
 
     /// Returns the cached response of the national platform, refreshing it if it is stale.
-    async fn said<T>(
+    async fn cached_response<T>(
         &self,
-        kept: &Mutex<Kept<T>>,
+        cached: &Mutex<CacheEntry<T>>,
         path: String,
-        patience: Option<Duration>,
-        understand: impl FnOnce(&[u8]) -> Option<T>,
+        timeout: Option<Duration>,
+        parse: impl FnOnce(&[u8]) -> Option<T>,
     ) -> Option<Arc<T>> {
-        let now = self.context.seams.clock.monotonic();
+        let now = self.context.env.clock.monotonic();
         {
-            let mut kept = kept.lock();
-            let fresh = kept.at.is_some_and(|at| now.saturating_sub(at) < FRESH);
+            let mut cached = cached.lock();
+            let fresh = cached.at.is_some_and(|at| now.saturating_sub(at) < CACHE_TTL);
             // While one request refreshes the cache, the others use the old value.
-            if fresh || (kept.asking && (kept.said.is_some() || patience.is_some())) {
-                return kept.said.clone();
+            if fresh || (cached.is_refreshing && (cached.value.is_some() || timeout.is_some())) {
+                return cached.value.clone();
             }
-            kept.asking = true;
+            cached.is_refreshing = true;
         }
-        let asking = Asking(kept);
-        let deadline = patience.map(|patience| (DEADLINE_HEADER.to_owned(), patience.as_millis().to_string()));
+        let refresh = RefreshGuard(cached);
+        let deadline = timeout.map(|timeout| (DEADLINE_HEADER.to_owned(), timeout.as_millis().to_string()));
         let headers = deadline.into_iter().collect();
         let call = PeerCall { method: "GET".to_owned(), path, headers, body: bytes::Bytes::new() };
-        let said = match self.context.dispatch.forward(ProvinceId::NATIONAL, call).await {
-            Ok(reply) if reply.status == 200 => understand(&reply.body).map(Arc::new),
+        let body = match self.context.dispatch.forward(ProvinceId::NATIONAL, call).await {
+            Ok(reply) if reply.status == 200 => parse(&reply.body).map(Arc::new),
             Ok(reply) => {
                 tracing::debug!(status = reply.status, "cannot fetch the national catalogue");
                 None
@@ -128,19 +131,19 @@ impl ApiParts {
                 None
             }
         };
-        drop(asking);
-        let mut kept = kept.lock();
-        kept.at = Some(self.context.seams.clock.monotonic());
-        kept.said.clone_from(&said);
-        said
+        drop(refresh);
+        let mut cached = cached.lock();
+        cached.at = Some(self.context.env.clock.monotonic());
+        cached.value.clone_from(&body);
+        body
     }
 }
 
 /// Clears the refresh flag on drop, even if the request is cancelled.
-struct Asking<'a, T>(&'a Mutex<Kept<T>>);
+struct RefreshGuard<'a, T>(&'a Mutex<CacheEntry<T>>);
 
-impl<T> Drop for Asking<'_, T> {
+impl<T> Drop for RefreshGuard<'_, T> {
     fn drop(&mut self) {
-        self.0.lock().asking = false;
+        self.0.lock().is_refreshing = false;
     }
 }

@@ -9,17 +9,17 @@ use mpss_core::request_error::RequestError;
 use mpss_domain::rails::funding::{Binding, BindingStatus, Card};
 use mpss_domain::{AccountId, BindingId, BindingRequestId, Msisdn, Outcome, Refusal, State as ProvinceState, TopUpId};
 use mpss_http::validation::amount::amount;
-use mpss_http::validation::field::{self, Shown};
+use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::json::{Secret, Str};
 use mpss_http::validation::text;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::accounts::account_answer;
-use crate::api_request::{Answer, ApiRequest};
+use crate::accounts::account_changed;
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::errors::{of_path, unexpected};
 
@@ -39,7 +39,7 @@ pub(crate) fn routes() -> Vec<Route> {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = BindCard)]
-pub(crate) struct BindAsk<'a> {
+pub(crate) struct BankBindRequest<'a> {
     /// The subscriber's number.
     #[serde(borrow)]
     #[schema(value_type = String, example = "18912345678")]
@@ -65,7 +65,7 @@ pub(crate) struct BindAsk<'a> {
     /// The subscriber's binding request that this responds to, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "Q20260101120000000-44-00001")]
-    wish_id: Option<Str<'a>>,
+    binding_request_id: Option<Str<'a>>,
 }
 
 const MODES: [(&str, bool); 2] = [("real_time", false), ("pre_freeze", true)];
@@ -73,37 +73,37 @@ const MODES: [(&str, bool); 2] = [("real_time", false), ("pre_freeze", true)];
 /// A binding, as the bank sees it.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Binding)]
-pub(crate) struct BindingBody {
+pub(crate) struct BindingResponse {
     /// The binding's id.
     #[schema(value_type = String, example = "B20260101120000000-44-00001")]
-    binding_id: Shown<BindingId>,
-    /// `waiting`, `active`, `refused`, `lapsed` or `ended`.
+    binding_id: AsString<BindingId>,
+    /// `waiting`, `active`, `refused`, `expired` or `ended`.
     #[schema(example = "waiting")]
     status: &'static str,
     /// The subscriber's number.
     #[schema(value_type = String, example = "18912345678")]
-    msisdn: Shown<Msisdn>,
+    msisdn: AsString<Msisdn>,
     /// The card's last four digits.
     #[schema(example = "1234")]
     card_last_four: String,
     /// The bank account, once the binding is active.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "A20260101120000000-44-00001")]
-    account_id: Option<Shown<AccountId>>,
+    account_id: Option<AsString<AccountId>>,
     /// The home province's log index at which this was read.
     log_index: u64,
 }
 
-impl BindingBody {
+impl BindingResponse {
     fn new(binding: &Binding, log_index: u64) -> Self {
         let account_id = match binding.status {
-            BindingStatus::Active(account) => Some(Shown(account)),
+            BindingStatus::Active(account) => Some(AsString(account)),
             _ => None,
         };
         Self {
-            binding_id: Shown(binding.id),
+            binding_id: AsString(binding.id),
             status: binding.status.name(),
-            msisdn: Shown(binding.msisdn),
+            msisdn: AsString(binding.msisdn),
             card_last_four: binding.card.last_four.clone(),
             account_id,
             log_index,
@@ -119,8 +119,8 @@ pub(crate) fn digits<'a>(
     if lengths.contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit()) {
         return Ok(text);
     }
-    let what = format!("{} to {} digits", lengths.start(), lengths.end());
-    Err(Problem::field(EdgeCode::InvalidText, name, what))
+    let detail = format!("{} to {} digits", lengths.start(), lengths.end());
+    Err(Problem::field(ErrorCode::InvalidText, name, detail))
 }
 
 /// Validates the card fields of a bank's request.
@@ -138,27 +138,30 @@ pub(crate) fn card(bank: &Str<'_>, token: &Str<'_>, last_four: &Str<'_>, mode: &
 /// The subscriber is sent a code to confirm it with. Called by the bank.
 #[utoipa::path(
     post, path = "/v1/bank/bindings", tag = "bank", operation_id = "bind_card",
-    request_body = BindAsk<'_>,
-    responses((status = 201, description = "A confirmation code was sent to the subscriber", body = BindingBody)),
+    request_body = BankBindRequest<'_>,
+    responses((status = 201, description = "A confirmation code was sent to the subscriber", body = BindingResponse)),
 )]
-pub(crate) async fn bind(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn bind(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let ask: BindAsk<'_> = call.json()?;
-    let msisdn = field::msisdn("msisdn", ask.msisdn.as_str())?;
-    if !ask.holder_checked {
+    let input: BankBindRequest<'_> = call.json()?;
+    let msisdn = field::msisdn("msisdn", input.msisdn.as_str())?;
+    if !input.holder_checked {
         return Err(Problem::field(
-            EdgeCode::InvalidChoice,
+            ErrorCode::InvalidChoice,
             "holder_checked",
             "must be true: a card can be bound only to its holder's number",
         ));
     }
-    let card = card(&ask.bank, &ask.card_token, &ask.card_last_four, &ask.mode)?;
-    let binding_request =
-        ask.wish_id.as_ref().map(|id| field::id::<BindingRequestId>("wish_id", id.as_str())).transpose()?;
-    if let Some(elsewhere) = api.home_elsewhere(msisdn)? {
-        return api.forward(&call, elsewhere).await;
+    let card = card(&input.bank, &input.card_token, &input.card_last_four, &input.mode)?;
+    let binding_request = input
+        .binding_request_id
+        .as_ref()
+        .map(|id| field::id::<BindingRequestId>("binding_request_id", id.as_str()))
+        .transpose()?;
+    if let Some(owner) = api.remote_home(msisdn)? {
+        return api.forward(&call, owner).await;
     }
-    let request = call.request(key, &ask);
+    let request = call.request(key, &input);
     let reply = match binding_request {
         Some(binding_request) => {
             api.home.bind_requested_card(request, binding_request, msisdn, card).await.map_err(of_binding_request)?
@@ -166,11 +169,11 @@ pub(crate) async fn bind(State(api): State<ApiState>, call: ApiRequest) -> Answe
         None => api.home.bind_card(request, msisdn, card).await?,
     };
     let Outcome::Binding(id) = reply.outcome else { return Err(unexpected(&reply)) };
-    let body = BindingBody {
-        binding_id: Shown(id),
+    let body = BindingResponse {
+        binding_id: AsString(id),
         status: BindingStatus::Waiting.name(),
-        msisdn: Shown(msisdn),
-        card_last_four: ask.card_last_four.as_str().to_owned(),
+        msisdn: AsString(msisdn),
+        card_last_four: input.card_last_four.as_str().to_owned(),
         account_id: None,
         log_index: reply.index,
     };
@@ -178,54 +181,54 @@ pub(crate) async fn bind(State(api): State<ApiState>, call: ApiRequest) -> Answe
 }
 
 /// Attributes errors about the binding request to the field that names it.
-fn of_binding_request(not_done: RequestError) -> Problem {
-    let problem = Problem::from(not_done);
-    if problem.code().starts_with("wish_") { problem.blaming("wish_id") } else { problem }
+fn of_binding_request(error: RequestError) -> Problem {
+    let problem = Problem::from(error);
+    if problem.code().starts_with("binding_request_") { problem.with_field("binding_request_id") } else { problem }
 }
 
 /// Get a card binding.
 ///
 /// Called by the bank.
 #[utoipa::path(
-    get, path = "/v1/bank/bindings/{id}", tag = "bank", operation_id = "show_binding",
+    get, path = "/v1/bank/bindings/{id}", tag = "bank", operation_id = "get_binding",
     params(
         ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
     ),
-    responses((status = 200, description = "The binding", body = BindingBody)),
+    responses((status = 200, description = "The binding", body = BindingResponse)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let id: BindingId = call.id()?;
-    let look = |state: &ProvinceState| state.binding(id).map(|binding| BindingBody::new(binding, state.index()));
-    let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
-    Ok(response::found(&found.ok_or_else(|| Problem::refused(Refusal::BindingNotFound).of_path())?))
+    let read = |state: &ProvinceState| state.binding(id).map(|binding| BindingResponse::new(binding, state.index()));
+    let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
+    Ok(response::found(&found.ok_or_else(|| Problem::refused(Refusal::BindingNotFound).for_path_resource())?))
 }
 
 /// Revoke a card binding.
 ///
 /// Closes the account on the card. Called by the bank.
 #[utoipa::path(
-    post, path = "/v1/bank/bindings/{id}/end", tag = "bank", operation_id = "unbind_card",
+    post, path = "/v1/bank/bindings/{id}/revoke", tag = "bank", operation_id = "unbind_card",
     params(
         ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
     ),
-    responses((status = 200, description = "Revoked", body = BindingEndedBody)),
+    responses((status = 200, description = "Revoked", body = BindingRevokedResponse)),
 )]
-pub(crate) async fn unbind(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn unbind(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, BindingId) = (call.key()?, call.id()?);
     call.no_body()?;
     let reply = api.home.unbind_card(call.request(key, &()), id).await.map_err(of_path)?;
-    let body = BindingEndedBody { binding_id: Shown(id), log_index: reply.index };
+    let body = BindingRevokedResponse { binding_id: AsString(id), log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }
 
 /// A revoked binding.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = BindingRevoked)]
-pub(crate) struct BindingEndedBody {
+pub(crate) struct BindingRevokedResponse {
     /// The binding's id.
     #[schema(value_type = String, example = "B20260101120000000-44-00001")]
-    binding_id: Shown<BindingId>,
+    binding_id: AsString<BindingId>,
     /// Position in the home province's log.
     log_index: u64,
 }
@@ -234,7 +237,7 @@ pub(crate) struct BindingEndedBody {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = PushTopUp)]
-pub(crate) struct PushAsk<'a> {
+pub(crate) struct PushTopUpRequest<'a> {
     /// Number of the virtual account's owner.
     #[serde(borrow)]
     #[schema(value_type = String, example = "18912345678")]
@@ -252,10 +255,10 @@ pub(crate) struct PushAsk<'a> {
 /// A top-up that the bank has pushed.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = PushedTopUp)]
-pub(crate) struct PushedBody {
+pub(crate) struct PushTopUpResponse {
     /// The top-up.
     #[schema(value_type = String, example = "U20260101120000000-44-00001")]
-    top_up_id: Shown<TopUpId>,
+    top_up_id: AsString<TopUpId>,
     /// Amount in yuan.
     #[schema(value_type = String, example = "50.00")]
     amount: Yuan,
@@ -268,21 +271,22 @@ pub(crate) struct PushedBody {
 /// Called by the bank.
 #[utoipa::path(
     post, path = "/v1/bank/top-ups", tag = "bank", operation_id = "push_top_up",
-    request_body = PushAsk<'_>,
-    responses((status = 201, description = "Credited", body = PushedBody)),
+    request_body = PushTopUpRequest<'_>,
+    responses((status = 201, description = "Credited", body = PushTopUpResponse)),
 )]
-pub(crate) async fn push(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn push(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let ask: PushAsk<'_> = call.json()?;
-    let msisdn = field::msisdn("msisdn", ask.msisdn.as_str())?;
-    let money = amount("amount", ask.amount.as_str())?;
-    let reference = ask.bank_reference.as_ref().map(|text| text::code("bank_reference", text.as_str())).transpose()?;
-    if let Some(elsewhere) = api.home_elsewhere(msisdn)? {
-        return api.forward(&call, elsewhere).await;
+    let input: PushTopUpRequest<'_> = call.json()?;
+    let msisdn = field::msisdn("msisdn", input.msisdn.as_str())?;
+    let money = amount("amount", input.amount.as_str())?;
+    let reference =
+        input.bank_reference.as_ref().map(|text| text::code("bank_reference", text.as_str())).transpose()?;
+    if let Some(owner) = api.remote_home(msisdn)? {
+        return api.forward(&call, owner).await;
     }
-    let reply = api.home.push_top_up(call.request(key, &ask), msisdn, money, reference).await?;
+    let reply = api.home.push_top_up(call.request(key, &input), msisdn, money, reference).await?;
     let Outcome::ToppedUp { top_up, amount, .. } = reply.outcome else { return Err(unexpected(&reply)) };
-    let body = PushedBody { top_up_id: Shown(top_up), amount: Yuan(amount), log_index: reply.index };
+    let body = PushTopUpResponse { top_up_id: AsString(top_up), amount: Yuan(amount), log_index: reply.index };
     Ok(response::changed(StatusCode::CREATED, &body, &reply))
 }
 
@@ -290,7 +294,7 @@ pub(crate) async fn push(State(api): State<ApiState>, call: ApiRequest) -> Answe
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = FreezeByBank)]
-pub(crate) struct FreezeAsk<'a> {
+pub(crate) struct BankFreezeRequest<'a> {
     /// The time at which the account is unfrozen automatically (RFC 3339).
     #[serde(borrow, default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
@@ -305,16 +309,16 @@ pub(crate) struct FreezeAsk<'a> {
     params(
         ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
     ),
-    request_body = FreezeAsk<'_>,
+    request_body = BankFreezeRequest<'_>,
     responses((status = 200, description = "Frozen", body = mpss_api_types::AccountResponse)),
 )]
-pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, BindingId) = (call.key()?, call.id()?);
-    let ask: FreezeAsk<'_> = call.json()?;
-    let until = ask.until.as_ref().map(|text| field::time("until", text.as_str())).transpose()?;
+    let input: BankFreezeRequest<'_> = call.json()?;
+    let until = input.until.as_ref().map(|text| field::time("until", text.as_str())).transpose()?;
     let account = account_on(&api, id).await?;
-    let reply = api.home.freeze_by_office(call.request(key, &ask), account, until).await?;
-    account_answer(&api, StatusCode::OK, &reply).await
+    let reply = api.home.freeze_by_back_office(call.request(key, &input), account, until).await?;
+    account_changed(&api, StatusCode::OK, &reply).await
 }
 
 /// Unfreeze the account on a card (解冻).
@@ -328,20 +332,20 @@ pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> Ans
     ),
     responses((status = 200, description = "Unfrozen", body = mpss_api_types::AccountResponse)),
 )]
-pub(crate) async fn unfreeze(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn unfreeze(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, BindingId) = (call.key()?, call.id()?);
     call.no_body()?;
     let account = account_on(&api, id).await?;
-    let reply = api.home.unfreeze_by_office(call.request(key, &()), account).await?;
-    account_answer(&api, StatusCode::OK, &reply).await
+    let reply = api.home.unfreeze_by_back_office(call.request(key, &()), account).await?;
+    account_changed(&api, StatusCode::OK, &reply).await
 }
 
 /// Returns the account of an active binding.
 async fn account_on(api: &ApiState, binding: BindingId) -> Result<AccountId, Problem> {
-    let look = |state: &ProvinceState| state.binding(binding).map(|binding| binding.status);
-    match api.context.replica.read_linearizable(look).await.map_err(RequestError::from)? {
+    let read = |state: &ProvinceState| state.binding(binding).map(|binding| binding.status);
+    match api.context.replica.read_linearizable(read).await.map_err(RequestError::from)? {
         Some(BindingStatus::Active(account)) => Ok(account),
-        _ => Err(Problem::refused(Refusal::BindingNotFound).of_path()),
+        _ => Err(Problem::refused(Refusal::BindingNotFound).for_path_resource()),
     }
 }
 
@@ -349,7 +353,7 @@ async fn account_on(api: &ApiState, binding: BindingId) -> Result<AccountId, Pro
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = ConfirmBinding)]
-pub(crate) struct ConfirmAsk<'a> {
+pub(crate) struct ConfirmBindingRequest<'a> {
     /// The subscriber's number.
     #[serde(borrow)]
     #[schema(value_type = String, example = "18912345678")]
@@ -377,25 +381,25 @@ pub(crate) struct ConfirmAsk<'a> {
 /// Requires the code that was sent by SMS, and opens the bank account (product §5, 6.1.2).
 #[utoipa::path(
     post, path = "/v1/bindings/confirm", tag = "accounts", operation_id = "confirm_binding",
-    request_body = ConfirmAsk<'_>,
+    request_body = ConfirmBindingRequest<'_>,
     responses((status = 201, description = "The account is open", body = mpss_api_types::AccountResponse)),
 )]
-pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let ask: ConfirmAsk<'_> = call.json()?;
+    let input: ConfirmBindingRequest<'_> = call.json()?;
     let limit = |name, text: &Option<Str<'_>>| text.as_ref().map(|text| amount(name, text.as_str())).transpose();
-    let code = digits("code", ask.code.reveal(), 6..=6)?.parse().expect("six digits are a number");
+    let code = digits("code", input.code.reveal(), 6..=6)?.parse().expect("six digits are a number");
     let confirm = ConfirmBinding {
-        msisdn: field::msisdn("msisdn", ask.msisdn.as_str())?,
+        msisdn: field::msisdn("msisdn", input.msisdn.as_str())?,
         code,
-        password: field::password("payment_password", ask.payment_password.reveal())?,
-        daily_limit: limit("daily_limit", &ask.daily_limit)?,
-        per_payment_limit: limit("per_payment_limit", &ask.per_payment_limit)?,
+        password: field::password("payment_password", input.payment_password.reveal())?,
+        daily_limit: limit("daily_limit", &input.daily_limit)?,
+        per_payment_limit: limit("per_payment_limit", &input.per_payment_limit)?,
     };
     api.admit(confirm.msisdn.number())?;
-    if let Some(elsewhere) = api.home_elsewhere(confirm.msisdn)? {
-        return api.forward(&call, elsewhere).await;
+    if let Some(owner) = api.remote_home(confirm.msisdn)? {
+        return api.forward(&call, owner).await;
     }
-    let reply = api.home.confirm_binding(call.request(key, &ask), confirm).await?;
-    account_answer(&api, StatusCode::CREATED, &reply).await
+    let reply = api.home.confirm_binding(call.request(key, &input), confirm).await?;
+    account_changed(&api, StatusCode::CREATED, &reply).await
 }

@@ -4,37 +4,37 @@
 use mpss_api_types::TopUpRequest;
 use mpss_domain::{AccountId, Money};
 use mpss_http::validation::field;
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 use mpss_secrets::password::PaymentPassword;
 
-use crate::accounts::top_ups::{needed, only_fields, taken};
-use crate::api_request::{Answer, ApiRequest};
+use crate::accounts::top_ups::{only_fields, required_field, top_up_accepted};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::errors::of_path;
 
 const BY_BANK_CARD: &str = "by bank card";
 
 /// Returns the amount and password of a top-up by bank card, and rejects the fields of other methods.
-pub(crate) fn paid_by(ask: &TopUpRequest<'_>, money: Option<Money>) -> Result<(Money, PaymentPassword), Problem> {
-    only_fields(ask, &["amount", "payment_password"], BY_BANK_CARD)?;
-    let money = needed("amount", money, BY_BANK_CARD)?;
-    let password = needed("payment_password", ask.payment_password.as_ref(), BY_BANK_CARD)?;
+pub(crate) fn paid_by(input: &TopUpRequest<'_>, money: Option<Money>) -> Result<(Money, PaymentPassword), Problem> {
+    only_fields(input, &["amount", "payment_password"], BY_BANK_CARD)?;
+    let money = required_field("amount", money, BY_BANK_CARD)?;
+    let password = required_field("payment_password", input.payment_password.as_ref(), BY_BANK_CARD)?;
     Ok((money, field::password("payment_password", password.reveal())?))
 }
 
 /// Accepts a top-up by bank card. The result is sent by SMS and can be queried.
-pub(crate) async fn take(
+pub(crate) async fn accept(
     api: &ApiState,
     call: &ApiRequest,
-    ask: &TopUpRequest<'_>,
+    input: &TopUpRequest<'_>,
     (account, amount): (AccountId, Money),
     password: PaymentPassword,
-) -> Answer {
+) -> HandlerResult {
     if api.context.rails.bank.is_none() {
-        let what = "no bank is configured";
-        return Err(Problem::field(EdgeCode::TopUpMethodUnsupported, "method", what));
+        let detail = "no bank is configured";
+        return Err(Problem::field(ErrorCode::TopUpMethodUnsupported, "method", detail));
     }
-    let request = call.request(call.key()?, ask);
+    let request = call.request(call.key()?, input);
     let reply = api.home.top_up_by_bank(request, account, amount, password).await.map_err(of_path)?;
-    taken(api, &reply).await
+    top_up_accepted(api, &reply).await
 }

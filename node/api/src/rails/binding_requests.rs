@@ -9,9 +9,9 @@ use mpss_core::home::RequestedCard;
 use mpss_core::request_error::RequestError;
 use mpss_domain::rails::binding_request::{BindingRequest, BindingRequestRefusal, BindingRequestStatus};
 use mpss_domain::{BindingRequestId, Outcome, Refusal, State as ProvinceState};
-use mpss_http::validation::field::{self, Shown};
+use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::json::Str;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::pan::Pan;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -19,21 +19,21 @@ use utoipa::ToSchema;
 use super::bank::digits;
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::errors::{of_path, unexpected};
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
         route!(refuse, Credential::Bank).forward_by_id::<BindingRequestId>(),
-        route!(ask, OwnUse),
-        route!(show, SubscriberLook).forward_by_id::<BindingRequestId>(),
+        route!(create, OwnUse),
+        route!(show, SubscriberRead).forward_by_id::<BindingRequestId>(),
     ]
 }
 
 fn current_response(binding_request: &BindingRequest, log_index: u64) -> BindingRequestResponse {
     BindingRequestResponse {
-        wish_id: binding_request.id.to_string(),
+        binding_request_id: binding_request.id.to_string(),
         status: binding_request.status.name().to_owned(),
         msisdn: binding_request.msisdn.to_string(),
         bank: binding_request.bank.clone(),
@@ -43,7 +43,7 @@ fn current_response(binding_request: &BindingRequest, log_index: u64) -> Binding
             _ => None,
         },
         refused_because: match binding_request.status {
-            BindingRequestStatus::Refused(why) => Some(why.name().to_owned()),
+            BindingRequestStatus::Refused(reason) => Some(reason.name().to_owned()),
             _ => None,
         },
         until: binding_request.until.to_string(),
@@ -66,61 +66,61 @@ fn initial_response(binding_request: &BindingRequest, log_index: u64) -> Binding
 /// The phone number must be the subscriber's own. The bank is notified and either binds the card or gives a reason. The
 /// subscriber confirms the binding with a code sent by SMS.
 #[utoipa::path(
-    post, path = "/v1/bindings", tag = "accounts", operation_id = "ask_binding",
+    post, path = "/v1/bindings", tag = "accounts", operation_id = "request_binding",
     request_body = BindCardRequest<'_>,
     responses((status = 202, description = "The bank is being notified", body = BindingRequestResponse)),
 )]
-pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let ask: BindCardRequest<'_> = call.json()?;
-    let msisdn = field::msisdn("msisdn", ask.msisdn.as_str())?;
-    let bank = digits("bank", ask.bank.as_str(), 8..=11)?.to_owned();
-    let malformed = || Problem::field(EdgeCode::InvalidValue, "card_number", "not a valid card number");
-    let number = Pan::new(ask.card_number.reveal()).filter(Pan::is_checked).ok_or_else(malformed)?;
+    let input: BindCardRequest<'_> = call.json()?;
+    let msisdn = field::msisdn("msisdn", input.msisdn.as_str())?;
+    let bank = digits("bank", input.bank.as_str(), 8..=11)?.to_owned();
+    let malformed = || Problem::field(ErrorCode::InvalidValue, "card_number", "not a valid card number");
+    let number = Pan::new(input.card_number.reveal()).filter(Pan::is_checked).ok_or_else(malformed)?;
     api.check_number(&call, msisdn)?;
     api.admit(msisdn.number())?;
-    if let Some(elsewhere) = api.home_elsewhere(msisdn)? {
-        return api.forward(&call, elsewhere).await;
+    if let Some(owner) = api.remote_home(msisdn)? {
+        return api.forward(&call, owner).await;
     }
-    if api.context.rails.bank_notices.is_none() {
+    if api.context.rails.bank_webhooks.is_none() {
         return Err(Problem::refused(Refusal::RailUnavailable));
     }
-    let safe = api.context.pins.as_ref().ok_or_else(|| Problem::edge(EdgeCode::VaultClosed))?;
+    let cipher = api.context.pins.as_ref().ok_or_else(|| Problem::new(ErrorCode::VaultNotConfigured))?;
     // The request id covers a keyed digest, because the card number must not be stored in plaintext.
-    let request = call.request(key, &(&ask, safe.digest([number.digits()])));
-    let reply = api.home.ask_binding(request, safe, RequestedCard { msisdn, bank, number }).await?;
+    let request = call.request(key, &(&input, cipher.digest([number.digits()])));
+    let reply = api.home.request_binding(request, cipher, RequestedCard { msisdn, bank, number }).await?;
     let Outcome::BindingRequest(id) = reply.outcome else { return Err(unexpected(&reply)) };
-    let look = |state: &ProvinceState| {
+    let read = |state: &ProvinceState| {
         state.binding_request(id).map(|binding_request| initial_response(binding_request, reply.index))
     };
     // The request is recorded. If this replica cannot read it in time, the caller must retry.
-    let found = api.context.replica.read_at(reply.index, look).await;
-    let body = found.map_err(|_| Problem::edge(EdgeCode::OutcomeUnknown))?.ok_or_else(|| unexpected(&reply))?;
+    let found = api.context.replica.read_at(reply.index, read).await;
+    let body = found.map_err(|_| Problem::new(ErrorCode::OutcomeUnknown))?.ok_or_else(|| unexpected(&reply))?;
     Ok(response::accepted(&body, &reply, &format!("/v1/bindings/{id}")))
 }
 
 /// Get a card-binding request.
 #[utoipa::path(
-    get, path = "/v1/bindings/{id}", tag = "accounts", operation_id = "show_binding_wish",
+    get, path = "/v1/bindings/{id}", tag = "accounts", operation_id = "get_binding_request",
     params(("id" = String, Path, description = "The card-binding request", example = "Q20260101120000000-44-00001")),
     responses((status = 200, description = "The card-binding request", body = BindingRequestResponse)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let id: BindingRequestId = call.id()?;
-    let look = |state: &ProvinceState| {
+    let read = |state: &ProvinceState| {
         state.binding_request(id).map(|binding_request| current_response(binding_request, state.index()))
     };
-    let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
-    Ok(response::found(&found.ok_or_else(|| Problem::refused(Refusal::BindingRequestNotFound).of_path())?))
+    let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
+    Ok(response::found(&found.ok_or_else(|| Problem::refused(Refusal::BindingRequestNotFound).for_path_resource())?))
 }
 
 /// The bank's refusal to bind a card.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = RefuseBinding)]
-pub(crate) struct RefuseAsk<'a> {
-    /// `card_unknown`, `not_the_holder`, `card_unusable`, `not_offered` or `not_said`.
+pub(crate) struct RefuseBindingRequest<'a> {
+    /// `card_unknown`, `not_the_holder`, `card_unusable`, `not_offered` or `unspecified`.
     #[serde(borrow)]
     #[schema(value_type = String, example = "not_the_holder")]
     reason: Str<'a>,
@@ -129,10 +129,10 @@ pub(crate) struct RefuseAsk<'a> {
 /// A binding request that the bank has refused.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = BindingRefused)]
-pub(crate) struct BindingRequestRefusedBody {
+pub(crate) struct BindingRefusedResponse {
     /// The binding request's id.
     #[schema(value_type = String, example = "Q20260101120000000-44-00001")]
-    wish_id: Shown<BindingRequestId>,
+    binding_request_id: AsString<BindingRequestId>,
     /// The reason.
     #[schema(example = "not_the_holder")]
     reason: &'static str,
@@ -144,18 +144,23 @@ pub(crate) struct BindingRequestRefusedBody {
 ///
 /// The subscriber is notified. Called by the bank.
 #[utoipa::path(
-    post, path = "/v1/bank/wishes/{id}/refusal", tag = "bank", operation_id = "refuse_binding_wish",
+    post, path = "/v1/bank/binding-requests/{id}/refusal", tag = "bank", operation_id = "refuse_binding_request",
     params(
         ("id" = String, Path, description = "The card-binding request", example = "Q20260101120000000-44-00001"),
     ),
-    request_body = RefuseAsk<'_>,
-    responses((status = 200, description = "Refused", body = BindingRequestRefusedBody)),
+    request_body = RefuseBindingRequest<'_>,
+    responses((status = 200, description = "Refused", body = BindingRefusedResponse)),
 )]
-pub(crate) async fn refuse(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn refuse(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, BindingRequestId) = (call.key()?, call.id()?);
-    let ask: RefuseAsk<'_> = call.json()?;
-    let why = field::choice("reason", ask.reason.as_str(), &BindingRequestRefusal::ALL.map(|why| (why.name(), why)))?;
-    let reply = api.home.refuse_binding_request(call.request(key, &ask), id, why).await.map_err(of_path)?;
-    let body = BindingRequestRefusedBody { wish_id: Shown(id), reason: why.name(), log_index: reply.index };
+    let input: RefuseBindingRequest<'_> = call.json()?;
+    let reason = field::choice(
+        "reason",
+        input.reason.as_str(),
+        &BindingRequestRefusal::ALL.map(|reason| (reason.name(), reason)),
+    )?;
+    let reply = api.home.refuse_binding_request(call.request(key, &input), id, reason).await.map_err(of_path)?;
+    let body =
+        BindingRefusedResponse { binding_request_id: AsString(id), reason: reason.name(), log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }

@@ -4,7 +4,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use mpss_domain::BindingId;
 use mpss_http::response;
-use mpss_http::validation::field::Shown;
+use mpss_http::validation::field::AsString;
 use mpss_http::validation::json::Str;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -12,7 +12,7 @@ use utoipa::ToSchema;
 use super::bank::card;
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::errors::of_path;
 
@@ -24,7 +24,7 @@ pub(crate) fn routes() -> Vec<Route> {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = ChangeCard)]
-pub(crate) struct ChangeAsk<'a> {
+pub(crate) struct ChangeCardRequest<'a> {
     /// The bank's institution code: 8 to 11 digits.
     #[serde(borrow)]
     #[schema(value_type = String, example = "01020000")]
@@ -51,18 +51,18 @@ pub(crate) struct ChangeAsk<'a> {
     params(
         ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
     ),
-    request_body = ChangeAsk<'_>,
-    responses((status = 200, description = "Changed", body = CardChangedBody)),
+    request_body = ChangeCardRequest<'_>,
+    responses((status = 200, description = "Changed", body = CardChangedResponse)),
 )]
-pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, BindingId) = (call.key()?, call.id()?);
-    let ask: ChangeAsk<'_> = call.json()?;
-    let card = card(&ask.bank, &ask.card_token, &ask.card_last_four, &ask.mode)?;
-    let reply = api.home.change_card(call.request(key, &ask), id, card).await.map_err(of_path)?;
-    let body = CardChangedBody {
-        binding_id: Shown(id),
-        card_last_four: ask.card_last_four.as_str().to_owned(),
-        mode: ask.mode.as_str().to_owned(),
+    let input: ChangeCardRequest<'_> = call.json()?;
+    let card = card(&input.bank, &input.card_token, &input.card_last_four, &input.mode)?;
+    let reply = api.home.change_card(call.request(key, &input), id, card).await.map_err(of_path)?;
+    let body = CardChangedResponse {
+        binding_id: AsString(id),
+        card_last_four: input.card_last_four.as_str().to_owned(),
+        mode: input.mode.as_str().to_owned(),
         log_index: reply.index,
     };
     Ok(response::changed(StatusCode::OK, &body, &reply))
@@ -71,10 +71,10 @@ pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Ans
 /// A card that was changed.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = CardChanged)]
-pub(crate) struct CardChangedBody {
+pub(crate) struct CardChangedResponse {
     /// The binding.
     #[schema(value_type = String, example = "B20260101120000000-44-00001")]
-    binding_id: Shown<BindingId>,
+    binding_id: AsString<BindingId>,
     /// The last four digits of its card.
     #[schema(example = "5678")]
     card_last_four: String,

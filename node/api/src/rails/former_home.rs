@@ -27,7 +27,7 @@ pub(crate) static FORMER_HOME: HeaderName = HeaderName::from_static("mpss-former
 
 /// The fields of a response that are read here.
 #[derive(Deserialize)]
-struct Said<'a> {
+struct ReplyFields<'a> {
     /// The error code.
     #[serde(default)]
     code: Option<&'a str>,
@@ -37,14 +37,14 @@ struct Said<'a> {
 }
 
 /// Returns `true` if the responding province may have the order.
-fn has_it(reply: &PeerReply) -> bool {
+fn may_have_order(reply: &PeerReply) -> bool {
     // An unparsable response does not prove that the order is absent.
-    let Ok(said) = serde_json::from_slice::<Said<'_>>(&reply.body) else { return true };
+    let Ok(body) = serde_json::from_slice::<ReplyFields<'_>>(&reply.body) else { return true };
     match reply.status {
-        200..300 => said.order_id.is_some(),
+        200..300 => body.order_id.is_some(),
         _ => {
             let nothing_there = [Refusal::NotHome.code(), Refusal::UppOrderNotFound.code()];
-            said.code.is_none_or(|code| !nothing_there.contains(&code))
+            body.code.is_none_or(|code| !nothing_there.contains(&code))
         }
     }
 }
@@ -54,7 +54,7 @@ impl ApiParts {
     ///
     /// # Errors
     /// The errors of [`ApiParts::forward`].
-    pub(crate) async fn upp_elsewhere(
+    pub(crate) async fn forward_upp(
         &self,
         call: &ApiRequest,
         number: UppNumber,
@@ -64,21 +64,21 @@ impl ApiParts {
             return Ok(None);
         }
         // A number ported to another operator keeps its home province, and so do its earlier payments.
-        if let Some(elsewhere) = self.elsewhere(self.belonging(msisdn)?.map(|belonging| belonging.home)) {
-            return self.forward(call, elsewhere).await.map(Some);
+        if let Some(owner) = self.remote_province(self.belonging(msisdn)?.map(|belonging| belonging.home)) {
+            return self.forward(call, owner).await.map(Some);
         }
         let former = self.context.replica.read(|state| state.former_homes(msisdn));
         if former.is_empty() {
             return Ok(None);
         }
-        let is_here = |state: &mpss_domain::State| state.upp_order(number).is_some_and(|row| row.asked.is_some());
+        let is_here = |state: &mpss_domain::State| state.upp_order(number).is_some_and(|row| row.request.is_some());
         if self.context.replica.read_linearizable(is_here).await.map_err(RequestError::from)? {
             return Ok(None);
         }
         for home in former {
-            let reply = self.reply_of(call, home, Some((FORMER_HOME.as_str(), "1"))).await?;
-            if has_it(&reply) {
-                return forward::answer(reply).map(Some);
+            let reply = self.send_to_province(call, home, Some((FORMER_HOME.as_str(), "1"))).await?;
+            if may_have_order(&reply) {
+                return forward::into_response(reply).map(Some);
             }
         }
         Ok(None)
@@ -91,14 +91,14 @@ mod tests {
 
     #[test]
     fn former_home_responds_only_if_it_may_have_the_order() {
-        let says = |status, body: &str| {
-            has_it(&PeerReply { status, headers: Vec::new(), body: body.as_bytes().to_vec().into() })
+        let has_order = |status, body: &str| {
+            may_have_order(&PeerReply { status, headers: Vec::new(), body: body.as_bytes().to_vec().into() })
         };
-        assert!(says(201, r#"{"order_number":"U1","order_id":"O1","amount_fen":5}"#));
-        assert!(says(422, r#"{"code":"wrong_password","number":10101}"#));
-        assert!(says(503, "upstream") && says(200, "upstream"));
-        assert!(!says(200, r#"{"order_number":"U1","amount_fen":0}"#), "reversed before it arrived");
-        assert!(!says(422, r#"{"code":"not_home"}"#));
-        assert!(!says(404, r#"{"code":"upp_order_not_found"}"#));
+        assert!(has_order(201, r#"{"order_number":"U1","order_id":"O1","amount_fen":5}"#));
+        assert!(has_order(422, r#"{"code":"wrong_password","number":10101}"#));
+        assert!(has_order(503, "upstream") && has_order(200, "upstream"));
+        assert!(!has_order(200, r#"{"order_number":"U1","amount_fen":0}"#), "reversed before it arrived");
+        assert!(!has_order(422, r#"{"code":"not_home"}"#));
+        assert!(!has_order(404, r#"{"code":"upp_order_not_found"}"#));
     }
 }

@@ -14,19 +14,19 @@ use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::rails::upp::{PayUpp, UppView};
 use mpss_domain::{
-    LogTime, Money, Msisdn, OrderId, Outcome, PasswordVerdict, PaymentId, PaymentStatus, Refusal, Reply,
-    State as ProvinceState, UppNumber, Verb, command,
+    Command, LogTime, Money, Msisdn, OrderId, Outcome, PasswordCheck, PaymentId, PaymentStatus, Refusal, Reply,
+    State as ProvinceState, UppNumber, command,
 };
-use mpss_http::validation::field::{self, Shown};
+use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::json::{Secret, Str};
 use mpss_http::validation::text;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::{ApiParts, ApiState};
 use crate::errors::unexpected;
 
@@ -47,13 +47,13 @@ impl ApiParts {
         call: &ApiRequest,
         request: CallerRequest,
         (number, msisdn): (UppNumber, Msisdn),
-        verb: Verb,
-    ) -> Answer {
-        if let Some(answer) = self.upp_elsewhere(call, number, msisdn).await? {
-            return Ok(answer);
+        command: Command,
+    ) -> HandlerResult {
+        if let Some(response) = self.forward_upp(call, number, msisdn).await? {
+            return Ok(response);
         }
-        let reply = self.propose(request, verb).await.map_err(Problem::of_path)?;
-        let body = UppOrderBody::new(view_of(&reply)?, reply.index);
+        let reply = self.propose(request, command).await.map_err(Problem::for_path_resource)?;
+        let body = UppOrderResponse::new(view_of(&reply)?, reply.index);
         Ok(response::changed(StatusCode::OK, &body, &reply))
     }
 }
@@ -62,7 +62,7 @@ impl ApiParts {
 fn number(name: &'static str, text: &str) -> Result<UppNumber, Problem> {
     let plain = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.'));
     let number = text.parse().ok().filter(|_| plain);
-    number.ok_or_else(|| Problem::field(EdgeCode::InvalidId, name, "1 to 32 letters, digits, '-', '_' or '.'"))
+    number.ok_or_else(|| Problem::field(ErrorCode::InvalidId, name, "1 to 32 letters, digits, '-', '_' or '.'"))
 }
 
 fn fen(name: &'static str, amount: i64) -> Result<Money, Problem> {
@@ -73,7 +73,7 @@ fn fen(name: &'static str, amount: i64) -> Result<Money, Problem> {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = PayUppOrder)]
-pub(crate) struct PayAsk<'a> {
+pub(crate) struct PayUppRequest<'a> {
     /// The UPP's order number, identical in every retry.
     #[serde(borrow)]
     #[schema(value_type = String, pattern = "^[A-Za-z0-9._-]{1,32}$", example = "UPP202601010000001")]
@@ -102,13 +102,13 @@ pub(crate) struct PayAsk<'a> {
 /// An order of the UPP.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = UppOrder)]
-pub(crate) struct UppOrderBody {
+pub(crate) struct UppOrderResponse {
     /// The UPP's order number.
     #[schema(value_type = String, example = "UPP202601010000001")]
-    order_number: Shown<UppNumber>,
+    order_number: AsString<UppNumber>,
     /// The payment's id, which later webhooks to the UPP refer to.
     #[schema(value_type = String, example = "P20260101120000000-44-00001")]
-    payment_id: Shown<PaymentId>,
+    payment_id: AsString<PaymentId>,
     /// `pending`, `reserved` or `captured` (both mean paid), `declined`, `reversing`, `reversed` or `released` (the
     /// money is being or has been returned), `partly_refunded` or `refunded`.
     #[schema(example = "captured")]
@@ -120,10 +120,10 @@ pub(crate) struct UppOrderBody {
     /// The order id shown to the subscriber. Absent if a reversal arrived first.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "O20260101120000000-44-00001")]
-    order_id: Option<Shown<OrderId>>,
+    order_id: Option<AsString<OrderId>>,
     /// The payer's number.
     #[schema(value_type = String, example = "18912345678")]
-    msisdn: Shown<Msisdn>,
+    msisdn: AsString<Msisdn>,
     /// Amount in fen; zero when a reversal came first.
     #[schema(example = 2000)]
     amount_fen: i64,
@@ -133,31 +133,31 @@ pub(crate) struct UppOrderBody {
     /// The UPP's number of the reversal.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "REV202601010000001")]
-    reversal_number: Option<Shown<UppNumber>>,
+    reversal_number: Option<AsString<UppNumber>>,
     /// Time of the UPP's first delivery confirmation.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
-    confirmed_at: Option<Shown<LogTime>>,
+    confirmed_at: Option<AsString<LogTime>>,
     /// The home province's log index at which this was read.
     log_index: u64,
 }
 
-impl UppOrderBody {
+impl UppOrderResponse {
     fn new(view: &UppView, log_index: u64) -> Self {
         Self {
-            order_number: Shown(view.number),
-            payment_id: Shown(view.payment),
+            order_number: AsString(view.number),
+            payment_id: AsString(view.payment),
             status: view.status.name(),
             declined_because: match view.status {
                 PaymentStatus::Declined(refusal) => Some(refusal.code()),
                 _ => None,
             },
-            order_id: view.order.map(Shown),
-            msisdn: Shown(view.msisdn),
+            order_id: view.order.map(AsString),
+            msisdn: AsString(view.msisdn),
             amount_fen: view.amount.as_fen(),
             refunded_fen: view.refunded.as_fen(),
-            reversal_number: view.reversal.map(Shown),
-            confirmed_at: view.confirmed_at.map(Shown),
+            reversal_number: view.reversal.map(AsString),
+            confirmed_at: view.confirmed_at.map(AsString),
             log_index,
         }
     }
@@ -171,9 +171,9 @@ fn view_of(reply: &Reply) -> Result<&UppView, Problem> {
     }
 }
 
-fn paid(reply: &Reply) -> Answer {
+fn paid(reply: &Reply) -> HandlerResult {
     let view = view_of(reply)?;
-    let body = UppOrderBody::new(view, reply.index);
+    let body = UppOrderResponse::new(view, reply.index);
     let location = format!("/v1/upp/payments/{}?msisdn={}", view.number, view.msisdn);
     Ok(match view.status {
         PaymentStatus::Pending => response::accepted(&body, reply, &location),
@@ -187,30 +187,30 @@ fn paid(reply: &Reply) -> Answer {
 /// result, or polls. Called by the UPP.
 #[utoipa::path(
     post, path = "/v1/upp/payments", tag = "upp", operation_id = "pay_upp_order",
-    request_body = PayAsk<'_>,
+    request_body = PayUppRequest<'_>,
     responses(
-        (status = 201, description = "Paid: deliver", body = UppOrderBody),
-        (status = 202, description = "Pending: the outcome is unknown; do not deliver", body = UppOrderBody),
+        (status = 201, description = "Paid: deliver", body = UppOrderResponse),
+        (status = 202, description = "Pending: the outcome is unknown; do not deliver", body = UppOrderResponse),
     ),
 )]
-pub(crate) async fn pay(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn pay(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let ask: PayAsk<'_> = call.json()?;
+    let input: PayUppRequest<'_> = call.json()?;
     let order = PayUpp {
-        number: number("order_number", ask.order_number.as_str())?,
-        msisdn: field::msisdn("msisdn", ask.msisdn.as_str())?,
-        kind: field::account_kind("account_kind", ask.account_kind.as_str())?,
-        amount: fen("amount_fen", ask.amount_fen)?,
-        title: text::text("title", ask.title.as_str(), text::TITLE_CHARS_MAX)?,
+        number: number("order_number", input.order_number.as_str())?,
+        msisdn: field::msisdn("msisdn", input.msisdn.as_str())?,
+        kind: field::account_kind("account_kind", input.account_kind.as_str())?,
+        amount: fen("amount_fen", input.amount_fen)?,
+        title: text::text("title", input.title.as_str(), text::TITLE_CHARS_MAX)?,
         // A placeholder: the home province verifies the password.
-        verdict: PasswordVerdict { verifier_version: 0, matches: false },
+        password_check: PasswordCheck { verifier_version: 0, matches: false },
     };
-    let password = field::password("payment_password", ask.payment_password.reveal())?;
+    let password = field::password("payment_password", input.payment_password.reveal())?;
     api.admit(order.msisdn.number())?;
-    if let Some(answer) = api.upp_elsewhere(&call, order.number, order.msisdn).await? {
-        return Ok(answer);
+    if let Some(response) = api.forward_upp(&call, order.number, order.msisdn).await? {
+        return Ok(response);
     }
-    let reply = api.home.pay_upp(call.request(key, &ask), order, password).await?;
+    let reply = api.home.pay_upp(call.request(key, &input), order, password).await?;
     paid(&reply)
 }
 
@@ -218,32 +218,32 @@ pub(crate) async fn pay(State(api): State<ApiState>, call: ApiRequest) -> Answer
 ///
 /// Called by the UPP.
 #[utoipa::path(
-    get, path = "/v1/upp/payments/{id}", tag = "upp", operation_id = "show_upp_order",
+    get, path = "/v1/upp/payments/{id}", tag = "upp", operation_id = "get_upp_order",
     params(
         ("id" = String, Path, pattern = "^[A-Za-z0-9._-]{1,32}$", description = "The UPP's order number", example = "UPP202601010000001"),
         ("msisdn" = String, Query, description = "The payer's phone number, which determines the home province", example = "18912345678"),
     ),
-    responses((status = 200, description = "The order", body = UppOrderBody)),
+    responses((status = 200, description = "The order", body = UppOrderResponse)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["msisdn"])?;
     let number = number("id", call.param("id"))?;
     let msisdn = field::msisdn("msisdn", query.required("msisdn")?)?;
-    if let Some(answer) = api.upp_elsewhere(&call, number, msisdn).await? {
-        return Ok(answer);
+    if let Some(response) = api.forward_upp(&call, number, msisdn).await? {
+        return Ok(response);
     }
-    let look = |state: &ProvinceState| state.upp_view(number).map(|view| (view, state.index()));
-    let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
+    let read = |state: &ProvinceState| state.upp_view(number).map(|view| (view, state.index()));
+    let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
     let found = found.filter(|(view, _)| view.msisdn == msisdn);
-    let (view, index) = found.ok_or_else(|| Problem::refused(Refusal::UppOrderNotFound).of_path())?;
-    Ok(response::found(&UppOrderBody::new(&view, index)))
+    let (view, index) = found.ok_or_else(|| Problem::refused(Refusal::UppOrderNotFound).for_path_resource())?;
+    Ok(response::found(&UppOrderResponse::new(&view, index)))
 }
 
 /// A request of the UPP to reverse its order.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = ReverseUppOrder)]
-pub(crate) struct ReverseAsk<'a> {
+pub(crate) struct ReverseUppRequest<'a> {
     /// The payer's phone number, which determines the home province.
     #[serde(borrow)]
     #[schema(value_type = String, example = "18912345678")]
@@ -266,28 +266,28 @@ pub(crate) struct ReverseAsk<'a> {
     params(
         ("id" = String, Path, pattern = "^[A-Za-z0-9._-]{1,32}$", description = "The UPP's order number", example = "UPP202601010000001"),
     ),
-    request_body = ReverseAsk<'_>,
-    responses((status = 200, description = "Reversed, or the money is being returned", body = UppOrderBody)),
+    request_body = ReverseUppRequest<'_>,
+    responses((status = 200, description = "Reversed, or the money is being returned", body = UppOrderResponse)),
 )]
-pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let ask: ReverseAsk<'_> = call.json()?;
-    let msisdn = field::msisdn("msisdn", ask.msisdn.as_str())?;
+    let input: ReverseUppRequest<'_> = call.json()?;
+    let msisdn = field::msisdn("msisdn", input.msisdn.as_str())?;
     let order = number("id", call.param("id"))?;
-    let verb = Verb::ReverseUpp(command::ReverseUpp {
+    let command = Command::ReverseUpp(command::ReverseUpp {
         number: order,
         msisdn,
-        reversal: number("reversal_number", ask.reversal_number.as_str())?,
-        note: text::text("reason", ask.reason.as_str(), text::REASON_CHARS_MAX)?,
+        reversal: number("reversal_number", input.reversal_number.as_str())?,
+        note: text::text("reason", input.reason.as_str(), text::REASON_CHARS_MAX)?,
     });
-    api.change_upp(&call, call.request(key, &ask), (order, msisdn), verb).await
+    api.change_upp(&call, call.request(key, &input), (order, msisdn), command).await
 }
 
 /// A request of the UPP to refund its order.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = RefundUppOrder)]
-pub(crate) struct RefundAsk<'a> {
+pub(crate) struct RefundUppRequest<'a> {
     /// The payer's phone number, which determines the home province.
     #[serde(borrow)]
     #[schema(value_type = String, example = "18912345678")]
@@ -309,28 +309,28 @@ pub(crate) struct RefundAsk<'a> {
     params(
         ("id" = String, Path, pattern = "^[A-Za-z0-9._-]{1,32}$", description = "The UPP's order number", example = "UPP202601010000001"),
     ),
-    request_body = RefundAsk<'_>,
-    responses((status = 200, description = "Refunded, or the money is being returned", body = UppOrderBody)),
+    request_body = RefundUppRequest<'_>,
+    responses((status = 200, description = "Refunded, or the money is being returned", body = UppOrderResponse)),
 )]
-pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let ask: RefundAsk<'_> = call.json()?;
-    let msisdn = field::msisdn("msisdn", ask.msisdn.as_str())?;
+    let input: RefundUppRequest<'_> = call.json()?;
+    let msisdn = field::msisdn("msisdn", input.msisdn.as_str())?;
     let order = number("id", call.param("id"))?;
-    let verb = Verb::RefundUpp(command::RefundUpp {
+    let command = Command::RefundUpp(command::RefundUpp {
         number: order,
         msisdn,
-        refund: number("refund_number", ask.refund_number.as_str())?,
-        amount: fen("amount_fen", ask.amount_fen)?,
+        refund: number("refund_number", input.refund_number.as_str())?,
+        amount: fen("amount_fen", input.amount_fen)?,
     });
-    api.change_upp(&call, call.request(key, &ask), (order, msisdn), verb).await
+    api.change_upp(&call, call.request(key, &input), (order, msisdn), command).await
 }
 
 /// The UPP's confirmation of delivery.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = ConfirmUppOrder)]
-pub(crate) struct ConfirmAsk<'a> {
+pub(crate) struct ConfirmUppRequest<'a> {
     /// The payer's phone number, which determines the home province.
     #[serde(borrow)]
     #[schema(value_type = String, example = "18912345678")]
@@ -345,14 +345,14 @@ pub(crate) struct ConfirmAsk<'a> {
     params(
         ("id" = String, Path, pattern = "^[A-Za-z0-9._-]{1,32}$", description = "The UPP's order number", example = "UPP202601010000001"),
     ),
-    request_body = ConfirmAsk<'_>,
-    responses((status = 200, description = "Recorded; `status` shows whether the order is still paid", body = UppOrderBody)),
+    request_body = ConfirmUppRequest<'_>,
+    responses((status = 200, description = "Recorded; `status` shows whether the order is still paid", body = UppOrderResponse)),
 )]
-pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let ask: ConfirmAsk<'_> = call.json()?;
-    let msisdn = field::msisdn("msisdn", ask.msisdn.as_str())?;
+    let input: ConfirmUppRequest<'_> = call.json()?;
+    let msisdn = field::msisdn("msisdn", input.msisdn.as_str())?;
     let order = number("id", call.param("id"))?;
-    let verb = Verb::ConfirmUpp(command::ConfirmUpp { number: order, msisdn });
-    api.change_upp(&call, call.request(key, &ask), (order, msisdn), verb).await
+    let command = Command::ConfirmUpp(command::ConfirmUpp { number: order, msisdn });
+    api.change_upp(&call, call.request(key, &input), (order, msisdn), command).await
 }

@@ -3,30 +3,30 @@
 use axum::extract::State;
 use mpss_api_types::{SmsDelivery, SmsListResponse, SmsPart, SmsTotals};
 use mpss_core::request_error::RequestError;
-use mpss_domain::sms::{PartStatus, SmsStatus, Text};
+use mpss_domain::sms::{PartStatus, SmsRecord, SmsStatus};
 use mpss_domain::{Effect, EffectId, LogTime, Msisdn, State as ProvinceState};
 use mpss_http::response;
 use mpss_http::validation::field;
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(show, SubscriberLook)]
+    vec![route!(show, SubscriberRead)]
 }
 
 /// The default and maximum number of SMS in a response.
-const TEXTS_USUAL: usize = 100;
-const TEXTS_MAX: usize = 500;
+const SMS_DEFAULT: usize = 100;
+const SMS_MAX: usize = 500;
 
-fn delivery(state: &ProvinceState, text: &Text) -> SmsDelivery {
+fn delivery(state: &ProvinceState, text: &SmsRecord) -> SmsDelivery {
     let message = |part: &mpss_domain::sms::Part| SmsPart {
         message_id: part.message.clone(),
         status: match part.status {
             PartStatus::Waiting => "waiting",
-            PartStatus::Asked(_) => "asked",
-            PartStatus::Taken(_) => "taken",
+            PartStatus::Submitted(_) => "submitted",
+            PartStatus::Accepted(_) => "accepted",
             PartStatus::Delivered => "delivered",
             PartStatus::Failed => "failed",
             PartStatus::Unknown => "unknown",
@@ -34,26 +34,26 @@ fn delivery(state: &ProvinceState, text: &Text) -> SmsDelivery {
         .to_owned(),
     };
     SmsDelivery {
-        text_id: format!("{}-{}", state.province(), text.id.0),
+        sms_id: format!("{}-{}", state.province(), text.id.0),
         msisdn: text.to.to_string(),
-        status: text.fate.name().to_owned(),
+        status: text.status.name().to_owned(),
         at: text.at.to_string(),
         final_at: text.final_at.as_ref().map(ToString::to_string),
-        reason: text.why.clone(),
-        tries: text.tries,
+        reason: text.reason.clone(),
+        attempts: text.attempts,
         messages: text.parts.iter().map(message).collect(),
     }
 }
 
 fn waiting_delivery(state: &ProvinceState, id: EffectId, msisdn: Msisdn, at: LogTime) -> SmsDelivery {
     SmsDelivery {
-        text_id: format!("{}-{}", state.province(), id.0),
+        sms_id: format!("{}-{}", state.province(), id.0),
         msisdn: msisdn.to_string(),
         status: "waiting".to_owned(),
         at: at.to_string(),
         final_at: None,
         reason: None,
-        tries: 0,
+        attempts: 0,
         messages: Vec::new(),
     }
 }
@@ -62,40 +62,40 @@ fn waiting_delivery(state: &ProvinceState, id: EffectId, msisdn: Msisdn, at: Log
 ///
 /// Returns totals by status, and the newest SMS to one number.
 #[utoipa::path(
-    get, path = "/v1/texts", tag = "operation", operation_id = "show_texts",
+    get, path = "/v1/sms", tag = "operation", operation_id = "list_sms",
     params(
         ("msisdn" = Option<String>, Query, description = "List the SMS to this number", example = "18912345678"),
         ("limit" = Option<u32>, Query, description = "Maximum number of SMS, 1 to 500; default 100"),
     ),
     responses((status = 200, description = "Delivery status", body = SmsListResponse)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["msisdn", "limit"])?;
     let msisdn = query.get("msisdn").map(|text| field::msisdn("msisdn", text)).transpose()?;
-    let limit = query.limit("limit", TEXTS_USUAL, TEXTS_MAX)?;
+    let limit = query.limit("limit", SMS_DEFAULT, SMS_MAX)?;
     // Cloning the state is cheap, and the scan then blocks no other request.
     let state = api.context.replica.read_linearizable(ProvinceState::clone).await.map_err(RequestError::from)?;
-    Ok(response::found(&texts(&state, msisdn, limit)))
+    Ok(response::found(&sms_list(&state, msisdn, limit)))
 }
 
-fn texts(state: &ProvinceState, msisdn: Option<Msisdn>, limit: usize) -> SmsListResponse {
+fn sms_list(state: &ProvinceState, msisdn: Option<Msisdn>, limit: usize) -> SmsListResponse {
     let mut waiting = 0;
-    let mut texts: Vec<SmsDelivery> = Vec::new();
+    let mut messages: Vec<SmsDelivery> = Vec::new();
     if let Some(msisdn) = msisdn {
-        texts.extend(state.texts_of(msisdn).map(|text| delivery(state, text)));
+        messages.extend(state.sms_records_of(msisdn).map(|text| delivery(state, text)));
     }
     for row in state.effects_from(EffectId(0)) {
         let Effect::Sms { to, .. } = row.effect else { continue };
-        if state.text(row.id).is_some() {
+        if state.sms_record(row.id).is_some() {
             continue;
         }
         waiting += 1;
         if msisdn == Some(to) {
-            texts.push(waiting_delivery(state, row.id, to, row.at));
+            messages.push(waiting_delivery(state, row.id, to, row.at));
         }
     }
-    texts.drain(..texts.len().saturating_sub(limit));
-    let totals = state.text_totals();
+    messages.drain(..messages.len().saturating_sub(limit));
+    let totals = state.sms_totals();
     SmsListResponse {
         totals: SmsTotals {
             waiting,
@@ -107,7 +107,7 @@ fn texts(state: &ProvinceState, msisdn: Option<Msisdn>, limit: usize) -> SmsList
             unknown: totals.of(SmsStatus::Unknown),
             unmatched_receipts: totals.unmatched,
         },
-        texts,
+        sms: messages,
         log_index: state.index(),
     }
 }

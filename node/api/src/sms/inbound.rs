@@ -6,27 +6,27 @@ use mpss_core::caller::CallerRequest;
 use mpss_domain::Msisdn;
 use mpss_http::validation::field;
 use mpss_http::validation::json::{Secret, Str};
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(hear, Credential::SmsCentre)]
+    vec![route!(receive, Credential::SmsCentre)]
 }
 
 /// The maximum length of a message, in characters.
-const WORDS_CHARS_MAX: usize = 500;
+const MESSAGE_CHARS_MAX: usize = 500;
 
 /// An inbound SMS.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = InboundSms)]
-pub(crate) struct WordsAsk<'a> {
+pub(crate) struct InboundSmsRequest<'a> {
     /// Sender's number.
     #[serde(borrow)]
     #[schema(value_type = String, example = "18912345678")]
@@ -40,9 +40,9 @@ pub(crate) struct WordsAsk<'a> {
 /// The acknowledgement of an inbound SMS.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = InboundSmsReceipt)]
-pub(crate) struct HeardBody {
-    /// Always `heard`. The result of the command is sent to the subscriber by SMS.
-    #[schema(example = "heard")]
+pub(crate) struct InboundSmsResponse {
+    /// Always `received`. The result of the command is sent to the subscriber by SMS.
+    #[schema(example = "received")]
     status: &'static str,
     /// The log index of the message.
     log_index: u64,
@@ -53,21 +53,21 @@ pub(crate) struct HeardBody {
 /// Called by the SMSC, signed. Identical messages from one number within two minutes are executed and replied to once,
 /// regardless of their idempotency keys.
 #[utoipa::path(
-    post, path = "/v1/sms/words", tag = "accounts", operation_id = "hear_sms_words",
-    request_body = WordsAsk<'_>,
-    responses((status = 200, description = "Received, executed and replied to", body = HeardBody)),
+    post, path = "/v1/sms/inbound", tag = "accounts", operation_id = "receive_sms",
+    request_body = InboundSmsRequest<'_>,
+    responses((status = 200, description = "Received, executed and replied to", body = InboundSmsResponse)),
 )]
-pub(crate) async fn hear(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn receive(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.key()?;
-    let ask: WordsAsk<'_> = call.json()?;
+    let input: InboundSmsRequest<'_> = call.json()?;
     // Networks format numbers in various ways.
-    let from = ask.from.as_str();
-    let from = Msisdn::as_written(from).map_or_else(|| field::msisdn("from", from), Ok)?;
-    let text = ask.text.reveal();
-    if text.chars().count() > WORDS_CHARS_MAX {
-        return Err(Problem::field(EdgeCode::InvalidText, "text", format!("up to {WORDS_CHARS_MAX} characters")));
+    let from = input.from.as_str();
+    let from = Msisdn::parse_lenient(from).map_or_else(|| field::msisdn("from", from), Ok)?;
+    let text = input.text.reveal();
+    if text.chars().count() > MESSAGE_CHARS_MAX {
+        return Err(Problem::field(ErrorCode::InvalidText, "text", format!("up to {MESSAGE_CHARS_MAX} characters")));
     }
     api.admit(from.number())?;
-    let reply = api.words.hear(CallerRequest::without_id(call.caller.clone()), from, text).await?;
-    Ok(response::changed(StatusCode::OK, &HeardBody { status: "heard", log_index: reply.index }, &reply))
+    let reply = api.sms_commands.receive(CallerRequest::without_id(call.caller.clone()), from, text).await?;
+    Ok(response::changed(StatusCode::OK, &InboundSmsResponse { status: "received", log_index: reply.index }, &reply))
 }

@@ -1,31 +1,31 @@
 //! Awards that an SP enters for its own bets.
 
 use axum::extract::State;
-use mpss_domain::{AwardId, Outcome, Refusal, SpId, Verb, command};
+use mpss_domain::{AwardId, Command, Outcome, Refusal, SpId, command};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::json::Str;
 use mpss_http::validation::{field, text};
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::own_key;
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::errors::unexpected;
-use crate::fulfilment::awards::{AwardBody, key_of};
+use crate::fulfilment::awards::{AwardResponse, key_of};
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(ask, Credential::Sp), route!(show, Credential::Sp)]
+    vec![route!(create, Credential::Sp), route!(show, Credential::Sp)]
 }
 
 /// A request to award a prize. The signature identifies the SP.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SpCreateAward)]
-pub(crate) struct SpAwardAsk<'a> {
+pub(crate) struct SpAwardRequest<'a> {
     /// The SP's reference for the award.
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 64, example = "26330-000017")]
@@ -48,17 +48,17 @@ pub(crate) struct SpAwardAsk<'a> {
     account_kind: Str<'a>,
 }
 
-impl SpAwardAsk<'_> {
-    pub(super) fn understood(&self, sp: SpId) -> Result<command::AskAward, Problem> {
+impl SpAwardRequest<'_> {
+    pub(super) fn validate(&self, sp: SpId) -> Result<command::RequestAward, Problem> {
         let reference = text::code("reference", self.reference.as_str())?;
-        Ok(command::AskAward {
+        Ok(command::RequestAward {
             sp,
             key: key_of(sp, &reference),
             reference,
             order: field::id("order_id", self.order_id.as_str())?,
             msisdn: field::msisdn("msisdn", self.msisdn.as_str())?,
             prize: amount("prize", self.prize.as_str())?,
-            wanted: field::account_kind("account_kind", self.account_kind.as_str())?,
+            requested_kind: field::account_kind("account_kind", self.account_kind.as_str())?,
         })
     }
 }
@@ -67,20 +67,20 @@ impl SpAwardAsk<'_> {
 ///
 /// Signed.
 #[utoipa::path(
-    post, path = "/v1/sp/awards", tag = "sp", operation_id = "sp_ask_award",
-    request_body = SpAwardAsk<'_>,
-    responses((status = 201, description = "Accepted; the winner's home province pays it out", body = AwardBody)),
+    post, path = "/v1/sp/awards", tag = "sp", operation_id = "sp_request_award",
+    request_body = SpAwardRequest<'_>,
+    responses((status = 201, description = "Accepted; the winner's home province pays it out", body = AwardResponse)),
 )]
-pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let sp = call.sp()?;
     let key = own_key(sp, &call)?;
-    let ask: SpAwardAsk<'_> = call.json()?;
-    let reply = api.propose(call.request(key, &ask), Verb::AskAward(ask.understood(sp)?)).await?;
+    let input: SpAwardRequest<'_> = call.json()?;
+    let reply = api.propose(call.request(key, &input), Command::RequestAward(input.validate(sp)?)).await?;
     let Outcome::Award(id) = reply.outcome else { return Err(unexpected(&reply)) };
-    let look = |state: &mpss_domain::State| state.award(id).map(|award| AwardBody::as_of(award, reply.index));
-    let body = api.context.replica.read_at(reply.index, look).await;
+    let read = |state: &mpss_domain::State| state.award(id).map(|award| AwardResponse::as_of(award, reply.index));
+    let body = api.context.replica.read_at(reply.index, read).await;
     // The award is accepted. If this replica cannot read it in time, the caller must retry.
-    let body = body.map_err(|_| Problem::edge(EdgeCode::OutcomeUnknown))?.ok_or_else(|| unexpected(&reply))?;
+    let body = body.map_err(|_| Problem::new(ErrorCode::OutcomeUnknown))?.ok_or_else(|| unexpected(&reply))?;
     Ok(response::created(&body, &reply, &format!("/v1/sp/awards/{id}")))
 }
 
@@ -88,17 +88,17 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
 ///
 /// Signed.
 #[utoipa::path(
-    get, path = "/v1/sp/awards/{id}", tag = "sp", operation_id = "sp_show_award",
+    get, path = "/v1/sp/awards/{id}", tag = "sp", operation_id = "sp_get_award",
     params(("id" = String, Path, description = "The award", example = "W20260101120000000-44-00001")),
-    responses((status = 200, description = "The award", body = AwardBody)),
+    responses((status = 200, description = "The award", body = AwardResponse)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let sp = call.sp()?;
     call.query(&[])?;
     let id: AwardId = call.id()?;
-    let look = |state: &mpss_domain::State| {
-        state.award(id).filter(|award| award.sp == sp).map(|award| AwardBody::as_of(award, state.index()))
+    let read = |state: &mpss_domain::State| {
+        state.award(id).filter(|award| award.sp == sp).map(|award| AwardResponse::as_of(award, state.index()))
     };
-    let body = api.context.replica.read(look);
-    Ok(response::found(&body.ok_or_else(|| Problem::refused(Refusal::AwardNotFound).of_path())?))
+    let body = api.context.replica.read(read);
+    Ok(response::found(&body.ok_or_else(|| Problem::refused(Refusal::AwardNotFound).for_path_resource())?))
 }

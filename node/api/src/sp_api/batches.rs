@@ -2,38 +2,38 @@
 
 use axum::extract::State;
 use mpss_core::caller::CallerRequest;
-use mpss_core::serving::AskCharge;
-use mpss_domain::{Msisdn, Outcome, Verb, command};
-use mpss_http::validation::field::Shown;
-use mpss_http::{EdgeCode, Problem};
+use mpss_core::serving::ChargeRequest;
+use mpss_domain::{Command, Msisdn, Outcome, command};
+use mpss_http::validation::field::AsString;
+use mpss_http::{ErrorCode, Problem};
 
-use super::awards::SpAwardAsk;
-use super::charges::ChargeAsk;
+use super::awards::SpAwardRequest;
+use super::charges::SpChargeRequest;
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
-use crate::batch::{self, BatchBody, Decided, Kind, Line, Taken};
+use crate::batch::{self, AcceptedRequest, BatchKind, BatchResponse, Line, LineOutcome};
 use crate::errors::unexpected;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(charge, Credential::Sp), route!(award, Credential::Sp)]
 }
 
-batch::described!(SpChargeBatch of SpChargeBatchRequest with ChargeAsk);
-batch::described!(SpAwardBatch of SpAwardBatchRequest with SpAwardAsk);
+batch::described!(SpChargeBatch of SpChargeBatchRequest with SpChargeRequest);
+batch::described!(SpAwardBatch of SpAwardBatchRequest with SpAwardRequest);
 
 /// Request payments from up to 1 000 subscribers.
 ///
 /// Each entry is processed like `POST /v1/sp/charges` with its `request_id` as idempotency key, and counts as one
 /// request against the SP's rate limit. A refused entry does not affect the others. Signed.
 #[utoipa::path(
-    post, path = "/v1/sp/charge-batches", tag = "sp", operation_id = "sp_ask_charges",
+    post, path = "/v1/sp/charge-batches", tag = "sp", operation_id = "sp_request_charges",
     request_body = SpChargeBatch<'_>,
-    responses((status = 200, description = "A result for each request", body = BatchBody<'_>)),
+    responses((status = 200, description = "A result for each request", body = BatchResponse<'_>)),
 )]
-async fn charge(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    batch::answer::<Charges>(&api, &call).await
+async fn charge(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    batch::handle::<Charges>(&api, &call).await
 }
 
 /// Award up to 1 000 prizes.
@@ -41,52 +41,55 @@ async fn charge(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 /// Each entry is processed like `POST /v1/sp/awards` with its `request_id` as idempotency key, and counts as one
 /// request against the SP's rate limit. A refused entry does not affect the others. Signed.
 #[utoipa::path(
-    post, path = "/v1/sp/award-batches", tag = "sp", operation_id = "sp_ask_awards",
+    post, path = "/v1/sp/award-batches", tag = "sp", operation_id = "sp_request_awards",
     request_body = SpAwardBatch<'_>,
-    responses((status = 200, description = "A result for each request", body = BatchBody<'_>)),
+    responses((status = 200, description = "A result for each request", body = BatchResponse<'_>)),
 )]
-async fn award(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    batch::answer::<Awards>(&api, &call).await
+async fn award(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    batch::handle::<Awards>(&api, &call).await
 }
 
 struct Charges;
 
-impl Kind for Charges {
+impl BatchKind for Charges {
     const PATH: &'static str = "/v1/sp/charges";
-    type Ask = (CallerRequest, AskCharge);
+    type Input = (CallerRequest, ChargeRequest);
 
-    fn read(api: &ApiState, line: &Line<'_>) -> Result<(Msisdn, Self::Ask), Problem> {
-        let ask: ChargeAsk<'_> = line.json()?;
-        let charge = ask.understood(line.sp()?, api.here())?;
+    fn read(api: &ApiState, line: &Line<'_>) -> Result<(Msisdn, Self::Input), Problem> {
+        let input: SpChargeRequest<'_> = line.json()?;
+        let charge = input.validate(line.sp()?, api.here())?;
         api.admit(charge.msisdn.number())?;
-        Ok((charge.msisdn, (line.request(&ask), charge)))
+        Ok((charge.msisdn, (line.request(&input), charge)))
     }
 
-    async fn decide(api: &ApiState, (request, charge): Self::Ask) -> Result<Decided, Problem> {
-        let reply = api.serving.ask_charge(request, charge).await?;
-        Ok(Decided::taken(api.order_taken(&reply).await?, &reply))
+    async fn execute(api: &ApiState, (request, charge): Self::Input) -> Result<LineOutcome, Problem> {
+        let reply = api.serving.request_charge(request, charge).await?;
+        Ok(LineOutcome::accepted(api.order_accepted(&reply).await?, &reply))
     }
 }
 
 struct Awards;
 
-impl Kind for Awards {
+impl BatchKind for Awards {
     const PATH: &'static str = "/v1/sp/awards";
-    type Ask = (CallerRequest, command::AskAward);
+    type Input = (CallerRequest, command::RequestAward);
 
-    fn read(_: &ApiState, line: &Line<'_>) -> Result<(Msisdn, Self::Ask), Problem> {
-        let ask: SpAwardAsk<'_> = line.json()?;
-        let award = ask.understood(line.sp()?)?;
-        Ok((award.msisdn, (line.request(&ask), award)))
+    fn read(_: &ApiState, line: &Line<'_>) -> Result<(Msisdn, Self::Input), Problem> {
+        let input: SpAwardRequest<'_> = line.json()?;
+        let award = input.validate(line.sp()?)?;
+        Ok((award.msisdn, (line.request(&input), award)))
     }
 
-    async fn decide(api: &ApiState, (request, award): Self::Ask) -> Result<Decided, Problem> {
-        let order_id = Shown(award.order);
-        let reply = api.propose(request, Verb::AskAward(award)).await?;
+    async fn execute(api: &ApiState, (request, award): Self::Input) -> Result<LineOutcome, Problem> {
+        let order_id = AsString(award.order);
+        let reply = api.propose(request, Command::RequestAward(award)).await?;
         let Outcome::Award(id) = reply.outcome else { return Err(unexpected(&reply)) };
-        let look = |state: &mpss_domain::State| Some(state.award(id)?.status_as_of(reply.index).name());
-        let status = api.context.replica.read_at(reply.index, look).await.map_err(|_| EdgeCode::OutcomeUnknown)?;
+        let read = |state: &mpss_domain::State| Some(state.award(id)?.status_as_of(reply.index).name());
+        let status = api.context.replica.read_at(reply.index, read).await.map_err(|_| ErrorCode::OutcomeUnknown)?;
         let status = status.ok_or_else(|| unexpected(&reply))?;
-        Ok(Decided::taken(Taken { order_id, award_id: Some(Shown(id)), status, log_index: reply.index }, &reply))
+        Ok(LineOutcome::accepted(
+            AcceptedRequest { order_id, award_id: Some(AsString(id)), status, log_index: reply.index },
+            &reply,
+        ))
     }
 }

@@ -3,7 +3,7 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
-use mpss_core::serving::AskCharge;
+use mpss_core::serving::ChargeRequest;
 use mpss_domain::{AccountKind, AccountSelector, Channel, Outcome, ProvinceId, SpId};
 use mpss_http::validation::field::{self, QUANTITY_MAX};
 use mpss_http::validation::json::Str;
@@ -11,23 +11,23 @@ use mpss_http::{Problem, response};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::order_response::SpOrderBody;
+use super::order_response::SpOrderResponse;
 use super::own_key;
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::errors::{of_path, unexpected};
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(ask, Credential::Sp), route!(charge, Credential::Sp)]
+    vec![route!(create, Credential::Sp), route!(charge, Credential::Sp)]
 }
 
 /// A purchase of the SP's own product that the SP initiates for a subscriber.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SpCreateCharge)]
-pub(crate) struct ChargeAsk<'a> {
+pub(crate) struct SpChargeRequest<'a> {
     /// The payer's number.
     #[serde(borrow)]
     #[schema(value_type = String, example = "18912345678")]
@@ -52,15 +52,15 @@ pub(crate) struct ChargeAsk<'a> {
     reserve: bool,
 }
 
-impl ChargeAsk<'_> {
-    pub(super) fn understood(&self, sp: SpId, here: ProvinceId) -> Result<AskCharge, Problem> {
+impl SpChargeRequest<'_> {
+    pub(super) fn validate(&self, sp: SpId, here: ProvinceId) -> Result<ChargeRequest, Problem> {
         let kind = self
             .account_kind
             .as_ref()
             .map_or(Ok(AccountKind::StoredValue), |kind| field::account_kind("account_kind", kind.as_str()))?;
         let location =
             (self.location.as_ref()).map_or(Ok(here), |province| field::province("location", province.as_str()))?;
-        Ok(AskCharge {
+        Ok(ChargeRequest {
             sp,
             product: field::id("product_id", self.product_id.as_str())?,
             msisdn: field::msisdn("msisdn", self.msisdn.as_str())?,
@@ -78,27 +78,27 @@ impl ChargeAsk<'_> {
 /// The subscriber receives an SMS to confirm the purchase of one of the SP's products. The order starts as
 /// `awaiting_confirmation`. Get the result from the order with `Prefer: wait=N`, or from the event feed. Signed.
 #[utoipa::path(
-    post, path = "/v1/sp/charges", tag = "sp", operation_id = "sp_ask_charge",
-    request_body = ChargeAsk<'_>,
-    responses((status = 201, description = "Confirmation was requested from the subscriber", body = SpOrderBody)),
+    post, path = "/v1/sp/charges", tag = "sp", operation_id = "sp_request_charge",
+    request_body = SpChargeRequest<'_>,
+    responses((status = 201, description = "Confirmation was requested from the subscriber", body = SpOrderResponse)),
 )]
-pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let sp = call.sp()?;
     let key = own_key(sp, &call)?;
-    let ask: ChargeAsk<'_> = call.json()?;
-    let charge = ask.understood(sp, api.here())?;
+    let input: SpChargeRequest<'_> = call.json()?;
+    let charge = input.validate(sp, api.here())?;
     api.admit(charge.msisdn.number())?;
-    let reply = api.serving.ask_charge(call.request(key, &ask), charge).await?;
+    let reply = api.serving.request_charge(call.request(key, &input), charge).await?;
     let Outcome::Order(id) = reply.outcome else { return Err(unexpected(&reply)) };
     let found = api.sp_order_of(&reply, id).await?;
-    Ok(response::created(&found.as_asked(reply.index, ask.quantity), &reply, &format!("/v1/sp/orders/{id}")))
+    Ok(response::created(&found.as_requested(reply.index, input.quantity), &reply, &format!("/v1/sp/orders/{id}")))
 }
 
 /// A request to capture all or part of a held payment.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SpChargeReservation)]
-pub(crate) struct ChargeReservationAsk {
+pub(crate) struct ChargeReservationRequest {
     /// Quantity to charge; the rest of the hold is released.
     #[schema(minimum = 1, maximum = 1000, example = 1)]
     quantity: u32,
@@ -110,16 +110,16 @@ pub(crate) struct ChargeReservationAsk {
 #[utoipa::path(
     post, path = "/v1/sp/orders/{id}/charge", tag = "sp", operation_id = "sp_charge_reservation",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
-    request_body = ChargeReservationAsk,
-    responses((status = 200, description = "Charged, or in progress", body = SpOrderBody)),
+    request_body = ChargeReservationRequest,
+    responses((status = 200, description = "Charged, or in progress", body = SpOrderResponse)),
 )]
-pub(crate) async fn charge(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn charge(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let sp = call.sp()?;
     let key = own_key(sp, &call)?;
-    let ask: ChargeReservationAsk = call.json()?;
-    let quantity = field::within("quantity", ask.quantity, 1..=QUANTITY_MAX)?;
+    let input: ChargeReservationRequest = call.json()?;
+    let quantity = field::within("quantity", input.quantity, 1..=QUANTITY_MAX)?;
     let id = api.own_order(sp, &call).await?;
-    let reply = api.serving.charge_reservation(call.request(key, &ask), id, quantity).await.map_err(of_path)?;
+    let reply = api.serving.charge_reservation(call.request(key, &input), id, quantity).await.map_err(of_path)?;
     let found = api.sp_order_of(&reply, id).await?;
     Ok(response::changed(StatusCode::OK, &found.as_of(reply.index), &reply))
 }

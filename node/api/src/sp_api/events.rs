@@ -16,16 +16,16 @@ use mpss_domain::orders::OrderEvent;
 use mpss_domain::sps::events::SpEvent;
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{AwardId, JournalRecord, LogTime, OrderId, OrderStatus, RefundId, Refusal, SpId};
-use mpss_http::prefer::wait_preferred;
-use mpss_http::validation::field::Shown;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::prefer::requested_wait;
+use mpss_http::validation::field::AsString;
+use mpss_http::{ErrorCode, Problem, response};
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::number;
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::{ApiParts, ApiState};
 use crate::orders::preference_applied;
 
@@ -36,14 +36,14 @@ pub(crate) fn routes() -> Vec<Route> {
 /// The maximum number of events in a response.
 const EVENTS_MAX: usize = 1_000;
 /// The default number of events in a response.
-const EVENTS_USUAL: usize = 100;
+const EVENTS_DEFAULT: usize = 100;
 
 /// Events of an SP.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = SpEvents)]
-pub(crate) struct SpEventsBody {
+pub(crate) struct SpEventsResponse {
     /// The events after `after`, in order and without gaps.
-    events: Vec<SpEventBody>,
+    events: Vec<SpEventInfo>,
     /// The number of the SP's last event.
     #[schema(example = 4711)]
     last_number: u64,
@@ -52,16 +52,16 @@ pub(crate) struct SpEventsBody {
 /// One event.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = SpEvent)]
-pub(crate) struct SpEventBody {
+pub(crate) struct SpEventInfo {
     /// The event's sequence number.
     #[schema(example = 4711)]
     number: u64,
     /// Time of the event.
     #[schema(value_type = String, format = DateTime)]
-    at: Shown<LogTime>,
+    at: AsString<LogTime>,
     /// For an order that needs confirmation: `reserved`, `declined` or `expired`. For any order: `deliver`,
     /// `delivered`, `cancelled` (do not deliver, or revoke the delivery), `reversed` (the money has been returned),
-    /// `refunded`, `refund_declined`, `cards_shown`, `ticket_checked` or `received`. For an award:
+    /// `refunded`, `refund_declined`, `cards_revealed`, `ticket_checked` or `received`. For an award:
     /// `award_awaiting_approval`, `award_crediting`, `award_accepted`, `award_rejected` or `award_returned`.
     /// `payout_returned` means that the bank returned a payout and the account must be corrected.
     #[schema(example = "deliver")]
@@ -69,11 +69,11 @@ pub(crate) struct SpEventBody {
     /// The order or bet. Present in every kind except `payout_returned`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "O20260101120000000-44-00001")]
-    order_id: Option<Shown<OrderId>>,
+    order_id: Option<AsString<OrderId>>,
     /// With `payout_returned`: the settlement.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "N20260101120000000-44-00001")]
-    settlement_id: Option<Shown<mpss_domain::SettlementId>>,
+    settlement_id: Option<AsString<mpss_domain::SettlementId>>,
     /// With `cancelled` and `declined`: the reason.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "delivery_timed_out")]
@@ -84,7 +84,7 @@ pub(crate) struct SpEventBody {
     /// With `refunded` and `refund_declined`: the refund.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "R20260101120000000-44-00001")]
-    refund_id: Option<Shown<RefundId>>,
+    refund_id: Option<AsString<RefundId>>,
     /// With `refunded` and `payout_returned`: the amount in yuan.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "2.00")]
@@ -92,14 +92,14 @@ pub(crate) struct SpEventBody {
     /// For award events, the award.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "W20260101120000000-44-00001")]
-    award_id: Option<Shown<AwardId>>,
+    award_id: Option<AsString<AwardId>>,
     /// The log index of the event.
     log_index: u64,
 }
 
-impl SpEventBody {
+impl SpEventInfo {
     fn of(record: &JournalRecord) -> Option<Self> {
-        let JournalBody::SpTold { number, event, .. } = record.body else { return None };
+        let JournalBody::SpEventPublished { number, event, .. } = record.body else { return None };
         let (order, award) = match event {
             SpEvent::Order { order, .. } => (Some(order), None),
             SpEvent::Award { order, award, .. } => (Some(order), Some(award)),
@@ -107,36 +107,36 @@ impl SpEventBody {
         };
         let mut body = Self {
             number,
-            at: Shown(record.at),
+            at: AsString(record.at),
             kind: String::new(),
-            order_id: order.map(Shown),
+            order_id: order.map(AsString),
             settlement_id: None,
             reason: None,
             was_delivered: None,
             refund_id: None,
             amount: None,
-            award_id: award.map(Shown),
+            award_id: award.map(AsString),
             log_index: record.position.index(),
         };
         body.kind = match event {
             SpEvent::PayoutReturned { settlement, amount } => {
-                (body.settlement_id, body.amount) = (Some(Shown(settlement)), Some(Yuan(amount)));
+                (body.settlement_id, body.amount) = (Some(AsString(settlement)), Some(Yuan(amount)));
                 "payout_returned".to_owned()
             }
             SpEvent::Award { status, .. } => format!("award_{}", status.name()),
             SpEvent::Order { event, before, .. } => match event {
-                OrderEvent::DeliveryAsked => "deliver".to_owned(),
-                OrderEvent::ReversalAsked(_, reason) => {
+                OrderEvent::DeliveryRequested => "deliver".to_owned(),
+                OrderEvent::ReversalRequested(_, reason) => {
                     body.reason = Some(reason.name());
                     body.was_delivered = Some(before == OrderStatus::Delivered);
                     "cancelled".to_owned()
                 }
                 OrderEvent::Refunded(refund, amount) => {
-                    (body.refund_id, body.amount) = (Some(Shown(refund)), Some(Yuan(amount)));
+                    (body.refund_id, body.amount) = (Some(AsString(refund)), Some(Yuan(amount)));
                     event.name().to_owned()
                 }
                 OrderEvent::RefundDeclined(refund, _) => {
-                    body.refund_id = Some(Shown(refund));
+                    body.refund_id = Some(AsString(refund));
                     event.name().to_owned()
                 }
                 OrderEvent::Declined(Refusal::ConfirmationExpired) => "expired".to_owned(),
@@ -162,21 +162,21 @@ impl SpEventBody {
         ("limit" = Option<u32>, Query, description = "Maximum number of events, 1 to 1000; default 100"),
         ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N (at most 60) seconds for the next event", example = "wait=30"),
     ),
-    responses((status = 200, description = "Events", body = SpEventsBody)),
+    responses((status = 200, description = "Events", body = SpEventsResponse)),
 )]
-pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let sp = call.sp()?;
     let query = call.query(&["after", "limit"])?;
     let after = number("after", query.get("after"))?;
-    let limit = query.limit("limit", EVENTS_USUAL, EVENTS_MAX)?;
-    let wait = wait_preferred(call.headers());
+    let limit = query.limit("limit", EVENTS_DEFAULT, EVENTS_MAX)?;
+    let wait = requested_wait(call.headers());
     let last_number = api.last_event(sp, after, wait.unwrap_or_default()).await;
     if after > last_number {
-        return Err(Problem::field(EdgeCode::InvalidCursor, "after", format!("the last event is {last_number}")));
+        return Err(Problem::field(ErrorCode::InvalidCursor, "after", format!("the last event is {last_number}")));
     }
     let records = mpss_core::streams::read(&api.context, sp.bits(), after, limit, last_number).await?;
-    let events = records.iter().filter_map(SpEventBody::of).collect();
-    let mut response = response::found(&SpEventsBody { events, last_number });
+    let events = records.iter().filter_map(SpEventInfo::of).collect();
+    let mut response = response::found(&SpEventsResponse { events, last_number });
     if let Some(wait) = wait {
         preference_applied(&mut response, wait);
     }
@@ -194,9 +194,9 @@ impl ApiParts {
             return now;
         }
         // `Prefer: wait` is optional, so respond immediately if too many requests are waiting.
-        let Some(_place) = self.waits.enter() else { return now };
+        let Some(_slot) = self.waits.try_acquire() else { return now };
         let mut changes = replica.watch();
-        let mut over = self.context.seams.clock.sleep(wait);
+        let mut timeout = self.context.env.clock.sleep(wait);
         loop {
             changes.borrow_and_update();
             let now = last();
@@ -206,7 +206,7 @@ impl ApiParts {
             tokio::select! {
                 biased;
                 changed = changes.changed() => if changed.is_err() { return now },
-                () = &mut over => return now,
+                () = &mut timeout => return now,
             }
         }
     }

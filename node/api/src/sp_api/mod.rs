@@ -13,11 +13,11 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::sps::keys::{SpKey, SpKeyAlgorithm, SpKeyMaterial};
 use mpss_domain::{LogTime, OrderId, Refusal, SpId, State as ProvinceState};
 use mpss_http::accept::OverTls;
-use mpss_http::guard::is_change;
+use mpss_http::guard::is_write;
 use mpss_http::validation::field;
 use mpss_http::validation::request_id::RequestKey;
-use mpss_http::{EdgeCode, Problem};
-use mpss_secrets::message_signature::{CheckKey, Fault, Kind, Message, NonceFault, Presented};
+use mpss_http::{ErrorCode, Problem};
+use mpss_secrets::message_signature::{Fault, Kind, Message, NonceFault, ParsedSignature, VerifyKey};
 
 use crate::api_request::ApiRequest;
 use crate::api_state::ApiParts;
@@ -62,56 +62,56 @@ impl ApiParts {
             headers: call.headers(),
         };
         let now_s = self.real_ms() / 1_000;
-        let kind = if is_change(call.method()) { Kind::Change } else { Kind::Question };
-        let presented = Presented::read(&message, &call.body, kind, now_s)?;
+        let kind = if is_write(call.method()) { Kind::Write } else { Kind::Read };
+        let presented = ParsedSignature::read(&message, &call.body, kind, now_s)?;
         let (sp, id) = presented.key_id.split_once('/').ok_or(Fault::UnknownKey)?;
         let sp: SpId = sp.parse().map_err(|_| Fault::UnknownKey)?;
         let id = crate::sps::keys::key_id(id).map_err(|_| Fault::UnknownKey)?;
-        let look = |state: &ProvinceState| state.sp_key(sp, id).map(|key| (key.clone(), state.now()));
+        let read = |state: &ProvinceState| state.sp_key(sp, id).map(|key| (key.clone(), state.now()));
         let replica = &self.context.replica;
         // Keys are immutable, so even a stale local row can verify the signature.
-        let known = match replica.read(look) {
+        let known = match replica.read(read) {
             Some(known) => known,
-            None => replica.read_linearizable(look).await.map_err(RequestError::from)?.ok_or(Fault::UnknownKey)?,
+            None => replica.read_linearizable(read).await.map_err(RequestError::from)?.ok_or(Fault::UnknownKey)?,
         };
-        self.is_good_now(&known)?;
+        self.check_validity(&known)?;
         let (row, _) = known;
-        if !presented.is_by(row.algorithm) || row.algorithm == SpKeyAlgorithm::IsagMd5 {
+        if !presented.is_signed_by(row.algorithm) || row.algorithm == SpKeyAlgorithm::IsagMd5 {
             return Err(Fault::AlgorithmMismatch.into());
         }
         presented.check(&self.check_key(sp, id, &row)?)?;
         // Rate limit only after verification, so that a forger can neither exhaust the SP's limit nor cause Raft reads
         // for a known key.
-        self.sp_rates.admit(sp.bits(), self.context.seams.clock.monotonic())?;
-        let newest = replica.read_linearizable(look).await.map_err(RequestError::from)?;
-        self.is_good_now(&newest.ok_or(Fault::UnknownKey)?)?;
-        match self.nonces.take(&presented.key_id, &presented.nonce, presented.created_s, now_s) {
+        self.sp_rates.admit(sp.bits(), self.context.env.clock.monotonic())?;
+        let newest = replica.read_linearizable(read).await.map_err(RequestError::from)?;
+        self.check_validity(&newest.ok_or(Fault::UnknownKey)?)?;
+        match self.nonces.consume(&presented.key_id, &presented.nonce, presented.created_s, now_s) {
             Ok(()) => Ok(sp),
             Err(NonceFault::Used) => Err(Fault::Replayed.into()),
-            Err(NonceFault::Full) => Err(Problem::detailed(EdgeCode::TooManyRequests, "too many signed requests")),
+            Err(NonceFault::Full) => Err(Problem::detailed(ErrorCode::TooManyRequests, "too many signed requests")),
         }
     }
 
     /// Checks that the key is valid at the later of log time and wall time.
-    fn is_good_now(&self, (row, log_time): &(SpKey, LogTime)) -> Result<(), Fault> {
-        if row.is_good_at(self.wall().max(*log_time)) { Ok(()) } else { Err(Fault::KeyNotGood) }
+    fn check_validity(&self, (row, log_time): &(SpKey, LogTime)) -> Result<(), Fault> {
+        if row.is_valid_at(self.wall_time().max(*log_time)) { Ok(()) } else { Err(Fault::KeyNotValid) }
     }
 
-    fn check_key(&self, sp: SpId, id: mpss_domain::base::ids::SpKeyId, row: &SpKey) -> Result<CheckKey, Problem> {
+    fn check_key(&self, sp: SpId, id: mpss_domain::base::ids::SpKeyId, row: &SpKey) -> Result<VerifyKey, Problem> {
         let key = match &row.material {
-            SpKeyMaterial::Public(bytes) => CheckKey::new(row.algorithm, bytes),
-            SpKeyMaterial::Secret(sealed) => {
-                let pins = self.context.pins.as_ref().ok_or(EdgeCode::SecretsClosed)?;
-                let secret = pins.open_sp_secret(sp, id, sealed).map_err(|error| {
+            SpKeyMaterial::Public(bytes) => VerifyKey::new(row.algorithm, bytes),
+            SpKeyMaterial::Secret(encrypted) => {
+                let pins = self.context.pins.as_ref().ok_or(ErrorCode::SecretsNotConfigured)?;
+                let secret = pins.decrypt_sp_secret(sp, id, encrypted).map_err(|error| {
                     tracing::error!(%error, %sp, key = %id, "a secret was encrypted with another vault.key");
-                    Problem::detailed(EdgeCode::Unavailable, "this node cannot decrypt the key's secret")
+                    Problem::detailed(ErrorCode::Unavailable, "this node cannot decrypt the key's secret")
                 })?;
-                CheckKey::new(row.algorithm, &secret)
+                VerifyKey::new(row.algorithm, &secret)
             }
         };
         key.map_err(|error| {
             tracing::error!(%error, %sp, key = %id, "a stored SP key is invalid");
-            Problem::edge(EdgeCode::Internal)
+            Problem::new(ErrorCode::Internal)
         })
     }
 
@@ -121,10 +121,10 @@ impl ApiParts {
     /// [`Refusal::OrderNotFound`], also for another SP's order.
     async fn own_order(&self, sp: SpId, call: &ApiRequest) -> Result<OrderId, Problem> {
         let id: OrderId = call.id()?;
-        let look = |state: &ProvinceState| state.order(id).is_some_and(|order| order.sp == sp);
+        let read = |state: &ProvinceState| state.order(id).is_some_and(|order| order.sp == sp);
         // The signature check has already made a linearizable read.
-        let is_own = self.context.replica.read_about(&[id.into()], look).await.map_err(RequestError::from)?;
-        if is_own { Ok(id) } else { Err(Problem::refused(Refusal::OrderNotFound).of_path()) }
+        let is_own = self.context.replica.read_with_cold(&[id.into()], read).await.map_err(RequestError::from)?;
+        if is_own { Ok(id) } else { Err(Problem::refused(Refusal::OrderNotFound).for_path_resource()) }
     }
 }
 
@@ -136,5 +136,5 @@ fn own_key(sp: SpId, call: &ApiRequest) -> Result<RequestKey, Problem> {
 fn number(name: &'static str, text: Option<&str>) -> Result<u64, Problem> {
     let Some(text) = text else { return Ok(0) };
     let number = text.parse::<u64>().ok().filter(|number| *number <= field::NUMBER_MAX);
-    number.ok_or_else(|| Problem::field(EdgeCode::OutOfRange, name, "an integer"))
+    number.ok_or_else(|| Problem::field(ErrorCode::OutOfRange, name, "an integer"))
 }

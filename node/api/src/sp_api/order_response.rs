@@ -4,13 +4,13 @@ use mpss_core::amount::Yuan;
 use mpss_domain::fulfilment::shipping::Recipient;
 use mpss_domain::products::Terms;
 use mpss_domain::{LogTime, Order, OrderId, ProductId, State};
-use mpss_http::validation::field::Shown;
+use mpss_http::validation::field::AsString;
 use serde::Serialize;
 use utoipa::ToSchema;
 
 /// A snapshot of an order, for its SP.
 #[derive(Debug, Clone)]
-pub(crate) struct SpOrderFound {
+pub(crate) struct SpOrderSnapshot {
     order: Order,
     terms: Option<Terms>,
     bill_number: Option<String>,
@@ -18,7 +18,7 @@ pub(crate) struct SpOrderFound {
     recipient: Option<Recipient>,
 }
 
-impl SpOrderFound {
+impl SpOrderSnapshot {
     pub(super) fn find(state: &State, id: OrderId) -> Option<Self> {
         let order = state.order(id)?;
         Some(Self {
@@ -36,28 +36,28 @@ impl SpOrderFound {
     }
 
     /// Returns the order as it was after log entry `index`. The result never changes.
-    pub(super) fn as_of(&self, index: u64) -> SpOrderBody {
+    pub(super) fn as_of(&self, index: u64) -> SpOrderResponse {
         self.body(index, index)
     }
 
     /// Returns the order as requested at log entry `index`, with the original `quantity` even if less was captured
     /// later.
-    pub(super) fn as_asked(&self, index: u64, quantity: u32) -> SpOrderBody {
-        let asked = self.terms.as_ref().and_then(|terms| terms.price.checked_mul(quantity));
-        SpOrderBody { quantity, amount: Yuan(asked.unwrap_or(self.order.amount)), ..self.as_of(index) }
+    pub(super) fn as_requested(&self, index: u64, quantity: u32) -> SpOrderResponse {
+        let request = self.terms.as_ref().and_then(|terms| terms.price.checked_mul(quantity));
+        SpOrderResponse { quantity, amount: Yuan(request.unwrap_or(self.order.amount)), ..self.as_of(index) }
     }
 
     /// Returns the current order, read at log entry `index`.
-    pub(super) fn now(&self, index: u64) -> SpOrderBody {
-        SpOrderBody { recipient: self.recipient.as_ref().map(RecipientBody::of), ..self.body(u64::MAX, index) }
+    pub(super) fn now(&self, index: u64) -> SpOrderResponse {
+        SpOrderResponse { recipient: self.recipient.as_ref().map(RecipientInfo::of), ..self.body(u64::MAX, index) }
     }
 
-    fn body(&self, as_of: u64, log_index: u64) -> SpOrderBody {
+    fn body(&self, as_of: u64, log_index: u64) -> SpOrderResponse {
         let (order, then) = (&self.order, self.order.as_of(as_of));
-        SpOrderBody {
-            order_id: Shown(order.id),
+        SpOrderResponse {
+            order_id: AsString(order.id),
             status: then.status.name(),
-            product_id: Shown(order.product.id),
+            product_id: AsString(order.product.id),
             title: self.terms.as_ref().map_or_else(String::new, |terms| terms.title.clone()),
             quantity: order.quantity,
             amount: Yuan(order.amount),
@@ -67,7 +67,7 @@ impl SpOrderFound {
             draw_id: self.draw_id.clone(),
             recipient: None,
             msisdn_masked: order.msisdn.masked(),
-            taken_at: Shown(then.timeline.first().map_or(LogTime(0), |entry| entry.at)),
+            placed_at: AsString(then.timeline.first().map_or(LogTime(0), |entry| entry.at)),
             log_index,
         }
     }
@@ -76,17 +76,17 @@ impl SpOrderFound {
 /// An order, as its SP sees it.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = SpOrder)]
-pub(crate) struct SpOrderBody {
+pub(crate) struct SpOrderResponse {
     /// The order's id.
     #[schema(value_type = String, example = "O20260101120000000-44-00001")]
-    order_id: Shown<OrderId>,
+    order_id: AsString<OrderId>,
     /// `created`, `awaiting_confirmation`, `paying`, `reserved`, `paid`, `delivering`, `delivered`, `declined`, `expired`,
     /// `reversing`, `reversed`, `partly_refunded` or `refunded`.
     #[schema(example = "delivering")]
     status: &'static str,
     /// The product bought.
     #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    product_id: Shown<ProductId>,
+    product_id: AsString<ProductId>,
     /// The product's title at the time of purchase.
     title: String,
     /// Quantity.
@@ -109,14 +109,14 @@ pub(crate) struct SpOrderBody {
     draw_id: Option<String>,
     /// The recipient of the shipment. Present only when a single order is queried.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = RecipientBody, required = false)]
-    recipient: Option<RecipientBody>,
+    #[schema(value_type = RecipientInfo, required = false)]
+    recipient: Option<RecipientInfo>,
     /// The buyer's masked phone number.
     #[schema(example = "189****5678")]
     msisdn_masked: String,
     /// When the order was placed.
     #[schema(value_type = String, format = DateTime)]
-    taken_at: Shown<LogTime>,
+    placed_at: AsString<LogTime>,
     /// The log index at which this was read.
     log_index: u64,
 }
@@ -124,7 +124,7 @@ pub(crate) struct SpOrderBody {
 /// The recipient of a shipment.
 #[derive(Serialize, ToSchema)]
 #[schema(as = SpOrderRecipient)]
-pub(crate) struct RecipientBody {
+pub(crate) struct RecipientInfo {
     /// Name.
     name: String,
     /// Telephone number.
@@ -133,15 +133,15 @@ pub(crate) struct RecipientBody {
     address: String,
 }
 
-impl RecipientBody {
+impl RecipientInfo {
     fn of(to: &Recipient) -> Self {
         Self { name: to.name.clone(), phone: to.phone.clone(), address: to.address.clone() }
     }
 }
 
-impl std::fmt::Debug for RecipientBody {
+impl std::fmt::Debug for RecipientInfo {
     /// Omits all fields, because debug output is written to logs.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("RecipientBody(******)")
+        f.write_str("RecipientInfo(******)")
     }
 }

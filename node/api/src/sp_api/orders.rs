@@ -4,9 +4,9 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use mpss_api_types::RefundOrderRequest;
 use mpss_domain::orders::ReversalReason;
+use mpss_domain::{Command, Outcome, Refusal, command};
 use mpss_domain::{OrderId, Reply};
-use mpss_domain::{Outcome, Refusal, Verb, command};
-use mpss_http::prefer::wait_preferred;
+use mpss_http::prefer::requested_wait;
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::json::Str;
 use mpss_http::validation::{field, text};
@@ -14,15 +14,15 @@ use mpss_http::{Problem, response};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::order_response::{SpOrderBody, SpOrderFound};
+use super::order_response::{SpOrderResponse, SpOrderSnapshot};
 use super::own_key;
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::{ApiParts, ApiState};
 use crate::errors::{of_path, unexpected};
-use crate::orders::order_response::RefundPart;
-use crate::orders::{DeliveryAsk, preference_applied};
+use crate::orders::order_response::RefundSummary;
+use crate::orders::{DeliveryRequest, preference_applied};
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
@@ -35,11 +35,11 @@ pub(crate) fn routes() -> Vec<Route> {
 
 impl ApiParts {
     /// Returns the order that `reply` changed, as its SP sees it.
-    pub(super) async fn sp_order_of(&self, reply: &Reply, id: OrderId) -> Result<SpOrderFound, Problem> {
-        self.after_reply(reply, id, |state| SpOrderFound::find(state, id)).await
+    pub(super) async fn sp_order_of(&self, reply: &Reply, id: OrderId) -> Result<SpOrderSnapshot, Problem> {
+        self.after_reply(reply, id, |state| SpOrderSnapshot::find(state, id)).await
     }
 
-    async fn sp_order_changed(&self, reply: &Reply, id: OrderId) -> Answer {
+    async fn sp_order_changed(&self, reply: &Reply, id: OrderId) -> HandlerResult {
         let found = self.sp_order_of(reply, id).await?;
         Ok(response::changed(StatusCode::OK, &found.as_of(reply.index), reply))
     }
@@ -49,21 +49,21 @@ impl ApiParts {
 ///
 /// With `Prefer: wait=N` the request waits up to N seconds for a final status. Signed.
 #[utoipa::path(
-    get, path = "/v1/sp/orders/{id}", tag = "sp", operation_id = "sp_show_order",
+    get, path = "/v1/sp/orders/{id}", tag = "sp", operation_id = "sp_get_order",
     params(
         ("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001"),
         ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N (at most 60) seconds for a final status", example = "wait=10"),
     ),
-    responses((status = 200, description = "The order", body = SpOrderBody)),
+    responses((status = 200, description = "The order", body = SpOrderResponse)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let sp = call.sp()?;
     call.query(&[])?;
     let id = api.own_order(sp, &call).await?;
-    let wait = wait_preferred(call.headers());
-    let look = |state: &mpss_domain::State| SpOrderFound::find(state, id);
-    let found = api.now_or_final(id, wait.unwrap_or_default(), look, SpOrderFound::is_final).await?;
-    let (found, index) = found.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).of_path())?;
+    let wait = requested_wait(call.headers());
+    let read = |state: &mpss_domain::State| SpOrderSnapshot::find(state, id);
+    let found = api.now_or_final(id, wait.unwrap_or_default(), read, SpOrderSnapshot::is_final).await?;
+    let (found, index) = found.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).for_path_resource())?;
     let mut response = response::found(&found.now(index));
     if let Some(wait) = wait {
         preference_applied(&mut response, wait);
@@ -75,7 +75,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SpReverseOrder)]
-pub(crate) struct SpReversalAsk<'a> {
+pub(crate) struct SpReversalRequest<'a> {
     /// The reason, for the record.
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 200, example = "sold out")]
@@ -88,29 +88,29 @@ pub(crate) struct SpReversalAsk<'a> {
 #[utoipa::path(
     post, path = "/v1/sp/orders/{id}/reversal", tag = "sp", operation_id = "sp_reverse_order",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
-    request_body = SpReversalAsk<'_>,
-    responses((status = 200, description = "Reversed, or in progress (`reversing`)", body = SpOrderBody)),
+    request_body = SpReversalRequest<'_>,
+    responses((status = 200, description = "Reversed, or in progress (`reversing`)", body = SpOrderResponse)),
 )]
-pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let sp = call.sp()?;
     let key = own_key(sp, &call)?;
-    let ask: SpReversalAsk<'_> = call.json()?;
-    let note = text::text("reason", ask.reason.as_str(), text::REASON_CHARS_MAX)?;
+    let input: SpReversalRequest<'_> = call.json()?;
+    let note = text::text("reason", input.reason.as_str(), text::REASON_CHARS_MAX)?;
     let id = api.own_order(sp, &call).await?;
-    let request = call.request(key, &ask);
-    let reply = api.serving.reverse_order(request, id, ReversalReason::SpAsked, note).await.map_err(of_path)?;
+    let request = call.request(key, &input);
+    let reply = api.serving.reverse_order(request, id, ReversalReason::SpRequested, note).await.map_err(of_path)?;
     api.sp_order_changed(&reply, id).await
 }
 
 /// A refund and its order.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = SpRefund)]
-pub(crate) struct SpRefundBody {
+pub(crate) struct SpRefundResponse {
     /// The refund.
     #[serde(flatten)]
-    refund: RefundPart,
+    refund: RefundSummary,
     /// The order.
-    order: SpOrderBody,
+    order: SpOrderResponse,
     /// Position in the serving province's log.
     log_index: u64,
 }
@@ -122,20 +122,20 @@ pub(crate) struct SpRefundBody {
     post, path = "/v1/sp/orders/{id}/refunds", tag = "sp", operation_id = "sp_refund_order",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
     request_body = RefundOrderRequest<'_>,
-    responses((status = 201, description = "Refunded, or in progress (`pending`)", body = SpRefundBody)),
+    responses((status = 201, description = "Refunded, or in progress (`pending`)", body = SpRefundResponse)),
 )]
-pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let sp = call.sp()?;
     let key = own_key(sp, &call)?;
-    let ask: RefundOrderRequest<'_> = call.json()?;
-    let money = amount("amount", ask.amount.as_str())?;
-    let note = text::text("reason", ask.reason.as_str(), text::REASON_CHARS_MAX)?;
+    let input: RefundOrderRequest<'_> = call.json()?;
+    let money = amount("amount", input.amount.as_str())?;
+    let note = text::text("reason", input.reason.as_str(), text::REASON_CHARS_MAX)?;
     let id = api.own_order(sp, &call).await?;
-    let reply = api.serving.refund_order(call.request(key, &ask), id, money, note).await.map_err(of_path)?;
+    let reply = api.serving.refund_order(call.request(key, &input), id, money, note).await.map_err(of_path)?;
     let Outcome::Refund(_, refund) = reply.outcome else { return Err(unexpected(&reply)) };
     let refund = api.order_of(&reply, id).await?.refund(refund, reply.index).ok_or_else(|| unexpected(&reply))?;
     let order = api.sp_order_of(&reply, id).await?.as_of(reply.index);
-    Ok(response::changed(StatusCode::CREATED, &SpRefundBody { refund, order, log_index: reply.index }, &reply))
+    Ok(response::changed(StatusCode::CREATED, &SpRefundResponse { refund, order, log_index: reply.index }, &reply))
 }
 
 /// Report the delivery result of an order.
@@ -144,20 +144,21 @@ pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Ans
 #[utoipa::path(
     post, path = "/v1/sp/orders/{id}/delivery", tag = "sp", operation_id = "sp_record_delivery",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
-    request_body = DeliveryAsk<'_>,
-    responses((status = 200, description = "Recorded; `status` has the result", body = SpOrderBody)),
+    request_body = DeliveryRequest<'_>,
+    responses((status = 200, description = "Recorded; `status` has the result", body = SpOrderResponse)),
 )]
-pub(crate) async fn deliver(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn deliver(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let sp = call.sp()?;
     let key = own_key(sp, &call)?;
-    let ask: DeliveryAsk<'_> = call.json()?;
-    let accepted = field::choice("result", ask.result.as_str(), &[("accepted", true), ("refused", false)])?;
-    if let Some(reason) = &ask.reason {
+    let input: DeliveryRequest<'_> = call.json()?;
+    let accepted = field::choice("result", input.result.as_str(), &[("accepted", true), ("refused", false)])?;
+    if let Some(reason) = &input.reason {
         text::text("reason", reason.as_str(), text::REASON_CHARS_MAX)?;
     }
     let id = api.own_order(sp, &call).await?;
-    let answers = vec![(id, accepted)];
-    let reply =
-        api.propose(call.request(key, &ask), Verb::RecordDeliveries(command::RecordDeliveries { answers })).await?;
+    let results = vec![(id, accepted)];
+    let reply = api
+        .propose(call.request(key, &input), Command::RecordDeliveries(command::RecordDeliveries { responses: results }))
+        .await?;
     api.sp_order_changed(&reply, id).await
 }

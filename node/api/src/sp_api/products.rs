@@ -11,10 +11,10 @@ use utoipa::ToSchema;
 use super::own_key;
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::products;
-use crate::products::files::{self, AnswerLine, Whose};
+use crate::products::files::{self, FileOwner, ResponseLine};
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(upload, Credential::Sp), route!(send, Credential::Sp)]
@@ -24,7 +24,7 @@ pub(crate) fn routes() -> Vec<Route> {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SpUploadProduct)]
-pub(crate) struct SpUploadAsk<'a> {
+pub(crate) struct SpUploadRequest<'a> {
     /// Title shown to subscribers.
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 100, example = "双色球")]
@@ -52,22 +52,22 @@ pub(crate) struct SpUploadAsk<'a> {
 /// Signed.
 #[utoipa::path(
     post, path = "/v1/sp/products", tag = "sp", operation_id = "sp_upload_product",
-    request_body = SpUploadAsk<'_>,
+    request_body = SpUploadRequest<'_>,
     responses((status = 201, description = "Uploaded, in review", body = ProductResponse)),
 )]
-pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let sp = call.sp()?;
     let key = own_key(sp, &call)?;
-    let ask: SpUploadAsk<'_> = call.json()?;
+    let input: SpUploadRequest<'_> = call.json()?;
     let own = ProductRequest {
         sp_id: sp.to_string().into(),
-        title: ask.title.as_str().into(),
-        application: ask.application.as_str().into(),
-        scope: ask.scope.as_str().into(),
-        price: ask.price.as_str().into(),
-        delivery_deadline_ms: ask.delivery_deadline_ms,
+        title: input.title.as_str().into(),
+        application: input.application.as_str().into(),
+        scope: input.scope.as_str().into(),
+        price: input.price.as_str().into(),
+        delivery_deadline_ms: input.delivery_deadline_ms,
     };
-    products::record(&api, call.request(key, &ask), &own).await
+    products::record(&api, call.request(key, &input), &own).await
 }
 
 /// Upload a batch file of the SP's products.
@@ -78,13 +78,13 @@ pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> Ans
     request_body(content = String, content_type = "text/csv"),
     responses((
         status = 200, description = "A result for each line, and the counts",
-        content_type = "application/x-ndjson", body = AnswerLine,
+        content_type = "application/x-ndjson", body = ResponseLine,
     )),
 )]
-pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let sp = call.sp()?;
     let key = own_key(sp, &call)?;
     call.query(&[])?;
     call.media_type("text/csv")?;
-    files::take(api, &call, key, Whose::Only(sp)).await
+    files::import(api, &call, key, FileOwner::Only(sp)).await
 }

@@ -2,17 +2,17 @@
 
 use axum::extract::State;
 use mpss_core::request_error::RequestError;
-use mpss_domain::cold::Name;
+use mpss_domain::cold::ColdRef;
 use mpss_domain::{AwardId, OrderId, Outcome, RefundId};
-use mpss_http::validation::field::Shown;
+use mpss_http::validation::field::AsString;
 use mpss_http::validation::request_id::RequestKey;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -22,7 +22,7 @@ pub(crate) fn routes() -> Vec<Route> {
 /// Result of an earlier request.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = SpRequest)]
-pub(crate) struct SpRequestBody {
+pub(crate) struct SpRequestResult {
     /// The SP's request id.
     #[schema(example = "c2b7-0017")]
     request_id: String,
@@ -36,15 +36,15 @@ pub(crate) struct SpRequestBody {
     /// The order that the request created or changed.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "O20260101120000000-44-00001")]
-    order_id: Option<Shown<OrderId>>,
+    order_id: Option<AsString<OrderId>>,
     /// The refund that the request created.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "R20260101120000000-44-00001")]
-    refund_id: Option<Shown<RefundId>>,
+    refund_id: Option<AsString<RefundId>>,
     /// The award that the request created.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "W20260101120000000-44-00001")]
-    award_id: Option<Shown<AwardId>>,
+    award_id: Option<AsString<AwardId>>,
     /// Position of the decision in the province's log.
     log_index: u64,
 }
@@ -53,20 +53,20 @@ pub(crate) struct SpRequestBody {
 ///
 /// Looks up the SP's idempotency key, within the duplicate detection window. Signed.
 #[utoipa::path(
-    get, path = "/v1/sp/requests/{id}", tag = "sp", operation_id = "sp_show_request",
+    get, path = "/v1/sp/requests/{id}", tag = "sp", operation_id = "sp_get_request",
     params(("id" = String, Path, pattern = "^[!-~]{1,64}$", description = "The SP's request id, percent-encoded", example = "c2b7-0017")),
-    responses((status = 200, description = "Result of the request", body = SpRequestBody)),
+    responses((status = 200, description = "Result of the request", body = SpRequestResult)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let sp = call.sp()?;
     call.query(&[])?;
     let text = call.param("id");
     let key = RequestKey::parse(text.as_bytes())?.of_sp(sp);
-    let names = [Name::Request(key.number())];
-    let reply = api.context.replica.read_about(&names, |state| state.answer_to(key.number())).await;
+    let names = [ColdRef::Request(key.number())];
+    let reply = api.context.replica.read_with_cold(&names, |state| state.reply_to(key.number())).await;
     let reply = reply.map_err(RequestError::from)?;
-    let reply = reply.ok_or_else(|| Problem::edge(EdgeCode::RequestNotFound))?;
-    let mut body = SpRequestBody {
+    let reply = reply.ok_or_else(|| Problem::new(ErrorCode::RequestNotFound))?;
+    let mut body = SpRequestResult {
         request_id: text.to_owned(),
         status: "done",
         refused_because: None,
@@ -79,13 +79,13 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
         Outcome::Refused(refusal) => (body.status, body.refused_because) = ("refused", Some(refusal.code())),
         Outcome::OrderDeclined(order, refusal) => {
             (body.status, body.refused_because) = ("refused", Some(refusal.code()));
-            body.order_id = Some(Shown(order));
+            body.order_id = Some(AsString(order));
         }
-        Outcome::Order(order) => body.order_id = Some(Shown(order)),
+        Outcome::Order(order) => body.order_id = Some(AsString(order)),
         Outcome::Refund(order, refund) => {
-            (body.order_id, body.refund_id) = (Some(Shown(order)), Some(Shown(refund)));
+            (body.order_id, body.refund_id) = (Some(AsString(order)), Some(AsString(refund)));
         }
-        Outcome::Award(award) => body.award_id = Some(Shown(award)),
+        Outcome::Award(award) => body.award_id = Some(AsString(award)),
         _ => {}
     }
     Ok(response::found(&body))

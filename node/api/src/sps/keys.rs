@@ -8,25 +8,25 @@ use mpss_api_types::{SpKeyInfo, SpKeysResponse};
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::SpKeyId;
 use mpss_domain::sps::keys::{SetSpKey, SpKey, SpKeyAlgorithm, SpKeyMaterial};
-use mpss_domain::{LogTime, Outcome, Refusal, SpId, Verb, command};
-use mpss_http::validation::field::{self, Shown};
+use mpss_domain::{Command, LogTime, Outcome, Refusal, SpId, command};
+use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::json::{Secret, Str};
-use mpss_http::{EdgeCode, Problem, response};
-use mpss_secrets::message_signature::CheckKey;
+use mpss_http::{ErrorCode, Problem, response};
+use mpss_secrets::message_signature::VerifyKey;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use zeroize::Zeroizing;
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::{ApiParts, ApiState};
 use crate::errors::unexpected;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
         route!(set, SpKeySet).forward_by_id::<SpId>().unmasked(),
-        route!(list, SpLook).forward_by_id::<SpId>().unmasked(),
-        route!(end, SpKeyEnd).forward_by_id::<SpId>().unmasked(),
+        route!(list, SpRead).forward_by_id::<SpId>().unmasked(),
+        route!(revoke, SpKeyRevoke).forward_by_id::<SpId>().unmasked(),
     ]
 }
 
@@ -47,7 +47,7 @@ const ALGORITHMS: [(&str, SpKeyAlgorithm); 4] = [
     "key_id": "2026-a", "algorithm": "ed25519",
     "public_key": "26b40b8f93fff3d897112f7ebc582b232dbd72517d082fe83cfb30ddce43d1bb"
 }))]
-pub(crate) struct SetKeyAsk<'a> {
+pub(crate) struct SetKeyRequest<'a> {
     /// The key's id: 1 to 32 letters, digits, `.`, `-` or `_`. An SP cannot reuse an id.
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 32, pattern = "^[A-Za-z0-9._-]{1,32}$", example = "2026-a")]
@@ -67,11 +67,11 @@ pub(crate) struct SetKeyAsk<'a> {
     /// The start of validity (RFC 3339). Defaults to now.
     #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
-    good_from: Option<Str<'a>>,
+    valid_from: Option<Str<'a>>,
     /// The end of validity (RFC 3339), exclusive. If absent, the key is valid until revoked.
     #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
-    good_until: Option<Str<'a>>,
+    valid_until: Option<Str<'a>>,
 }
 
 fn key_info(sp: SpId, id: SpKeyId, key: &SpKey, now: LogTime) -> SpKeyInfo {
@@ -84,16 +84,16 @@ fn key_info(sp: SpId, id: SpKeyId, key: &SpKey, now: LogTime) -> SpKeyInfo {
             SpKeyMaterial::Secret(_) => None,
         },
         status: match key {
-            _ if key.ended_at.is_some() => "ended",
-            _ if key.is_good_at(now) => "good",
+            _ if key.revoked_at.is_some() => "revoked",
+            _ if key.is_valid_at(now) => "valid",
             _ if key.is_open_at(now) => "waiting",
-            _ => "over",
+            _ => "expired",
         }
         .to_owned(),
-        good_from: key.good_from.to_string(),
-        good_until: key.good_until.as_ref().map(ToString::to_string),
+        valid_from: key.valid_from.to_string(),
+        valid_until: key.valid_until.as_ref().map(ToString::to_string),
         set_at: key.set_at.to_string(),
-        ended_at: key.ended_at.as_ref().map(ToString::to_string),
+        revoked_at: key.revoked_at.as_ref().map(ToString::to_string),
     }
 }
 
@@ -103,10 +103,10 @@ fn key_info(sp: SpId, id: SpKeyId, key: &SpKey, now: LogTime) -> SpKeyInfo {
 pub(crate) struct SpKeyChanged {
     /// Id of the SP.
     #[schema(value_type = String, example = "S20260101120000000-44-00001")]
-    sp_id: Shown<SpId>,
+    sp_id: AsString<SpId>,
     /// Id of the key.
     #[schema(value_type = String, example = "2026-a")]
-    key_id: Shown<SpKeyId>,
+    key_id: AsString<SpKeyId>,
     /// The `keyid` of signatures by this key.
     #[schema(example = "S20260101120000000-44-00001/2026-a")]
     signature_key_id: String,
@@ -116,7 +116,7 @@ pub(crate) struct SpKeyChanged {
 
 impl SpKeyChanged {
     fn new(sp: SpId, key: SpKeyId, log_index: u64) -> Self {
-        Self { sp_id: Shown(sp), key_id: Shown(key), signature_key_id: format!("{sp}/{key}"), log_index }
+        Self { sp_id: AsString(sp), key_id: AsString(key), signature_key_id: format!("{sp}/{key}"), log_index }
     }
 }
 
@@ -124,7 +124,7 @@ impl SpKeyChanged {
 pub(crate) fn key_id(text: &str) -> Result<SpKeyId, Problem> {
     let plain = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-' | b'_'));
     let id = text.parse().ok().filter(|_| plain);
-    id.ok_or_else(|| Problem::field(EdgeCode::InvalidId, "key_id", "1 to 32 letters, digits, '.', '-' or '_'"))
+    id.ok_or_else(|| Problem::field(ErrorCode::InvalidId, "key_id", "1 to 32 letters, digits, '.', '-' or '_'"))
 }
 
 impl ApiParts {
@@ -134,41 +134,42 @@ impl ApiParts {
         sp: SpId,
         id: SpKeyId,
         algorithm: SpKeyAlgorithm,
-        ask: &SetKeyAsk<'_>,
+        input: &SetKeyRequest<'_>,
     ) -> Result<SpKeyMaterial, Problem> {
-        let missing = |field| Problem::field(EdgeCode::MissingField, field, "required for this algorithm");
-        let wrong = |field, what| Problem::field(EdgeCode::InvalidValue, field, what);
+        let missing = |field| Problem::field(ErrorCode::MissingField, field, "required for this algorithm");
+        let invalid = |field, detail| Problem::field(ErrorCode::InvalidValue, field, detail);
         if algorithm.is_secret() {
-            if ask.public_key.is_some() {
-                let what = "this algorithm uses a secret, not a public key";
-                return Err(Problem::field(EdgeCode::ConflictingFields, "public_key", what));
+            if input.public_key.is_some() {
+                let detail = "this algorithm uses a secret, not a public key";
+                return Err(Problem::field(ErrorCode::ConflictingFields, "public_key", detail));
             }
-            let given = ask.secret.as_ref().ok_or_else(|| missing("secret"))?.reveal();
+            let given = input.secret.as_ref().ok_or_else(|| missing("secret"))?.reveal();
             let secret = if algorithm == SpKeyAlgorithm::IsagMd5 {
-                let good =
+                let is_valid =
                     ISAG_SECRET_CHARS.contains(&given.len()) && given.bytes().all(|byte| byte.is_ascii_graphic());
-                good.then(|| Zeroizing::new(given.as_bytes().to_vec()))
-                    .ok_or_else(|| wrong("secret", "8 to 64 visible ASCII characters"))?
+                is_valid
+                    .then(|| Zeroizing::new(given.as_bytes().to_vec()))
+                    .ok_or_else(|| invalid("secret", "8 to 64 visible ASCII characters"))?
             } else {
                 let bytes = hex::decode(given).ok().map(Zeroizing::new);
                 bytes
-                    .filter(|bytes| CheckKey::new(algorithm, bytes).is_ok())
-                    .ok_or_else(|| wrong("secret", "16 to 64 bytes in hex"))?
+                    .filter(|bytes| VerifyKey::new(algorithm, bytes).is_ok())
+                    .ok_or_else(|| invalid("secret", "16 to 64 bytes in hex"))?
             };
-            let pins = self.context.pins.as_ref().ok_or(EdgeCode::SecretsClosed)?;
-            let sealed = pins.seal_sp_secret(sp, id, &secret, &*self.context.seams.random);
-            return Ok(SpKeyMaterial::Secret(sealed));
+            let pins = self.context.pins.as_ref().ok_or(ErrorCode::SecretsNotConfigured)?;
+            let encrypted = pins.encrypt_sp_secret(sp, id, &secret, &*self.context.env.random);
+            return Ok(SpKeyMaterial::Secret(encrypted));
         }
-        if ask.secret.is_some() {
-            let what = "this algorithm uses a public key; do not send the private key";
-            return Err(Problem::field(EdgeCode::ConflictingFields, "secret", what));
+        if input.secret.is_some() {
+            let detail = "this algorithm uses a public key; do not send the private key";
+            return Err(Problem::field(ErrorCode::ConflictingFields, "secret", detail));
         }
-        let given = ask.public_key.as_ref().ok_or_else(|| missing("public_key"))?;
-        let key = hex::decode(given.as_str()).ok().and_then(|bytes| CheckKey::new(algorithm, &bytes).ok());
+        let given = input.public_key.as_ref().ok_or_else(|| missing("public_key"))?;
+        let key = hex::decode(given.as_str()).ok().and_then(|bytes| VerifyKey::new(algorithm, &bytes).ok());
         let public = key.and_then(|key| key.public_bytes());
         public
             .map(SpKeyMaterial::Public)
-            .ok_or_else(|| wrong("public_key", "not a hex-encoded public key of this algorithm"))
+            .ok_or_else(|| invalid("public_key", "not a hex-encoded public key of this algorithm"))
     }
 }
 
@@ -178,19 +179,19 @@ impl ApiParts {
 #[utoipa::path(
     post, path = "/v1/sps/{id}/keys", tag = "catalogue", operation_id = "set_sp_key",
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
-    request_body = SetKeyAsk<'_>,
+    request_body = SetKeyRequest<'_>,
     responses((status = 201, description = "Set", body = SpKeyChanged)),
 )]
-pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (request, sp): (_, SpId) = (call.key()?, call.id()?);
-    let ask: SetKeyAsk<'_> = call.json()?;
-    let key = key_id(ask.key_id.as_str())?;
-    let algorithm = field::choice("algorithm", ask.algorithm.as_str(), &ALGORITHMS)?;
+    let input: SetKeyRequest<'_> = call.json()?;
+    let key = key_id(input.key_id.as_str())?;
+    let algorithm = field::choice("algorithm", input.algorithm.as_str(), &ALGORITHMS)?;
     let time = |field, text: &Option<Str<'_>>| text.as_ref().map(|text| field::time(field, text.as_str())).transpose();
-    let (good_from, good_until) = (time("good_from", &ask.good_from)?, time("good_until", &ask.good_until)?);
-    let material = api.material(sp, key, algorithm, &ask)?;
-    let verb = Verb::SetSpKey(Box::new(SetSpKey { sp, key, algorithm, material, good_from, good_until }));
-    let reply = api.propose(call.request(request, &ask), verb).await.map_err(Problem::of_path)?;
+    let (valid_from, valid_until) = (time("valid_from", &input.valid_from)?, time("valid_until", &input.valid_until)?);
+    let material = api.material(sp, key, algorithm, &input)?;
+    let command = Command::SetSpKey(Box::new(SetSpKey { sp, key, algorithm, material, valid_from, valid_until }));
+    let reply = api.propose(call.request(request, &input), command).await.map_err(Problem::for_path_resource)?;
     let Outcome::Sp(sp) = reply.outcome else { return Err(unexpected(&reply)) };
     let body = SpKeyChanged::new(sp, key, reply.index);
     Ok(response::created(&body, &reply, &format!("/v1/sps/{sp}/keys")))
@@ -204,25 +205,25 @@ pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     responses((status = 200, description = "The keys", body = SpKeysResponse)),
 )]
-pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let sp: SpId = call.id()?;
-    let wall = api.wall();
-    let look = |state: &mpss_domain::State| {
+    let wall = api.wall_time();
+    let read = |state: &mpss_domain::State| {
         state.sp(sp)?;
         let now = state.now().max(wall);
         let keys = state.sp_keys(sp).map(|(id, key)| key_info(sp, id, key, now)).collect();
         Some(SpKeysResponse { keys, log_index: state.index() })
     };
-    let body = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
-    Ok(response::found(&body.ok_or_else(|| Problem::refused(Refusal::SpNotFound).of_path())?))
+    let body = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
+    Ok(response::found(&body.ok_or_else(|| Problem::refused(Refusal::SpNotFound).for_path_resource())?))
 }
 
 /// A request to revoke a key.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = RevokeSpKey)]
-pub(crate) struct EndKeyAsk<'a> {
+pub(crate) struct RevokeKeyRequest<'a> {
     /// Id of the key.
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 32, pattern = "^[A-Za-z0-9._-]{1,32}$", example = "2026-a")]
@@ -233,18 +234,18 @@ pub(crate) struct EndKeyAsk<'a> {
 ///
 /// Signatures with the key are rejected immediately. Called by the operator.
 #[utoipa::path(
-    post, path = "/v1/sps/{id}/keys/end", tag = "catalogue", operation_id = "end_sp_key",
+    post, path = "/v1/sps/{id}/keys/revoke", tag = "catalogue", operation_id = "revoke_sp_key",
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
-    request_body = EndKeyAsk<'_>,
+    request_body = RevokeKeyRequest<'_>,
     responses((status = 200, description = "Revoked", body = SpKeyChanged)),
 )]
-pub(crate) async fn end(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn revoke(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (request, sp): (_, SpId) = (call.key()?, call.id()?);
-    let ask: EndKeyAsk<'_> = call.json()?;
-    let key = key_id(ask.key_id.as_str())?;
+    let input: RevokeKeyRequest<'_> = call.json()?;
+    let key = key_id(input.key_id.as_str())?;
     let reply = api
-        .propose(call.request(request, &ask), Verb::EndSpKey(command::EndSpKey { sp, key }))
+        .propose(call.request(request, &input), Command::RevokeSpKey(command::RevokeSpKey { sp, key }))
         .await
-        .map_err(Problem::of_path)?;
+        .map_err(Problem::for_path_resource)?;
     Ok(response::changed(StatusCode::OK, &SpKeyChanged::new(sp, key, reply.index), &reply))
 }

@@ -7,15 +7,15 @@ use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::sps::Sp;
 use mpss_domain::sps::admission::RiskGrade;
-use mpss_domain::{LogTime, Outcome, ProvinceId, Refusal, SpId, Verb, command};
-use mpss_http::validation::field::{self, Shown};
+use mpss_domain::{Command, LogTime, Outcome, ProvinceId, Refusal, SpId, command};
+use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::text;
 use mpss_http::{Problem, response};
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::errors::unexpected;
 
@@ -26,8 +26,8 @@ pub(crate) mod platform_keys;
 pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(admit, SpAdd).unmasked(),
-        route!(list, GoodsLook).unmasked(),
-        route!(show, SpLook).forward_by_id::<SpId>().unmasked(),
+        route!(list, ProductRead).unmasked(),
+        route!(show, SpRead).forward_by_id::<SpId>().unmasked(),
         route!(suspend, SpSuspend).forward_by_id::<SpId>(),
         route!(resume, SpResume).forward_by_id::<SpId>(),
     ]
@@ -36,19 +36,19 @@ pub(super) fn routes() -> Vec<Route> {
 /// The maximum page size.
 const PAGE_MAX: usize = 500;
 /// The default page size.
-const PAGE_USUAL: usize = 100;
+const PAGE_DEFAULT: usize = 100;
 
 /// An SP.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Sp)]
-pub(crate) struct SpBody<'a> {
+pub(crate) struct SpResponse<'a> {
     /// The SP's id, which names the province that admitted it.
     #[schema(value_type = String, example = "S20260101120000000-44-00001")]
-    sp_id: Shown<SpId>,
+    sp_id: AsString<SpId>,
     /// The SP's name.
     name: &'a str,
     /// The URL that delivery webhooks are posted to.
-    notice_url: &'a str,
+    webhook_url: &'a str,
     /// `active` or `suspended`.
     #[schema(example = "active")]
     status: &'static str,
@@ -58,24 +58,24 @@ pub(crate) struct SpBody<'a> {
     risk_grade: Option<&'static str>,
     /// The province that admitted it.
     #[schema(value_type = String, example = "44")]
-    province: Shown<ProvinceId>,
+    province: AsString<ProvinceId>,
     /// When the SP was admitted.
     #[schema(value_type = String, format = DateTime)]
-    admitted_at: Shown<LogTime>,
+    admitted_at: AsString<LogTime>,
     /// The log index at which this was read.
     log_index: u64,
 }
 
-impl<'a> SpBody<'a> {
+impl<'a> SpResponse<'a> {
     fn new(sp: &'a Sp, grade: Option<RiskGrade>, log_index: u64) -> Self {
         Self {
-            sp_id: Shown(sp.id),
+            sp_id: AsString(sp.id),
             name: &sp.name,
-            notice_url: &sp.notice_url,
+            webhook_url: &sp.webhook_url,
             status: status(sp.suspended),
             risk_grade: grade.map(RiskGrade::name),
-            province: Shown(sp.id.province().unwrap_or(ProvinceId::NATIONAL)),
-            admitted_at: Shown(sp.admitted_at),
+            province: AsString(sp.id.province().unwrap_or(ProvinceId::NATIONAL)),
+            admitted_at: AsString(sp.admitted_at),
             log_index,
         }
     }
@@ -91,24 +91,25 @@ const fn status(suspended: bool) -> &'static str {
 #[utoipa::path(
     post, path = "/v1/sps", tag = "catalogue", operation_id = "admit_sp",
     request_body = AdmitSpRequest<'_>,
-    responses((status = 201, description = "Admitted", body = SpBody<'_>)),
+    responses((status = 201, description = "Admitted", body = SpResponse<'_>)),
 )]
-pub(crate) async fn admit(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn admit(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let ask: AdmitSpRequest<'_> = call.json()?;
-    let name = text::text("name", ask.name.as_str(), text::NAME_CHARS_MAX)?;
-    let notice_url = text::url("notice_url", ask.notice_url.as_str())?;
-    let reply = api.propose(call.request(key, &ask), Verb::AdmitSp(command::AdmitSp { name, notice_url })).await?;
+    let input: AdmitSpRequest<'_> = call.json()?;
+    let name = text::text("name", input.name.as_str(), text::NAME_CHARS_MAX)?;
+    let webhook_url = text::url("webhook_url", input.webhook_url.as_str())?;
+    let reply =
+        api.propose(call.request(key, &input), Command::AdmitSp(command::AdmitSp { name, webhook_url })).await?;
     let Outcome::Sp(id) = reply.outcome else { return Err(unexpected(&reply)) };
     // The response depends only on the request and the id, so a replay is identical.
-    let body = SpBody {
-        sp_id: Shown(id),
-        name: ask.name.as_str(),
-        notice_url: ask.notice_url.as_str(),
+    let body = SpResponse {
+        sp_id: AsString(id),
+        name: input.name.as_str(),
+        webhook_url: input.webhook_url.as_str(),
         status: status(false),
         risk_grade: None,
-        province: Shown(api.here()),
-        admitted_at: Shown(id.issued_at()),
+        province: AsString(api.here()),
+        admitted_at: AsString(id.issued_at()),
         log_index: reply.index,
     };
     Ok(response::created(&body, &reply, &format!("/v1/sps/{id}")))
@@ -119,11 +120,11 @@ pub(crate) async fn admit(State(api): State<ApiState>, call: ApiRequest) -> Answ
 #[schema(as = SpPage)]
 pub(crate) struct SpPage<'a> {
     /// The SPs, ordered by id.
-    sps: Vec<SpBody<'a>>,
+    sps: Vec<SpResponse<'a>>,
     /// Cursor of the next page; absent on the last one.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
-    next_cursor: Option<Shown<SpId>>,
+    next_cursor: Option<AsString<SpId>>,
     /// The log index at which this was read.
     log_index: u64,
 }
@@ -139,14 +140,14 @@ pub(crate) struct SpPage<'a> {
     ),
     responses((status = 200, description = "A page", body = SpPage<'_>)),
 )]
-pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["cursor", "limit"])?;
-    let limit = query.limit("limit", PAGE_USUAL, PAGE_MAX)?;
+    let limit = query.limit("limit", PAGE_DEFAULT, PAGE_MAX)?;
     let after: Option<SpId> = query.get("cursor").map(|text| field::id("cursor", text)).transpose()?;
     let view = api.context.replica.read_linearizable(mpss_domain::State::clone).await.map_err(RequestError::from)?;
     let mut found = view.sps().filter(|sp| after.is_none_or(|after| sp.id > after));
-    let sps: Vec<SpBody<'_>> =
-        found.by_ref().take(limit).map(|sp| SpBody::new(sp, view.grade_of(sp.id), view.index())).collect();
+    let sps: Vec<SpResponse<'_>> =
+        found.by_ref().take(limit).map(|sp| SpResponse::new(sp, view.grade_of(sp.id), view.index())).collect();
     let more = found.next().is_some();
     let next_cursor = sps.last().filter(|_| more).map(|sp| sp.sp_id);
     Ok(response::found(&SpPage { sps, next_cursor, log_index: view.index() }))
@@ -154,11 +155,11 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answe
 
 /// Get an SP.
 #[utoipa::path(
-    get, path = "/v1/sps/{id}", tag = "catalogue", operation_id = "show_sp",
+    get, path = "/v1/sps/{id}", tag = "catalogue", operation_id = "get_sp",
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
-    responses((status = 200, description = "The SP", body = SpBody<'_>)),
+    responses((status = 200, description = "The SP", body = SpResponse<'_>)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let id: SpId = call.id()?;
     let found = api
@@ -166,17 +167,17 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
         .replica
         .read_linearizable(|state| state.sp(id).cloned().map(|sp| (sp, state.grade_of(id), state.index())));
     let found = found.await.map_err(RequestError::from)?;
-    let (sp, grade, index) = found.ok_or_else(|| Problem::refused(Refusal::SpNotFound).of_path())?;
-    Ok(response::found(&SpBody::new(&sp, grade, index)))
+    let (sp, grade, index) = found.ok_or_else(|| Problem::refused(Refusal::SpNotFound).for_path_resource())?;
+    Ok(response::found(&SpResponse::new(&sp, grade, index)))
 }
 
 /// The result of suspending or resuming an SP.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = SpStatusChange)]
-pub(crate) struct SpMoved {
+pub(crate) struct SpStatusChange {
     /// Id of the SP.
     #[schema(value_type = String, example = "S20260101120000000-44-00001")]
-    sp_id: Shown<SpId>,
+    sp_id: AsString<SpId>,
     /// `active` or `suspended`.
     #[schema(example = "suspended")]
     status: &'static str,
@@ -190,9 +191,9 @@ pub(crate) struct SpMoved {
 #[utoipa::path(
     post, path = "/v1/sps/{id}/suspend", tag = "catalogue", operation_id = "suspend_sp",
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
-    responses((status = 200, description = "Suspended", body = SpMoved)),
+    responses((status = 200, description = "Suspended", body = SpStatusChange)),
 )]
-pub(crate) async fn suspend(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn suspend(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     set_suspended(api, call, true).await
 }
 
@@ -200,17 +201,17 @@ pub(crate) async fn suspend(State(api): State<ApiState>, call: ApiRequest) -> An
 #[utoipa::path(
     post, path = "/v1/sps/{id}/resume", tag = "catalogue", operation_id = "resume_sp",
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
-    responses((status = 200, description = "Resumed", body = SpMoved)),
+    responses((status = 200, description = "Resumed", body = SpStatusChange)),
 )]
-pub(crate) async fn resume(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn resume(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     set_suspended(api, call, false).await
 }
 
-async fn set_suspended(api: ApiState, call: ApiRequest, suspended: bool) -> Answer {
+async fn set_suspended(api: ApiState, call: ApiRequest, suspended: bool) -> HandlerResult {
     let (key, sp): (_, SpId) = (call.key()?, call.id()?);
     call.no_body()?;
-    let verb = Verb::SetSpSuspended(command::SetSpSuspended { sp, suspended });
-    let reply = api.propose(call.request(key, &()), verb).await.map_err(Problem::of_path)?;
-    let body = SpMoved { sp_id: Shown(sp), status: status(suspended), log_index: reply.index };
+    let command = Command::SetSpSuspended(command::SetSpSuspended { sp, suspended });
+    let reply = api.propose(call.request(key, &()), command).await.map_err(Problem::for_path_resource)?;
+    let body = SpStatusChange { sp_id: AsString(sp), status: status(suspended), log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }

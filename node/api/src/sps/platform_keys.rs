@@ -1,14 +1,14 @@
 //! The platform's public keys, with which SPs verify webhooks and auditors verify day-end certificates.
 
 use axum::extract::State;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::certificate::{AccountingKey, PublicKey};
 use mpss_secrets::platform_keys::{PublishedKey, published};
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -18,7 +18,7 @@ pub(crate) fn routes() -> Vec<Route> {
 /// One public key of the platform.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = PlatformKey)]
-pub(crate) struct PlatformKeyBody {
+pub(crate) struct PlatformKeyInfo {
     /// The `keyid` of our signatures.
     #[schema(example = "mpss-2a1b3c4d5e6f7081")]
     key_id: String,
@@ -46,7 +46,7 @@ pub(crate) struct PlatformKeyBody {
     kid: Option<String>,
 }
 
-impl PlatformKeyBody {
+impl PlatformKeyInfo {
     fn of(key: PublishedKey) -> Self {
         Self {
             key_id: key.key_id,
@@ -77,26 +77,26 @@ impl PlatformKeyBody {
 /// The platform's public keys.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = PlatformKeys)]
-pub(crate) struct PlatformKeysBody {
+pub(crate) struct PlatformKeysResponse {
     /// The keys. The active webhook key, if any, is first; the accounting key, if any, is last.
-    keys: Vec<PlatformKeyBody>,
+    keys: Vec<PlatformKeyInfo>,
 }
 
 /// List the platform's public keys.
 ///
 /// They verify the signatures of webhooks to SPs (RFC 9421) and of day-end certificates (RFC 7515).
 #[utoipa::path(
-    get, path = "/v1/keys", tag = "sp", operation_id = "show_platform_keys",
-    responses((status = 200, description = "The keys", body = PlatformKeysBody)),
+    get, path = "/v1/keys", tag = "sp", operation_id = "get_platform_keys",
+    responses((status = 200, description = "The keys", body = PlatformKeysResponse)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let keys = published(&api.context.settings.sp).map_err(|error| {
-        tracing::error!(%error, "invalid sp.notice_key or sp.published_key");
-        Problem::edge(EdgeCode::Internal)
+        tracing::error!(%error, "invalid sp.webhook_key or sp.published_key");
+        Problem::new(ErrorCode::Internal)
     })?;
-    let accounting = AccountingKey::of(&api.context.settings).map(|key| PlatformKeyBody::of_accounting(&key.public));
-    Ok(response::found(&PlatformKeysBody {
-        keys: keys.into_iter().map(PlatformKeyBody::of).chain(accounting).collect(),
+    let accounting = AccountingKey::of(&api.context.settings).map(|key| PlatformKeyInfo::of_accounting(&key.public));
+    Ok(response::found(&PlatformKeysResponse {
+        keys: keys.into_iter().map(PlatformKeyInfo::of).chain(accounting).collect(),
     }))
 }

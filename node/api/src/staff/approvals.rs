@@ -6,60 +6,60 @@ use axum::extract::State;
 use mpss_api_types::OrderApproval;
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::{RequestError, accepted};
-use mpss_domain::staff::people::PersonChange;
-use mpss_domain::staff::waiting::{DecideAct, PermitGroupChange};
-use mpss_domain::staff::{ActStatus, Actor, Approval, AskedAct, Rights, Role};
+use mpss_domain::staff::requests::{DecideApproval, PermitGroupChange};
+use mpss_domain::staff::users::UserChange;
+use mpss_domain::staff::{Actor, Approval, ApprovalRequest, ApprovalStatus, Principal, Role};
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::{ActId, Effect, Msisdn, Outcome, Refusal, State as ProvinceState, Verb};
-use mpss_http::approval::ActTaken;
+use mpss_domain::{ApprovalId, Command, Effect, Msisdn, Outcome, Refusal, State as ProvinceState};
+use mpss_http::approval::OperationResult;
 use mpss_http::validation::text;
 use mpss_http::{Problem, response};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
 
-use super::{act, names_of};
+use super::{names_of, submit};
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 /// The time within which an approved change of the Raft group must be made, in ms.
 const PERMIT_MS: u64 = 3_600_000;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(list, ActLook).unmasked(), route!(show, ActLook).unmasked(), route!(decide, ActDecide)]
+    vec![route!(list, ApprovalRead).unmasked(), route!(show, ApprovalRead).unmasked(), route!(decide, ApprovalDecide)]
 }
 
 /// An operation that needs a second user's approval.
 #[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
 #[schema(as = ApprovalRequest)]
-pub struct ActBody {
+pub struct ApprovalResponse {
     /// The id of the approval request.
-    pub act_id: String,
+    pub approval_id: String,
     /// The name of the permission that the operation requires.
-    pub act: String,
-    /// `waiting`, `done`, `rejected` or `lapsed`.
+    pub permission: String,
+    /// `requests`, `done`, `rejected` or `expired`.
     #[schema(example = "waiting")]
     pub status: String,
     /// The ids of the records that the operation concerns.
     pub about: Vec<String>,
     /// The maker.
-    pub who: String,
+    pub maker: String,
     /// The maker's reason; may be empty.
     pub reason: String,
     /// Roles that may approve it.
     pub approvers: Vec<String>,
     /// The user who approved or rejected the request.
-    pub second: Option<String>,
+    pub checker: Option<String>,
     /// The time at which the request expires undecided. Requests for awards, adjustments and settlements do not expire.
-    pub lapses_at: Option<String>,
+    pub expires_at: Option<String>,
     /// While pending: the values that the operation would change.
-    pub changes: Vec<ActChange>,
+    pub changes: Vec<ApprovalChange>,
     /// While pending: the postings that it would make in this province, except those that depend on another system's
     /// response.
-    pub postings: Vec<ActPosting>,
+    pub postings: Vec<ApprovalPosting>,
     /// While pending: the SMS that it would send.
-    pub texts: Vec<String>,
+    pub sms: Vec<String>,
     /// The error code with which an approval by the caller would be refused now.
     pub refusal: Option<String>,
     /// Only for the checker of an invitation: the activation code that the invited user needs in addition to the
@@ -69,7 +69,7 @@ pub struct ActBody {
 
 /// One value that an operation changes.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-pub struct ActChange {
+pub struct ApprovalChange {
     /// The dotted path of the value. Amounts in a policy are in fen.
     pub field: String,
     /// The current value; may be empty.
@@ -80,72 +80,72 @@ pub struct ActChange {
 
 /// One posting that an operation would make.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-pub struct ActPosting {
+pub struct ApprovalPosting {
     /// The ledger account.
     pub account: String,
     /// In yuan: a debit is positive, a credit negative.
     pub amount: String,
 }
 
-pub(crate) fn order_approval((act, row): (ActId, Approval)) -> OrderApproval {
+pub(crate) fn order_approval((permission, row): (ApprovalId, Approval)) -> OrderApproval {
     OrderApproval {
-        act_id: act.to_string(),
-        who: row.maker.to_string(),
-        second: row.second.to_string(),
+        approval_id: permission.to_string(),
+        maker: row.maker.to_string(),
+        checker: row.checker.to_string(),
         log_index: row.index,
     }
 }
 
-impl ActBody {
+impl ApprovalResponse {
     /// The page size of the list of approval requests.
     pub const PAGE: usize = 50;
 
-    fn of(state: &ProvinceState, row: &AskedAct, caller: &Rights) -> Self {
+    fn of(state: &ProvinceState, row: &ApprovalRequest, caller: &Principal) -> Self {
         let case = row.case(state);
-        let (status, second) = match row.status {
-            ActStatus::Waiting => ("waiting", None),
-            ActStatus::Done(second, _) => ("done", Some(second)),
-            ActStatus::Rejected(second, _) => ("rejected", Some(second)),
-            ActStatus::Lapsed => ("lapsed", None),
+        let (status, checker) = match row.status {
+            ApprovalStatus::Pending => ("waiting", None),
+            ApprovalStatus::Approved(checker, _) => ("done", Some(checker)),
+            ApprovalStatus::Rejected(checker, _) => ("rejected", Some(checker)),
+            ApprovalStatus::Expired => ("expired", None),
         };
         let mut body = Self {
-            act_id: row.id.to_string(),
-            act: case.act.rule().name.to_owned(),
+            approval_id: row.id.to_string(),
+            permission: case.permission.rule().name.to_owned(),
             status: status.to_owned(),
             about: case.about.into_iter().chain(case.customer.map(Msisdn::masked)).collect(),
-            who: row.maker.to_string(),
+            maker: row.maker.to_string(),
             reason: row.reason.clone(),
             approvers: names_of(&row.approvers),
-            second: second.map(|name| name.to_string()),
-            lapses_at: row.lapses_at.map(|at| at.to_string()),
+            checker: checker.map(|name| name.to_string()),
+            expires_at: row.expires_at.map(|at| at.to_string()),
             ..Self::default()
         };
         let mut decision = state.check_decision(row, caller, true);
-        if row.status == ActStatus::Waiting {
-            body.changes = ActChange::between([&case.before, &case.after]);
-            decision = decision.and(body.foresee(state, row));
+        if row.status == ApprovalStatus::Pending {
+            body.changes = ApprovalChange::between([&case.before, &case.after]);
+            decision = decision.and(body.add_preview(state, row));
         }
         Self { refusal: decision.err().map(|refusal| refusal.code().to_owned()), ..body }
     }
 
-    fn foresee(&mut self, state: &ProvinceState, row: &AskedAct) -> Result<(), Refusal> {
+    fn add_preview(&mut self, state: &ProvinceState, row: &ApprovalRequest) -> Result<(), Refusal> {
         let preview = state.preview(row)?;
         for record in preview.journal {
             let JournalBody::Posted { postings, .. } = record.body else { continue };
             for (account, amount) in postings {
-                self.postings.push(ActPosting { account: account.to_string(), amount: amount.to_string() });
+                self.postings.push(ApprovalPosting { account: account.to_string(), amount: amount.to_string() });
             }
         }
         for effect in preview.effects {
-            if let Effect::Sms { language, text, .. } = effect {
-                self.texts.push(text.render(language));
+            if let Effect::Sms { language, content, .. } = effect {
+                self.sms.push(content.render(language));
             }
         }
         Ok(())
     }
 }
 
-impl ActChange {
+impl ApprovalChange {
     /// Returns the leaves in which two JSON values differ.
     #[must_use]
     pub fn between(sides: [&Value; 2]) -> Vec<Self> {
@@ -162,9 +162,8 @@ impl ActChange {
                         leaves.entry(path).or_default()[side] =
                             all.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(", ");
                     }
-                    Value::Array(all) => {
-                        open.extend(all.iter().enumerate().map(|(place, value)| (format!("{path}.{place}"), value)))
-                    }
+                    Value::Array(all) => open
+                        .extend(all.iter().enumerate().map(|(position, value)| (format!("{path}.{position}"), value))),
                     _ => {
                         leaves.entry(path).or_default()[side] =
                             value.as_str().map_or_else(|| value.to_string(), str::to_owned)
@@ -174,47 +173,53 @@ impl ActChange {
         }
         let changed = leaves.into_iter().filter(|(_, [before, after])| before != after);
         changed
-            .map(|(path, [before, after])| ActChange { field: path.trim_start_matches('.').to_owned(), before, after })
+            .map(|(path, [before, after])| ApprovalChange {
+                field: path.trim_start_matches('.').to_owned(),
+                before,
+                after,
+            })
             .collect()
     }
 }
 
-fn may_see(caller: &Rights, row: &AskedAct) -> bool {
+fn may_see(caller: &Principal, row: &ApprovalRequest) -> bool {
     row.maker == caller.name || caller.has_any(&row.approvers) || caller.has_any(&[Role::Auditor])
 }
 
 /// List the pending approval requests that the caller made or may approve.
 #[utoipa::path(
-    get, path = "/v1/acts", tag = "staff", operation_id = "list_acts",
+    get, path = "/v1/approvals", tag = "staff", operation_id = "list_approvals",
     params(("after" = Option<String>, Query, description = "The last approval request of the previous page", example = "M20260101120000000-44-00001")),
-    responses((status = 200, description = "The oldest 50 pending requests", body = Vec<ActBody>)),
+    responses((status = 200, description = "The oldest 50 pending requests", body = Vec<ApprovalResponse>)),
 )]
-async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let caller = call.staff()?;
     let after =
         call.query(&["after"])?.get("after").map(|id| mpss_http::validation::field::id("after", id)).transpose()?;
     let state = api.context.replica.read_linearizable(Clone::clone).await.map_err(RequestError::from)?;
     let rows = state
-        .asked_acts()
-        .filter(|row| Some(row.id) > after && row.status == ActStatus::Waiting && may_see(caller, row));
-    Ok(response::found(&rows.take(ActBody::PAGE).map(|row| ActBody::of(&state, row, caller)).collect::<Vec<_>>()))
+        .approval_requests()
+        .filter(|row| Some(row.id) > after && row.status == ApprovalStatus::Pending && may_see(caller, row));
+    Ok(response::found(
+        &rows.take(ApprovalResponse::PAGE).map(|row| ApprovalResponse::of(&state, row, caller)).collect::<Vec<_>>(),
+    ))
 }
 
 /// Get an approval request with a preview of its effects.
 #[utoipa::path(
-    get, path = "/v1/acts/{id}", tag = "staff", operation_id = "show_act",
+    get, path = "/v1/approvals/{id}", tag = "staff", operation_id = "get_approval",
     params(("id" = String, Path, description = "The approval request", example = "M20260101120000000-44-00001")),
-    responses((status = 200, description = "The approval request, which is retained for a week", body = ActBody)),
+    responses((status = 200, description = "The approval request, which is retained for a week", body = ApprovalResponse)),
 )]
-async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (caller, id, _) = (call.staff()?, call.id()?, call.query(&[])?);
     let state = api.context.replica.read_linearizable(Clone::clone).await.map_err(RequestError::from)?;
-    let row = state.asked_act(id).filter(|row| may_see(caller, row));
-    let row = row.ok_or_else(|| Problem::refused(Refusal::ActNotFound).of_path())?;
-    let mut body = ActBody::of(&state, row, caller);
-    if let (Some(Verb::ChangePerson(ask)), ActStatus::Done(second, _)) = (&row.verb(), row.status)
-        && let PersonChange::Add(_, invitation) | PersonChange::Invite(invitation) = &ask.change
-        && caller.actor == Actor::Person(second)
+    let row = state.approval_request(id).filter(|row| may_see(caller, row));
+    let row = row.ok_or_else(|| Problem::refused(Refusal::ApprovalNotFound).for_path_resource())?;
+    let mut body = ApprovalResponse::of(&state, row, caller);
+    if let (Some(Command::ChangeUser(input)), ApprovalStatus::Approved(checker, _)) = (&row.command(), row.status)
+        && let UserChange::Add(_, invitation) | UserChange::Invite(invitation) = &input.change
+        && caller.actor == Actor::User(checker)
     {
         body.approver_code = Some(api.staff.approver_code(invitation));
     }
@@ -224,7 +229,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 /// The checker's decision.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-struct ActDecision {
+struct ApprovalDecision {
     /// True approves and executes the request. False rejects it, or withdraws the caller's own.
     approved: bool,
     /// The reason for a rejection.
@@ -234,15 +239,17 @@ struct ActDecision {
 
 /// Approve or reject an approval request.
 #[utoipa::path(
-    post, path = "/v1/acts/{id}/decision", tag = "staff", operation_id = "decide_act", request_body = ActDecision,
+    post, path = "/v1/approvals/{id}/decision", tag = "staff", operation_id = "decide_approval", request_body = ApprovalDecision,
     params(("id" = String, Path, description = "The approval request", example = "M20260101120000000-44-00001")),
-    responses((status = 200, description = "Decided", body = ActTaken)),
+    responses((status = 200, description = "Decided", body = OperationResult)),
 )]
-async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (key, ask) = (call.key()?, call.json::<ActDecision>()?);
-    let reason = ask.reason.as_ref().map(|reason| text::text("reason", reason, text::REASON_CHARS_MAX)).transpose()?;
-    let decision = DecideAct { act: call.id()?, approved: ask.approved, reason: reason.unwrap_or_default() };
-    act(&api, call.request(key, &ask), Verb::DecideAct(Box::new(decision)), None).await
+async fn decide(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (key, input) = (call.key()?, call.json::<ApprovalDecision>()?);
+    let reason =
+        input.reason.as_ref().map(|reason| text::text("reason", reason, text::REASON_CHARS_MAX)).transpose()?;
+    let decision =
+        DecideApproval { approval: call.id()?, approved: input.approved, reason: reason.unwrap_or_default() };
+    submit(&api, call.request(key, &input), Command::DecideApproval(Box::new(decision)), None).await
 }
 
 /// Checks that staff may make this change of the Raft group now. A membership change is allowed when its request is
@@ -250,20 +257,23 @@ async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 pub(crate) async fn permit_group_change(
     api: &ApiState,
     call: &ApiRequest,
-    ask: PermitGroupChange,
+    input: PermitGroupChange,
 ) -> Result<(), Problem> {
-    let id = Some(call.request_id(call.key()?, &ask.change)).filter(|_| ask.of_members);
-    let reply =
-        api.context.propose(&CallerRequest { caller: call.caller.clone(), id }, Verb::PermitGroupChange(ask)).await?;
-    if let Outcome::ActWaits(id) = reply.outcome {
+    let id = Some(call.request_id(call.key()?, &input.change)).filter(|_| input.of_members);
+    let reply = api
+        .context
+        .propose(&CallerRequest { caller: call.caller.clone(), id }, Command::PermitGroupChange(input))
+        .await?;
+    if let Outcome::ApprovalPending(id) = reply.outcome {
         let state = api.context.replica.read_linearizable(Clone::clone).await.map_err(RequestError::from)?;
-        let is_later = |row: &AskedAct, at| matches!((&row.verb(), row.status), (Some(Verb::PermitGroupChange(_)), ActStatus::Done(_, then)) if then > at);
-        let is_good = |at| state.now().ms_since(at) < PERMIT_MS && !state.asked_acts().any(|row| is_later(row, at));
-        match state.asked_act(id).map(|row| row.status) {
-            Some(ActStatus::Waiting) => {}
-            Some(ActStatus::Done(_, at)) if is_good(at) => return Ok(()),
-            Some(ActStatus::Rejected(..)) => return Err(Refusal::ActDecided.into()),
-            _ => return Err(Refusal::ActLapsed.into()),
+        let is_later = |row: &ApprovalRequest, at| matches!((&row.command(), row.status), (Some(Command::PermitGroupChange(_)), ApprovalStatus::Approved(_, then)) if then > at);
+        let is_valid =
+            |at| state.now().ms_since(at) < PERMIT_MS && !state.approval_requests().any(|row| is_later(row, at));
+        match state.approval_request(id).map(|row| row.status) {
+            Some(ApprovalStatus::Pending) => {}
+            Some(ApprovalStatus::Approved(_, at)) if is_valid(at) => return Ok(()),
+            Some(ApprovalStatus::Rejected(..)) => return Err(Refusal::ApprovalDecided.into()),
+            _ => return Err(Refusal::ApprovalExpired.into()),
         }
     }
     Ok(accepted(reply).map(drop)?)

@@ -3,20 +3,20 @@
 use axum::extract::State;
 use mpss_core::request_error::RequestError;
 use mpss_core::streams;
-use mpss_domain::audit::{CHECKPOINTS, LINES};
+use mpss_domain::audit::{CHECKPOINTS, RECORDS};
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::command::WitnessAnew;
+use mpss_domain::command::ResetWitness;
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::{PaymentId, Refusal, Verb};
+use mpss_domain::{Command, PaymentId, Refusal};
 use mpss_http::query::Query;
 use mpss_http::validation::field;
-use mpss_http::{EdgeCode, Problem, response};
-use mpss_secrets::message_signature::between_provinces::Covered;
+use mpss_http::{ErrorCode, Problem, response};
+use mpss_secrets::message_signature::between_provinces::CoveredComponents;
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 /// The number of records read for one page.
@@ -26,7 +26,7 @@ pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(lines, AuditRead),
         route!(checkpoints, AuditExport),
-        route!(restart_witnessing, WitnessAnew),
+        route!(restart_witnessing, ResetWitness),
         route!(signature, AuditRead),
     ]
 }
@@ -46,7 +46,7 @@ fn after(query: &Query) -> Result<u64, Problem> {
     let after = query.get("after").map_or(Ok(0), str::parse);
     field::within(
         "after",
-        after.map_err(|_| Problem::field(EdgeCode::OutOfRange, "after", "an integer"))?,
+        after.map_err(|_| Problem::field(ErrorCode::OutOfRange, "after", "an integer"))?,
         0..=field::NUMBER_MAX,
     )
 }
@@ -62,16 +62,18 @@ fn after(query: &Query) -> Result<u64, Problem> {
     ),
     responses((status = 200, description = "The matching records among the next thousand", body = AuditPage)),
 )]
-async fn lines(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn lines(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (_, query) = (call.staff()?, call.query(&["after", "msisdn"])?);
     let (after, msisdn) = (after(&query)?, query.get("msisdn").map(|text| field::msisdn("msisdn", text)).transpose()?);
     let read =
         |state: &mpss_domain::State| (state.audit_tree().size(), msisdn.map(|msisdn| state.audit_name_of(msisdn)));
     let (newest, wanted) = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
-    let records = streams::read(&api.context, LINES, after, PAGE, newest).await?;
+    let records = streams::read(&api.context, RECORDS, after, PAGE, newest).await?;
     let upto = after + records.len() as u64;
     let lines = records.into_iter().filter_map(|record| match record.body {
-        JournalBody::Audited { line, .. } if wanted.as_ref().is_none_or(|name| line.contains(name)) => Some(line),
+        JournalBody::Audited { record: line, .. } if wanted.as_ref().is_none_or(|name| line.contains(name)) => {
+            Some(line)
+        }
         _ => None,
     });
     Ok(response::found(&AuditPage { lines: lines.collect(), upto, newest: newest.max(upto) }))
@@ -96,7 +98,7 @@ struct AuditCheckpoint {
     params(("after" = Option<u64>, Query, description = "Return checkpoints after this number")),
     responses((status = 200, description = "Up to a thousand checkpoints", body = Vec<AuditCheckpoint>)),
 )]
-async fn checkpoints(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn checkpoints(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (_, after) = (call.staff()?, after(&call.query(&["after"])?)?);
     let newest =
         api.context.replica.read_linearizable(|state| state.audit_checkpoint().map_or(0, |(number, _)| *number));
@@ -116,13 +118,13 @@ async fn checkpoints(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 /// Use this after that province was restored from a backup. Its next checkpoint is accepted even if it conflicts with
 /// those witnessed before.
 #[utoipa::path(
-    post, path = "/v1/witnessed/{id}/restart", tag = "staff", operation_id = "witness_anew",
+    post, path = "/v1/witnessed/{id}/restart", tag = "staff", operation_id = "reset_witness",
     params(("id" = String, Path, description = "The province", example = "51")), responses(),
 )]
-async fn restart_witnessing(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn restart_witnessing(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (_, key, ()) = (call.staff()?, call.key()?, call.no_body()?);
-    let command = WitnessAnew { province: field::province("id", call.param("id"))? };
-    super::act(&api, call.request(key, &command), Verb::WitnessAnew(command), None).await
+    let command = ResetWitness { province: field::province("id", call.param("id"))? };
+    super::submit(&api, call.request(key, &command), Command::ResetWitness(command), None).await
 }
 
 /// Evidence that another province requested a debit. A third party needs only the national root certificate to verify
@@ -140,24 +142,24 @@ struct DebitEvidence {
 
 /// Get the serving province's signature of a debit from the payer's home province.
 #[utoipa::path(
-    get, path = "/v1/payments/{id}/signature", tag = "staff", operation_id = "show_payment_signature",
+    get, path = "/v1/payments/{id}/signature", tag = "staff", operation_id = "get_payment_signature",
     params(("id" = String, Path, description = "The payment", example = "P20260101120000000-51-00001")),
     responses((status = 200, description = "The signature, which is retained as long as the journal", body = DebitEvidence)),
 )]
-async fn signature(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn signature(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (_, id, _): (_, PaymentId, _) = (call.staff()?, call.id()?, call.query(&[])?);
     let record = streams::read(&api.context, id.bits(), 0, 1, 0).await?.pop().map(|record| record.body);
     let (Some(JournalBody::DebitSigned(debit)), Some(serving)) = (record, id.province()) else {
         return Err(Problem::refused(Refusal::PaymentNotFound)
-            .of_path()
-            .because("this province has no signature of the payment"));
+            .for_path_resource()
+            .with_detail("this province has no signature of the payment"));
     };
     let signature = &debit.signature;
     let certificates = |state: &mpss_domain::State| {
         Some(state.signer(serving, signature.key)?.split(',').map(str::to_owned).collect())
     };
     Ok(response::found(&DebitEvidence {
-        signature_base: Covered::of_kept(&debit, api.here()).base(signature.created_s, signature.key),
+        signature_base: CoveredComponents::of_stored(&debit, api.here()).base(signature.created_s, signature.key),
         signature: hex::encode(&signature.bytes),
         certificates: api.context.replica.read(certificates).unwrap_or_default(),
     }))

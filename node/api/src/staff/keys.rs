@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 use axum::extract::State;
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
-use mpss_domain::Verb;
-use mpss_domain::command::Reseal;
-use mpss_domain::staff::{Act, ActStatus};
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_domain::Command;
+use mpss_domain::command::Reencrypt;
+use mpss_domain::staff::{ApprovalStatus, Permission};
+use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::fingerprints;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 /// The maximum number of values that one request re-encrypts.
@@ -23,7 +23,7 @@ const PAGE: usize = 5_000;
 const VALUES_PER_COMMAND: usize = 200;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(show, GroupLook), route!(install, CaInstall), route!(reseal, SecretRotate)]
+    vec![route!(show, GroupRead), route!(install, CaInstall), route!(reencrypt, SecretRotate)]
 }
 
 /// The certificates and key versions of one node. Contains no secrets.
@@ -47,8 +47,10 @@ struct KeyVersions {
 impl NodeKeys {
     fn of(api: &ApiState) -> Self {
         let settings = &api.context.settings;
-        let older =
-            [("password", &settings.password.peppers, 0), ("seal", &settings.seal.keys, settings.seal.give_out)];
+        let older = [
+            ("password", &settings.password.peppers, 0),
+            ("password_encryption", &settings.password_encryption.keys, settings.password_encryption.active_version),
+        ];
         let older = older.into_iter().filter_map(|(name, keys, active)| {
             let highest = keys.keys().filter_map(|version| version.parse().ok()).max()?;
             Some((name, keys, if active == 0 { highest } else { active }.to_string()))
@@ -61,7 +63,7 @@ impl NodeKeys {
             (name.to_owned(), KeyVersions { in_use, versions })
         });
         Self {
-            certificates: api.context.certificates.as_ref().map(|own| own.in_force()).unwrap_or_default(),
+            certificates: api.context.certificates.as_ref().map(|own| own.active()).unwrap_or_default(),
             keys: keys.collect(),
         }
     }
@@ -69,10 +71,10 @@ impl NodeKeys {
 
 /// Get the key versions and certificates of this node.
 #[utoipa::path(
-    get, path = "/v1/cluster/keys", tag = "operation", operation_id = "show_node_keys",
+    get, path = "/v1/cluster/keys", tag = "operation", operation_id = "get_node_keys",
     responses((status = 200, description = "The active keys and certificates", body = NodeKeys)),
 )]
-async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     Ok(response::found(&NodeKeys::of(&api)))
 }
@@ -83,7 +85,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 struct InstallCa {
     /// The chain in PEM, as written by `mpss ca`.
     #[schema(example = "-----BEGIN CERTIFICATE-----")]
-    answer: String,
+    chain: String,
     /// The private key of the province's CA, if the chain is for a new key.
     #[schema(format = Password)]
     key: Option<String>,
@@ -94,24 +96,25 @@ struct InstallCa {
     put, path = "/v1/cluster/ca", tag = "operation", operation_id = "install_ca", request_body = InstallCa,
     responses((status = 200, description = "The chain is stored and active", body = NodeKeys)),
 )]
-async fn install(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn install(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.key()?;
     let (body, refused) =
-        (call.json::<InstallCa>()?, |detail: String| Problem::detailed(EdgeCode::ClusterChangeRefused, detail));
+        (call.json::<InstallCa>()?, |detail: String| Problem::detailed(ErrorCode::ClusterChangeRefused, detail));
     let own = api.context.certificates.clone().ok_or_else(|| refused("tls.dir is empty".to_owned()))?;
-    let digest = hex::encode(mpss_secrets::staff_keys::digest(&body.answer));
-    api.note_request(&call, Act::CaInstall, format!("node:{} answer:{digest}", api.context.number), None).await?;
-    api.context.on_thread("ca", move || own.install(&body.answer, body.key.as_deref())).await?.map_err(refused)?;
+    let digest = hex::encode(mpss_secrets::staff_keys::digest(&body.chain));
+    api.audit_request(&call, Permission::CaInstall, format!("node:{} answer:{digest}", api.context.number), None)
+        .await?;
+    api.context.on_thread("ca", move || own.install(&body.chain, body.key.as_deref())).await?.map_err(refused)?;
     Ok(response::found(&NodeKeys::of(&api)))
 }
 
 /// The result of one re-encryption request.
 #[derive(Default, Serialize, ToSchema)]
-struct Resealed {
+struct ReencryptionResult {
     /// Number of values examined. If none was re-encrypted, this covers all values at one point in time.
     seen: usize,
     /// Number of values that were re-encrypted because they had another key version.
-    resealed: usize,
+    reencrypted: usize,
     /// Number of values that no key version can decrypt.
     unreadable: usize,
     /// Number of SP keys that await approval and are not in the vault yet.
@@ -120,37 +123,38 @@ struct Resealed {
 
 /// Re-encrypt the next batch of vault values with the active key.
 #[utoipa::path(
-    post, path = "/v1/cluster/reseal", tag = "operation", operation_id = "reseal_vault",
-    responses((status = 200, description = "The batch is re-encrypted", body = Resealed)),
+    post, path = "/v1/cluster/reencrypt", tag = "operation", operation_id = "reencrypt_vault",
+    responses((status = 200, description = "The batch is re-encrypted", body = ReencryptionResult)),
 )]
-async fn reseal(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn reencrypt(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.key()?;
     let ((), context) = (call.no_body()?, &api.context);
-    let (cipher, random) = (context.pins.clone().ok_or(EdgeCode::VaultClosed)?, context.seams.random.clone());
+    let (cipher, random) = (context.pins.clone().ok_or(ErrorCode::VaultNotConfigured)?, context.env.random.clone());
     let state = context.replica.read_linearizable(Clone::clone).await.map_err(RequestError::from)?;
     let work = move || {
         let waiting = state
-            .asked_acts()
-            .filter(|row| row.status == ActStatus::Waiting && matches!(row.verb(), Some(Verb::SetSpKey(_))));
-        let (mut result, mut values) = (Resealed { waiting: waiting.count(), ..Resealed::default() }, Vec::new());
-        for (slot, old) in state.sealed_values() {
+            .approval_requests()
+            .filter(|row| row.status == ApprovalStatus::Pending && matches!(row.command(), Some(Command::SetSpKey(_))));
+        let (mut result, mut values) =
+            (ReencryptionResult { waiting: waiting.count(), ..ReencryptionResult::default() }, Vec::new());
+        for (slot, old) in state.encrypted_values() {
             if values.len() == PAGE {
                 break;
             }
             result.seen += 1;
-            match cipher.resealed(&slot, old, &*random) {
+            match cipher.reencrypt(&slot, old, &*random) {
                 Ok(new) => values.extend(new.map(|new| (slot, old.to_vec(), new))),
                 Err(_) => result.unreadable += 1,
             }
         }
-        (Resealed { resealed: values.len(), ..result }, values)
+        (ReencryptionResult { reencrypted: values.len(), ..result }, values)
     };
     let (result, values) = context.on_thread("reseal", work).await?;
     if !values.is_empty() {
-        api.note_request(&call, Act::SecretRotate, format!("vault:{}", values.len()), None).await?;
+        api.audit_request(&call, Permission::SecretRotate, format!("vault:{}", values.len()), None).await?;
     }
     for values in values.chunks(VALUES_PER_COMMAND).map(<[_]>::to_vec) {
-        api.propose(CallerRequest::without_id(call.caller.clone()), Verb::Reseal(Reseal { values })).await?;
+        api.propose(CallerRequest::without_id(call.caller.clone()), Command::Reencrypt(Reencrypt { values })).await?;
     }
     Ok(response::found(&result))
 }

@@ -3,13 +3,13 @@
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::accepted;
 use mpss_domain::staff::{Name, Role};
-use mpss_domain::{Outcome, Verb};
-use mpss_http::approval::taken;
+use mpss_domain::{Command, Outcome};
+use mpss_http::approval::operation_result;
 use mpss_http::validation::field;
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 
 use crate::access::Route;
-use crate::api_request::Answer;
+use crate::api_request::HandlerResult;
 use crate::api_state::ApiState;
 
 pub(super) mod approvals;
@@ -36,12 +36,17 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 /// Proposes a staff command. Responds with 202 and the approval request if it needs a checker, otherwise with 200.
-pub(crate) async fn act(api: &ApiState, request: CallerRequest, command: Verb, secret: Option<String>) -> Answer {
+pub(crate) async fn submit(
+    api: &ApiState,
+    request: CallerRequest,
+    command: Command,
+    secret: Option<String>,
+) -> HandlerResult {
     let mut reply = api.context.propose(&request, command).await?;
-    if !matches!(reply.outcome, Outcome::ActWaits(_)) {
+    if !matches!(reply.outcome, Outcome::ApprovalPending(_)) {
         reply = accepted(reply).map_err(crate::errors::of_path)?;
     }
-    Ok(taken(&reply, secret))
+    Ok(operation_result(&reply, secret))
 }
 
 /// Parses a user or token name. Upper case and the separators of audit records are rejected, so that a name is
@@ -49,7 +54,7 @@ pub(crate) async fn act(api: &ApiState, request: CallerRequest, command: Verb, s
 pub(super) fn name(field: &'static str, text: &str) -> Result<Name, Problem> {
     let is_plain = text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_'));
     let name = text.parse().ok().filter(|_| is_plain);
-    name.ok_or_else(|| Problem::field(EdgeCode::InvalidId, field, "1 to 32 lower-case letters, digits, '-' or '_'"))
+    name.ok_or_else(|| Problem::field(ErrorCode::InvalidId, field, "1 to 32 lower-case letters, digits, '-' or '_'"))
 }
 
 fn roles(names: &[String]) -> Result<Vec<Role>, Problem> {

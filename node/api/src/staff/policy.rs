@@ -2,8 +2,8 @@
 
 use axum::extract::State;
 use mpss_core::request_error::RequestError;
-use mpss_domain::Verb;
-use mpss_domain::staff::ActPolicy;
+use mpss_domain::Command;
+use mpss_domain::staff::ApprovalPolicy;
 use mpss_http::response;
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -22,7 +22,7 @@ pub(super) fn routes() -> Vec<Route> {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = ApprovalPolicy)]
-struct ActPolicyWire {
+struct ApprovalPolicyDocument {
     /// The policy version. Must be higher than the current one.
     #[schema(example = 1)]
     version: u64,
@@ -32,34 +32,30 @@ struct ActPolicyWire {
     finance_from: String,
     /// The time after which a pending approval request expires, in ms.
     #[schema(minimum = 600_000, maximum = 86_400_000, example = 3_600_000)]
-    asked_lapses: u64,
+    approval_ttl_ms: u64,
 }
 
 /// Get the maker-checker policy.
 #[utoipa::path(
-    get, path = "/v1/act-policy", tag = "staff", operation_id = "show_act_policy",
-    responses((status = 200, description = "The active policy", body = ActPolicyWire)),
+    get, path = "/v1/approval-policy", tag = "staff", operation_id = "get_approval_policy",
+    responses((status = 200, description = "The active policy", body = ApprovalPolicyDocument)),
 )]
-async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let _ = (call.staff()?, call.query(&[])?);
-    let ActPolicy { version, finance_from, asked_lapses_ms } =
-        api.context.replica.read_linearizable(mpss_domain::State::act_policy).await.map_err(RequestError::from)?;
-    Ok(response::found(&ActPolicyWire {
-        version,
-        finance_from: finance_from.to_string(),
-        asked_lapses: asked_lapses_ms,
-    }))
+    let ApprovalPolicy { version, finance_from, approval_ttl_ms } =
+        api.context.replica.read_linearizable(mpss_domain::State::approval_policy).await.map_err(RequestError::from)?;
+    Ok(response::found(&ApprovalPolicyDocument { version, finance_from: finance_from.to_string(), approval_ttl_ms }))
 }
 
 /// Replace the maker-checker policy.
-#[utoipa::path(put, path = "/v1/act-policy", tag = "staff", operation_id = "set_act_policy", request_body = ActPolicyWire, responses())]
-async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (_, key, body) = (call.staff()?, call.key()?, call.json::<ActPolicyWire>()?);
-    let amounts = mpss_domain::Money::fen(1)..=ActPolicy::default().finance_from;
-    let policy = ActPolicy {
+#[utoipa::path(put, path = "/v1/approval-policy", tag = "staff", operation_id = "set_approval_policy", request_body = ApprovalPolicyDocument, responses())]
+async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (_, key, body) = (call.staff()?, call.key()?, call.json::<ApprovalPolicyDocument>()?);
+    let amounts = mpss_domain::Money::fen(1)..=ApprovalPolicy::default().finance_from;
+    let policy = ApprovalPolicy {
         version: field::within("version", body.version, 1..=field::NUMBER_MAX)?,
         finance_from: field::within("finance_from", amount("finance_from", &body.finance_from)?, amounts)?,
-        asked_lapses_ms: field::within("asked_lapses", body.asked_lapses, ActPolicy::LAPSES_MS)?,
+        approval_ttl_ms: field::within("approval_ttl_ms", body.approval_ttl_ms, ApprovalPolicy::TTL_RANGE_MS)?,
     };
-    super::act(&api, call.request(key, &body), Verb::SetActPolicy(policy), None).await
+    super::submit(&api, call.request(key, &body), Command::SetApprovalPolicy(policy), None).await
 }

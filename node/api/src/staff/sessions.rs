@@ -2,20 +2,20 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
-use mpss_core::caller::{CallerRequest, Who};
-use mpss_core::staff::{Session, SessionOf};
-use mpss_domain::Verb;
-use mpss_domain::staff::people::{ChangePerson, PersonChange};
-use mpss_http::approval::ActTaken;
+use mpss_core::caller::{CallerIdentity, CallerRequest};
+use mpss_core::staff::{Session, SessionHolder};
+use mpss_domain::Command;
+use mpss_domain::staff::users::{ChangeUser, UserChange};
+use mpss_http::approval::OperationResult;
 use mpss_http::validation::field;
 use mpss_http::validation::json::Secret;
-use mpss_http::{EdgeCode, response};
+use mpss_http::{ErrorCode, response};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::act;
+use super::submit;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -45,7 +45,7 @@ struct NewSession {
 }
 
 impl NewSession {
-    fn of(api: &ApiState, of: SessionOf) -> Self {
+    fn of(api: &ApiState, of: SessionHolder) -> Self {
         Self { token: api.staff.begin_session(of), expires_in: Session::IDLE_MS / 1_000 }
     }
 }
@@ -55,25 +55,25 @@ impl NewSession {
 /// The session can read the subscriber's own accounts, orders, PINs and tickets in any province. Moving money still
 /// requires the payment password. Each request counts as a new attempt, even with the same idempotency key.
 #[utoipa::path(
-    post, path = "/v1/sessions", tag = "accounts", operation_id = "begin_session", request_body = BeginSession<'_>,
+    post, path = "/v1/sessions", tag = "accounts", operation_id = "create_session", request_body = BeginSession<'_>,
     responses((status = 200, description = "The session", body = NewSession)),
 )]
-async fn begin(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn begin(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.key()?;
     let body: BeginSession<'_> = call.json()?;
     let msisdn = field::msisdn("msisdn", &body.msisdn)?;
     let password = field::password("payment_password", body.payment_password.reveal())?;
     api.admit(msisdn.number())?;
-    if let Some(home_province) = api.home_elsewhere(msisdn)? {
+    if let Some(home_province) = api.remote_home(msisdn)? {
         return api.forward(&call, home_province).await;
     }
     let version = api.home.sign_in(call.caller.clone(), msisdn, password).await?;
-    Ok(response::found(&NewSession::of(&api, SessionOf::Subscriber(msisdn, version))))
+    Ok(response::found(&NewSession::of(&api, SessionHolder::Subscriber(msisdn, version))))
 }
 
 /// The subscriber that a session belongs to.
 #[derive(Serialize, ToSchema)]
-struct SessionHolder {
+struct SessionInfo {
     /// The subscriber's phone number.
     #[schema(example = "18912345678")]
     msisdn: String,
@@ -81,12 +81,14 @@ struct SessionHolder {
 
 /// Get the subscriber of a session.
 #[utoipa::path(
-    get, path = "/v1/sessions/current", tag = "staff", operation_id = "show_session",
-    responses((status = 200, description = "The session is valid", body = SessionHolder)),
+    get, path = "/v1/sessions/current", tag = "staff", operation_id = "get_session",
+    responses((status = 200, description = "The session is valid", body = SessionInfo)),
 )]
-async fn show(call: ApiRequest) -> Answer {
-    let Who::Subscriber(msisdn) = call.caller.who else { return Err(EdgeCode::CredentialNeeded.into()) };
-    Ok(response::found(&SessionHolder { msisdn: msisdn.to_string() }))
+async fn show(call: ApiRequest) -> HandlerResult {
+    let CallerIdentity::Subscriber(msisdn) = call.caller.identity else {
+        return Err(ErrorCode::CredentialNeeded.into());
+    };
+    Ok(response::found(&SessionInfo { msisdn: msisdn.to_string() }))
 }
 
 /// A staff user's credentials.
@@ -113,28 +115,32 @@ struct SignIn<'a> {
     post, path = "/v1/staff-sessions", tag = "staff", operation_id = "sign_in", request_body = SignIn<'_>,
     responses((status = 200, description = "The session", body = NewSession)),
 )]
-async fn sign_in(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn sign_in(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.key()?;
     let body: SignIn<'_> = call.json()?;
     let name = super::name("name", &body.name)?;
-    let address =
-        call.parts.extensions.get::<mpss_http::accept::From>().map(|from| from.0.to_string()).unwrap_or_default();
+    let address = call
+        .parts
+        .extensions
+        .get::<mpss_http::accept::RemoteAddress>()
+        .map(|from| from.0.to_string())
+        .unwrap_or_default();
     api.admit_sign_in(Some(name), &address)?;
     let reply = api
         .staff
         .sign_in(name, body.password.reveal(), body.code.reveal(), &address, call.parts.extensions.get())
         .await?;
-    Ok(response::changed(StatusCode::OK, &NewSession::of(&api, SessionOf::Person(body.name, reply.index)), &reply))
+    Ok(response::changed(StatusCode::OK, &NewSession::of(&api, SessionHolder::User(body.name, reply.index)), &reply))
 }
 
 /// Revoke all sessions of the caller on all nodes.
 #[utoipa::path(
-    post, path = "/v1/staff-sessions/end", tag = "staff", operation_id = "sign_out",
-    responses((status = 200, description = "Signed out", body = ActTaken)),
+    post, path = "/v1/staff-sessions/revoke", tag = "staff", operation_id = "sign_out",
+    responses((status = 200, description = "Signed out", body = OperationResult)),
 )]
-async fn sign_out(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn sign_out(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (name, _, ()) = (call.staff()?.name, call.key()?, call.no_body()?);
-    let command = Verb::ChangePerson(Box::new(ChangePerson { name, change: PersonChange::SignOut }));
+    let command = Command::ChangeUser(Box::new(ChangeUser { name, change: UserChange::SignOut }));
     // No idempotency key: a replayed response would leave a later session valid.
-    act(&api, CallerRequest::without_id(call.caller), command, None).await
+    submit(&api, CallerRequest::without_id(call.caller), command, None).await
 }

@@ -6,20 +6,20 @@ use axum::extract::State;
 use ipnet::IpNet;
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
-use mpss_domain::staff::tokens::EndToken;
-use mpss_domain::staff::{Actor, Holder, MakeToken};
-use mpss_domain::{Money, Verb};
-use mpss_http::approval::ActTaken;
+use mpss_domain::staff::tokens::RevokeToken;
+use mpss_domain::staff::{Actor, CreateToken, Holder};
+use mpss_domain::{Command, Money};
+use mpss_http::approval::OperationResult;
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::staff_keys::{digest, draw_token};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{act, names_of};
+use super::{names_of, submit};
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 const DAYS_MAX: u16 = 730;
@@ -27,9 +27,9 @@ const NETWORKS_MAX: usize = 16;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        route!(list, PeopleLook).unmasked(),
-        route!(create, TokenMake),
-        route!(revoke, TokenEnd | ChannelEnd),
+        route!(list, UserRead).unmasked(),
+        route!(create, TokenCreate),
+        route!(revoke, TokenRevoke | ChannelRevoke),
         route!(set_channel, ChannelSet),
     ]
 }
@@ -55,7 +55,7 @@ struct TokenTerms {
 struct ChannelTerms {
     /// The daily limit of cash top-ups, in yuan. Setting it makes the channel a cash agent.
     #[schema(example = "50000.00")]
-    daily_ceiling: Option<String>,
+    daily_limit: Option<String>,
     /// Validity of the channel's token, 1 to 730 days.
     days: u16,
     /// Allowed source addresses or networks. Empty allows all.
@@ -67,11 +67,11 @@ struct ChannelTerms {
 ///
 /// Replaces the caller's token of the same name.
 #[utoipa::path(
-    put, path = "/v1/tokens/{id}", tag = "staff", operation_id = "make_token", request_body = TokenTerms,
+    put, path = "/v1/tokens/{id}", tag = "staff", operation_id = "create_token", request_body = TokenTerms,
     params(("id" = String, Path, description = "The token's name", example = "nightly")),
-    responses((status = 200, description = "The token, which is shown only once", body = ActTaken)),
+    responses((status = 200, description = "The token, which is shown only once", body = OperationResult)),
 )]
-async fn create(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (maker, key, body) = (call.staff()?.name, call.key()?, call.json::<TokenTerms>()?);
     let holder = Holder::Script { maker, roles: super::roles(&body.roles)? };
     issue(&api, call.request(key, &body), call.param("id"), holder, body.days, &body.from).await
@@ -84,10 +84,11 @@ async fn create(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     put, path = "/v1/channels/{id}", tag = "staff", operation_id = "set_channel", request_body = ChannelTerms,
     params(("id" = String, Path, description = "The channel's name, which is also a cash agent's agent_id", example = "counter-7")), responses(),
 )]
-async fn set_channel(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn set_channel(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (_, key, body) = (call.staff()?, call.key()?, call.json::<ChannelTerms>()?);
-    let cash_a_day = body.daily_ceiling.as_ref().map_or(Ok(Money::ZERO), |text| amount("daily_ceiling", text))?;
-    issue(&api, call.request(key, &body), call.param("id"), Holder::Channel { cash_a_day }, body.days, &body.from).await
+    let daily_cash_limit = body.daily_limit.as_ref().map_or(Ok(Money::ZERO), |text| amount("daily_limit", text))?;
+    issue(&api, call.request(key, &body), call.param("id"), Holder::Channel { daily_cash_limit }, body.days, &body.from)
+        .await
 }
 
 async fn issue(
@@ -97,28 +98,33 @@ async fn issue(
     holder: Holder,
     days: u16,
     from: &[String],
-) -> Answer {
+) -> HandlerResult {
     let (name, days) = (super::name("id", name)?, field::within("days", days, 1..=DAYS_MAX)?);
     field::within("from", from.len(), 0..=NETWORKS_MAX)?;
     let network = |text: &String| text.parse().ok().or_else(|| text.parse::<IpAddr>().ok().map(IpNet::from));
     let from: Option<_> = from.iter().map(|text| network(text).map(|network| network.to_string())).collect();
     let from =
-        from.ok_or_else(|| Problem::field(EdgeCode::InvalidValue, "from", "such as 10.44.9.7 or 10.44.9.0/24"))?;
-    let token = draw_token(api.here(), &*api.context.seams.random);
-    let command = Verb::MakeToken(Box::new(MakeToken { name, digest: digest(&token), holder, from, days }));
-    act(api, request, command, Some(token)).await
+        from.ok_or_else(|| Problem::field(ErrorCode::InvalidValue, "from", "such as 10.44.9.7 or 10.44.9.0/24"))?;
+    let token = draw_token(api.here(), &*api.context.env.random);
+    let command = Command::CreateToken(Box::new(CreateToken { name, digest: digest(&token), holder, from, days }));
+    submit(api, request, command, Some(token)).await
 }
 
 /// Revoke the token of a script or a channel on all nodes.
 #[utoipa::path(
-    post, path = "/v1/tokens/{id}/end", tag = "staff", operation_id = "end_token",
+    post, path = "/v1/tokens/{id}/revoke", tag = "staff", operation_id = "revoke_token",
     params(("id" = String, Path, description = "The token's name", example = "nightly")),
-    responses((status = 200, description = "Revoked", body = ActTaken)),
+    responses((status = 200, description = "Revoked", body = OperationResult)),
 )]
-async fn revoke(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn revoke(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (_, key, ()) = (call.staff()?, call.key()?, call.no_body()?);
-    act(&api, call.request(key, &()), Verb::EndToken(EndToken { name: super::name("id", call.param("id"))? }), None)
-        .await
+    submit(
+        &api,
+        call.request(key, &()),
+        Command::RevokeToken(RevokeToken { name: super::name("id", call.param("id"))? }),
+        None,
+    )
+    .await
 }
 
 /// The token of a script or a channel.
@@ -127,13 +133,13 @@ struct Token {
     /// The token's name.
     name: String,
     /// False if the token has expired or was unused for 60 days, or if its owner is suspended.
-    good: bool,
+    valid: bool,
     /// For a script, the staff user who owns the token.
     maker: Option<String>,
     /// For a script, the token's roles.
     roles: Vec<String>,
     /// For a channel, the daily limit of cash top-ups, in yuan.
-    daily_ceiling: Option<String>,
+    daily_limit: Option<String>,
     /// Allowed source networks. Empty allows all.
     from: Vec<String>,
     /// The time at which the token expires.
@@ -147,21 +153,21 @@ struct Token {
     get, path = "/v1/tokens", tag = "staff", operation_id = "list_tokens",
     responses((status = 200, description = "The tokens, ordered by name", body = Vec<Token>)),
 )]
-async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let _ = (call.staff()?, call.query(&[])?);
     let state = api.context.replica.read_linearizable(Clone::clone).await.map_err(RequestError::from)?;
     let tokens = state.tokens().map(|row| {
-        let (roles, daily_ceiling) = match &row.made.holder {
+        let (roles, daily_limit) = match &row.created.holder {
             Holder::Script { roles, .. } => (names_of(roles), None),
-            Holder::Channel { cash_a_day } => (Vec::new(), Some(cash_a_day.to_string())),
+            Holder::Channel { daily_cash_limit } => (Vec::new(), Some(daily_cash_limit.to_string())),
         };
         Token {
-            name: row.made.name.to_string(),
-            good: state.rights_of(Actor::Token(row.made.name), api.wall()).is_some(),
-            maker: row.made.maker().map(|maker| maker.to_string()),
+            name: row.created.name.to_string(),
+            valid: state.principal_of(Actor::Token(row.created.name), api.wall_time()).is_some(),
+            maker: row.created.maker().map(|maker| maker.to_string()),
             roles,
-            daily_ceiling,
-            from: row.made.from.clone(),
+            daily_limit,
+            from: row.created.from.clone(),
             until: row.until.to_string(),
             used_at: row.used_at.to_string(),
         }

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use mpss_domain::command;
 use mpss_domain::rails::funding::Card;
-use mpss_domain::{Command, Verb};
+use mpss_domain::{Command, CommandEnvelope};
 use mpss_gateways::bank::iso8583::{Institution, SwitchFailure};
 use mpss_gateways::bank::rail::{Acquirer, BankRail};
 use mpss_simulators::bank::{BankSimulator, CardState};
-use mpss_simulators::manner::Manner;
+use mpss_simulators::faults::FaultProfile;
 
 use super::*;
 
@@ -29,31 +29,32 @@ pub(super) fn acquirer() -> Acquirer {
 }
 
 /// Binds a card to a number and returns the bank account.
-pub(super) async fn bound(shop: &Shop, last: u64, pre_freeze: bool) -> String {
+pub(super) async fn bound(api: &TestApi, last: u64, pre_freeze: bool) -> String {
     let card = Card { bank: "01020000".into(), token: TOKEN.into(), last_four: "4567".into(), pre_freeze };
-    let bind = Verb::BindCard(command::BindCard { msisdn: local(last), card, code: CODE });
-    shop.trial.context.replica.propose(Command::internal(bind)).await.expect("bound");
-    let confirm = json!({"msisdn": local(last).to_string(), "code": format!("{CODE:06}"), "payment_password": RIGHT});
-    let confirmed = shop.post("/v1/bindings/confirm", &format!("confirm-{last}"), confirm).await.is(201).json();
+    let bind = Command::BindCard(command::BindCard { msisdn: local(last), card, code: CODE });
+    api.node.context.replica.propose(CommandEnvelope::internal(bind)).await.expect("bound");
+    let confirm =
+        json!({"msisdn": local(last).to_string(), "code": format!("{CODE:06}"), "payment_password": TEST_PASSWORD});
+    let confirmed = api.post("/v1/bindings/confirm", &format!("confirm-{last}"), confirm).await.is(201).json();
     confirmed["account_id"].as_str().unwrap().to_owned()
 }
 
 #[tokio::test(start_paused = true)]
 async fn card_balance_is_queried_at_the_bank() {
-    let mut trial = Trial::start().await;
+    let mut node = TestNode::start().await;
     let bank = Arc::new(BankSimulator::new(1));
-    trial.context.rails.bank = Some(Arc::new(BankRail::new(bank.clone(), acquirer())));
-    let shop = Shop::open_over(trial, |_| {});
-    let account = bound(&shop, 1, false).await;
+    node.context.rails.bank = Some(Arc::new(BankRail::new(bank.clone(), acquirer())));
+    let api = TestApi::with_node(node, |_| {});
+    let account = bound(&api, 1, false).await;
     let path = format!("/v1/accounts/{account}/bank-balance");
 
     let state =
         CardState { balance: mpss_domain::Money::fen(123_456), held: mpss_domain::Money::fen(6_544), blocked: false };
     bank.host.lock().set_card(TOKEN, state);
-    let mut told = shop.get(&path).await.is(200).json();
-    assert!(told["as_of"].take().is_string());
+    let mut response = api.get(&path).await.is(200).json();
+    assert!(response["as_of"].take().is_string());
     assert_eq!(
-        told,
+        response,
         json!({
             "account_id": account, "card_last_four": "4567", "available": "1234.56", "ledger": "1300.00",
             "as_of": null,
@@ -61,17 +62,17 @@ async fn card_balance_is_queried_at_the_bank() {
     );
     // Each request queries the bank again and moves no money.
     bank.host.lock().set_card(TOKEN, CardState { balance: mpss_domain::Money::fen(1), ..state });
-    assert_eq!(shop.get(&path).await.is(200).json()["available"], "0.01");
+    assert_eq!(api.get(&path).await.is(200).json()["available"], "0.01");
 
     bank.host.lock().set_card(TOKEN, CardState { blocked: true, ..state });
-    shop.get(&path).await.problem(422, "card_unusable");
-    bank.temper.behave(Manner { refused: 1_000_000, refusal: "91".into(), ..Manner::default() });
-    shop.get(&path).await.problem(422, "rail_unavailable");
-    bank.temper.behave(Manner { dead: true, ..Manner::default() });
-    shop.get(&path).await.problem(422, "rail_unavailable");
+    api.get(&path).await.problem(422, "card_unusable");
+    bank.faults.set_profile(FaultProfile { refused: 1_000_000, refusal: "91".into(), ..FaultProfile::default() });
+    api.get(&path).await.problem(422, "rail_unavailable");
+    bank.faults.set_profile(FaultProfile { dead: true, ..FaultProfile::default() });
+    api.get(&path).await.problem(422, "rail_unavailable");
 
-    let stored = shop.account(2, 100).await;
-    shop.get(&format!("/v1/accounts/{stored}/bank-balance")).await.problem(422, "account_kind_unsupported");
+    let stored = api.account(2, 100).await;
+    api.get(&format!("/v1/accounts/{stored}/bank-balance")).await.problem(422, "account_kind_unsupported");
     let nobody = "/v1/accounts/A20260101120000000-44-00001/bank-balance";
-    shop.get(nobody).await.problem(404, "account_not_found");
+    api.get(nobody).await.problem(404, "account_not_found");
 }

@@ -2,9 +2,9 @@
 //! API.
 
 use mpss_core::supervision::Tree;
-use mpss_gateways::bank::notices::HttpBankNotices;
+use mpss_gateways::bank::webhooks::HttpBankWebhooks;
 use mpss_simulators::bank::{
-    BindingRequestAnswer, BindingRequestDesk, BindingRequestScenario, HeardBindingRequest, token_of,
+    BindingDecision, BindingRequestScenario, BindingRequestSimulator, ReceivedBindingRequest, token_of,
 };
 use mpss_test_province::{eventually, visitor};
 
@@ -14,40 +14,40 @@ const KEY: [u8; 32] = [9; 32];
 const CARD: &str = "6222021234567890128";
 
 /// A province with a bank that handles binding requests, and the worker that notifies it.
-struct Desk {
-    shop: Shop,
-    bank: BindingRequestDesk,
+struct BindingFixture {
+    api: TestApi,
+    bank: BindingRequestSimulator,
     _end: tokio::sync::watch::Sender<bool>,
     _actors: Tree,
 }
 
-impl Desk {
+impl BindingFixture {
     async fn open() -> Self {
         mpss_runtime::testing::advance_in_steps();
-        let mut trial = Trial::start().await;
-        trial.context.rails.bank_door_key = Some(KEY.as_slice().into());
+        let mut trial = TestNode::start().await;
+        trial.context.rails.bank_inbound_key = Some(KEY.as_slice().into());
         let [node, here] = [(); 2].map(|()| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
         let url_of = |listener: &std::net::TcpListener| format!("http://{}", listener.local_addr().unwrap());
-        let (node_url, url) = (url_of(&node), format!("{}/bank/v1/notices", url_of(&here)));
-        let notices = HttpBankNotices::new(&url, KEY.to_vec(), Duration::from_millis(300));
-        trial.context.rails.bank_notices = Some(Arc::new(notices.unwrap()));
+        let (node_url, url) = (url_of(&node), format!("{}/bank/v1/webhooks", url_of(&here)));
+        let webhooks = HttpBankWebhooks::new(&url, KEY.to_vec(), Duration::from_millis(300));
+        trial.context.rails.bank_webhooks = Some(Arc::new(webhooks.unwrap()));
         trial.home = Home::new(trial.context.clone());
         let actors = trial.actors().await;
         let bank =
-            BindingRequestDesk::new(&node_url, KEY.to_vec()).unwrap().following(trial.context.seams.clock.clone());
-        let shop = Shop::open_over(trial, |_| {});
+            BindingRequestSimulator::new(&node_url, KEY.to_vec()).unwrap().with_clock(trial.context.env.clock.clone());
+        let api = TestApi::with_node(trial, |_| {});
         let (end, ended) = tokio::sync::watch::channel(false);
-        tokio::spawn(mpss_simulators::serve(node, shop.router.clone(), ended.clone()));
+        tokio::spawn(mpss_simulators::serve(node, api.router.clone(), ended.clone()));
         tokio::spawn(mpss_simulators::serve(here, bank.router(), ended));
-        Self { shop, bank, _end: end, _actors: actors }
+        Self { api, bank, _end: end, _actors: actors }
     }
 
-    async fn ask(&self, last: u64, key: &str, card: &str) -> Told {
-        self.shop.post("/v1/bindings", key, binding_request(last, card)).await
+    async fn execute(&self, last: u64, key: &str, card: &str) -> TestResponse {
+        self.api.post("/v1/bindings", key, binding_request(last, card)).await
     }
 
     async fn show(&self, id: &str) -> Value {
-        self.shop.get(&format!("/v1/bindings/{id}")).await.is(200).json()
+        self.api.get(&format!("/v1/bindings/{id}")).await.is(200).json()
     }
 
     /// Waits until a binding request has this status.
@@ -56,15 +56,15 @@ impl Desk {
         let is = |state: &mpss_domain::State| {
             (state.binding_request(binding_request)?.status.name() == status).then_some(())
         };
-        self.shop.trial.until(status, is).await;
+        self.api.node.until(status, is).await;
         let shown = self.show(id).await;
         assert_eq!(shown["status"], status, "{shown}");
         shown
     }
 
-    async fn heard(&self, id: &str) -> HeardBindingRequest {
+    async fn received_by_bank(&self, id: &str) -> ReceivedBindingRequest {
         eventually("the bank has heard", || {
-            self.bank.binding_request(id).is_some_and(|binding_request| binding_request.answered.is_some())
+            self.bank.binding_request(id).is_some_and(|binding_request| binding_request.response.is_some())
         })
         .await;
         self.bank.binding_request(id).unwrap()
@@ -77,64 +77,67 @@ fn binding_request(last: u64, card: &str) -> Value {
 
 #[tokio::test(start_paused = true)]
 async fn card_is_requested_bound_by_the_bank_and_confirmed() {
-    let desk = Desk::open().await;
-    let asked = desk.ask(1, "ask", CARD).await.is(202);
-    let body = asked.json();
-    let id = body["wish_id"].as_str().unwrap().to_owned();
-    assert_eq!(asked.header("location"), Some(&*format!("/v1/bindings/{id}")));
+    let fixture = BindingFixture::open().await;
+    let requested = fixture.execute(1, "ask", CARD).await.is(202);
+    let body = requested.json();
+    let id = body["binding_request_id"].as_str().unwrap().to_owned();
+    assert_eq!(requested.header("location"), Some(&*format!("/v1/bindings/{id}")));
     assert_eq!((&body["status"], &body["card_last_four"]), (&json!("waiting"), &json!("0128")));
-    let shown = desk.until(&id, "bound").await;
-    let heard = desk.heard(&id).await;
-    assert_eq!((heard.notices, heard.card.as_str()), (1, "622202*********0128"));
-    assert_eq!(heard.answered.unwrap().status, 201);
-    assert_eq!(desk.ask(1, "ask", CARD).await.is(202).bytes, asked.bytes, "the response is replayed");
-    desk.ask(1, "ask", "4111111111111111").await.problem(422, "duplicate_request");
+    let shown = fixture.until(&id, "bound").await;
+    let received = fixture.received_by_bank(&id).await;
+    assert_eq!((received.webhooks, received.card.as_str()), (1, "622202*********0128"));
+    assert_eq!(received.response.unwrap().status, 201);
+    assert_eq!(fixture.execute(1, "ask", CARD).await.is(202).bytes, requested.bytes, "the response is replayed");
+    fixture.execute(1, "ask", "4111111111111111").await.problem(422, "duplicate_request");
 
-    let (code, card) = desk.shop.trial.context.replica.read(|state| {
+    let (code, card) = fixture.api.node.context.replica.read(|state| {
         let binding = state.waiting_binding(local(1)).unwrap();
         (binding.code, binding.card.clone())
     });
     assert_eq!((card.last_four.as_str(), card.token.as_str()), ("0128", token_of(CARD).as_str()));
-    let confirm = json!({"msisdn": local(1).to_string(), "code": format!("{code:06}"), "payment_password": RIGHT});
-    assert_eq!(desk.shop.post("/v1/bindings/confirm", "confirm", confirm).await.is(201).json()["kind"], "bank");
+    let confirm =
+        json!({"msisdn": local(1).to_string(), "code": format!("{code:06}"), "payment_password": TEST_PASSWORD});
+    assert_eq!(fixture.api.post("/v1/bindings/confirm", "confirm", confirm).await.is(201).json()["kind"], "bank");
     let binding = shown["binding_id"].as_str().unwrap();
-    eventually("the bank is told", || desk.bank.binding(binding).as_deref() == Some("active")).await;
-    desk.ask(1, "again", CARD).await.problem(422, "account_exists");
+    eventually("the bank is told", || fixture.bank.binding(binding).as_deref() == Some("active")).await;
+    fixture.execute(1, "again", CARD).await.problem(422, "account_exists");
 }
 
 #[tokio::test(start_paused = true)]
 async fn refused_binding_gives_reason_and_can_be_requested_again() {
-    let desk = Desk::open().await;
-    desk.bank.play(BindingRequestScenario { deaf: true, ..BindingRequestScenario::default() });
-    let asked = desk.ask(1, "ask", CARD).await.is(202).json();
-    let id = asked["wish_id"].as_str().unwrap();
-    desk.ask(1, "more", CARD).await.problem(422, "wish_waits");
-    assert_eq!(desk.show(id).await["status"], "waiting", "the bank does not listen yet");
+    let fixture = BindingFixture::open().await;
+    fixture.bank.set_scenario(BindingRequestScenario { unavailable: true, ..BindingRequestScenario::default() });
+    let requested = fixture.execute(1, "ask", CARD).await.is(202).json();
+    let id = requested["binding_request_id"].as_str().unwrap();
+    fixture.execute(1, "more", CARD).await.problem(422, "binding_request_pending");
+    assert_eq!(fixture.show(id).await["status"], "waiting", "the bank does not listen yet");
     // The bank has not received the notification, which is retried until it does.
     let refuses = BindingRequestScenario {
-        answer: BindingRequestAnswer::Refuses,
+        decision: BindingDecision::Refuses,
         reason: "not_the_holder".into(),
         ..BindingRequestScenario::default()
     };
-    desk.bank.play(refuses);
-    let shown = desk.until(id, "refused").await;
+    fixture.bank.set_scenario(refuses);
+    let shown = fixture.until(id, "refused").await;
     assert_eq!(shown["refused_because"], "not_the_holder");
-    assert_eq!(desk.heard(id).await.answered.unwrap().status, 200);
-    let shown = desk.shop.trial.context.replica.read(|state| {
+    assert_eq!(fixture.received_by_bank(id).await.response.unwrap().status, 200);
+    let shown = fixture.api.node.context.replica.read(|state| {
         let binding_request = state.binding_requests().next().unwrap();
         (format!("{binding_request:?}"), binding_request.number.as_bytes().is_empty())
     });
     assert!(!shown.0.contains(CARD) && shown.1, "{shown:?}");
 
-    desk.bank
-        .play(BindingRequestScenario { answer: BindingRequestAnswer::Silent, ..BindingRequestScenario::default() });
-    let again = desk.ask(1, "again", CARD).await.is(202).json();
-    desk.until(again["wish_id"].as_str().unwrap(), "told").await;
+    fixture.bank.set_scenario(BindingRequestScenario {
+        decision: BindingDecision::Silent,
+        ..BindingRequestScenario::default()
+    });
+    let again = fixture.execute(1, "again", CARD).await.is(202).json();
+    fixture.until(again["binding_request_id"].as_str().unwrap(), "acknowledged").await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn invalid_card_number_is_rejected_and_not_echoed() {
-    let desk = Desk::open().await;
+    let fixture = BindingFixture::open().await;
     for (field, value, code) in [
         ("card_number", json!("6222021234567890129"), "invalid_value"),
         ("card_number", json!("62220212345"), "invalid_value"),
@@ -145,46 +148,47 @@ async fn invalid_card_number_is_rejected_and_not_echoed() {
     ] {
         let mut body = binding_request(1, CARD);
         body[field] = value.clone();
-        let told = desk.shop.post("/v1/bindings", "bad", body).await;
-        assert_eq!(told.problem(400, code).as_deref(), Some(field));
-        let text = String::from_utf8_lossy(&told.bytes).into_owned();
+        let response = fixture.api.post("/v1/bindings", "bad", body).await;
+        assert_eq!(response.problem(400, code).as_deref(), Some(field));
+        let text = String::from_utf8_lossy(&response.bytes).into_owned();
         assert!(!text.contains("62220212345"), "{text}");
     }
-    desk.shop.get("/v1/bindings/Q20260101120000000-44-00001").await.problem(404, "wish_not_found");
+    fixture.api.get("/v1/bindings/Q20260101120000000-44-00001").await.problem(404, "binding_request_not_found");
     // A request for another province's subscriber is forwarded.
     let mut body = binding_request(1, CARD);
     body["msisdn"] = json!(visitor(1).to_string());
-    desk.shop.post("/v1/bindings", "there", body).await.is(404);
-    assert_eq!(desk.shop.elsewhere.calls().len(), 1);
+    fixture.api.post("/v1/bindings", "there", body).await.is(404);
+    assert_eq!(fixture.api.peers.calls().len(), 1);
     // Binding needs a bank to notify and a key to encrypt the card number.
-    let nobody = desk.shop.beside(|context| context.rails.bank_notices = None);
-    ask(&nobody, Asking::post("/v1/bindings", "n", &binding_request(1, CARD)).subscriber(local(1)))
+    let nobody = fixture.api.second_node(|context| context.rails.bank_webhooks = None);
+    execute(&nobody, TestRequest::post("/v1/bindings", "n", &binding_request(1, CARD)).subscriber(local(1)))
         .await
         .problem(422, "rail_unavailable");
-    let open = desk.shop.beside(|context| context.pins = None);
-    ask(&open, Asking::post("/v1/bindings", "n", &binding_request(1, CARD)).subscriber(local(1)))
+    let open = fixture.api.second_node(|context| context.pins = None);
+    execute(&open, TestRequest::post("/v1/bindings", "n", &binding_request(1, CARD)).subscriber(local(1)))
         .await
-        .problem(422, "vault_closed");
+        .problem(422, "vault_not_configured");
 }
 
 #[tokio::test(start_paused = true)]
 async fn only_the_bank_can_respond_to_binding_request() {
-    let desk = Desk::open().await;
-    let path = "/v1/bank/wishes/Q20260101120000000-44-00001/refusal";
-    let body = json!({"reason": "not_said"});
-    desk.shop.post(path, "u", body.clone()).await.problem(401, "bad_signature");
-    let signed = |asking: Asking| {
-        let at = desk.shop.trial.context.seams.clock.wall_ms();
-        let signature = mpss_secrets::shared_key_signature::signed(&KEY, at, asking.method, &asking.path, &asking.body);
-        asking.header("mpss-signature", signature)
+    let fixture = BindingFixture::open().await;
+    let path = "/v1/bank/binding-requests/Q20260101120000000-44-00001/refusal";
+    let body = json!({"reason": "unspecified"});
+    fixture.api.post(path, "u", body.clone()).await.problem(401, "bad_signature");
+    let signed = |request: TestRequest| {
+        let at = fixture.api.node.context.env.clock.wall_ms();
+        let signature =
+            mpss_secrets::shared_key_signature::signed(&KEY, at, request.method, &request.path, &request.body);
+        request.header("mpss-signature", signature)
     };
-    desk.shop.ask(signed(Asking::post(path, "s", &body))).await.problem(404, "wish_not_found");
-    let told = desk.shop.ask(signed(Asking::post(path, "w", &json!({"reason": "bored"})))).await;
-    assert_eq!(told.problem(400, "invalid_choice").as_deref(), Some("reason"));
+    fixture.api.execute(signed(TestRequest::post(path, "s", &body))).await.problem(404, "binding_request_not_found");
+    let response = fixture.api.execute(signed(TestRequest::post(path, "w", &json!({"reason": "bored"})))).await;
+    assert_eq!(response.problem(400, "invalid_choice").as_deref(), Some("reason"));
     let bind = json!({
         "msisdn": local(1).to_string(), "bank": "01020000", "card_token": token_of(CARD), "card_last_four": "0128",
-        "mode": "real_time", "holder_checked": true, "wish_id": "Q20260101120000000-44-00001",
+        "mode": "real_time", "holder_checked": true, "binding_request_id": "Q20260101120000000-44-00001",
     });
-    let told = desk.shop.ask(signed(Asking::post("/v1/bank/bindings", "b", &bind))).await;
-    assert_eq!(told.problem(422, "wish_not_found").as_deref(), Some("wish_id"));
+    let response = fixture.api.execute(signed(TestRequest::post("/v1/bank/bindings", "b", &bind))).await;
+    assert_eq!(response.problem(422, "binding_request_not_found").as_deref(), Some("binding_request_id"));
 }

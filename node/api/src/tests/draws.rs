@@ -1,12 +1,12 @@
 //! Draws of a lottery, through the public API.
 
-use mpss_domain::{Command, Verb};
+use mpss_domain::{Command, CommandEnvelope};
 
 use super::*;
 
-impl Shop {
+impl TestApi {
     async fn lottery(&self) -> String {
-        let sp = json!({"name": "lottery", "notice_url": "http://lottery"});
+        let sp = json!({"name": "lottery", "webhook_url": "http://lottery"});
         let sp = self.post("/v1/sps", "lottery", sp).await.is(201).json();
         let upload = json!({
             "sp_id": sp["sp_id"], "title": "双色球", "application": "lottery", "scope": "local", "price": "2.00",
@@ -20,27 +20,27 @@ impl Shop {
         product
     }
 
-    async fn put_draw(&self, product: &str, key: &str, body: Value) -> Told {
-        self.ask(Asking::change("PUT", format!("/v1/products/{product}/draw"), key, &body)).await
+    async fn put_draw(&self, product: &str, key: &str, body: Value) -> TestResponse {
+        self.execute(TestRequest::change("PUT", format!("/v1/products/{product}/draw"), key, &body)).await
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn bets_belong_to_the_open_draw() {
-    let shop = Shop::open().await;
-    shop.account(1, 100).await;
-    let product = shop.lottery().await;
+    let api = TestApi::open().await;
+    api.account(1, 100).await;
+    let product = api.lottery().await;
     let path = format!("/v1/products/{product}/draw");
-    shop.get(&path).await.problem(404, "draw_not_found");
-    let before = shop.post("/v1/orders", "before", purchase(1, &product)).await.is(201).json();
+    api.get(&path).await.problem(404, "draw_not_found");
+    let before = api.post("/v1/orders", "before", purchase(1, &product)).await.is(201).json();
     assert_eq!(before.get("draw_id"), None);
 
     let draw = json!({"draw_id": "26130", "closes_at": "2099-01-01T00:00:00Z"});
-    let opened = shop.put_draw(&product, "open", draw.clone()).await.is(200);
-    assert_eq!(shop.put_draw(&product, "open", draw).await.is(200).bytes, opened.bytes);
-    let shown = shop.get(&path).await.is(200).json();
+    let opened = api.put_draw(&product, "open", draw.clone()).await.is(200);
+    assert_eq!(api.put_draw(&product, "open", draw).await.is(200).bytes, opened.bytes);
+    let shown = api.get(&path).await.is(200).json();
     assert_eq!((&shown["draw_id"], &shown["closes_at"]), (&json!("26130"), &json!("2099-01-01T00:00:00.000Z")));
-    let bet = shop.post("/v1/orders", "bet", purchase(1, &product)).await.is(201).json();
+    let bet = api.post("/v1/orders", "bet", purchase(1, &product)).await.is(201).json();
     assert_eq!(bet["draw_id"], "26130");
 
     for (field, value, code) in [
@@ -50,38 +50,38 @@ async fn bets_belong_to_the_open_draw() {
     ] {
         let mut body = json!({"draw_id": "26131", "closes_at": "2099-01-01T00:00:00Z"});
         body[field] = value;
-        assert_eq!(shop.put_draw(&product, "bad", body).await.problem(400, code).as_deref(), Some(field));
+        assert_eq!(api.put_draw(&product, "bad", body).await.problem(400, code).as_deref(), Some(field));
     }
     let past = json!({"draw_id": "26131", "closes_at": "2020-01-01T00:00:00Z"});
-    let told = shop.put_draw(&product, "past", past.clone()).await;
-    assert_eq!(told.problem(422, "draw_in_past").as_deref(), Some("closes_at"));
-    let other = shop.product(Scope::Local).await;
+    let response = api.put_draw(&product, "past", past.clone()).await;
+    assert_eq!(response.problem(422, "draw_in_past").as_deref(), Some("closes_at"));
+    let other = api.product(Scope::Local).await;
     let nothing = "G20260101120000000-44-00001";
-    shop.put_draw(nothing, "no", past).await.problem(404, "product_not_found");
-    shop.get(&format!("/v1/products/{nothing}/draw")).await.problem(404, "product_not_found");
-    shop.get(&format!("/v1/products/{other}/draw")).await.problem(404, "draw_not_found");
+    api.put_draw(nothing, "no", past).await.problem(404, "product_not_found");
+    api.get(&format!("/v1/products/{nothing}/draw")).await.problem(404, "product_not_found");
+    api.get(&format!("/v1/products/{other}/draw")).await.problem(404, "draw_not_found");
 }
 
 #[tokio::test(start_paused = true)]
 async fn cancelled_draw_refunds_every_bet() {
-    let shop = Shop::open().await;
-    let account = shop.account(1, 100).await;
-    let product = shop.lottery().await;
+    let api = TestApi::open().await;
+    let account = api.account(1, 100).await;
+    let product = api.lottery().await;
     let path = format!("/v1/products/{product}/draw");
-    shop.put_draw(&product, "open", json!({"draw_id": "26130", "closes_at": "2099-01-01T00:00:00Z"})).await.is(200);
-    shop.post("/v1/orders", "bet", purchase(1, &product)).await.is(201);
-    let balance = async || shop.get(&format!("/v1/accounts/{account}")).await.is(200).json()["balance"].clone();
+    api.put_draw(&product, "open", json!({"draw_id": "26130", "closes_at": "2099-01-01T00:00:00Z"})).await.is(200);
+    api.post("/v1/orders", "bet", purchase(1, &product)).await.is(201);
+    let balance = async || api.get(&format!("/v1/accounts/{account}")).await.is(200).json()["balance"].clone();
     assert_eq!(balance().await, "98.00");
 
     let cancel = json!({"draw_id": "26130"});
     let unknown = json!({"draw_id": "26131"});
-    shop.post(&format!("{path}/cancel"), "unknown", unknown).await.problem(404, "draw_unknown");
-    let told = shop.post(&format!("{path}/cancel"), "cancel", cancel.clone()).await.is(200);
-    assert_eq!((&told.json()["product_id"], &told.json()["draw_id"]), (&json!(product), &json!("26130")));
-    assert_eq!(shop.post(&format!("{path}/cancel"), "cancel", cancel).await.is(200).bytes, told.bytes);
-    assert!(shop.get(&path).await.is(200).json()["cancelled_at"].is_string());
-    let late = shop.post("/v1/orders", "late", purchase(1, &product)).await;
+    api.post(&format!("{path}/cancel"), "unknown", unknown).await.problem(404, "draw_unknown");
+    let response = api.post(&format!("{path}/cancel"), "cancel", cancel.clone()).await.is(200);
+    assert_eq!((&response.json()["product_id"], &response.json()["draw_id"]), (&json!(product), &json!("26130")));
+    assert_eq!(api.post(&format!("{path}/cancel"), "cancel", cancel).await.is(200).bytes, response.bytes);
+    assert!(api.get(&path).await.is(200).json()["cancelled_at"].is_string());
+    let late = api.post("/v1/orders", "late", purchase(1, &product)).await;
     late.problem(422, "draw_closed");
-    shop.trial.context.replica.propose(Command::internal(Verb::Tick)).await.unwrap();
+    api.node.context.replica.propose(CommandEnvelope::internal(Command::Tick)).await.unwrap();
     assert_eq!(balance().await, "100.00");
 }

@@ -77,7 +77,7 @@ const FIELDS: [&str; 29] = [
     "amount",
     "card_pin",
     "name",
-    "notice_url",
+    "webhook_url",
     "sp_id",
     "title",
     "application",
@@ -112,7 +112,7 @@ fn body() -> impl Strategy<Value = Vec<u8>> {
     ]
 }
 
-fn asking() -> impl Strategy<Value = Asking> {
+fn any_request() -> impl Strategy<Value = TestRequest> {
     let routes: Vec<(&'static str, &'static str)> = vec![
         ("POST", "/v1/accounts"),
         ("PATCH", "/v1/accounts/{}"),
@@ -151,22 +151,22 @@ fn asking() -> impl Strategy<Value = Asking> {
     (proptest::sample::select(routes), nasty_text(), body(), media, key).prop_map(
         |((method, path), hole, body, media, key)| {
             let hole: String = hole.bytes().map(|byte| format!("%{byte:02X}")).collect();
-            let asking =
-                Asking { method, path: path.replace("{}", &hole), headers: Vec::new(), body, subscriber: None };
-            asking.header("content-type", media).header("idempotency-key", key)
+            let request =
+                TestRequest { method, path: path.replace("{}", &hole), headers: Vec::new(), body, subscriber: None };
+            request.header("content-type", media).header("idempotency-key", key)
         },
     )
 }
 
-fn check(told: &Told, question: bool) -> Result<(), TestCaseError> {
-    let status = told.status.as_u16();
-    prop_assert!(status < 500, "{status}: {}", String::from_utf8_lossy(&told.bytes));
+fn check(response: &TestResponse, is_read: bool) -> Result<(), TestCaseError> {
+    let status = response.status.as_u16();
+    prop_assert!(status < 500, "{status}: {}", String::from_utf8_lossy(&response.bytes));
     if status < 400 {
-        prop_assert!(question, "something was done: {}", String::from_utf8_lossy(&told.bytes));
+        prop_assert!(is_read, "something was done: {}", String::from_utf8_lossy(&response.bytes));
         return Ok(());
     }
-    prop_assert_eq!(told.header("content-type"), Some("application/problem+json"));
-    let body = told.json();
+    prop_assert_eq!(response.header("content-type"), Some("application/problem+json"));
+    let body = response.json();
     prop_assert!(body["code"].is_string() && body["number"].is_u64() && body["title"].is_string(), "{}", body);
     let blamed = ["wrong_type", "malformed_json", "nothing_to_change", "unsupported_media_type"];
     if status == 400 && !blamed.contains(&body["code"].as_str().unwrap()) {
@@ -178,16 +178,16 @@ fn check(told: &Told, question: bool) -> Result<(), TestCaseError> {
 #[test]
 fn arbitrary_input_is_rejected_with_a_code_and_moves_no_money() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
-    let shop = runtime.block_on(Shop::open());
-    runtime.block_on(shop.account(1, 10));
-    let balance = runtime.block_on(shop.get("/v1/trial-balance")).json();
+    let api = runtime.block_on(TestApi::open());
+    runtime.block_on(api.account(1, 10));
+    let balance = runtime.block_on(api.get("/v1/trial-balance")).json();
     let mut runner = TestRunner::new(Config { cases: cases(), failure_persistence: None, ..Config::default() });
-    let result = runner.run(&asking(), |asking| {
-        let question = asking.method == "GET";
-        check(&runtime.block_on(shop.ask(asking)), question)
+    let result = runner.run(&any_request(), |request| {
+        let is_read = request.method == "GET";
+        check(&runtime.block_on(api.execute(request)), is_read)
     });
     result.unwrap();
-    let after = runtime.block_on(shop.get("/v1/trial-balance")).json();
+    let after = runtime.block_on(api.get("/v1/trial-balance")).json();
     assert_eq!((&after["accounts"], &after["debits"]), (&balance["accounts"], &balance["debits"]));
-    assert_eq!(shop.trial.context.replica.read(|state| state.row_counts().accounts), 1);
+    assert_eq!(api.node.context.replica.read(|state| state.row_counts().accounts), 1);
 }

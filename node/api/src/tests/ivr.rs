@@ -1,6 +1,6 @@
 //! IVR calls from voice gateways, step by step.
 
-use mpss_domain::{AccountKind, AccountSelector, AccountStatus, Effect, EffectId, SmsText, State};
+use mpss_domain::{AccountKind, AccountSelector, AccountStatus, Effect, EffectId, SmsContent, State};
 use mpss_test_province::visitor;
 
 use super::*;
@@ -10,26 +10,26 @@ const OTHER_KEY: [u8; 32] = [0x7d; 32];
 const WRONG: &str = "591837";
 
 /// Starts a province with two voice gateways.
-async fn shop() -> Shop {
-    shop_with(|_| {}).await
+async fn ivr_api() -> TestApi {
+    ivr_api_with(|_| {}).await
 }
 
-async fn shop_with(change: impl FnOnce(&mut mpss_config::Settings)) -> Shop {
-    let mut trial = Trial::start().await;
-    let mut settings = mpss_config::Settings::clone(&trial.context.settings);
+async fn ivr_api_with(change: impl FnOnce(&mut mpss_config::Settings)) -> TestApi {
+    let mut node = TestNode::start().await;
+    let mut settings = mpss_config::Settings::clone(&node.context.settings);
     settings.ivr.state_key = hex::encode([0x6e; 32]);
     settings.ivr.operator = "10000".into();
     for (name, key) in [("gz_1", KEY), ("gz_2", OTHER_KEY)] {
         settings.ivr_gateways.insert(name.into(), mpss_config::IvrGatewaySettings { key: hex::encode(key) });
     }
     change(&mut settings);
-    trial.context.settings = Arc::new(settings);
-    Shop::open_over(trial, |_| {})
+    node.context.settings = Arc::new(settings);
+    TestApi::with_node(node, |_| {})
 }
 
 /// A gateway's state of a call.
 #[derive(Debug, Clone)]
-struct Caller {
+struct GatewayCall {
     call: String,
     from: String,
     started_at: String,
@@ -37,7 +37,7 @@ struct Caller {
     state: Option<String>,
 }
 
-impl Caller {
+impl GatewayCall {
     fn body(&self, digits: Option<&str>) -> Value {
         let mut body =
             json!({"caller": self.from, "called": "10001", "started_at": self.started_at, "step": self.step});
@@ -55,25 +55,25 @@ impl Caller {
     }
 }
 
-impl Shop {
-    fn signed_step(&self, path: &str, body: &Value, with: &[u8]) -> Asking {
-        let now = self.trial.context.seams.clock.wall_ms();
+impl TestApi {
+    fn signed_step(&self, path: &str, body: &Value, counterparty: &[u8]) -> TestRequest {
+        let now = self.node.context.env.clock.wall_ms();
         let bytes = serde_json::to_vec(body).unwrap();
-        let signature = mpss_secrets::shared_key_signature::signed(with, now, "POST", path, &bytes);
-        Asking::post(path, "any", body).header("mpss-signature", signature)
+        let signature = mpss_secrets::shared_key_signature::signed(counterparty, now, "POST", path, &bytes);
+        TestRequest::post(path, "any", body).header("mpss-signature", signature)
     }
 
-    fn rings(&self, call: &str, from: impl std::fmt::Display) -> Caller {
-        let started_at = mpss_domain::LogTime(self.trial.context.seams.clock.wall_ms()).to_string();
-        Caller { call: call.into(), from: from.to_string(), started_at, step: 1, state: None }
+    fn start_call(&self, call: &str, from: impl std::fmt::Display) -> GatewayCall {
+        let started_at = mpss_domain::LogTime(self.node.context.env.clock.wall_ms()).to_string();
+        GatewayCall { call: call.into(), from: from.to_string(), started_at, step: 1, state: None }
     }
 
-    async fn steps(&self, caller: &Caller, digits: Option<&str>) -> Told {
-        self.ask(self.signed_step(&caller.path(), &caller.body(digits), &KEY)).await
+    async fn steps(&self, caller: &GatewayCall, digits: Option<&str>) -> TestResponse {
+        self.execute(self.signed_step(&caller.path(), &caller.body(digits), &KEY)).await
     }
 
     /// Enters the keys in turn. Returns the prompt ids of the last response, and that response.
-    async fn plays(&self, caller: &mut Caller, keys: &[&str]) -> (Vec<String>, Value) {
+    async fn enter_keys(&self, caller: &mut GatewayCall, keys: &[&str]) -> (Vec<String>, Value) {
         let first = (caller.step == 1).then_some(None);
         let mut last = Value::Null;
         for digits in first.into_iter().chain(keys.iter().map(|digits| Some(*digits))) {
@@ -87,152 +87,156 @@ impl Shop {
 
     fn account_is(&self, last: u64) -> AccountStatus {
         let stored = AccountSelector::Kind(AccountKind::StoredValue);
-        self.trial.context.replica.read(|state| state.select_account(local(last), stored).unwrap().status)
+        self.node.context.replica.read(|state| state.select_account(local(last), stored).unwrap().status)
     }
 
     fn failures(&self, last: u64) -> u8 {
-        self.trial.context.replica.read(|state| state.subscriber(local(last)).unwrap().credential.failures)
+        self.node.context.replica.read(|state| state.subscriber(local(last)).unwrap().credential.failures)
     }
 
     /// Returns the state that a step can change. A repeated step adds a log entry but changes none of it.
-    fn moved(&self, last: u64) -> (AccountStatus, u8, usize) {
-        (self.account_is(last), self.failures(last), self.texts_about(|_| true))
+    fn changeable_state(&self, last: u64) -> (AccountStatus, u8, usize) {
+        (self.account_is(last), self.failures(last), self.sms_count(|_| true))
     }
 
-    fn texts_about(&self, wanted: fn(&SmsText) -> bool) -> usize {
+    fn sms_count(&self, wanted: fn(&SmsContent) -> bool) -> usize {
         let count = |state: &State| {
             let rows = state.effects_from(EffectId(0));
-            rows.filter(|row| matches!(&row.effect, Effect::Sms { text, .. } if wanted(text))).count()
+            rows.filter(|row| matches!(&row.effect, Effect::Sms { content, .. } if wanted(content))).count()
         };
-        self.trial.context.replica.read(count)
+        self.node.context.replica.read(count)
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn caller_is_the_actor_of_a_steps_change() {
-    let shop = shop().await;
-    shop.account(1, 50).await;
-    let mut call = shop.rings("c-1", local(1));
-    let ((says, _), proposals) = proposals(shop.plays(&mut call, &["1", "2", RIGHT])).await;
+    let api = ivr_api().await;
+    api.account(1, 50).await;
+    let mut call = api.start_call("c-1", local(1));
+    let ((says, _), proposals) = proposals(api.enter_keys(&mut call, &["1", "2", TEST_PASSWORD])).await;
     assert_eq!(says[0], "account_frozen");
     assert_eq!(proposals, ["a subscriber, by calling number: FreezeAccount"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn caller_gets_balance_freezes_and_unfreezes_with_sms_notifications() {
-    let shop = shop().await;
-    shop.account(1, 50).await;
-    let mut call = shop.rings("c-1", local(1));
-    let (says, answer) = shop.plays(&mut call, &["1", "1"]).await;
+    let api = ivr_api().await;
+    api.account(1, 50).await;
+    let mut call = api.start_call("c-1", local(1));
+    let (says, response) = api.enter_keys(&mut call, &["1", "1"]).await;
     assert_eq!(says, ["account_virtual", "status_active", "available", "amount", "menu", "menu_operator"]);
-    assert_eq!((&answer["prompts"][3]["value"], &answer["prompts"][3]["text"]), (&json!("50.00"), &json!("50.00元。")));
-    assert_eq!((&answer["language"], &answer["next"]), (&json!("zh-CN"), &json!("collect")));
-    let (says, answer) = shop.plays(&mut call, &["2"]).await;
-    assert_eq!((says, &answer["collect"]["digits_max"]), (vec!["enter_password".to_owned()], &json!(6)));
-    assert_eq!(answer["collect"]["secret"], json!(true));
-    let (says, answer) = shop.plays(&mut call, &[&format!("{RIGHT}#")]).await;
-    assert_eq!(says[0], "account_frozen", "{answer}");
-    assert_eq!(shop.account_is(1), AccountStatus::Frozen { until: None });
-    assert_eq!(shop.texts_about(|text| matches!(text, SmsText::AccountFrozen { .. })), 1, "an SMS is sent too");
-    let (says, _) = shop.plays(&mut call, &["3", RIGHT]).await;
-    assert_eq!(says[0], "account_thawed");
-    assert_eq!(shop.account_is(1), AccountStatus::Active);
-    assert_eq!(shop.texts_about(|text| matches!(text, SmsText::AccountThawed { .. })), 1);
-    let (says, answer) = shop.plays(&mut call, &["0"]).await;
-    assert_eq!((says, &answer["transfer_to"]), (vec!["put_through".to_owned()], &json!("10000")));
-    assert!(answer["state"].is_null());
+    assert_eq!(
+        (&response["prompts"][3]["value"], &response["prompts"][3]["text"]),
+        (&json!("50.00"), &json!("50.00元。"))
+    );
+    assert_eq!((&response["language"], &response["next"]), (&json!("zh-CN"), &json!("collect")));
+    let (says, response) = api.enter_keys(&mut call, &["2"]).await;
+    assert_eq!((says, &response["collect"]["digits_max"]), (vec!["enter_password".to_owned()], &json!(6)));
+    assert_eq!(response["collect"]["secret"], json!(true));
+    let (says, response) = api.enter_keys(&mut call, &[&format!("{TEST_PASSWORD}#")]).await;
+    assert_eq!(says[0], "account_frozen", "{response}");
+    assert_eq!(api.account_is(1), AccountStatus::Frozen { until: None });
+    assert_eq!(api.sms_count(|text| matches!(text, SmsContent::AccountFrozen { .. })), 1, "an SMS is sent too");
+    let (says, _) = api.enter_keys(&mut call, &["3", TEST_PASSWORD]).await;
+    assert_eq!(says[0], "account_unfrozen");
+    assert_eq!(api.account_is(1), AccountStatus::Active);
+    assert_eq!(api.sms_count(|text| matches!(text, SmsContent::AccountUnfrozen { .. })), 1);
+    let (says, response) = api.enter_keys(&mut call, &["0"]).await;
+    assert_eq!((says, &response["transfer_to"]), (vec!["put_through".to_owned()], &json!("10000")));
+    assert!(response["state"].is_null());
     // A caller without an account, in English.
-    let (says, answer) = shop.plays(&mut shop.rings("c-2", local(2)), &["2", "1"]).await;
-    assert_eq!((says[0].as_str(), &answer["language"]), ("no_accounts", &json!("en-US")));
+    let (says, response) = api.enter_keys(&mut api.start_call("c-2", local(2)), &["2", "1"]).await;
+    assert_eq!((says[0].as_str(), &response["language"]), ("no_accounts", &json!("en-US")));
 }
 
 #[tokio::test(start_paused = true)]
 async fn repeated_step_gets_same_response_and_has_no_effect() {
-    let shop = shop().await;
-    shop.account(1, 50).await;
-    let mut call = shop.rings("c-1", local(1));
-    for digits in [None, Some("1"), Some("2"), Some(WRONG), Some(RIGHT), Some("9")] {
-        let first = shop.steps(&call, digits).await.is(200);
-        let moved = shop.moved(1);
+    let api = ivr_api().await;
+    api.account(1, 50).await;
+    let mut call = api.start_call("c-1", local(1));
+    for digits in [None, Some("1"), Some("2"), Some(WRONG), Some(TEST_PASSWORD), Some("9")] {
+        let first = api.steps(&call, digits).await.is(200);
+        let summary = api.changeable_state(1);
         for _ in 0..2 {
-            let again = shop.steps(&call, digits).await.is(200);
+            let again = api.steps(&call, digits).await.is(200);
             assert_eq!(again.bytes, first.bytes, "step {}", call.step);
         }
         // The input of the repetition is ignored, because a step is executed once.
-        if matches!(digits, Some(WRONG | RIGHT)) {
-            let other = if digits == Some(WRONG) { RIGHT } else { WRONG };
-            assert_eq!(shop.steps(&call, Some(other)).await.is(200).bytes, first.bytes);
+        if matches!(digits, Some(WRONG | TEST_PASSWORD)) {
+            let other = if digits == Some(WRONG) { TEST_PASSWORD } else { WRONG };
+            assert_eq!(api.steps(&call, Some(other)).await.is(200).bytes, first.bytes);
         }
-        assert_eq!(shop.moved(1), moved, "step {} again", call.step);
+        assert_eq!(api.changeable_state(1), summary, "step {} again", call.step);
         call.step += 1;
         call.state = first.json()["state"].as_str().map(str::to_owned);
     }
-    assert_eq!(shop.account_is(1), AccountStatus::Frozen { until: None });
-    assert_eq!(shop.texts_about(|text| matches!(text, SmsText::AccountFrozen { .. })), 1);
+    assert_eq!(api.account_is(1), AccountStatus::Frozen { until: None });
+    assert_eq!(api.sms_count(|text| matches!(text, SmsContent::AccountFrozen { .. })), 1);
     // Another node, the next step, and the last one once more.
-    let beside = shop.beside(|_| {});
-    let asking = shop.signed_step(&call.path(), &call.body(Some("1")), &KEY);
-    assert_eq!(ask(&beside, asking).await.is(200).json()["prompts"][1]["id"], "status_frozen");
+    let beside = api.second_node(|_| {});
+    let request = api.signed_step(&call.path(), &call.body(Some("1")), &KEY);
+    assert_eq!(execute(&beside, request).await.is(200).json()["prompts"][1]["id"], "status_frozen");
 }
 
 #[tokio::test(start_paused = true)]
 async fn wrong_passwords_count_and_lock_over_ivr() {
-    let shop = shop().await;
-    shop.account(1, 50).await;
-    let mut call = shop.rings("c-1", local(1));
-    let (says, answer) = shop.plays(&mut call, &["1", "2", WRONG, WRONG, WRONG]).await;
-    assert_eq!((says, &answer["next"]), (vec!["refusal.wrong_password".into(), "goodbye".into()], &json!("hang_up")));
-    assert_eq!(shop.failures(1), 3);
-    let mut call = shop.rings("c-2", local(1));
-    let (says, _) = shop.plays(&mut call, &["1", "2", WRONG, WRONG]).await;
+    let api = ivr_api().await;
+    api.account(1, 50).await;
+    let mut call = api.start_call("c-1", local(1));
+    let (says, response) = api.enter_keys(&mut call, &["1", "2", WRONG, WRONG, WRONG]).await;
+    assert_eq!((says, &response["next"]), (vec!["refusal.wrong_password".into(), "goodbye".into()], &json!("hang_up")));
+    assert_eq!(api.failures(1), 3);
+    let mut call = api.start_call("c-2", local(1));
+    let (says, _) = api.enter_keys(&mut call, &["1", "2", WRONG, WRONG]).await;
     assert!(says[0].starts_with("refusal."), "{says:?}");
     // While it is locked, the right password is refused too.
-    let (says, _) = shop.plays(&mut shop.rings("c-3", local(1)), &["1", "2", RIGHT]).await;
+    let (says, _) = api.enter_keys(&mut api.start_call("c-3", local(1)), &["1", "2", TEST_PASSWORD]).await;
     assert_eq!(says, ["refusal.password_locked", "goodbye"]);
-    assert_eq!(shop.account_is(1), AccountStatus::Active);
+    assert_eq!(api.account_is(1), AccountStatus::Active);
 }
 
 #[tokio::test(start_paused = true)]
 async fn purchase_is_confirmed_with_sms_code_over_ivr() {
-    let shop = shop().await;
-    let account = shop.account(1, 10).await;
-    let product = shop.product(Scope::Local).await;
+    let api = ivr_api().await;
+    let account = api.account(1, 10).await;
+    let product = api.product(Scope::Local).await;
     let mut body = purchase(1, &product);
     body.as_object_mut().unwrap().remove("payment_password");
     body["confirm_by_sms"] = json!(true);
-    let order = shop.post("/v1/orders", "ask", body.clone()).await.is(201).json();
+    let order = api.post("/v1/orders", "ask", body.clone()).await.is(201).json();
     let order = order["order_id"].as_str().unwrap().to_owned();
-    let code = shop.code_sent();
+    let code = api.code_sent();
     let wrong = format!("{:06}", (code.parse::<u32>().unwrap() + 1) % 1_000_000);
-    let mut call = shop.rings("c-1", local(1));
-    let (says, _) = shop.plays(&mut call, &["1", "4", "1", &wrong]).await;
+    let mut call = api.start_call("c-1", local(1));
+    let (says, _) = api.enter_keys(&mut call, &["1", "4", "1", &wrong]).await;
     assert_eq!(says, ["refusal.wrong_code", "enter_code"]);
-    let (says, answer) = shop.plays(&mut call, &[&code]).await;
-    assert_eq!(says[..4], ["purchase_agreed", "name", "amount", "result_by_text"]);
-    assert_eq!(answer["prompts"][2]["value"], json!("1.00"));
-    assert_eq!(shop.get(&format!("/v1/orders/{order}")).await.is(200).json()["status"], "delivering");
-    let (says, _) = shop.plays(&mut call, &["4", "1", &code]).await;
+    let (says, response) = api.enter_keys(&mut call, &[&code]).await;
+    assert_eq!(says[..4], ["purchase_agreed", "name", "amount", "result_by_sms"]);
+    assert_eq!(response["prompts"][2]["value"], json!("1.00"));
+    assert_eq!(api.get(&format!("/v1/orders/{order}")).await.is(200).json()["status"], "delivering");
+    let (says, _) = api.enter_keys(&mut call, &["4", "1", &code]).await;
     assert_eq!(says[0], "refusal.nothing_to_confirm");
-    assert_eq!(shop.get(&format!("/v1/accounts/{account}")).await.is(200).json()["balance"], "9.00");
+    assert_eq!(api.get(&format!("/v1/accounts/{account}")).await.is(200).json()["balance"], "9.00");
     // Declining works too.
-    let order = shop.post("/v1/orders", "ask-2", body).await.is(201).json()["order_id"].as_str().unwrap().to_owned();
-    let (says, _) = shop.plays(&mut call, &["4", "2", &shop.code_sent()]).await;
+    let order = api.post("/v1/orders", "ask-2", body).await.is(201).json()["order_id"].as_str().unwrap().to_owned();
+    let (says, _) = api.enter_keys(&mut call, &["4", "2", &api.code_sent()]).await;
     assert_eq!(says[..3], ["purchase_refused", "name", "amount"]);
-    assert_eq!(shop.get(&format!("/v1/orders/{order}")).await.is(200).json()["status"], "declined");
+    assert_eq!(api.get(&format!("/v1/orders/{order}")).await.is(200).json()["status"], "declined");
 }
 
 #[tokio::test(start_paused = true)]
 async fn forged_foreign_or_expired_state_is_rejected() {
-    let shop = shop().await;
-    shop.account(1, 50).await;
-    let mut call = shop.rings("c-1", local(1));
-    shop.plays(&mut call, &["1", "2"]).await;
-    let before = shop.trial.commands();
-    let refused = async |caller: &Caller, with: &[u8]| {
-        let told = shop.ask(shop.signed_step(&caller.path(), &caller.body(Some(RIGHT)), with)).await;
-        assert_eq!(told.problem(400, "invalid_call_state").as_deref(), Some("state"), "{caller:?}");
+    let api = ivr_api().await;
+    api.account(1, 50).await;
+    let mut call = api.start_call("c-1", local(1));
+    api.enter_keys(&mut call, &["1", "2"]).await;
+    let before = api.node.commands();
+    let refused = async |caller: &GatewayCall, counterparty: &[u8]| {
+        let response =
+            api.execute(api.signed_step(&caller.path(), &caller.body(Some(TEST_PASSWORD)), counterparty)).await;
+        assert_eq!(response.problem(400, "invalid_call_state").as_deref(), Some("state"), "{caller:?}");
     };
-    let change = |change: fn(&mut Caller)| {
+    let change = |change: fn(&mut GatewayCall)| {
         let mut other = call.clone();
         change(&mut other);
         other
@@ -244,27 +248,27 @@ async fn forged_foreign_or_expired_state_is_rejected() {
     refused(&change(|call| call.state = None), &KEY).await;
     refused(&change(|call| call.state.as_mut().unwrap().replace_range(2..4, "05")), &KEY).await;
     refused(&call, &OTHER_KEY).await;
-    let stranger = shop.ask(shop.signed_step(&call.path(), &call.body(Some(RIGHT)), &[1; 32])).await;
+    let stranger = api.execute(api.signed_step(&call.path(), &call.body(Some(TEST_PASSWORD)), &[1; 32])).await;
     assert_eq!(stranger.problem(401, "bad_signature").as_deref(), Some("mpss-signature"));
-    let unsigned = shop.ask(Asking::post(call.path(), "k", &call.body(Some(RIGHT)))).await;
+    let unsigned = api.execute(TestRequest::post(call.path(), "k", &call.body(Some(TEST_PASSWORD)))).await;
     unsigned.problem(401, "bad_signature");
-    let now = shop.trial.context.seams.clock.wall_ms();
+    let now = api.node.context.env.clock.wall_ms();
     let old = mpss_domain::LogTime(now - 600_001).to_string();
     let early = mpss_domain::LogTime(now + 600_000).to_string();
-    let caller = Caller { started_at: old, ..call.clone() };
-    let told = shop.steps(&caller, Some(RIGHT)).await;
-    assert_eq!(told.problem(422, "call_expired").as_deref(), Some("started_at"));
-    let told = shop.steps(&Caller { started_at: early, ..call.clone() }, Some(RIGHT)).await;
-    assert_eq!(told.problem(400, "invalid_time").as_deref(), Some("started_at"));
-    assert_eq!(shop.trial.commands(), before, "nothing moved");
-    assert_eq!(shop.account_is(1), AccountStatus::Active);
-    assert_eq!(shop.plays(&mut call, &[RIGHT]).await.0[0], "account_frozen", "the right one still does");
+    let caller = GatewayCall { started_at: old, ..call.clone() };
+    let response = api.steps(&caller, Some(TEST_PASSWORD)).await;
+    assert_eq!(response.problem(422, "call_expired").as_deref(), Some("started_at"));
+    let response = api.steps(&GatewayCall { started_at: early, ..call.clone() }, Some(TEST_PASSWORD)).await;
+    assert_eq!(response.problem(400, "invalid_time").as_deref(), Some("started_at"));
+    assert_eq!(api.node.commands(), before, "nothing moved");
+    assert_eq!(api.account_is(1), AccountStatus::Active);
+    assert_eq!(api.enter_keys(&mut call, &[TEST_PASSWORD]).await.0[0], "account_frozen", "the right one still does");
 }
 
 #[tokio::test(start_paused = true)]
 async fn invalid_step_names_the_field_without_echoing_digits() {
-    let shop = shop().await;
-    let call = shop.rings("c-1", local(1));
+    let api = ivr_api().await;
+    let call = api.start_call("c-1", local(1));
     for (field, value, code) in [
         ("caller", json!("1"), "invalid_msisdn"),
         ("called", json!("sip:1"), "invalid_value"),
@@ -276,55 +280,55 @@ async fn invalid_step_names_the_field_without_echoing_digits() {
     ] {
         let mut body = call.body(None);
         body[field] = value;
-        let told = shop.ask(shop.signed_step(&call.path(), &body, &KEY)).await;
-        assert_eq!(told.problem(400, code).as_deref(), Some(field));
-        assert!(!String::from_utf8_lossy(&told.bytes).contains("73916"));
+        let response = api.execute(api.signed_step(&call.path(), &body, &KEY)).await;
+        assert_eq!(response.problem(400, code).as_deref(), Some(field));
+        assert!(!String::from_utf8_lossy(&response.bytes).contains("73916"));
     }
-    let long = Caller { call: "c".repeat(65), ..call.clone() };
-    assert_eq!(shop.steps(&long, None).await.problem(400, "invalid_id").as_deref(), Some("call"));
-    shop.ask(shop.signed_step(&call.path(), &call.body(None), &KEY).without("idempotency-key"))
+    let long = GatewayCall { call: "c".repeat(65), ..call.clone() };
+    assert_eq!(api.steps(&long, None).await.problem(400, "invalid_id").as_deref(), Some("call"));
+    api.execute(api.signed_step(&call.path(), &call.body(None), &KEY).without("idempotency-key"))
         .await
         .problem(400, "missing_idempotency_key");
 }
 
 #[tokio::test(start_paused = true)]
 async fn visitor_is_referred_home_and_unknown_caller_learns_nothing() {
-    let shop = shop().await;
-    let (says, answer) = shop.plays(&mut shop.rings("c-1", visitor(1)), &["1"]).await;
-    assert_eq!(says, ["home_elsewhere", "digits", "call_home", "goodbye"]);
-    assert_eq!((&answer["prompts"][1]["value"], &answer["next"]), (&json!("51"), &json!("hang_up")));
-    let (says, _) = shop.plays(&mut shop.rings("c-2", "13900000000"), &["2"]).await;
+    let api = ivr_api().await;
+    let (says, response) = api.enter_keys(&mut api.start_call("c-1", visitor(1)), &["1"]).await;
+    assert_eq!(says, ["remote_home", "digits", "call_home", "goodbye"]);
+    assert_eq!((&response["prompts"][1]["value"], &response["next"]), (&json!("51"), &json!("hang_up")));
+    let (says, _) = api.enter_keys(&mut api.start_call("c-2", "13900000000"), &["2"]).await;
     assert_eq!(says, ["no_subscriber", "goodbye"]);
-    let one = shop_with(|settings| settings.ivr.languages = "english".into()).await;
-    let (says, answer) = one.plays(&mut one.rings("c-1", visitor(1)), &[]).await;
-    assert_eq!((says[0].as_str(), &answer["language"]), ("home_elsewhere", &json!("en-US")));
+    let one = ivr_api_with(|settings| settings.ivr.languages = "english".into()).await;
+    let (says, response) = one.enter_keys(&mut one.start_call("c-1", visitor(1)), &[]).await;
+    assert_eq!((says[0].as_str(), &response["language"]), ("remote_home", &json!("en-US")));
 }
 
 #[tokio::test(start_paused = true)]
 async fn call_ends_on_hang_up_or_step_limit() {
-    let shop = shop_with(|settings| settings.ivr.call_steps_max = 4).await;
-    shop.account(1, 50).await;
-    let mut call = shop.rings("c-1", local(1));
-    shop.plays(&mut call, &["1"]).await;
+    let api = ivr_api_with(|settings| settings.ivr.call_steps_max = 4).await;
+    api.account(1, 50).await;
+    let mut call = api.start_call("c-1", local(1));
+    api.enter_keys(&mut call, &["1"]).await;
     let mut ended = call.body(None);
     ended["status"] = json!("ended");
-    let told = shop.ask(shop.signed_step(&call.path(), &ended, &KEY)).await.is(200).json();
-    assert_eq!((&told["next"], &told["prompts"]), (&json!("hang_up"), &json!([])));
-    let (says, answer) = shop.plays(&mut call, &["2", RIGHT]).await;
-    assert_eq!(says, ["account_frozen", "call_too_long", "goodbye"], "{answer}");
-    assert_eq!(shop.account_is(1), AccountStatus::Frozen { until: None }, "input entered in time is executed");
+    let response = api.execute(api.signed_step(&call.path(), &ended, &KEY)).await.is(200).json();
+    assert_eq!((&response["next"], &response["prompts"]), (&json!("hang_up"), &json!([])));
+    let (says, reply) = api.enter_keys(&mut call, &["2", TEST_PASSWORD]).await;
+    assert_eq!(says, ["account_frozen", "call_too_long", "goodbye"], "{reply}");
+    assert_eq!(api.account_is(1), AccountStatus::Frozen { until: None }, "input entered in time is executed");
 }
 
 #[tokio::test(start_paused = true)]
 async fn voicexml_gateway_gets_document_and_submits_its_form() {
-    let shop = shop().await;
-    shop.account(1, 50).await;
-    let call = shop.rings("c-1", local(1));
-    let asks = |asking: Asking| asking.header("accept", "application/voicexml+xml, */*;q=0.1");
-    let told = shop.ask(asks(shop.signed_step(&call.path(), &call.body(None), &KEY))).await.is(200);
-    assert_eq!(told.header("content-type"), Some("application/voicexml+xml"));
-    let mut xml = String::from_utf8(told.bytes.to_vec()).unwrap();
-    for keys in ["1", "2", RIGHT] {
+    let api = ivr_api().await;
+    api.account(1, 50).await;
+    let call = api.start_call("c-1", local(1));
+    let asks = |request: TestRequest| request.header("accept", "application/voicexml+xml, */*;q=0.1");
+    let response = api.execute(asks(api.signed_step(&call.path(), &call.body(None), &KEY))).await.is(200);
+    assert_eq!(response.header("content-type"), Some("application/voicexml+xml"));
+    let mut xml = String::from_utf8(response.bytes.to_vec()).unwrap();
+    for keys in ["1", "2", TEST_PASSWORD] {
         assert!(mpss_gateways::soap::read(xml.as_bytes()).is_ok(), "well-formed: {xml}");
         assert!(xml.contains("termchar") && xml.contains("prompts/zh-CN/"), "{xml}");
         // Submit every form variable and the field, as a VoiceXML interpreter does.
@@ -334,15 +338,15 @@ async fn voicexml_gateway_gets_document_and_submits_its_form() {
             let value = rest.split("&apos;").nth(1).unwrap();
             form.push_str(&format!("&{name}={}", value.replace('+', "%2B").replace(':', "%3A")));
         }
-        let now = shop.trial.context.seams.clock.wall_ms();
+        let now = api.node.context.env.clock.wall_ms();
         let signature = mpss_secrets::shared_key_signature::signed(&KEY, now, "POST", &call.path(), form.as_bytes());
-        let asking = Asking::post(call.path(), "any", &Value::Null)
+        let request = TestRequest::post(call.path(), "any", &Value::Null)
             .header("content-type", "application/x-www-form-urlencoded")
             .header("mpss-signature", signature)
             .body(form);
-        xml = String::from_utf8(shop.ask(asks(asking)).await.is(200).bytes.to_vec()).unwrap();
+        xml = String::from_utf8(api.execute(asks(request)).await.is(200).bytes.to_vec()).unwrap();
     }
     assert!(xml.contains("prompts/zh-CN/account_frozen.wav") && xml.contains("账户已冻结"), "{xml}");
-    assert_eq!(shop.account_is(1), AccountStatus::Frozen { until: None });
-    assert!(!xml.contains(RIGHT));
+    assert_eq!(api.account_is(1), AccountStatus::Frozen { until: None });
+    assert!(!xml.contains(TEST_PASSWORD));
 }

@@ -9,22 +9,22 @@ use axum::Router;
 use axum::body::Body;
 use axum::http::{HeaderMap, Request, StatusCode};
 use http_body_util::BodyExt;
-use mpss_core::caller::{Caller, Proof, Who};
+use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_core::context::Context;
 use mpss_core::home::Home;
 use mpss_core::serving::Serving;
 use mpss_domain::{Money, Msisdn, ProvinceId, Scope};
-use mpss_routing::peer::PeerDoor;
-use mpss_routing::wire::{self, PeerAnswer, PeerResult, SealKeyMessage};
+use mpss_routing::peer::PeerApi;
+use mpss_routing::wire::{self, EncryptionKeyMessage, PeerResponse, PeerResult};
 use mpss_routing::{Dispatch, DispatchOptions, PeerCall, PeerError, PeerReply, PeerTransport};
 use mpss_runtime::BoxFuture;
 use mpss_test_province::proposals::proposals;
-use mpss_test_province::{RIGHT, Trial, local};
+use mpss_test_province::{TEST_PASSWORD, TestNode, local};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tower::ServiceExt;
 
-use super::{Door, HttpOptions, api, development};
+use super::{HttpOptions, Listener, api, development};
 
 mod accounting_files;
 mod awards;
@@ -61,23 +61,23 @@ mod tickets;
 mod upp;
 
 /// The API of a province with one replica, and the fake provinces to which it forwards.
-struct Shop {
-    trial: Trial,
+struct TestApi {
+    node: TestNode,
     router: Router,
     /// The API for requests that other provinces forward.
     forwarded: Router,
-    elsewhere: Arc<Elsewhere>,
+    peers: Arc<FakePeers>,
 }
 
 /// A response: status and body.
 #[derive(Debug, Clone)]
-struct Told {
+struct TestResponse {
     status: StatusCode,
     headers: HeaderMap,
     bytes: bytes::Bytes,
 }
 
-impl Told {
+impl TestResponse {
     fn json(&self) -> Value {
         serde_json::from_slice(&self.bytes)
             .unwrap_or_else(|error| panic!("{error}: {}", String::from_utf8_lossy(&self.bytes)))
@@ -113,7 +113,7 @@ impl Told {
 
 /// A request under construction.
 #[derive(Debug, Clone)]
-struct Asking {
+struct TestRequest {
     method: &'static str,
     path: String,
     headers: Vec<(&'static str, String)>,
@@ -122,7 +122,7 @@ struct Asking {
     subscriber: Option<Msisdn>,
 }
 
-impl Asking {
+impl TestRequest {
     fn get(path: impl Into<String>) -> Self {
         Self { method: "GET", path: path.into(), headers: Vec::new(), body: Vec::new(), subscriber: None }
     }
@@ -168,17 +168,19 @@ impl Asking {
 }
 
 /// Sends a request as the built-in users, unless it names its caller.
-async fn ask(router: &Router, asking: Asking) -> Told {
-    let headers = asking.headers.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
-    let call = PeerCall { method: asking.method.to_owned(), path: asking.path, headers, body: asking.body.into() };
-    let reply = match asking.subscriber {
-        Some(msisdn) => send_once(router, call, Some(Caller::new(Who::Subscriber(msisdn), Proof::Session))).await,
+async fn execute(router: &Router, request: TestRequest) -> TestResponse {
+    let headers = request.headers.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
+    let call = PeerCall { method: request.method.to_owned(), path: request.path, headers, body: request.body.into() };
+    let reply = match request.subscriber {
+        Some(msisdn) => {
+            send_once(router, call, Some(Caller::new(CallerIdentity::Subscriber(msisdn), AuthMethod::Session))).await
+        }
         None => {
             development::send(call, |call| async { Ok::<_, ()>(send_once(router, call, None).await) }).await.unwrap()
         }
     };
     let headers = reply.headers.iter().map(|(name, value)| (name.parse().unwrap(), value.parse().unwrap())).collect();
-    Told { status: StatusCode::from_u16(reply.status).unwrap(), headers, bytes: reply.body }
+    TestResponse { status: StatusCode::from_u16(reply.status).unwrap(), headers, bytes: reply.body }
 }
 
 async fn send_once(router: &Router, call: PeerCall, caller: Option<Caller>) -> PeerReply {
@@ -197,95 +199,100 @@ async fn send_once(router: &Router, call: PeerCall, caller: Option<Caller>) -> P
     }
 }
 
-impl Shop {
+impl TestApi {
     async fn open() -> Self {
         Self::open_with(|_| {}).await
     }
 
     async fn open_with(change: impl FnOnce(&mut HttpOptions)) -> Self {
-        Self::open_over(Trial::start().await, change)
+        Self::with_node(TestNode::start().await, change)
     }
 
-    fn open_over(trial: Trial, change: impl FnOnce(&mut HttpOptions)) -> Self {
-        let elsewhere = Arc::new(Elsewhere::default());
-        let mut context = trial.context.clone();
+    fn with_node(node: TestNode, change: impl FnOnce(&mut HttpOptions)) -> Self {
+        let peers = Arc::new(FakePeers::default());
+        let mut context = node.context.clone();
         let options = DispatchOptions {
             here: context.province,
-            try_deadline: Duration::from_millis(500),
-            payment_deadline: Duration::from_millis(700),
-            pause_min: Duration::from_millis(10),
-            pause_max: Duration::from_millis(50),
+            attempt_timeout: Duration::from_millis(500),
+            payment_timeout: Duration::from_millis(700),
+            backoff_min: Duration::from_millis(10),
+            backoff_max: Duration::from_millis(50),
             circuit_failures: 1_000_000,
             circuit_open: Duration::from_millis(1),
         };
-        let random = context.seams.random.fork("elsewhere");
-        context.dispatch = Dispatch::new(elsewhere.clone(), context.seams.clock.clone(), random, options);
+        let random = context.env.random.fork("elsewhere");
+        context.dispatch = Dispatch::new(peers.clone(), context.env.clock.clone(), random, options);
         let home = Home::new(context.clone());
         let serving = Serving::new(context.clone(), home.clone());
-        let mut options = HttpOptions::new(&context.settings.door, Arc::new(|| "# metrics\n".to_owned()));
+        let mut options = HttpOptions::new(&context.settings.http, Arc::new(|| "# metrics\n".to_owned()));
         options.subscriber_requests_per_second = 0;
         change(&mut options);
         let api = api(context, home, serving, options);
-        Self { trial, router: api.door(Door::Development), forwarded: api.door(Door::Forwarded), elsewhere }
+        Self {
+            node,
+            router: api.router_for(Listener::Development),
+            forwarded: api.router_for(Listener::Forwarded),
+            peers,
+        }
     }
 
     /// Returns the router of a second node over the same replica.
-    fn beside(&self, change: impl FnOnce(&mut Context)) -> Router {
-        let mut context = self.trial.context.clone();
+    fn second_node(&self, change: impl FnOnce(&mut Context)) -> Router {
+        let mut context = self.node.context.clone();
         change(&mut context);
         let home = Home::new(context.clone());
         let serving = Serving::new(context.clone(), home.clone());
-        let options = HttpOptions::new(&context.settings.door, Arc::new(|| "# metrics\n".to_owned()));
-        api(context, home, serving, options).door(Door::Development)
+        let options = HttpOptions::new(&context.settings.http, Arc::new(|| "# metrics\n".to_owned()));
+        api(context, home, serving, options).router_for(Listener::Development)
     }
 
     /// Sends a request. Unless it names its caller, a subscriber's own data is requested by that subscriber, and
     /// everything else by the built-in users.
-    async fn ask(&self, mut asking: Asking) -> Told {
-        let has = |header| asking.headers.iter().any(|(name, _)| *name == header);
+    async fn execute(&self, mut request: TestRequest) -> TestResponse {
+        let has = |header| request.headers.iter().any(|(name, _)| *name == header);
         let router = if has(mpss_routing::wire::FORWARDED_HEADER) { &self.forwarded } else { &self.router };
-        if development::accepts_subscriber_session(asking.method, &asking.path) && !has("authorization") {
-            asking.subscriber = asking.subscriber.or_else(|| self.owner(&asking)).or(Some(local(1)));
+        if development::accepts_subscriber_session(request.method, &request.path) && !has("authorization") {
+            request.subscriber = request.subscriber.or_else(|| self.owner(&request)).or(Some(local(1)));
         }
-        ask(router, asking).await
+        execute(router, request).await
     }
 
     /// Returns the owner of the row in the path, or else the subscriber that the request names.
-    fn owner(&self, asking: &Asking) -> Option<Msisdn> {
-        let (state, words) = (self.trial.context.replica.view(), asking.path.split(['/', '?', '=', '&']));
-        let of_word = |word: &str| {
-            (word.parse().ok())
-                .or_else(|| Some(state.account(word.parse().ok()?)?.msisdn))
-                .or_else(|| Some(state.order(word.parse().ok()?)?.msisdn))
-                .or_else(|| Some(state.transfer(word.parse().ok()?)?.payer))
-                .or_else(|| Some(state.recharge(word.parse().ok()?)?.msisdn))
-                .or_else(|| Some(state.bank_top_up(word.parse().ok()?)?.msisdn))
-                .or_else(|| Some(state.binding_request(word.parse().ok()?)?.msisdn))
+    fn owner(&self, request: &TestRequest) -> Option<Msisdn> {
+        let (state, names) = (self.node.context.replica.view(), request.path.split(['/', '?', '=', '&']));
+        let of_word = |name: &str| {
+            (name.parse().ok())
+                .or_else(|| Some(state.account(name.parse().ok()?)?.msisdn))
+                .or_else(|| Some(state.order(name.parse().ok()?)?.msisdn))
+                .or_else(|| Some(state.transfer(name.parse().ok()?)?.payer))
+                .or_else(|| Some(state.recharge(name.parse().ok()?)?.msisdn))
+                .or_else(|| Some(state.bank_top_up(name.parse().ok()?)?.msisdn))
+                .or_else(|| Some(state.binding_request(name.parse().ok()?)?.msisdn))
         };
-        let body: Value = serde_json::from_slice(&asking.body).unwrap_or_default();
-        words.chain(body["msisdn"].as_str()).find_map(of_word)
+        let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
+        names.chain(body["msisdn"].as_str()).find_map(of_word)
     }
 
-    async fn post_as(&self, token: &str, path: &str, key: &str, body: Value) -> Told {
-        self.ask(Asking::post(path, key, &body).token(token)).await
+    async fn post_as(&self, token: &str, path: &str, key: &str, body: Value) -> TestResponse {
+        self.execute(TestRequest::post(path, key, &body).token(token)).await
     }
 
-    async fn get(&self, path: &str) -> Told {
-        self.ask(Asking::get(path)).await
+    async fn get(&self, path: &str) -> TestResponse {
+        self.execute(TestRequest::get(path)).await
     }
 
-    async fn post(&self, path: &str, key: &str, body: Value) -> Told {
-        self.ask(Asking::post(path, key, &body)).await
+    async fn post(&self, path: &str, key: &str, body: Value) -> TestResponse {
+        self.execute(TestRequest::post(path, key, &body)).await
     }
 
     /// Opens an account with a balance.
     async fn account(&self, last: u64, yuan: i64) -> String {
-        self.trial.open(local(last), Money::yuan(yuan)).await.to_string()
+        self.node.open(local(last), Money::yuan(yuan)).await.to_string()
     }
 
     /// Publishes a product for one yuan.
     async fn product(&self, scope: Scope) -> String {
-        self.trial.product(scope).await.to_string()
+        self.node.product(scope).await.to_string()
     }
 }
 
@@ -293,60 +300,60 @@ impl Shop {
 fn purchase(last: u64, product: &str) -> Value {
     json!({
         "msisdn": local(last).to_string(), "product_id": product, "quantity": 1, "account_kind": "virtual",
-        "payment_password": RIGHT, "channel": "app",
+        "payment_password": TEST_PASSWORD, "channel": "app",
     })
 }
 
 /// How the other provinces respond to forwarded requests.
 #[derive(Debug, Clone)]
 enum Reply {
-    Answers(u16, Vec<(&'static str, &'static str)>, String),
+    Responds(u16, Vec<(&'static str, &'static str)>, String),
     Fails(fn(ProvinceId) -> PeerError),
     Never,
 }
 
 /// Fake transport to the other provinces.
-struct Elsewhere {
+struct FakePeers {
     reply: Mutex<Reply>,
-    calls: Mutex<Vec<(ProvinceId, PeerDoor, PeerCall)>>,
+    calls: Mutex<Vec<(ProvinceId, PeerApi, PeerCall)>>,
 }
 
-impl Default for Elsewhere {
+impl Default for FakePeers {
     fn default() -> Self {
         let problem = json!({"code": "elsewhere", "number": 1, "status": 404}).to_string();
-        let reply = Reply::Answers(404, vec![("content-type", "application/problem+json")], problem);
+        let reply = Reply::Responds(404, vec![("content-type", "application/problem+json")], problem);
         Self { reply: Mutex::new(reply), calls: Mutex::default() }
     }
 }
 
-impl Elsewhere {
+impl FakePeers {
     fn replies(&self, reply: Reply) {
         *self.reply.lock() = reply;
     }
 
-    fn calls(&self) -> Vec<(ProvinceId, PeerDoor, PeerCall)> {
+    fn calls(&self) -> Vec<(ProvinceId, PeerApi, PeerCall)> {
         self.calls.lock().clone()
     }
 }
 
-impl PeerTransport for Elsewhere {
+impl PeerTransport for FakePeers {
     fn call(
         &self,
         province: ProvinceId,
-        api: PeerDoor,
+        api: PeerApi,
         call: PeerCall,
         deadline: Duration,
     ) -> BoxFuture<'_, Result<PeerReply, PeerError>> {
-        if call.path == "/peer/v1/seal-key" {
-            let key = SealKeyMessage { version: 1, public_key: "09".repeat(32) };
-            let body = wire::encode(&PeerAnswer { result: PeerResult::SealKey(key), log_index: 1 });
+        if call.path == "/peer/v1/encryption-key" {
+            let key = EncryptionKeyMessage { version: 1, public_key: "09".repeat(32) };
+            let body = wire::encode(&PeerResponse { result: PeerResult::EncryptionKey(key), log_index: 1 });
             return Box::pin(async move { Ok(PeerReply { status: 200, headers: Vec::new(), body }) });
         }
         self.calls.lock().push((province, api, call));
         let reply = self.reply.lock().clone();
         Box::pin(async move {
             match reply {
-                Reply::Answers(status, headers, body) => {
+                Reply::Responds(status, headers, body) => {
                     let headers = headers.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned()));
                     Ok(PeerReply { status, headers: headers.collect(), body: body.into() })
                 }
@@ -362,14 +369,14 @@ impl PeerTransport for Elsewhere {
 }
 
 /// Stops the province and returns the contents of all its files.
-async fn what_is_left_of(shop: Shop) -> Vec<u8> {
-    let folder = shop.trial.stop().await;
+async fn disk_contents(api: TestApi) -> Vec<u8> {
+    let dir = api.node.stop().await;
     let mut bytes = Vec::new();
-    let mut folders = vec![folder.path().to_owned()];
-    while let Some(folder) = folders.pop() {
-        for entry in std::fs::read_dir(folder).unwrap() {
+    let mut dirs = vec![dir.path().to_owned()];
+    while let Some(dir) = dirs.pop() {
+        for entry in std::fs::read_dir(dir).unwrap() {
             let path = entry.unwrap().path();
-            if path.is_dir() { folders.push(path) } else { bytes.extend(std::fs::read(path).unwrap()) }
+            if path.is_dir() { dirs.push(path) } else { bytes.extend(std::fs::read(path).unwrap()) }
         }
     }
     bytes

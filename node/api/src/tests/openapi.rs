@@ -9,7 +9,7 @@ use mpss_domain::products::Application;
 
 const METHODS: [&str; 4] = ["get", "post", "put", "patch"];
 
-pub(super) fn described() -> Value {
+pub(super) fn openapi_document() -> Value {
     serde_json::from_str(&document().to_json().unwrap()).unwrap()
 }
 
@@ -26,26 +26,26 @@ fn operations(document: &Value) -> Vec<(String, &'static str, Value)> {
 
 #[tokio::test(start_paused = true)]
 async fn exactly_the_documented_operations_are_served() {
-    let shop = Shop::open().await;
-    let served = shop.get("/openapi.json").await.is(200);
+    let api = TestApi::open().await;
+    let served = api.get("/openapi.json").await.is(200);
     assert_eq!(served.header("content-type"), Some("application/json"));
-    let document = described();
+    let document = openapi_document();
     assert_eq!(served.json(), document);
     // Requests that are forwarded to the national platform count as served.
-    shop.elsewhere.replies(Reply::Answers(200, Vec::new(), "{}".to_owned()));
+    api.peers.replies(Reply::Responds(200, Vec::new(), "{}".to_owned()));
     for (path, item) in document["paths"].as_object().unwrap() {
         let concrete = path.replace("{id}", "x").replace("{msisdn}", "x");
         for method in ["GET", "POST", "PUT", "PATCH", "DELETE"] {
-            let asking = Asking::change(method, concrete.clone(), "k", &Value::Null).without("content-type");
-            let told = shop.ask(asking.anonymous()).await;
+            let request = TestRequest::change(method, concrete.clone(), "k", &Value::Null).without("content-type");
+            let response = api.execute(request.anonymous()).await;
             let described = item.get(method.to_lowercase()).is_some();
-            assert_ne!(told.status, 404, "{method} {path} is described and not served");
-            assert_eq!(told.status != 405, described, "{method} {path}: {}", told.status);
+            assert_ne!(response.status, 404, "{method} {path} is described and not served");
+            assert_eq!(response.status != 405, described, "{method} {path}: {}", response.status);
             // Metrics need no token on loopback.
             let operation = &item[method.to_lowercase()];
-            let signed = operation["x-mpss-act"][0] == "partner.call"
+            let signed = operation["x-mpss-permission"][0] == "partner.call"
                 || operation["security"][0].is_object() && path != "/metrics";
-            assert_eq!(told.status == 401, signed, "{method} {path} without a credential: {}", told.status);
+            assert_eq!(response.status == 401, signed, "{method} {path} without a credential: {}", response.status);
         }
     }
 }
@@ -54,12 +54,12 @@ async fn exactly_the_documented_operations_are_served() {
 fn routes_are_added_only_with_their_description() {
     // `.route(` would serve an undocumented route; `route!` cannot.
     let mut declared = 0;
-    let mut folders = vec![PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("src")];
-    while let Some(folder) = folders.pop() {
-        for entry in std::fs::read_dir(folder).unwrap() {
+    let mut dirs = vec![PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("src")];
+    while let Some(dir) = dirs.pop() {
+        for entry in std::fs::read_dir(dir).unwrap() {
             let path = entry.unwrap().path();
             if path.is_dir() && !path.ends_with("tests") {
-                folders.push(path);
+                dirs.push(path);
             } else if path.extension().is_some_and(|ending| ending == "rs") {
                 let source = std::fs::read_to_string(&path).unwrap();
                 assert!(!source.contains(".route(") && !source.contains(".nest"), "{}", path.display());
@@ -68,12 +68,12 @@ fn routes_are_added_only_with_their_description() {
             }
         }
     }
-    assert_eq!(declared, operations(&described()).len());
+    assert_eq!(declared, operations(&openapi_document()).len());
 }
 
 #[test]
 fn published_operations_still_exist() {
-    let document = described();
+    let document = openapi_document();
     let have: BTreeSet<_> =
         operations(&document).into_iter().map(|(path, method, _)| format!("{method} {path}")).collect();
     for published in [
@@ -94,7 +94,7 @@ fn published_operations_still_exist() {
         "post /v1/products/{id}/withdraw",
         "post /v1/products/{id}/delete",
         "post /v1/product-files",
-        "get /v1/national-goods",
+        "get /v1/national-products",
         "post /v1/sp-applications",
         "post /v1/sp-applications/{id}/review",
         "post /v1/products/{id}/cards",
@@ -120,7 +120,7 @@ fn published_operations_still_exist() {
 
 #[test]
 fn every_operation_describes_its_parameters_responses_and_problems() {
-    let document = described();
+    let document = openapi_document();
     assert!(document["openapi"].as_str().unwrap().starts_with("3.1."), "{}", document["openapi"]);
     assert_eq!(document["info"]["version"], env!("CARGO_PKG_VERSION"));
     let tags: BTreeSet<_> =
@@ -181,7 +181,7 @@ fn every_operation_describes_its_parameters_responses_and_problems() {
 
 #[test]
 fn every_reference_resolves_and_every_field_is_described() {
-    let document = described();
+    let document = openapi_document();
     let schemas = document["components"]["schemas"].as_object().unwrap();
     let mut used = BTreeSet::new();
     references(&document, &mut used);
@@ -234,7 +234,7 @@ fn fields_are_described(name: &str, schema: &Value) {
         assert!(shaped, "{name}.{field} has no type");
         // Money is never a number.
         let money = ["amount", "price", "balance", "limit", "refunded", "debit", "credit"];
-        if money.iter().any(|word| field.contains(word)) && property["type"] == "number" {
+        if money.iter().any(|value| field.contains(value)) && property["type"] == "number" {
             panic!("{name}.{field} is a number");
         }
     }
@@ -242,12 +242,12 @@ fn fields_are_described(name: &str, schema: &Value) {
 
 #[tokio::test(start_paused = true)]
 async fn responses_match_their_schemas() {
-    let shop = Shop::open().await;
-    let account = shop.account(1, 10).await;
-    let product = shop.product(Scope::Local).await;
-    let order = shop.post("/v1/orders", "buy", purchase(1, &product)).await.is(201).json();
+    let api = TestApi::open().await;
+    let account = api.account(1, 10).await;
+    let product = api.product(Scope::Local).await;
+    let order = api.post("/v1/orders", "buy", purchase(1, &product)).await.is(201).json();
     let id = order["order_id"].as_str().unwrap();
-    let document = described();
+    let document = openapi_document();
     for (path, schema) in [
         (format!("/v1/accounts/{account}"), "Account"),
         (format!("/v1/accounts/{account}/statement"), "Statement"),
@@ -265,16 +265,16 @@ async fn responses_match_their_schemas() {
         (format!("/v1/number-plan/{}", local(1)), "Belonging"),
         ("/v1/accounts/none".to_owned(), "Problem"),
     ] {
-        let body = shop.get(&path).await.json();
+        let body = api.get(&path).await.json();
         fits(&document, &document["components"]["schemas"][schema], &body, &path);
     }
 }
 
 /// Validates a subset of JSON Schema: types, required fields and the absence of undocumented fields.
-pub(super) fn fits(document: &Value, schema: &Value, value: &Value, place: &str) {
+pub(super) fn fits(document: &Value, schema: &Value, value: &Value, position: &str) {
     if let Some(reference) = schema["$ref"].as_str() {
         let name = reference.rsplit('/').next().unwrap();
-        return fits(document, &document["components"]["schemas"][name], value, place);
+        return fits(document, &document["components"]["schemas"][name], value, position);
     }
     let types: Vec<&str> = match &schema["type"] {
         Value::String(one) => vec![one],
@@ -289,22 +289,22 @@ pub(super) fn fits(document: &Value, schema: &Value, value: &Value, place: &str)
         Value::Array(_) => "array",
         Value::Object(_) => "object",
     };
-    assert!(types.contains(&actual), "{place} is {actual}, described as {types:?}");
+    assert!(types.contains(&actual), "{position} is {actual}, described as {types:?}");
     match value {
         Value::Object(fields) => {
             for required in schema["required"].as_array().into_iter().flatten() {
-                assert!(fields.contains_key(required.as_str().unwrap()), "{place} lacks {required}");
+                assert!(fields.contains_key(required.as_str().unwrap()), "{position} lacks {required}");
             }
             for (name, value) in fields {
                 // A map has a schema for its values instead of named fields.
                 let others = &schema["additionalProperties"];
                 let described = schema["properties"].get(name).unwrap_or(others);
-                assert!(described.is_object(), "{place}.{name} is not described");
-                fits(document, described, value, &format!("{place}.{name}"));
+                assert!(described.is_object(), "{position}.{name} is not described");
+                fits(document, described, value, &format!("{position}.{name}"));
             }
         }
         Value::Array(values) => {
-            values.iter().for_each(|value| fits(document, &schema["items"], value, &format!("{place}[]")));
+            values.iter().for_each(|value| fits(document, &schema["items"], value, &format!("{position}[]")));
         }
         _ => {}
     }
@@ -312,16 +312,16 @@ pub(super) fn fits(document: &Value, schema: &Value, value: &Value, place: &str)
 
 #[tokio::test(start_paused = true)]
 async fn document_is_served_as_html_pages() {
-    let shop = Shop::open().await;
+    let api = TestApi::open().await;
     let page = async |path: &str| {
-        let page = shop.get(path).await.is(200);
+        let page = api.get(path).await.is(200);
         assert!(page.header("content-security-policy").unwrap().starts_with("default-src 'none'"), "{path}");
         let text = String::from_utf8(page.bytes.to_vec()).unwrap();
         assert!(text.starts_with("<!DOCTYPE html>") && !text.contains("<script"), "{path}");
         text
     };
     let first = page("/docs").await;
-    let document = described();
+    let document = openapi_document();
     for (path, _, operation) in operations(&document) {
         let (id, tag) = (operation["operationId"].as_str().unwrap(), operation["tags"][0].as_str().unwrap());
         assert!(first.contains(&format!("?tag={}#{id}", tag.replace(' ', "%20"))), "{path}: {id}");
@@ -339,10 +339,10 @@ async fn document_is_served_as_html_pages() {
 /// An example copied from the pages must pass validation.
 #[tokio::test(start_paused = true)]
 async fn sample_requests_pass_validation() {
-    let shop = Shop::open().await;
-    shop.elsewhere.replies(Reply::Answers(200, Vec::new(), "{}".to_owned()));
+    let api = TestApi::open().await;
+    api.peers.replies(Reply::Responds(200, Vec::new(), "{}".to_owned()));
     let mut wrong = Vec::new();
-    for (place, (method, path, sample)) in crate::docs::samples().enumerate() {
+    for (position, (method, path, sample)) in crate::docs::samples().enumerate() {
         let letter = match path.split('/').nth(2).unwrap_or_default() {
             "accounts" => 'A',
             "orders" => 'O',
@@ -352,17 +352,18 @@ async fn sample_requests_pass_validation() {
             "awards" => 'W',
             "adjustments" => 'J',
             "settlements" => 'N',
-            "acts" => 'M',
+            "approvals" => 'M',
             _ => 'Q',
         };
-        let is_named = matches!(path.split('/').nth(2), Some("channels" | "people" | "tokens"));
+        let is_named = matches!(path.split('/').nth(2), Some("channels" | "users" | "tokens"));
         let id = if is_named { "sample".to_owned() } else { format!("{letter}20260101120000000-44-00001") };
         let path = path.replace("{id}", &id).replace("{msisdn}", &local(1).to_string());
         let path = path.replace("{counterparty}", "bank").replace("{name}", "canonical");
         let body: Value = serde_json::from_str(sample).unwrap();
-        let told = shop.ask(Asking::change(method, path.clone(), &format!("sample-{place}"), &body)).await;
-        if told.status == 400 {
-            wrong.push(format!("{method} {path}: {}", String::from_utf8_lossy(&told.bytes)));
+        let response =
+            api.execute(TestRequest::change(method, path.clone(), &format!("sample-{position}"), &body)).await;
+        if response.status == 400 {
+            wrong.push(format!("{method} {path}: {}", String::from_utf8_lossy(&response.bytes)));
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
@@ -371,14 +372,14 @@ async fn sample_requests_pass_validation() {
 /// Webhooks are documented with separate types, which must match those that are sent and parsed.
 #[test]
 fn webhooks_match_their_schemas() {
-    use mpss_gateways::sp::{Answer, BillAnswer, BillQuery, Notice, NoticeKind, RecipientPart};
-    let document = described();
+    use mpss_gateways::sp::{BillQuery, BillResponse, ShippingRecipient, Webhook, WebhookKind, WebhookResult};
+    let document = openapi_document();
     let schemas = &document["components"]["schemas"];
     let text = |text: &str| text.to_owned();
-    let notice = Notice {
-        notice_id: text("44-1"),
+    let webhook = Webhook {
+        webhook_id: text("44-1"),
         event_number: Some(1),
-        kind: NoticeKind::Deliver,
+        kind: WebhookKind::Deliver,
         order_id: text("O"),
         sp_id: text("S"),
         product_id: text("G"),
@@ -388,13 +389,13 @@ fn webhooks_match_their_schemas() {
         amount: text("1.00"),
         bill_number: Some(text("E")),
         draw_id: Some(text("1")),
-        recipient: Some(RecipientPart { name: text("n"), phone: text("p"), address: text("a") }),
+        recipient: Some(ShippingRecipient { name: text("n"), phone: text("p"), address: text("a") }),
         serving_province: text("44"),
         msisdn_masked: text("189****0001"),
         deliver_by: text("2026-01-01T00:00:00Z"),
     };
     let query = BillQuery { sp_id: text("S"), product_id: text("G"), bill_number: text("E") };
-    for (name, sent) in [("Webhook", json!(notice)), ("BillQuery", json!(query))] {
+    for (name, sent) in [("Webhook", json!(webhook)), ("BillQuery", json!(query))] {
         fits(&document, &schemas[name], &sent, name);
         let (described, sent) = (schemas[name]["properties"].as_object().unwrap(), sent.as_object().unwrap());
         assert!(described.keys().all(|field| sent.contains_key(field)), "{name} has what is never sent");
@@ -403,32 +404,44 @@ fn webhooks_match_their_schemas() {
         let fields = schemas[name]["properties"].as_object().unwrap().iter();
         Value::Object(fields.map(|(name, field)| (name.clone(), field["example"].clone())).collect())
     };
-    assert!(serde_json::from_value::<Answer>(sample("WebhookResult")).is_ok_and(|answer| answer.result == "accepted"));
-    let bill = serde_json::from_value::<BillAnswer>(sample("BillDetails")).unwrap();
+    assert!(
+        serde_json::from_value::<WebhookResult>(sample("WebhookResult"))
+            .is_ok_and(|response| response.result == "accepted")
+    );
+    let bill = serde_json::from_value::<BillResponse>(sample("BillDetails")).unwrap();
     assert!(bill.amount.is_some() && bill.payer.is_some() && bill.period.is_some() && bill.customer.is_some());
 }
 
 #[test]
 fn documented_enum_values_are_complete() {
-    let document = described();
-    let said = |schema: &str, field: &str| -> BTreeSet<String> {
-        let words = document["components"]["schemas"][schema]["properties"][field]["enum"].as_array();
-        words.into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect()
+    let document = openapi_document();
+    let reported = |schema: &str, field: &str| -> BTreeSet<String> {
+        let segments = document["components"]["schemas"][schema]["properties"][field]["enum"].as_array();
+        segments.into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect()
     };
     let names = |all: &[&str]| all.iter().map(|name| (*name).to_owned()).collect::<BTreeSet<_>>();
-    assert_eq!(said("Order", "status"), names(&mpss_domain::OrderStatus::ALL.map(mpss_domain::OrderStatus::name)));
-    assert_eq!(said("Webhook", "application"), names(&Application::ALL.map(Application::name)));
-    assert_eq!(said("DayCheck", "id"), (1..=9).map(|number| format!("K{number}")).collect());
-    assert!(said("TrialBalanceLine", "name").is_empty(), "names of accounts are open");
+    assert_eq!(reported("Order", "status"), names(&mpss_domain::OrderStatus::ALL.map(mpss_domain::OrderStatus::name)));
+    assert_eq!(reported("Webhook", "application"), names(&Application::ALL.map(Application::name)));
+    assert_eq!(reported("DayCheck", "id"), (1..=9).map(|number| format!("K{number}")).collect());
+    assert!(reported("TrialBalanceLine", "name").is_empty(), "names of accounts are open");
 }
 
 #[test]
 fn every_operation_has_permission_and_listener_and_every_permission_is_used() {
     let mut used = BTreeSet::new();
-    for (path, method, operation) in operations(&described()) {
-        let has_all = operation["x-mpss-door"][0].is_string() && operation["security"].is_array();
+    for (path, method, operation) in operations(&openapi_document()) {
+        let has_all = operation["x-mpss-listener"][0].is_string() && operation["security"].is_array();
         assert!(has_all, "{method} {path} has no listener or no security scheme");
-        used.extend(operation["x-mpss-act"].as_array().unwrap().iter().map(|act| act.as_str().unwrap().to_owned()));
+        used.extend(
+            operation["x-mpss-permission"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .map(|permission| permission.as_str().unwrap().to_owned()),
+        );
     }
-    assert_eq!(used, mpss_domain::staff::Act::ALL.iter().map(|act| act.rule().name.to_owned()).collect());
+    assert_eq!(
+        used,
+        mpss_domain::staff::Permission::ALL.iter().map(|permission| permission.rule().name.to_owned()).collect()
+    );
 }

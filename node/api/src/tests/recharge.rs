@@ -2,8 +2,8 @@
 
 use mpss_core::supervision::Tree;
 use mpss_gateways::recharge::RechargeRail;
-use mpss_simulators::manner::{Manner, Trouble};
-use mpss_simulators::recharge::{Card, RechargeSimulator, Standing};
+use mpss_simulators::faults::{FaultProfile, ScriptedFault};
+use mpss_simulators::recharge::{Card, CardStatus, RechargeSimulator};
 
 use super::*;
 
@@ -11,8 +11,8 @@ const PIN: &str = "730955118842907716";
 const OTHER: &str = "661320058841907211";
 
 /// A province with a simulated recharge platform and a call driver.
-struct Recharging {
-    shop: Shop,
+struct RechargeFixture {
+    api: TestApi,
     platform: RechargeSimulator,
     _actors: Tree,
 }
@@ -21,49 +21,49 @@ fn by_card(pin: &str) -> Value {
     json!({"method": "recharge_card", "card_pin": pin})
 }
 
-impl Recharging {
+impl RechargeFixture {
     async fn open() -> Self {
-        let mut trial = Trial::start().await;
+        let mut node = TestNode::start().await;
         let platform = RechargeSimulator::new(1);
         for (pin, worth_fen) in [(PIN, 5_000), (OTHER, 3_000)] {
-            platform.book.lock().set_card(pin, Card { worth_fen, state: Standing::Active, key: None });
+            platform.book.lock().set_card(pin, Card { worth_fen, state: CardStatus::Active, key: None });
         }
-        let safe = trial.context.pins.clone().expect("the test node has a vault");
-        trial.context.rails.recharge = Some(Arc::new(RechargeRail::new(Arc::new(platform.clone()), safe)));
-        let actors = trial.actors().await;
-        Self { shop: Shop::open_over(trial, |_| {}), platform, _actors: actors }
+        let vault = node.context.pins.clone().expect("the test node has a vault");
+        node.context.rails.recharge = Some(Arc::new(RechargeRail::new(Arc::new(platform.clone()), vault)));
+        let actors = node.actors().await;
+        Self { api: TestApi::with_node(node, |_| {}), platform, _actors: actors }
     }
 
-    fn next(&self, next: &[Trouble]) {
-        self.platform.temper.behave(Manner { next: next.to_vec(), ..Manner::default() });
+    fn next(&self, next: &[ScriptedFault]) {
+        self.platform.faults.set_profile(FaultProfile { next: next.to_vec(), ..FaultProfile::default() });
     }
 
-    async fn take(&self, account: &str, key: &str, pin: &str) -> Told {
-        self.shop.post(&format!("/v1/accounts/{account}/top-ups"), key, by_card(pin)).await
+    async fn top_up(&self, account: &str, key: &str, pin: &str) -> TestResponse {
+        self.api.post(&format!("/v1/accounts/{account}/top-ups"), key, by_card(pin)).await
     }
 
     /// Final state of a top-up that was accepted.
-    async fn came_to(&self, taken: &Told) -> Value {
-        let path = taken.header("location").expect("a Location header").to_owned();
-        let told = self.shop.ask(Asking::get(path).header("prefer", "wait=20")).await.is(200);
-        assert_eq!(told.header("preference-applied"), Some("wait=20"));
-        told.json()
+    async fn final_state(&self, accepted: &TestResponse) -> Value {
+        let path = accepted.header("location").expect("a Location header").to_owned();
+        let response = self.api.execute(TestRequest::get(path).header("prefer", "wait=20")).await.is(200);
+        assert_eq!(response.header("preference-applied"), Some("wait=20"));
+        response.json()
     }
 
     async fn balance(&self, account: &str) -> String {
-        self.shop.get(&format!("/v1/accounts/{account}")).await.is(200).json()["balance"].as_str().unwrap().to_owned()
+        self.api.get(&format!("/v1/accounts/{account}")).await.is(200).json()["balance"].as_str().unwrap().to_owned()
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn recharge_card_is_checked_used_and_credited_once() {
-    let here = Recharging::open().await;
-    let (alice, bob) = (here.shop.account(1, 0).await, here.shop.account(2, 0).await);
-    let taken = here.take(&alice, "t-1", PIN).await.is(202);
-    let body = taken.json();
+    let here = RechargeFixture::open().await;
+    let (alice, bob) = (here.api.account(1, 0).await, here.api.account(2, 0).await);
+    let accepted = here.top_up(&alice, "t-1", PIN).await.is(202);
+    let body = accepted.json();
     assert_eq!((&body["status"], &body["account_id"]), (&json!("checking"), &json!(alice)), "{body}");
     assert!(body.get("amount").is_none() && body.get("calls").is_none(), "{body}");
-    let done = here.came_to(&taken).await;
+    let done = here.final_state(&accepted).await;
     assert_eq!(
         (&done["status"], &done["amount"], &done["balance"]),
         (&json!("credited"), &json!("50.00"), &json!("50.00"))
@@ -73,38 +73,38 @@ async fn recharge_card_is_checked_used_and_credited_once() {
     assert!(done["calls"].as_array().unwrap().iter().all(|call| call["rail"] == "recharge"));
 
     // A repeated request gets the identical response, although the top-up is credited by now.
-    let again = here.take(&alice, "t-1", PIN).await.is(202);
-    assert_eq!((&again.bytes, again.header("idempotent-replayed")), (&taken.bytes, Some("true")));
+    let again = here.top_up(&alice, "t-1", PIN).await.is(202);
+    assert_eq!((&again.bytes, again.header("idempotent-replayed")), (&accepted.bytes, Some("true")));
     // A different PIN under the same key is a different request, although no digest reveals a PIN.
-    here.take(&alice, "t-1", OTHER).await.problem(422, "duplicate_request");
+    here.top_up(&alice, "t-1", OTHER).await.problem(422, "duplicate_request");
     // The card is used up for all subscribers.
-    let told = here.take(&bob, "t-2", PIN).await;
-    assert_eq!(told.problem(422, "recharge_card_used").as_deref(), Some("card_pin"));
+    let response = here.top_up(&bob, "t-2", PIN).await;
+    assert_eq!(response.problem(422, "recharge_card_used").as_deref(), Some("card_pin"));
     assert_eq!((here.balance(&alice).await, here.balance(&bob).await), ("50.00".into(), "0.00".into()));
     assert_eq!(here.platform.book.lock().used_fen(), 5_000);
-    let statement = here.shop.get(&format!("/v1/accounts/{alice}/statement")).await.is(200).json();
+    let statement = here.api.get(&format!("/v1/accounts/{alice}/statement")).await.is(200).json();
     assert_eq!(statement["entries"][0]["amount"], "50.00", "{statement}");
-    let books = here.shop.get("/v1/trial-balance").await.is(200).json();
+    let books = here.api.get("/v1/trial-balance").await.is(200).json();
     assert!(books.to_string().contains("rail_clearing:recharge"), "{books}");
 }
 
 #[tokio::test(start_paused = true)]
 async fn timed_out_recharge_is_queried_and_credited_once() {
-    let here = Recharging::open().await;
-    let alice = here.shop.account(1, 0).await;
+    let here = RechargeFixture::open().await;
+    let alice = here.api.account(1, 0).await;
     // The platform executes both the reservation and the use, and both responses are lost.
-    here.next(&[Trouble::AnswerLost, Trouble::None, Trouble::AnswerLost]);
-    let taken = here.take(&alice, "t-1", PIN).await.is(202);
-    let path = taken.header("location").unwrap().to_owned();
-    let open = here.shop.get(&path).await.is(200).json();
-    assert!(open["calls"][0]["next_at"].is_string() && open["calls"][0]["bound"].is_string(), "{open}");
-    here.shop
-        .post(&format!("/v1/accounts/{alice}/close"), "c", json!({"payment_password": RIGHT}))
+    here.next(&[ScriptedFault::ResponseLost, ScriptedFault::None, ScriptedFault::ResponseLost]);
+    let accepted = here.top_up(&alice, "t-1", PIN).await.is(202);
+    let path = accepted.header("location").unwrap().to_owned();
+    let open = here.api.get(&path).await.is(200).json();
+    assert!(open["calls"][0]["next_at"].is_string() && open["calls"][0]["deadline"].is_string(), "{open}");
+    here.api
+        .post(&format!("/v1/accounts/{alice}/close"), "c", json!({"payment_password": TEST_PASSWORD}))
         .await
         .problem(422, "open_orders_remain");
-    let done = here.came_to(&taken).await;
+    let done = here.final_state(&accepted).await;
     assert_eq!(
-        (&done["status"], &done["calls"][0]["asked"], &done["calls"][1]["sent"]),
+        (&done["status"], &done["calls"][0]["queries"], &done["calls"][1]["sent"]),
         (&json!("credited"), &json!(1), &json!(2)),
         "{done}"
     );
@@ -113,25 +113,25 @@ async fn timed_out_recharge_is_queried_and_credited_once() {
 
 #[tokio::test(start_paused = true)]
 async fn racing_requests_for_one_card_have_one_winner() {
-    let here = Recharging::open().await;
+    let here = RechargeFixture::open().await;
     let mut accounts = Vec::new();
     for last in 1..=6 {
-        accounts.push(here.shop.account(last, 0).await);
+        accounts.push(here.api.account(last, 0).await);
     }
     let mut racing = tokio::task::JoinSet::new();
     for account in &accounts {
-        let router = here.shop.router.clone();
-        let asking = Asking::post(format!("/v1/accounts/{account}/top-ups"), account, &by_card(PIN));
-        racing.spawn(async move { ask(&router, asking).await });
+        let router = here.api.router.clone();
+        let request = TestRequest::post(format!("/v1/accounts/{account}/top-ups"), account, &by_card(PIN));
+        racing.spawn(async move { execute(&router, request).await });
     }
-    let told = racing.join_all().await;
-    let taken: Vec<_> = told.iter().filter(|told| told.status == 202).collect();
-    assert_eq!(taken.len(), 1, "{told:?}");
-    for refused in told.iter().filter(|told| told.status != 202) {
+    let response = racing.join_all().await;
+    let accepted: Vec<_> = response.iter().filter(|response| response.status == 202).collect();
+    assert_eq!(accepted.len(), 1, "{response:?}");
+    for refused in response.iter().filter(|response| response.status != 202) {
         let code = refused.json()["code"].as_str().unwrap().to_owned();
         assert!(matches!(code.as_str(), "recharge_card_in_use" | "recharge_card_used"), "{code}");
     }
-    assert_eq!(here.came_to(taken[0]).await["status"], "credited");
+    assert_eq!(here.final_state(accepted[0]).await["status"], "credited");
     let mut rich = 0;
     for account in &accounts {
         let balance = here.balance(account).await;
@@ -143,52 +143,53 @@ async fn racing_requests_for_one_card_have_one_winner() {
 
 #[tokio::test(start_paused = true)]
 async fn platform_refusal_is_reported_by_code_and_guessing_locks() {
-    let here = Recharging::open().await;
-    let alice = here.shop.account(1, 0).await;
+    let here = RechargeFixture::open().await;
+    let alice = here.api.account(1, 0).await;
     let set = |pin: &str, state| here.platform.book.lock().set_card(pin, Card { worth_fen: 100, state, key: None });
-    set("10000001", Standing::Expired);
-    set("10000002", Standing::NotActive);
-    set("10000003", Standing::Used);
-    set("10000004", Standing::SetAside);
+    set("10000001", CardStatus::Expired);
+    set("10000002", CardStatus::NotActive);
+    set("10000003", CardStatus::Used);
+    set("10000004", CardStatus::SetAside);
     for (pin, because) in [
         ("10000001", "recharge_card_expired"),
         ("10000002", "recharge_card_blocked"),
         ("10000003", "recharge_card_used"),
         ("10000004", "recharge_card_in_use"),
     ] {
-        let taken = here.take(&alice, pin, pin).await.is(202);
-        let done = here.came_to(&taken).await;
+        let accepted = here.top_up(&alice, pin, pin).await.is(202);
+        let done = here.final_state(&accepted).await;
         assert_eq!((&done["status"], &done["refused_because"]), (&json!("refused"), &json!(because)), "{done}");
     }
     // The platform refuses a valid card with a code of its own.
-    let refused = Manner { next: vec![Trouble::Refused], refusal: "not_active".into(), ..Manner::default() };
-    here.platform.temper.behave(refused);
-    let taken = here.take(&alice, "t-1", PIN).await.is(202);
-    assert_eq!(here.came_to(&taken).await["refused_because"], "recharge_card_blocked");
+    let refused =
+        FaultProfile { next: vec![ScriptedFault::Refused], refusal: "not_active".into(), ..FaultProfile::default() };
+    here.platform.faults.set_profile(refused);
+    let accepted = here.top_up(&alice, "t-1", PIN).await.is(202);
+    assert_eq!(here.final_state(&accepted).await["refused_because"], "recharge_card_blocked");
     for guess in 0..5 {
         let pin = format!("2000000{guess}");
-        let taken = here.take(&alice, &pin, &pin).await.is(202);
-        assert_eq!(here.came_to(&taken).await["refused_because"], "recharge_card_unknown");
+        let accepted = here.top_up(&alice, &pin, &pin).await.is(202);
+        assert_eq!(here.final_state(&accepted).await["refused_because"], "recharge_card_unknown");
     }
-    let told = here.take(&alice, "t-2", PIN).await;
-    told.problem(422, "recharge_locked");
-    assert!(told.json()["until"].is_string(), "{}", told.json());
+    let response = here.top_up(&alice, "t-2", PIN).await;
+    response.problem(422, "recharge_locked");
+    assert!(response.json()["until"].is_string(), "{}", response.json());
     assert_eq!(here.balance(&alice).await, "0.00");
     // A frozen account is not topped up, and the platform is not called.
-    let bob = here.shop.account(2, 0).await;
+    let bob = here.api.account(2, 0).await;
     let path = format!("/v1/accounts/{bob}/freeze");
-    here.shop.post(&path, "f", json!({"payment_password": RIGHT})).await.is(200);
+    here.api.post(&path, "f", json!({"payment_password": TEST_PASSWORD})).await.is(200);
     let before = here.platform.book.lock().counts();
-    here.take(&bob, "t-3", OTHER).await.problem(422, "account_frozen");
+    here.top_up(&bob, "t-3", OTHER).await.problem(422, "account_frozen");
     assert_eq!(here.platform.book.lock().counts(), before);
 }
 
 #[tokio::test(start_paused = true)]
 async fn invalid_recharge_request_names_the_field() {
-    let here = Recharging::open().await;
-    let alice = here.shop.account(1, 0).await;
+    let here = RechargeFixture::open().await;
+    let alice = here.api.account(1, 0).await;
     let path = format!("/v1/accounts/{alice}/top-ups");
-    let before = here.shop.trial.commands();
+    let before = here.api.node.commands();
     for (body, status, code, field) in [
         (json!({"method": "recharge_card"}), 400, "missing_field", "card_pin"),
         (by_card("1234567"), 400, "invalid_value", "card_pin"),
@@ -197,23 +198,23 @@ async fn invalid_recharge_request_names_the_field() {
         (json!({"method": "recharge_card", "card_pin": PIN, "amount": "1.00"}), 400, "conflicting_fields", "amount"),
         (json!({"method": "cheque", "card_pin": PIN}), 400, "invalid_choice", "method"),
         (
-            json!({"method": "recharge_card", "card_pin": PIN, "payment_password": RIGHT}),
+            json!({"method": "recharge_card", "card_pin": PIN, "payment_password": TEST_PASSWORD}),
             400,
             "conflicting_fields",
             "payment_password",
         ),
     ] {
-        let told = here.shop.post(&path, "key", body).await;
-        assert_eq!(told.problem(status, code).as_deref(), Some(field));
-        assert!(!String::from_utf8_lossy(&told.bytes).contains("730955"), "a PIN is never repeated");
+        let response = here.api.post(&path, "key", body).await;
+        assert_eq!(response.problem(status, code).as_deref(), Some(field));
+        assert!(!String::from_utf8_lossy(&response.bytes).contains("730955"), "a PIN is never repeated");
     }
-    assert_eq!(here.shop.trial.commands(), before, "something moved");
-    let closed = here.shop.beside(|context| context.pins = None);
-    ask(&closed, Asking::post(&path, "key", &by_card(PIN))).await.problem(422, "vault_closed");
-    let without = here.shop.beside(|context| context.rails.recharge = None);
-    ask(&without, Asking::post(&path, "key", &by_card(PIN))).await.problem(422, "top_up_method_unsupported");
+    assert_eq!(here.api.node.commands(), before, "something moved");
+    let closed = here.api.second_node(|context| context.pins = None);
+    execute(&closed, TestRequest::post(&path, "key", &by_card(PIN))).await.problem(422, "vault_not_configured");
+    let without = here.api.second_node(|context| context.rails.recharge = None);
+    execute(&without, TestRequest::post(&path, "key", &by_card(PIN))).await.problem(422, "top_up_method_unsupported");
     let nobody = "/v1/accounts/A20260101120000000-44-00001/top-ups";
-    here.shop.post(nobody, "key", by_card(PIN)).await.problem(404, "account_not_found");
-    here.shop.get("/v1/top-ups/U20260101120000000-44-00001").await.problem(404, "top_up_not_found");
-    here.shop.get("/v1/top-ups/x").await.problem(400, "invalid_id");
+    here.api.post(nobody, "key", by_card(PIN)).await.problem(404, "account_not_found");
+    here.api.get("/v1/top-ups/U20260101120000000-44-00001").await.problem(404, "top_up_not_found");
+    here.api.get("/v1/top-ups/x").await.problem(400, "invalid_id");
 }

@@ -2,7 +2,7 @@
 
 use super::*;
 
-fn buying(last: u64, product: &str) -> Value {
+fn shopping_order(last: u64, product: &str) -> Value {
     let mut body = purchase(last, product);
     body["recipient_name"] = json!("王芳");
     body["recipient_phone"] = json!("02088886666");
@@ -10,11 +10,11 @@ fn buying(last: u64, product: &str) -> Value {
     body
 }
 
-impl Shop {
+impl TestApi {
     /// Publishes a `shopping` product for 30 yuan.
-    async fn mall(&self) -> String {
+    async fn shopping_product(&self) -> String {
         let sp =
-            self.post("/v1/sps", "mall", json!({"name": "mall", "notice_url": "http://mall"})).await.is(201).json();
+            self.post("/v1/sps", "mall", json!({"name": "mall", "webhook_url": "http://mall"})).await.is(201).json();
         let upload = json!({
             "sp_id": sp["sp_id"], "title": "shoes", "application": "shopping", "scope": "local", "price": "30.00",
         });
@@ -26,46 +26,49 @@ impl Shop {
         product
     }
 
-    async fn where_is(&self, order: &str) -> Value {
+    async fn shipment_of(&self, order: &str) -> Value {
         self.get(&format!("/v1/orders/{order}")).await.is(200).json()["shipment"].take()
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn product_is_shipped_and_received() {
-    let shop = Shop::open().await;
-    shop.account(1, 100).await;
-    let product = shop.mall().await;
-    shop.post("/v1/orders", "p0", purchase(1, &product)).await.problem(422, "recipient_needed");
-    let first = shop.post("/v1/orders", "buy", buying(1, &product)).await.is(201);
-    let mut other = buying(1, &product);
+    let api = TestApi::open().await;
+    api.account(1, 100).await;
+    let product = api.shopping_product().await;
+    api.post("/v1/orders", "p0", purchase(1, &product)).await.problem(422, "recipient_needed");
+    let first = api.post("/v1/orders", "buy", shopping_order(1, &product)).await.is(201);
+    let mut other = shopping_order(1, &product);
     other["recipient_name"] = json!("李雷");
-    shop.post("/v1/orders", "buy", other).await.problem(422, "duplicate_request");
-    let again = shop.post("/v1/orders", "buy", buying(1, &product)).await.is(201);
+    api.post("/v1/orders", "buy", other).await.problem(422, "duplicate_request");
+    let again = api.post("/v1/orders", "buy", shopping_order(1, &product)).await.is(201);
     assert_eq!(again.bytes, first.bytes);
     // An order response never contains the delivery address.
     let id = first.json()["order_id"].as_str().unwrap().to_owned();
     let path = format!("/v1/orders/{id}");
-    let shown = shop.get(&path).await.is(200);
+    let shown = api.get(&path).await.is(200);
     assert!(!String::from_utf8_lossy(&shown.bytes).contains("五山路"), "{shown:?}");
-    assert_eq!(shop.where_is(&id).await, json!({"status": "not_shipped"}));
+    assert_eq!(api.shipment_of(&id).await, json!({"status": "not_shipped"}));
 
     let sent = |carrier: &str| json!({"carrier": carrier, "tracking_number": "SF1020304050607"});
     let (ship, receive) = (format!("{path}/shipment"), format!("{path}/receipt"));
-    shop.post(&ship, "s0", sent("顺丰")).await.problem(422, "wrong_order_status");
-    shop.post(&format!("{path}/delivery"), "deliver", json!({"result": "accepted"})).await.is(200);
+    api.post(&ship, "s0", sent("顺丰")).await.problem(422, "wrong_order_status");
+    api.post(&format!("{path}/delivery"), "deliver", json!({"result": "accepted"})).await.is(200);
     let me = json!({"msisdn": "18900000001"});
-    shop.post(&receive, "r0", me.clone()).await.problem(422, "not_shipped");
-    shop.post(&ship, "s1", sent("顺丰")).await.is(200);
-    shop.post(&ship, "s2", sent("圆通")).await.problem(422, "already_shipped");
-    let where_is = shop.where_is(&id).await;
-    assert_eq!((&where_is["status"], &where_is["carrier"]), (&json!("shipped"), &json!("顺丰")));
-    shop.post(&format!("{path}/reversal"), "back", json!({"reason": "no"})).await.problem(422, "already_shipped");
-    shop.post(&receive, "r1", json!({"msisdn": "18900000002"})).await.problem(422, "not_the_buyer");
-    shop.post(&receive, "r2", me).await.is(200);
-    let where_is = shop.where_is(&id).await;
-    assert_eq!((&where_is["status"], &where_is["tracking_number"]), (&json!("received"), &json!("SF1020304050607")));
-    let known = shop.trial.context.replica.read(|state| {
+    api.post(&receive, "r0", me.clone()).await.problem(422, "not_shipped");
+    api.post(&ship, "s1", sent("顺丰")).await.is(200);
+    api.post(&ship, "s2", sent("圆通")).await.problem(422, "already_shipped");
+    let shipment_of = api.shipment_of(&id).await;
+    assert_eq!((&shipment_of["status"], &shipment_of["carrier"]), (&json!("shipped"), &json!("顺丰")));
+    api.post(&format!("{path}/reversal"), "back", json!({"reason": "no"})).await.problem(422, "already_shipped");
+    api.post(&receive, "r1", json!({"msisdn": "18900000002"})).await.problem(422, "not_the_buyer");
+    api.post(&receive, "r2", me).await.is(200);
+    let shipment_of = api.shipment_of(&id).await;
+    assert_eq!(
+        (&shipment_of["status"], &shipment_of["tracking_number"]),
+        (&json!("received"), &json!("SF1020304050607"))
+    );
+    let known = api.node.context.replica.read(|state| {
         let order = id.parse().expect("an order");
         state.shipment_of(order).is_some_and(|row| row.to.is_some())
     });
@@ -74,14 +77,14 @@ async fn product_is_shipped_and_received() {
 
 #[tokio::test(start_paused = true)]
 async fn incomplete_recipient_names_the_field() {
-    let shop = Shop::open().await;
-    shop.account(1, 100).await;
-    let product = shop.mall().await;
+    let api = TestApi::open().await;
+    api.account(1, 100).await;
+    let product = api.shopping_product().await;
     for missing in ["recipient_name", "recipient_phone", "recipient_address"] {
-        let mut body = buying(1, &product);
+        let mut body = shopping_order(1, &product);
         body.as_object_mut().unwrap().remove(missing);
-        let told = shop.post("/v1/orders", "half", body).await;
-        assert_eq!(told.problem(400, "missing_field").as_deref(), Some(missing));
+        let response = api.post("/v1/orders", "half", body).await;
+        assert_eq!(response.problem(400, "missing_field").as_deref(), Some(missing));
     }
     for (field, value, code) in [
         ("recipient_name", json!(""), "invalid_text"),
@@ -89,23 +92,23 @@ async fn incomplete_recipient_names_the_field() {
         ("recipient_address", json!("天".repeat(201)), "invalid_text"),
         ("recipient_address", json!(7), "wrong_type"),
     ] {
-        let mut body = buying(1, &product);
+        let mut body = shopping_order(1, &product);
         body[field] = value;
-        let told = shop.post("/v1/orders", "bad", body).await;
-        assert_eq!(told.problem(400, code).as_deref(), Some(field));
+        let response = api.post("/v1/orders", "bad", body).await;
+        assert_eq!(response.problem(400, code).as_deref(), Some(field));
     }
-    let mut both = buying(1, &product);
+    let mut both = shopping_order(1, &product);
     both["bill_number"] = json!("E-1");
     both["bill_amount"] = json!("1.00");
-    let told = shop.post("/v1/orders", "both", both).await;
-    assert_eq!(told.problem(400, "conflicting_fields").as_deref(), Some("recipient_name"));
-    let other = shop.product(Scope::Local).await;
-    shop.post("/v1/orders", "soap", buying(1, &other)).await.problem(422, "not_shipped_goods");
+    let response = api.post("/v1/orders", "both", both).await;
+    assert_eq!(response.problem(400, "conflicting_fields").as_deref(), Some("recipient_name"));
+    let other = api.product(Scope::Local).await;
+    api.post("/v1/orders", "soap", shopping_order(1, &other)).await.problem(422, "product_not_shippable");
     let path = "/v1/orders/O20260101120000000-44-00001";
     let sent = json!({"carrier": "顺丰", "tracking_number": "with space"});
-    let told = shop.post(&format!("{path}/shipment"), "s", sent).await;
-    assert_eq!(told.problem(400, "invalid_id").as_deref(), Some("tracking_number"));
+    let response = api.post(&format!("{path}/shipment"), "s", sent).await;
+    assert_eq!(response.problem(400, "invalid_id").as_deref(), Some("tracking_number"));
     let sent = json!({"carrier": "顺丰", "tracking_number": "SF1"});
-    shop.post(&format!("{path}/shipment"), "s", sent).await.problem(404, "order_not_found");
-    shop.post(&format!("{path}/receipt"), "r", json!({"msisdn": "18900000001"})).await.problem(404, "order_not_found");
+    api.post(&format!("{path}/shipment"), "s", sent).await.problem(404, "order_not_found");
+    api.post(&format!("{path}/receipt"), "r", json!({"msisdn": "18900000001"})).await.problem(404, "order_not_found");
 }

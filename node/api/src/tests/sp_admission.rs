@@ -7,7 +7,7 @@ const ACCOUNT: &str = "4402739160058812";
 
 fn application() -> Value {
     json!({
-        "name": "Pearl River Lottery", "notice_url": "http://sp.example/", "contact_name": "李雷",
+        "name": "Pearl River Lottery", "webhook_url": "http://sp.example/", "contact_name": "李雷",
         "contact_phone": "020-87654321", "settlement_bank": "中国工商银行", "settlement_account": ACCOUNT, "documents": [
             {"kind": "trade_permit", "number": "B-1", "file": "permit.pdf", "valid_until": "2099-01-31"},
             {"kind": "business_licence", "number": "A-1", "file": "licence.pdf", "valid_until": "2099-12-31",
@@ -18,15 +18,15 @@ fn application() -> Value {
 
 #[tokio::test(start_paused = true)]
 async fn sp_is_admitted_by_a_checker_and_its_account_number_stays_hidden() {
-    let shop = Shop::open().await;
-    let asked = shop.post("/v1/sp-applications", "ask", application()).await.is(201);
-    let again = shop.post("/v1/sp-applications", "ask", application()).await.is(201);
-    assert_eq!((again.header("idempotent-replayed"), &again.bytes), (Some("true"), &asked.bytes));
+    let api = TestApi::open().await;
+    let requested = api.post("/v1/sp-applications", "ask", application()).await.is(201);
+    let again = api.post("/v1/sp-applications", "ask", application()).await.is(201);
+    assert_eq!((again.header("idempotent-replayed"), &again.bytes), (Some("true"), &requested.bytes));
     let mut other = application();
     other["settlement_account"] = json!("4402739160058813");
-    shop.post("/v1/sp-applications", "ask", other).await.problem(422, "duplicate_request");
-    let path = asked.header("location").unwrap().to_owned();
-    let shown = shop.get(&path).await.is(200);
+    api.post("/v1/sp-applications", "ask", other).await.problem(422, "duplicate_request");
+    let path = requested.header("location").unwrap().to_owned();
+    let shown = api.get(&path).await.is(200);
     assert!(!String::from_utf8_lossy(&shown.bytes).contains(ACCOUNT));
     let shown = shown.json();
     assert_eq!((&shown["status"], &shown["settlement_account_last_four"]), (&json!("in_review"), &json!("8812")));
@@ -49,54 +49,54 @@ async fn sp_is_admitted_by_a_checker_and_its_account_number_stays_hidden() {
     ] {
         let mut wrong = application();
         wrong[field] = value;
-        let told = shop.post("/v1/sp-applications", "wrong", wrong).await;
-        assert_eq!(told.problem(400, code).as_deref(), Some(blamed));
+        let response = api.post("/v1/sp-applications", "wrong", wrong).await;
+        assert_eq!(response.problem(400, code).as_deref(), Some(blamed));
     }
     let review = format!("{path}/review");
-    let decide = async |key: &str, body: Value| shop.post(&review, key, body).await;
+    let decide = async |key: &str, body: Value| api.post(&review, key, body).await;
     let approve = || json!({"decision": "approve", "risk_grade": "b"});
-    let told = decide("1", json!({"decision": "approve"})).await;
-    assert_eq!(told.problem(400, "missing_field").as_deref(), Some("risk_grade"));
+    let response = decide("1", json!({"decision": "approve"})).await;
+    assert_eq!(response.problem(400, "missing_field").as_deref(), Some("risk_grade"));
     decide("2", json!({"decision": "reject"})).await.problem(400, "missing_field");
-    shop.post_as("dev-reviewer", &review, "3", approve()).await.problem(422, "decided_by_maker");
+    api.post_as("dev-reviewer", &review, "3", approve()).await.problem(422, "decided_by_maker");
     let admitted = decide("4", approve()).await.is(200).json();
-    decide("5", approve()).await.problem(422, "sp_application_over");
+    decide("5", approve()).await.problem(422, "sp_application_invalid_status");
     let sp = admitted["sp_id"].as_str().unwrap();
-    let shown = shop.get(&format!("/v1/sps/{sp}")).await.is(200).json();
+    let shown = api.get(&format!("/v1/sps/{sp}")).await.is(200).json();
     assert_eq!((&shown["risk_grade"], &shown["status"]), (&json!("b"), &json!("active")));
 
     // The risk grade limits the price according to the policy.
     let rules = json!({"version": 1, "price_max_b": "10.00", "price_max_c": "1.00"});
-    shop.ask(Asking::change("PUT", "/v1/sp-admission-policy", "rules", &rules)).await.is(200);
-    assert_eq!(shop.get("/v1/sp-admission-policy").await.is(200).json(), rules);
+    api.execute(TestRequest::change("PUT", "/v1/sp-admission-policy", "rules", &rules)).await.is(200);
+    assert_eq!(api.get("/v1/sp-admission-policy").await.is(200).json(), rules);
     let product = json!({"sp_id": sp, "title": "a", "application": "lottery", "scope": "local", "price": "10.01"});
-    shop.post("/v1/products", "dear", product).await.problem(422, "price_above_grade");
+    api.post("/v1/products", "dear", product).await.problem(422, "price_above_grade");
 
     // An expiring document, and its replacement.
-    assert_eq!(shop.get("/v1/sp-documents").await.is(200).json()["documents"], json!([]));
+    assert_eq!(api.get("/v1/sp-documents").await.is(200).json()["documents"], json!([]));
     let document = json!({"kind": "agreement", "number": "C-1", "file": "c.pdf", "valid_until": "2098-01-31"});
     let renew = async |key: &str, until: &str| {
         let mut document = document.clone();
         document["valid_until"] = json!(until);
         let body = json!({"document": document});
-        shop.post(&format!("{path}/documents"), key, body).await
+        api.post(&format!("{path}/documents"), key, body).await
     };
     renew("r2", "2020-01-31").await.problem(422, "document_expired");
-    let today = shop.trial.context.replica.read(|state| state.now().business_day().to_string());
+    let today = api.node.context.replica.read(|state| state.now().business_day().to_string());
     renew("r3", &today).await.is(200);
-    let due = shop.get("/v1/sp-documents?due_within_days=1").await.is(200).json();
+    let due = api.get("/v1/sp-documents?due_within_days=1").await.is(200).json();
     let due = due["documents"].as_array().unwrap();
-    assert_eq!((due.len(), &due[0]["document"]["kind"], &due[0]["over"]), (1, &json!("agreement"), &json!(false)));
-    let listed = shop.get("/v1/sp-applications?status=admitted").await.is(200).json();
+    assert_eq!((due.len(), &due[0]["document"]["kind"], &due[0]["expired"]), (1, &json!("agreement"), &json!(false)));
+    let listed = api.get("/v1/sp-applications?status=admitted").await.is(200).json();
     assert_eq!(listed["applications"].as_array().unwrap().len(), 1);
-    shop.get("/v1/sp-applications/L20260101120000000-44-00001").await.problem(404, "sp_application_not_found");
+    api.get("/v1/sp-applications/L20260101120000000-44-00001").await.problem(404, "sp_application_not_found");
 
     // It is encrypted for its SP and stored nowhere in plaintext.
-    let safe = shop.trial.context.pins.clone().unwrap();
-    let sealed =
-        shop.trial.context.replica.read(|state| state.sp_applications().next().unwrap().account.number.clone());
-    assert_eq!(safe.open_bank_account("Pearl River Lottery", &sealed).unwrap().as_str(), ACCOUNT);
-    assert!(safe.open_bank_account("Another", &sealed).is_err());
-    let left = what_is_left_of(shop).await;
+    let vault = api.node.context.pins.clone().unwrap();
+    let encrypted =
+        api.node.context.replica.read(|state| state.sp_applications().next().unwrap().account.number.clone());
+    assert_eq!(vault.decrypt_bank_account("Pearl River Lottery", &encrypted).unwrap().as_str(), ACCOUNT);
+    assert!(vault.decrypt_bank_account("Another", &encrypted).is_err());
+    let left = disk_contents(api).await;
     assert!(!left.windows(ACCOUNT.len()).any(|bytes| bytes == ACCOUNT.as_bytes()));
 }

@@ -4,10 +4,10 @@ use mpss_secrets::ticket_signer::TicketSigner;
 
 use super::*;
 
-impl Shop {
+impl TestApi {
     /// Publishes a concert for two yuan and returns a delivered order of `quantity` tickets.
     async fn tickets(&self, quantity: u32) -> String {
-        let sp = json!({"name": "hall", "notice_url": "http://127.0.0.1:9/"});
+        let sp = json!({"name": "hall", "webhook_url": "http://127.0.0.1:9/"});
         let sp = self.post("/v1/sps", "hall-sp", sp).await.is(201).json();
         let upload = json!({
             "sp_id": sp["sp_id"], "title": "concert", "application": "ticketing", "scope": "local", "price": "2.00",
@@ -28,82 +28,82 @@ impl Shop {
     }
 
     async fn shown(&self, order: &str) -> Vec<Value> {
-        let told = self.get(&format!("/v1/orders/{order}/tickets?msisdn={}", local(1))).await.is(200);
-        assert_eq!(told.header("cache-control"), Some("no-store"));
-        told.json()["tickets"].as_array().unwrap().clone()
+        let response = self.get(&format!("/v1/orders/{order}/tickets?msisdn={}", local(1))).await.is(200);
+        assert_eq!(response.header("cache-control"), Some("no-store"));
+        response.json()["tickets"].as_array().unwrap().clone()
     }
 
-    async fn gate(&self, key: &str, code: &Value) -> Told {
+    async fn gate(&self, key: &str, code: &Value) -> TestResponse {
         self.post("/v1/tickets/check", key, json!({ "code": code })).await
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn ticket_admits_once() {
-    let shop = Shop::open().await;
-    shop.account(1, 10).await;
-    let order = shop.tickets(3).await;
-    let tickets = shop.shown(&order).await;
-    let seen: Vec<_> = tickets.iter().map(|ticket| (&ticket["place"], &ticket["status"])).collect();
-    assert_eq!(seen, [1, 2, 3].map(|place| (json!(place), json!("valid"))).each_ref().map(|(a, b)| (a, b)));
+    let api = TestApi::open().await;
+    api.account(1, 10).await;
+    let order = api.tickets(3).await;
+    let tickets = api.shown(&order).await;
+    let observed: Vec<_> = tickets.iter().map(|ticket| (&ticket["position"], &ticket["status"])).collect();
+    assert_eq!(observed, [1, 2, 3].map(|position| (json!(position), json!("valid"))).each_ref().map(|(a, b)| (a, b)));
 
-    let first = shop.gate("gate-1", &tickets[0]["code"]).await.is(200);
+    let first = api.gate("gate-1", &tickets[0]["code"]).await.is(200);
     let body = first.json();
-    assert_eq!((&body["order_id"], &body["place"], &body["title"]), (&json!(order), &json!(1), &json!("concert")));
+    assert_eq!((&body["order_id"], &body["position"], &body["title"]), (&json!(order), &json!(1), &json!("concert")));
     // The gate lost the response and retries; another gate receives the same ticket, typed by hand.
-    let again = shop.gate("gate-1", &tickets[0]["code"]).await.is(200);
+    let again = api.gate("gate-1", &tickets[0]["code"]).await.is(200);
     assert_eq!((again.header("idempotent-replayed"), &again.bytes), (Some("true"), &first.bytes));
     let typed = json!(tickets[0]["code"].as_str().unwrap().to_lowercase().replace('-', " "));
-    let second = shop.gate("gate-2", &typed).await;
+    let second = api.gate("gate-2", &typed).await;
     second.problem(422, "ticket_used");
     assert_eq!(second.json()["checked_at"], body["checked_at"], "with the time of the first");
-    let now = shop.shown(&order).await;
+    let now = api.shown(&order).await;
     assert_eq!((&now[0]["status"], &now[0]["checked_at"]), (&json!("checked"), &body["checked_at"]));
 
     // An unused ticket can be refunded, and is then void.
     let refund = |amount: &str| json!({"amount": amount, "reason": "it rains"});
     let refunds = format!("/v1/orders/{order}/refunds");
-    shop.post(&refunds, "all", refund("6.00")).await.problem(422, "ticket_used");
-    shop.post(&refunds, "half", refund("1.00")).await.problem(422, "whole_pieces_only");
-    shop.post(&refunds, "one", refund("2.00")).await.is(201);
-    assert_eq!(shop.shown(&order).await[2]["status"], "refunded");
-    shop.gate("gate-3", &tickets[2]["code"]).await.problem(422, "ticket_void");
+    api.post(&refunds, "all", refund("6.00")).await.problem(422, "ticket_used");
+    api.post(&refunds, "half", refund("1.00")).await.problem(422, "whole_units_only");
+    api.post(&refunds, "one", refund("2.00")).await.is(201);
+    assert_eq!(api.shown(&order).await[2]["status"], "refunded");
+    api.gate("gate-3", &tickets[2]["code"]).await.problem(422, "ticket_void");
     let reason = json!({"reason": "it rains"});
-    let reversal = shop.post(&format!("/v1/orders/{order}/reversal"), "undo", reason).await;
+    let reversal = api.post(&format!("/v1/orders/{order}/reversal"), "undo", reason).await;
     assert!(reversal.status.is_client_error(), "somebody has been in: {}", reversal.json());
-    shop.gate("gate-4", &tickets[1]["code"]).await.is(200);
+    api.gate("gate-4", &tickets[1]["code"]).await.is(200);
 }
 
 #[tokio::test(start_paused = true)]
 async fn forged_ticket_is_refused() {
-    let shop = Shop::open().await;
-    shop.account(1, 10).await;
-    let order = shop.tickets(1).await;
-    let code = shop.shown(&order).await[0]["code"].as_str().unwrap().to_owned();
+    let api = TestApi::open().await;
+    api.account(1, 10).await;
+    let order = api.tickets(1).await;
+    let code = api.shown(&order).await[0]["code"].as_str().unwrap().to_owned();
     let last = if code.ends_with('7') { '8' } else { '7' };
     let forged = format!("{}{last}", &code[..code.len() - 1]);
     for (key, code) in [("f1", forged.as_str()), ("f2", ""), ("f3", "票"), ("f4", &code[..38]), ("f5", &order)] {
-        shop.gate(key, &json!(code)).await.problem(422, "ticket_not_found");
+        api.gate(key, &json!(code)).await.problem(422, "ticket_not_found");
     }
-    assert_eq!(shop.gate("f6", &json!(7)).await.problem(400, "wrong_type").as_deref(), Some("code"));
+    assert_eq!(api.gate("f6", &json!(7)).await.problem(400, "wrong_type").as_deref(), Some("code"));
     // A code of another province is verified by that province.
     let order_id = format!("{}51{}", &order[..19], &order[21..]).parse().unwrap();
     let theirs =
-        TicketSigner::new(&[9; 32]).sign(mpss_domain::fulfilment::tickets::TicketId { order: order_id, place: 1 });
-    let told = shop.gate("f7", &json!(theirs)).await;
-    assert_ne!(told.json()["code"], "ticket_not_found", "it was forwarded");
+        TicketSigner::new(&[9; 32]).sign(mpss_domain::fulfilment::tickets::TicketId { order: order_id, position: 1 });
+    let response = api.gate("f7", &json!(theirs)).await;
+    assert_ne!(response.json()["code"], "ticket_not_found", "it was forwarded");
 
     let path = format!("/v1/orders/{order}/tickets");
-    shop.get(&format!("{path}?msisdn={}", local(2))).await.problem(422, "not_the_buyer");
-    assert_eq!(shop.get(&path).await.problem(400, "missing_field").as_deref(), Some("msisdn"));
+    api.get(&format!("{path}?msisdn={}", local(2))).await.problem(422, "not_the_buyer");
+    assert_eq!(api.get(&path).await.problem(400, "missing_field").as_deref(), Some("msisdn"));
     let nobody = format!("/v1/orders/O20260101120000000-44-00001/tickets?msisdn={}", local(1));
-    shop.get(&nobody).await.problem(404, "order_not_found");
+    api.get(&nobody).await.problem(404, "order_not_found");
 
-    let closed = shop.beside(|context| context.tickets = None);
-    let check = Asking::post("/v1/tickets/check", "closed", &json!({ "code": code }));
-    ask(&closed, check.clone()).await.problem(422, "tickets_closed");
-    let other = shop.beside(|context| context.tickets = Some(TicketSigner::new(&[1; 32])));
-    ask(&other, check.clone()).await.problem(422, "ticket_not_found");
+    let closed = api.second_node(|context| context.tickets = None);
+    let check = TestRequest::post("/v1/tickets/check", "closed", &json!({ "code": code }));
+    execute(&closed, check.clone()).await.problem(422, "tickets_not_configured");
+    let other = api.second_node(|context| context.tickets = Some(TicketSigner::new(&[1; 32])));
+    execute(&other, check.clone()).await.problem(422, "ticket_not_found");
     // Neither attempt used the ticket.
-    ask(&shop.router, check).await.is(200);
+    execute(&api.router, check).await.is(200);
 }

@@ -2,14 +2,14 @@
 //! payments.
 
 use mpss_core::supervision::Tree;
-use mpss_domain::{AccountKind, Operator, Verb, command};
+use mpss_domain::{AccountKind, Command, Operator, command};
 use mpss_gateways::ismp::IsmpRail;
-use mpss_gateways::upp::HttpUppNotices;
+use mpss_gateways::upp::HttpUppWebhooks;
 use mpss_gateways::upp_account::{HttpUppAccounts, UppRail};
+use mpss_simulators::faults::{FaultProfile, ScriptedFault};
 use mpss_simulators::ismp::IsmpSimulator;
-use mpss_simulators::manner::{Manner, Trouble};
-use mpss_simulators::upp::{Delivery, Errand, Fulfilment, Heard, Remembered, UppSimulator};
-use mpss_simulators::upp_accounts::Purse;
+use mpss_simulators::upp::{Delivery, Fulfilment, NodeResponse, UppJob, UppOrderRecord, UppSimulator};
+use mpss_simulators::upp_accounts::VirtualAccount;
 use mpss_test_province::{eventually, password, range, visitor};
 
 use super::*;
@@ -17,8 +17,8 @@ use super::*;
 const KEY: [u8; 32] = [7; 32];
 
 /// A province with a simulated UPP and ISMP, a call driver and the worker that notifies the UPP.
-struct Platform {
-    shop: Shop,
+struct UppFixture {
+    api: TestApi,
     upp: UppSimulator,
     ismp: IsmpSimulator,
     tester: reqwest::Client,
@@ -27,68 +27,69 @@ struct Platform {
     _actors: Tree,
 }
 
-impl Platform {
+impl UppFixture {
     async fn open() -> Self {
         mpss_runtime::testing::advance_in_steps();
-        let mut trial = Trial::start().await;
+        let mut trial = TestNode::start().await;
         let ismp = IsmpSimulator::new(1);
         trial.context.rails.ismp = Some(Arc::new(IsmpRail::new(Arc::new(ismp.clone()))));
-        trial.context.rails.upp_door_key = Some(KEY.as_slice().into());
+        trial.context.rails.upp_inbound_key = Some(KEY.as_slice().into());
         let [node, here] = [(); 2].map(|()| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
         let url_of = |listener: &std::net::TcpListener| format!("http://{}", listener.local_addr().unwrap());
         let (node_url, url) = (url_of(&node), url_of(&here));
-        let notices = HttpUppNotices::new(&format!("{url}/upp/v1/notices"), KEY.to_vec(), Duration::from_millis(300));
-        trial.context.rails.upp_notices = Some(Arc::new(notices.unwrap()));
-        let accounts = HttpUppAccounts::new(&url, KEY.to_vec(), trial.context.seams.clock.clone()).unwrap();
+        let webhooks =
+            HttpUppWebhooks::new(&format!("{url}/upp/v1/webhooks"), KEY.to_vec(), Duration::from_millis(300));
+        trial.context.rails.upp_webhooks = Some(Arc::new(webhooks.unwrap()));
+        let accounts = HttpUppAccounts::new(&url, KEY.to_vec(), trial.context.env.clock.clone()).unwrap();
         trial.context.rails.upp = Some(Arc::new(UppRail::new(Arc::new(accounts))));
         trial.home = Home::new(trial.context.clone());
         let actors = trial.actors().await;
-        let upp = UppSimulator::new(1, &[node_url], KEY.to_vec()).unwrap().following(trial.context.seams.clock.clone());
-        let shop = Shop::open_over(trial, |_| {});
+        let upp = UppSimulator::new(1, &[node_url], KEY.to_vec()).unwrap().with_clock(trial.context.env.clock.clone());
+        let api = TestApi::with_node(trial, |_| {});
         let (end, ended) = tokio::sync::watch::channel(false);
-        tokio::spawn(mpss_simulators::serve(node, shop.router.clone(), ended.clone()));
+        tokio::spawn(mpss_simulators::serve(node, api.router.clone(), ended.clone()));
         tokio::spawn(mpss_simulators::serve(here, upp.router(), ended));
-        Self { shop, upp, ismp, tester: reqwest::Client::new(), url, _end: end, _actors: actors }
+        Self { api, upp, ismp, tester: reqwest::Client::new(), url, _end: end, _actors: actors }
     }
 
     /// Opens a phone bill account in addition to the stored-value account.
     async fn phone_bill(&self, last: u64) {
-        let ask = mpss_core::home::OpenAccount {
+        let request = mpss_core::home::OpenAccount {
             kind: AccountKind::Communication,
-            password: password(RIGHT),
-            ..mpss_test_province::opening(local(last), RIGHT)
+            password: password(TEST_PASSWORD),
+            ..mpss_test_province::opening(local(last), TEST_PASSWORD)
         };
-        self.shop.trial.home.open_account(self.shop.trial.request(), ask).await.unwrap();
+        self.api.node.home.open_account(self.api.node.request(), request).await.unwrap();
     }
 
-    async fn run(&self, number: &str, verb: &str, body: Value) -> Heard {
-        self.upp.run(number, verb, Errand::once(body)).await.unwrap()
+    async fn run(&self, number: &str, command: &str, body: Value) -> NodeResponse {
+        self.upp.run(number, command, UppJob::once(body)).await.unwrap()
     }
 
-    async fn pay(&self, number: &str, last: u64, kind: &str, fen: i64) -> Heard {
+    async fn pay(&self, number: &str, last: u64, kind: &str, fen: i64) -> NodeResponse {
         self.run(number, "payment", payment(last, kind, fen)).await
     }
 
-    async fn about(&self, number: &str, verb: &str, last: u64, more: Value) -> Heard {
+    async fn about(&self, number: &str, command: &str, last: u64, more: Value) -> NodeResponse {
         let mut body = json!({"msisdn": local(last).to_string()});
         body.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
-        self.run(number, verb, body).await
+        self.run(number, command, body).await
     }
 
     async fn balance(&self, account: &str) -> String {
-        self.shop.get(&format!("/v1/accounts/{account}")).await.is(200).json()["balance"].as_str().unwrap().to_owned()
+        self.api.get(&format!("/v1/accounts/{account}")).await.is(200).json()["balance"].as_str().unwrap().to_owned()
     }
 
     /// Returns the amount that the ledger owes the UPP, in yuan.
     async fn owed(&self) -> Value {
-        let books = self.shop.get("/v1/trial-balance").await.is(200).json();
+        let books = self.api.get("/v1/trial-balance").await.is(200).json();
         let lines = books["accounts"].as_array().unwrap();
         let line = lines.iter().find(|line| line["name"] == "due_to:upp");
         line.map_or(Value::Null, |line| json!([line["debit"], line["credit"]]))
     }
 
     /// Waits until the UPP's record of an order satisfies `is`.
-    async fn until(&self, number: &str, what: &str, is: impl Fn(&Remembered) -> bool) -> Remembered {
+    async fn until(&self, number: &str, what: &str, is: impl Fn(&UppOrderRecord) -> bool) -> UppOrderRecord {
         let known = || self.upp.book.lock().order(number).cloned().filter(|known| is(known));
         eventually(what, || known().is_some()).await;
         known().unwrap()
@@ -98,20 +99,20 @@ impl Platform {
 fn payment(last: u64, kind: &str, fen: i64) -> Value {
     json!({
         "msisdn": local(last).to_string(), "account_kind": kind, "amount_fen": fen, "title": "a flight",
-        "payment_password": RIGHT,
+        "payment_password": TEST_PASSWORD,
     })
 }
 
 #[tokio::test(start_paused = true)]
 async fn upp_order_is_paid_once_refunded_and_reversed_by_its_number() {
-    let here = Platform::open().await;
-    let alice = here.shop.account(1, 100).await;
+    let here = UppFixture::open().await;
+    let alice = here.api.account(1, 100).await;
     // The same key gets the identical response; another key gets the current status.
-    let errand = Errand { times: 2, ..Errand::once(payment(1, "virtual", 2_000)) };
-    let paid = here.upp.run("N1", "payment", errand).await.unwrap();
+    let job = UppJob { times: 2, ..UppJob::once(payment(1, "virtual", 2_000)) };
+    let paid = here.upp.run("N1", "payment", job).await.unwrap();
     assert_eq!((paid.status, &paid.body["status"], &paid.body["amount_fen"]), (201, &json!("captured"), &json!(2_000)));
     let remembered = here.upp.book.lock().order("N1").cloned().unwrap();
-    assert_eq!(remembered.answers[0], remembered.answers[1]);
+    assert_eq!(remembered.responses[0], remembered.responses[1]);
     let again = here.pay("N1", 1, "virtual", 2_000).await;
     assert_eq!((again.status, &again.body["payment_id"]), (201, &paid.body["payment_id"]), "{again:?}");
     assert_eq!((here.balance(&alice).await, here.owed().await), ("80.00".into(), json!(["0.00", "20.00"])));
@@ -145,8 +146,8 @@ async fn upp_order_is_paid_once_refunded_and_reversed_by_its_number() {
 
 #[tokio::test(start_paused = true)]
 async fn payment_after_its_reversal_is_refused() {
-    let here = Platform::open().await;
-    let alice = here.shop.account(1, 100).await;
+    let here = UppFixture::open().await;
+    let alice = here.api.account(1, 100).await;
     let back = json!({"reversal_number": "V1", "reason": "no answer"});
     let reversed = here.about("N1", "reversal", 1, back).await;
     assert_eq!((reversed.status, &reversed.body["amount_fen"]), (200, &json!(0)), "{reversed:?}");
@@ -161,99 +162,110 @@ async fn payment_after_its_reversal_is_refused() {
 
 #[tokio::test(start_paused = true)]
 async fn pending_payment_ends_with_notification_retried_until_accepted() {
-    let here = Platform::open().await;
-    here.shop.account(1, 0).await;
+    let here = UppFixture::open().await;
+    here.api.account(1, 0).await;
     here.phone_bill(1).await;
     // The first notification is lost, and so is the response to the second. The third is identical.
-    here.upp.temper.behave(Manner { next: vec![Trouble::Lost, Trouble::AnswerLost], ..Manner::default() });
+    here.upp.faults.set_profile(FaultProfile {
+        next: vec![ScriptedFault::Lost, ScriptedFault::ResponseLost],
+        ..FaultProfile::default()
+    });
     let pending = here.pay("N1", 1, "communication", 1_000).await;
     assert_eq!((pending.status, &pending.body["status"]), (202, &json!("pending")), "{pending:?}");
-    let told = here.until("N1", "the notice, twice", |order| order.notices >= 2).await;
-    let notice = told.notice.unwrap();
-    assert_eq!((notice.status.as_str(), json!(notice.notice_id)), ("paid", pending.body["payment_id"].clone()));
-    assert_eq!(here.tester_sees().await["refused"], 0, "the same key gets the same response");
+    let response = here.until("N1", "the notice, twice", |order| order.webhooks >= 2).await;
+    let webhook = response.webhook.unwrap();
+    assert_eq!((webhook.status.as_str(), json!(webhook.webhook_id)), ("paid", pending.body["payment_id"].clone()));
+    assert_eq!(here.simulator_state().await["refused"], 0, "the same key gets the same response");
     let shown = here.about("N1", "query", 1, json!({})).await;
     assert_eq!(shown.body["status"], "reserved", "{shown:?}");
     // The confirmation captures the hold.
     let confirmed = here.about("N1", "confirmation", 1, json!({})).await;
     assert_eq!((confirmed.status, &confirmed.body["status"]), (200, &json!("captured")), "{confirmed:?}");
     let settled = |state: &mpss_domain::State| state.calls().all(|call| call.phase.is_final()).then_some(());
-    here.shop.trial.until("the capture", settled).await;
+    here.api.node.until("the capture", settled).await;
     assert_eq!(here.ismp.book.lock().line(local(1)).credit_fen, 99_000);
-    here.shop.trial.until("the outbox is empty", told_everything).await;
+    here.api.node.until("the outbox is empty", all_notified).await;
 
     // The ISMP declines: the notification and all later responses have its error code.
-    let refused = Manner { next: vec![Trouble::Refused], refusal: "insufficient_funds".into(), ..Manner::default() };
-    here.ismp.temper.behave(refused);
+    let refused = FaultProfile {
+        next: vec![ScriptedFault::Refused],
+        refusal: "insufficient_funds".into(),
+        ..FaultProfile::default()
+    };
+    here.ismp.faults.set_profile(refused);
     assert_eq!(here.pay("N2", 1, "communication", 1_000).await.status, 202);
-    let told = here.until("N2", "a notice", |order| order.notice.is_some()).await;
-    let notice = told.notice.unwrap();
-    assert_eq!((notice.status.as_str(), notice.code.as_deref()), ("declined", Some("insufficient_funds")));
+    let response = here.until("N2", "a notice", |order| order.webhook.is_some()).await;
+    let webhook = response.webhook.unwrap();
+    assert_eq!((webhook.status.as_str(), webhook.code.as_deref()), ("declined", Some("insufficient_funds")));
     let again = here.pay("N2", 1, "communication", 1_000).await;
     assert_eq!((again.status, &again.body["code"]), (422, &json!("insufficient_funds")), "{again:?}");
 }
 
-fn told_everything(state: &mpss_domain::State) -> Option<()> {
+fn all_notified(state: &mpss_domain::State) -> Option<()> {
     let mut rows = state.effects_from(mpss_domain::EffectId(0));
-    (!rows.any(|row| matches!(row.effect, mpss_domain::Effect::TellUpp { .. }))).then_some(())
+    (!rows.any(|row| matches!(row.effect, mpss_domain::Effect::NotifyUpp { .. }))).then_some(())
 }
 
-impl Platform {
+impl UppFixture {
     /// Returns the simulator's state, from its control API.
-    async fn tester_sees(&self) -> Value {
+    async fn simulator_state(&self) -> Value {
         self.tester.get(format!("{}/simulator/upp", self.url)).send().await.unwrap().json().await.unwrap()
     }
 
-    async fn tester_sets(&self, path: &str, body: &Value) {
-        let told = self.tester.put(format!("{}{path}", self.url)).json(body).send().await.unwrap();
-        assert!(told.status().is_success(), "{path}: {}", told.status());
+    async fn set_simulator(&self, path: &str, body: &Value) {
+        let response = self.tester.put(format!("{}{path}", self.url)).json(body).send().await.unwrap();
+        assert!(response.status().is_success(), "{path}: {}", response.status());
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn simulated_upp_follows_its_delivery_scenario() {
-    let here = Platform::open().await;
-    let alice = here.shop.account(1, 100).await;
+    let here = UppFixture::open().await;
+    let alice = here.api.account(1, 100).await;
     here.phone_bill(1).await;
     let delivery = |fulfilment, after_ms| serde_json::to_value(Delivery { fulfilment, after_ms }).unwrap();
-    here.tester_sets("/simulator/upp/delivery", &delivery(Fulfilment::Confirmed, 1)).await;
+    here.set_simulator("/simulator/upp/delivery", &delivery(Fulfilment::Confirmed, 1)).await;
     // Triggered through the control API and sent twice; confirmed late and once.
-    let errand = json!({"times": 2, "body": payment(1, "virtual", 2_000)});
+    let job = json!({"times": 2, "body": payment(1, "virtual", 2_000)});
     let path = format!("{}/simulator/upp/orders/N1/payment", here.url);
-    let heard: Value = here.tester.post(path).json(&errand).send().await.unwrap().json().await.unwrap();
-    assert_eq!(heard["status"], 201, "{heard}");
-    let confirmed = here.until("N1", "the confirmation", |order| order.answers.len() == 3).await;
-    assert_eq!((confirmed.answers[2].0.as_str(), confirmed.answers[2].1.status), ("confirmation", 200));
+    let received: Value = here.tester.post(path).json(&job).send().await.unwrap().json().await.unwrap();
+    assert_eq!(received["status"], 201, "{received}");
+    let confirmed = here.until("N1", "the confirmation", |order| order.responses.len() == 3).await;
+    assert_eq!((confirmed.responses[2].0.as_str(), confirmed.responses[2].1.status), ("confirmation", 200));
     // Pending at first, and delivered once the notification reports the payment.
     assert_eq!(here.pay("N2", 1, "communication", 1_000).await.status, 202);
-    let confirmed = here.until("N2", "the confirmation", |order| order.answers.len() == 2).await;
-    assert_eq!(confirmed.answers[1].1.body["status"], "captured", "{confirmed:?}");
+    let confirmed = here.until("N2", "the confirmation", |order| order.responses.len() == 2).await;
+    assert_eq!(confirmed.responses[1].1.body["status"], "captured", "{confirmed:?}");
     // Its SP refuses: the UPP reverses.
-    here.tester_sets("/simulator/upp/delivery", &delivery(Fulfilment::Refused, 0)).await;
+    here.set_simulator("/simulator/upp/delivery", &delivery(Fulfilment::Refused, 0)).await;
     assert_eq!(here.pay("N3", 1, "virtual", 2_000).await.status, 201);
-    let reversed = here.until("N3", "the reversal", |order| order.answers.len() == 2).await;
-    assert_eq!(reversed.answers[1].1.body["status"], "reversed", "{reversed:?}");
+    let reversed = here.until("N3", "the reversal", |order| order.responses.len() == 2).await;
+    assert_eq!(reversed.responses[1].1.body["status"], "reversed", "{reversed:?}");
     assert_eq!(here.balance(&alice).await, "80.00");
     // One order has its own scenario, and only its notification is lost.
     let lost = json!({"next": ["lost"]});
-    here.tester_sets("/simulator/upp/orders/N5/manner", &lost).await;
+    here.set_simulator("/simulator/upp/orders/N5/faults", &lost).await;
     let confirmed = Some(Delivery { fulfilment: Fulfilment::Confirmed, after_ms: 0 });
     for number in ["N4", "N5"] {
-        let errand = Errand { delivery: confirmed, ..Errand::once(payment(1, "communication", 1_000)) };
-        assert_eq!(here.upp.run(number, "payment", errand).await.unwrap().status, 202);
-        let told = here.until(number, "the confirmation", |order| order.answers.len() == 2).await;
-        assert_eq!((told.notices, &told.answers[1].1.body["status"]), (1, &json!("captured")), "{told:?}");
+        let job = UppJob { delivery: confirmed, ..UppJob::once(payment(1, "communication", 1_000)) };
+        assert_eq!(here.upp.run(number, "payment", job).await.unwrap().status, 202);
+        let response = here.until(number, "the confirmation", |order| order.responses.len() == 2).await;
+        assert_eq!(
+            (response.webhooks, &response.responses[1].1.body["status"]),
+            (1, &json!("captured")),
+            "{response:?}"
+        );
     }
-    assert_eq!(here.upp.temper.manner_to("N5").next, [], "its first notification was lost");
-    let unknown = here.upp.run("N1", "wish", Errand::once(payment(1, "virtual", 1))).await;
+    assert_eq!(here.upp.faults.profile_for("N5").next, [], "its first notification was lost");
+    let unknown = here.upp.run("N1", "wish", UppJob::once(payment(1, "virtual", 1))).await;
     assert!(unknown.is_err_and(|what| what.contains("reversal")));
 }
 
 #[tokio::test(start_paused = true)]
 async fn unsigned_upp_request_is_rejected() {
-    let here = Platform::open().await;
-    here.shop.account(1, 100).await;
-    let now = here.shop.trial.context.seams.clock.wall_ms();
+    let here = UppFixture::open().await;
+    here.api.account(1, 100).await;
+    let now = here.api.node.context.env.clock.wall_ms();
     let mut body = payment(1, "virtual", 2_000);
     body["order_number"] = json!("N1");
     let bytes = serde_json::to_vec(&body).unwrap();
@@ -261,8 +273,8 @@ async fn unsigned_upp_request_is_rejected() {
     let sign = |key: &[u8], at, target: &str, body: &[u8]| {
         mpss_secrets::shared_key_signature::signed(key, at, "POST", target, body)
     };
-    let asking = |signature: String| Asking::post(target, "k", &body).header("mpss-signature", signature);
-    let before = here.shop.trial.commands();
+    let request = |signature: String| TestRequest::post(target, "k", &body).header("mpss-signature", signature);
+    let before = here.api.node.commands();
     for signature in [
         String::new(),
         "t=1".into(),
@@ -274,32 +286,32 @@ async fn unsigned_upp_request_is_rejected() {
         sign(&KEY, now, target, b"{}"),
         sign(&KEY, now, target, &bytes).replace(&now.to_string(), &(now + 1).to_string()),
     ] {
-        let told = here.shop.ask(asking(signature.clone())).await;
-        assert_eq!(told.problem(401, "bad_signature").as_deref(), Some("mpss-signature"), "{signature}");
+        let response = here.api.execute(request(signature.clone())).await;
+        assert_eq!(response.problem(401, "bad_signature").as_deref(), Some("mpss-signature"), "{signature}");
     }
-    here.shop.ask(asking(String::new()).without("mpss-signature")).await.problem(401, "bad_signature");
+    here.api.execute(request(String::new()).without("mpss-signature")).await.problem(401, "bad_signature");
     let unsigned = format!("/v1/upp/payments/N1?msisdn={}", local(1));
-    here.shop.get(&unsigned).await.problem(401, "bad_signature");
-    for verb in ["reversal", "refunds", "confirmation"] {
-        here.shop.post(&format!("{target}/N1/{verb}"), "k", json!({})).await.problem(401, "bad_signature");
+    here.api.get(&unsigned).await.problem(401, "bad_signature");
+    for command in ["reversal", "refunds", "confirmation"] {
+        here.api.post(&format!("{target}/N1/{command}"), "k", json!({})).await.problem(401, "bad_signature");
     }
-    assert_eq!(here.shop.trial.commands(), before, "something moved");
-    let without = here.shop.beside(|context| context.rails.upp_door_key = None);
-    ask(&without, asking(sign(&KEY, now, target, &bytes))).await.problem(401, "bad_signature");
-    here.shop.ask(asking(sign(&KEY, now, target, &bytes))).await.is(201);
+    assert_eq!(here.api.node.commands(), before, "something moved");
+    let without = here.api.second_node(|context| context.rails.upp_inbound_key = None);
+    execute(&without, request(sign(&KEY, now, target, &bytes))).await.problem(401, "bad_signature");
+    here.api.execute(request(sign(&KEY, now, target, &bytes))).await.is(201);
     // The simulator rejects an unsigned notification too.
-    let forged = json!({"notice_id": "P1", "order_number": "N1", "status": "reversed"});
-    let told = here.tester.post(format!("{}/upp/v1/notices", here.url)).json(&forged).send().await.unwrap();
-    assert_eq!((told.status().as_u16(), &here.tester_sees().await["refused"]), (401, &json!(1)));
+    let forged = json!({"webhook_id": "P1", "order_number": "N1", "status": "reversed"});
+    let response = here.tester.post(format!("{}/upp/v1/webhooks", here.url)).json(&forged).send().await.unwrap();
+    assert_eq!((response.status().as_u16(), &here.simulator_state().await["refused"]), (401, &json!(1)));
 }
 
 #[tokio::test(start_paused = true)]
 async fn invalid_upp_request_names_the_field() {
-    let here = Platform::open().await;
-    here.shop.account(1, 100).await;
+    let here = UppFixture::open().await;
+    here.api.account(1, 100).await;
     let back = json!({"reversal_number": "V1", "reason": "r"});
     let give = json!({"refund_number": "R1", "amount_fen": 1});
-    for (verb, field, value, status, code) in [
+    for (command, field, value, status, code) in [
         ("payment", "msisdn", json!("1"), 400, "invalid_msisdn"),
         ("payment", "account_kind", json!("gold"), 400, "invalid_choice"),
         ("payment", "amount_fen", json!(0), 400, "out_of_range"),
@@ -312,23 +324,27 @@ async fn invalid_upp_request_names_the_field() {
         ("refund", "refund_number", json!(""), 400, "invalid_id"),
         ("refund", "amount_fen", json!(-1), 400, "out_of_range"),
     ] {
-        let mut body = match verb {
+        let mut body = match command {
             "payment" => payment(1, "virtual", 2_000),
             "reversal" => back.clone(),
             _ => give.clone(),
         };
         body["msisdn"] = json!(local(1).to_string());
         body[field] = value.clone();
-        let heard = here.run("N1", verb, body).await;
-        assert_eq!((heard.status, &heard.body["code"]), (status, &json!(code)), "{verb} {field} {value}: {heard:?}");
-        assert_eq!(heard.body["field"], field, "{heard:?}");
+        let received = here.run("N1", command, body).await;
+        assert_eq!(
+            (received.status, &received.body["code"]),
+            (status, &json!(code)),
+            "{command} {field} {value}: {received:?}"
+        );
+        assert_eq!(received.body["field"], field, "{received:?}");
     }
     let long = "N".repeat(33);
     assert_eq!(here.pay(&long, 1, "virtual", 1).await.body["field"], "order_number");
-    let heard = here.about("N9", "confirmation", 1, json!({})).await;
-    assert_eq!((heard.status, &heard.body["code"]), (404, &json!("upp_order_not_found")), "{heard:?}");
-    let kept = here.shop.trial.context.replica.read(|state| state.upp_orders().count());
-    assert_eq!(kept, 0, "a file was stored");
+    let received = here.about("N9", "confirmation", 1, json!({})).await;
+    assert_eq!((received.status, &received.body["code"]), (404, &json!("upp_order_not_found")), "{received:?}");
+    let stored = here.api.node.context.replica.read(|state| state.upp_orders().count());
+    assert_eq!(stored, 0, "a file was stored");
     // A business refusal is stored under the order number.
     let poor = here.pay("N1", 1, "virtual", 10_001).await;
     assert_eq!((poor.status, &poor.body["code"]), (422, &json!("insufficient_funds")), "{poor:?}");
@@ -342,85 +358,92 @@ async fn invalid_upp_request_names_the_field() {
 
 #[tokio::test(start_paused = true)]
 async fn upp_request_for_another_province_is_forwarded_with_its_signature() {
-    let here = Platform::open().await;
+    let here = UppFixture::open().await;
     let headers = vec![("content-type", "application/json"), ("location", "/v1/upp/payments/N1")];
-    here.shop.elsewhere.replies(super::Reply::Answers(202, headers, "{\"status\":\"pending\"}".into()));
+    here.api.peers.replies(super::Reply::Responds(202, headers, "{\"status\":\"pending\"}".into()));
     let mut body = payment(1, "virtual", 2_000);
     body["msisdn"] = json!(visitor(1).to_string());
-    let heard = here.run("N1", "payment", body).await;
-    assert_eq!((heard.status, &heard.body["status"]), (202, &json!("pending")), "{heard:?}");
+    let received = here.run("N1", "payment", body).await;
+    assert_eq!((received.status, &received.body["status"]), (202, &json!("pending")), "{received:?}");
     let asks = [
         ("reversal", json!({"reversal_number": "V1", "reason": "r"})),
         ("refund", json!({"refund_number": "R1", "amount_fen": 1})),
         ("confirmation", json!({})),
         ("query", json!({})),
     ];
-    for (verb, mut body) in asks {
+    for (command, mut body) in asks {
         body["msisdn"] = json!(visitor(1).to_string());
-        assert_eq!(here.run("N1", verb, body).await.status, 202, "{verb}");
+        assert_eq!(here.run("N1", command, body).await.status, 202, "{command}");
     }
-    let calls = here.shop.elsewhere.calls();
+    let calls = here.api.peers.calls();
     assert_eq!(calls.len(), 5);
     for (province, _, call) in calls {
         assert_eq!(province.code(), 51, "{}", call.path);
         let signature = call.headers.iter().find(|(name, _)| name == "mpss-signature").expect("it is forwarded");
-        let now = here.shop.trial.context.seams.clock.wall_ms();
-        let good =
+        let now = here.api.node.context.env.clock.wall_ms();
+        let valid =
             mpss_secrets::shared_key_signature::verify(&KEY, &signature.1, now, &call.method, &call.path, &call.body);
-        assert_eq!(good, Ok(()), "{}: home must be able to verify it", call.path);
+        assert_eq!(valid, Ok(()), "{}: home must be able to verify it", call.path);
     }
 }
 
 /// From now on the UPP holds the money of new virtual accounts. It is called over a socket, with signatures.
 #[tokio::test(start_paused = true)]
 async fn virtual_account_held_by_upp_is_opened_and_pays() {
-    let mut here = Platform::open().await;
+    let mut here = UppFixture::open().await;
     // An account that was opened earlier stays here.
-    let old = here.shop.account(2, 50).await;
-    let mut settings = (*here.shop.trial.context.settings).clone();
+    let old = here.api.account(2, 50).await;
+    let mut settings = (*here.api.node.context.settings).clone();
     settings.upp.virtual_accounts = "upp".into();
-    let router = here.shop.beside(|context| context.settings = Arc::new(settings));
-    let before = std::mem::replace(&mut here.shop.router, router);
-    let open = |last: u64| json!({"msisdn": local(last).to_string(), "kind": "virtual", "payment_password": RIGHT});
-    here.shop.post("/v1/accounts", "o-1", open(1)).await.problem(422, "account_not_found");
-    here.upp.accounts.book.lock().set_purse(local(1), Purse { balance_fen: 5_000, reserved_fen: 0 });
-    let opened = here.shop.post("/v1/accounts", "o-2", open(1)).await.is(201);
+    let router = here.api.second_node(|context| context.settings = Arc::new(settings));
+    let before = std::mem::replace(&mut here.api.router, router);
+    let open =
+        |last: u64| json!({"msisdn": local(last).to_string(), "kind": "virtual", "payment_password": TEST_PASSWORD});
+    here.api.post("/v1/accounts", "o-1", open(1)).await.problem(422, "account_not_found");
+    here.upp.accounts.book.lock().set_account(local(1), VirtualAccount { balance_fen: 5_000, reserved_fen: 0 });
+    let opened = here.api.post("/v1/accounts", "o-2", open(1)).await.is(201);
     let body = opened.json();
     assert_eq!((&body["kind"], body.get("balance")), (&json!("virtual"), None), "{body}");
-    assert_eq!(here.shop.post("/v1/accounts", "o-2", open(1)).await.is(201).bytes, opened.bytes);
+    assert_eq!(here.api.post("/v1/accounts", "o-2", open(1)).await.is(201).bytes, opened.bytes);
     let id = body["account_id"].as_str().unwrap().to_owned();
-    let shown = here.shop.get(&format!("/v1/accounts/{id}")).await.is(200).json();
+    let shown = here.api.get(&format!("/v1/accounts/{id}")).await.is(200).json();
     assert!(shown.get("balance").is_none(), "{shown}");
     assert_eq!(here.balance(&old).await, "50.00");
     let top_up = json!({"method": "cash", "amount": "1.00"});
-    let told = here.shop.post(&format!("/v1/accounts/{id}/top-ups"), "t-1", top_up).await;
-    told.problem(422, "account_kind_unsupported");
-    here.upp.accounts.temper.behave(Manner { next: vec![Trouble::AnswerLost], ..Manner::default() });
-    let product = here.shop.product(Scope::Local).await;
+    let response = here.api.post(&format!("/v1/accounts/{id}/top-ups"), "t-1", top_up).await;
+    response.problem(422, "account_kind_unsupported");
+    here.upp
+        .accounts
+        .faults
+        .set_profile(FaultProfile { next: vec![ScriptedFault::ResponseLost], ..FaultProfile::default() });
+    let product = here.api.product(Scope::Local).await;
     // A purchase is reserved at the UPP, whose first response is lost, and captured on delivery.
-    let order = here.shop.post("/v1/orders", "b-1", purchase(1, &product)).await.is(201).json();
+    let order = here.api.post("/v1/orders", "b-1", purchase(1, &product)).await.is(201).json();
     let path = format!("/v1/orders/{}", order["order_id"].as_str().unwrap());
-    let done = here.shop.ask(Asking::get(path).header("prefer", "wait=20")).await.is(200).json();
+    let done = here.api.execute(TestRequest::get(path).header("prefer", "wait=20")).await.is(200).json();
     assert_eq!((&done["status"], &done["calls"][0]["rail"]), (&json!("delivered"), &json!("upp")), "{done}");
     let settled = |state: &mpss_domain::State| state.calls().all(|call| call.phase.is_final()).then_some(());
-    here.shop.trial.until("the capture", settled).await;
-    assert_eq!(here.upp.accounts.book.lock().purse(local(1)), Some(Purse { balance_fen: 4_900, reserved_fen: 0 }));
-    here.shop.router = before;
+    here.api.node.until("the capture", settled).await;
+    assert_eq!(
+        here.upp.accounts.book.lock().account(local(1)),
+        Some(VirtualAccount { balance_fen: 4_900, reserved_fen: 0 })
+    );
+    here.api.router = before;
 }
 
 #[tokio::test(start_paused = true)]
 async fn order_from_before_porting_out_stays_at_home_province() {
-    let here = Platform::open().await;
-    let alice = here.shop.account(1, 100).await;
+    let here = UppFixture::open().await;
+    let alice = here.api.account(1, 100).await;
     let paid = here.pay("N1", 1, "virtual", 2_000).await;
     assert_eq!(paid.status, 201, "{paid:?}");
     for msisdn in [local(1), visitor(1)] {
-        let verb = Verb::PortNumber(command::PortNumber {
+        let command = Command::PortNumber(command::PortNumber {
             msisdn,
             operator: Operator::ChinaMobile,
             from: mpss_domain::LogTime(0),
         });
-        assert_eq!(here.shop.trial.propose(verb).await.outcome, mpss_domain::Outcome::Done);
+        assert_eq!(here.api.node.propose(command).await.outcome, mpss_domain::Outcome::Done);
     }
     // A retry of the earlier order gets its result; a new order is refused.
     let again = here.pay("N1", 1, "virtual", 2_000).await;
@@ -430,81 +453,79 @@ async fn order_from_before_porting_out_stays_at_home_province() {
     let back = here.about("N1", "reversal", 1, json!({"reversal_number": "V1", "reason": "r"})).await;
     assert_eq!((back.status, here.balance(&alice).await), (200, "100.00".to_owned()), "{back:?}");
     // For another home province the request is forwarded.
-    here.shop.elsewhere.replies(Reply::Answers(201, vec![], json!({"order_id": "O1"}).to_string()));
+    here.api.peers.replies(Reply::Responds(201, vec![], json!({"order_id": "O1"}).to_string()));
     let mut body = payment(1, "virtual", 2_000);
     body["msisdn"] = json!(visitor(1).to_string());
     assert_eq!(here.run("N3", "payment", body).await.status, 201);
-    assert_eq!(here.shop.elsewhere.calls().pop().unwrap().0.code(), 51);
+    assert_eq!(here.api.peers.calls().pop().unwrap().0.code(), 51);
 }
 
 #[tokio::test(start_paused = true)]
 async fn order_from_before_a_move_stays_at_former_home_province() {
-    let here = Platform::open().await;
+    let here = UppFixture::open().await;
     // Numbers of 51 move to this province.
     let ranges = vec![range(local(0).prefix(), 44), range(visitor(0).prefix(), 44)];
-    here.shop.trial.install_plan(9, ranges).await;
-    let alice = here.shop.trial.open(visitor(1), Money::yuan(100)).await.to_string();
+    here.api.node.install_plan(9, ranges).await;
+    let alice = here.api.node.open(visitor(1), Money::yuan(100)).await.to_string();
     let says = |status, body: Value| {
-        here.shop.elsewhere.replies(Reply::Answers(
-            status,
-            vec![("content-type", "application/json")],
-            body.to_string(),
-        ));
+        here.api.peers.replies(Reply::Responds(status, vec![("content-type", "application/json")], body.to_string()));
     };
-    let ask = async |number: &str, verb: &str, more: Value| {
+    let request = async |number: &str, command: &str, more: Value| {
         let mut body = json!({"msisdn": visitor(1).to_string()});
         body.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
-        here.run(number, verb, body).await
+        here.run(number, command, body).await
     };
-    let wish = json!({
-        "account_kind": "virtual", "amount_fen": 2_000, "title": "a flight", "payment_password": RIGHT,
+    let binding_request = json!({
+        "account_kind": "virtual", "amount_fen": 2_000, "title": "a flight", "payment_password": TEST_PASSWORD,
     });
     let back = json!({"reversal_number": "V1", "reason": "no answer"});
 
     // Paid at the former home: it handles every request about the order, and nothing changes here.
     says(200, json!({"order_number": "N1", "order_id": "O1", "status": "reversed", "amount_fen": 2_000}));
-    for (verb, more) in [("payment", &wish), ("query", &json!({})), ("confirmation", &json!({})), ("reversal", &back)] {
-        let told = ask("N1", verb, more.clone()).await;
-        assert_eq!((told.status, &told.body["order_id"]), (200, &json!("O1")), "{verb}: {told:?}");
-        let (to, api, call) = here.shop.elsewhere.calls().pop().unwrap();
-        assert_eq!((to.code(), api), (51, PeerDoor::Public));
+    for (command, more) in
+        [("payment", &binding_request), ("query", &json!({})), ("confirmation", &json!({})), ("reversal", &back)]
+    {
+        let response = request("N1", command, more.clone()).await;
+        assert_eq!((response.status, &response.body["order_id"]), (200, &json!("O1")), "{command}: {response:?}");
+        let (to, api, call) = here.api.peers.calls().pop().unwrap();
+        assert_eq!((to.code(), api), (51, PeerApi::Public));
         assert_eq!((call.header("mpss-former-home"), call.header("mpss-signature").is_some()), (Some("1"), true));
     }
-    let kept = || here.shop.trial.context.replica.read(|state| state.upp_orders().count());
-    assert_eq!((kept(), here.balance(&alice).await), (0, "100.00".to_owned()));
+    let stored = || here.api.node.context.replica.read(|state| state.upp_orders().count());
+    assert_eq!((stored(), here.balance(&alice).await), (0, "100.00".to_owned()));
 
     // The former home does not respond, so the order is not paid here either.
-    here.shop.elsewhere.replies(Reply::Fails(PeerError::Unknown));
-    assert_eq!(ask("N2", "payment", wish.clone()).await.status, 504);
-    assert_eq!((kept(), here.balance(&alice).await), (0, "100.00".to_owned()));
+    here.api.peers.replies(Reply::Fails(PeerError::Unknown));
+    assert_eq!(request("N2", "payment", binding_request.clone()).await.status, 504);
+    assert_eq!((stored(), here.balance(&alice).await), (0, "100.00".to_owned()));
 
     // The former home never had it: it is paid here, and the former home is not queried again.
     says(422, json!({"code": "not_home", "status": 422}));
-    assert_eq!(ask("N2", "payment", wish.clone()).await.status, 201);
-    let asked = here.shop.elsewhere.calls().len();
-    assert_eq!(ask("N2", "query", json!({})).await.body["status"], "captured");
-    assert_eq!((here.shop.elsewhere.calls().len(), here.balance(&alice).await), (asked, "80.00".to_owned()));
+    assert_eq!(request("N2", "payment", binding_request.clone()).await.status, 201);
+    let requested = here.api.peers.calls().len();
+    assert_eq!(request("N2", "query", json!({})).await.body["status"], "captured");
+    assert_eq!((here.api.peers.calls().len(), here.balance(&alice).await), (requested, "80.00".to_owned()));
 
     // The former home has the older plan and has blocked an order that never arrived; so does this province.
     says(200, json!({"order_number": "N3", "status": "reversed", "amount_fen": 0}));
-    let told = ask("N3", "reversal", back).await;
-    assert_eq!((told.status, &told.body["msisdn"]), (200, &json!(visitor(1).to_string())), "{told:?}");
+    let response = request("N3", "reversal", back).await;
+    assert_eq!((response.status, &response.body["msisdn"]), (200, &json!(visitor(1).to_string())), "{response:?}");
     says(404, json!({"code": "upp_order_not_found", "status": 404}));
-    assert_eq!(ask("N3", "payment", wish).await.body["code"], "already_reversed");
+    assert_eq!(request("N3", "payment", binding_request).await.body["code"], "already_reversed");
     assert_eq!(here.balance(&alice).await, "80.00");
 
     // The numbers move back. As the former home, this province reports its own orders and pays no new one.
-    here.shop.trial.install_plan(10, vec![range(local(0).prefix(), 44), range(visitor(0).prefix(), 51)]).await;
+    here.api.node.install_plan(10, vec![range(local(0).prefix(), 44), range(visitor(0).prefix(), 51)]).await;
     let former = async |method: &'static str, target: String, body: &Value| {
         let bytes = if method == "GET" { Vec::new() } else { serde_json::to_vec(body).unwrap() };
-        let now = here.shop.trial.context.seams.clock.wall_ms();
+        let now = here.api.node.context.env.clock.wall_ms();
         let signature = mpss_secrets::shared_key_signature::signed(&KEY, now, method, &target, &bytes);
-        let asking = if method == "GET" { Asking::get(target) } else { Asking::post(target, "late", body) };
-        let asking = asking.header("mpss-forwarded", "51").header("mpss-former-home", "1");
-        here.shop.ask(asking.header("mpss-signature", signature)).await
+        let sent = if method == "GET" { TestRequest::get(target) } else { TestRequest::post(target, "late", body) };
+        let sent = sent.header("mpss-forwarded", "51").header("mpss-former-home", "1");
+        here.api.execute(sent.header("mpss-signature", signature)).await
     };
-    let told = former("GET", format!("/v1/upp/payments/N2?msisdn={}", visitor(1)), &Value::Null).await;
-    assert_eq!(told.is(200).json()["status"], "captured");
+    let response = former("GET", format!("/v1/upp/payments/N2?msisdn={}", visitor(1)), &Value::Null).await;
+    assert_eq!(response.is(200).json()["status"], "captured");
     let mut late = payment(1, "virtual", 2_000);
     (late["msisdn"], late["order_number"]) = (json!(visitor(1).to_string()), json!("N4"));
     former("POST", "/v1/upp/payments".to_owned(), &late).await.problem(422, "not_home");

@@ -7,7 +7,7 @@
 
 use mpss_core::caller::{Caller, CallerRequest};
 use mpss_core::request_error::{RequestError, accepted};
-use mpss_core::serving::AskCharge;
+use mpss_core::serving::ChargeRequest;
 use mpss_domain::cold;
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::{AccountSelector, Channel, Money, Order, OrderId, Outcome, ProductId, Reply, Request, State};
@@ -116,9 +116,9 @@ impl Charging<'_> {
         let read = |state: &State| {
             let price =
                 product_id.and_then(|id| state.product(id)).map(|found| (found.terms().sp, found.terms().price));
-            (request.id.and_then(|id| state.first_answer(id)), price)
+            (request.id.and_then(|id| state.stored_reply(id)), price)
         };
-        self.isag.context.replica.recall_answer(request.id).await.map_err(RequestError::from)?;
+        self.isag.context.replica.recall_response(request.id).await.map_err(RequestError::from)?;
         let (first, price) = self.isag.context.replica.read(read);
         // A repeated request is not validated again, because the price may have changed.
         let reply = match first {
@@ -128,7 +128,7 @@ impl Charging<'_> {
                 let price = price.filter(|(sp, _)| *sp == self.sp.sp).map(|(_, price)| price);
                 let price = price.ok_or_else(|| Fault::input("charge.code"))?;
                 let quantity = quantity_of(price, charge.amount)?;
-                let charge_request = AskCharge {
+                let charge_request = ChargeRequest {
                     sp: self.sp.sp,
                     product,
                     msisdn: user.0,
@@ -143,7 +143,7 @@ impl Charging<'_> {
             }
         };
         let Outcome::Order(order) = accepted(reply)?.outcome else { return Err(unknown()) };
-        match self.isag.purchases.decided(order, self.isag.context.settings.isag.patience()).await {
+        match self.isag.purchases.decided(order, self.isag.context.settings.isag.confirm_timeout()).await {
             PurchaseStatus::Agreed => Ok(order),
             PurchaseStatus::Refused(refusal) => Err(refusal.into()),
             PurchaseStatus::Open => Err(unknown()),
@@ -159,8 +159,9 @@ impl Charging<'_> {
             let id = code.parse::<OrderId>().ok().or_else(|| state.order_of_request(by_reference))?;
             state.order(id).filter(|order| order.sp == sp).cloned()
         };
-        let name = code.parse::<OrderId>().map_or(cold::Name::Request(by_reference), cold::Name::from);
-        let found = self.isag.context.replica.read_linearizable_about(name, read).await.map_err(RequestError::from)?;
+        let name = code.parse::<OrderId>().map_or(cold::ColdRef::Request(by_reference), cold::ColdRef::from);
+        let found =
+            self.isag.context.replica.read_linearizable_with_cold(name, read).await.map_err(RequestError::from)?;
         let order = found.ok_or_else(|| Fault::input("charge.code"))?;
         if order.msisdn != user.0 {
             return Err(Fault::input("endUserIdentifier"));
@@ -173,7 +174,7 @@ impl Charging<'_> {
         let is_refunded = |event| matches!(event, OrderEvent::Refunded(id, _) if id == refund);
         let refunded =
             |state: &State| state.order(order.id)?.timeline.iter().find(|entry| is_refunded(entry.event)).map(drop);
-        let refunded = self.isag.context.replica.read_at_about(reply.index, order.id, refunded).await;
+        let refunded = self.isag.context.replica.read_at_with_cold(reply.index, order.id, refunded).await;
         // A refund that is still in flight is unknown: the payer's home province may yet refuse it.
         if matches!(refunded, Ok(Some(()))) { Ok(()) } else { Err(unknown()) }
     }
@@ -184,7 +185,8 @@ impl Charging<'_> {
         let id: OrderId = reservation.parse().map_err(|_| none())?;
         let sp = self.sp.sp;
         let read = |state: &State| state.order(id).filter(|order| order.sp == sp).cloned();
-        let found = self.isag.context.replica.read_linearizable_about(id, read).await.map_err(RequestError::from)?;
+        let found =
+            self.isag.context.replica.read_linearizable_with_cold(id, read).await.map_err(RequestError::from)?;
         found.ok_or_else(none)
     }
 

@@ -5,8 +5,8 @@
 
 use mpss_core::request_error::RequestError;
 use mpss_domain::Refusal;
-use mpss_gateways::parlay_x::names::Names;
-use mpss_gateways::soap::{NotSoap, fault_of};
+use mpss_gateways::parlay_x::names::Namespaces;
+use mpss_gateways::soap::{SoapError, fault_of};
 
 /// A SOAP fault.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -113,7 +113,7 @@ impl Fault {
     }
 
     /// Serializes the fault in the namespaces of `names`.
-    pub(crate) fn written(&self, names: Names) -> String {
+    pub(crate) fn written(&self, names: Namespaces) -> String {
         fault_of(self.code(), &self.text(), |fault| {
             // SOAP allows `detail` only for faults about the body.
             let Self::Coded(code, variables) = self else { return };
@@ -131,10 +131,10 @@ impl Fault {
     }
 }
 
-impl From<NotSoap> for Fault {
-    fn from(error: NotSoap) -> Self {
+impl From<SoapError> for Fault {
+    fn from(error: SoapError) -> Self {
         match error {
-            NotSoap::Version => Self::Soap("soapenv:VersionMismatch", error.to_string()),
+            SoapError::Version => Self::Soap("soapenv:VersionMismatch", error.to_string()),
             error => Self::Soap("soapenv:Client", error.to_string()),
         }
     }
@@ -145,10 +145,10 @@ impl From<RequestError> for Fault {
         match request_error {
             RequestError::Refused { refusal, .. } => refusal.into(),
             RequestError::Malformed { code, .. } => Code::Policy.with([code]),
-            RequestError::Busy { .. } | RequestError::Unavailable(_) | RequestError::SealKey(_) => {
+            RequestError::Busy { .. } | RequestError::Unavailable(_) | RequestError::EncryptionKey(_) => {
                 Code::NoResources.with([])
             }
-            RequestError::Unknown | RequestError::Waiting { .. } => unknown(),
+            RequestError::Unknown | RequestError::ApprovalPending { .. } => unknown(),
         }
     }
 }
@@ -168,15 +168,15 @@ impl From<Refusal> for Fault {
             R::ProductNotFound | R::ProductNotPublished => Self::input("charge.code"),
             R::PriceChanged => Code::Charging.with([]),
             R::OrderNotFound => Self::input("reservationIdentifier"),
-            R::AmountOutOfRange | R::RefundExceedsPaid | R::WholePiecesOnly => Self::input("charge.amount"),
+            R::AmountOutOfRange | R::RefundExceedsPaid | R::WholeUnitsOnly => Self::input("charge.amount"),
             R::InsufficientFunds => Code::Balance.with([]),
             R::AccountNotFound | R::AccountClosed | R::AccountPending | R::NoBankAccount => {
                 Code::NotProvisioned.with([refusal.code()])
             }
             R::AccountFrozen | R::SpSuspended | R::LineNotInService => Code::Suspended.with([refusal.code()]),
             R::ConfirmationRefused | R::ConfirmationExpired => Code::NotCharged.with([]),
-            R::DeclinedOutside | R::CardUnusable | R::Unresolved | R::AlreadyReversed => Code::NotCharged.with([]),
-            R::RailUnavailable | R::NotYet | R::NotHome => Code::NoResources.with([]),
+            R::DeclinedByProvider | R::CardUnusable | R::Unresolved | R::AlreadyReversed => Code::NotCharged.with([]),
+            R::RailUnavailable | R::UpgradeInProgress | R::NotHome => Code::NoResources.with([]),
             other => Code::Policy.with([other.code()]),
         }
     }
@@ -197,7 +197,7 @@ mod tests {
             (Refusal::ForeignOperator, "SVC0004", "No valid addresses provided in message part endUserIdentifier"),
             (Refusal::InsufficientFunds, "POL1000", "The balance of the subscriber's account is too small"),
             (Refusal::AccountFrozen, "POL1010", "Suspended from account_frozen"),
-            (Refusal::DeclinedOutside, "SVC0270", "Charging operation failed, the charge was not applied"),
+            (Refusal::DeclinedByProvider, "SVC0270", "Charging operation failed, the charge was not applied"),
             (Refusal::DailyLimitExceeded, "POL0001", "A policy error occurred. Error code is daily_limit_exceeded"),
         ] {
             let fault = Fault::from(refusal);
@@ -209,7 +209,7 @@ mod tests {
 
     #[test]
     fn fault_serializes_to_golden_bytes() {
-        let written = Code::InputChoice.with(["currency", "CNY, 156"]).written(Names::served(Family::ParlayX));
+        let written = Code::InputChoice.with(["currency", "CNY, 156"]).written(Namespaces::served(Family::ParlayX));
         let golden = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
             <soapenv:Envelope xmlns:soapenv=\"http://schemas.xmlsoap.org/soap/envelope/\"><soapenv:Body><soapenv:Fault>\
             <faultcode>SVC0003</faultcode>\
@@ -220,9 +220,9 @@ mod tests {
             <variables>currency</variables><variables>CNY, 156</variables>\
             </ns1:ServiceException></detail></soapenv:Fault></soapenv:Body></soapenv:Envelope>\n";
         assert_eq!(written, golden);
-        let policy = Code::Policy.with(["x"]).written(Names::served(Family::Ctcc));
+        let policy = Code::Policy.with(["x"]).written(Namespaces::served(Family::Ctcc));
         assert!(policy.contains(&format!("<ns1:PolicyException xmlns:ns1=\"{CTCC_COMMON}\">")), "{policy}");
-        let soap = Fault::from(NotSoap::Version).written(Names::served(Family::Ctcc));
+        let soap = Fault::from(SoapError::Version).written(Namespaces::served(Family::Ctcc));
         assert!(soap.contains("<faultcode>soapenv:VersionMismatch</faultcode>") && !soap.contains("detail"), "{soap}");
     }
 }

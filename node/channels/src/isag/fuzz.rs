@@ -1,6 +1,6 @@
 //! Fuzzing entry point of the ISAG message parser.
 
-use mpss_gateways::parlay_x::names::{Interface, Names};
+use mpss_gateways::parlay_x::names::{Interface, Namespaces};
 use mpss_gateways::soap::Envelope;
 
 use super::header::RequestHeader;
@@ -13,16 +13,16 @@ use super::{fault::Fault, success_response};
 /// # Panics
 /// Panics if the response is not valid SOAP, or uses other namespaces than the request.
 #[must_use]
-pub fn understands(bytes: &[u8]) -> bool {
+pub fn accepts(bytes: &[u8]) -> bool {
     let envelope = match Envelope::read(bytes) {
         Ok(envelope) => envelope,
         Err(error) => {
             assert!(!error.to_string().is_empty());
-            check_fault(&error.into(), Names::served(mpss_gateways::parlay_x::names::Family::ParlayX));
+            check_fault(&error.into(), Namespaces::served(mpss_gateways::parlay_x::names::Family::ParlayX));
             return false;
         }
     };
-    let Some((names, interface)) = Names::of_local(&envelope.body.namespace) else { return false };
+    let Some((names, interface)) = Namespaces::of_local(&envelope.body.namespace) else { return false };
     let header = RequestHeader::read(&envelope.headers);
     if let Err(fault) = &header {
         check_fault(fault, names);
@@ -36,7 +36,7 @@ pub fn understands(bytes: &[u8]) -> bool {
                 let response =
                     success_response(candidate, operation.name(), names, Some("O20260101120000000-44-00001"));
                 let read = Envelope::read(response.as_bytes()).expect("a response is valid SOAP");
-                assert_eq!(Names::of_local(&read.body.namespace), Some((names, candidate)));
+                assert_eq!(Namespaces::of_local(&read.body.namespace), Some((names, candidate)));
             }
             Err(fault) => check_fault(&fault, names),
         }
@@ -53,10 +53,10 @@ pub fn understands(bytes: &[u8]) -> bool {
     is_accepted && header.is_ok()
 }
 
-fn check_fault(fault: &Fault, names: Names) {
+fn check_fault(fault: &Fault, names: Namespaces) {
     let read = Envelope::read(fault.written(names).as_bytes()).expect("a fault is a message");
     assert_eq!((read.body.name.as_str(), read.body.namespace.as_str()), ("Fault", mpss_gateways::soap::ENVELOPE));
-    let code = read.body.child("faultcode").and_then(mpss_gateways::soap::Element::word);
+    let code = read.body.child("faultcode").and_then(mpss_gateways::soap::Element::trimmed_text);
     assert_eq!(code, Some(fault.code()));
     assert!(read.body.child("faultstring").is_some());
 }

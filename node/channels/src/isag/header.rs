@@ -66,7 +66,7 @@ impl RequestHeader {
             // `SAN`, `OA`, `linkId` and other fields are not used.
             _ => return Ok(()),
         };
-        let Some(value) = field.word() else { return Ok(()) };
+        let Some(value) = field.trimmed_text() else { return Ok(()) };
         let contradicts = target.as_deref().is_some_and(|known| known != value);
         if contradicts || value.len() > FIELD_BYTES_MAX {
             return Err(Fault::input(&field.name));

@@ -12,7 +12,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_core::caller::Proof;
+use mpss_core::caller::AuthMethod;
 use mpss_domain::LogTime;
 use mpss_gateways::isag_sps::{IsagSp, IsagSps};
 use mpss_gateways::parlay_x::digest;
@@ -50,8 +50,8 @@ impl Login {
     }
 
     /// Returns the kind of credential that admitted SPs have presented.
-    pub(crate) const fn proof(&self) -> Proof {
-        if self.check.is_some() { Proof::Digest } else { Proof::Nothing }
+    pub(crate) const fn proof(&self) -> AuthMethod {
+        if self.check.is_some() { AuthMethod::Digest } else { AuthMethod::Unauthenticated }
     }
 
     /// Authenticates the SP that sent `message`.
@@ -181,7 +181,7 @@ mod tests {
             let sp = mpss_domain::SpId::issue(LogTime(1_795_437_296_789), ProvinceId::new(44).expect("Guangdong"), 1);
             // The second secret is the previous one, still valid during rotation.
             let secrets = [SECRET, "older"].map(|secret| Zeroizing::new(secret.to_owned())).to_vec();
-            let known = IsagSp { number: NUMBER.to_owned(), sp, secrets, notice_url: String::new() };
+            let known = IsagSp { number: NUMBER.to_owned(), sp, secrets, webhook_url: String::new() };
             (number == NUMBER).then_some(known)
         }
 

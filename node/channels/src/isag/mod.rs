@@ -22,23 +22,23 @@ use axum::http::header::{CONTENT_TYPE, HOST, RETRY_AFTER};
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use mpss_core::caller::{Caller, Who};
+use mpss_core::caller::{Caller, CallerIdentity};
 use mpss_core::context::Context;
 use mpss_core::serving::Serving;
-use mpss_core::sms::Words;
+use mpss_core::sms::SmsCommands;
 use mpss_domain::LogTime;
 use mpss_gateways::isag_sps::IsagSps;
-use mpss_gateways::parlay_x::names::{Family, Interface, Names};
+use mpss_gateways::parlay_x::names::{Family, Interface, Namespaces};
 use mpss_gateways::parlay_x::{NOTIFY_HEADER, REQUEST_HEADER};
 use mpss_gateways::soap::{Envelope, in_envelope};
 use mpss_http::accept::OverTls;
-use mpss_http::guard::{Guard, GuardParts};
+use mpss_http::body::{BodyLimits, read_body};
+use mpss_http::guard::{Guard, GuardConfig};
 use mpss_http::in_flight::InFlight;
 use mpss_http::pacer::Pacer;
 use mpss_http::problem::PROBLEM_JSON;
-use mpss_http::rate_limit::Rates;
+use mpss_http::rate_limit::RateLimiter;
 use mpss_http::route_metrics::RouteMetrics;
-use mpss_http::whole_body::{BodyBounds, whole_body};
 use send_sms::{SmsOperation, SmsRequest};
 use sms_notification::Notification;
 
@@ -81,10 +81,10 @@ struct IsagParts {
     purchases: Arc<dyn Purchases>,
     login: Login,
     /// Processor of inbound SMS that arrive through the ISAG.
-    inbound_sms: Words,
-    body: BodyBounds,
+    inbound_sms: SmsCommands,
+    body: BodyLimits,
     /// Rate limit of each SP for sending SMS.
-    sms_rates: Rates,
+    sms_rates: RateLimiter,
 }
 
 /// Returns the ISAG router and its counter of requests in flight.
@@ -100,23 +100,23 @@ fn router_with(
     sps: Arc<dyn IsagSps>,
     purchases: Arc<dyn Purchases>,
 ) -> (Router, InFlight) {
-    let (isag, http) = (&context.settings.isag, &context.settings.door);
+    let (isag, http) = (&context.settings.isag, &context.settings.http);
     let login = Login::new(sps, isag.checks_headers(), isag.time_stamp_window(), isag.replays_max);
-    let body_deadline = Duration::from_millis(http.header_deadline_ms);
-    let body = BodyBounds { bytes_max: isag.message_bytes_max, deadline: body_deadline };
+    let body_timeout = Duration::from_millis(http.header_timeout_ms);
+    let body = BodyLimits { bytes_max: isag.message_bytes_max, timeout: body_timeout };
     let in_flight = InFlight::new(isag.requests_in_flight_max);
-    let guard = Guard(Arc::new(GuardParts {
-        clock: Arc::clone(&context.seams.clock),
+    let guard = Guard(Arc::new(GuardConfig {
+        clock: Arc::clone(&context.env.clock),
         in_flight: in_flight.clone(),
-        pacer: Pacer::new(&context.seams.spawner),
-        deadline: isag.patience() + Duration::from_millis(http.request_deadline_ms),
-        body_deadline,
+        pacer: Pacer::new(&context.env.spawner),
+        timeout: isag.confirm_timeout() + Duration::from_millis(http.request_timeout_ms),
+        body_timeout,
         metrics: RouteMetrics::new([(PATH, Method::GET), (PATH, Method::POST)]),
-        deadline_header: None,
-        deadline_of_path: |_| None,
+        timeout_header: None,
+        timeout_of_path: |_| None,
     }));
-    let sms_rates = Rates::new(isag.text_requests_per_second, &*context.seams.random);
-    let inbound_sms = Words::new(context.clone());
+    let sms_rates = RateLimiter::new(isag.sms_requests_per_second, &*context.env.random);
+    let inbound_sms = SmsCommands::new(context.clone());
     let parts = IsagParts { context, serving, purchases, login, inbound_sms, body, sms_rates };
     let router = Router::new()
         .route(PATH, get(describe).post(handle))
@@ -136,10 +136,10 @@ async fn as_fault(response: Response) -> Response {
         StatusCode::GATEWAY_TIMEOUT => unknown(),
         _ => Code::Service.with(["internal"]),
     };
-    fault_response(&fault, Names::served(Family::ParlayX))
+    fault_response(&fault, Namespaces::served(Family::ParlayX))
 }
 
-fn fault_response(fault: &Fault, names: Names) -> Response {
+fn fault_response(fault: &Fault, names: Namespaces) -> Response {
     let mut response = xml(StatusCode::INTERNAL_SERVER_ERROR, fault.written(names));
     if matches!(fault, Fault::Coded(Code::NoResources, _)) {
         response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
@@ -178,7 +178,7 @@ async fn describe(
 
 /// Handles a SOAP request.
 async fn handle(State(isag): State<IsagState>, Path(name): Path<String>, request: Request) -> Response {
-    let used = isag.0.context.settings.isag_texts.is_used();
+    let used = isag.0.context.settings.isag_sms.is_used();
     let interface = interface_named(&name).filter(|interface| *interface != Interface::SmsNotification || used);
     let Some(interface) = interface else { return StatusCode::NOT_FOUND.into_response() };
     let (parts, body) = request.into_parts();
@@ -204,15 +204,20 @@ impl IsagParts {
     }
 
     /// Returns the response to a message, or a fault with the namespaces to write it in.
-    async fn respond(&self, interface: Interface, headers: &HeaderMap, body: Body) -> Result<String, (Fault, Names)> {
-        let unnamed = |fault: Fault| (fault, Names::served(Family::ParlayX));
+    async fn respond(
+        &self,
+        interface: Interface,
+        headers: &HeaderMap,
+        body: Body,
+    ) -> Result<String, (Fault, Namespaces)> {
+        let unnamed = |fault: Fault| (fault, Namespaces::served(Family::ParlayX));
         is_xml(headers).map_err(unnamed)?;
-        let clock = &self.context.seams.clock;
-        let message = whole_body(headers, body, &self.body, &**clock).await;
+        let clock = &self.context.env.clock;
+        let message = read_body(headers, body, &self.body, &**clock).await;
         let message = message.map_err(|problem| unnamed(Fault::Soap("soapenv:Client", problem.code().to_owned())))?;
         let envelope = Envelope::read(&message).map_err(|error| unnamed(error.into()))?;
-        let names =
-            Names::of_local(&envelope.body.namespace).map_or(Names::served(Family::ParlayX), |(names, _)| names);
+        let names = Namespaces::of_local(&envelope.body.namespace)
+            .map_or(Namespaces::served(Family::ParlayX), |(names, _)| names);
         let named = |fault: Fault| (fault, names);
         if let Some(header) = envelope.not_understood(&[REQUEST_HEADER, NOTIFY_HEADER]) {
             return Err(named(Fault::Soap("soapenv:MustUnderstand", header.name.clone())));
@@ -227,7 +232,7 @@ impl IsagParts {
         }
         let (wall, monotonic) = (LogTime(clock.real_ms()), clock.monotonic());
         let sp = self.login.admit(&header, &message, wall, monotonic).map_err(named)?;
-        let caller = Caller::new(Who::Sp(sp.sp), self.login.proof());
+        let caller = Caller::new(CallerIdentity::Sp(sp.sp), self.login.proof());
         caller.record();
         if interface == Interface::SendSms {
             let sms_operation = SmsOperation::read(&envelope.body).map_err(named)?;
@@ -242,7 +247,7 @@ impl IsagParts {
 }
 
 /// Returns the success response of `operation`, with its result if it has one.
-fn success_response(interface: Interface, operation: &str, names: Names, result: Option<&str>) -> String {
+fn success_response(interface: Interface, operation: &str, names: Namespaces, result: Option<&str>) -> String {
     in_envelope(None, |body| {
         let element = format!("ns1:{operation}Response");
         body.element(&element, &[("xmlns:ns1", &names.local(interface))], |inside| {
@@ -258,7 +263,7 @@ fn is_xml(headers: &HeaderMap) -> Result<(), Fault> {
     let mut parts = given.split(';').map(str::trim);
     let media = parts.next().unwrap_or_default();
     if media.eq_ignore_ascii_case("application/soap+xml") {
-        return Err(Fault::from(mpss_gateways::soap::NotSoap::Version));
+        return Err(Fault::from(mpss_gateways::soap::SoapError::Version));
     }
     if !["text/xml", "application/xml"].iter().any(|known| media.eq_ignore_ascii_case(known)) {
         return reject("the content type must be text/xml");

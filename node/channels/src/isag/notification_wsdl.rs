@@ -1,9 +1,9 @@
 //! WSDL of the notification interface that SPs implement, served for SP developers.
 
-use mpss_gateways::isag::{NOTICES, NOTIFY};
+use mpss_gateways::isag::{NOTIFY, WEBHOOK_NAMESPACE};
 use mpss_gateways::parlay_x::NOTIFY_HEADER;
 use mpss_gateways::parlay_x::names::CTCC_COMMON;
-use mpss_gateways::soap::Written;
+use mpss_gateways::soap::XmlWriter;
 
 use super::wsdl::{HTTP, SOAP, WSDL, XSD};
 
@@ -37,11 +37,11 @@ const RESPONSE_FIELDS: &[Field] = &[("orderIdentifier", "xsd:string", "1"), ("re
 /// Returns the WSDL. `services` is the base URL of the ISAG interfaces.
 pub(super) fn wsdl_document(services: &str) -> String {
     let (response, header) = (format!("{NOTIFY}Response"), format!("{services}/AmountCharging?xsd=common&names=ctcc"));
-    Written::document(|root| {
+    XmlWriter::document(|root| {
         let namespaces = [
             ("name", INTERFACE),
-            ("targetNamespace", NOTICES),
-            ("xmlns:n", NOTICES),
+            ("targetNamespace", WEBHOOK_NAMESPACE),
+            ("xmlns:n", WEBHOOK_NAMESPACE),
             ("xmlns:head", CTCC_COMMON),
             ("xmlns:wsdl", WSDL),
             ("xmlns:soap", SOAP),
@@ -49,7 +49,7 @@ pub(super) fn wsdl_document(services: &str) -> String {
         ];
         root.element("wsdl:definitions", &namespaces, |wsdl| {
             wsdl.element("wsdl:types", &[], |types| {
-                let schema = [("targetNamespace", NOTICES), ("elementFormDefault", "qualified")];
+                let schema = [("targetNamespace", WEBHOOK_NAMESPACE), ("elementFormDefault", "qualified")];
                 types.element("xsd:schema", &schema, |schema| {
                     schema.empty("xsd:import", &[("namespace", CTCC_COMMON), ("schemaLocation", &header)]);
                     choice(schema, "Kind", ["deliver", "cancel"]);
@@ -82,7 +82,7 @@ pub(super) fn wsdl_document(services: &str) -> String {
     })
 }
 
-fn write_binding(wsdl: &mut Written) {
+fn write_binding(wsdl: &mut XmlWriter) {
     let binding = format!("{INTERFACE}Binding");
     wsdl.element("wsdl:binding", &[("name", &binding), ("type", &format!("n:{INTERFACE}"))], |element| {
         element.empty("soap:binding", &[("style", "document"), ("transport", HTTP)]);
@@ -99,12 +99,12 @@ fn write_binding(wsdl: &mut Written) {
     wsdl.element("wsdl:service", &[("name", &format!("{INTERFACE}Service"))], |service| {
         service.element("wsdl:port", &[("name", INTERFACE), ("binding", &format!("n:{binding}"))], |port| {
             // A placeholder: each SP has its own address.
-            port.empty("soap:address", &[("location", "http://sp.example/isag/notices")]);
+            port.empty("soap:address", &[("location", "http://sp.example/isag/webhooks")]);
         });
     });
 }
 
-fn record(schema: &mut Written, name: &str, fields: &[Field]) {
+fn record(schema: &mut XmlWriter, name: &str, fields: &[Field]) {
     schema.element("xsd:complexType", &[("name", name)], |kind| {
         kind.element("xsd:sequence", &[], |sequence| {
             for (name, kind, min_occurs) in fields {
@@ -114,7 +114,7 @@ fn record(schema: &mut Written, name: &str, fields: &[Field]) {
     });
 }
 
-fn list(schema: &mut Written, name: &str, (item, kind, min_occurs): Field) {
+fn list(schema: &mut XmlWriter, name: &str, (item, kind, min_occurs): Field) {
     schema.element("xsd:element", &[("name", name)], |element| {
         element.element("xsd:complexType", &[], |all| {
             all.element("xsd:sequence", &[], |sequence| {
@@ -125,7 +125,7 @@ fn list(schema: &mut Written, name: &str, (item, kind, min_occurs): Field) {
     });
 }
 
-fn choice(schema: &mut Written, name: &str, values: [&str; 2]) {
+fn choice(schema: &mut XmlWriter, name: &str, values: [&str; 2]) {
     schema.element("xsd:simpleType", &[("name", name)], |kind| {
         kind.element("xsd:restriction", &[("base", "xsd:string")], |restriction| {
             for value in values {

@@ -2,9 +2,9 @@
 
 use mpss_core::amount::parse_yuan;
 use mpss_domain::{Money, Msisdn};
-use mpss_gateways::parlay_x::names::{Interface, Names};
+use mpss_gateways::parlay_x::names::{Interface, Namespaces};
 use mpss_gateways::soap::Element;
-use mpss_http::validation::field::Shown;
+use mpss_http::validation::field::AsString;
 use serde::Serialize;
 
 use super::fault::{Code, Fault};
@@ -37,11 +37,11 @@ pub(crate) struct Charge {
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Operation {
     /// Charges the subscriber.
-    ChargeAmount { user: Shown<Msisdn>, charge: Charge, reference: String },
+    ChargeAmount { user: AsString<Msisdn>, charge: Charge, reference: String },
     /// Refunds a charge.
-    RefundAmount { user: Shown<Msisdn>, charge: Charge, reference: String },
+    RefundAmount { user: AsString<Msisdn>, charge: Charge, reference: String },
     /// Holds an amount.
-    ReserveAmount { user: Shown<Msisdn>, charge: Charge },
+    ReserveAmount { user: AsString<Msisdn>, charge: Charge },
     /// Increases a hold. Not supported.
     ReserveAdditionalAmount { reservation: String },
     /// Captures all or part of a hold.
@@ -56,7 +56,7 @@ impl Operation {
     /// # Errors
     /// A fault that names the invalid part.
     pub(crate) fn read(interface: Interface, body: &Element) -> Result<Self, Fault> {
-        match Names::of_local(&body.namespace) {
+        match Namespaces::of_local(&body.namespace) {
             Some((_, requested)) if requested == interface => Self::of(interface, body),
             _ => Err(Fault::Soap("soapenv:Client", format!("no message of {} is in this namespace", interface.name()))),
         }
@@ -114,19 +114,19 @@ impl Charge {
             Some(charge) => (charge, "description"),
             None => (body, "billingText"),
         };
-        if inside.named(text).count() > 1 {
+        if inside.children_named(text).count() > 1 {
             return Err(Code::Descriptions.with(["charge"]));
         }
-        let description = part(inside, text)?.and_then(Element::word);
+        let description = part(inside, text)?.and_then(Element::trimmed_text);
         if description.is_some_and(|text| text.chars().count() > DESCRIPTION_CHARS_MAX) {
             return Err(Fault::input("charge.description"));
         }
-        let currency = part(inside, "currency")?.and_then(Element::word);
+        let currency = part(inside, "currency")?.and_then(Element::trimmed_text);
         if currency.is_some_and(|currency| !CURRENCIES.contains(&currency.to_ascii_uppercase().as_str())) {
             return Err(Code::InputChoice.with(["charge.currency", CURRENCY_LIST]));
         }
-        let amount = part(inside, "amount")?.and_then(Element::word).map(yuan).transpose()?;
-        let code = part(inside, "code")?.and_then(Element::word);
+        let amount = part(inside, "amount")?.and_then(Element::trimmed_text).map(yuan).transpose()?;
+        let code = part(inside, "code")?.and_then(Element::trimmed_text);
         if code.is_some_and(|code| !is_reference(code)) {
             return Err(Fault::input("charge.code"));
         }
@@ -143,14 +143,14 @@ fn part<'a>(parent: &'a Element, name: &'static str) -> Result<Option<&'a Elemen
     }
 }
 
-fn end_user(body: &Element) -> Result<Shown<Msisdn>, Fault> {
-    let text = part(body, "endUserIdentifier")?.and_then(Element::word).unwrap_or_default();
+fn end_user(body: &Element) -> Result<AsString<Msisdn>, Fault> {
+    let text = part(body, "endUserIdentifier")?.and_then(Element::trimmed_text).unwrap_or_default();
     let number = text.parse().map_err(|_| Code::Address.with(["endUserIdentifier"]))?;
-    Ok(Shown(number))
+    Ok(AsString(number))
 }
 
 fn reference_of(body: &Element, name: &'static str) -> Result<String, Fault> {
-    let text = part(body, name)?.and_then(Element::word).filter(|text| is_reference(text));
+    let text = part(body, name)?.and_then(Element::trimmed_text).filter(|text| is_reference(text));
     text.map(str::to_owned).ok_or_else(|| Fault::input(name))
 }
 
@@ -175,7 +175,7 @@ mod tests {
     use mpss_gateways::soap::read;
 
     fn body(name: &str, parts: &str) -> Element {
-        let namespace = Names::served(Family::ParlayX).local(Interface::AmountCharging);
+        let namespace = Namespaces::served(Family::ParlayX).local(Interface::AmountCharging);
         read(format!("<n:{name} xmlns:n='{namespace}'>{parts}</n:{name}>").as_bytes()).expect("a body")
     }
 
@@ -191,7 +191,7 @@ mod tests {
         let number = Msisdn::new(18_912_345_678).expect("a number");
         let whole =
             Charge { description: Some("a ticket".into()), amount: Some(Money::yuan(10)), code: Some("G1".into()) };
-        let expected = Operation::ChargeAmount { user: Shown(number), charge: whole, reference: "R-1".into() };
+        let expected = Operation::ChargeAmount { user: AsString(number), charge: whole, reference: "R-1".into() };
         for charge in [
             "<n:charge><description>a ticket</description><currency>CNY</currency><amount>10</amount><code>G1</code></n:charge>",
             "<charge><n:code>G1</n:code><n:amount>+010.00</n:amount><n:currency/><n:description> a ticket </n:description></charge>",
@@ -203,7 +203,9 @@ mod tests {
         for user in ["tel:+8618912345678", "+8618912345678", "18912345678", " 8618912345678 "] {
             let parts =
                 format!("<endUserIdentifier>{user}</endUserIdentifier><charge><code>G1</code></charge>{REFERENCE}");
-            assert!(matches!(parse_charge(&parts), Ok(Operation::ChargeAmount { user, .. }) if user == Shown(number)));
+            assert!(
+                matches!(parse_charge(&parts), Ok(Operation::ChargeAmount { user, .. }) if user == AsString(number))
+            );
         }
     }
 

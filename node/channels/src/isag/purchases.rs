@@ -5,7 +5,7 @@ use std::time::Duration;
 use mpss_core::caller::CallerRequest;
 use mpss_core::context::Context;
 use mpss_core::request_error::RequestError;
-use mpss_core::serving::{AskCharge, Serving};
+use mpss_core::serving::{ChargeRequest, Serving};
 use mpss_core::wait_for_state::wait_for_state;
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::{Order, OrderId, Refusal, Reply, State};
@@ -25,7 +25,7 @@ pub(crate) enum PurchaseStatus {
 /// Starts, confirms and ends purchases for the ISAG.
 pub(crate) trait Purchases: Send + Sync + 'static {
     /// Starts a purchase and requests the subscriber's confirmation. The outcome names the order.
-    fn begin(&self, request: CallerRequest, charge: AskCharge) -> BoxFuture<'_, Result<Reply, RequestError>>;
+    fn begin(&self, request: CallerRequest, charge: ChargeRequest) -> BoxFuture<'_, Result<Reply, RequestError>>;
 
     /// Waits until the purchase is decided or `timeout` elapses, and returns its status.
     fn decided(&self, order: OrderId, timeout: Duration) -> BoxFuture<'_, PurchaseStatus>;
@@ -49,8 +49,8 @@ pub(crate) struct ServingPurchases {
 }
 
 impl Purchases for ServingPurchases {
-    fn begin(&self, request: CallerRequest, charge: AskCharge) -> BoxFuture<'_, Result<Reply, RequestError>> {
-        Box::pin(self.serving.ask_charge(request, charge))
+    fn begin(&self, request: CallerRequest, charge: ChargeRequest) -> BoxFuture<'_, Result<Reply, RequestError>> {
+        Box::pin(self.serving.request_charge(request, charge))
     }
 
     fn decided(&self, order: OrderId, timeout: Duration) -> BoxFuture<'_, PurchaseStatus> {
@@ -78,7 +78,7 @@ fn status_of(order: &Order) -> Option<PurchaseStatus> {
     order.timeline.iter().find_map(|entry| match entry.event {
         OrderEvent::Paid | OrderEvent::Reserved => Some(PurchaseStatus::Agreed),
         OrderEvent::Declined(refusal) => Some(PurchaseStatus::Refused(refusal)),
-        OrderEvent::ReversalAsked(..) => Some(PurchaseStatus::Refused(Refusal::AlreadyReversed)),
+        OrderEvent::ReversalRequested(..) => Some(PurchaseStatus::Refused(Refusal::AlreadyReversed)),
         _ => None,
     })
 }

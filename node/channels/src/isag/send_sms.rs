@@ -7,13 +7,13 @@
 use mpss_core::caller::{Caller, CallerRequest};
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_domain::cold;
-use mpss_domain::sms::SendText;
+use mpss_domain::sms::SendSms;
 use mpss_domain::sms::SmsStatus;
-use mpss_domain::sms::from_sp::{SP_NUMBERS_MAX, SP_WORDS_CHARS_MAX, TextStanding};
-use mpss_domain::{Msisdn, Outcome, Refusal, Request, State, Verb};
+use mpss_domain::sms::from_sp::{SP_MESSAGE_CHARS_MAX, SP_NUMBERS_MAX, SmsProgress};
+use mpss_domain::{Command, Msisdn, Outcome, Refusal, Request, State};
 use mpss_gateways::isag_sps::IsagSp;
 use mpss_gateways::parlay_x::DeliveryStatus;
-use mpss_gateways::parlay_x::names::{Interface, Names};
+use mpss_gateways::parlay_x::names::{Interface, Namespaces};
 use mpss_gateways::soap::{Element, in_envelope};
 use sha2::{Digest, Sha256};
 
@@ -36,13 +36,13 @@ impl SmsOperation {
     /// # Errors
     /// A fault that names the invalid part.
     pub(super) fn read(body: &Element) -> Result<Self, Fault> {
-        if !matches!(Names::of_local(&body.namespace), Some((_, Interface::SendSms))) {
+        if !matches!(Namespaces::of_local(&body.namespace), Some((_, Interface::SendSms))) {
             return Err(Fault::Soap("soapenv:Client", "no message of SendSms is in this namespace".to_owned()));
         }
         match body.name.as_str() {
             "sendSms" => Self::read_send(body),
             "getSmsDeliveryStatus" => {
-                let given = once(body, "requestIdentifier")?.and_then(Element::word).unwrap_or_default();
+                let given = once(body, "requestIdentifier")?.and_then(Element::trimmed_text).unwrap_or_default();
                 let plain = given.len() == 32 && given.bytes().all(|byte| byte.is_ascii_hexdigit());
                 let request = plain.then(|| u128::from_str_radix(given, 16).ok()).flatten();
                 request.map(|request| Self::Status { request }).ok_or_else(|| Fault::input("requestIdentifier"))
@@ -59,8 +59,8 @@ impl SmsOperation {
             return Err(Code::NoReceipts.with([]));
         }
         let mut to = Vec::new();
-        for address in body.named("addresses") {
-            let number = address.word().unwrap_or_default().parse();
+        for address in body.children_named("addresses") {
+            let number = address.trimmed_text().unwrap_or_default().parse();
             let number: Msisdn = number.map_err(|_| Code::Address.with(["addresses"]))?;
             // A repeated address gets one SMS.
             if !to.contains(&number) {
@@ -73,10 +73,10 @@ impl SmsOperation {
         if to.is_empty() {
             return Err(Code::Address.with(["addresses"]));
         }
-        let text = once(body, "message")?.and_then(Element::word).ok_or_else(|| Fault::input("message"))?;
+        let text = once(body, "message")?.and_then(Element::trimmed_text).ok_or_else(|| Fault::input("message"))?;
         // SMS length is counted in UTF-16 units, so an emoji counts as two.
-        if text.encode_utf16().count() > SP_WORDS_CHARS_MAX {
-            return Err(Code::TooLong.with([&SP_WORDS_CHARS_MAX.to_string()]));
+        if text.encode_utf16().count() > SP_MESSAGE_CHARS_MAX {
+            return Err(Code::TooLong.with([&SP_MESSAGE_CHARS_MAX.to_string()]));
         }
         // Normalize line endings.
         let text = text.replace("\r\n", "\n").replace('\r', "\n");
@@ -90,7 +90,7 @@ impl SmsOperation {
 
 /// Returns an optional part that must not be repeated.
 pub(super) fn once<'a>(parent: &'a Element, name: &'static str) -> Result<Option<&'a Element>, Fault> {
-    let mut found = parent.named(name);
+    let mut found = parent.children_named(name);
     match (found.next(), found.next()) {
         (first, None) => Ok(first),
         _ => Err(Fault::input(name)),
@@ -107,7 +107,7 @@ pub(super) struct SmsRequest<'a> {
 
 impl SmsRequest<'_> {
     /// Performs the operation and returns the response in the namespaces of `names`.
-    pub(super) async fn perform(&self, operation: &SmsOperation, names: Names) -> Result<String, Fault> {
+    pub(super) async fn perform(&self, operation: &SmsOperation, names: Namespaces) -> Result<String, Fault> {
         match operation {
             SmsOperation::Send { to, text } => {
                 let request = self.send(to, text).await?;
@@ -133,14 +133,14 @@ impl SmsRequest<'_> {
         let numbers: Vec<String> = to.iter().map(Msisdn::to_string).collect();
         let content = digest(&[text.as_bytes(), numbers.join(",").as_bytes()]);
         let key = self.key(content)?;
-        let now = context.seams.clock.monotonic();
+        let now = context.env.clock.monotonic();
         let rate_key = u64::try_from(digest(&[self.sp.number.as_bytes()]) >> 64).expect("64 bits are left");
         self.isag.sms_rates.admit(rate_key, now).map_err(|_| Code::NoResources.with([]))?;
         let content = u64::try_from(content >> 64).expect("64 bits are left");
-        let command = Verb::SendText(Box::new(SendText { sp, to: to.to_vec(), words: text.to_owned() }));
+        let command = Command::SendSms(Box::new(SendSms { sp, to: to.to_vec(), content: text.to_owned() }));
         let request = CallerRequest::new(self.caller.clone(), Request { key, content });
         match context.propose(&request, command).await.and_then(accepted) {
-            Ok(reply) if matches!(reply.outcome, Outcome::TextsTaken(_)) => Ok(key),
+            Ok(reply) if matches!(reply.outcome, Outcome::SmsAccepted(_)) => Ok(key),
             Ok(_) => Err(unknown()),
             Err(RequestError::Refused { refusal, .. }) => Err(fault_of(refusal)),
             Err(error) => Err(error.into()),
@@ -151,19 +151,19 @@ impl SmsRequest<'_> {
     async fn statuses(&self, request: u128) -> Result<Vec<(Msisdn, &'static str)>, Fault> {
         let sp = self.sp.sp;
         let read = move |state: &State| {
-            let accepted_sms = state.texts_of_request(request).filter(|accepted_sms| accepted_sms.sp == sp)?;
-            Some(accepted_sms.texts().map(|(id, to)| (to, state.text_standing(id))).collect::<Vec<_>>())
+            let accepted_sms = state.sms_of_request(request).filter(|accepted_sms| accepted_sms.sp == sp)?;
+            Some(accepted_sms.messages().map(|(id, to)| (to, state.sms_progress(id))).collect::<Vec<_>>())
         };
         let found = self
             .isag
             .context
             .replica
-            .read_linearizable_about(cold::Name::Request(request), read)
+            .read_linearizable_with_cold(cold::ColdRef::Request(request), read)
             .await
             .map_err(RequestError::from)?;
         // Another SP's request looks like one that does not exist.
         let found = found.ok_or_else(|| Fault::input("requestIdentifier"))?;
-        let has_receipts = self.isag.context.settings.has_text_receipts();
+        let has_receipts = self.isag.context.settings.has_sms_receipts();
         Ok(found.into_iter().map(|(to, status)| (to, status_of(status, has_receipts).name())).collect())
     }
 
@@ -183,17 +183,17 @@ impl SmsRequest<'_> {
 }
 
 /// Returns the Parlay X delivery status. `has_receipts` is `true` if the SMSC sends delivery receipts.
-const fn status_of(status: TextStanding, has_receipts: bool) -> DeliveryStatus {
+const fn status_of(status: SmsProgress, has_receipts: bool) -> DeliveryStatus {
     match status {
-        TextStanding::Waiting | TextStanding::Is(SmsStatus::Sending) => DeliveryStatus::MessageWaiting,
-        TextStanding::Is(SmsStatus::Sent) => DeliveryStatus::DeliveredToNetwork,
-        TextStanding::Is(SmsStatus::Delivered) => DeliveryStatus::DeliveredToTerminal,
-        TextStanding::Is(SmsStatus::Failed | SmsStatus::Superseded) => DeliveryStatus::DeliveryImpossible,
-        TextStanding::Is(SmsStatus::Unknown) => DeliveryStatus::DeliveryUncertain,
+        SmsProgress::Waiting | SmsProgress::Recorded(SmsStatus::Sending) => DeliveryStatus::MessageWaiting,
+        SmsProgress::Recorded(SmsStatus::Sent) => DeliveryStatus::DeliveredToNetwork,
+        SmsProgress::Recorded(SmsStatus::Delivered) => DeliveryStatus::DeliveredToTerminal,
+        SmsProgress::Recorded(SmsStatus::Failed | SmsStatus::Superseded) => DeliveryStatus::DeliveryImpossible,
+        SmsProgress::Recorded(SmsStatus::Unknown) => DeliveryStatus::DeliveryUncertain,
         // The record was pruned. Without receipts, acceptance by the SMSC is the final status; with them, the final
         // status is lost.
-        TextStanding::Gone if has_receipts => DeliveryStatus::DeliveryUncertain,
-        TextStanding::Gone => DeliveryStatus::DeliveredToNetwork,
+        SmsProgress::Untracked if has_receipts => DeliveryStatus::DeliveryUncertain,
+        SmsProgress::Untracked => DeliveryStatus::DeliveredToNetwork,
     }
 }
 
@@ -206,7 +206,11 @@ fn fault_of(refusal: Refusal) -> Fault {
     }
 }
 
-fn success_response(operation: &str, names: Names, inside: impl FnOnce(&mut mpss_gateways::soap::Written)) -> String {
+fn success_response(
+    operation: &str,
+    names: Namespaces,
+    inside: impl FnOnce(&mut mpss_gateways::soap::XmlWriter),
+) -> String {
     in_envelope(None, |body| {
         let element = format!("ns1:{operation}Response");
         body.element(&element, &[("xmlns:ns1", &names.local(Interface::SendSms))], inside);

@@ -2,7 +2,7 @@
 //! them, and responds only after their effects are in the log.
 //!
 //! ```text
-//!  notifySmsDeliveryReceipt ─▶ correlator issued by this province? ─▶ RecordTexts
+//!  notifySmsDeliveryReceipt ─▶ correlator issued by this province? ─▶ RecordSmsResults
 //!  notifySmsReception ──────▶ keyed by the ISAG's transaction id ─▶ RecordInboundSms …
 //! ```
 //!
@@ -12,15 +12,15 @@
 use std::time::Duration;
 
 use md5::{Digest as _, Md5};
-use mpss_core::caller::{Caller, CallerRequest, Proof, Who};
+use mpss_core::caller::{AuthMethod, Caller, CallerIdentity, CallerRequest};
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_domain::command;
-use mpss_domain::sms::receipt::{Receipt, ReceiptFate};
+use mpss_domain::sms::receipt::{Receipt, ReceiptStatus};
 use mpss_domain::sms::{PartStatus, reference_of};
-use mpss_domain::{EffectId, Msisdn, Refusal, Request, State, Verb};
-use mpss_gateways::message_centre::named;
+use mpss_domain::{Command, EffectId, Msisdn, Refusal, Request, State};
 use mpss_gateways::parlay_x::DeliveryStatus;
-use mpss_gateways::parlay_x::names::{Interface, Names};
+use mpss_gateways::parlay_x::names::{Interface, Namespaces};
+use mpss_gateways::smsc_client::parse_message_name;
 use mpss_gateways::soap::Element;
 use subtle::ConstantTimeEq;
 
@@ -69,17 +69,17 @@ impl Notification {
     /// # Errors
     /// A fault that names the invalid part.
     pub(super) fn read(body: &Element) -> Result<Self, Fault> {
-        if !matches!(Names::of_local(&body.namespace), Some((_, Interface::SmsNotification))) {
+        if !matches!(Namespaces::of_local(&body.namespace), Some((_, Interface::SmsNotification))) {
             return Err(Fault::Soap("soapenv:Client", "no message of SmsNotification is in this namespace".to_owned()));
         }
         match body.name.as_str() {
             "notifySmsDeliveryReceipt" => {
-                let correlator = once(body, "correlator")?.and_then(Element::word);
+                let correlator = once(body, "correlator")?.and_then(Element::trimmed_text);
                 let correlator = correlator.ok_or_else(|| Fault::input("correlator"))?.to_owned();
                 let information = once(body, "deliveryStatus")?.ok_or_else(|| Fault::input("deliveryStatus"))?;
                 let to = number(information, "address")?;
-                let word = once(information, "deliveryStatus")?.and_then(Element::word).unwrap_or_default();
-                let status = DeliveryStatus::named(word).ok_or_else(|| {
+                let word = once(information, "deliveryStatus")?.and_then(Element::trimmed_text).unwrap_or_default();
+                let status = DeliveryStatus::from_name(word).ok_or_else(|| {
                     let all = DeliveryStatus::ALL.map(DeliveryStatus::name).join(", ");
                     Code::InputChoice.with(["deliveryStatus", &all])
                 })?;
@@ -108,9 +108,9 @@ impl Notification {
 }
 
 fn number(of: &Element, name: &'static str) -> Result<Msisdn, Fault> {
-    let given = once(of, name)?.and_then(Element::word).unwrap_or_default();
+    let given = once(of, name)?.and_then(Element::trimmed_text).unwrap_or_default();
     let given = given.strip_prefix("tel:").unwrap_or(given);
-    Msisdn::as_written(given).ok_or_else(|| Code::Address.with([name]))
+    Msisdn::parse_lenient(given).ok_or_else(|| Code::Address.with([name]))
 }
 
 impl IsagParts {
@@ -121,7 +121,7 @@ impl IsagParts {
     pub(super) fn authenticate_isag(&self, header: &RequestHeader) -> Result<Caller, Fault> {
         let settings = &self.context.settings;
         if !settings.isag.checks_headers() {
-            return Ok(Caller::new(Who::Isag, Proof::Nothing));
+            return Ok(Caller::new(CallerIdentity::Isag, AuthMethod::Unauthenticated));
         }
         let unauthenticated = || Code::Policy.with(["isag_not_authenticated"]);
         let (Some(notified_sp), Some(password)) = (&header.notified_sp, &header.notification_password) else {
@@ -130,7 +130,7 @@ impl IsagParts {
         // Without a transaction id, two messages cannot be distinguished.
         let transaction = header.transaction.as_deref().ok_or_else(|| Fault::input("transactionId"))?;
         let given = hex::decode(password).unwrap_or_default();
-        let sms_settings = &settings.isag_texts;
+        let sms_settings = &settings.isag_sms;
         let expected = Md5::new()
             .chain_update(notified_sp)
             .chain_update(&*sms_settings.secret())
@@ -138,7 +138,7 @@ impl IsagParts {
             .finalize();
         let is_match = bool::from(given.as_slice().ct_eq(&expected[..]));
         if is_match && *notified_sp == sms_settings.sp_number {
-            Ok(Caller::new(Who::Isag, Proof::Digest))
+            Ok(Caller::new(CallerIdentity::Isag, AuthMethod::Digest))
         } else {
             Err(unauthenticated())
         }
@@ -159,11 +159,11 @@ impl IsagParts {
                 let id = header.transaction.as_deref().map(|transaction| {
                     let key = digest(&[b"mpss-isag-words", transaction.as_bytes()]);
                     // Only a digest of the content enters the log.
-                    let content_digest = self.context.judge.words_digest(*from, content);
+                    let content_digest = self.context.password_verifier.inbound_sms_digest(*from, content);
                     let content = digest(&[&from.number().to_be_bytes(), &content_digest.0.to_be_bytes()]);
                     Request { key, content: u64::try_from(content >> 64).expect("64 bits are left") }
                 });
-                match self.inbound_sms.hear(CallerRequest { caller, id }, *from, content).await {
+                match self.inbound_sms.receive(CallerRequest { caller, id }, *from, content).await {
                     Ok(_) => Ok(()),
                     Err(RequestError::Refused {
                         refusal: Refusal::DuplicateRequest | Refusal::RequestTooOld, ..
@@ -176,11 +176,11 @@ impl IsagParts {
 
     /// Waits briefly until the ISAG's response to the submission of an SMS is recorded.
     async fn wait_for_submit_response(&self, id: EffectId) {
-        let clock = &self.context.seams.clock;
+        let clock = &self.context.env.clock;
         let until = clock.monotonic() + RESPONSE_TIMEOUT;
         let is_submitted = |state: &State| {
-            let part = state.text(id).and_then(|text| text.parts.first());
-            part.is_some_and(|part| matches!(part.status, PartStatus::Asked(_)))
+            let part = state.sms_record(id).and_then(|text| text.parts.first());
+            part.is_some_and(|part| matches!(part.status, PartStatus::Submitted(_)))
         };
         while self.context.replica.read(is_submitted) && clock.monotonic() < until {
             clock.sleep(POLL_INTERVAL).await;
@@ -196,18 +196,18 @@ impl IsagParts {
     ) -> Result<(), Fault> {
         let request = CallerRequest::without_id(caller);
         let unknown_correlator = || Fault::input("correlator");
-        let (province, decided, id) = named(correlator).ok_or_else(unknown_correlator)?;
+        let (province, decided, id) = parse_message_name(correlator).ok_or_else(unknown_correlator)?;
         if province != self.context.province {
             return Err(unknown_correlator());
         }
         self.wait_for_submit_response(id).await;
         let replica = &self.context.replica;
-        let fate = status.fate();
+        let fate = status.receipt_status();
         for _ in 0..RECORD_ATTEMPTS_MAX {
             let read = move |state: &State| {
-                let text = state.text(id).filter(|text| text.at == decided)?;
+                let text = state.sms_record(id).filter(|text| text.at == decided)?;
                 let part = text.parts.first()?;
-                let reference = reference_of(id, 0, text.tries);
+                let reference = reference_of(id, 0, text.attempts);
                 Some((text.to, part.status, part.message.clone(), reference))
             };
             let found = replica.read_linearizable(read).await.map_err(RequestError::from)?;
@@ -217,17 +217,18 @@ impl IsagParts {
                 return Err(Code::Address.with(["address"]));
             }
             let is_new = match part_status {
-                PartStatus::Asked(_) => true,
-                PartStatus::Taken(_) => fate != ReceiptFate::There,
-                PartStatus::Unknown => fate != ReceiptFate::Unknown,
+                PartStatus::Submitted(_) => true,
+                PartStatus::Accepted(_) => fate != ReceiptStatus::EnRoute,
+                PartStatus::Unknown => fate != ReceiptStatus::Unknown,
                 PartStatus::Waiting | PartStatus::Delivered | PartStatus::Failed => false,
             };
             if !is_new {
                 return Ok(());
             }
             let message = message.unwrap_or_else(|| correlator.to_owned());
-            let receipt = Receipt { to, message, reference: Some(reference), fate: fate.clone() };
-            let record = Verb::RecordTexts(command::RecordTexts { news: Vec::new(), receipts: vec![receipt] });
+            let receipt = Receipt { to, message, reference: Some(reference), status: fate.clone() };
+            let record =
+                Command::RecordSmsResults(command::RecordSmsResults { updates: Vec::new(), receipts: vec![receipt] });
             accepted(self.context.propose(&request, record).await?)?;
             metrics::counter!("mpss_sms_receipts_total").increment(1);
         }

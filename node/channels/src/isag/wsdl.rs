@@ -1,9 +1,9 @@
 //! WSDL of the Parlay X interfaces, in ETSI's structure: the service WSDL imports the interface WSDL, which imports the
-//! shared faults and types. It is generated from the tables below and from [`Names`], which the parser uses too.
+//! shared faults and types. It is generated from the tables below and from [`Namespaces`], which the parser uses too.
 
-use mpss_gateways::parlay_x::names::{CTCC_COMMON, Family, Interface, Names};
+use mpss_gateways::parlay_x::names::{CTCC_COMMON, Family, Interface, Namespaces};
 use mpss_gateways::parlay_x::{DeliveryStatus, NOTIFY_HEADER, REQUEST_HEADER};
-use mpss_gateways::soap::Written;
+use mpss_gateways::soap::XmlWriter;
 
 pub(super) const WSDL: &str = "http://schemas.xmlsoap.org/wsdl/";
 pub(super) const SOAP: &str = "http://schemas.xmlsoap.org/wsdl/soap/";
@@ -78,7 +78,7 @@ const RECEIPT: Signature = Signature {
 const SMS_NOTIFICATION: &[Signature] = &[
     Signature {
         name: "notifySmsReception",
-        parts: &[CORRELATOR, ("message", "texts:SmsMessage", "1", "1")],
+        parts: &[CORRELATOR, ("message", "texts:RelayMessage", "1", "1")],
         response_parts: &[],
     },
     RECEIPT,
@@ -87,7 +87,7 @@ const SMS_NOTIFICATION: &[Signature] = &[
 const SMS_NOTIFICATION_CTCC: &[Signature] = &[
     Signature {
         name: "notifySmsReception",
-        parts: &[("registrationIdentifier", "xsd:string", "1", "1"), ("message", "texts:SmsMessage", "1", "1")],
+        parts: &[("registrationIdentifier", "xsd:string", "1", "1"), ("message", "texts:RelayMessage", "1", "1")],
         response_parts: &[],
     },
     RECEIPT,
@@ -114,7 +114,7 @@ impl Part {
                 ("wsdl", "interface") if part.is_none() => part = Some(Self::Interface),
                 ("wsdl", "faults") if part.is_none() => part = Some(Self::Faults),
                 ("xsd", "common") if part.is_none() => part = Some(Self::Types),
-                ("names", word) => family = Family::ALL.into_iter().find(|family| family.word() == word)?,
+                ("names", word) => family = Family::ALL.into_iter().find(|family| family.name() == word)?,
                 _ => return None,
             }
         }
@@ -129,13 +129,13 @@ impl Part {
             Self::Faults => "wsdl=faults",
             Self::Types => "xsd=common",
         };
-        format!("{part}&names={}", family.word())
+        format!("{part}&names={}", family.name())
     }
 }
 
 /// Returns the document `part` of an interface that is served at `address`.
 pub(crate) fn wsdl_document(part: Part, interface: Interface, family: Family, address: &str) -> String {
-    let page = Page { interface, names: Names::served_of(interface, family), address };
+    let page = Page { interface, names: Namespaces::served_of(interface, family), address };
     match part {
         Part::Service => page.service(),
         Part::Interface => page.interface(),
@@ -146,7 +146,7 @@ pub(crate) fn wsdl_document(part: Part, interface: Interface, family: Family, ad
 
 struct Page<'a> {
     interface: Interface,
-    names: Names,
+    names: Namespaces,
     address: &'a str,
 }
 
@@ -160,15 +160,15 @@ impl Page<'_> {
         name: &str,
         target: &str,
         more: &[(&str, &str)],
-        inside: impl FnOnce(&mut Written),
+        inside: impl FnOnce(&mut XmlWriter),
     ) -> String {
         let mut attributes =
             vec![("name", name), ("targetNamespace", target), ("xmlns:wsdl", WSDL), ("xmlns:xsd", XSD)];
         attributes.extend(more);
-        Written::document(|root| root.element("wsdl:definitions", &attributes, inside))
+        XmlWriter::document(|root| root.element("wsdl:definitions", &attributes, inside))
     }
 
-    fn import(&self, inside: &mut Written, namespace: &str, part: Part) {
+    fn import(&self, inside: &mut XmlWriter, namespace: &str, part: Part) {
         let location = self.at(part, self.names.family);
         inside.empty("wsdl:import", &[("namespace", namespace), ("location", &location)]);
     }
@@ -200,7 +200,7 @@ impl Page<'_> {
     fn interface(&self) -> String {
         let name = self.interface.name();
         let (target, local) = (self.names.wsdl(self.interface, "interface"), self.names.local(self.interface));
-        let (shared, faults, texts) = (self.names.shared(), self.names.faults(), self.names.texts());
+        let (shared, faults, texts) = (self.names.shared(), self.names.faults(), self.names.sms());
         let mut namespaces = vec![
             ("xmlns:interface", target.as_str()),
             ("xmlns:local", &local),
@@ -208,7 +208,7 @@ impl Page<'_> {
             ("xmlns:faults", &faults),
             ("xmlns:head", CTCC_COMMON),
         ];
-        let is_sms = self.interface.is_of_texts();
+        let is_sms = self.interface.is_sms();
         if is_sms {
             namespaces.push(("xmlns:texts", &texts));
         }
@@ -250,8 +250,8 @@ impl Page<'_> {
         })
     }
 
-    fn import_types(&self, schema: &mut Written, family: Family) {
-        let (namespace, location) = (Names::served(family).shared(), self.at(Part::Types, family));
+    fn import_types(&self, schema: &mut XmlWriter, family: Family) {
+        let (namespace, location) = (Namespaces::served(family).shared(), self.at(Part::Types, family));
         schema.empty("xsd:import", &[("namespace", &namespace), ("schemaLocation", &location)]);
     }
 
@@ -270,7 +270,7 @@ impl Page<'_> {
     fn types(&self) -> String {
         let target = self.names.shared();
         let schema = [("targetNamespace", target.as_str()), ("xmlns:common", &target), ("xmlns:xsd", XSD)];
-        Written::document(|root| {
+        XmlWriter::document(|root| {
             root.element("xsd:schema", &schema, |schema| {
                 for exception in EXCEPTIONS {
                     schema.empty("xsd:element", &[("name", exception), ("type", &format!("common:{exception}"))]);
@@ -314,7 +314,7 @@ impl Page<'_> {
 }
 
 /// Writes the types of China Telecom's headers.
-fn headers(schema: &mut Written) {
+fn headers(schema: &mut XmlWriter) {
     for (name, fields) in [(REQUEST_HEADER, REQUEST_FIELDS), (NOTIFY_HEADER, NOTIFY_FIELDS)] {
         schema.empty("xsd:element", &[("name", name), ("type", &format!("common:{name}"))]);
         record(schema, name, fields);
@@ -346,7 +346,7 @@ const NOTIFY_FIELDS: &[Field] = &[
     ("linkId", "xsd:string", "0", "1"),
 ];
 
-fn record(schema: &mut Written, name: &str, fields: &[Field]) {
+fn record(schema: &mut XmlWriter, name: &str, fields: &[Field]) {
     schema.element("xsd:complexType", &[("name", name)], |kind| {
         kind.element("xsd:sequence", &[], |sequence| {
             for (name, kind, min_occurs, max_occurs) in fields {
@@ -358,7 +358,7 @@ fn record(schema: &mut Written, name: &str, fields: &[Field]) {
 }
 
 /// Writes the SMS types.
-fn sms_types(schema: &mut Written) {
+fn sms_types(schema: &mut XmlWriter) {
     schema.element("xsd:simpleType", &[("name", "DeliveryStatus")], |kind| {
         kind.element("xsd:restriction", &[("base", "xsd:string")], |restriction| {
             for status in DeliveryStatus::ALL {
@@ -373,7 +373,7 @@ fn sms_types(schema: &mut Written) {
     );
     record(
         schema,
-        "SmsMessage",
+        "RelayMessage",
         &[
             ("message", "xsd:string", "1", "1"),
             ("senderAddress", "xsd:anyURI", "1", "1"),
@@ -384,8 +384,8 @@ fn sms_types(schema: &mut Written) {
 }
 
 /// Writes the request and response elements of an operation.
-fn elements(schema: &mut Written, signature: &Signature) {
-    let parts = |sequence: &mut Written, parts: &[Field]| {
+fn elements(schema: &mut XmlWriter, signature: &Signature) {
+    let parts = |sequence: &mut XmlWriter, parts: &[Field]| {
         for (name, kind, min_occurs, max_occurs) in parts {
             let mut field = vec![("name", *name), ("type", *kind)];
             if (*min_occurs, *max_occurs) != ("1", "1") {
@@ -410,7 +410,7 @@ fn message_name(operation: &str, suffix: &str) -> String {
     format!("{operation}{}", if suffix.is_empty() { "Request" } else { suffix })
 }
 
-fn message(wsdl: &mut Written, name: &str, element: &str) {
+fn message(wsdl: &mut XmlWriter, name: &str, element: &str) {
     wsdl.element("wsdl:message", &[("name", name)], |message| {
         let is_named = [REQUEST_HEADER, NOTIFY_HEADER].contains(&name) || EXCEPTIONS.contains(&name);
         let part = if is_named { name } else { "parameters" };
@@ -418,7 +418,7 @@ fn message(wsdl: &mut Written, name: &str, element: &str) {
     });
 }
 
-fn port_operation(operation: &mut Written, name: &str) {
+fn port_operation(operation: &mut XmlWriter, name: &str) {
     for (element, suffix) in [("wsdl:input", ""), ("wsdl:output", "Response")] {
         operation.empty(element, &[("message", &format!("interface:{}", message_name(name, suffix)))]);
     }
@@ -432,7 +432,7 @@ fn header_of(interface: Interface) -> &'static str {
     if interface == Interface::SmsNotification { NOTIFY_HEADER } else { REQUEST_HEADER }
 }
 
-fn bound_operation(operation: &mut Written, header: &str) {
+fn bound_operation(operation: &mut XmlWriter, header: &str) {
     operation.empty("soap:operation", &[("soapAction", ""), ("style", "document")]);
     operation.element("wsdl:input", &[], |input| {
         let message = format!("interface:{header}");
@@ -475,10 +475,10 @@ mod tests {
     #[test]
     fn service_imports_interface_faults_and_types() {
         for family in Family::ALL {
-            let names = Names::served(family);
+            let names = Namespaces::served(family);
             let service = page(Part::Service, family);
             let import = service.child("import").expect("an import");
-            let expected = format!("{ADDRESS}?wsdl=interface&names={}", family.word());
+            let expected = format!("{ADDRESS}?wsdl=interface&names={}", family.name());
             assert_eq!(import.attribute("", "location"), Some(expected.as_str()));
             let at = service
                 .child("service")
@@ -491,7 +491,7 @@ mod tests {
             assert_eq!(import.attribute("", "namespace"), faults.attribute("", "targetNamespace"));
             let schema = interface.child("types").and_then(|types| types.child("schema")).expect("a schema");
             let imported: Vec<_> =
-                schema.named("import").filter_map(|import| import.attribute("", "namespace")).collect();
+                schema.children_named("import").filter_map(|import| import.attribute("", "namespace")).collect();
             let types = page(Part::Types, family);
             assert!(imported.contains(&types.attribute("", "targetNamespace").expect("a target")), "{imported:?}");
             assert!(imported.contains(&CTCC_COMMON), "headers are China Telecom's in both: {imported:?}");

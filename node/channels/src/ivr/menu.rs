@@ -10,14 +10,14 @@ use mpss_domain::Refusal;
 use mpss_domain::accounts::Language;
 use mpss_secrets::password::PaymentPassword;
 
-use super::prompts::{Part, Sentence};
+use super::prompts::{PromptPart, Sentence};
 
 /// Key that returns to the main menu from any submenu.
 const BACK: &str = "*";
 
 /// Position in the menu: the input that the caller was prompted for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Place {
+pub enum MenuPosition {
     /// Language selection.
     Language,
     /// The main menu.
@@ -25,7 +25,7 @@ pub enum Place {
     /// Acceptance or rejection of a purchase.
     Decision,
     /// The payment password for an account operation.
-    Password(Switch),
+    Password(AccountAction),
     /// The confirmation code from the SMS.
     Code {
         /// `true` if the caller accepts the purchase.
@@ -35,31 +35,31 @@ pub enum Place {
 
 /// An account operation that needs the payment password.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Switch {
+pub enum AccountAction {
     /// Freezes the account (冻结).
     Freeze,
     /// Unfreezes the account (解冻).
-    Thaw,
+    Unfreeze,
 }
 
 /// State of a call between two steps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Standing {
+pub struct CallState {
     /// The input that the caller was prompted for.
-    pub place: Place,
+    pub position: MenuPosition,
     /// Language of the call.
     pub language: Language,
     /// Failed attempts at the current input.
-    pub tries: u8,
+    pub attempts: u8,
 }
 
 /// An operation that the caller has chosen. `Debug` omits passwords and codes.
 #[derive(Clone)]
-pub enum Deed {
+pub enum CallOperation {
     /// Reads out the accounts and their balances.
     Balance,
     /// Freezes or unfreezes the account.
-    Switch(Switch, PaymentPassword),
+    Account(AccountAction, PaymentPassword),
     /// Accepts or rejects a purchase.
     Confirm {
         /// The confirmation code from the SMS.
@@ -69,19 +69,19 @@ pub enum Deed {
     },
 }
 
-impl std::fmt::Debug for Deed {
+impl std::fmt::Debug for CallOperation {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(self.name())
     }
 }
 
-impl Deed {
+impl CallOperation {
     /// Returns the operation's name for logs.
     pub const fn name(&self) -> &'static str {
         match self {
             Self::Balance => "balance",
-            Self::Switch(Switch::Freeze, _) => "freeze",
-            Self::Switch(Switch::Thaw, _) => "thaw",
+            Self::Account(AccountAction::Freeze, _) => "freeze",
+            Self::Account(AccountAction::Unfreeze, _) => "unfreeze",
             Self::Confirm { agreed: true, .. } => "agree",
             Self::Confirm { agreed: false, .. } => "refuse",
         }
@@ -90,9 +90,9 @@ impl Deed {
 
 /// The gateway's action after playing the prompts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Then {
+pub enum NextAction {
     /// Collects keys for the next step.
-    Collect(Standing),
+    Collect(CallState),
     /// Transfers the call to a human operator.
     Transfer,
     /// Ends the call.
@@ -101,151 +101,169 @@ pub enum Then {
 
 /// The prompts of a step and the action that follows them.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Next {
+pub struct CallStep {
     /// Prompts to play, in order.
-    pub says: Vec<Part>,
+    pub prompts: Vec<PromptPart>,
     /// Language of the prompts.
     pub language: Language,
     /// Action after the prompts.
-    pub then: Then,
+    pub action: NextAction,
 }
 
 /// Result of processing the keys pressed.
 #[derive(Debug, Clone)]
-pub enum Heard {
+pub enum InputResult {
     /// The next step, which needs no operation.
-    Next(Next),
-    /// An operation to run first. Pass its result to [`after`].
-    Do(Deed),
+    CallStep(CallStep),
+    /// An operation to run first. Pass its result to [`after_operation`].
+    Run(CallOperation),
 }
 
 /// Configuration of the menu.
 #[derive(Debug, Clone, Copy)]
-pub struct Offer {
+pub struct MenuOptions {
     /// The only language, or `None` to let the caller choose.
     pub language: Option<Language>,
     /// `true` if calls can be transferred to a human operator.
     pub operator: bool,
     /// Maximum number of attempts per input.
-    pub tries_max: u8,
+    pub attempts_max: u8,
 }
 
 /// Returns the first step of a call.
-pub fn begin(offer: Offer) -> Next {
-    let place = if offer.language.is_some() { Place::Menu } else { Place::Language };
-    let language = offer.language.unwrap_or_default();
-    prompt(vec![Part::Say(Sentence::Welcome)], language, place, offer)
+pub fn first_step(options: MenuOptions) -> CallStep {
+    let position = if options.language.is_some() { MenuPosition::Menu } else { MenuPosition::Language };
+    let language = options.language.unwrap_or_default();
+    prompt(vec![PromptPart::Say(Sentence::Welcome)], language, position, options)
 }
 
 /// Processes the keys that the caller pressed. Empty `digits` mean that the input timed out.
-pub fn hear(standing: Standing, digits: &str, offer: Offer) -> Heard {
+pub fn handle_input(call_state: CallState, digits: &str, options: MenuOptions) -> InputResult {
     // `#` only terminates the input.
     let digits = digits.strip_suffix('#').unwrap_or(digits);
     if digits.is_empty() {
-        return Heard::Next(retry(standing, Part::Say(Sentence::NothingEntered), offer));
+        return InputResult::CallStep(retry(call_state, PromptPart::Say(Sentence::NothingEntered), options));
     }
-    let language = standing.language;
-    let go = |place| Heard::Next(prompt(Vec::new(), language, place, offer));
-    match (standing.place, digits) {
-        (Place::Language, "1") => Heard::Next(prompt(Vec::new(), Language::Chinese, Place::Menu, offer)),
-        (Place::Language, "2") => Heard::Next(prompt(Vec::new(), Language::English, Place::Menu, offer)),
-        (Place::Menu, "1") => Heard::Do(Deed::Balance),
-        (Place::Menu, "2") => go(Place::Password(Switch::Freeze)),
-        (Place::Menu, "3") => go(Place::Password(Switch::Thaw)),
-        (Place::Menu, "4") => go(Place::Decision),
-        (Place::Menu, "9") => go(Place::Menu),
-        (Place::Menu, "0") if offer.operator => {
-            Heard::Next(Next { says: vec![Part::Say(Sentence::PutThrough)], language, then: Then::Transfer })
+    let language = call_state.language;
+    let go = |position| InputResult::CallStep(prompt(Vec::new(), language, position, options));
+    match (call_state.position, digits) {
+        (MenuPosition::Language, "1") => {
+            InputResult::CallStep(prompt(Vec::new(), Language::Chinese, MenuPosition::Menu, options))
         }
-        (Place::Decision, "1") => go(Place::Code { agreed: true }),
-        (Place::Decision, "2") => go(Place::Code { agreed: false }),
-        (Place::Decision | Place::Password(_) | Place::Code { .. }, BACK) => go(Place::Menu),
-        (Place::Password(switch), digits) => match PaymentPassword::parse(digits) {
-            Some(password) => Heard::Do(Deed::Switch(switch, password)),
-            None => Heard::Next(retry(standing, Part::Say(Sentence::NotUnderstood), offer)),
+        (MenuPosition::Language, "2") => {
+            InputResult::CallStep(prompt(Vec::new(), Language::English, MenuPosition::Menu, options))
+        }
+        (MenuPosition::Menu, "1") => InputResult::Run(CallOperation::Balance),
+        (MenuPosition::Menu, "2") => go(MenuPosition::Password(AccountAction::Freeze)),
+        (MenuPosition::Menu, "3") => go(MenuPosition::Password(AccountAction::Unfreeze)),
+        (MenuPosition::Menu, "4") => go(MenuPosition::Decision),
+        (MenuPosition::Menu, "9") => go(MenuPosition::Menu),
+        (MenuPosition::Menu, "0") if options.operator => InputResult::CallStep(CallStep {
+            prompts: vec![PromptPart::Say(Sentence::PutThrough)],
+            language,
+            action: NextAction::Transfer,
+        }),
+        (MenuPosition::Decision, "1") => go(MenuPosition::Code { agreed: true }),
+        (MenuPosition::Decision, "2") => go(MenuPosition::Code { agreed: false }),
+        (MenuPosition::Decision | MenuPosition::Password(_) | MenuPosition::Code { .. }, BACK) => {
+            go(MenuPosition::Menu)
+        }
+        (MenuPosition::Password(action), digits) => match PaymentPassword::parse(digits) {
+            Some(password) => InputResult::Run(CallOperation::Account(action, password)),
+            None => InputResult::CallStep(retry(call_state, PromptPart::Say(Sentence::NotUnderstood), options)),
         },
-        (Place::Code { agreed }, digits) => match code_of(digits) {
-            Some(code) => Heard::Do(Deed::Confirm { code, agreed }),
-            None => Heard::Next(retry(standing, Part::Say(Sentence::NotUnderstood), offer)),
+        (MenuPosition::Code { agreed }, digits) => match code_of(digits) {
+            Some(code) => InputResult::Run(CallOperation::Confirm { code, agreed }),
+            None => InputResult::CallStep(retry(call_state, PromptPart::Say(Sentence::NotUnderstood), options)),
         },
-        _ => Heard::Next(retry(standing, Part::Say(Sentence::NotUnderstood), offer)),
+        _ => InputResult::CallStep(retry(call_state, PromptPart::Say(Sentence::NotUnderstood), options)),
     }
 }
 
 /// Returns the step after an operation, given its result prompts or its refusal.
-pub fn after(standing: Standing, result: Result<Vec<Part>, Refusal>, offer: Offer) -> Next {
+pub fn after_operation(
+    call_state: CallState,
+    result: Result<Vec<PromptPart>, Refusal>,
+    options: MenuOptions,
+) -> CallStep {
     match result {
-        Ok(says) => prompt(says, standing.language, Place::Menu, offer),
-        Err(refusal @ (Refusal::WrongPassword | Refusal::WrongCode)) => retry(standing, Part::Refused(refusal), offer),
+        Ok(prompts) => prompt(prompts, call_state.language, MenuPosition::Menu, options),
+        Err(refusal @ (Refusal::WrongPassword | Refusal::WrongCode)) => {
+            retry(call_state, PromptPart::Refused(refusal), options)
+        }
         // Every further password attempt would fail until the lock expires.
-        Err(refusal @ Refusal::PasswordLocked(_)) => goodbye(vec![Part::Refused(refusal)], standing.language),
-        Err(refusal) => prompt(vec![Part::Refused(refusal)], standing.language, Place::Menu, offer),
+        Err(refusal @ Refusal::PasswordLocked(_)) => goodbye(vec![PromptPart::Refused(refusal)], call_state.language),
+        Err(refusal) => prompt(vec![PromptPart::Refused(refusal)], call_state.language, MenuPosition::Menu, options),
     }
 }
 
 /// Ends the call of a number that this province does not serve. `home` is its home province, if it belongs to this
 /// operator.
-pub fn elsewhere(language: Language, home: Option<String>) -> Next {
-    let says = match home {
+pub fn refer_to_home(language: Language, home: Option<String>) -> CallStep {
+    let prompts = match home {
         Some(province) => {
-            vec![Part::Say(Sentence::HomeElsewhere), Part::Digits(province), Part::Say(Sentence::CallHome)]
+            vec![
+                PromptPart::Say(Sentence::HomeElsewhere),
+                PromptPart::Digits(province),
+                PromptPart::Say(Sentence::CallHome),
+            ]
         }
-        None => vec![Part::Say(Sentence::NoSubscriber)],
+        None => vec![PromptPart::Say(Sentence::NoSubscriber)],
     };
-    goodbye(says, language)
+    goodbye(prompts, language)
 }
 
 /// Ends a call that has reached the step limit, after playing the result of `next`.
-pub fn cut_off(next: Next) -> Next {
-    let Then::Collect(standing) = next.then else { return next };
+pub fn end_at_step_limit(next: CallStep) -> CallStep {
+    let NextAction::Collect(call_state) = next.action else { return next };
     // Omit the input prompts, because no input will be collected.
-    let input = input_prompts(standing.place, true);
-    let mut says: Vec<Part> = next.says.into_iter().filter(|part| !input.contains(part)).collect();
-    says.push(Part::Say(Sentence::CallTooLong));
-    goodbye(says, next.language)
+    let input = input_prompts(call_state.position, true);
+    let mut prompts: Vec<PromptPart> = next.prompts.into_iter().filter(|part| !input.contains(part)).collect();
+    prompts.push(PromptPart::Say(Sentence::CallTooLong));
+    goodbye(prompts, next.language)
 }
 
 /// Returns the step after the caller has hung up.
-pub fn ended(language: Language) -> Next {
-    Next { says: Vec::new(), language, then: Then::HangUp }
+pub fn hung_up(language: Language) -> CallStep {
+    CallStep { prompts: Vec::new(), language, action: NextAction::HangUp }
 }
 
-/// Plays `says` and prompts for the first attempt at an input.
-fn prompt(mut says: Vec<Part>, language: Language, place: Place, offer: Offer) -> Next {
-    says.extend(input_prompts(place, offer.operator));
-    Next { says, language, then: Then::Collect(Standing { place, language, tries: 0 }) }
+/// Plays `prompts` and prompts for the first attempt at an input.
+fn prompt(mut prompts: Vec<PromptPart>, language: Language, position: MenuPosition, options: MenuOptions) -> CallStep {
+    prompts.extend(input_prompts(position, options.operator));
+    CallStep { prompts, language, action: NextAction::Collect(CallState { position, language, attempts: 0 }) }
 }
 
 /// Repeats the prompt, or ends the call at the attempt limit.
-fn retry(standing: Standing, reason: Part, offer: Offer) -> Next {
-    let tries = standing.tries.saturating_add(1);
-    if tries >= offer.tries_max {
-        return goodbye(vec![reason], standing.language);
+fn retry(call_state: CallState, reason: PromptPart, options: MenuOptions) -> CallStep {
+    let attempts = call_state.attempts.saturating_add(1);
+    if attempts >= options.attempts_max {
+        return goodbye(vec![reason], call_state.language);
     }
-    let mut next = prompt(vec![reason], standing.language, standing.place, offer);
-    next.then = Then::Collect(Standing { tries, ..standing });
+    let mut next = prompt(vec![reason], call_state.language, call_state.position, options);
+    next.action = NextAction::Collect(CallState { attempts, ..call_state });
     next
 }
 
-fn goodbye(mut says: Vec<Part>, language: Language) -> Next {
-    says.push(Part::Say(Sentence::Goodbye));
-    Next { says, language, then: Then::HangUp }
+fn goodbye(mut prompts: Vec<PromptPart>, language: Language) -> CallStep {
+    prompts.push(PromptPart::Say(Sentence::Goodbye));
+    CallStep { prompts, language, action: NextAction::HangUp }
 }
 
 /// Returns the prompts for an input.
-fn input_prompts(place: Place, operator: bool) -> Vec<Part> {
-    let says: &[Sentence] = match place {
-        Place::Language => &[Sentence::ChooseLanguage],
-        Place::Menu if operator => &[Sentence::Menu, Sentence::MenuOperator],
-        Place::Menu => &[Sentence::Menu],
-        Place::Decision => &[Sentence::AgreeOrRefuse],
-        Place::Password(_) => &[Sentence::EnterPassword],
-        Place::Code { .. } => &[Sentence::EnterCode],
+fn input_prompts(position: MenuPosition, operator: bool) -> Vec<PromptPart> {
+    let prompts: &[Sentence] = match position {
+        MenuPosition::Language => &[Sentence::ChooseLanguage],
+        MenuPosition::Menu if operator => &[Sentence::Menu, Sentence::MenuOperator],
+        MenuPosition::Menu => &[Sentence::Menu],
+        MenuPosition::Decision => &[Sentence::AgreeOrRefuse],
+        MenuPosition::Password(_) => &[Sentence::EnterPassword],
+        MenuPosition::Code { .. } => &[Sentence::EnterCode],
     };
-    says.iter().copied().map(Part::Say).collect()
+    prompts.iter().copied().map(PromptPart::Say).collect()
 }
 
-impl Place {
+impl MenuPosition {
     /// Returns the maximum number of digits to collect.
     pub const fn digits_max(self) -> u8 {
         match self {

@@ -62,18 +62,18 @@ sentences! {
     StatusFrozen = "status_frozen" "已冻结。" "frozen.";
     Available = "available" "可用余额" "The available balance is";
     AccountFrozen = "account_frozen" "账户已冻结。" "The account is frozen.";
-    AccountThawed = "account_thawed" "账户已解冻。" "The account is no longer frozen.";
+    AccountUnfrozen = "account_unfrozen" "账户已解冻。" "The account is no longer frozen.";
     PurchaseAgreed = "purchase_agreed" "已确认交易" "Purchase confirmed:";
     PurchaseRefused = "purchase_refused" "已拒绝交易" "Purchase declined:";
-    ResultByText = "result_by_text" "结果将以短信通知。" "You will receive the result by SMS.";
-    HomeElsewhere = "home_elsewhere" "本号码的归属省为" "The home province of this number is";
+    ResultBySms = "result_by_sms" "结果将以短信通知。" "You will receive the result by SMS.";
+    HomeElsewhere = "remote_home" "本号码的归属省为" "The home province of this number is";
     CallHome = "call_home" "请拨打归属省的服务号码。" "Please call the service number of that province.";
     NoSubscriber = "no_subscriber" "本号码不能使用本服务。" "This service is not available for this number.";
 }
 
 /// One part of a prompt.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Part {
+pub enum PromptPart {
     /// A sentence.
     Say(Sentence),
     /// The reason for a refusal.
@@ -86,7 +86,7 @@ pub enum Part {
     Name(String),
 }
 
-impl Part {
+impl PromptPart {
     /// Returns the id of the recording, or the kind of a part that has no recording.
     pub fn id(&self) -> String {
         match self {
@@ -122,8 +122,8 @@ impl Part {
         match (self, language) {
             (Self::Say(sentence), Language::Chinese) => sentence.zh().to_owned(),
             (Self::Say(sentence), Language::English) => sentence.en().to_owned(),
-            (Self::Refused(refusal), Language::Chinese) => format!("{}。", refusal.text_zh()),
-            (Self::Refused(refusal), Language::English) => refusal.text_en().to_owned(),
+            (Self::Refused(refusal), Language::Chinese) => format!("{}。", refusal.message_zh()),
+            (Self::Refused(refusal), Language::English) => refusal.message_en().to_owned(),
             (Self::Amount(amount), Language::Chinese) => format!("{amount}元。"),
             (Self::Amount(amount), Language::English) => format!("{amount} yuan."),
             (Self::Digits(text) | Self::Name(text), _) => text.clone(),
@@ -132,7 +132,7 @@ impl Part {
 }
 
 /// Returns the RFC 5646 language tag.
-pub const fn tag(language: Language) -> &'static str {
+pub const fn language_tag(language: Language) -> &'static str {
     match language {
         Language::Chinese => "zh-CN",
         Language::English => "en-US",

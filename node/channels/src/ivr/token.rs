@@ -8,7 +8,7 @@ use mpss_domain::accounts::Language;
 use mpss_secrets::token::{is_same, mac};
 use zeroize::Zeroizing;
 
-use super::menu::{Place, Standing, Switch};
+use super::menu::{AccountAction, CallState, MenuPosition};
 
 /// Domain separator of the MAC.
 const DOMAIN: &[u8] = b"mpss-ivr-state-v1";
@@ -21,7 +21,7 @@ const PAYLOAD_BYTES: usize = 4;
 
 /// The identity of one step of a call.
 #[derive(Debug, Clone, Copy)]
-pub struct StepOf<'a> {
+pub struct StepId<'a> {
     /// The gateway that handles the call.
     pub gateway: &'a str,
     /// The gateway's id of the call.
@@ -36,7 +36,7 @@ pub struct StepOf<'a> {
     pub step: u32,
 }
 
-impl StepOf<'_> {
+impl StepId<'_> {
     /// Passes an unambiguous encoding of all fields to `to`.
     pub fn write(&self, mut to: impl FnMut(&[u8])) {
         for part in [self.gateway, self.call, self.called] {
@@ -49,48 +49,53 @@ impl StepOf<'_> {
     }
 }
 
-/// Returns the signed token that carries `standing` to the step `of`.
-pub fn seal(key: &[u8], of: &StepOf<'_>, standing: Standing) -> String {
-    let payload = [VERSION, position_number(standing.place), language_number(standing.language), standing.tries];
+/// Returns the signed token that carries `call_state` to the step `of`.
+pub fn sign_state(key: &[u8], of: &StepId<'_>, call_state: CallState) -> String {
+    let payload =
+        [VERSION, position_number(call_state.position), language_number(call_state.language), call_state.attempts];
     let mut token = payload.to_vec();
     token.extend(step_mac(key, of, &payload).iter());
     hex::encode(token)
 }
 
 /// Verifies a token. Returns `None` unless it was issued for this step.
-pub fn open(key: &[u8], of: &StepOf<'_>, token: &str) -> Option<Standing> {
+pub fn verify_state(key: &[u8], of: &StepId<'_>, token: &str) -> Option<CallState> {
     let bytes = hex::decode(token).ok()?;
     let (payload, given) = bytes.split_at_checked(PAYLOAD_BYTES)?;
     if !is_same(&step_mac(key, of, payload), given) {
         return None;
     }
-    let [VERSION, place, language, tries] = *payload else { return None };
-    Some(Standing { place: position_of(place)?, language: language_of(language)?, tries })
+    let [VERSION, position, language, attempts] = *payload else { return None };
+    Some(CallState { position: position_of(position)?, language: language_of(language)?, attempts })
 }
 
-fn step_mac(key: &[u8], of: &StepOf<'_>, payload: &[u8]) -> Zeroizing<Vec<u8>> {
+fn step_mac(key: &[u8], of: &StepId<'_>, payload: &[u8]) -> Zeroizing<Vec<u8>> {
     let mut step = Vec::new();
     of.write(|part| step.extend_from_slice(part));
     mac(key, &[DOMAIN, &step, payload])
 }
 
 /// Wire numbers of the menu positions. A number is never reused.
-const POSITIONS: [(u8, Place); 7] = [
-    (1, Place::Language),
-    (2, Place::Menu),
-    (3, Place::Decision),
-    (4, Place::Password(Switch::Freeze)),
-    (5, Place::Password(Switch::Thaw)),
-    (6, Place::Code { agreed: true }),
-    (7, Place::Code { agreed: false }),
+const POSITIONS: [(u8, MenuPosition); 7] = [
+    (1, MenuPosition::Language),
+    (2, MenuPosition::Menu),
+    (3, MenuPosition::Decision),
+    (4, MenuPosition::Password(AccountAction::Freeze)),
+    (5, MenuPosition::Password(AccountAction::Unfreeze)),
+    (6, MenuPosition::Code { agreed: true }),
+    (7, MenuPosition::Code { agreed: false }),
 ];
 
-fn position_number(place: Place) -> u8 {
-    POSITIONS.iter().find(|(_, known)| *known == place).map(|(number, _)| *number).expect("every position has a number")
+fn position_number(position: MenuPosition) -> u8 {
+    POSITIONS
+        .iter()
+        .find(|(_, known)| *known == position)
+        .map(|(number, _)| *number)
+        .expect("every position has a number")
 }
 
-fn position_of(number: u8) -> Option<Place> {
-    POSITIONS.iter().find(|(known, _)| *known == number).map(|(_, place)| *place)
+fn position_of(number: u8) -> Option<MenuPosition> {
+    POSITIONS.iter().find(|(known, _)| *known == number).map(|(_, position)| *position)
 }
 
 const fn language_number(language: Language) -> u8 {

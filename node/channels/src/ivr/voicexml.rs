@@ -4,11 +4,11 @@
 //! Each prompt is an `audio` element whose source is its stable id below `prompts/`, with its text as the fallback. The
 //! form is submitted to the same path; the proxy that signs for the gateway adds the headers.
 
-use mpss_gateways::soap::Written;
+use mpss_gateways::soap::XmlWriter;
 
-use super::menu::{Next, Then};
-use super::prompts::{Part, tag};
-use super::token::StepOf;
+use super::menu::{CallStep, NextAction};
+use super::prompts::{PromptPart, language_tag};
+use super::token::StepId;
 
 /// Media type of a VoiceXML document.
 pub const MEDIA_TYPE: &str = "application/voicexml+xml";
@@ -19,9 +19,9 @@ const NAMESPACE: &str = "http://www.w3.org/2001/vxml";
 const FIELDS: &str = "caller called started_at step state digits";
 
 /// The data of a VoiceXML document other than its prompts.
-pub struct Sheet<'a> {
+pub struct FormData<'a> {
     /// The step that the document responds to.
-    pub of: &'a StepOf<'a>,
+    pub step: &'a StepId<'a>,
     /// Start of the call, as the gateway formatted it.
     pub started_at: &'a str,
     /// Path that the next step is posted to.
@@ -35,15 +35,15 @@ pub struct Sheet<'a> {
 }
 
 /// Renders the document.
-pub fn write(next: &Next, data: &Sheet<'_>) -> String {
-    let root = [("version", "2.1"), ("xmlns", NAMESPACE), ("xml:lang", tag(next.language))];
-    Written::document(|xml| {
-        xml.element("vxml", &root, |xml| match (next.then, data.state) {
-            (Then::Collect(standing), Some(state)) => {
-                let digits_max = standing.place.digits_max();
+pub fn write(next: &CallStep, data: &FormData<'_>) -> String {
+    let root = [("version", "2.1"), ("xmlns", NAMESPACE), ("xml:lang", language_tag(next.language))];
+    XmlWriter::document(|xml| {
+        xml.element("vxml", &root, |xml| match (next.action, data.state) {
+            (NextAction::Collect(call_state), Some(state)) => {
+                let digits_max = call_state.position.digits_max();
                 collect(xml, next, data, state, digits_max);
             }
-            (Then::Transfer, _) => {
+            (NextAction::Transfer, _) => {
                 let to = format!("tel:{}", data.operator);
                 xml.element("form", &[], |xml| {
                     xml.element("transfer", &[("dest", &to), ("bridge", "false")], |xml| say(xml, next));
@@ -59,12 +59,12 @@ pub fn write(next: &Next, data: &Sheet<'_>) -> String {
     })
 }
 
-fn collect(xml: &mut Written, next: &Next, data: &Sheet<'_>, state: &str, digits_max: u8) {
-    let step = (data.of.step + 1).to_string();
+fn collect(xml: &mut XmlWriter, next: &CallStep, data: &FormData<'_>, state: &str, digits_max: u8) {
+    let step = (data.step.step + 1).to_string();
     let timeout = format!("{}ms", data.timeout_ms);
     let values = [
-        ("caller", data.of.caller.to_string()),
-        ("called", data.of.called.to_owned()),
+        ("caller", data.step.caller.to_string()),
+        ("called", data.step.called.to_owned()),
         ("started_at", data.started_at.to_owned()),
         ("step", step),
         ("state", state.to_owned()),
@@ -92,7 +92,7 @@ fn collect(xml: &mut Written, next: &Next, data: &Sheet<'_>, state: &str, digits
 }
 
 /// Writes a grammar of 1 to `digits_max` keys.
-fn grammar(xml: &mut Written, digits_max: u8) {
+fn grammar(xml: &mut XmlWriter, digits_max: u8) {
     let repeat = format!("1-{digits_max}");
     let attributes =
         [("mode", "dtmf"), ("version", "1.0"), ("root", "keys"), ("xmlns", "http://www.w3.org/2001/06/grammar")];
@@ -109,22 +109,22 @@ fn grammar(xml: &mut Written, digits_max: u8) {
     });
 }
 
-fn submit(xml: &mut Written, path: &str) {
+fn submit(xml: &mut XmlWriter, path: &str) {
     xml.empty("submit", &[("next", path), ("method", "post"), ("namelist", FIELDS)]);
 }
 
-fn say(xml: &mut Written, next: &Next) {
+fn say(xml: &mut XmlWriter, next: &CallStep) {
     xml.element("prompt", &[], |xml| {
-        for part in &next.says {
+        for part in &next.prompts {
             let text = part.text(next.language);
             match part {
-                Part::Say(_) | Part::Refused(_) => {
-                    let source = format!("prompts/{}/{}.wav", tag(next.language), part.id());
+                PromptPart::Say(_) | PromptPart::Refused(_) => {
+                    let source = format!("prompts/{}/{}.wav", language_tag(next.language), part.id());
                     xml.element("audio", &[("src", &source)], |xml| xml.text(&text));
                 }
-                Part::Amount(_) => xml.element("say-as", &[("interpret-as", "currency")], |xml| xml.text(&text)),
-                Part::Digits(_) => xml.element("say-as", &[("interpret-as", "digits")], |xml| xml.text(&text)),
-                Part::Name(_) => xml.element("s", &[], |xml| xml.text(&text)),
+                PromptPart::Amount(_) => xml.element("say-as", &[("interpret-as", "currency")], |xml| xml.text(&text)),
+                PromptPart::Digits(_) => xml.element("say-as", &[("interpret-as", "digits")], |xml| xml.text(&text)),
+                PromptPart::Name(_) => xml.element("s", &[], |xml| xml.text(&text)),
             }
         }
     });

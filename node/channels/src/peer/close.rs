@@ -2,12 +2,12 @@
 //! province's own data.
 
 use axum::extract::{Path, State};
-use mpss_core::accounting::close::netting::Reported;
-use mpss_core::accounting::close::{ASKING_HEADER, certify, digests};
+use mpss_core::accounting::close::netting::ProvinceReport;
+use mpss_core::accounting::close::{REQUESTER_HEADER, certify, digests};
 use mpss_core::request_error::RequestError;
 use mpss_domain::{BusinessDay, ProvinceId};
 use mpss_http::validation::field;
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 
 use super::{HandlerResult, Message, PeerState, json_response};
 
@@ -30,17 +30,17 @@ pub(super) async fn buckets(
 ) -> HandlerResult {
     let buckets = list.split(',').map(str::parse).collect::<Result<_, _>>();
     let buckets =
-        buckets.map_err(|_| Problem::field(EdgeCode::OutOfRange, "n", "numbers from 0 to 255, with commas"))?;
+        buckets.map_err(|_| Problem::field(ErrorCode::OutOfRange, "n", "numbers from 0 to 255, with commas"))?;
     Ok(json_response(&digests::of_buckets(&peer.context, message.calling_province()?, message.day()?, &buckets).await?))
 }
 
 /// Returns this province's sums with all other provinces. Only the national platform may call it.
 pub(super) async fn report(State(peer): State<PeerState>, message: Message) -> HandlerResult {
     if !message.calling_province()?.is_national() {
-        return Err(EdgeCode::NotYourProvince.into());
+        return Err(ErrorCode::NotYourProvince.into());
     }
     let day = message.day()?;
-    let report = peer.context.replica.read_linearizable(|state| Reported::of(state, day)).await;
+    let report = peer.context.replica.read_linearizable(|state| ProvinceReport::of(state, day)).await;
     Ok(json_response(&report.map_err(RequestError::from)?))
 }
 
@@ -59,15 +59,15 @@ pub(super) async fn countersign(State(peer): State<PeerState>, message: Message)
 impl Message {
     /// Returns the calling province: that of the certificate or, without TLS, the one named in the header.
     fn calling_province(&self) -> Result<ProvinceId, Problem> {
-        let claimed = self.header(ASKING_HEADER).map(|code| field::province(ASKING_HEADER, code)).transpose()?;
+        let claimed = self.header(REQUESTER_HEADER).map(|code| field::province(REQUESTER_HEADER, code)).transpose()?;
         let calling_province = claimed.or(self.caller.province());
         let calling_province = calling_province
-            .ok_or_else(|| Problem::field(EdgeCode::MissingField, ASKING_HEADER, "the calling province"))?;
-        self.check_province(ASKING_HEADER, Some(calling_province)).map(|()| calling_province)
+            .ok_or_else(|| Problem::field(ErrorCode::MissingField, REQUESTER_HEADER, "the calling province"))?;
+        self.check_province(REQUESTER_HEADER, Some(calling_province)).map(|()| calling_province)
     }
 
     /// Parses the day in the path.
     fn day(&self) -> Result<BusinessDay, Problem> {
-        self.id.parse().map_err(|_| Problem::field(EdgeCode::InvalidTime, "day", "a date such as 2026-11-23"))
+        self.id.parse().map_err(|_| Problem::field(ErrorCode::InvalidTime, "day", "a date such as 2026-11-23"))
     }
 }

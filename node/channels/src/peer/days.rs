@@ -2,10 +2,10 @@
 
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::AnyId;
-use mpss_domain::cold::Name;
+use mpss_domain::cold::ColdRef;
 use mpss_domain::{PaymentId, Reply, State};
 use mpss_routing::notes::NamedDays;
-use mpss_routing::wire::PeerAnswer;
+use mpss_routing::wire::PeerResponse;
 use serde::Serialize;
 
 use super::{HandlerResult, PeerState, json_response};
@@ -23,10 +23,10 @@ pub(super) enum Subject {
 
 impl Subject {
     /// Returns the name of the row that holds the days.
-    fn name(self) -> Name {
+    fn name(self) -> ColdRef {
         match self {
             Self::Payment(payment) | Self::Return(payment, _) => payment.into(),
-            Self::Credit(event) => Name::Id(event),
+            Self::Credit(event) => ColdRef::Id(event),
         }
     }
 
@@ -49,7 +49,7 @@ impl Subject {
 #[derive(Serialize)]
 pub(super) struct DatedResponse {
     #[serde(flatten)]
-    pub(super) response: PeerAnswer,
+    pub(super) response: PeerResponse,
     #[serde(flatten)]
     pub(super) days: NamedDays,
 }
@@ -58,8 +58,11 @@ impl PeerState {
     /// Returns the response to a request about `subject`, with the days as of the log entry that decided it.
     pub(super) async fn dated_response(&self, subject: Subject, result: Result<Reply, RequestError>) -> HandlerResult {
         let response = self.response(result)?;
-        let days =
-            self.context.replica.read_at_about(response.log_index, subject.name(), |state| subject.days(state)).await;
+        let days = self
+            .context
+            .replica
+            .read_at_with_cold(response.log_index, subject.name(), |state| subject.days(state))
+            .await;
         // The request was applied, so a failure here must be reported as unknown, never as not applied.
         Ok(json_response(&DatedResponse { days: days.map_err(|_| RequestError::Unknown)?, response }))
     }

@@ -8,8 +8,8 @@ use axum::response::IntoResponse;
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::directory::{Announcement, DirectoryChange};
-use mpss_domain::{ProvinceId, Verb};
-use mpss_http::{EdgeCode, Problem};
+use mpss_domain::{Command, ProvinceId};
+use mpss_http::{ErrorCode, Problem};
 use mpss_runtime::NodeName;
 use serde::{Deserialize, Serialize};
 
@@ -20,14 +20,14 @@ pub const PATH: &str = "/peer/v1/directory";
 /// Path of connectivity probes.
 pub const PROBE_PATH: &str = "/peer/v1/probe";
 /// Path that accepts certificate revocation lists.
-pub const LIST_PATH: &str = "/peer/v1/revocations";
+pub const REVOCATIONS_PATH: &str = "/peer/v1/revocations";
 
 type Certificate = Option<axum::Extension<NodeName>>;
 
 fn authenticated_node(certificate: Certificate) -> Result<(ProvinceId, u64), Problem> {
     certificate
         .and_then(|node| Some((ProvinceId::new(node.province)?, node.number)))
-        .ok_or_else(|| EdgeCode::NotYourProvince.into())
+        .ok_or_else(|| ErrorCode::NotYourProvince.into())
 }
 
 pub(super) async fn announce(
@@ -36,14 +36,14 @@ pub(super) async fn announce(
     message: Message,
 ) -> HandlerResult {
     if !(context.province.is_national() && context.settings.nation.has_directory()) {
-        return Err(Problem::detailed(EdgeCode::UnknownRoute, "this node keeps no directory: see nation.directory"));
+        return Err(Problem::detailed(ErrorCode::UnknownRoute, "this node keeps no directory: see nation.directory"));
     }
     let (province, number) = authenticated_node(node)?;
     let change = DirectoryChange::Announced(province, number, message.read::<Announcement>()?);
     let known =
         context.replica.read_linearizable(|state| state.directory().clone()).await.map_err(RequestError::from)?;
     let Some(new) = known.changed(&change) else { return Ok(Json(known).into_response()) };
-    context.propose(&CallerRequest::without_id(message.caller), Verb::ChangeDirectory(Box::new(change))).await?;
+    context.propose(&CallerRequest::without_id(message.caller), Command::ChangeDirectory(Box::new(change))).await?;
     Ok(Json(new).into_response())
 }
 
@@ -54,10 +54,10 @@ pub(super) async fn import_list(
     node: Certificate,
     message: Message,
 ) -> HandlerResult {
-    let (_, own) = (authenticated_node(node)?, context.certificates.clone().ok_or(EdgeCode::UnknownRoute)?);
+    let (_, own) = (authenticated_node(node)?, context.certificates.clone().ok_or(ErrorCode::UnknownRoute)?);
     let imported =
         context.on_thread("revocations", move || own.import_list(&String::from_utf8_lossy(&message.body))).await?;
-    imported.map(IntoResponse::into_response).map_err(|reason| Problem::detailed(EdgeCode::InvalidValue, reason))
+    imported.map(IntoResponse::into_response).map_err(|reason| Problem::detailed(ErrorCode::InvalidValue, reason))
 }
 
 /// A connectivity probe.
@@ -69,7 +69,7 @@ pub struct Probe {
 
 /// Connectivity from the probed province to another province.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Way {
+pub struct ProbeResult {
     /// The known peer URLs of the other province.
     pub urls: Vec<String>,
     /// The error, or `None` if one of the URLs responded.
@@ -91,7 +91,7 @@ pub(super) async fn probe(
             Ok(reply) => (reply.status != 200).then(|| format!("responded with status {}", reply.status)),
             Err(error) => Some(error.to_string()),
         };
-        (province.to_string(), Way { urls, failure })
+        (province.to_string(), ProbeResult { urls, failure })
     });
     Ok(Json(BTreeMap::from_iter(futures::future::join_all(probes).await)).into_response())
 }

@@ -4,7 +4,7 @@ use axum::Router;
 use axum::extract::{Request, State};
 use axum::http::HeaderValue;
 use axum::routing::post;
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 use mpss_routing::wire::{FORWARDED_HEADER, FORWARDED_PATH, FORWARDED_REQUEST_HEADER};
 use mpss_runtime::NodeName;
 use tower::ServiceExt;
@@ -21,11 +21,11 @@ async fn unwrap(State(api): State<Router>, outer: Request) -> HandlerResult {
     let line = outer.headers.get(FORWARDED_REQUEST_HEADER).and_then(|line| line.to_str().ok()?.split_once(' '));
     let inner = line.and_then(|(method, target)| Request::builder().method(method).uri(target).body(body).ok());
     let mut inner =
-        inner.ok_or_else(|| Problem::field(EdgeCode::InvalidValue, FORWARDED_REQUEST_HEADER, "method and target"))?;
+        inner.ok_or_else(|| Problem::field(ErrorCode::InvalidValue, FORWARDED_REQUEST_HEADER, "method and target"))?;
     if let Some(node) = outer.extensions.remove::<NodeName>() {
         let province_code = HeaderValue::try_from(format!("{:02}", node.province)).expect("digits are ASCII");
         if outer.headers.insert(FORWARDED_HEADER, province_code.clone()) != Some(province_code) {
-            return Err(Problem::edge(EdgeCode::NotYourProvince).blaming(FORWARDED_HEADER));
+            return Err(Problem::new(ErrorCode::NotYourProvince).with_field(FORWARDED_HEADER));
         }
         inner.extensions_mut().insert(node);
     }

@@ -10,7 +10,7 @@
 //! | `POST /peer/v1/transfers` | credit a transfer | done, refused |
 //! | `POST /peer/v1/awards` | credit a prize | done, refused |
 //! | `POST /peer/v1/payment-codes` | look up the owner of a payment code | code_of, refused |
-//! | `GET /peer/v1/seal-key` | get the public key for passwords | seal_key |
+//! | `GET /peer/v1/encryption-key` | get the public key for passwords | encryption_key |
 //! | `GET /peer/v1/clearing/{day}`, `…/buckets/{n}` | compare clearing entries | digests, entries |
 //! | `GET /peer/v1/position-reports/{day}` | report unposted sums to the national platform | sums |
 //! | `GET /peer/v1/positions/{day}` | get net positions from the national platform | positions, `null` |
@@ -35,9 +35,9 @@ use axum::response::Response;
 use axum::routing::{get, post};
 use bytes::Bytes;
 use mpss_core::accounting::close::certify;
-use mpss_core::caller::{Caller, Proof, Who};
+use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_core::context::Context;
-use mpss_core::home::{Home, PrizeToTake};
+use mpss_core::home::{Home, IncomingPrize};
 use mpss_core::request_error::RequestError;
 use mpss_core::staff::checkpoints;
 use mpss_domain::base::ids::{AnyId, IssuedId};
@@ -47,27 +47,27 @@ use mpss_domain::fulfilment::bills::BillCustomer;
 use mpss_domain::fulfilment::payment_codes::Presenter;
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{
-    AccountSelector, AwardId, Money, OrderId, Outcome, PasswordVerdict, PaymentId, PaymentStatus, ProvinceId, RefundId,
+    AccountSelector, AwardId, Money, OrderId, Outcome, PasswordCheck, PaymentId, PaymentStatus, ProvinceId, RefundId,
     Reply, ReversalId, Scope, TransferId,
 };
-use mpss_http::guard::{Guard, GuardParts};
+use mpss_http::body::{BodyLimits, read_body};
+use mpss_http::guard::{Guard, GuardConfig};
 use mpss_http::in_flight::InFlight;
 use mpss_http::pacer::Pacer;
-use mpss_http::rate_limit::Rates;
+use mpss_http::rate_limit::RateLimiter;
 use mpss_http::route_metrics::RouteMetrics;
 use mpss_http::validation::{field, json, text};
-use mpss_http::whole_body::{BodyBounds, whole_body};
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 use mpss_routing::notes;
 use mpss_routing::wire::{
-    self, AwardMessage, CaptureMessage, CodeMessage, CodeOwnerMessage, MESSAGE_BYTES_MAX, PaymentFate, PaymentMessage,
-    PeerAnswer, PeerResult, RefundMessage, ReversalMessage, SealedPasswordMessage, TransferMessage,
+    self, AwardMessage, CaptureMessage, CodeMessage, CodeOwnerMessage, EncryptedPasswordMessage, MESSAGE_BYTES_MAX,
+    PaymentMessage, PeerResponse, PeerResult, RefundMessage, RemotePaymentStatus, ReversalMessage, TransferMessage,
 };
 use mpss_runtime::NodeName;
 use mpss_secrets::code_digits::CodeDigits;
 use mpss_secrets::password::PaymentPassword;
-use mpss_secrets::seal::{Binding, NotOpened};
-use mpss_secrets::sp_digest::as_named_by;
+use mpss_secrets::password_encryption::{Binding, PasswordDecryptError};
+use mpss_secrets::sp_digest::scoped_to;
 use serde::Deserialize;
 
 use self::days::{DatedResponse, Subject};
@@ -87,24 +87,24 @@ const REFUNDS: &str = "/peer/v1/payments/{id}/refunds";
 const TRANSFERS: &str = "/peer/v1/transfers";
 const AWARDS: &str = "/peer/v1/awards";
 const CODES: &str = "/peer/v1/payment-codes";
-const SEAL_KEY: &str = "/peer/v1/seal-key";
+const ENCRYPTION_KEY: &str = "/peer/v1/encryption-key";
 
 /// Shared state of the inter-province API's handlers.
 #[derive(Clone)]
 struct PeerState {
     context: Context,
     home: Home,
-    body_deadline: Duration,
+    body_timeout: Duration,
     /// Rate limit of each province.
-    rates: Arc<Rates>,
+    rates: Arc<RateLimiter>,
 }
 
 type HandlerResult = Result<Response, Problem>;
 
 /// Returns the router of the inter-province API and its counter of requests in flight.
 pub fn router(context: Context, home: Home) -> (Router, InFlight) {
-    let settings = &context.settings.door;
-    let body_deadline = Duration::from_millis(settings.header_deadline_ms);
+    let settings = &context.settings.http;
+    let body_timeout = Duration::from_millis(settings.header_timeout_ms);
     let routes = [
         (PAYMENTS, Method::POST),
         (PAYMENT, Method::GET),
@@ -114,29 +114,29 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         (TRANSFERS, Method::POST),
         (AWARDS, Method::POST),
         (CODES, Method::POST),
-        (SEAL_KEY, Method::GET),
+        (ENCRYPTION_KEY, Method::GET),
         (close::CLEARING, Method::GET),
         (close::BUCKETS, Method::GET),
         (close::REPORT, Method::GET),
         (close::POSITIONS, Method::GET),
         (certify::PATH, Method::POST),
         (checkpoints::PATH, Method::POST),
-        (directory::LIST_PATH, Method::POST),
+        (directory::REVOCATIONS_PATH, Method::POST),
         (directory::PATH, Method::POST),
         (directory::PROBE_PATH, Method::POST),
     ];
     let in_flight = InFlight::new(settings.requests_in_flight_max);
-    let guard = Guard(Arc::new(GuardParts {
-        clock: Arc::clone(&context.seams.clock),
+    let guard = Guard(Arc::new(GuardConfig {
+        clock: Arc::clone(&context.env.clock),
         in_flight: in_flight.clone(),
-        pacer: Pacer::new(&context.seams.spawner),
-        deadline: Duration::from_millis(settings.request_deadline_ms),
-        body_deadline,
+        pacer: Pacer::new(&context.env.spawner),
+        timeout: Duration::from_millis(settings.request_timeout_ms),
+        body_timeout,
         metrics: RouteMetrics::new(routes),
-        deadline_header: Some(HeaderName::from_static(wire::DEADLINE_HEADER)),
-        deadline_of_path: |_| None,
+        timeout_header: Some(HeaderName::from_static(wire::DEADLINE_HEADER)),
+        timeout_of_path: |_| None,
     }));
-    let rates = Arc::new(Rates::new(settings.province_requests_per_second, &*context.seams.random));
+    let rates = Arc::new(RateLimiter::new(settings.province_requests_per_second, &*context.env.random));
     let router = Router::new()
         .route(PAYMENTS, post(pay))
         .route(PAYMENT, get(payment_status))
@@ -146,20 +146,20 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         .route(TRANSFERS, post(credit))
         .route(AWARDS, post(award))
         .route(CODES, post(code_owner))
-        .route(SEAL_KEY, get(seal_key))
+        .route(ENCRYPTION_KEY, get(encryption_key))
         .route(close::CLEARING, get(close::clearing))
         .route(close::BUCKETS, get(close::buckets))
         .route(close::REPORT, get(close::report))
         .route(close::POSITIONS, get(close::positions))
         .route(certify::PATH, post(close::countersign))
         .route(checkpoints::PATH, post(witness::cosign))
-        .route(directory::LIST_PATH, post(directory::import_list))
+        .route(directory::REVOCATIONS_PATH, post(directory::import_list))
         .route(directory::PATH, post(directory::announce))
         .route(directory::PROBE_PATH, post(directory::probe))
-        .fallback(|| async { Problem::edge(EdgeCode::UnknownRoute) })
-        .method_not_allowed_fallback(|| async { Problem::edge(EdgeCode::MethodNotAllowed) })
+        .fallback(|| async { Problem::new(ErrorCode::UnknownRoute) })
+        .method_not_allowed_fallback(|| async { Problem::new(ErrorCode::MethodNotAllowed) })
         .layer(guard)
-        .with_state(PeerState { context, home, body_deadline, rates });
+        .with_state(PeerState { context, home, body_timeout, rates });
     (router, in_flight)
 }
 
@@ -180,21 +180,21 @@ impl FromRequest<PeerState> for Message {
         use axum::extract::FromRequestParts as _;
         let (mut parts, body) = request.into_parts();
         let params = RawPathParams::from_request_parts(&mut parts, &()).await;
-        let params = params.map_err(|_| Problem::field(EdgeCode::InvalidId, "id", "not UTF-8"))?;
+        let params = params.map_err(|_| Problem::field(ErrorCode::InvalidId, "id", "not UTF-8"))?;
         let id = params.iter().next().map_or_else(String::new, |(_, value)| value.to_owned());
         let bytes_max = if parts.uri.path() == certify::PATH { certify::BYTES_MAX } else { MESSAGE_BYTES_MAX };
-        let bounds = BodyBounds { bytes_max, deadline: peer.body_deadline };
-        let body = whole_body(&parts.headers, body, &bounds, &*peer.context.seams.clock).await?;
+        let limits = BodyLimits { bytes_max, timeout: peer.body_timeout };
+        let body = read_body(&parts.headers, body, &limits, &*peer.context.env.clock).await?;
         let caller = match parts.extensions.get::<NodeName>() {
             Some(node) => {
-                let province = ProvinceId::new(node.province).ok_or(EdgeCode::NotYourProvince)?;
-                Caller::new(Who::Province(Some(province)), Proof::Certificate)
+                let province = ProvinceId::new(node.province).ok_or(ErrorCode::NotYourProvince)?;
+                Caller::new(CallerIdentity::Province(Some(province)), AuthMethod::Certificate)
             }
-            None => Caller::new(Who::Province(None), Proof::Nothing),
+            None => Caller::new(CallerIdentity::Province(None), AuthMethod::Unauthenticated),
         };
         let mut signature = None;
         if let Some(province) = caller.province() {
-            peer.rates.admit(!u64::from(province.code()), peer.context.seams.clock.monotonic())?;
+            peer.rates.admit(!u64::from(province.code()), peer.context.env.clock.monotonic())?;
             signature = signature::verified(&peer.context, province, &parts, &body)?;
         }
         caller.record();
@@ -238,7 +238,7 @@ impl Message {
                 metrics::counter!("mpss_tls_refused_total", "listener" => "peer", "reason" => "not_your_province")
                     .increment(1);
                 Err(Problem::field(
-                    EdgeCode::NotYourProvince,
+                    ErrorCode::NotYourProvince,
                     name,
                     format!("the certificate belongs to province {authenticated}"),
                 ))
@@ -257,7 +257,7 @@ fn issued_by<T: IssuedId + std::str::FromStr<Err = IdError>>(
     if id.province() == Some(serving) {
         Ok(id)
     } else {
-        Err(Problem::field(EdgeCode::InvalidId, name, "not issued by the calling province"))
+        Err(Problem::field(ErrorCode::InvalidId, name, "not issued by the calling province"))
     }
 }
 
@@ -274,7 +274,7 @@ async fn pay(State(peer): State<PeerState>, mut message: Message) -> HandlerResu
         (None, Some(kind)) => AccountSelector::Kind(field::account_kind("account_kind", kind)?),
         _ => {
             let detail = "either account_id or account_kind";
-            return Err(Problem::field(EdgeCode::ConflictingFields, "account_kind", detail));
+            return Err(Problem::field(ErrorCode::ConflictingFields, "account_kind", detail));
         }
     };
     let scopes = [(Scope::Roaming.name(), Scope::Roaming), (Scope::National.name(), Scope::National)];
@@ -290,26 +290,26 @@ async fn pay(State(peer): State<PeerState>, mut message: Message) -> HandlerResu
         amount: positive_fen("amount_fen", request.amount_fen)?,
         title: text::text("title", &request.title, text::TITLE_CHARS_MAX)?,
         // A placeholder: the home side verifies the password and sets the result.
-        verdict: PasswordVerdict { verifier_version: 0, matches: false },
+        password_check: PasswordCheck { verifier_version: 0, matches: false },
         kind: command::PaymentKind::Plain,
     };
     message.keep_signature(&peer.context, &request, &pay)?;
     message.caller.note =
-        message.header(notes::GOODS_HEADER).and_then(|header| notes::goods_note(header, &pay)).map(Box::new);
+        message.header(notes::PRODUCT_HEADER).and_then(|header| notes::product_note(header, &pay)).map(Box::new);
     let subject = Subject::Payment(pay.payment);
     let span = tracing::Span::current();
     span.record("order_id", tracing::field::display(pay.order));
     span.record("payment_id", tracing::field::display(pay.payment));
     if let Some(confirmation) = &request.confirmation {
-        if request.sealed_password.is_some() || request.payment_code.is_some() || request.bill.is_some() {
-            let detail = "cannot be combined with sealed_password, payment_code or bill";
-            return Err(Problem::field(EdgeCode::ConflictingFields, "confirmation", detail));
+        if request.encrypted_password.is_some() || request.payment_code.is_some() || request.bill.is_some() {
+            let detail = "cannot be combined with encrypted_password, payment_code or bill";
+            return Err(Problem::field(ErrorCode::ConflictingFields, "confirmation", detail));
         }
         let merchant = text::text("confirmation.merchant", &confirmation.merchant, text::TITLE_CHARS_MAX)?;
         return peer
             .dated_response(
                 subject,
-                peer.home.ask_confirmation(message.caller, pay, merchant, confirmation.reserve).await,
+                peer.home.request_confirmation(message.caller, pay, merchant, confirmation.reserve).await,
             )
             .await;
     }
@@ -317,22 +317,23 @@ async fn pay(State(peer): State<PeerState>, mut message: Message) -> HandlerResu
         (None, None) => {
             let missing = || {
                 Problem::field(
-                    EdgeCode::MissingField,
-                    "sealed_password",
+                    ErrorCode::MissingField,
+                    "encrypted_password",
                     "required without payment_code, bill or confirmation",
                 )
             };
-            let password = peer.password(request.sealed_password.as_ref().ok_or_else(missing)?, &pay)?;
+            let password = peer.password(request.encrypted_password.as_ref().ok_or_else(missing)?, &pay)?;
             peer.home.pay(message.caller, pay, password).await
         }
         (None, Some(bill)) => {
             let customer = bill.customer.as_deref().map(|digits| bill_customer(serving, digits)).transpose()?;
-            let password = request.sealed_password.as_ref().map(|sealed| peer.password(sealed, &pay)).transpose()?;
+            let password =
+                request.encrypted_password.as_ref().map(|encrypted| peer.password(encrypted, &pay)).transpose()?;
             peer.home.pay_for_bill(message.caller, pay, customer, password).await
         }
-        (Some(_), bill) if request.sealed_password.is_some() || bill.is_some() => {
-            let detail = "cannot be combined with sealed_password or bill";
-            return Err(Problem::field(EdgeCode::ConflictingFields, "payment_code", detail));
+        (Some(_), bill) if request.encrypted_password.is_some() || bill.is_some() => {
+            let detail = "cannot be combined with encrypted_password or bill";
+            return Err(Problem::field(ErrorCode::ConflictingFields, "payment_code", detail));
         }
         (Some(code), _) => {
             let code = peer.code(code)?;
@@ -347,8 +348,8 @@ fn bill_customer(serving: ProvinceId, digits: &str) -> Result<BillCustomer, Prob
     let number = hex.then(|| u128::from_str_radix(digits, 16).ok()).flatten();
     let detail = "32 hexadecimal digits";
     number
-        .map(|number| BillCustomer::new(as_named_by(serving, number)))
-        .ok_or_else(|| Problem::field(EdgeCode::InvalidValue, "bill.customer", detail))
+        .map(|number| BillCustomer::new(scoped_to(serving, number)))
+        .ok_or_else(|| Problem::field(ErrorCode::InvalidValue, "bill.customer", detail))
 }
 
 /// Looks up the account of a payment code that was presented in another province.
@@ -357,10 +358,10 @@ async fn code_owner(State(peer): State<PeerState>, message: Message) -> HandlerR
     let serving: ProvinceId = message.serving(&request.serving)?;
     let code = peer.code(&request.payment_code)?;
     let log_index = peer.context.replica.read(mpss_domain::State::index);
-    match peer.home.whose_code(&message.caller, Presenter::Province(serving), &code).await {
+    match peer.home.code_owner(&message.caller, Presenter::Province(serving), &code).await {
         Ok(row) => {
             let owner = CodeOwnerMessage { msisdn: row.msisdn.to_string(), account_id: row.account.to_string() };
-            Ok(encoded(&PeerAnswer { result: PeerResult::CodeOf(owner), log_index }))
+            Ok(encoded(&PeerResponse { result: PeerResult::CodeOf(owner), log_index }))
         }
         Err(error) => Ok(encoded(&peer.response(Err(error))?)),
     }
@@ -369,24 +370,24 @@ async fn code_owner(State(peer): State<PeerState>, message: Message) -> HandlerR
 /// Returns the status of a payment. The read is linearizable, because `unknown` makes the other province reverse.
 async fn payment_status(State(peer): State<PeerState>, message: Message) -> HandlerResult {
     let payment: PaymentId = message.id()?;
-    let found = peer.context.replica.read_linearizable_about(payment, |state| {
+    let found = peer.context.replica.read_linearizable_with_cold(payment, |state| {
         (state.payment(payment).map(|payment| payment.status), state.index(), Subject::Payment(payment).days(state))
     });
     let (status, log_index, days) = found.await.map_err(RequestError::from)?;
-    let (fate, declined) = match status {
+    let (status_name, declined) = match status {
         // A payment that waits for its rail is as undecided as one that never arrived.
-        None | Some(PaymentStatus::Pending) => (PaymentFate::Unknown, None),
-        Some(PaymentStatus::Reserved) => (PaymentFate::Held, None),
-        Some(PaymentStatus::Declined(refusal)) => (PaymentFate::Declined, Some(refusal)),
+        None | Some(PaymentStatus::Pending) => (RemotePaymentStatus::Unknown, None),
+        Some(PaymentStatus::Reserved) => (RemotePaymentStatus::Held, None),
+        Some(PaymentStatus::Declined(refusal)) => (RemotePaymentStatus::Declined, Some(refusal)),
         Some(PaymentStatus::Released | PaymentStatus::Reversed | PaymentStatus::Reversing) => {
-            (PaymentFate::Reversed, None)
+            (RemotePaymentStatus::Reversed, None)
         }
         Some(PaymentStatus::Captured | PaymentStatus::PartlyRefunded | PaymentStatus::Refunded) => {
-            (PaymentFate::Captured, None)
+            (RemotePaymentStatus::Captured, None)
         }
     };
     Ok(json_response(&DatedResponse {
-        response: PeerAnswer { result: PeerResult::fate(fate, declined), log_index },
+        response: PeerResponse { result: PeerResult::status(status_name, declined), log_index },
         days,
     }))
 }
@@ -449,7 +450,7 @@ async fn award(State(peer): State<PeerState>, mut message: Message) -> HandlerRe
     let request: AwardMessage = message.read()?;
     let award: AwardId = message.own_id("award_id", &request.award_id)?;
     let serving = award.province().unwrap_or(ProvinceId::NATIONAL);
-    let prize = PrizeToTake {
+    let prize = IncomingPrize {
         award,
         order: issued_by("order_id", message.own_id::<OrderId>("order_id", &request.order_id)?, serving)?,
         msisdn: field::msisdn("msisdn", &request.msisdn)?,
@@ -464,15 +465,19 @@ async fn award(State(peer): State<PeerState>, mut message: Message) -> HandlerRe
 }
 
 /// Returns the public key that other provinces encrypt payment passwords to.
-async fn seal_key(State(peer): State<PeerState>) -> HandlerResult {
-    let key = peer.context.seal.given_out().ok_or_else(|| RequestError::SealKey("seal.keys is not set".to_owned()))?;
+async fn encryption_key(State(peer): State<PeerState>) -> HandlerResult {
+    let key = peer
+        .context
+        .password_keys
+        .active_public_key()
+        .ok_or_else(|| RequestError::EncryptionKey("password_encryption.keys is not set".to_owned()))?;
     let log_index = peer.context.replica.read(mpss_domain::State::index);
-    Ok(encoded(&PeerAnswer { result: PeerResult::SealKey(key), log_index }))
+    Ok(encoded(&PeerResponse { result: PeerResult::EncryptionKey(key), log_index }))
 }
 
 impl PeerState {
     /// Decrypts the password of a payment.
-    fn password(&self, sealed: &SealedPasswordMessage, pay: &PayRequest) -> Result<PaymentPassword, Problem> {
+    fn password(&self, encrypted: &EncryptedPasswordMessage, pay: &PayRequest) -> Result<PaymentPassword, Problem> {
         let binding = Binding {
             home: self.context.province,
             serving: pay.serving,
@@ -481,10 +486,12 @@ impl PeerState {
             msisdn: pay.msisdn,
             amount: pay.amount,
         };
-        self.context.seal.open(sealed, &binding).map_err(|error| match error {
+        self.context.password_keys.decrypt(encrypted, &binding).map_err(|error| match error {
             // Not applied, and retryable: another node of this province may have the key.
-            NotOpened::KeyUnknown(_) => Problem::from(RequestError::SealKey(error.to_string())),
-            NotOpened::NotForThis => Problem::field(EdgeCode::InvalidValue, "sealed_password", error.to_string()),
+            PasswordDecryptError::KeyUnknown(_) => Problem::from(RequestError::EncryptionKey(error.to_string())),
+            PasswordDecryptError::WrongBinding => {
+                Problem::field(ErrorCode::InvalidValue, "encrypted_password", error.to_string())
+            }
         })
     }
 
@@ -492,17 +499,17 @@ impl PeerState {
     fn code(&self, digits: &str) -> Result<CodeDigits, Problem> {
         let local = CodeDigits::parse(digits).filter(|code| code.home() == self.context.province);
         local.ok_or_else(|| {
-            Problem::field(EdgeCode::InvalidValue, "payment_code", "not a payment code of this province")
+            Problem::field(ErrorCode::InvalidValue, "payment_code", "not a payment code of this province")
         })
     }
 
-    fn response(&self, result: Result<Reply, RequestError>) -> Result<PeerAnswer, Problem> {
+    fn response(&self, result: Result<Reply, RequestError>) -> Result<PeerResponse, Problem> {
         let (result, log_index) = match result {
             Ok(Reply { outcome: Outcome::Held(_), index, .. }) => (PeerResult::Held, index),
             // Not a timeout of this node: the payment waits for an external system or for the subscriber's
             // confirmation.
-            Ok(Reply { outcome: Outcome::PaymentPending(_) | Outcome::ConfirmationAsked(_), index, .. }) => {
-                (PeerResult::fate(PaymentFate::Unknown, None), index)
+            Ok(Reply { outcome: Outcome::PaymentPending(_) | Outcome::ConfirmationRequested(_), index, .. }) => {
+                (PeerResult::status(RemotePaymentStatus::Unknown, None), index)
             }
             Ok(reply) => (PeerResult::Done, reply.index),
             Err(RequestError::Refused { refusal, .. }) => {
@@ -510,12 +517,12 @@ impl PeerState {
             }
             Err(error) => return Err(error.into()),
         };
-        Ok(PeerAnswer { result, log_index })
+        Ok(PeerResponse { result, log_index })
     }
 }
 
 /// Encodes a response to another province as JSON.
-pub fn encoded(response: &PeerAnswer) -> Response {
+pub fn encoded(response: &PeerResponse) -> Response {
     json_response(response)
 }
 

@@ -1,15 +1,15 @@
 //! Verification of the signature on each message that moves money.
 
 use axum::http::request::Parts;
-use mpss_core::caller::{Caller, Proof, Who};
+use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_core::context::Context;
 use mpss_domain::ProvinceId;
 use mpss_domain::audit::signatures::DebitEvidence;
 use mpss_domain::audit::{PeerSignature, SignedDebit};
 use mpss_domain::orders::pay_request::PayRequest;
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 use mpss_routing::wire::PaymentMessage;
-use mpss_secrets::message_signature::between_provinces::{CERTIFICATES, Covered};
+use mpss_secrets::message_signature::between_provinces::{CERTIFICATES, CoveredComponents};
 use mpss_secrets::message_signature::{SIGNATURE, SIGNATURE_INPUT};
 
 use super::Message;
@@ -27,12 +27,12 @@ pub(super) fn verified(
     body: &[u8],
 ) -> Result<Option<(PeerSignature, String)>, Problem> {
     let Some(trust) = &context.certificates else { return Ok(None) };
-    let Some(covered) = Covered::of(parts.method.as_str(), parts.uri.path(), context.province, body) else {
+    let Some(covered) = CoveredComponents::of(parts.method.as_str(), parts.uri.path(), context.province, body) else {
         return Ok(None);
     };
     let header = |name| parts.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let is_recent = |signature: &PeerSignature| {
-        signature.created_s.abs_diff(context.seams.clock.real_ms() / 1_000) <= CLOCK_SKEW_MAX_S
+        signature.created_s.abs_diff(context.env.clock.real_ms() / 1_000) <= CLOCK_SKEW_MAX_S
     };
     let key = trust.payment_key_of(province, header(CERTIFICATES));
     let Some(signature) =
@@ -40,7 +40,7 @@ pub(super) fn verified(
     else {
         metrics::counter!("mpss_tls_refused_total", "listener" => "peer", "reason" => "bad_signature").increment(1);
         return Err(Problem::field(
-            EdgeCode::BadSignature,
+            ErrorCode::BadSignature,
             SIGNATURE,
             format!("must be by pay.{province}.mpss.internal"),
         ));
@@ -65,7 +65,7 @@ impl Message {
             != [payment.to_string(), order.to_string(), msisdn.to_string()].each_ref()
         {
             return Err(Problem::field(
-                EdgeCode::BadSignature,
+                ErrorCode::BadSignature,
                 "mpss-order",
                 "ids and the number must be in canonical form",
             ));
@@ -73,7 +73,7 @@ impl Message {
         let is_new = context.replica.read(|state| state.signer(serving, signature.key).is_none());
         let debit = SignedDebit { payment, order, msisdn, amount, signature };
         let evidence = DebitEvidence { debit, certificates: is_new.then_some(certificates) };
-        self.caller = Caller::new(Who::Signer(serving, Box::new(evidence)), Proof::Signature);
+        self.caller = Caller::new(CallerIdentity::Signer(serving, Box::new(evidence)), AuthMethod::Signature);
         Ok(())
     }
 }

@@ -7,7 +7,7 @@ use axum::http::Request;
 use http_body_util::BodyExt;
 use mpss_core::home::IssueCode;
 use mpss_domain::{LogTime, Refusal};
-use mpss_test_province::{RIGHT, Trial, local, password};
+use mpss_test_province::{TEST_PASSWORD, TestNode, local, password};
 use serde_json::{Value, json};
 use tower::ServiceExt;
 
@@ -16,17 +16,17 @@ use super::*;
 mod accounting;
 
 struct TestPeer {
-    trial: Trial,
+    node: TestNode,
     router: Router,
     next: std::sync::atomic::AtomicU16,
 }
 
 impl TestPeer {
     async fn open() -> Self {
-        let trial = Trial::start().await;
-        trial.open(local(1), Money::yuan(10)).await;
-        let (router, _) = router(trial.context.clone(), trial.home.clone());
-        Self { trial, router, next: 1.into() }
+        let node = TestNode::start().await;
+        node.open(local(1), Money::yuan(10)).await;
+        let (router, _) = router(node.context.clone(), node.home.clone());
+        Self { node, router, next: 1.into() }
     }
 
     async fn send(&self, method: &str, path: &str, body: impl Into<Vec<u8>>) -> (u16, Response, Value) {
@@ -43,7 +43,7 @@ impl TestPeer {
         (status, value)
     }
 
-    async fn fate(&self, payment: &str) -> Value {
+    async fn payment_status(&self, payment: &str) -> Value {
         let (status, _, value) = self.send("GET", &format!("/peer/v1/payments/{payment}"), "").await;
         assert_eq!(status, 200, "{value}");
         value["result"].clone()
@@ -52,17 +52,17 @@ impl TestPeer {
     /// Returns an id issued by province 51.
     fn id(&self, letter: char) -> String {
         let serial = self.next.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
-        let now = self.trial.context.replica.read(mpss_domain::State::now);
+        let now = self.node.context.replica.read(mpss_domain::State::now);
         PaymentId::issue(now, sichuan(), serial).to_string().replacen('P', &letter.to_string(), 1)
     }
 
     fn payment(&self, fen: i64) -> Value {
-        self.payment_with(fen, RIGHT, |_| {})
+        self.payment_with(fen, TEST_PASSWORD, |_| {})
     }
 
     /// Returns a payment with `digits` encrypted to this province's key. `change` may alter what they are bound to.
     fn payment_with(&self, fen: i64, digits: &str, change: impl FnOnce(&mut Binding)) -> Value {
-        let (context, payment, order) = (&self.trial.context, self.id('P'), self.id('O'));
+        let (context, payment, order) = (&self.node.context, self.id('P'), self.id('O'));
         let mut binding = Binding {
             home: context.province,
             serving: sichuan(),
@@ -72,16 +72,17 @@ impl TestPeer {
             amount: Money::fen(fen),
         };
         change(&mut binding);
-        let key = mpss_secrets::seal::HomeKey::read(&context.seal.given_out().unwrap()).unwrap();
+        let key = mpss_secrets::password_encryption::HomeKey::read(&context.password_keys.active_public_key().unwrap())
+            .unwrap();
         json!({
             "payment_id": payment, "order_id": order, "serving": "51", "msisdn": local(1).to_string(),
             "epoch": 1, "scope": "roaming", "location": "51", "account_kind": "virtual", "amount_fen": fen,
-            "title": "a thing", "sealed_password": key.seal(&password(digits), &binding, &*context.seams.random).unwrap(),
+            "title": "a thing", "encrypted_password": key.encrypt(&password(digits), &binding, &*context.env.random).unwrap(),
         })
     }
 
     fn balance(&self) -> i64 {
-        self.trial.context.replica.read(|state| {
+        self.node.context.replica.read(|state| {
             let account = state.subscriber(local(1)).unwrap().accounts[1].unwrap();
             state.account(account).unwrap().available.as_fen()
         })
@@ -102,17 +103,20 @@ async fn repeated_payment_refund_and_reversal_apply_once() {
     let peer = TestPeer::open().await;
     let payment = peer.payment(300);
     let id = payment["payment_id"].as_str().unwrap().to_owned();
-    assert_eq!(peer.fate(&id).await, json!({"kind": "fate", "fate": "unknown"}));
+    assert_eq!(peer.payment_status(&id).await, json!({"kind": "status", "status": "unknown"}));
     for _ in 0..3 {
         assert_done(&peer.post(PAYMENTS, &payment).await);
     }
-    assert_eq!((peer.balance(), peer.fate(&id).await), (700, json!({"kind": "fate", "fate": "captured"})));
+    assert_eq!(
+        (peer.balance(), peer.payment_status(&id).await),
+        (700, json!({"kind": "status", "status": "captured"}))
+    );
 
     let refund = json!({"refund_id": peer.id('R'), "amount_fen": 100, "serving": "51"});
     for _ in 0..2 {
         assert_done(&peer.post(&format!("/peer/v1/payments/{id}/refunds"), &refund).await);
     }
-    assert_eq!((peer.balance(), peer.fate(&id).await["fate"].clone()), (800, json!("captured")));
+    assert_eq!((peer.balance(), peer.payment_status(&id).await["status"].clone()), (800, json!("captured")));
 
     let second = peer.payment(200);
     let id = second["payment_id"].as_str().unwrap().to_owned();
@@ -121,7 +125,7 @@ async fn repeated_payment_refund_and_reversal_apply_once() {
     for _ in 0..2 {
         assert_done(&peer.post(&format!("/peer/v1/payments/{id}/reversal"), &reversal).await);
     }
-    assert_eq!((peer.balance(), peer.fate(&id).await["fate"].clone()), (800, json!("reversed")));
+    assert_eq!((peer.balance(), peer.payment_status(&id).await["status"].clone()), (800, json!("reversed")));
 }
 
 #[tokio::test(start_paused = true)]
@@ -133,7 +137,7 @@ async fn payment_after_its_reversal_is_refused() {
     assert_done(&peer.post(&format!("/peer/v1/payments/{id}/reversal"), &reversal).await);
     let (status, late) = peer.post(PAYMENTS, &payment).await;
     assert_eq!((status, &late["result"]["number"]), (200, &json!(Refusal::AlreadyReversed.number())));
-    assert_eq!((peer.balance(), peer.fate(&id).await["fate"].clone()), (1_000, json!("reversed")));
+    assert_eq!((peer.balance(), peer.payment_status(&id).await["status"].clone()), (1_000, json!("reversed")));
 }
 
 #[tokio::test(start_paused = true)]
@@ -143,8 +147,11 @@ async fn refusal_returns_200_with_its_details() {
     let (status, result) = peer.post(PAYMENTS, &payment).await;
     assert_eq!((status, &result["result"]["number"]), (200, &json!(Refusal::WrongPassword.number())));
     let id = payment["payment_id"].as_str().unwrap().to_owned();
-    let fate = peer.fate(&id).await;
-    assert_eq!((&fate["fate"], &fate["refusal"]), (&json!("declined"), &json!(Refusal::WrongPassword.number())));
+    let payment_status = peer.payment_status(&id).await;
+    assert_eq!(
+        (&payment_status["status"], &payment_status["refusal"]),
+        (&json!("declined"), &json!(Refusal::WrongPassword.number()))
+    );
     for _ in 0..4 {
         let payment = peer.payment_with(300, "555555", |_| {});
         peer.post(PAYMENTS, &payment).await;
@@ -201,8 +208,8 @@ async fn invalid_message_names_the_field_and_moves_no_money() {
         (PAYMENTS, &pay, "amount_fen", json!(1_000_000_001), "out_of_range"),
         (PAYMENTS, &pay, "amount_fen", json!(1.5), "wrong_type"),
         (PAYMENTS, &pay, "title", json!("\u{0}"), "invalid_text"),
-        (PAYMENTS, &pay, "sealed_password", Value::Null, "missing_field"),
-        (PAYMENTS, &bill, "sealed_password", pay["sealed_password"].clone(), "invalid_value"),
+        (PAYMENTS, &pay, "encrypted_password", Value::Null, "missing_field"),
+        (PAYMENTS, &bill, "encrypted_password", pay["encrypted_password"].clone(), "invalid_value"),
         (PAYMENTS, &bill, "payment_code", json!("514401234567890124"), "conflicting_fields"),
         (PAYMENTS, &bill, "bill", json!({"customer": "7"}), "invalid_value"),
         (PAYMENTS, &bill, "bill", json!({"customer": "F".repeat(32)}), "invalid_value"),
@@ -244,7 +251,7 @@ async fn stopped_replica_returns_503_not_done() {
     let peer = TestPeer::open().await;
     let payment = peer.payment(300);
     let id = payment["payment_id"].as_str().unwrap().to_owned();
-    peer.trial.context.replica.shutdown().await;
+    peer.node.context.replica.shutdown().await;
     for (method, path, body) in
         [("POST", PAYMENTS.to_owned(), payment.to_string()), ("GET", format!("/peer/v1/payments/{id}"), String::new())]
     {
@@ -269,19 +276,19 @@ async fn timeout_is_never_reported_as_not_done() {
 impl TestPeer {
     /// Issues a payment code of the subscriber for up to `yuan`.
     async fn code(&self, yuan: i64) -> String {
-        let account = self.trial.context.replica.read(|state| state.subscriber(local(1)).unwrap().accounts[1].unwrap());
-        let safe = self.trial.context.pins.clone().unwrap();
-        let ask = IssueCode { account, amount: Money::yuan(yuan), password: password(RIGHT) };
-        let reply = self.trial.home.issue_code(self.trial.request(), &safe, ask).await.unwrap();
+        let account = self.node.context.replica.read(|state| state.subscriber(local(1)).unwrap().accounts[1].unwrap());
+        let safe = self.node.context.pins.clone().unwrap();
+        let request = IssueCode { account, amount: Money::yuan(yuan), password: password(TEST_PASSWORD) };
+        let reply = self.node.home.issue_code(self.node.request(), &safe, request).await.unwrap();
         let Outcome::PaymentCode(view) = reply.outcome else { panic!("{reply:?}") };
-        safe.open_code(account, &view.sealed).unwrap().reveal().to_owned()
+        safe.decrypt_code(account, &view.encrypted).unwrap().reveal().to_owned()
     }
 
     fn payment_by(&self, code: &str, fen: i64) -> Value {
-        let account = self.trial.context.replica.read(|state| state.subscriber(local(1)).unwrap().accounts[1].unwrap());
+        let account = self.node.context.replica.read(|state| state.subscriber(local(1)).unwrap().accounts[1].unwrap());
         let mut payment = self.payment(fen);
         let fields = payment.as_object_mut().unwrap();
-        fields.remove("sealed_password");
+        fields.remove("encrypted_password");
         fields.remove("account_kind");
         fields.insert("account_id".into(), json!(account.to_string()));
         fields.insert("payment_code".into(), json!(code));
@@ -318,19 +325,19 @@ async fn payment_code_identifies_its_owner_and_pays_once() {
 async fn unknown_payment_code_is_refused_and_counted() {
     let peer = TestPeer::open().await;
     peer.code(5).await;
-    let random = &*peer.trial.context.seams.random;
+    let random = &*peer.node.context.env.random;
     let guess = CodeDigits::draw(ProvinceId::new(44).unwrap(), random);
-    let before = peer.trial.commands();
+    let before = peer.node.commands();
     let unknown = json!({"kind": "refused", "number": Refusal::PaymentCodeUnknown.number()});
     assert_eq!(peer.code_owner(guess.reveal()).await, unknown);
-    assert!(peer.trial.commands() > before, "it is counted in the log");
+    assert!(peer.node.commands() > before, "it is counted in the log");
     assert_eq!(peer.post(PAYMENTS, &peer.payment_by(guess.reveal(), 100)).await.1["result"], unknown);
     // A code of another province, and a request with both a code and a password.
     let far = CodeDigits::draw(sichuan(), random);
     let (status, result) = peer.post(CODES, &json!({"payment_code": far.reveal(), "serving": "51"})).await;
     assert_eq!((status, &result["code"]), (400, &json!("invalid_value")), "{result}");
     let mut both = peer.payment_by(guess.reveal(), 100);
-    both["sealed_password"] = peer.payment(100)["sealed_password"].take();
+    both["encrypted_password"] = peer.payment(100)["encrypted_password"].take();
     let (status, result) = peer.post(PAYMENTS, &both).await;
     assert_eq!((status, &result["code"]), (400, &json!("conflicting_fields")), "{result}");
     assert_eq!(peer.balance(), 1_000);
@@ -341,7 +348,7 @@ impl TestPeer {
         let mut body = self.payment(fen);
         body["bill"] = json!({ "customer": customer });
         if !with_password {
-            body.as_object_mut().unwrap().remove("sealed_password");
+            body.as_object_mut().unwrap().remove("encrypted_password");
         }
         body
     }
@@ -371,15 +378,15 @@ impl TestPeer {
     /// Returns a payment that needs the subscriber's confirmation.
     fn to_confirm(&self, fen: i64, reserve: bool) -> Value {
         let mut body = self.payment(fen);
-        body.as_object_mut().unwrap().remove("sealed_password");
+        body.as_object_mut().unwrap().remove("encrypted_password");
         body["confirmation"] = json!({"merchant": "a shop", "reserve": reserve});
         body
     }
 
     /// Replies to the subscriber's latest confirmation request.
     async fn confirm(&self, agreed: bool) {
-        let code = self.trial.context.replica.read(|state| state.confirmations_of(local(1)).last().unwrap().code);
-        self.trial.home.confirm(self.trial.request(), local(1), code, agreed).await.unwrap();
+        let code = self.node.context.replica.read(|state| state.confirmations_of(local(1)).last().unwrap().code);
+        self.node.home.confirm(self.node.request(), local(1), code, agreed).await.unwrap();
     }
 }
 
@@ -387,13 +394,13 @@ impl TestPeer {
 async fn repeated_payment_requests_confirmation_once() {
     let peer = TestPeer::open().await;
     let payment = peer.to_confirm(300, false);
-    let waits = json!({"kind": "fate", "fate": "unknown"});
+    let waits = json!({"kind": "status", "status": "unknown"});
     assert_eq!(peer.post(PAYMENTS, &payment).await.1["result"], waits);
-    let before = peer.trial.commands();
+    let before = peer.node.commands();
     for _ in 0..3 {
         assert_eq!(peer.post(PAYMENTS, &payment).await.1["result"], waits);
     }
-    assert_eq!(peer.trial.commands(), before, "nothing is proposed for that");
+    assert_eq!(peer.node.commands(), before, "nothing is proposed for that");
     peer.confirm(true).await;
     for _ in 0..2 {
         assert_done(&peer.post(PAYMENTS, &payment).await);
@@ -414,9 +421,9 @@ async fn repeated_payment_requests_confirmation_once() {
 #[tokio::test(start_paused = true)]
 async fn confirmation_excludes_password_bill_and_code() {
     let peer = TestPeer::open().await;
-    let sealed = peer.payment(300)["sealed_password"].take();
+    let encrypted = peer.payment(300)["encrypted_password"].take();
     for (field, value) in
-        [("sealed_password", sealed), ("bill", json!({})), ("payment_code", json!("514401234567890124"))]
+        [("encrypted_password", encrypted), ("bill", json!({})), ("payment_code", json!("514401234567890124"))]
     {
         let mut both = peer.to_confirm(300, false);
         both[field] = value;
@@ -431,9 +438,9 @@ async fn confirmation_excludes_password_bill_and_code() {
 #[tokio::test(start_paused = true)]
 async fn seal_key_endpoint_returns_the_active_key() {
     let peer = TestPeer::open().await;
-    let (status, _, response) = peer.send("GET", SEAL_KEY, "").await;
-    let key = peer.trial.context.seal.given_out().unwrap();
-    assert_eq!((status, &response["result"]), (200, &json!(PeerResult::SealKey(key))));
+    let (status, _, response) = peer.send("GET", ENCRYPTION_KEY, "").await;
+    let key = peer.node.context.password_keys.active_public_key().unwrap();
+    assert_eq!((status, &response["result"]), (200, &json!(PeerResult::EncryptionKey(key))));
 }
 
 #[tokio::test(start_paused = true)]
@@ -447,17 +454,17 @@ async fn encrypted_password_is_valid_only_for_its_payment() {
 
     // The password is bound to another payment, amount, subscriber or province.
     let mut moved = peer.payment(300);
-    moved["sealed_password"] = payment["sealed_password"].clone();
+    moved["encrypted_password"] = payment["encrypted_password"].clone();
     let mut raised = peer.payment(300);
     raised["amount_fen"] = json!(301);
-    let other_subscriber = peer.payment_with(300, RIGHT, |binding| binding.msisdn = local(2));
-    let elsewhere = peer.payment_with(300, RIGHT, |binding| binding.home = sichuan());
+    let other_subscriber = peer.payment_with(300, TEST_PASSWORD, |binding| binding.msisdn = local(2));
+    let elsewhere = peer.payment_with(300, TEST_PASSWORD, |binding| binding.home = sichuan());
     for wrong in [moved, raised, other_subscriber, elsewhere] {
         let (status, result) = peer.post(PAYMENTS, &wrong).await;
-        assert_eq!((status, &result["field"]), (400, &json!("sealed_password")), "{result}");
+        assert_eq!((status, &result["field"]), (400, &json!("encrypted_password")), "{result}");
     }
     assert_eq!(peer.balance(), 700);
-    let failures = peer.trial.context.replica.read(|state| state.subscriber(local(1)).unwrap().credential.failures);
+    let failures = peer.node.context.replica.read(|state| state.subscriber(local(1)).unwrap().credential.failures);
     assert_eq!(failures, 0, "none of them was an attempt");
 }
 
@@ -465,9 +472,9 @@ async fn encrypted_password_is_valid_only_for_its_payment() {
 async fn unknown_key_version_returns_503_not_done() {
     let peer = TestPeer::open().await;
     let mut payment = peer.payment(300);
-    payment["sealed_password"]["key_version"] = json!(9);
+    payment["encrypted_password"]["key_version"] = json!(9);
     let (status, response, result) = peer.send("POST", PAYMENTS, payment.to_string()).await;
-    assert_eq!((status, &result["code"]), (503, &json!("seal_key_unavailable")), "{result}");
+    assert_eq!((status, &result["code"]), (503, &json!("encryption_key_unavailable")), "{result}");
     assert_eq!(response.headers()[wire::NOT_DONE_HEADER], "1", "so that the next node is tried");
     assert_eq!(peer.balance(), 1_000);
 }
@@ -476,8 +483,8 @@ async fn unknown_key_version_returns_503_not_done() {
 async fn plaintext_password_is_rejected() {
     let peer = TestPeer::open().await;
     let mut payment = peer.payment(300);
-    payment.as_object_mut().unwrap().remove("sealed_password");
-    payment["payment_password"] = json!(RIGHT);
+    payment.as_object_mut().unwrap().remove("encrypted_password");
+    payment["payment_password"] = json!(TEST_PASSWORD);
     let (status, response) = peer.post(PAYMENTS, &payment).await;
     assert_eq!(
         (status, &response["code"], &response["field"]),

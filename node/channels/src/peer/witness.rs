@@ -4,37 +4,37 @@ use axum::Json;
 use axum::extract::State;
 use axum::response::IntoResponse;
 use hex::FromHex;
-use mpss_core::caller::{CallerRequest, Who};
+use mpss_core::caller::{CallerIdentity, CallerRequest};
 use mpss_core::request_error::{RequestError, accepted};
-use mpss_core::staff::checkpoints::{WitnessAnswer, WitnessMessage};
+use mpss_core::staff::checkpoints::{WitnessMessage, WitnessResponse};
 use mpss_domain::command::WitnessTree;
-use mpss_domain::{Outcome, Refusal, Verb};
-use mpss_http::{EdgeCode, Problem};
+use mpss_domain::{Command, Outcome, Refusal};
+use mpss_http::{ErrorCode, Problem};
 use mpss_secrets::checkpoint::{AuditKey, Head};
 
 use super::{HandlerResult, Message, PeerState};
 
 pub(super) async fn cosign(State(PeerState { context, .. }): State<PeerState>, message: Message) -> HandlerResult {
     let request: WitnessMessage = message.read()?;
-    let invalid = |field| Problem::edge(EdgeCode::InvalidValue).blaming(field);
+    let invalid = |field| Problem::new(ErrorCode::InvalidValue).with_field(field);
     let (head, _) = Head::of_note(&request.checkpoint).ok_or_else(|| invalid("checkpoint"))?;
     let leaves =
         request.leaves.iter().map(FromHex::from_hex).collect::<Result<_, _>>().map_err(|_| invalid("leaves"))?;
     // Witnessing requires a client certificate, and a province never witnesses its own log.
-    if message.caller.who != Who::Province(Some(head.province)) || head.province == context.province {
-        return Err(EdgeCode::NotYourProvince.into());
+    if message.caller.identity != CallerIdentity::Province(Some(head.province)) || head.province == context.province {
+        return Err(ErrorCode::NotYourProvince.into());
     }
     let key = AuditKey::of(&context.settings)
-        .ok_or_else(|| Problem::detailed(EdgeCode::Unavailable, "audit.key is not set"))?;
+        .ok_or_else(|| Problem::detailed(ErrorCode::Unavailable, "audit.key is not set"))?;
     let command = WitnessTree { province: head.province, after: request.after, leaves, head: (head.size, head.root) };
     let reply =
-        context.propose(&CallerRequest::without_id(message.caller), Verb::WitnessTree(Box::new(command))).await?;
-    if reply.outcome == Outcome::Refused(Refusal::AnotherHistory) {
-        metrics::counter!("mpss_audit_histories_refused_total", "of" => head.province.to_string()).increment(1);
+        context.propose(&CallerRequest::without_id(message.caller), Command::WitnessTree(Box::new(command))).await?;
+    if reply.outcome == Outcome::Refused(Refusal::AuditLogDiverged) {
+        metrics::counter!("mpss_audit_logs_diverged_total", "of" => head.province.to_string()).increment(1);
         tracing::error!(alarm = "audit_not_witnessed", of = %head.province, head.size, "a province's audit log has diverged");
     }
     let known = context.replica.read_at(accepted(reply)?.index, |state| state.witnessed_tree(head.province)).await;
     let known = Head::of(head.province, &known.map_err(RequestError::from)?);
     let cosignature = (known == head).then(|| key.sign(&head));
-    Ok(Json(WitnessAnswer { size: known.size, cosignature, key: key.public.to_string() }).into_response())
+    Ok(Json(WitnessResponse { size: known.size, cosignature, key: key.public.to_string() }).into_response())
 }

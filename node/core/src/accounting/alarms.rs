@@ -9,29 +9,34 @@ use mpss_domain::{LogTime, State};
 use crate::context::Context;
 
 /// Minimum interval between two polls.
-const PAUSE: Duration = Duration::from_secs(1);
+const POLL_INTERVAL_MIN: Duration = Duration::from_secs(1);
 /// The interval is also at least this multiple of the time that the last poll took.
-pub(super) const PAUSE_TIMES: u32 = 50;
+pub(super) const POLL_INTERVAL_FACTOR: u32 = 50;
 
 /// Returns the alarms that are active on this node, sorted by code. Scans all open rows.
 #[must_use]
-pub fn holding(context: &Context) -> Vec<Alarm> {
+pub fn active(context: &Context) -> Vec<Alarm> {
     // Scan a clone, so that `apply` is not blocked.
     let state = context.replica.read(State::clone);
-    let mut all = context.desk.alarms();
-    all.extend(state.alarms(state.now().max(wall(context)), context.settings.accounting.receipt_due_ms));
+    let mut all = context.accounting.alarms();
+    all.extend(state.alarms(state.now().max(wall_time(context)), context.settings.accounting.receipt_due_ms));
     all.sort_by_key(|alarm| (alarm.code, alarm.since));
     all
 }
 
-fn wall(context: &Context) -> LogTime {
-    LogTime(context.seams.clock.wall_ms())
+fn wall_time(context: &Context) -> LogTime {
+    LogTime(context.env.clock.wall_ms())
 }
 
 /// Replaces this node's alarms for `code` and `source` with one for each item of `about`. An empty `about` clears them.
-pub(super) fn hold(context: &Context, code: AlarmCode, source: &'static str, about: impl IntoIterator<Item = String>) {
+pub(super) fn set_local(
+    context: &Context,
+    code: AlarmCode,
+    source: &'static str,
+    about: impl IntoIterator<Item = String>,
+) {
     let about = about.into_iter().map(|about| format!("node {}, {source}: {about}", context.number));
-    context.desk.hold(code, source, about, wall(context));
+    context.accounting.set_alarms(code, source, about, wall_time(context));
 }
 
 /// This node's contribution to the gauge of one alarm code. Uses increments only, because nodes may share a process.
@@ -55,12 +60,12 @@ pub(super) async fn watch(context: Context) {
     let share =
         |code: &AlarmCode| (*code, GaugeShare(metrics::gauge!("mpss_accounting_alarm", "code" => code.name()), 0));
     let mut shares: Vec<_> = AlarmCode::ALL.iter().map(share).collect();
-    let (clock, mut known) = (&context.seams.clock, BTreeSet::new());
+    let (clock, mut known) = (&context.env.clock, BTreeSet::new());
     loop {
         let started = clock.monotonic();
         // A province's debt changes with every purchase, so the amount must not be part of the key.
         let key = |alarm: &Alarm| (alarm.code, (alarm.code != AlarmCode::ProvinceExposed).then(|| alarm.about.clone()));
-        let alarms = holding(&context);
+        let alarms = active(&context);
         for alarm in alarms.iter().filter(|alarm| !known.contains(&key(alarm))) {
             tracing::warn!(alarm = alarm.code.name(), about = %alarm.about, since = %alarm.since, "accounting needs attention");
         }
@@ -71,6 +76,6 @@ pub(super) async fn watch(context: Context) {
                 share.set(count);
             }
         }
-        clock.sleep(PAUSE.max(clock.monotonic().saturating_sub(started) * PAUSE_TIMES)).await;
+        clock.sleep(POLL_INTERVAL_MIN.max(clock.monotonic().saturating_sub(started) * POLL_INTERVAL_FACTOR)).await;
     }
 }

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use futures::StreamExt as _;
 use mpss_domain::accounting::Counterparty;
-use mpss_domain::accounting::balancing::{Difference, DifferenceStatus, Side, Way};
+use mpss_domain::accounting::balancing::{Difference, DifferenceStatus, Resolution, Side};
 use mpss_domain::accounting::reconciliation::Class;
 use mpss_domain::{BusinessDay, Money, Msisdn, RunId, State};
 
-use super::sheet::{Download, EMPTY, Field, Sheet, fen, maybe, named, own, time};
+use super::csv_writer::{CsvWriter, Download, EMPTY, Field, fen, optional, time, trusted, untrusted};
 
 /// Names of the age bands, in days, indexed by [`Difference::age_band`].
 pub const BANDS: [&str; 5] = ["0_to_1", "2_to_3", "4_to_7", "8_to_30", "over_30"];
@@ -19,7 +19,7 @@ const CHUNK_ROWS: usize = 256;
 const COLUMNS: &str = "difference_id counterparty day run_id class status fen item_fen age_days order_id subscriber \
     ours_line ours_kind ours_our_id ours_their_id ours_time ours_amount_fen ours_fee_fen ours_status \
     theirs_line theirs_kind theirs_our_id theirs_their_id theirs_time theirs_amount_fen theirs_fee_fen theirs_status \
-    possible_ways way note";
+    possible_resolutions resolution note";
 
 /// A filter on differences. The default matches all retained differences.
 #[derive(Debug, Clone, Default)]
@@ -51,74 +51,74 @@ impl Filter {
                 let by_id = state.differences_of(run).filter(is_wanted).map(|row| (row.id, row));
                 by_id.collect::<BTreeMap<_, _>>().into_values().collect()
             }
-            None if self.status.is_some_and(|status| !status.is_over()) => {
+            None if self.status.is_some_and(|status| !status.is_final()) => {
                 state.open_differences().filter(is_wanted).collect()
             }
             None => state.differences_after(None).filter(is_wanted).collect(),
         }
     }
 
-    /// Exports the matching differences as CSV, with empty `way` and `note` columns for staff to fill in.
+    /// Exports the matching differences as CSV, with empty `resolution` and `note` columns for staff to fill in.
     #[must_use]
     pub fn csv(&self, state: State) -> Download {
         let mut ids = self.select(&state).iter().map(|row| row.id).collect::<Vec<_>>().into_iter();
-        let mut sheet = Sheet::new(COLUMNS);
+        let mut writer = CsvWriter::new(COLUMNS);
         let parts = std::iter::from_fn(move || {
             for row in ids.by_ref().take(CHUNK_ROWS).filter_map(|id| state.difference(id)) {
-                sheet.row(&fields(&state, row));
+                writer.row(&fields(&state, row));
             }
-            Some(sheet.take()).filter(|part| !part.is_empty())
+            Some(writer.take()).filter(|part| !part.is_empty())
         });
         futures::stream::iter(parts).map(Ok).boxed()
     }
 }
 
-/// Returns the resolutions currently possible for a difference. `sp_bears` is also possible for any item if an SP is
+/// Returns the resolutions currently possible for a difference. `charge_sp` is also possible for any item if an SP is
 /// named.
 #[must_use]
-pub fn ways_of(state: &State, row: &Difference) -> Vec<Way> {
-    let is_open = matches!(row.status, DifferenceStatus::Open | DifferenceStatus::ToLookAt);
-    Way::ALL.iter().copied().filter(|way| is_open && state.is_possible(row, *way, None)).collect()
+pub fn resolutions_of(state: &State, row: &Difference) -> Vec<Resolution> {
+    let is_open = matches!(row.status, DifferenceStatus::Open | DifferenceStatus::NeedsReview);
+    Resolution::ALL.iter().copied().filter(|resolution| is_open && state.is_possible(row, *resolution, None)).collect()
 }
 
 fn fields(state: &State, row: &Difference) -> Vec<Field> {
     let side = |side: Option<&Side>| {
         side.map_or([EMPTY; 8], |side| {
             [
-                own(side.line),
-                named(&side.kind),
-                named(&side.our_id),
-                named(&side.their_id),
+                trusted(side.line),
+                untrusted(&side.kind),
+                untrusted(&side.our_id),
+                untrusted(&side.their_id),
                 side.time.map_or(EMPTY, time),
                 fen(side.amount),
                 fen(side.fee),
-                named(&side.status),
+                untrusted(&side.status),
             ]
         })
     };
-    let resolutions: Vec<_> = ways_of(state, row).into_iter().map(Way::name).collect();
+    let resolutions: Vec<_> = resolutions_of(state, row).into_iter().map(Resolution::name).collect();
     let mut fields = vec![
-        own(row.id),
-        own(&row.counterparty),
-        own(row.day),
-        maybe(row.run),
-        own(row.class.name()),
-        own(row.status.name()),
+        trusted(row.id),
+        trusted(&row.counterparty),
+        trusted(row.day),
+        optional(row.run),
+        trusted(row.class.name()),
+        trusted(row.status.name()),
         fen(row.fen),
         fen(row.item),
-        own(row.age_days(state.open_day())),
-        maybe(row.order),
-        maybe(row.msisdn.map(Msisdn::masked)),
+        trusted(row.age_days(state.open_day())),
+        optional(row.order),
+        optional(row.msisdn.map(Msisdn::masked)),
     ];
     fields.extend(side(row.ours.as_deref()));
     fields.extend(side(row.theirs.as_deref()));
-    fields.extend([own(resolutions.join(" ")), EMPTY, EMPTY]);
+    fields.extend([trusted(resolutions.join(" ")), EMPTY, EMPTY]);
     fields
 }
 
 /// The suspense items of one counterparty in one age band.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Aged {
+pub struct AgeBand {
     /// Number of items.
     pub items: u64,
     /// Sum of the debit items, in fen; never negative.
@@ -129,8 +129,8 @@ pub struct Aged {
 
 /// Returns the ageing (账龄) of `suspense` items, by counterparty and index into [`BANDS`].
 #[must_use]
-pub fn ageing(state: &State) -> BTreeMap<(Counterparty, usize), Aged> {
-    let mut all = BTreeMap::<_, Aged>::new();
+pub fn ageing(state: &State) -> BTreeMap<(Counterparty, usize), AgeBand> {
+    let mut all = BTreeMap::<_, AgeBand>::new();
     for row in state.suspense_items() {
         let aged = all.entry((row.counterparty.clone(), row.age_band(state.open_day()))).or_default();
         aged.items += 1;

@@ -18,10 +18,10 @@ use mpss_domain::{BusinessDay, Refusal};
 use mpss_runtime::Disk;
 
 use super::alarms;
+use super::cdr_files::file_io::{self, on_disk};
 use super::cdr_files::receipt::{self, RECEIPT_BYTES_MAX};
-use super::cdr_files::shelf::{self, on_disk};
-use super::take::{Awaited, Offer, TakeError, not_stored};
-use crate::caller::{Caller, CallerRequest, Proof, Who};
+use super::import::{FileMetadata, ImportError, PendingImport, not_stored};
+use crate::caller::{AuthMethod, Caller, CallerIdentity, CallerRequest};
 use crate::context::Context;
 use crate::request_error::RequestError;
 
@@ -43,19 +43,19 @@ pub fn parse_name(name: &str) -> Option<(Counterparty, BusinessDay, u64)> {
     Some((counterparty, day.parse().ok()?, serial.parse().ok()?))
 }
 
-pub(super) async fn take_on(context: Context) {
+pub(super) async fn run_importer(context: Context) {
     loop {
         let round = round(&context).await;
-        alarms::hold(&context, AlarmCode::DiskFailed, "inbox", round.as_ref().err().map(ToString::to_string));
-        context.seams.clock.sleep(if matches!(round, Ok(true)) { POLL_INTERVAL } else { RETRY }).await;
+        alarms::set_local(&context, AlarmCode::DiskFailed, "inbox", round.as_ref().err().map(ToString::to_string));
+        context.env.clock.sleep(if matches!(round, Ok(true)) { POLL_INTERVAL } else { RETRY }).await;
     }
 }
 
 /// Imports all pending files. Returns `false` if one must be retried.
 async fn round(context: &Context) -> io::Result<bool> {
-    let (disk, path) = (context.seams.disk.clone(), context.settings.accounting.inbox.clone());
+    let (disk, path) = (context.env.disk.clone(), context.settings.accounting.inbox.clone());
     let (dir, found) = on_disk(context, async move {
-        let dir = disk.folder_at(Path::new(&path)).await?;
+        let dir = disk.dir_at(Path::new(&path)).await?;
         pending_files(&*dir).await.map(|found| (dir, found))
     })
     .await?;
@@ -65,7 +65,7 @@ async fn round(context: &Context) -> io::Result<bool> {
             let (dir, from, to) = (dir.clone(), name.clone(), claimed.clone());
             on_disk(context, async move { dir.rename(&from, &to).await }).await?;
         }
-        let why = match Box::pin(import(context, &dir, &name, &claimed)).await {
+        let reason = match Box::pin(import(context, &dir, &name, &claimed)).await {
             Ok(()) => None,
             Err(error) if is_transient(&error) => {
                 tracing::info!(name, %error, "cannot import an inbox file yet; retrying");
@@ -73,14 +73,14 @@ async fn round(context: &Context) -> io::Result<bool> {
             }
             Err(error) => Some(format!("{error}\n")),
         };
-        match &why {
-            Some(why) => tracing::warn!(name, why = why.trim_end(), "inbox file rejected"),
+        match &reason {
+            Some(reason) => tracing::warn!(name, reason = reason.trim_end(), "inbox file rejected"),
             None => tracing::info!(name, "inbox file imported"),
         }
         let dir = dir.clone();
         on_disk(context, async move {
-            let Some(why) = why else { return dir.remove(&claimed).await };
-            shelf::put(&*dir, &format!("{name}.refused.why"), why.as_bytes()).await?;
+            let Some(reason) = reason else { return dir.remove(&claimed).await };
+            file_io::put(&*dir, &format!("{name}.refused.why"), reason.as_bytes()).await?;
             dir.rename(&claimed, &format!("{name}.refused")).await
         })
         .await?;
@@ -117,12 +117,13 @@ async fn is_receipt(dir: &dyn Disk, name: &str) -> bool {
         && start.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&start).starts_with(RECEIPT_MARK.as_bytes())
 }
 
-async fn import(context: &Context, dir: &Arc<dyn Disk>, name: &str, claimed: &str) -> Result<(), TakeError> {
-    let request = CallerRequest::without_id(Caller::new(Who::Inbox, Proof::Nothing));
+async fn import(context: &Context, dir: &Arc<dyn Disk>, name: &str, claimed: &str) -> Result<(), ImportError> {
+    let request = CallerRequest::without_id(Caller::new(CallerIdentity::Inbox, AuthMethod::Unauthenticated));
     let malformed = |code, what: &str| RequestError::Malformed { code, field: "file", what: what.to_owned() };
     if !name.starts_with("RECON-") {
         let (dir, claimed) = (dir.clone(), claimed.to_owned());
-        let read = on_disk(context, async move { shelf::read(&*dir, &claimed, RECEIPT_BYTES_MAX as u64).await }).await;
+        let read =
+            on_disk(context, async move { file_io::read(&*dir, &claimed, RECEIPT_BYTES_MAX as u64).await }).await;
         let bytes = read.map_err(|error| RequestError::Unavailable(error.to_string()))?.unwrap_or_default();
         if bytes.len() > RECEIPT_BYTES_MAX {
             return Err(malformed("too_large", "the file is too large for a receipt").into());
@@ -131,17 +132,17 @@ async fn import(context: &Context, dir: &Arc<dyn Disk>, name: &str, claimed: &st
     }
     let (counterparty, day, _) = parse_name(name)
         .ok_or_else(|| malformed("invalid_value", "the file name must be RECON-COUNTERPARTY-YYYY-MM-DD-N.csv"))?;
-    let awaited = Awaited::of(context, Offer { counterparty, day, layout: None }).await?;
+    let pending_import = PendingImport::of(context, FileMetadata { counterparty, day, layout: None }).await?;
     let bytes_max = context.settings.accounting.file_bytes_max;
-    let blob = context.replica.papers().take_from(dir.clone(), claimed, bytes_max).await;
-    awaited.take(context, &request, blob.map_err(|error| not_stored(context, &error))?).await.map(drop)
+    let blob = context.replica.blobs().take_from(dir.clone(), claimed, bytes_max).await;
+    pending_import.import(context, &request, blob.map_err(|error| not_stored(context, &error))?).await.map(drop)
 }
 
-const fn is_transient(error: &TakeError) -> bool {
+const fn is_transient(error: &ImportError) -> bool {
     match error {
-        TakeError::Request(RequestError::Refused { refusal, .. }) => matches!(refusal, Refusal::NotYet),
-        TakeError::At(..) | TakeError::Request(RequestError::Malformed { .. }) => false,
-        TakeError::Request(_) => true,
+        ImportError::Request(RequestError::Refused { refusal, .. }) => matches!(refusal, Refusal::UpgradeInProgress),
+        ImportError::At(..) | ImportError::Request(RequestError::Malformed { .. }) => false,
+        ImportError::Request(_) => true,
     }
 }
 

@@ -1,14 +1,14 @@
 //! Reads clearing entries, CDRs and CDR file headers from this replica's journal, in constant memory.
 //!
 //! The state determines which record numbers exist. A read returns all requested records or fails. Functions that take
-//! a [`History`] block; [`read`] runs them from async code and waits for records that have not arrived yet.
+//! a [`JournalBackend`] block; [`read`] runs them from async code and waits for records that have not arrived yet.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use mpss_cluster::history::History;
+use mpss_cluster::journal::JournalStore;
 use mpss_domain::accounting::cdrs::{Cdr, CdrFile};
-use mpss_domain::accounting::lines::ClearingLine;
+use mpss_domain::accounting::clearing::ClearingEntry;
 use mpss_domain::accounting::{CDR_FILES, CDRS, Counterparty};
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{BusinessDay, JournalRecord, LogTime, State};
@@ -26,7 +26,7 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(5);
 pub enum JournalError {
     /// The record with this number has not arrived yet, or is in a gap that is being refilled.
     #[error("this node's journal does not have record {0} yet")]
-    NotYet(u64),
+    Behind(u64),
     /// The journal store failed.
     #[error("the journal cannot be read here: {0}")]
     Unreadable(String),
@@ -44,15 +44,15 @@ impl From<JournalError> for RequestError {
 /// [`RequestError::Unavailable`] if the record does not arrive within 5 s or the journal cannot be read.
 pub async fn read<R: Send + 'static>(
     context: &Context,
-    work: impl Fn(&History) -> Result<R, JournalError> + Clone + Send + 'static,
+    work: impl Fn(&JournalStore) -> Result<R, JournalError> + Clone + Send + 'static,
 ) -> Result<R, RequestError> {
-    let mut growth = context.replica.history().watch();
-    let mut timeout = context.seams.clock.sleep(WAIT_TIMEOUT);
+    let mut growth = context.replica.journal_store().watch();
+    let mut timeout = context.env.clock.sleep(WAIT_TIMEOUT);
     loop {
         growth.borrow_and_update();
-        let (history, work) = (context.replica.history().clone(), work.clone());
-        let missing = match context.on_thread("journal", move || work(&history)).await? {
-            Err(missing @ JournalError::NotYet(_)) => missing,
+        let (journal, work) = (context.replica.journal_store().clone(), work.clone());
+        let missing = match context.on_thread("journal", move || work(&journal)).await? {
+            Err(missing @ JournalError::Behind(_)) => missing,
             found => return Ok(found?),
         };
         tokio::select! {
@@ -68,15 +68,15 @@ pub async fn read<R: Send + 'static>(
 /// # Errors
 /// Same as [`read`].
 pub async fn wait_for(context: &Context, stream: u64, number: u64) -> Result<(), RequestError> {
-    read(context, move |history| each_record(history, stream, number.max(1)..=number, drop)).await
+    read(context, move |journal| for_each_record(journal, stream, number.max(1)..=number, drop)).await
 }
 
 /// Calls `each` for the records of `stream` in `numbers`, in ascending order. Blocks.
 ///
 /// # Errors
 /// [`JournalError`] if a record is missing or unreadable. `each` may already have been called for earlier records.
-pub fn each_record(
-    history: &History,
+pub fn for_each_record(
+    journal: &JournalStore,
     stream: u64,
     numbers: RangeInclusive<u64>,
     mut each: impl FnMut(JournalRecord),
@@ -84,10 +84,10 @@ pub fn each_record(
     let (mut next, last) = numbers.into_inner();
     while next <= last {
         let wanted = CHUNK_RECORDS.min(last - next + 1);
-        let part = history.stream_part(stream, next, wanted as usize);
+        let part = journal.stream_part(stream, next, wanted as usize);
         let records = part.map_err(|error| JournalError::Unreadable(error.to_string()))?.records;
         if (records.len() as u64) < wanted {
-            return Err(JournalError::NotYet(next + records.len() as u64));
+            return Err(JournalError::Behind(next + records.len() as u64));
         }
         records.into_iter().for_each(&mut each);
         next += wanted;
@@ -98,14 +98,14 @@ pub fn each_record(
 /// Calls `each` with the log time and contents of a counterparty's clearing entries in `numbers`. Blocks.
 ///
 /// # Errors
-/// Same as [`each_record`].
-pub fn each_line(
-    history: &History,
+/// Same as [`for_each_record`].
+pub fn for_each_entry(
+    journal: &JournalStore,
     counterparty: &Counterparty,
     numbers: RangeInclusive<u64>,
-    mut each: impl FnMut(LogTime, ClearingLine),
+    mut each: impl FnMut(LogTime, ClearingEntry),
 ) -> Result<(), JournalError> {
-    each_record(history, counterparty.key().0, numbers, |record| {
+    for_each_record(journal, counterparty.key().0, numbers, |record| {
         if let JournalBody::Cleared(line) = record.body {
             each(record.at, *line);
         }
@@ -115,13 +115,13 @@ pub fn each_line(
 /// Calls `each` with the log time and contents of the CDRs in `numbers`. Blocks.
 ///
 /// # Errors
-/// Same as [`each_record`].
-pub fn each_cdr(
-    history: &History,
+/// Same as [`for_each_record`].
+pub fn for_each_cdr(
+    journal: &JournalStore,
     numbers: RangeInclusive<u64>,
     mut each: impl FnMut(LogTime, Cdr),
 ) -> Result<(), JournalError> {
-    each_record(history, CDRS, numbers, |record| {
+    for_each_record(journal, CDRS, numbers, |record| {
         if let JournalBody::Charged(cdr) = record.body {
             each(record.at, *cdr);
         }
@@ -131,41 +131,41 @@ pub fn each_cdr(
 /// Returns the header of a closed CDR file, regardless of its age. Blocks.
 ///
 /// # Errors
-/// Same as [`each_record`].
-pub fn cdr_file(history: &History, number: u64) -> Result<CdrFile, JournalError> {
+/// Same as [`for_each_record`].
+pub fn cdr_file(journal: &JournalStore, number: u64) -> Result<CdrFile, JournalError> {
     let mut found = None;
-    each_record(history, CDR_FILES, number..=number, |record| {
+    for_each_record(journal, CDR_FILES, number..=number, |record| {
         if let JournalBody::CdrFileClosed(file) = record.body {
             found = Some(*file);
         }
     })?;
-    found.ok_or(JournalError::NotYet(number))
+    found.ok_or(JournalError::Behind(number))
 }
 
 /// Returns the range, within `1..=last`, of the records of `stream` written on `days`. The range may be empty. Uses
 /// binary search, because a stream is ordered by log time. Blocks.
 ///
 /// # Errors
-/// Same as [`each_record`].
+/// Same as [`for_each_record`].
 pub fn numbers_of_days(
-    history: &History,
+    journal: &JournalStore,
     stream: u64,
     last: u64,
     days: &RangeInclusive<BusinessDay>,
 ) -> Result<RangeInclusive<u64>, JournalError> {
-    let first_from = |time| first_number_from(history, stream, last, time);
+    let first_from = |time| first_number_from(journal, stream, last, time);
     Ok(first_from(days.start().start())?..=first_from(days.end().next().start())? - 1)
 }
 
 /// Returns the number of the first record of `stream` at or after `time`, or `last + 1` if there is none. Blocks.
 ///
 /// # Errors
-/// Same as [`each_record`].
-pub fn first_number_from(history: &History, stream: u64, last: u64, time: LogTime) -> Result<u64, JournalError> {
+/// Same as [`for_each_record`].
+pub fn first_number_from(journal: &JournalStore, stream: u64, last: u64, time: LogTime) -> Result<u64, JournalError> {
     let (mut low, mut high) = (1, last + 1);
     while low < high {
         let middle = low + (high - low) / 2;
-        each_record(history, stream, middle..=middle, |record| {
+        for_each_record(journal, stream, middle..=middle, |record| {
             (low, high) = if record.at < time { (middle + 1, high) } else { (low, middle) };
         })?;
     }
@@ -174,19 +174,19 @@ pub fn first_number_from(history: &History, stream: u64, last: u64, time: LogTim
 
 /// Returns the number of a counterparty's last clearing entry, or 0 if it has none.
 #[must_use]
-pub fn last_line(state: &State, counterparty: &Counterparty) -> u64 {
-    state.party(counterparty).map_or(0, |party| party.last_line)
+pub fn last_entry(state: &State, counterparty: &Counterparty) -> u64 {
+    state.party(counterparty).map_or(0, |party| party.last_entry)
 }
 
 /// An async reader that returns a counterparty's clearing entries in chunks.
-pub struct Lines {
+pub struct EntryReader {
     pub(super) context: Context,
     counterparty: Counterparty,
     numbers: RangeInclusive<u64>,
     days: Option<RangeInclusive<BusinessDay>>,
 }
 
-impl Lines {
+impl EntryReader {
     /// Creates a reader for the entries in `numbers`.
     #[must_use]
     pub fn numbered(context: &Context, counterparty: &Counterparty, numbers: RangeInclusive<u64>) -> Self {
@@ -202,7 +202,7 @@ impl Lines {
         counterparty: &Counterparty,
         days: RangeInclusive<BusinessDay>,
     ) -> Result<Self, RequestError> {
-        let (stream, last) = (counterparty.key().0, context.replica.read(|state| last_line(state, counterparty)));
+        let (stream, last) = (counterparty.key().0, context.replica.read(|state| last_entry(state, counterparty)));
         let mut written_on = days.clone();
         let mut earliest = u64::MAX;
         if let Counterparty::Province(peer) = *counterparty {
@@ -211,11 +211,11 @@ impl Lines {
             context.replica.read(|state| {
                 written_on = BusinessDay(days.start().0.saturating_sub(1))..=state.open_day();
                 let known =
-                    state.pair_days().filter(|(of, day, sums)| *of == peer && days.contains(day) && sums.lines.0 > 0);
-                earliest = known.map(|(.., sums)| sums.lines.0).min().unwrap_or(u64::MAX);
+                    state.pair_days().filter(|(of, day, sums)| *of == peer && days.contains(day) && sums.entries.0 > 0);
+                earliest = known.map(|(.., sums)| sums.entries.0).min().unwrap_or(u64::MAX);
             });
         }
-        let numbers = read(context, move |history| numbers_of_days(history, stream, last, &written_on)).await?;
+        let numbers = read(context, move |journal| numbers_of_days(journal, stream, last, &written_on)).await?;
         Ok(Self {
             days: Some(days),
             ..Self::numbered(context, counterparty, earliest.min(*numbers.start())..=*numbers.end())
@@ -226,15 +226,15 @@ impl Lines {
     ///
     /// # Errors
     /// Same as [`read`].
-    pub async fn next_part(&mut self) -> Result<Option<Vec<(LogTime, ClearingLine)>>, RequestError> {
+    pub async fn next_part(&mut self) -> Result<Option<Vec<(LogTime, ClearingEntry)>>, RequestError> {
         if self.numbers.is_empty() {
             return Ok(None);
         }
         let (first, end) = (*self.numbers.start(), *self.numbers.end());
         let (last, counterparty) = (end.min(first + CHUNK_RECORDS - 1), self.counterparty.clone());
-        let mut lines = read(&self.context, move |history| {
+        let mut lines = read(&self.context, move |journal| {
             let mut lines = Vec::new();
-            each_line(history, &counterparty, first..=last, |at, line| lines.push((at, line))).map(|()| lines)
+            for_each_entry(journal, &counterparty, first..=last, |at, line| lines.push((at, line))).map(|()| lines)
         })
         .await?;
         lines.retain(|(_, line)| self.days.as_ref().is_none_or(|days| days.contains(&line.day)));
@@ -243,7 +243,7 @@ impl Lines {
     }
 }
 
-impl std::fmt::Debug for Lines {
+impl std::fmt::Debug for EntryReader {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Lines").field("numbers", &self.numbers).finish_non_exhaustive()
     }

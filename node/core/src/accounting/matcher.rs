@@ -8,21 +8,21 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use mpss_cluster::History;
-use mpss_cluster::papers::PaperReader;
+use mpss_cluster::JournalStore;
+use mpss_cluster::blobs::BlobReader;
 use mpss_domain::accounting::reconciliation::matching::Matcher;
 use mpss_domain::accounting::reconciliation::their_line::TheirLine;
-use mpss_domain::accounting::reconciliation::{Run, line_set::LineSet};
+use mpss_domain::accounting::reconciliation::{Run, entry_set::EntrySet};
 use mpss_domain::base::ids::RunId;
 use mpss_domain::command::RecordMatch;
-use mpss_domain::{State, Verb};
-use mpss_formats::{Bounds, Expected};
+use mpss_domain::{Command, State};
+use mpss_formats::{FileExpectations, FileLimits};
 use parking_lot::Mutex;
 use ractor::ActorProcessingErr;
 
-use super::desk::{Phase, Progress};
+use super::local_state::{Phase, Progress};
 use super::worker::{Changes, RETRY};
-use super::{journal, take};
+use super::{import, journal};
 use crate::accounting::journal::JournalError;
 use crate::actors::backoff::Backoff;
 use crate::actors::leadership::LeadershipTerm;
@@ -38,13 +38,13 @@ const PROGRESS_INTERVAL: u64 = 64;
 /// Retry state of a failed pass of a run.
 struct Failure {
     pass: u32,
-    times: u32,
+    attempts: u32,
     retry_at: Duration,
 }
 
-pub(super) async fn match_on(context: Context, term: LeadershipTerm) {
-    let (clock, mut changes) = (&context.seams.clock, Changes::of(&context));
-    let (random, mut failed) = (context.seams.random.fork("matcher"), BTreeMap::<RunId, Failure>::new());
+pub(super) async fn run_matcher(context: Context, term: LeadershipTerm) {
+    let (clock, mut changes) = (&context.env.clock, Changes::of(&context));
+    let (random, mut failed) = (context.env.random.fork("matcher"), BTreeMap::<RunId, Failure>::new());
     let mut last = None;
     loop {
         let now = clock.monotonic();
@@ -69,10 +69,12 @@ pub(super) async fn match_on(context: Context, term: LeadershipTerm) {
                     failed.remove(&run);
                     continue;
                 };
-                let times = failed.get(&run).map_or(1, |known| known.times + 1);
-                tracing::warn!(%run, %error, times, "matching of a run failed; retrying");
-                failed
-                    .insert(run, Failure { pass, times, retry_at: clock.monotonic() + BACKOFF.pause(times, &*random) });
+                let attempts = failed.get(&run).map_or(1, |known| known.attempts + 1);
+                tracing::warn!(%run, %error, attempts, "matching of a run failed; retrying");
+                failed.insert(
+                    run,
+                    Failure { pass, attempts, retry_at: clock.monotonic() + BACKOFF.delay(attempts, &*random) },
+                );
             }
         }
     }
@@ -82,21 +84,21 @@ async fn match_run(context: &Context, term: &LeadershipTerm, id: RunId) -> Resul
     // Linearizable, to include everything that an earlier leader recorded for the run.
     let state = context.replica.read_linearizable(State::clone).await?;
     let Some(run) = state.run(id).filter(|run| state.is_to_match(run)).cloned() else { return Ok(()) };
-    let meter = context.desk.begin(id);
-    let blob = context.replica.papers().open(run.file().ok_or("the run has no file")?.sha256).await?;
-    journal::wait_for(context, run.counterparty.key().0, journal::last_line(&state, &run.counterparty)).await?;
+    let meter = context.accounting.begin(id);
+    let blob = context.replica.blobs().open(run.file().ok_or("the run has no file")?.sha256).await?;
+    journal::wait_for(context, run.counterparty.key().0, journal::last_entry(&state, &run.counterparty)).await?;
 
     let index = state.index();
     // Cold rows that the counterparty's lines refer to are looked up in the journal, so it must be up to date.
-    journal::read(context, move |history| (history.cursor() >= index).then_some(()).ok_or(JournalError::NotYet(index)))
+    journal::read(context, move |journal| (journal.cursor() >= index).then_some(()).ok_or(JournalError::Behind(index)))
         .await?;
-    let (history, reporter) = (context.replica.history().clone(), Meter(Arc::downgrade(&meter)));
-    let work = context.seams.spawner.long_work("matching", move || result_of(&state, &run, &history, blob, &reporter));
+    let (journal, reporter) = (context.replica.journal_store().clone(), Meter(Arc::downgrade(&meter)));
+    let work = context.env.spawner.long_work("matching", move || result_of(&state, &run, &journal, blob, &reporter));
     let parts = work.await.ok_or("matching was interrupted")??;
     let of = parts.len() as u64;
     for (done, part) in (0..).zip(parts) {
         meter.lock().1 = Progress { phase: Phase::Recording, done, of };
-        let reply = accepted(term.record(Verb::RecordMatch(Box::new(part))).await?)?;
+        let reply = accepted(term.record(Command::RecordMatch(Box::new(part))).await?)?;
         term.after(&reply, |_| ()).await?;
     }
     Ok(())
@@ -120,7 +122,7 @@ impl Meter {
 }
 
 /// A blob reader that fails once the leader's term has ended.
-struct CancellableReader<'a>(PaperReader, &'a Meter);
+struct CancellableReader<'a>(BlobReader, &'a Meter);
 
 impl Read for CancellableReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
@@ -139,32 +141,32 @@ impl Seek for CancellableReader<'_> {
 fn result_of(
     state: &State,
     run: &Run,
-    history: &History,
-    blob: PaperReader,
+    journal: &JournalStore,
+    blob: BlobReader,
     meter: &Meter,
 ) -> Result<Vec<RecordMatch>, ActorProcessingErr> {
     let (mut matcher, party) = (Matcher::new(state, run), &run.counterparty);
-    let last = journal::last_line(state, party);
+    let last = journal::last_entry(state, party);
     let of_days =
-        matcher.days().map(|days| journal::numbers_of_days(history, party.key().0, last, &days)).transpose()?;
+        matcher.days().map(|days| journal::numbers_of_days(journal, party.key().0, last, &days)).transpose()?;
     let of_days = of_days.filter(|numbers| !numbers.is_empty()).map(std::ops::RangeInclusive::into_inner);
-    let ours = LineSet::of_ranges(matcher.earlier_lines().ranges().iter().copied().chain(of_days));
+    let ours = EntrySet::of_ranges(matcher.earlier_entries().ranges().iter().copied().chain(of_days));
     let (mut done, of) = (0, ours.ranges().iter().map(|(first, last)| last - first + 1).sum());
     for (first, last) in ours.ranges() {
-        journal::each_line(history, party, *first..=*last, |at, line| {
-            matcher.our_line(at, &line);
+        journal::for_each_entry(journal, party, *first..=*last, |at, line| {
+            matcher.our_entry(at, &line);
             done += 1;
             meter.report(Phase::Reading, done, of);
         })?;
     }
 
     let file = run.file().ok_or("the run has no file")?;
-    let layout = take::layout_of(state, file.layout, file.layout_version)
+    let layout = import::layout_of(state, file.layout, file.layout_version)
         .ok_or("this binary does not support the file's layout")?;
-    let expected = Expected { counterparty: &party.to_string(), day: run.day, last_closing_fen: None };
+    let expected = FileExpectations { counterparty: &party.to_string(), day: run.day, last_closing_fen: None };
     let mut done = 0;
     // Use the widest limits: the node that imported the file may have different settings.
-    mpss_formats::read(&layout, CancellableReader(blob, meter), &expected, Bounds::default(), |line| {
+    mpss_formats::read(&layout, CancellableReader(blob, meter), &expected, FileLimits::default(), |line| {
         let unreadable = line.unreadable.map(|fault| format!("{}: {}", fault.column, fault.reason));
         matcher.their_line(&TheirLine {
             number: line.number,
@@ -174,7 +176,7 @@ fn result_of(
             time: line.time,
             amount_fen: line.amount_fen,
             fee_fen: line.fee_fen,
-            status: line.status.word(),
+            status: line.status.name(),
             day: line.day,
             party: line.party,
             unreadable: unreadable.as_deref(),
@@ -184,9 +186,9 @@ fn result_of(
     })?;
     // A file for the wrong day can refer to 100,000 cold rows, so check for cancellation after each.
     let mut with_cold_rows = state.clone();
-    for unknown_id in matcher.strangers() {
+    for unknown_id in matcher.unmatched_ids() {
         meter.check_not_cancelled()?;
-        with_cold_rows = with_cold_rows.with_cold_rows(&[unknown_id], history)?;
+        with_cold_rows = with_cold_rows.with_cold_rows(&[unknown_id], journal)?;
     }
-    Ok(matcher.seeing(&with_cold_rows).finish())
+    Ok(matcher.with_state(&with_cold_rows).finish())
 }

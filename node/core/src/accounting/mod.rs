@@ -12,29 +12,30 @@ use crate::context::Context;
 use crate::supervision::Child;
 
 pub mod alarms;
+mod blobs;
 pub mod cdr_files;
 pub mod close;
-pub mod desk;
+pub mod csv_writer;
 pub mod differences;
+pub mod import;
 pub mod inbox;
 pub mod journal;
+pub mod local_state;
 mod matcher;
-mod papers;
 pub mod payout_files;
 pub mod reports;
-pub mod sheet;
 pub mod statements;
-pub mod take;
 pub(crate) mod worker;
 
 /// Returns the workers that run on every replica.
 pub(crate) fn replica_workers(context: &Context) -> Vec<Child> {
-    let mut all = vec![worker("blob sync", context, papers::keep), worker("alarm watcher", context, alarms::watch)];
+    let mut all =
+        vec![worker("blob sync", context, blobs::run_blob_sync), worker("alarm watcher", context, alarms::watch)];
     if !context.province.is_national() {
-        all.push(worker("CDR writer", context, cdr_files::folder::write_on));
+        all.push(worker("CDR writer", context, cdr_files::writer::run_writer));
     }
     if !context.settings.accounting.inbox.is_empty() {
-        all.push(worker("inbox", context, inbox::take_on));
+        all.push(worker("inbox", context, inbox::run_importer));
     }
     all
 }
@@ -43,12 +44,12 @@ pub(crate) fn replica_workers(context: &Context) -> Vec<Child> {
 pub(crate) fn leader_workers(context: &Context, term: &LeadershipTerm) -> Vec<Child> {
     let [matching, recording, pushing, closing] = [term.clone(), term.clone(), term.clone(), term.clone()];
     let mut all = vec![
-        worker("matcher", context, move |context| matcher::match_on(context, matching.clone())),
-        worker("CDR digests", context, move |context| cdr_files::leader::record_on(context, recording.clone())),
+        worker("matcher", context, move |context| matcher::run_matcher(context, matching.clone())),
+        worker("CDR digests", context, move |context| cdr_files::leader::run_recorder(context, recording.clone())),
         worker("closer", context, move |context| close::close_days(context, closing.clone())),
     ];
     if !context.settings.accounting.cdr_push_url.is_empty() {
-        all.push(worker("CDR push", context, move |context| cdr_files::leader::push_on(context, pushing.clone())));
+        all.push(worker("CDR push", context, move |context| cdr_files::leader::run_pusher(context, pushing.clone())));
     }
     all
 }

@@ -3,7 +3,7 @@
 
 use mpss_domain::accounting::settlement::{PayoutFile, PayoutFormat};
 use mpss_domain::command::RecordPayoutFile;
-use mpss_domain::{PayoutFileId, Refusal, State, Verb};
+use mpss_domain::{Command, PayoutFileId, Refusal, State};
 use mpss_formats::payout::{self, Account, Batch, Payout};
 use sha2::{Digest, Sha256};
 
@@ -24,8 +24,8 @@ pub async fn render(context: &Context, state: &State, id: PayoutFileId) -> Resul
         return Ok(bytes);
     }
     // The digest is proposed by the node itself, not on behalf of the caller.
-    let record = Verb::RecordPayoutFile(RecordPayoutFile { file: id, sha256 });
-    let reply = context.propose(&CallerRequest::without_id(Caller::ANYBODY), record).await;
+    let record = Command::RecordPayoutFile(RecordPayoutFile { file: id, sha256 });
+    let reply = context.propose(&CallerRequest::without_id(Caller::ANONYMOUS), record).await;
     let reply = accepted(reply.map_err(|error| RequestError::Unavailable(error.to_string()))?)?;
     if context.replica.read_at(reply.index, |state| state.payout_file(id)?.sha256).await? != Some(sha256) {
         return Err(RequestError::Unavailable(format!(
@@ -42,7 +42,7 @@ fn encode(context: &Context, state: &State, file: &PayoutFile) -> Result<Vec<u8>
         let payout = state.payout(*reference).ok_or_else(not_found)?;
         let row = state.settlement(payout.settlement).ok_or_else(not_found)?;
         let (holder, account) = state.payout_account(&row.counterparty, payout.account).ok_or_else(not_found)?;
-        let number = context.pins.as_ref().and_then(|safe| safe.open_bank_account(holder, &account.number).ok());
+        let number = context.pins.as_ref().and_then(|safe| safe.decrypt_bank_account(holder, &account.number).ok());
         let number = number.ok_or_else(|| {
             RequestError::Unavailable(format!(
                 "this node's vault.key cannot decrypt the payout account of {}",
@@ -60,7 +60,7 @@ fn encode(context: &Context, state: &State, file: &PayoutFile) -> Result<Vec<u8>
     });
     let batch = Batch {
         id: &file.id.to_string(),
-        made_at: file.at,
+        created_at: file.at,
         pay_on: file.at.business_day(),
         from: Account { name: &file.from.name, bank: &file.from.bank, number: &file.from.number },
         payouts: &payouts.collect::<Vec<_>>(),

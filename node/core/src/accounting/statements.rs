@@ -7,13 +7,13 @@ use std::ops::RangeInclusive;
 
 use futures::StreamExt as _;
 use mpss_domain::accounting::Counterparty;
-use mpss_domain::accounting::lines::{ClearingLine, Detail, LineKind};
+use mpss_domain::accounting::clearing::{ClearingEntry, ClearingKind, Detail};
 use mpss_domain::accounting::settlement::{Settlement, SettlementKind, SettlementStatus};
-use mpss_domain::cold::Name;
+use mpss_domain::cold::ColdRef;
 use mpss_domain::{BusinessDay, LogTime, Money, OrderId, ProductId, SettlementId, State};
 
-use super::journal::{self, Lines};
-use super::sheet::{Download, EMPTY, Field, Sheet, fen, maybe, named, own, time};
+use super::csv_writer::{CsvWriter, Download, EMPTY, Field, fen, optional, time, trusted, untrusted};
+use super::journal::{self, EntryReader};
 use crate::context::Context;
 use crate::request_error::RequestError;
 
@@ -24,7 +24,7 @@ const COLUMNS: &str =
 #[derive(Debug, Clone)]
 pub struct Statement {
     state: State,
-    with: Counterparty,
+    counterparty: Counterparty,
     /// Numbers of the statement's clearing entries.
     numbers: RangeInclusive<u64>,
     last_day: BusinessDay,
@@ -37,7 +37,7 @@ pub struct Statement {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StatementRow {
     /// The clearing entry.
-    pub line: ClearingLine,
+    pub entry: ClearingEntry,
     /// Log time of the entry.
     pub at: LogTime,
     /// The order that the entry sells, reverses, refunds or shares.
@@ -56,7 +56,7 @@ impl Statement {
     /// Returns the statement of a settlement.
     #[must_use]
     pub fn of_settlement(state: &State, row: &Settlement) -> Self {
-        let (first, last) = row.sums.lines;
+        let (first, last) = row.sums.entries;
         Self::new(state, &row.counterparty, first.max(1)..=last, row.upto_day, Some(row))
     }
 
@@ -70,9 +70,9 @@ impl Statement {
         with: &Counterparty,
         day: BusinessDay,
     ) -> Result<Self, RequestError> {
-        let (stream, last) = (with.key().0, journal::last_line(state, with));
+        let (stream, last) = (with.key().0, journal::last_entry(state, with));
         let numbers =
-            journal::read(context, move |history| journal::numbers_of_days(history, stream, last, &(day..=day)))
+            journal::read(context, move |journal| journal::numbers_of_days(journal, stream, last, &(day..=day)))
                 .await?;
         Ok(Self::new(state, with, numbers, day, None))
     }
@@ -92,7 +92,7 @@ impl Statement {
         Self {
             periods: periods.map(|row| (row.upto_day, row.from_day, row.id)).collect(),
             state: state.clone(),
-            with: with.clone(),
+            counterparty: with.clone(),
             numbers,
             last_day,
             settlement: settlement.cloned(),
@@ -101,7 +101,7 @@ impl Statement {
 
     /// Returns the number of clearing entries.
     #[must_use]
-    pub fn lines(&self) -> u64 {
+    pub fn entries(&self) -> u64 {
         (self.numbers.end() + 1).saturating_sub(*self.numbers.start())
     }
 
@@ -112,7 +112,7 @@ impl Statement {
     pub async fn rows(&self, context: &Context, skip: u64, limit: usize) -> Result<Vec<StatementRow>, RequestError> {
         let first = self.numbers.start().saturating_add(skip);
         let last = (first - 1).saturating_add(limit as u64).min(*self.numbers.end());
-        let (mut lines, mut rows) = (Lines::numbered(context, &self.with, first..=last), Vec::new());
+        let (mut lines, mut rows) = (EntryReader::numbered(context, &self.counterparty, first..=last), Vec::new());
         while let Some(part) = lines.next_part().await? {
             rows.extend(self.rows_of(context, part).await?);
         }
@@ -122,9 +122,9 @@ impl Statement {
     async fn rows_of(
         &self,
         context: &Context,
-        lines: Vec<(LogTime, ClearingLine)>,
+        lines: Vec<(LogTime, ClearingEntry)>,
     ) -> Result<Vec<StatementRow>, RequestError> {
-        let renamed: Vec<Name> = lines.iter().filter_map(|(_, line)| self.cold_and_renamed(line)).collect();
+        let renamed: Vec<ColdRef> = lines.iter().filter_map(|(_, line)| self.cold_and_renamed(line)).collect();
         let with_orders = match renamed.is_empty() {
             true => None,
             false => Some(context.replica.with_cold_rows(&self.state, renamed).await?),
@@ -134,26 +134,26 @@ impl Statement {
     }
 
     /// Returns the entry's order if it may be cold and its product was renamed. Only the order has the title as sold.
-    fn cold_and_renamed(&self, line: &ClearingLine) -> Option<Name> {
+    fn cold_and_renamed(&self, line: &ClearingEntry) -> Option<ColdRef> {
         let Detail::Order { order, product, .. } = line.detail else { return None };
         let product = self.state.product(product)?;
         let is_renamed = product.versions.iter().any(|terms| terms.title != product.terms().title);
         Some(order.into()).filter(|name| is_renamed && self.state.may_be_cold(*name))
     }
 
-    fn row(&self, state: &State, at: LogTime, line: ClearingLine) -> StatementRow {
-        let signed = line.kind.signed(line.amount - line.fee);
-        let net = (!line.kind.is_of_pool()).then_some(if self.with.is_seller() { signed } else { -signed });
-        let Detail::Order { order, product, sold_on } = line.detail else {
-            return StatementRow { line, at, order: None, product: None, title: String::new(), earlier: None, net };
+    fn row(&self, state: &State, at: LogTime, entry: ClearingEntry) -> StatementRow {
+        let signed = entry.kind.signed(entry.amount - entry.fee);
+        let net = (!entry.kind.is_of_pool()).then_some(if self.counterparty.is_seller() { signed } else { -signed });
+        let Detail::Order { order, product, sold_on } = entry.detail else {
+            return StatementRow { entry, at, order: None, product: None, title: String::new(), earlier: None, net };
         };
         let as_sold = state.order(order).and_then(|order| state.terms_of(order));
         let terms = as_sold.or_else(|| self.state.product(product).map(|product| product.terms()));
         let period = self.periods.get(self.periods.partition_point(|(upto, ..)| *upto < sold_on));
         let earlier =
-            period.filter(|(upto, from, _)| line.kind != LineKind::Sale && *from <= sold_on && *upto < line.day);
+            period.filter(|(upto, from, _)| entry.kind != ClearingKind::Sale && *from <= sold_on && *upto < entry.day);
         StatementRow {
-            line,
+            entry,
             at,
             order: Some(order),
             product: Some(product),
@@ -169,7 +169,7 @@ impl Statement {
     pub fn closing(&self) -> Vec<(&'static str, Money)> {
         let Some(row) = &self.settlement else { return Vec::new() };
         // An SP's fees are part of its entries. Other counterparties' fees come from their files.
-        let their_fees = if matches!(self.with, Counterparty::Sp(_)) { Money::ZERO } else { row.sums.fees };
+        let their_fees = if matches!(self.counterparty, Counterparty::Sp(_)) { Money::ZERO } else { row.sums.fees };
         let all = [
             ("their_fees", their_fees),
             ("carried_in", row.carried_in),
@@ -182,12 +182,13 @@ impl Statement {
     /// Exports as CSV. The last row, `total`, is the payout (negative if the counterparty pays), or a day's net amount.
     #[must_use]
     pub fn csv(self, context: &Context) -> Download {
-        let lines = Lines::numbered(context, &self.with, self.numbers.clone());
-        let writer = StatementWriter { statement: self, lines, sheet: Sheet::new(COLUMNS), rows: 0, net: Money::ZERO };
+        let entries = EntryReader::numbered(context, &self.counterparty, self.numbers.clone());
+        let writer =
+            StatementWriter { statement: self, entries, writer: CsvWriter::new(COLUMNS), rows: 0, net: Money::ZERO };
         futures::stream::try_unfold(Some(writer), |writer| async move {
             let Some(mut writer) = writer else { return Ok(None) };
             let has_more = writer.write_part().await?;
-            Ok(Some((writer.sheet.take(), has_more.then_some(writer))))
+            Ok(Some((writer.writer.take(), has_more.then_some(writer))))
         })
         .boxed()
     }
@@ -196,8 +197,8 @@ impl Statement {
 /// A statement file being generated.
 struct StatementWriter {
     statement: Statement,
-    lines: Lines,
-    sheet: Sheet,
+    entries: EntryReader,
+    writer: CsvWriter,
     rows: u64,
     net: Money,
 }
@@ -205,7 +206,7 @@ struct StatementWriter {
 impl StatementWriter {
     /// Writes one chunk. Returns `false` after the last.
     async fn write_part(&mut self) -> Result<bool, RequestError> {
-        let Some(part) = self.lines.next_part().await? else {
+        let Some(part) = self.entries.next_part().await? else {
             for (kind, net) in self.statement.closing() {
                 self.write_sum(kind, net);
             }
@@ -213,21 +214,21 @@ impl StatementWriter {
             self.write_sum("total", settlement.map_or(self.net, |row| row.payout - row.expected));
             return Ok(false);
         };
-        for row in self.statement.rows_of(&self.lines.context, part).await? {
-            let StatementRow { line, at, order, product, title, earlier, net } = row;
+        for row in self.statement.rows_of(&self.entries.context, part).await? {
+            let StatementRow { entry, at, order, product, title, earlier, net } = row;
             self.net += net.unwrap_or_default();
             self.write([
-                own(line.kind.name()),
-                maybe(line.ours),
-                maybe(order),
-                maybe(product),
-                named(&title),
+                trusted(entry.kind.name()),
+                optional(entry.ours),
+                optional(order),
+                optional(product),
+                untrusted(&title),
                 time(at),
-                own(line.day),
-                maybe(earlier),
-                own(if net.is_some() { "yes" } else { "no" }),
-                fen(line.amount),
-                fen(line.fee),
+                trusted(entry.day),
+                optional(earlier),
+                trusted(if net.is_some() { "yes" } else { "no" }),
+                fen(entry.amount),
+                fen(entry.fee),
                 fen(net.unwrap_or_default()),
             ]);
         }
@@ -235,11 +236,11 @@ impl StatementWriter {
     }
 
     fn write_sum(&mut self, kind: &str, net: Money) {
-        let Statement { settlement, with, last_day, .. } = &self.statement;
-        let id = settlement.as_ref().map_or_else(|| own(with), |row| own(row.id));
-        let day = own(last_day);
+        let Statement { settlement, counterparty, last_day, .. } = &self.statement;
+        let id = settlement.as_ref().map_or_else(|| trusted(counterparty), |row| trusted(row.id));
+        let day = trusted(last_day);
         self.write([
-            own(kind),
+            trusted(kind),
             id,
             EMPTY,
             EMPTY,
@@ -247,15 +248,15 @@ impl StatementWriter {
             EMPTY,
             day,
             EMPTY,
-            own("yes"),
+            trusted("yes"),
             fen(net.abs()),
-            own(0),
+            trusted(0),
             fen(net),
         ]);
     }
 
     fn write(&mut self, fields: [Field; 12]) {
         self.rows += 1;
-        self.sheet.row(&std::iter::once(own(self.rows)).chain(fields).collect::<Vec<_>>());
+        self.writer.row(&std::iter::once(trusted(self.rows)).chain(fields).collect::<Vec<_>>());
     }
 }

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_cluster::ReplicaStatus;
-use mpss_runtime::{BoxFuture, Clock, Seams};
+use mpss_runtime::{BoxFuture, Clock, Env};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::watch;
 
-use crate::actors::tasks::{Report, Task};
+use crate::actors::tasks::{CompletionGuard, Task};
 use crate::context::Context;
 use crate::supervision::Child;
 
@@ -23,19 +23,19 @@ pub(crate) struct Worker;
 impl Actor for Worker {
     type Msg = ();
     type State = Task;
-    type Arguments = (Seams, &'static str, BoxFuture<'static, ()>);
+    type Arguments = (Env, &'static str, BoxFuture<'static, ()>);
 
     async fn pre_start(
         &self,
         myself: ActorRef<()>,
-        (seams, name, work): Self::Arguments,
+        (env, name, work): Self::Arguments,
     ) -> Result<Task, ActorProcessingErr> {
-        let report = Report::new(myself, ());
+        let report = CompletionGuard::new(myself, ());
         let reported = async move {
             let _report = report;
             work.await;
         };
-        Ok(Task::start(&seams, name, Box::pin(reported)))
+        Ok(Task::start(&env, name, Box::pin(reported)))
     }
 
     async fn handle(&self, _: ActorRef<()>, (): (), _: &mut Task) -> Result<(), ActorProcessingErr> {
@@ -52,7 +52,7 @@ pub(crate) fn worker<F: Future<Output = ()> + Send + 'static>(
     let context = context.clone();
     Child::new(name, move || {
         let work: BoxFuture<'static, ()> = Box::pin(work(context.clone()));
-        (Worker, (context.seams.clone(), name, work))
+        (Worker, (context.env.clone(), name, work))
     })
 }
 
@@ -68,7 +68,7 @@ impl Changes {
     pub(crate) fn of(context: &Context) -> Self {
         let status = context.replica.watch();
         let applied = status.borrow().applied;
-        Self { status, applied, clock: context.seams.clock.clone() }
+        Self { status, applied, clock: context.env.clock.clone() }
     }
 
     /// Waits until an entry has been applied since the last call.

@@ -13,7 +13,7 @@ pub(crate) struct Backoff {
 
 impl Backoff {
     /// Returns the delay after `failures` consecutive failures: a random 50 to 100 % of the capped exponential delay.
-    pub(crate) fn pause(&self, failures: u32, random: &dyn Random) -> Duration {
+    pub(crate) fn delay(&self, failures: u32, random: &dyn Random) -> Duration {
         let doubled = self.min.saturating_mul(2_u32.saturating_pow(failures.saturating_sub(1)));
         let capped = doubled.min(self.max).max(self.min);
         let half_ms = u64::try_from(capped.as_millis() / 2).unwrap_or(u64::MAX);
@@ -32,9 +32,9 @@ mod tests {
         let backoff = Backoff { min: Duration::from_millis(100), max: Duration::from_secs(5) };
         for (failures, longest_ms) in [(0, 100), (1, 100), (2, 200), (4, 800), (7, 5_000), (u32::MAX, 5_000)] {
             for _ in 0..50 {
-                let pause = backoff.pause(failures, &OsRandom);
-                assert!(pause <= Duration::from_millis(longest_ms), "{failures}: {pause:?}");
-                assert!(pause >= Duration::from_millis(longest_ms / 2), "{failures}: {pause:?}");
+                let delay = backoff.delay(failures, &OsRandom);
+                assert!(delay <= Duration::from_millis(longest_ms), "{failures}: {delay:?}");
+                assert!(delay >= Duration::from_millis(longest_ms / 2), "{failures}: {delay:?}");
             }
         }
     }

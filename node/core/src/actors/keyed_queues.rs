@@ -6,7 +6,7 @@
 //! ```text
 //!  rows of state   1 2 3 4 5 6 7 8 9 …
 //!                    │cursor: all earlier rows have been assigned to their queues
-//!  queue           pending ─hand_out─▶ in_flight ─done─▶ removed
+//!  queue           pending ─take_batch─▶ in_flight ─done─▶ removed
 //!                  behind: this queue's rows from here to the cursor were skipped because it was full;
 //!                  they are read again when it is empty
 //! ```
@@ -101,7 +101,7 @@ impl<K: Ord + Copy> KeyedQueues<K> {
     }
 
     /// Marks up to `capacity` pending ids of a queue as in flight and returns them, oldest first.
-    pub(crate) fn hand_out(&mut self, key: K, capacity: usize) -> Vec<EffectId> {
+    pub(crate) fn take_batch(&mut self, key: K, capacity: usize) -> Vec<EffectId> {
         let Some(queue) = self.queues.get_mut(&key) else { return Vec::new() };
         let ids: Vec<_> = queue.pending.drain(..capacity.min(queue.pending.len())).collect();
         self.queued -= ids.len();
@@ -110,7 +110,7 @@ impl<K: Ord + Copy> KeyedQueues<K> {
     }
 
     /// Returns the number of effects of one queue that are in flight.
-    pub(crate) fn handed(&self, key: K) -> usize {
+    pub(crate) fn in_flight(&self, key: K) -> usize {
         self.queues.get(&key).map_or(0, |queue| queue.in_flight.len())
     }
 
@@ -124,7 +124,7 @@ impl<K: Ord + Copy> KeyedQueues<K> {
     }
 
     /// Rewinds a queue to its oldest unfinished row, after its consumer has died.
-    pub(crate) fn lost(&mut self, key: K) {
+    pub(crate) fn rewind(&mut self, key: K) {
         let Some(queue) = self.queues.get_mut(&key) else { return };
         let oldest = [queue.in_flight.first().copied(), queue.pending.front().copied(), queue.behind];
         queue.behind = oldest.into_iter().flatten().min();
@@ -141,7 +141,7 @@ impl<K: Ord + Copy> KeyedQueues<K> {
     }
 
     /// Removes a queue if it is empty.
-    pub(crate) fn forget(&mut self, key: K) {
+    pub(crate) fn remove_if_empty(&mut self, key: K) {
         if self.is_empty(key) {
             self.queues.remove(&key);
         }
@@ -160,7 +160,7 @@ mod tests {
             if let Some(from) = queues.behind(key) {
                 queues.catch_up(key, after(rows, from));
             }
-            let ids = queues.hand_out(key, 2);
+            let ids = queues.take_batch(key, 2);
             if ids.is_empty() && queues.behind(key).is_none() {
                 return seen;
             }
@@ -196,10 +196,10 @@ mod tests {
         let mut queues = KeyedQueues { queue_max: 3, ..KeyedQueues::new() };
         let mut rows: BTreeMap<u64, char> = (1..=10).map(|id| (id, 'a')).collect();
         queues.read(after(&rows, queues.cursor()));
-        let in_flight = queues.hand_out('a', 2);
+        let in_flight = queues.take_batch('a', 2);
         assert_eq!(in_flight.len(), 2);
-        queues.lost('a');
-        assert_eq!(queues.handed('a'), 0);
+        queues.rewind('a');
+        assert_eq!(queues.in_flight('a'), 0);
         assert_eq!(drain(&mut queues, &mut rows, 'a'), (1..=10).collect::<Vec<_>>());
     }
 
@@ -208,15 +208,15 @@ mod tests {
         let mut queues = KeyedQueues { queue_max: 2, ..KeyedQueues::new() };
         let mut rows: BTreeMap<u64, char> = (1..=4).map(|id| (id, 'a')).collect();
         queues.read(after(&rows, queues.cursor()));
-        assert_eq!(queues.hand_out('a', 2), [EffectId(1), EffectId(2)]);
+        assert_eq!(queues.take_batch('a', 2), [EffectId(1), EffectId(2)]);
         let from = queues.behind('a').expect("two rows were skipped");
         queues.catch_up('a', after(&rows, from));
-        assert_eq!(queues.hand_out('a', 9), [EffectId(3), EffectId(4)]);
+        assert_eq!(queues.take_batch('a', 9), [EffectId(3), EffectId(4)]);
         rows.clear();
         queues.done('a', (1..=4).map(EffectId));
         assert_eq!(queues.behind('a'), None);
         assert!(queues.is_empty('a'));
-        queues.forget('a');
+        queues.remove_if_empty('a');
         assert!(queues.queues.is_empty());
     }
 }

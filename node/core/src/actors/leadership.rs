@@ -2,7 +2,7 @@
 //! they propose nothing after the term ends. The next leader finds the same rows and continues.
 
 use mpss_cluster::{ProposeError, ReadError, Replica, ReplicaStatus, Role};
-use mpss_domain::{Command, Reply, State};
+use mpss_domain::{CommandEnvelope, Reply, State};
 use tokio::sync::watch;
 
 /// One term of leadership of this replica. Cheap to clone.
@@ -15,10 +15,10 @@ pub(crate) struct LeadershipTerm {
 
 /// An error recording a result. The effect may still be open, in which case it is retried.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum NotRecorded {
+pub(crate) enum RecordError {
     /// This replica is no longer the leader.
     #[error("this replica is no longer the leader")]
-    TermOver,
+    TermEnded,
     /// The proposal was rejected, or its outcome is unknown.
     #[error(transparent)]
     Propose(#[from] ProposeError),
@@ -35,7 +35,7 @@ impl LeadershipTerm {
     }
 
     /// Returns `true` while this replica, to its own knowledge, is still the leader in this term.
-    pub(crate) fn holds(&self) -> bool {
+    pub(crate) fn is_current(&self) -> bool {
         let status = self.status.borrow();
         status.role == Role::Leader && status.term == self.term
     }
@@ -46,15 +46,15 @@ impl LeadershipTerm {
     }
 
     /// Proposes a command, which must be idempotent.
-    pub(crate) async fn record(&self, command: impl Into<Command>) -> Result<Reply, NotRecorded> {
-        if !self.holds() {
-            return Err(NotRecorded::TermOver);
+    pub(crate) async fn record(&self, command: impl Into<CommandEnvelope>) -> Result<Reply, RecordError> {
+        if !self.is_current() {
+            return Err(RecordError::TermEnded);
         }
         Ok(self.replica.propose(command.into()).await?)
     }
 
     /// Reads the state once the entry of `reply` has been applied.
-    pub(crate) async fn after<R>(&self, reply: &Reply, query: impl FnOnce(&State) -> R) -> Result<R, NotRecorded> {
+    pub(crate) async fn after<R>(&self, reply: &Reply, query: impl FnOnce(&State) -> R) -> Result<R, RecordError> {
         Ok(self.replica.read_at(reply.index, query).await?)
     }
 }

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use mpss_runtime::{BoxFuture, Seams, TaskHandle};
+use mpss_runtime::{BoxFuture, Env, TaskHandle};
 use ractor::{ActorRef, Message};
 
 /// A task that is aborted on drop, and therefore with the actor state that owns it.
@@ -14,8 +14,8 @@ pub struct Task(TaskHandle);
 
 impl Task {
     /// Spawns `work`.
-    pub fn start(seams: &Seams, name: &'static str, work: BoxFuture<'static, ()>) -> Self {
-        Self(seams.spawner.spawn(name, work))
+    pub fn start(env: &Env, name: &'static str, work: BoxFuture<'static, ()>) -> Self {
+        Self(env.spawner.spawn(name, work))
     }
 }
 
@@ -26,24 +26,24 @@ impl Drop for Task {
 }
 
 /// A guard that sends a message on drop, so that a task reports its end however it terminates.
-pub(crate) struct Report<M: Message> {
+pub(crate) struct CompletionGuard<M: Message> {
     to: ActorRef<M>,
     message: Option<M>,
 }
 
-impl<M: Message> Report<M> {
-    /// Creates a guard that sends `otherwise` unless [`Report::say`] is called.
+impl<M: Message> CompletionGuard<M> {
+    /// Creates a guard that sends `otherwise` unless [`CompletionGuard::send`] is called.
     pub(crate) const fn new(to: ActorRef<M>, otherwise: M) -> Self {
         Self { to, message: Some(otherwise) }
     }
 
     /// Sends `message` now.
-    pub(crate) fn say(mut self, message: M) {
+    pub(crate) fn send(mut self, message: M) {
         self.message = Some(message);
     }
 }
 
-impl<M: Message> Drop for Report<M> {
+impl<M: Message> Drop for CompletionGuard<M> {
     fn drop(&mut self) {
         if let Some(message) = self.message.take() {
             // A stopped actor needs no report.
@@ -54,26 +54,26 @@ impl<M: Message> Drop for Report<M> {
 
 /// A one-shot timer for an actor. Setting it again can only make it fire earlier.
 #[derive(Debug, Default)]
-pub(crate) struct Alarm {
+pub(crate) struct Timer {
     set: Option<(Duration, Task)>,
 }
 
-impl Alarm {
+impl Timer {
     /// Sends `message` at `at`, unless the timer is already set to fire by then.
-    pub(crate) fn set<M: Message>(&mut self, seams: &Seams, at: Duration, to: &ActorRef<M>, message: M) {
+    pub(crate) fn set<M: Message>(&mut self, env: &Env, at: Duration, to: &ActorRef<M>, message: M) {
         if self.set.as_ref().is_some_and(|(set, _)| *set <= at) {
             return;
         }
-        let (sleep, to) = (seams.clock.sleep_until(at), to.clone());
+        let (sleep, to) = (env.clock.sleep_until(at), to.clone());
         let work = async move {
             sleep.await;
             let _ = to.send_message(message);
         };
-        self.set = Some((at, Task::start(seams, "alarm", Box::pin(work))));
+        self.set = Some((at, Task::start(env, "alarm", Box::pin(work))));
     }
 
     /// Clears the timer. Call this when its message arrives.
-    pub(crate) fn rang(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.set = None;
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use mpss_runtime::Seams;
+use mpss_runtime::Env;
 use ractor::{ActorRef, Message};
 use tokio::sync::watch;
 
@@ -19,7 +19,7 @@ pub(crate) struct Wakeup {
 impl Wakeup {
     /// Wakes `actor` now and after every change.
     pub(crate) fn subscribe<M: Message>(
-        seams: &Seams,
+        env: &Env,
         mut changes: watch::Receiver<u64>,
         actor: ActorRef<M>,
         message: impl Fn() -> M + Send + Sync + 'static,
@@ -38,12 +38,12 @@ impl Wakeup {
                 }
             }
         };
-        Self { pending, _task: Task::start(seams, "bell", Box::pin(work)) }
+        Self { pending, _task: Task::start(env, "bell", Box::pin(work)) }
     }
 
     /// Acknowledges the wake-up. Call this before reading the watched data, so that any later change wakes the actor
     /// again.
-    pub(crate) fn answered(&self) {
+    pub(crate) fn acknowledge(&self) {
         self.pending.store(false, Ordering::Release);
     }
 }

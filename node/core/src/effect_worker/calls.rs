@@ -9,12 +9,12 @@
 //! A call is logged as sent before transmission, so that the next leader knows that it may have taken effect.
 
 use mpss_domain::command;
-use mpss_domain::rails::call::{Answer, CallAnswer, Phase, Subject};
-use mpss_domain::{CallId, RailName, Reply, State, Verb};
+use mpss_domain::rails::call::{CallReport, CallResult, Phase, Subject};
+use mpss_domain::{CallId, Command, RailName, Reply, State};
 use mpss_gateways::rail::RailRequest;
 
-use super::steps::{Again, Step};
-use crate::actors::leadership::{LeadershipTerm, NotRecorded};
+use super::steps::{RetryReason, Step};
+use crate::actors::leadership::{LeadershipTerm, RecordError};
 use crate::actors::tasks::Task;
 use crate::context::Context;
 
@@ -23,8 +23,8 @@ impl Step<'_> {
     ///
     /// # Errors
     /// Fails if the attempt could not be recorded. The current or next leader retries.
-    pub(super) async fn call(&self, id: CallId) -> Result<(), Again> {
-        let begun = self.leadership.record(Verb::BeginCalls(command::BeginCalls { calls: vec![id] })).await?;
+    pub(super) async fn call(&self, id: CallId) -> Result<(), RetryReason> {
+        let begun = self.leadership.record(Command::BeginCalls(command::BeginCalls { calls: vec![id] })).await?;
         let query = |state: &State| {
             let call = state.call(id)?.clone();
             let pin = match call.subject {
@@ -36,37 +36,37 @@ impl Step<'_> {
         let Some(request) = self.leadership.after(&begun, query).await? else { return Ok(()) };
         let is_query = match request.call.phase {
             Phase::Sent => false,
-            Phase::Asking => true,
+            Phase::Querying => true,
             _ => return Ok(()),
         };
         let rail = request.call.rail;
-        let answer = match self.context.rails.of(rail) {
-            Some(gateway) if is_query => gateway.ask(&request).await,
+        let response = match self.context.rails.of(rail) {
+            Some(gateway) if is_query => gateway.query(&request).await,
             Some(gateway) => gateway.send(&request).await,
-            None => Answer::NotSent,
+            None => CallResult::NotSent,
         };
-        tracing::debug!(call = %id, step = request.call.step.name(), ?answer, "received the response to a call");
-        let result = match &answer {
-            Answer::Approved { .. } | Answer::Worth { .. } | Answer::Settled { .. } => "approved",
-            Answer::Declined(_) => "declined",
-            Answer::NotSent => "not_sent",
-            Answer::NoAnswer => "no_answer",
-            Answer::NeverSeen => "never_seen",
+        tracing::debug!(call = %id, step = request.call.step.name(), ?response, "received the response to a call");
+        let result = match &response {
+            CallResult::Approved { .. } | CallResult::CardValue { .. } | CallResult::Settled { .. } => "approved",
+            CallResult::Declined(_) => "declined",
+            CallResult::NotSent => "not_sent",
+            CallResult::NoResponse => "no_response",
+            CallResult::NotFound => "never_seen",
         };
         let what = if is_query { "ask" } else { request.call.step.name() };
         metrics::counter!("mpss_calls_total", "rail" => rail.name(), "what" => what, "result" => result).increment(1);
-        record_answer(self.leadership, CallAnswer { call: id, answer }).await?;
+        record_result(self.leadership, CallReport { call: id, result: response }).await?;
         Ok(())
     }
 }
 
 /// Records the response to a call.
-async fn record_answer(leadership: &LeadershipTerm, answer: CallAnswer) -> Result<Reply, NotRecorded> {
-    leadership.record(Verb::RecordCalls(command::RecordCalls { answers: vec![answer] })).await
+async fn record_result(leadership: &LeadershipTerm, response: CallReport) -> Result<Reply, RecordError> {
+    leadership.record(Command::RecordCalls(command::RecordCalls { results: vec![response] })).await
 }
 
 /// Spawns tasks that record responses to calls that were already abandoned. Such responses do not revive the call.
-pub(super) fn hear_late_answers(context: &Context, leadership: &LeadershipTerm) -> Vec<Task> {
+pub(super) fn record_late_responses(context: &Context, leadership: &LeadershipTerm) -> Vec<Task> {
     // The two bank rails share one gateway.
     let gateways = [RailName::Communication, RailName::BankRealTime].map(|rail| context.rails.of(rail));
     let spawn_receiver = |gateway: std::sync::Arc<dyn mpss_gateways::rail::RailGateway>| {
@@ -75,12 +75,12 @@ pub(super) fn hear_late_answers(context: &Context, leadership: &LeadershipTerm) 
             loop {
                 let late = gateway.late().await;
                 let call = late.call;
-                if let Err(error) = record_answer(&leadership, late).await {
+                if let Err(error) = record_result(&leadership, late).await {
                     tracing::debug!(%call, %error, "cannot record a late response");
                 }
             }
         };
-        Task::start(&context.seams, "late responses", Box::pin(work))
+        Task::start(&context.env, "late responses", Box::pin(work))
     };
     gateways.into_iter().flatten().map(spawn_receiver).collect()
 }

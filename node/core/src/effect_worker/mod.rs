@@ -20,7 +20,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use crate::actors::backoff::Backoff;
 use crate::actors::keyed_queues::KeyedQueues;
 use crate::actors::leadership::LeadershipTerm;
-use crate::actors::tasks::{Alarm, Report, Task};
+use crate::actors::tasks::{CompletionGuard, Task, Timer};
 use crate::actors::wakeup::Wakeup;
 use crate::context::Context;
 
@@ -70,7 +70,7 @@ type LaneKey = (ProvinceId, Kind);
 pub(crate) struct EffectWorker;
 
 /// A message to the [`EffectWorker`].
-pub(crate) enum DriverMessage {
+pub(crate) enum WorkerMessage {
     /// There may be new rows.
     Wakeup,
     /// The last read did not reach the end of the outbox.
@@ -80,7 +80,7 @@ pub(crate) enum DriverMessage {
     /// A test has moved the business clock.
     ClockMoved,
     /// The timer for delayed rows has fired.
-    Alarm,
+    Timer,
 }
 
 /// The identity of a lane.
@@ -88,12 +88,12 @@ pub(crate) enum DriverMessage {
 pub(crate) struct Lane(LaneKey);
 
 /// State of the [`EffectWorker`].
-pub(crate) struct Driving {
+pub(crate) struct WorkerState {
     context: Context,
     leadership: LeadershipTerm,
     wakeup: Wakeup,
     clock_wakeup: Option<Wakeup>,
-    alarm: Alarm,
+    timer: Timer,
     queues: KeyedQueues<LaneKey>,
     lanes: BTreeMap<LaneKey, LaneState>,
     backoff: Backoff,
@@ -118,31 +118,31 @@ struct LaneState {
 }
 
 impl Actor for EffectWorker {
-    type Msg = DriverMessage;
-    type State = Driving;
+    type Msg = WorkerMessage;
+    type State = WorkerState;
     type Arguments = (Context, LeadershipTerm);
 
     async fn pre_start(
         &self,
-        myself: ActorRef<DriverMessage>,
+        myself: ActorRef<WorkerMessage>,
         (context, leadership): Self::Arguments,
-    ) -> Result<Driving, ActorProcessingErr> {
+    ) -> Result<WorkerState, ActorProcessingErr> {
         let clock_wakeup = context
-            .seams
+            .env
             .clock
             .moves()
-            .map(|moves| Wakeup::subscribe(&context.seams, moves, myself.clone(), || DriverMessage::ClockMoved));
-        let wakeup = Wakeup::subscribe(&context.seams, context.replica.effects(), myself, || DriverMessage::Wakeup);
+            .map(|moves| Wakeup::subscribe(&context.env, moves, myself.clone(), || WorkerMessage::ClockMoved));
+        let wakeup = Wakeup::subscribe(&context.env, context.replica.effects(), myself, || WorkerMessage::Wakeup);
         let dispatch = &context.settings.dispatch;
         let backoff = Backoff {
-            min: Duration::from_millis(dispatch.pause_min_ms),
-            max: Duration::from_millis(dispatch.pause_max_ms),
+            min: Duration::from_millis(dispatch.backoff_min_ms),
+            max: Duration::from_millis(dispatch.backoff_max_ms),
         };
         #[cfg(feature = "mutants")]
         let last_at_start =
             context.replica.read(|state| state.effects_from(EffectId(0)).last().map_or(EffectId(0), |row| row.id));
-        let late = calls::hear_late_answers(&context, &leadership);
-        Ok(Driving {
+        let late = calls::record_late_responses(&context, &leadership);
+        Ok(WorkerState {
             _late: late,
             #[cfg(feature = "mutants")]
             last_at_start,
@@ -150,7 +150,7 @@ impl Actor for EffectWorker {
             leadership,
             wakeup,
             clock_wakeup,
-            alarm: Alarm::default(),
+            timer: Timer::default(),
             queues: KeyedQueues::new(),
             lanes: BTreeMap::new(),
             backoff,
@@ -160,25 +160,25 @@ impl Actor for EffectWorker {
 
     async fn handle(
         &self,
-        myself: ActorRef<DriverMessage>,
-        message: DriverMessage,
-        worker: &mut Driving,
+        myself: ActorRef<WorkerMessage>,
+        message: WorkerMessage,
+        worker: &mut WorkerState,
     ) -> Result<(), ActorProcessingErr> {
         match message {
-            DriverMessage::Wakeup => {
-                worker.wakeup.answered();
+            WorkerMessage::Wakeup => {
+                worker.wakeup.acknowledge();
                 worker.read(&myself)?;
             }
-            DriverMessage::More => {
+            WorkerMessage::More => {
                 worker.more = false;
                 worker.read(&myself)?;
             }
-            DriverMessage::Stepped(Lane(key), id) => {
+            WorkerMessage::Stepped(Lane(key), id) => {
                 worker.stepped(key, id);
                 worker.pump(&myself, key);
             }
-            DriverMessage::ClockMoved => {
-                worker.clock_wakeup.iter().for_each(Wakeup::answered);
+            WorkerMessage::ClockMoved => {
+                worker.clock_wakeup.iter().for_each(Wakeup::acknowledge);
                 // The delays were computed from the old time. A row that is still not due is delayed again.
                 for key in worker.lanes.keys().copied().collect::<Vec<_>>() {
                     let lane = worker.lanes.entry(key).or_default();
@@ -186,21 +186,21 @@ impl Actor for EffectWorker {
                     worker.pump(&myself, key);
                 }
             }
-            DriverMessage::Alarm => {
-                worker.alarm.rang();
+            WorkerMessage::Timer => {
+                worker.timer.clear();
                 for key in worker.lanes.keys().copied().collect::<Vec<_>>() {
                     worker.pump(&myself, key);
                 }
             }
         }
-        worker.set_alarm(&myself);
+        worker.set_timer(&myself);
         Ok(())
     }
 }
 
-impl Driving {
+impl WorkerState {
     /// Assigns new rows to lanes and starts those that are due.
-    fn read(&mut self, myself: &ActorRef<DriverMessage>) -> Result<(), ActorProcessingErr> {
+    fn read(&mut self, myself: &ActorRef<WorkerMessage>) -> Result<(), ActorProcessingErr> {
         let mut touched = BTreeSet::new();
         let mut more = true;
         for _ in 0..READS_MAX {
@@ -216,7 +216,7 @@ impl Driving {
         }
         if more && !self.more {
             self.more = true;
-            myself.send_message(DriverMessage::More)?;
+            myself.send_message(WorkerMessage::More)?;
         }
         for key in touched {
             self.pump(myself, key);
@@ -235,13 +235,13 @@ impl Driving {
         }
         let failures = lane.failures.entry(id).or_default();
         *failures = failures.saturating_add(1);
-        let pause = self.backoff.pause(*failures, &*self.context.seams.random);
-        lane.later.insert((self.context.seams.clock.monotonic() + pause, id));
+        let delay = self.backoff.delay(*failures, &*self.context.env.random);
+        lane.later.insert((self.context.env.clock.monotonic() + delay, id));
     }
 
     /// Starts steps in a lane up to its concurrency limit.
-    fn pump(&mut self, myself: &ActorRef<DriverMessage>, key: LaneKey) {
-        let now = self.context.seams.clock.monotonic();
+    fn pump(&mut self, myself: &ActorRef<WorkerMessage>, key: LaneKey) {
+        let now = self.context.env.clock.monotonic();
         loop {
             let lane = self.lanes.entry(key).or_default();
             while let Some(&(at, id)) = lane.later.first().filter(|(at, _)| *at <= now) {
@@ -258,16 +258,16 @@ impl Driving {
         }
         // Remove idle lanes, so that the map does not grow.
         if self.queues.is_empty(key) {
-            self.queues.forget(key);
+            self.queues.remove_if_empty(key);
             self.lanes.remove(&key);
         }
     }
 
     /// Dequeues more rows of a lane. Returns `false` if there are none or the lane is full.
     fn dequeue(&mut self, key: LaneKey) -> bool {
-        let capacity = DEQUEUED_MAX.saturating_sub(self.queues.handed(key));
+        let capacity = DEQUEUED_MAX.saturating_sub(self.queues.in_flight(key));
         loop {
-            let ids = self.queues.hand_out(key, capacity);
+            let ids = self.queues.take_batch(key, capacity);
             if !ids.is_empty() {
                 self.lanes.entry(key).or_default().ready.extend(ids);
                 return true;
@@ -282,14 +282,14 @@ impl Driving {
     }
 
     /// Starts the ready rows. Rows that no longer exist are completed, and rows that are not due are delayed.
-    fn start(&mut self, myself: &ActorRef<DriverMessage>, key: LaneKey, now: Duration) {
+    fn start(&mut self, myself: &ActorRef<WorkerMessage>, key: LaneKey, now: Duration) {
         let lane = self.lanes.entry(key).or_default();
         let capacity = key.1.running_max() - lane.running.len();
         let ids: Vec<_> = lane.ready.drain(..capacity.min(lane.ready.len())).collect();
         let rows: Vec<(EffectId, Option<EffectRow>)> =
             self.context.replica.read(|state| ids.into_iter().map(|id| (id, state.effect(id).cloned())).collect());
         // A clock that is far behind is soon corrected from the group, but a delay computed from it would persist.
-        let wall = LogTime(self.context.seams.clock.wall_ms()).max(self.context.replica.read(mpss_domain::State::now));
+        let wall = LogTime(self.context.env.clock.wall_ms()).max(self.context.replica.read(mpss_domain::State::now));
         for (id, row) in rows {
             #[cfg(feature = "mutants")]
             let row = row.filter(|row| !is_dropped_by_mutant(row, self.last_at_start));
@@ -302,30 +302,30 @@ impl Driving {
                 lane.later.insert((now + Duration::from_millis(row.not_before.ms_since(wall)), id));
                 continue;
             }
-            let report = Report::new(myself.clone(), DriverMessage::Stepped(Lane(key), id));
+            let report = CompletionGuard::new(myself.clone(), WorkerMessage::Stepped(Lane(key), id));
             let (context, leadership) = (self.context.clone(), self.leadership.clone());
             let work = async move {
                 steps::step(&context, &leadership, &row).await;
-                report.say(DriverMessage::Stepped(Lane(key), id));
+                report.send(WorkerMessage::Stepped(Lane(key), id));
             };
-            lane.running.insert(id, Task::start(&self.context.seams, "effect step", Box::pin(work)));
+            lane.running.insert(id, Task::start(&self.context.env, "effect step", Box::pin(work)));
         }
     }
 
-    fn set_alarm(&mut self, myself: &ActorRef<DriverMessage>) {
+    fn set_timer(&mut self, myself: &ActorRef<WorkerMessage>) {
         let next = self.lanes.values().filter_map(|lane| lane.later.first()).map(|(at, _)| *at).min();
         if let Some(next) = next {
-            self.alarm.set(&self.context.seams, next, myself, DriverMessage::Alarm);
+            self.timer.set(&self.context.env, next, myself, WorkerMessage::Timer);
         }
-        let waiting: usize = self.lanes.keys().map(|key| self.queues.handed(*key)).sum();
-        metrics::gauge!("mpss_orders_being_driven").set(u32::try_from(waiting).unwrap_or(u32::MAX));
+        let waiting: usize = self.lanes.keys().map(|key| self.queues.in_flight(*key)).sum();
+        metrics::gauge!("mpss_effects_in_flight").set(u32::try_from(waiting).unwrap_or(u32::MAX));
     }
 }
 
 /// Injected fault: a new leader ignores reversals that its predecessor had started.
 #[cfg(feature = "mutants")]
 fn is_dropped_by_mutant(row: &EffectRow, last_at_start: EffectId) -> bool {
-    crate::mutant::Mutant::ReversalLostOnLeaderChange.is_planted()
+    crate::mutant::Mutant::ReversalLostOnLeaderChange.is_enabled()
         && matches!(row.effect, mpss_domain::Effect::ReversePayment { .. })
         && row.id <= last_at_start
 }

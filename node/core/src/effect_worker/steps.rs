@@ -3,9 +3,9 @@
 //!
 //! ```text
 //!  ResolvePayment   captured ─▶ RecordPayment(Ok)      declined, reversed ─▶ RecordPayment(Err)
-//!                   unknown, no response ─▶ retry; after its deadline ─▶ GiveUpPayment: a reversal is
+//!                   unknown, no response ─▶ retry; after its deadline ─▶ AbandonPayment: a reversal is
 //!                   queued, which prevents a late debit
-//!  AskConfirmation  paid, held, refused ─▶ RecordPayment, RecordHold; awaiting the subscriber ─▶ retry
+//!  RequestConfirmation  paid, held, refused ─▶ RecordPayment, RecordHold; awaiting the subscriber ─▶ retry
 //!  ReversePayment   done ─▶ RecordReversal
 //!  RefundPayment    done or refused ─▶ RecordRefund
 //!  CreditTransfer   done or refused ─▶ RecordTransferCredit
@@ -14,45 +14,45 @@
 //!  Call             see `calls.rs`
 //! ```
 
-use mpss_domain::accounting::noted::Note;
+use mpss_domain::accounting::notes::Note;
 use mpss_domain::command;
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::rails::binding_request::BindingRequestStatus;
 use mpss_domain::{
-    AwardId, BindingId, BindingRequestId, Effect, EffectId, EffectRow, LogTime, Money, Order, OrderId, OrderStatus,
-    ProvinceId, RefundId, Refusal, State, TransferId, Verb,
+    AwardId, BindingId, BindingRequestId, Command, Effect, EffectId, EffectRow, LogTime, Money, Order, OrderId,
+    OrderStatus, ProvinceId, RefundId, Refusal, State, TransferId,
 };
-use mpss_gateways::NoAnswer;
-use mpss_gateways::bank::notices::{BindingNotice, BindingRequestNotice};
-use mpss_gateways::upp::UppNotice;
+use mpss_gateways::NoResponse;
+use mpss_gateways::bank::webhooks::{BindingRequestWebhook, BindingWebhook};
+use mpss_gateways::upp::UppWebhook;
 use mpss_routing::PeerError;
 use mpss_routing::notes::Exchange;
-use mpss_routing::wire::{AwardMessage, PaymentFate};
-use mpss_secrets::card_cipher::DoesNotOpen;
+use mpss_routing::wire::{AwardMessage, RemotePaymentStatus};
+use mpss_secrets::card_cipher::DecryptError;
 use tracing::Instrument;
 
 use super::{Kind, LaneKey};
-use crate::actors::leadership::{LeadershipTerm, NotRecorded};
+use crate::actors::leadership::{LeadershipTerm, RecordError};
 use crate::context::Context;
 
 /// The reason why an effect is retried.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Again {
+pub(super) enum RetryReason {
     /// The other province did not respond.
     #[error(transparent)]
     Peer(#[from] PeerError),
     /// The bank or the UPP did not respond.
     #[error(transparent)]
-    Bank(#[from] NoAnswer),
+    Bank(#[from] NoResponse),
     /// This node's key cannot decrypt the data for the bank.
     #[error(transparent)]
-    Sealed(#[from] DoesNotOpen),
+    Decryption(#[from] DecryptError),
     /// The response or decision could not be recorded.
     #[error(transparent)]
-    NotRecorded(#[from] NotRecorded),
+    NotRecorded(#[from] RecordError),
     /// The home province does not know the payment, but the request may still arrive.
     #[error("the home province does not know the payment yet")]
-    NotSeen,
+    PaymentUnknown,
     /// The subscriber has not confirmed or declined yet.
     #[error("awaiting the subscriber's confirmation")]
     AwaitingConfirmation,
@@ -65,16 +65,18 @@ pub(super) enum Again {
 pub(super) fn lane_of(row: &EffectRow, here: ProvinceId) -> Option<LaneKey> {
     match row.effect {
         Effect::ResolvePayment { home, .. } => Some((home, Kind::Resolve)),
-        Effect::AskConfirmation { home, .. } => Some((home, Kind::Confirm)),
+        Effect::RequestConfirmation { home, .. } => Some((home, Kind::Confirm)),
         Effect::ReversePayment { home, .. }
         | Effect::RefundPayment { home, .. }
         | Effect::CapturePayment { home, .. }
         | Effect::CreditAward { home, .. } => Some((home, Kind::Forward)),
-        Effect::TellBank { .. } | Effect::AskBank { .. } | Effect::TellUpp { .. } => Some((here, Kind::Forward)),
+        Effect::NotifyBank { .. } | Effect::RequestBinding { .. } | Effect::NotifyUpp { .. } => {
+            Some((here, Kind::Forward))
+        }
         Effect::Call { rail, .. } if row.not_before > row.at => Some((here, Kind::CallLater(rail))),
         Effect::Call { rail, .. } => Some((here, Kind::Call(rail))),
         Effect::CreditTransfer { payee_home, .. } => Some((payee_home, Kind::Forward)),
-        Effect::Sms { .. } | Effect::DeliveryNotice { .. } | Effect::CancelNotice { .. } => None,
+        Effect::Sms { .. } | Effect::DeliveryWebhook { .. } | Effect::CancelWebhook { .. } => None,
     }
 }
 
@@ -84,23 +86,23 @@ pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, row: &E
     let driver = Step { context, leadership, exchange };
     let stepped = match row.effect {
         Effect::ResolvePayment { order, home } => driver.resolve(order, home).await,
-        Effect::AskConfirmation { order, home } => driver.ask_confirmation(order, home).await,
+        Effect::RequestConfirmation { order, home } => driver.request_confirmation(order, home).await,
         Effect::ReversePayment { order, home } => driver.reverse(order, home).await,
         Effect::RefundPayment { order, refund, amount, home } => driver.refund(order, home, refund, amount).await,
         Effect::CreditTransfer { transfer, payee_home } => driver.credit(transfer, payee_home).await,
         Effect::CapturePayment { order, home } => driver.capture(order, home).await,
         Effect::CreditAward { award, home } => driver.credit_award(award, home).await,
         Effect::Call { call, .. } => driver.call(call).await,
-        Effect::TellBank { binding } => driver.notify_bank(row.id, binding).await,
-        Effect::AskBank { binding_request } => driver.send_binding_request(row.id, binding_request).await,
-        Effect::TellUpp { payment, number, end } => {
-            driver.notify_upp(row.id, UppNotice::new(payment, number, end)).await
+        Effect::NotifyBank { binding } => driver.notify_bank(row.id, binding).await,
+        Effect::RequestBinding { binding_request } => driver.send_binding_request(row.id, binding_request).await,
+        Effect::NotifyUpp { payment, number, result: end } => {
+            driver.notify_upp(row.id, UppWebhook::new(payment, number, end)).await
         }
-        Effect::Sms { .. } | Effect::DeliveryNotice { .. } | Effect::CancelNotice { .. } => Ok(()),
+        Effect::Sms { .. } | Effect::DeliveryWebhook { .. } | Effect::CancelWebhook { .. } => Ok(()),
     };
     let result = match stepped {
         Ok(()) => "recorded",
-        Err(Again::Undecided(refusal)) => {
+        Err(RetryReason::Undecided(refusal)) => {
             tracing::error!(
                 effect = row.id.0,
                 code = refusal.code(),
@@ -113,7 +115,7 @@ pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, row: &E
             "again"
         }
     };
-    metrics::counter!("mpss_driver_steps_total", "result" => result).increment(1);
+    metrics::counter!("mpss_effect_steps_total", "result" => result).increment(1);
 }
 
 pub(super) struct Step<'a> {
@@ -125,7 +127,7 @@ pub(super) struct Step<'a> {
 /// Returns the accounting note that accompanies an effect's request to the other province.
 fn note_of(state: &State, effect: &Effect) -> Option<Note> {
     match *effect {
-        Effect::AskConfirmation { order, .. } => crate::serving::goods_note(state, order),
+        Effect::RequestConfirmation { order, .. } => crate::serving::product_note(state, order),
         Effect::CreditAward { award, .. } => Some(Note::Tax(award, state.award(award)?.tax)),
         _ => None,
     }
@@ -133,11 +135,11 @@ fn note_of(state: &State, effect: &Effect) -> Option<Note> {
 
 impl Step<'_> {
     /// Records the other province's response, under the clearing days that it assigned.
-    async fn record_answer(&self, command: Verb) -> Result<(), NotRecorded> {
+    async fn record_result(&self, command: Command) -> Result<(), RecordError> {
         self.leadership.record(self.exchange.dated(command)).await.map(drop)
     }
 
-    async fn resolve(&self, id: OrderId, home: ProvinceId) -> Result<(), Again> {
+    async fn resolve(&self, id: OrderId, home: ProvinceId) -> Result<(), RetryReason> {
         let query = |state: &State| {
             let order = state.order(id).filter(|order| order.status == OrderStatus::Paying)?;
             Some((order.payment, deadline_of(state, order)))
@@ -146,26 +148,26 @@ impl Step<'_> {
         let Some((payment, deadline)) = self.context.replica.read(query) else { return Ok(()) };
         let span = tracing::info_span!("resolve", order_id = %id, payment_id = %payment, %home);
         async {
-            let fate = self.exchange.ask().fate(home, payment).await;
-            let result = match fate {
-                Ok((PaymentFate::Captured, _)) => Ok(()),
-                Ok((PaymentFate::Held, _)) => {
-                    self.record_answer(Verb::RecordHold(command::RecordHold { order: id })).await?;
+            let status = self.exchange.request().payment_status(home, payment).await;
+            let result = match status {
+                Ok((RemotePaymentStatus::Captured, _)) => Ok(()),
+                Ok((RemotePaymentStatus::Held, _)) => {
+                    self.record_result(Command::RecordHold(command::RecordHold { order: id })).await?;
                     return Ok(());
                 }
-                Ok((PaymentFate::Declined, refusal)) => Err(refusal.unwrap_or(Refusal::Unresolved)),
-                Ok((PaymentFate::Reversed, _)) => Err(Refusal::AlreadyReversed),
-                open @ (Ok((PaymentFate::Unknown, _)) | Err(_)) => {
-                    if LogTime(self.context.seams.clock.wall_ms()) < deadline {
-                        return Err(open.map_or_else(Again::Peer, |_| Again::NotSeen));
+                Ok((RemotePaymentStatus::Declined, refusal)) => Err(refusal.unwrap_or(Refusal::Unresolved)),
+                Ok((RemotePaymentStatus::Reversed, _)) => Err(Refusal::AlreadyReversed),
+                open @ (Ok((RemotePaymentStatus::Unknown, _)) | Err(_)) => {
+                    if LogTime(self.context.env.clock.wall_ms()) < deadline {
+                        return Err(open.map_or_else(RetryReason::Peer, |_| RetryReason::PaymentUnknown));
                     }
                     tracing::warn!("the payment timed out and is abandoned");
-                    self.leadership.record(Verb::GiveUpPayment(command::GiveUpPayment { order: id })).await?;
+                    self.leadership.record(Command::AbandonPayment(command::AbandonPayment { order: id })).await?;
                     return Ok(());
                 }
             };
             tracing::info!(?result, "the payment is resolved");
-            self.record_answer(Verb::RecordPayment(command::RecordPayment { order: id, result })).await?;
+            self.record_result(Command::RecordPayment(command::RecordPayment { order: id, result })).await?;
             Ok(())
         }
         .instrument(span)
@@ -174,23 +176,23 @@ impl Step<'_> {
 
     /// Requests that the home province get its subscriber's confirmation. The message contains no secret, so it can be
     /// resent freely. The home province prompts the subscriber once and responds with the current result.
-    async fn ask_confirmation(&self, id: OrderId, home: ProvinceId) -> Result<(), Again> {
+    async fn request_confirmation(&self, id: OrderId, home: ProvinceId) -> Result<(), RetryReason> {
         let Some(message) = self.context.replica.read(|state| crate::serving::confirmation_message(state, id)) else {
             return Ok(());
         };
         let span = tracing::info_span!("confirmation", order_id = %id, payment_id = %message.payment_id, %home);
         async {
-            let result = match self.exchange.ask().ask_confirmation(home, &message).await? {
-                None => return Err(Again::AwaitingConfirmation),
+            let result = match self.exchange.request().request_confirmation(home, &message).await? {
+                None => return Err(RetryReason::AwaitingConfirmation),
                 Some(Ok(paid)) if paid.held => {
-                    self.record_answer(Verb::RecordHold(command::RecordHold { order: id })).await?;
+                    self.record_result(Command::RecordHold(command::RecordHold { order: id })).await?;
                     return Ok(());
                 }
-                Some(Err(refusal)) if refusal.is_transient() => return Err(Again::Undecided(refusal)),
+                Some(Err(refusal)) if refusal.is_transient() => return Err(RetryReason::Undecided(refusal)),
                 Some(decided) => decided.map(|_| ()),
             };
             tracing::info!(?result, "the confirmation is decided, or was never requested");
-            self.record_answer(Verb::RecordPayment(command::RecordPayment { order: id, result })).await?;
+            self.record_result(Command::RecordPayment(command::RecordPayment { order: id, result })).await?;
             Ok(())
         }
         .instrument(span)
@@ -198,24 +200,24 @@ impl Step<'_> {
     }
 
     /// Notifies the bank of a binding's status. A bank without a webhook polls instead.
-    async fn notify_bank(&self, row: EffectId, id: BindingId) -> Result<(), Again> {
+    async fn notify_bank(&self, row: EffectId, id: BindingId) -> Result<(), RetryReason> {
         let query = |state: &State| {
             let binding = state.binding(id)?;
-            Some(BindingNotice {
+            Some(BindingWebhook {
                 binding_id: id.to_string(),
                 status: binding.status.name(),
                 msisdn: binding.msisdn.to_string(),
             })
         };
-        if let (Some(webhook), Some(notice)) = (&self.context.rails.bank_notices, self.context.replica.read(query)) {
-            webhook.tell(notice, self.context.seams.clock.real_ms()).await?;
+        if let (Some(webhook), Some(notice)) = (&self.context.rails.bank_webhooks, self.context.replica.read(query)) {
+            webhook.notify(notice, self.context.env.clock.real_ms()).await?;
         }
-        self.leadership.record(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![row] })).await?;
+        self.leadership.record(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![row] })).await?;
         Ok(())
     }
 
     /// Sends a subscriber's binding request to the bank. The card number is decrypted only here.
-    async fn send_binding_request(&self, row: EffectId, id: BindingRequestId) -> Result<(), Again> {
+    async fn send_binding_request(&self, row: EffectId, id: BindingRequestId) -> Result<(), RetryReason> {
         // Already closed, so the effect row is gone too.
         let Some(binding_request) = self.context.replica.read(|state| state.binding_request(id).cloned()) else {
             return Ok(());
@@ -223,31 +225,31 @@ impl Step<'_> {
         if binding_request.status != BindingRequestStatus::Waiting {
             return Ok(());
         }
-        let (Some(webhook), Some(cipher)) = (&self.context.rails.bank_notices, &self.context.pins) else {
-            return Err(Again::Undecided(Refusal::RailUnavailable));
+        let (Some(webhook), Some(cipher)) = (&self.context.rails.bank_webhooks, &self.context.pins) else {
+            return Err(RetryReason::Undecided(Refusal::RailUnavailable));
         };
-        let number = cipher.open_card_number(binding_request.msisdn, &binding_request.number)?;
-        let notice = BindingRequestNotice {
-            wish_id: id.to_string(),
+        let number = cipher.decrypt_card_number(binding_request.msisdn, &binding_request.number)?;
+        let notice = BindingRequestWebhook {
+            binding_request_id: id.to_string(),
             msisdn: binding_request.msisdn.to_string(),
             bank: binding_request.bank,
             card_number: number.digits().to_owned(),
         };
-        webhook.tell_binding_request(notice, self.context.seams.clock.real_ms()).await?;
-        self.leadership.record(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![row] })).await?;
+        webhook.notify_binding_request(notice, self.context.env.clock.real_ms()).await?;
+        self.leadership.record(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![row] })).await?;
         Ok(())
     }
 
     /// Notifies the UPP of a payment's outcome. A UPP without a webhook polls instead.
-    async fn notify_upp(&self, row: EffectId, notice: UppNotice) -> Result<(), Again> {
-        if let Some(webhook) = &self.context.rails.upp_notices {
-            webhook.tell(notice, self.context.seams.clock.real_ms()).await?;
+    async fn notify_upp(&self, row: EffectId, notice: UppWebhook) -> Result<(), RetryReason> {
+        if let Some(webhook) = &self.context.rails.upp_webhooks {
+            webhook.notify(notice, self.context.env.clock.real_ms()).await?;
         }
-        self.leadership.record(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![row] })).await?;
+        self.leadership.record(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![row] })).await?;
         Ok(())
     }
 
-    async fn capture(&self, id: OrderId, home: ProvinceId) -> Result<(), Again> {
+    async fn capture(&self, id: OrderId, home: ProvinceId) -> Result<(), RetryReason> {
         let query = |state: &State| {
             let order = state.order(id)?;
             // If less was charged than held, capture only the charged amount.
@@ -255,17 +257,17 @@ impl Step<'_> {
             Some((order.payment, part.then_some(order.amount)))
         };
         let Some((payment, part)) = self.context.replica.read(query) else { return Ok(()) };
-        match self.exchange.ask().capture(home, payment, part).await? {
+        match self.exchange.request().capture(home, payment, part).await? {
             // A payment that is unknown there, or belongs to another province, has nothing to capture.
             Ok(_) | Err(Refusal::PaymentNotFound) => {
-                self.record_answer(Verb::RecordCapture(command::RecordCapture { order: id })).await?;
+                self.record_result(Command::RecordCapture(command::RecordCapture { order: id })).await?;
                 Ok(())
             }
-            Err(refusal) => Err(Again::Undecided(refusal)),
+            Err(refusal) => Err(RetryReason::Undecided(refusal)),
         }
     }
 
-    async fn reverse(&self, id: OrderId, home: ProvinceId) -> Result<(), Again> {
+    async fn reverse(&self, id: OrderId, home: ProvinceId) -> Result<(), RetryReason> {
         let query = |state: &State| {
             let order = state.order(id).filter(|order| order.status == OrderStatus::Reversing)?;
             Some((order.payment, order.reversal()?.0))
@@ -273,47 +275,47 @@ impl Step<'_> {
         let Some((payment, reversal)) = self.context.replica.read(query) else { return Ok(()) };
         let span = tracing::info_span!("reverse", order_id = %id, payment_id = %payment, %home);
         async {
-            match self.exchange.ask().reverse(home, payment, reversal, id).await? {
+            match self.exchange.request().reverse(home, payment, reversal, id).await? {
                 Ok(_) => {
-                    self.record_answer(Verb::RecordReversal(command::RecordReversal { order: id })).await?;
+                    self.record_result(Command::RecordReversal(command::RecordReversal { order: id })).await?;
                     Ok(())
                 }
-                Err(refusal) => Err(Again::Undecided(refusal)),
+                Err(refusal) => Err(RetryReason::Undecided(refusal)),
             }
         }
         .instrument(span)
         .await
     }
 
-    async fn refund(&self, id: OrderId, home: ProvinceId, refund: RefundId, amount: Money) -> Result<(), Again> {
+    async fn refund(&self, id: OrderId, home: ProvinceId, refund: RefundId, amount: Money) -> Result<(), RetryReason> {
         let Some(payment) = self.context.replica.read(|state| state.order(id).map(|order| order.payment)) else {
             return Ok(());
         };
         let span = tracing::info_span!("refund", order_id = %id, payment_id = %payment, refund_id = %refund, %home);
         async {
-            let response = self.exchange.ask().refund(home, payment, refund, amount).await?;
+            let response = self.exchange.request().refund(home, payment, refund, amount).await?;
             let result = decided(response)?;
-            self.record_answer(Verb::RecordRefund(command::RecordRefund { order: id, refund, result })).await?;
+            self.record_result(Command::RecordRefund(command::RecordRefund { order: id, refund, result })).await?;
             Ok(())
         }
         .instrument(span)
         .await
     }
 
-    async fn credit(&self, id: TransferId, payee_home: ProvinceId) -> Result<(), Again> {
+    async fn credit(&self, id: TransferId, payee_home: ProvinceId) -> Result<(), RetryReason> {
         let query = |state: &State| state.transfer(id).map(|transfer| (transfer.clone(), state.plan().epoch));
         let Some((transfer, epoch)) = self.context.replica.read(query) else { return Ok(()) };
         let span = tracing::info_span!("transfer", transfer_id = %id, %payee_home);
         async {
             let (payer, payee, amount) = (transfer.payer, transfer.payee, transfer.amount);
-            let response = self.exchange.ask().credit_transfer(payee_home, id, payer, payee, amount, epoch).await?;
+            let response = self.exchange.request().credit_transfer(payee_home, id, payer, payee, amount, epoch).await?;
             let result = match response {
                 // The payee's province remembers its first decision on a transfer, of any kind. The outcome is
                 // undetermined only if that record may have been pruned.
-                Err(refusal @ Refusal::RequestTooOld) => return Err(Again::Undecided(refusal)),
+                Err(refusal @ Refusal::RequestTooOld) => return Err(RetryReason::Undecided(refusal)),
                 response => response.map(|_| ()),
             };
-            self.record_answer(Verb::RecordTransferCredit(command::RecordTransferCredit { transfer: id, result }))
+            self.record_result(Command::RecordTransferCredit(command::RecordTransferCredit { transfer: id, result }))
                 .await?;
             Ok(())
         }
@@ -323,7 +325,7 @@ impl Step<'_> {
 }
 
 impl Step<'_> {
-    async fn credit_award(&self, id: AwardId, home: ProvinceId) -> Result<(), Again> {
+    async fn credit_award(&self, id: AwardId, home: ProvinceId) -> Result<(), RetryReason> {
         let query = |state: &State| {
             let award = state.award(id)?;
             Some(AwardMessage {
@@ -331,22 +333,22 @@ impl Step<'_> {
                 order_id: award.order.to_string(),
                 msisdn: award.msisdn.to_string(),
                 amount_fen: award.net().as_fen(),
-                account_kind: award.wanted.name().to_owned(),
+                account_kind: award.requested_kind.name().to_owned(),
                 epoch: state.plan().epoch,
             })
         };
         let Some(message) = self.context.replica.read(query) else { return Ok(()) };
         let span = tracing::info_span!("award", award_id = %id, %home);
         async {
-            let result = match self.exchange.ask().credit_award(home, &message).await? {
+            let result = match self.exchange.request().credit_award(home, &message).await? {
                 // As for transfers, the home province remembers every decision except these. A duplicate of this
                 // message that arrives after its upgrade would be accepted.
-                Err(refusal @ (Refusal::RequestTooOld | Refusal::NotYet)) => {
-                    return Err(Again::Undecided(refusal));
+                Err(refusal @ (Refusal::RequestTooOld | Refusal::UpgradeInProgress)) => {
+                    return Err(RetryReason::Undecided(refusal));
                 }
                 response => response.map(|_| ()),
             };
-            self.record_answer(Verb::RecordAward(command::RecordAward { award: id, result })).await?;
+            self.record_result(Command::RecordAward(command::RecordAward { award: id, result })).await?;
             Ok(())
         }
         .instrument(span)
@@ -355,10 +357,10 @@ impl Step<'_> {
 }
 
 /// Returns the result if it is final: success or a permanent refusal.
-fn decided(response: Result<u64, Refusal>) -> Result<Result<(), Refusal>, Again> {
+fn decided(response: Result<u64, Refusal>) -> Result<Result<(), Refusal>, RetryReason> {
     match response {
         Ok(_) => Ok(Ok(())),
-        Err(refusal) if refusal.is_transient() => Err(Again::Undecided(refusal)),
+        Err(refusal) if refusal.is_transient() => Err(RetryReason::Undecided(refusal)),
         Err(refusal) => Ok(Err(refusal)),
     }
 }
@@ -366,5 +368,5 @@ fn decided(response: Result<u64, Refusal>) -> Result<Result<(), Refusal>, Again>
 /// Returns the time at which an unresolved payment is abandoned and reversed.
 fn deadline_of(state: &State, order: &Order) -> LogTime {
     let created = order.timeline.first().map_or(LogTime(0), |entry| entry.at);
-    created.plus_ms(state.policy().payment_bound_ms)
+    created.plus_ms(state.policy().payment_timeout_ms)
 }

@@ -1,11 +1,11 @@
 //! Top-ups from the subscriber's own bank account (product §2).
 
 use mpss_domain::rails::bank_top_up::TopUpByBank;
-use mpss_domain::{AccountId, Money, PasswordVerdict, Reply, Verb};
+use mpss_domain::{AccountId, Command, Money, PasswordCheck, Reply};
 use mpss_secrets::password::PaymentPassword;
 
 use super::Home;
-use super::judging::{Owner, propose_judged};
+use super::password_check::{Owner, propose_verified};
 use crate::caller::CallerRequest;
 use crate::request_error::RequestError;
 
@@ -21,7 +21,9 @@ impl Home {
         amount: Money,
         password: PaymentPassword,
     ) -> Result<Reply, RequestError> {
-        let build = |verdict: PasswordVerdict| Verb::TopUpByBank(Box::new(TopUpByBank { account, amount, verdict }));
-        propose_judged(&self.context, &request, Owner::Account(account), password, build).await
+        let build = |check: PasswordCheck| {
+            Command::TopUpByBank(Box::new(TopUpByBank { account, amount, password_check: check }))
+        };
+        propose_verified(&self.context, &request, Owner::Account(account), password, build).await
     }
 }

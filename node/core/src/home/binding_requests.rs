@@ -1,9 +1,9 @@
 //! Card-binding requests (绑卡申请), made by a subscriber and decided by the bank.
 
 use mpss_domain::command;
-use mpss_domain::rails::binding_request::{AskBinding, BindRequestedCard, BindingRequestRefusal};
+use mpss_domain::rails::binding_request::{BindRequestedCard, BindingRequestRefusal, RequestBinding};
 use mpss_domain::rails::funding::Card;
-use mpss_domain::{BindingRequestId, Msisdn, Reply, Verb};
+use mpss_domain::{BindingRequestId, Command, Msisdn, Reply};
 use mpss_secrets::card_cipher::CardCipher;
 use mpss_secrets::pan::Pan;
 
@@ -27,7 +27,7 @@ impl Home {
     ///
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.
-    pub async fn ask_binding(
+    pub async fn request_binding(
         &self,
         request: CallerRequest,
         cipher: &CardCipher,
@@ -35,9 +35,9 @@ impl Home {
     ) -> Result<Reply, RequestError> {
         let RequestedCard { msisdn, bank, number } = card;
         let last_four = number.digits()[number.digits().len() - 4..].to_owned();
-        let number = cipher.seal_card_number(msisdn, &number, &*self.context.seams.random);
-        let binding = AskBinding { msisdn, bank, last_four, number };
-        self.propose(request, Verb::AskBinding(Box::new(binding))).await
+        let number = cipher.encrypt_card_number(msisdn, &number, &*self.context.env.random);
+        let binding = RequestBinding { msisdn, bank, last_four, number };
+        self.propose(request, Command::RequestBinding(Box::new(binding))).await
     }
 
     /// Records the bank's approval of a binding request.
@@ -54,7 +54,7 @@ impl Home {
         let code = self.six_digits();
         self.propose(
             request,
-            Verb::BindRequestedCard(Box::new(BindRequestedCard { binding_request, msisdn, card, code })),
+            Command::BindRequestedCard(Box::new(BindRequestedCard { binding_request, msisdn, card, code })),
         )
         .await
     }
@@ -67,8 +67,9 @@ impl Home {
         &self,
         request: CallerRequest,
         binding_request: BindingRequestId,
-        why: BindingRequestRefusal,
+        reason: BindingRequestRefusal,
     ) -> Result<Reply, RequestError> {
-        self.propose(request, Verb::RefuseBindingRequest(command::RefuseBindingRequest { binding_request, why })).await
+        self.propose(request, Command::RefuseBindingRequest(command::RefuseBindingRequest { binding_request, reason }))
+            .await
     }
 }

@@ -3,7 +3,7 @@
 use mpss_domain::command;
 use mpss_domain::orders::confirmation::ConfirmationRequest;
 use mpss_domain::orders::pay_request::{PayRequest, PaymentKind};
-use mpss_domain::{Msisdn, Outcome, Reply, State, Verb};
+use mpss_domain::{Command, Msisdn, Outcome, Reply, State};
 
 use super::Home;
 use crate::caller::{Caller, CallerRequest};
@@ -15,7 +15,7 @@ impl Home {
     ///
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.
-    pub async fn ask_confirmation(
+    pub async fn request_confirmation(
         &self,
         caller: Caller,
         pay_request: PayRequest,
@@ -25,11 +25,11 @@ impl Home {
         let payment = pay_request.payment;
         let query = |state: &State| state.confirmation(payment).map(|_| state.index());
         if let Some(index) = self.context.replica.read(query) {
-            return Ok(Reply { outcome: Outcome::ConfirmationAsked(payment), index, replayed: true });
+            return Ok(Reply { outcome: Outcome::ConfirmationRequested(payment), index, replayed: true });
         }
         let code = self.six_digits();
         let kind = PaymentKind::Confirmed { merchant, confirmation: ConfirmationRequest { code, reserve } };
-        let pay = Verb::Pay(Box::new(PayRequest { kind, ..pay_request }));
+        let pay = Command::Pay(Box::new(PayRequest { kind, ..pay_request }));
         let reply = self.propose(CallerRequest::without_id(caller), pay).await?;
         match reply.outcome {
             Outcome::PaymentPending(account) => self.await_rail(payment, account, reply).await,
@@ -48,6 +48,6 @@ impl Home {
         code: u32,
         agreed: bool,
     ) -> Result<Reply, RequestError> {
-        self.propose(request, Verb::Confirm(command::Confirm { msisdn, code, agreed })).await
+        self.propose(request, Command::Confirm(command::Confirm { msisdn, code, agreed })).await
     }
 }

@@ -5,19 +5,19 @@ use mpss_domain::command;
 use mpss_domain::fulfilment::bills::BillCustomer;
 use mpss_domain::orders::pay_request::{PayRequest, PaymentKind};
 use mpss_domain::{
-    AccountKind, AwardId, Money, Msisdn, OrderId, Outcome, PasswordVerdict, PaymentId, RefundId, Reply, ReversalId,
-    TransferId, Verb,
+    AccountKind, AwardId, Command, Money, Msisdn, OrderId, Outcome, PasswordCheck, PaymentId, RefundId, Reply,
+    ReversalId, TransferId,
 };
 use mpss_secrets::password::PaymentPassword;
 
 use super::Home;
-use super::judging::{Owner, propose_judged};
+use super::password_check::{Owner, propose_verified};
 use crate::caller::{Caller, CallerRequest};
 use crate::request_error::RequestError;
 
 /// An award (派奖) to be credited in the winner's home province.
 #[derive(Debug, Clone, Copy)]
-pub struct PrizeToTake {
+pub struct IncomingPrize {
     /// The award id, which identifies the paying province.
     pub award: AwardId,
     /// The order of the winning bet.
@@ -46,8 +46,9 @@ impl Home {
     ) -> Result<Reply, RequestError> {
         // `apply` decides whether this is the home province and whether the payment is a duplicate, so a retry gets the
         // original reply even if the number plan has changed.
-        let build = |verdict: PasswordVerdict| Verb::Pay(Box::new(PayRequest { verdict, ..pay_request.clone() }));
-        let reply = propose_judged(
+        let build =
+            |check: PasswordCheck| Command::Pay(Box::new(PayRequest { password_check: check, ..pay_request.clone() }));
+        let reply = propose_verified(
             &self.context,
             &CallerRequest::without_id(caller),
             Owner::Number(pay_request.msisdn),
@@ -74,13 +75,13 @@ impl Home {
     ) -> Result<Reply, RequestError> {
         let (msisdn, payment) = (pay_request.msisdn, pay_request.payment);
         let without_password = password.is_none();
-        let build = |verdict: PasswordVerdict| {
+        let build = |check: PasswordCheck| {
             let kind = PaymentKind::Bill { customer, without_password };
-            Verb::Pay(Box::new(PayRequest { verdict, kind, ..pay_request.clone() }))
+            Command::Pay(Box::new(PayRequest { password_check: check, kind, ..pay_request.clone() }))
         };
         let reply = match password {
             Some(password) => {
-                propose_judged(
+                propose_verified(
                     &self.context,
                     &CallerRequest::without_id(caller),
                     Owner::Number(msisdn),
@@ -89,7 +90,7 @@ impl Home {
                 )
                 .await?
             }
-            None => self.propose(CallerRequest::without_id(caller), build(pay_request.verdict)).await?,
+            None => self.propose(CallerRequest::without_id(caller), build(pay_request.password_check)).await?,
         };
         match reply.outcome {
             Outcome::PaymentPending(account) => self.await_rail(payment, account, reply).await,
@@ -109,7 +110,7 @@ impl Home {
     ) -> Result<Reply, RequestError> {
         self.propose(
             CallerRequest::without_id(caller),
-            Verb::CapturePayment(command::CapturePayment { payment, amount }),
+            Command::CapturePayment(command::CapturePayment { payment, amount }),
         )
         .await
     }
@@ -127,7 +128,7 @@ impl Home {
     ) -> Result<Reply, RequestError> {
         self.propose(
             CallerRequest::without_id(caller),
-            Verb::ReversePayment(command::ReversePayment { payment, reversal, order }),
+            Command::ReversePayment(command::ReversePayment { payment, reversal, order }),
         )
         .await
     }
@@ -145,7 +146,7 @@ impl Home {
     ) -> Result<Reply, RequestError> {
         self.propose(
             CallerRequest::without_id(caller),
-            Verb::RefundPayment(command::RefundPayment { payment, refund, amount }),
+            Command::RefundPayment(command::RefundPayment { payment, refund, amount }),
         )
         .await
     }
@@ -165,7 +166,7 @@ impl Home {
     ) -> Result<Reply, RequestError> {
         self.propose(
             CallerRequest::without_id(caller),
-            Verb::CreditTransfer(command::CreditTransfer { transfer, payer, payee, amount, epoch }),
+            Command::CreditTransfer(command::CreditTransfer { transfer, payer, payee, amount, epoch }),
         )
         .await
     }
@@ -174,11 +175,11 @@ impl Home {
     ///
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.
-    pub async fn credit_award(&self, caller: Caller, prize: PrizeToTake) -> Result<Reply, RequestError> {
-        let PrizeToTake { award, order, msisdn, amount, wanted, epoch } = prize;
+    pub async fn credit_award(&self, caller: Caller, prize: IncomingPrize) -> Result<Reply, RequestError> {
+        let IncomingPrize { award, order, msisdn, amount, wanted: requested_kind, epoch } = prize;
         self.propose(
             CallerRequest::without_id(caller),
-            Verb::CreditAward(command::CreditAward { award, order, msisdn, amount, wanted, epoch }),
+            Command::CreditAward(command::CreditAward { award, order, msisdn, amount, requested_kind, epoch }),
         )
         .await
     }

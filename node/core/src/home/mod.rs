@@ -16,8 +16,8 @@ use mpss_domain::command;
 use mpss_domain::rails::funding::{Billing, Card, FundingSource};
 use mpss_domain::rails::upp::PayUpp;
 use mpss_domain::{
-    AccountId, AccountKind, BindingId, LogTime, Money, Msisdn, Outcome, PasswordVerdict, PaymentId, PaymentStatus,
-    ProvinceId, Refusal, Reply, State, Verb,
+    AccountId, AccountKind, BindingId, Command, LogTime, Money, Msisdn, Outcome, PasswordCheck, PaymentId,
+    PaymentStatus, ProvinceId, Refusal, Reply, State,
 };
 use mpss_secrets::password::PaymentPassword;
 
@@ -30,15 +30,15 @@ mod bank_top_ups;
 mod binding_requests;
 mod confirmations;
 mod for_provinces;
-pub(crate) mod judging;
+pub(crate) mod password_check;
 mod payment_codes;
 mod recharges;
 mod records;
 mod sign_in;
 
 pub use binding_requests::RequestedCard;
-pub use for_provinces::PrizeToTake;
-use judging::{Owner, propose_judged};
+pub use for_provinces::IncomingPrize;
+use password_check::{Owner, propose_verified};
 pub use payment_codes::IssueCode;
 
 /// Time that another province's payment waits for the rail before it is reported as pending. Shorter than that
@@ -118,7 +118,7 @@ impl Home {
         if is_new && password.is_trivial(msisdn) {
             return Err(RequestError::weak_password("payment_password"));
         }
-        let verifier = self.context.judge.verifier(msisdn, &password, &*self.context.seams.random);
+        let verifier = self.context.password_verifier.verifier(msisdn, &password, &*self.context.env.random);
         let funding = match kind {
             AccountKind::Communication => Some(FundingSource::PhoneBill(self.billing_of(msisdn).await?)),
             AccountKind::StoredValue if self.context.settings.upp.keeps_virtual_accounts() => {
@@ -127,20 +127,20 @@ impl Home {
             }
             AccountKind::StoredValue | AccountKind::Bank => None,
         };
-        let build = |verdict| {
-            Verb::OpenAccount(command::OpenAccount {
+        let build = |check| {
+            Command::OpenAccount(command::OpenAccount {
                 msisdn,
                 kind,
                 tier,
                 language,
                 verifier: verifier.clone(),
-                verdict,
+                password_check: check,
                 per_payment_limit,
                 daily_limit,
                 funding: funding.clone(),
             })
         };
-        propose_judged(&self.context, &request, Owner::Number(msisdn), password, build).await
+        propose_verified(&self.context, &request, Owner::Number(msisdn), password, build).await
     }
 
     /// Queries the ISMP for a number's billing type. Only a number in service can have a communication account (product
@@ -181,19 +181,19 @@ impl Home {
                 if new.is_trivial(msisdn) {
                     return Err(RequestError::weak_password("new_payment_password"));
                 }
-                Some(self.context.judge.verifier(msisdn, &new, &*self.context.seams.random))
+                Some(self.context.password_verifier.verifier(msisdn, &new, &*self.context.env.random))
             }
         };
-        let build = |verdict| {
-            Verb::ChangeAccount(command::ChangeAccount {
+        let build = |check| {
+            Command::ChangeAccount(command::ChangeAccount {
                 account,
-                verdict,
+                password_check: check,
                 verifier: verifier.clone(),
                 per_payment_limit,
                 daily_limit,
             })
         };
-        propose_judged(&self.context, &request, Owner::Account(account), password, build).await
+        propose_verified(&self.context, &request, Owner::Account(account), password, build).await
     }
 
     /// Closes an account. `pay_out_agent` is the agent that pays out any remaining balance in cash.
@@ -207,10 +207,14 @@ impl Home {
         password: PaymentPassword,
         pay_out_agent: Option<String>,
     ) -> Result<Reply, RequestError> {
-        let build = |verdict| {
-            Verb::CloseAccount(command::CloseAccount { account, verdict, pay_out_agent: pay_out_agent.clone() })
+        let build = |check| {
+            Command::CloseAccount(command::CloseAccount {
+                account,
+                password_check: check,
+                pay_out_agent: pay_out_agent.clone(),
+            })
         };
-        propose_judged(&self.context, &request, Owner::Account(account), password, build).await
+        propose_verified(&self.context, &request, Owner::Account(account), password, build).await
     }
 
     /// Freezes an account, indefinitely or until `until`.
@@ -224,8 +228,8 @@ impl Home {
         password: PaymentPassword,
         until: Option<LogTime>,
     ) -> Result<Reply, RequestError> {
-        let build = |verdict| Verb::FreezeAccount(command::FreezeAccount { account, verdict, until });
-        propose_judged(&self.context, &request, Owner::Account(account), password, build).await
+        let build = |check| Command::FreezeAccount(command::FreezeAccount { account, password_check: check, until });
+        propose_verified(&self.context, &request, Owner::Account(account), password, build).await
     }
 
     /// Unfreezes an account.
@@ -238,8 +242,8 @@ impl Home {
         account: AccountId,
         password: PaymentPassword,
     ) -> Result<Reply, RequestError> {
-        let build = |verdict| Verb::UnfreezeAccount(command::UnfreezeAccount { account, verdict });
-        propose_judged(&self.context, &request, Owner::Account(account), password, build).await
+        let build = |check| Command::UnfreezeAccount(command::UnfreezeAccount { account, password_check: check });
+        propose_verified(&self.context, &request, Owner::Account(account), password, build).await
     }
 
     /// Credits cash that an agent has collected.
@@ -252,7 +256,7 @@ impl Home {
         account: AccountId,
         amount: Money,
     ) -> Result<Reply, RequestError> {
-        self.propose(request, Verb::TopUpCash(command::TopUpCash { account, amount })).await
+        self.propose(request, Command::TopUpCash(command::TopUpCash { account, amount })).await
     }
 
     /// Starts a card binding at the bank's request.
@@ -261,7 +265,7 @@ impl Home {
     /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn bind_card(&self, request: CallerRequest, msisdn: Msisdn, card: Card) -> Result<Reply, RequestError> {
         let code = self.six_digits();
-        self.propose(request, Verb::BindCard(command::BindCard { msisdn, card, code })).await
+        self.propose(request, Command::BindCard(command::BindCard { msisdn, card, code })).await
     }
 
     /// Confirms a card binding with the code that the subscriber received by SMS.
@@ -274,25 +278,25 @@ impl Home {
         if is_new && password.is_trivial(msisdn) {
             return Err(RequestError::weak_password("payment_password"));
         }
-        let verifier = self.context.judge.verifier(msisdn, &password, &*self.context.seams.random);
+        let verifier = self.context.password_verifier.verifier(msisdn, &password, &*self.context.env.random);
         let known = self
             .context
             .replica
             .read(|state| state.subscriber(msisdn).map(|subscriber| (subscriber.language, subscriber.tier)));
         let (language, tier) = known.unwrap_or_default();
-        let build = |verdict| {
-            Verb::ConfirmBinding(command::ConfirmBinding {
+        let build = |check| {
+            Command::ConfirmBinding(command::ConfirmBinding {
                 msisdn,
                 code,
                 language,
                 tier,
                 verifier: verifier.clone(),
-                verdict,
+                password_check: check,
                 per_payment_limit,
                 daily_limit,
             })
         };
-        propose_judged(&self.context, &request, Owner::Number(msisdn), password, build).await
+        propose_verified(&self.context, &request, Owner::Number(msisdn), password, build).await
     }
 
     /// Replaces a bound card at the bank's request.
@@ -306,12 +310,12 @@ impl Home {
         card: Card,
     ) -> Result<Reply, RequestError> {
         let code = self.six_digits();
-        self.propose(request, Verb::ChangeCard(command::ChangeCard { binding, card, code })).await
+        self.propose(request, Command::ChangeCard(command::ChangeCard { binding, card, code })).await
     }
 
     /// Returns an unpredictable six-digit code for an SMS to the subscriber.
     pub(crate) fn six_digits(&self) -> u32 {
-        u32::try_from(self.context.seams.random.below(1_000_000)).expect("six digits")
+        u32::try_from(self.context.env.random.below(1_000_000)).expect("six digits")
     }
 
     /// Removes a binding at the bank's request.
@@ -319,7 +323,7 @@ impl Home {
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn unbind_card(&self, request: CallerRequest, binding: BindingId) -> Result<Reply, RequestError> {
-        self.propose(request, Verb::UnbindCard(command::UnbindCard { binding })).await
+        self.propose(request, Command::UnbindCard(command::UnbindCard { binding })).await
     }
 
     /// Credits a top-up pushed by the bank (划账充值). `reference` is the bank's own transaction number, if any.
@@ -333,29 +337,34 @@ impl Home {
         amount: Money,
         reference: Option<String>,
     ) -> Result<Reply, RequestError> {
-        let verb = Verb::PushTopUp(command::PushTopUp { msisdn, amount, reference: reference.unwrap_or_default() });
-        self.propose(request, verb).await
+        let command =
+            Command::PushTopUp(command::PushTopUp { msisdn, amount, reference: reference.unwrap_or_default() });
+        self.propose(request, command).await
     }
 
     /// Freezes an account on behalf of customer service or a bank.
     ///
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.
-    pub async fn freeze_by_office(
+    pub async fn freeze_by_back_office(
         &self,
         request: CallerRequest,
         account: AccountId,
         until: Option<LogTime>,
     ) -> Result<Reply, RequestError> {
-        self.propose(request, Verb::FreezeByOffice(command::FreezeByOffice { account, until })).await
+        self.propose(request, Command::FreezeByBackOffice(command::FreezeByBackOffice { account, until })).await
     }
 
     /// Lifts a freeze on behalf of the party that imposed it: customer service or a bank.
     ///
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.
-    pub async fn unfreeze_by_office(&self, request: CallerRequest, account: AccountId) -> Result<Reply, RequestError> {
-        self.propose(request, Verb::UnfreezeByOffice(command::UnfreezeByOffice { account })).await
+    pub async fn unfreeze_by_back_office(
+        &self,
+        request: CallerRequest,
+        account: AccountId,
+    ) -> Result<Reply, RequestError> {
+        self.propose(request, Command::UnfreezeByBackOffice(command::UnfreezeByBackOffice { account })).await
     }
 
     /// Transfers money to another subscriber of any province.
@@ -371,9 +380,10 @@ impl Home {
         password: PaymentPassword,
     ) -> Result<Reply, RequestError> {
         let (payee_home, epoch) = self.home_of(payee)?;
-        let build =
-            |verdict| Verb::Transfer(command::TransferOrder { payer, payee, payee_home, epoch, amount, verdict });
-        propose_judged(&self.context, &request, Owner::Number(payer), password, build).await
+        let build = |check| {
+            Command::Transfer(command::TransferOrder { payer, payee, payee_home, epoch, amount, password_check: check })
+        };
+        propose_verified(&self.context, &request, Owner::Number(payer), password, build).await
     }
 
     /// Debits an order of the UPP. Overwrites `params.verdict` with the result of verifying `password`.
@@ -386,8 +396,9 @@ impl Home {
         params: PayUpp,
         password: PaymentPassword,
     ) -> Result<Reply, RequestError> {
-        let build = |verdict: PasswordVerdict| Verb::PayUpp(Box::new(PayUpp { verdict, ..params.clone() }));
-        propose_judged(&self.context, &request, Owner::Number(params.msisdn), password, build).await
+        let build =
+            |check: PasswordCheck| Command::PayUpp(Box::new(PayUpp { password_check: check, ..params.clone() }));
+        propose_verified(&self.context, &request, Owner::Number(params.msisdn), password, build).await
     }
 
     /// Waits briefly for the rail to decide a payment. On timeout returns the pending `reply`; the payment continues.
@@ -418,7 +429,7 @@ impl Home {
     /// # Errors
     /// [`RequestError::Unavailable`] until the first number plan is active.
     fn home_of(&self, msisdn: Msisdn) -> Result<(ProvinceId, u64), RequestError> {
-        let wall = LogTime(self.context.seams.clock.wall_ms());
+        let wall = LogTime(self.context.env.clock.wall_ms());
         self.context.replica.read(|state| {
             let plan = state.plan();
             if plan.epoch == 0 {
@@ -438,8 +449,8 @@ impl Home {
         found.ok_or(RequestError::refused(Refusal::AccountNotFound))
     }
 
-    async fn propose(&self, request: CallerRequest, verb: Verb) -> Result<Reply, RequestError> {
-        accepted(self.context.propose(&request, verb).await?)
+    async fn propose(&self, request: CallerRequest, command: Command) -> Result<Reply, RequestError> {
+        accepted(self.context.propose(&request, command).await?)
     }
 }
 

@@ -4,13 +4,13 @@ use mpss_domain::command;
 use mpss_domain::fulfilment::payment_codes;
 use mpss_domain::fulfilment::payment_codes::{IssuedCode, Presenter};
 use mpss_domain::orders::pay_request::{PayRequest, PaymentKind};
-use mpss_domain::{AccountId, Money, Outcome, PasswordVerdict, Refusal, Reply, State, Verb};
+use mpss_domain::{AccountId, Command, Money, Outcome, PasswordCheck, Refusal, Reply, State};
 use mpss_secrets::card_cipher::CardCipher;
 use mpss_secrets::code_digits::CodeDigits;
 use mpss_secrets::password::PaymentPassword;
 
 use super::Home;
-use super::judging::{Owner, propose_judged};
+use super::password_check::{Owner, propose_verified};
 use crate::caller::{Caller, CallerRequest};
 use crate::request_error::RequestError;
 
@@ -37,15 +37,16 @@ impl Home {
         params: IssueCode,
     ) -> Result<Reply, RequestError> {
         let IssueCode { account, amount, password } = params;
-        let random = &*self.context.seams.random;
+        let random = &*self.context.env.random;
         let digits = CodeDigits::draw(self.context.province, random);
-        let (code, sealed) = (cipher.payment_code(&digits), cipher.seal_code(account, &digits, random));
+        let (code, encrypted) = (cipher.payment_code(&digits), cipher.encrypt_code(account, &digits, random));
         drop(digits);
-        let build = |verdict: PasswordVerdict| {
-            let issue = payment_codes::IssueCode { account, verdict, amount, code, sealed: sealed.clone() };
-            Verb::IssueCode(Box::new(issue))
+        let build = |check: PasswordCheck| {
+            let issue =
+                payment_codes::IssueCode { account, password_check: check, amount, code, encrypted: encrypted.clone() };
+            Command::IssueCode(Box::new(issue))
         };
-        propose_judged(&self.context, &request, Owner::Account(account), password, build).await
+        propose_verified(&self.context, &request, Owner::Account(account), password, build).await
     }
 
     /// Looks up a presented code that is still usable. A wrong guess is counted before the error is returned.
@@ -53,7 +54,7 @@ impl Home {
     /// # Errors
     /// [`Refusal::PaymentCodesLocked`], [`Refusal::PaymentCodeUnknown`], [`Refusal::PaymentCodeUsed`],
     /// [`Refusal::PaymentCodeExpired`]; any other [`RequestError`] if the read or the proposal fails.
-    pub async fn whose_code(
+    pub async fn code_owner(
         &self,
         caller: &Caller,
         by: Presenter,
@@ -71,8 +72,11 @@ impl Home {
             Some((row, now)) if now >= row.until => Err(RequestError::refused(Refusal::PaymentCodeExpired)),
             Some((row, _)) => Ok(row),
             None => {
-                self.propose(CallerRequest::without_id(caller.clone()), Verb::CountGuess(command::CountGuess { by }))
-                    .await?;
+                self.propose(
+                    CallerRequest::without_id(caller.clone()),
+                    Command::CountGuess(command::CountGuess { by }),
+                )
+                .await?;
                 Err(RequestError::refused(Refusal::PaymentCodeUnknown))
             }
         }
@@ -95,7 +99,7 @@ impl Home {
         let reply = self
             .propose(
                 CallerRequest::without_id(caller),
-                Verb::Pay(Box::new(PayRequest { kind: PaymentKind::Code(code), ..pay_request })),
+                Command::Pay(Box::new(PayRequest { kind: PaymentKind::Code(code), ..pay_request })),
             )
             .await?;
         match reply.outcome {

@@ -1,7 +1,7 @@
 //! Top-ups by recharge card (product §2).
 
 use mpss_domain::command;
-use mpss_domain::{AccountId, Reply, Verb};
+use mpss_domain::{AccountId, Command, Reply};
 use mpss_secrets::card_cipher::{CardCipher, CardPin};
 
 use super::Home;
@@ -21,7 +21,7 @@ impl Home {
         pin: &CardPin,
     ) -> Result<Reply, RequestError> {
         let card = cipher.recharge_card(pin);
-        let pin = cipher.seal_recharge(account, pin, &*self.context.seams.random);
-        self.propose(request, Verb::TopUpByCard(command::TopUpByCard { account, card, pin })).await
+        let pin = cipher.encrypt_recharge_pin(account, pin, &*self.context.env.random);
+        self.propose(request, Command::TopUpByCard(command::TopUpByCard { account, card, pin })).await
     }
 }

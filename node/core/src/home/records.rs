@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mpss_cluster::history::HistoryError;
+use mpss_cluster::journal::JournalError;
 use mpss_domain::{JournalRecord, RecordPosition};
 
 use super::Home;
@@ -22,14 +22,14 @@ impl Home {
         newest: RecordPosition,
         records_max: usize,
     ) -> Result<Vec<JournalRecord>, RequestError> {
-        let history = self.context.replica.history();
-        let mut growth = history.watch();
-        let mut timeout = self.context.seams.clock.sleep(JOURNAL_TIMEOUT);
+        let journal = self.context.replica.journal_store();
+        let mut growth = journal.watch();
+        let mut timeout = self.context.env.clock.sleep(JOURNAL_TIMEOUT);
         loop {
             growth.borrow_and_update();
-            match history.chain(Some(newest), records_max) {
+            match journal.chain(Some(newest), records_max) {
                 Ok(records) => return Ok(records),
-                Err(HistoryError::Missing(_)) => {}
+                Err(JournalError::Missing(_)) => {}
                 Err(error) => {
                     tracing::error!(%error, "cannot read the journal");
                     return Err(RequestError::Unavailable("this node cannot read its journal".into()));

@@ -1,11 +1,11 @@
 //! Sign-in with the payment password. Failed attempts are counted in the log, as for any other use of the password.
 
 use mpss_domain::command;
-use mpss_domain::{Msisdn, Verb};
+use mpss_domain::{Command, Msisdn};
 use mpss_secrets::password::PaymentPassword;
 
 use super::Home;
-use super::judging::{Owner, propose_judged};
+use super::password_check::{Owner, propose_verified};
 use crate::caller::{Caller, CallerRequest};
 use crate::request_error::RequestError;
 
@@ -21,9 +21,9 @@ impl Home {
         msisdn: Msisdn,
         password: PaymentPassword,
     ) -> Result<u32, RequestError> {
-        let build = |verdict| Verb::CheckPassword(command::CheckPassword { msisdn, verdict });
+        let build = |check| Command::CheckPassword(command::CheckPassword { msisdn, password_check: check });
         let reply =
-            propose_judged(&self.context, &CallerRequest::without_id(caller), Owner::Number(msisdn), password, build)
+            propose_verified(&self.context, &CallerRequest::without_id(caller), Owner::Number(msisdn), password, build)
                 .await?;
         let version = |state: &mpss_domain::State| state.subscriber(msisdn).map(|row| row.credential.version);
         Ok(self.context.replica.read_at(reply.index, version).await?.unwrap_or_default())

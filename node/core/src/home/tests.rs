@@ -3,12 +3,12 @@
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 use mpss_domain::orders::pay_request::PayRequest;
-use mpss_domain::{AccountKind, AccountSelector, Command, Money, OrderId, Outcome, Refusal, Verb, command};
+use mpss_domain::{AccountKind, AccountSelector, Command, CommandEnvelope, Money, OrderId, Outcome, Refusal, command};
 
-use super::judging::{Owner, propose_judged};
+use super::password_check::{Owner, propose_verified};
 use super::*;
 use crate::caller::Caller;
-use crate::test_province::{RIGHT, Trial, guangdong, local, opening, password, purchase, range, visitor};
+use crate::test_province::{TEST_PASSWORD, TestNode, guangdong, local, opening, password, purchase, range, visitor};
 
 fn refused<T: std::fmt::Debug>(result: Result<T, RequestError>) -> Refusal {
     match result {
@@ -19,23 +19,23 @@ fn refused<T: std::fmt::Debug>(result: Result<T, RequestError>) -> Refusal {
 
 #[tokio::test(start_paused = true)]
 async fn five_wrong_passwords_lock_out_the_correct_one_too() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     let account = node.open(local(1), Money::yuan(10)).await;
     for _ in 0..5 {
         let wrong = node.home.freeze(node.request(), account, password("111112"), None).await;
         assert_eq!(refused(wrong), Refusal::WrongPassword);
     }
-    let right = node.home.freeze(node.request(), account, password(RIGHT), None).await;
+    let right = node.home.freeze(node.request(), account, password(TEST_PASSWORD), None).await;
     assert!(matches!(refused(right), Refusal::PasswordLocked(_)));
 }
 
 #[tokio::test(start_paused = true)]
 async fn concurrent_guesses_cannot_bypass_the_lockout() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     let account = node.open(local(1), Money::yuan(10)).await;
     let guesses = (0..100).map(|n| {
         // The correct password is in the middle of the guesses.
-        let digits = if n == 50 { RIGHT.to_owned() } else { format!("{:06}", 500_000 + n) };
+        let digits = if n == 50 { TEST_PASSWORD.to_owned() } else { format!("{:06}", 500_000 + n) };
         node.home.unfreeze(node.request(), account, password(&digits))
     });
     let refusals: Vec<_> = futures::future::join_all(guesses).await.into_iter().map(refused).collect();
@@ -49,47 +49,50 @@ async fn concurrent_guesses_cannot_bypass_the_lockout() {
 
 #[tokio::test(start_paused = true)]
 async fn password_changed_during_verification_is_verified_again() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     let account = node.open(local(1), Money::yuan(10)).await;
     let first = std::sync::atomic::AtomicBool::new(true);
     let replica = node.context.replica.clone();
-    let (verdicts, queued) = (std::sync::Mutex::new(Vec::new()), std::sync::Mutex::new(Vec::new()));
-    let build = |verdict| {
-        verdicts.lock().unwrap().push(verdict);
+    let (checks, queued) = (std::sync::Mutex::new(Vec::new()), std::sync::Mutex::new(Vec::new()));
+    let build = |check| {
+        checks.lock().unwrap().push(check);
         if first.swap(false, std::sync::atomic::Ordering::SeqCst) {
             // Between verification and proposal the password is set to the same value, which changes its version.
-            let verifier = node.context.judge.verifier(local(1), &password(RIGHT), &*node.context.seams.random);
-            let change = Verb::ChangeAccount(command::ChangeAccount {
+            let verifier =
+                node.context.password_verifier.verifier(local(1), &password(TEST_PASSWORD), &*node.context.env.random);
+            let change = Command::ChangeAccount(command::ChangeAccount {
                 account,
-                verdict,
+                password_check: check,
                 verifier: Some(verifier),
                 per_payment_limit: None,
                 daily_limit: None,
             });
             // The first poll queues it, ahead of the command that is being built.
-            let mut proposed = Box::pin(replica.propose(Command::internal(change)));
+            let mut proposed = Box::pin(replica.propose(CommandEnvelope::internal(change)));
             assert!(futures::FutureExt::now_or_never(&mut proposed).is_none());
             queued.lock().unwrap().push(proposed);
         }
-        Verb::FreezeAccount(command::FreezeAccount { account, verdict, until: None })
+        Command::FreezeAccount(command::FreezeAccount { account, password_check: check, until: None })
     };
     let request = node.request();
-    let reply = propose_judged(&node.context, &request, Owner::Account(account), password(RIGHT), build).await.unwrap();
+    let reply = propose_verified(&node.context, &request, Owner::Account(account), password(TEST_PASSWORD), build)
+        .await
+        .unwrap();
     assert!(matches!(reply.outcome, Outcome::Account(_)) && !reply.replayed);
-    let versions: Vec<_> = verdicts.lock().unwrap().iter().map(|verdict| verdict.verifier_version).collect();
+    let versions: Vec<_> = checks.lock().unwrap().iter().map(|check| check.verifier_version).collect();
     assert_eq!(versions, [1, 2]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn weak_password_is_refused_only_when_set() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     let weak = node.home.open_account(node.request(), opening(local(2), "123456")).await;
     assert_eq!(weak.unwrap_err(), RequestError::weak_password("payment_password"));
     assert!(node.context.replica.read(|state| state.subscriber(local(2)).is_none()));
     let account = node.open(local(1), Money::ZERO).await;
     let params = ChangeAccount {
         account,
-        password: password(RIGHT),
+        password: password(TEST_PASSWORD),
         new_password: Some(password("000001")),
         per_payment_limit: None,
         daily_limit: None,
@@ -103,25 +106,25 @@ async fn weak_password_is_refused_only_when_set() {
 
 #[tokio::test(start_paused = true)]
 async fn foreign_number_gets_a_specific_refusal_that_is_replayed() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     let foreign = mpss_domain::Msisdn::new(13_900_000_001).unwrap();
     let request = node.request();
     for replayed in [false, true] {
-        let result = node.home.open_account(request.clone(), opening(foreign, RIGHT)).await;
+        let result = node.home.open_account(request.clone(), opening(foreign, TEST_PASSWORD)).await;
         let expected = RequestError::Refused { refusal: Refusal::UnknownNumber, order: None, replayed };
         assert_eq!(result.unwrap_err(), expected);
     }
-    let elsewhere = node.home.open_account(node.request(), opening(visitor(1), RIGHT)).await;
+    let elsewhere = node.home.open_account(node.request(), opening(visitor(1), TEST_PASSWORD)).await;
     assert_eq!(refused(elsewhere), Refusal::NotHome);
     node.open(local(1), Money::yuan(10)).await;
-    let send = |payee| node.home.transfer(node.request(), local(1), payee, Money::yuan(1), password(RIGHT));
+    let send = |payee| node.home.transfer(node.request(), local(1), payee, Money::yuan(1), password(TEST_PASSWORD));
     assert_eq!(refused(send(foreign).await), Refusal::UnknownNumber);
     assert!(matches!(send(visitor(1)).await.unwrap().outcome, Outcome::Transfer(_)));
 }
 
 #[tokio::test(start_paused = true)]
 async fn payment_for_another_province_is_verified_here_and_idempotent() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     node.open(local(1), Money::yuan(10)).await;
     let sichuan = crate::test_province::sichuan();
     let params = |serial| {
@@ -138,18 +141,18 @@ async fn payment_for_another_province_is_verified_here_and_idempotent() {
             account: AccountSelector::Kind(AccountKind::StoredValue),
             amount: Money::yuan(3),
             title: "a thing".into(),
-            verdict: mpss_domain::PasswordVerdict { verifier_version: 0, matches: false },
+            password_check: mpss_domain::PasswordCheck { verifier_version: 0, matches: false },
             kind: command::PaymentKind::Plain,
         }
     };
     let (first, second) = (params(1), params(2));
-    let wrong = node.home.pay(Caller::ANYBODY, first.clone(), password("111112")).await;
+    let wrong = node.home.pay(Caller::ANONYMOUS, first.clone(), password("111112")).await;
     assert_eq!(refused(wrong), Refusal::WrongPassword);
-    let right = node.home.pay(Caller::ANYBODY, first, password(RIGHT)).await;
+    let right = node.home.pay(Caller::ANONYMOUS, first, password(TEST_PASSWORD)).await;
     assert_eq!(refused(right), Refusal::WrongPassword, "a payment id is decided once");
     for _ in 0..2 {
         assert!(matches!(
-            node.home.pay(Caller::ANYBODY, second.clone(), password(RIGHT)).await.unwrap().outcome,
+            node.home.pay(Caller::ANONYMOUS, second.clone(), password(TEST_PASSWORD)).await.unwrap().outcome,
             Outcome::Paid(_)
         ));
     }
@@ -161,14 +164,14 @@ async fn payment_for_another_province_is_verified_here_and_idempotent() {
 
 #[tokio::test(start_paused = true)]
 async fn no_password_reaches_the_disk() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     let product = node.product(mpss_domain::Scope::Local).await;
     let account = node.open(local(1), Money::yuan(10)).await;
-    node.serving.place_order(node.request(), purchase(local(1), product, RIGHT)).await.unwrap();
+    node.serving.place_order(node.request(), purchase(local(1), product, TEST_PASSWORD)).await.unwrap();
     refused(node.serving.place_order(node.request(), purchase(local(1), product, "862539")).await);
     let params = ChangeAccount {
         account,
-        password: password(RIGHT),
+        password: password(TEST_PASSWORD),
         new_password: Some(password("951627")),
         per_payment_limit: None,
         daily_limit: None,
@@ -189,7 +192,7 @@ async fn no_password_reaches_the_disk() {
             }
             let bytes = std::fs::read(&path).unwrap();
             seen_title |= bytes.windows(title.len()).any(|window| window == title);
-            for digits in [RIGHT, "862539", "951627"] {
+            for digits in [TEST_PASSWORD, "862539", "951627"] {
                 let text = digits.as_bytes();
                 let plain: Vec<u8> = text.iter().map(|digit| digit - b'0').collect();
                 for needle in [text, &plain] {
@@ -203,7 +206,7 @@ async fn no_password_reaches_the_disk() {
 
 #[tokio::test(start_paused = true)]
 async fn home_province_follows_the_active_number_plan() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     assert_eq!(node.home.home_of(visitor(1)).unwrap(), (crate::test_province::sichuan(), 1));
     node.install_plan(2, vec![range(1_330_000, 44)]).await;
     assert_eq!(node.home.home_of(visitor(1)).unwrap(), (guangdong(), 2));

@@ -4,11 +4,11 @@
 //! result is recorded in the log, so a new leader loses nothing. Delivery is batched, because at full load one request
 //! per order would cost more than the order itself.
 
-mod notice_pace;
 pub(crate) mod sms_dispatcher;
 pub(crate) mod sms_relay;
-pub(crate) mod sp_notice_dispatcher;
-mod sp_notice_sender;
+pub(crate) mod webhook_dispatcher;
+mod webhook_rate;
+mod webhook_sender;
 
 #[cfg(test)]
 mod tests;

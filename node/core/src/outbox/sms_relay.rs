@@ -13,14 +13,14 @@ use std::time::Duration;
 
 use mpss_domain::accounts::Language;
 use mpss_domain::command;
-use mpss_domain::{Effect, EffectId, EffectRow, ProvinceId, State, Verb};
-use mpss_gateways::smsc::{SmsGateway, Text};
+use mpss_domain::{Command, Effect, EffectId, EffectRow, ProvinceId, State};
+use mpss_gateways::smsc::{OutboundSms, SmsGateway};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
 use crate::actors::backoff::Backoff;
 use crate::actors::keyed_queues::ROWS_PER_READ_MAX;
 use crate::actors::leadership::LeadershipTerm;
-use crate::actors::tasks::{Alarm, Report, Task};
+use crate::actors::tasks::{CompletionGuard, Task, Timer};
 use crate::actors::wakeup::Wakeup;
 use crate::context::Context;
 
@@ -31,27 +31,27 @@ const LINGER: Duration = Duration::from_millis(20);
 pub(crate) struct SmsRelay;
 
 /// Message to the relay.
-pub(crate) enum SmsMessage {
+pub(crate) enum RelayMessage {
     /// There may be new rows.
     Wakeup,
     /// The timer has fired.
-    Alarm,
+    Timer,
     /// A batch has completed.
     Sent {
         /// Messages to resend, because they were not accepted or not recorded.
-        left: Vec<EffectId>,
+        unsent: Vec<EffectId>,
         /// `true` if the SMSC accepted at least one message and that was recorded.
-        answered: bool,
+        has_progressed: bool,
     },
 }
 
 /// State of the relay.
-pub(crate) struct Relay {
+pub(crate) struct RelayState {
     context: Context,
     gateway: Option<Arc<dyn SmsGateway>>,
     leadership: LeadershipTerm,
     wakeup: Option<Wakeup>,
-    alarm: Alarm,
+    timer: Timer,
     /// Rows before this one are sent or in flight.
     cursor: EffectId,
     /// Messages to resend, oldest first.
@@ -66,29 +66,29 @@ pub(crate) struct Relay {
 }
 
 impl Actor for SmsRelay {
-    type Msg = SmsMessage;
-    type State = Relay;
+    type Msg = RelayMessage;
+    type State = RelayState;
     type Arguments = (Context, Option<Arc<dyn SmsGateway>>, LeadershipTerm);
 
     async fn pre_start(
         &self,
-        myself: ActorRef<SmsMessage>,
+        myself: ActorRef<RelayMessage>,
         (context, gateway, leadership): Self::Arguments,
-    ) -> Result<Relay, ActorProcessingErr> {
+    ) -> Result<RelayState, ActorProcessingErr> {
         let effects = context.replica.effects();
         let wakeup =
-            gateway.is_some().then(|| Wakeup::subscribe(&context.seams, effects, myself, || SmsMessage::Wakeup));
+            gateway.is_some().then(|| Wakeup::subscribe(&context.env, effects, myself, || RelayMessage::Wakeup));
         let outbox = &context.settings.outbox;
         let backoff = Backoff {
-            min: Duration::from_millis(outbox.pause_min_ms),
-            max: Duration::from_millis(outbox.pause_max_ms),
+            min: Duration::from_millis(outbox.backoff_min_ms),
+            max: Duration::from_millis(outbox.backoff_max_ms),
         };
-        Ok(Relay {
+        Ok(RelayState {
             context,
             gateway,
             leadership,
             wakeup,
-            alarm: Alarm::default(),
+            timer: Timer::default(),
             cursor: EffectId(0),
             retries: Vec::new(),
             batch: Vec::new(),
@@ -102,46 +102,46 @@ impl Actor for SmsRelay {
 
     async fn handle(
         &self,
-        myself: ActorRef<SmsMessage>,
-        message: SmsMessage,
-        relay: &mut Relay,
+        myself: ActorRef<RelayMessage>,
+        message: RelayMessage,
+        relay: &mut RelayState,
     ) -> Result<(), ActorProcessingErr> {
         match message {
-            SmsMessage::Wakeup => {
+            RelayMessage::Wakeup => {
                 if let Some(wakeup) = &relay.wakeup {
-                    wakeup.answered();
+                    wakeup.acknowledge();
                 }
             }
-            SmsMessage::Alarm => relay.alarm.rang(),
-            SmsMessage::Sent { left, answered } => relay.on_sent(left, answered),
+            RelayMessage::Timer => relay.timer.clear(),
+            RelayMessage::Sent { unsent, has_progressed } => relay.on_sent(unsent, has_progressed),
         }
         relay.pump(&myself);
         Ok(())
     }
 }
 
-impl Relay {
-    fn on_sent(&mut self, left: Vec<EffectId>, answered: bool) {
+impl RelayState {
+    fn on_sent(&mut self, left: Vec<EffectId>, responded: bool) {
         self.sending = None;
-        if answered && left.is_empty() {
+        if responded && left.is_empty() {
             self.failures = 0;
         } else {
             self.failures = self.failures.saturating_add(1);
-            let pause = self.backoff.pause(self.failures, &*self.context.seams.random);
-            self.paused_until = self.context.seams.clock.monotonic() + pause;
+            let delay = self.backoff.delay(self.failures, &*self.context.env.random);
+            self.paused_until = self.context.env.clock.monotonic() + delay;
         }
         self.retries = left;
     }
 
     /// Sends a batch if one is due and none is in flight.
-    fn pump(&mut self, myself: &ActorRef<SmsMessage>) {
-        let seams = &self.context.seams;
-        let now = seams.clock.monotonic();
+    fn pump(&mut self, myself: &ActorRef<RelayMessage>) {
+        let env = &self.context.env;
+        let now = env.clock.monotonic();
         if self.sending.is_some() || self.gateway.is_none() {
             return;
         }
         if now < self.paused_until {
-            self.alarm.set(seams, self.paused_until, myself, SmsMessage::Alarm);
+            self.timer.set(env, self.paused_until, myself, RelayMessage::Timer);
             return;
         }
         let batch_max = self.context.settings.outbox.sms_batch_max.max(1);
@@ -151,7 +151,7 @@ impl Relay {
         }
         let send_by = *self.send_by.get_or_insert(now + LINGER);
         if self.batch.len() < batch_max && now < send_by {
-            self.alarm.set(&self.context.seams, send_by, myself, SmsMessage::Alarm);
+            self.timer.set(&self.context.env, send_by, myself, RelayMessage::Timer);
             return;
         }
         self.send_by = None;
@@ -168,19 +168,19 @@ impl Relay {
         while batch.len() < batch_max && replica.read(|state| collect_sms(state, cursor, batch, batch_max)) {}
     }
 
-    fn send(&mut self, myself: &ActorRef<SmsMessage>) {
+    fn send(&mut self, myself: &ActorRef<RelayMessage>) {
         let Some(gateway) = self.gateway.clone() else { return };
         let rows = std::mem::take(&mut self.batch);
         let ids: Vec<_> = rows.iter().map(|row| row.id).collect();
-        let report = Report::new(myself.clone(), SmsMessage::Sent { left: ids, answered: false });
+        let report = CompletionGuard::new(myself.clone(), RelayMessage::Sent { unsent: ids, has_progressed: false });
         let (province, leadership) = (self.context.province, self.leadership.clone());
-        let lag_ms = self.context.seams.clock.wall_ms().saturating_sub(rows.first().map_or(0, |row| row.at.0));
+        let lag_ms = self.context.env.clock.wall_ms().saturating_sub(rows.first().map_or(0, |row| row.at.0));
         metrics::histogram!("mpss_sms_lag_seconds").record(Duration::from_millis(lag_ms));
         let work = async move {
-            let (left, answered) = send(&*gateway, &leadership, province, rows).await;
-            report.say(SmsMessage::Sent { left, answered });
+            let (unsent, responded) = send(&*gateway, &leadership, province, rows).await;
+            report.send(RelayMessage::Sent { unsent, has_progressed: responded });
         };
-        self.sending = Some(Task::start(&self.context.seams, "sms batch", Box::pin(work)));
+        self.sending = Some(Task::start(&self.context.env, "sms batch", Box::pin(work)));
     }
 }
 
@@ -207,25 +207,25 @@ async fn send(
     province: ProvinceId,
     rows: Vec<EffectRow>,
 ) -> (Vec<EffectId>, bool) {
-    let texts: Vec<Text> = rows.iter().filter_map(|row| text(province, row)).collect();
+    let messages: Vec<OutboundSms> = rows.iter().filter_map(|row| outbound_sms(province, row)).collect();
     let ids: Vec<EffectId> = rows.iter().map(|row| row.id).collect();
-    if !leadership.holds() {
+    if !leadership.is_current() {
         return (ids, false);
     }
     #[cfg(feature = "mutants")]
-    if crate::mutant::Mutant::SmsDroppedOnCrash.is_planted()
+    if crate::mutant::Mutant::SmsDroppedOnCrash.is_enabled()
         && leadership
-            .record(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: ids.clone() }))
+            .record(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: ids.clone() }))
             .await
             .is_err()
     {
         return (ids, false);
     }
-    let accepted = match gateway.send(texts).await {
+    let accepted = match gateway.send(messages).await {
         Ok(accepted) => accepted,
         Err(error) => {
-            tracing::warn!(%error, texts = ids.len(), "cannot send SMS; retrying");
-            metrics::counter!("mpss_sms_total", "result" => "no_answer").increment(ids.len() as u64);
+            tracing::warn!(%error, messages = ids.len(), "cannot send SMS; retrying");
+            metrics::counter!("mpss_sms_total", "result" => "no_response").increment(ids.len() as u64);
             return (ids, false);
         }
     };
@@ -238,13 +238,13 @@ async fn send(
         return (left, false);
     }
     match leadership
-        .record(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: accepted_ids.clone() }))
+        .record(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: accepted_ids.clone() }))
         .await
     {
         Ok(_) => (left, true),
         Err(error) => {
             // They are resent with the same message ids, and the SMSC drops the duplicates.
-            tracing::warn!(%error, texts = accepted_ids.len(), "cannot record sent SMS; retrying");
+            tracing::warn!(%error, messages = accepted_ids.len(), "cannot record sent SMS; retrying");
             ([accepted_ids, left].concat(), false)
         }
     }
@@ -254,12 +254,12 @@ fn message_id(province: ProvinceId, id: EffectId) -> String {
     format!("{province}-{}", id.0)
 }
 
-fn text(province: ProvinceId, row: &EffectRow) -> Option<Text> {
-    let Effect::Sms { to, language, text } = &row.effect else { return None };
-    Some(Text {
+fn outbound_sms(province: ProvinceId, row: &EffectRow) -> Option<OutboundSms> {
+    let Effect::Sms { to, language, content } = &row.effect else { return None };
+    Some(OutboundSms {
         message_id: message_id(province, row.id),
         to: to.to_string(),
-        text: text.render(*language),
+        text: content.render(*language),
         language: match language {
             Language::Chinese => "zh",
             Language::English => "en",

@@ -5,34 +5,34 @@
 use std::collections::BTreeMap;
 
 use mpss_domain::{Effect, EffectId, Money, OrderId, OrderStatus, Outcome, ProductId, Scope, State};
-use mpss_gateways::sp::NoticeKind;
+use mpss_gateways::sp::WebhookKind;
 use mpss_simulators::sms::{Behaviour, Mode};
 
-use crate::test_province::{RIGHT, SpMode, Trial, eventually, local, purchase};
+use crate::test_province::{SpMode, TEST_PASSWORD, TestNode, eventually, local, purchase};
 
 fn rows(state: &State, is: fn(&Effect) -> bool) -> usize {
     state.effects_from(EffectId(0)).filter(|row| is(&row.effect)).count()
 }
 
-fn texts(state: &State) -> usize {
+fn sent_sms(state: &State) -> usize {
     rows(state, |effect| matches!(effect, Effect::Sms { .. }))
 }
 
-async fn wait_until_all_sms_sent(node: &Trial) {
-    node.until("every SMS is acknowledged", |state| (texts(state) == 0).then_some(())).await;
+async fn wait_until_all_sms_sent(node: &TestNode) {
+    node.until("every SMS is acknowledged", |state| (sent_sms(state) == 0).then_some(())).await;
 }
 
 /// Queues two SMS for each of ten subscribers.
-async fn queue_twenty_sms(node: &Trial) {
+async fn queue_twenty_sms(node: &TestNode) {
     for last in 1..=10 {
         node.open(local(last), Money::yuan(10)).await;
     }
-    assert_eq!(node.context.replica.read(texts), 20);
+    assert_eq!(node.context.replica.read(sent_sms), 20);
 }
 
 #[tokio::test(start_paused = true)]
 async fn every_sms_is_sent_once_in_order_and_in_batches() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     queue_twenty_sms(&node).await;
     let mut received = node.smsc.listen();
     let _actors = node.actors().await;
@@ -48,51 +48,51 @@ async fn every_sms_is_sent_once_in_order_and_in_batches() {
 
 #[tokio::test(start_paused = true)]
 async fn sms_is_acknowledged_only_after_the_smsc_accepts_it() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     queue_twenty_sms(&node).await;
     node.smsc.behave(Behaviour { mode: Mode::Refuses, delay_ms: 0 });
     let actors = node.actors().await;
     eventually("the batch is retried", || node.smsc.totals().requests >= 3).await;
-    assert_eq!(node.context.replica.read(texts), 20);
-    node.smsc.behave(Behaviour { mode: Mode::LosesAnswers, delay_ms: 0 });
-    let arrived = || node.smsc.totals().texts + node.smsc.totals().repetitions;
+    assert_eq!(node.context.replica.read(sent_sms), 20);
+    node.smsc.behave(Behaviour { mode: Mode::LosesResponses, delay_ms: 0 });
+    let arrived = || node.smsc.totals().accepted + node.smsc.totals().repetitions;
     eventually("messages arrived, but the responses were lost", || arrived() >= 8).await;
-    assert_eq!(node.context.replica.read(texts), 20, "nothing is acknowledged without a response");
+    assert_eq!(node.context.replica.read(sent_sms), 20, "nothing is acknowledged without a response");
     actors.kill();
     node.smsc.behave(Behaviour { mode: Mode::Partial, delay_ms: 0 });
     let _successors = node.actors().await;
     wait_until_all_sms_sent(&node).await;
-    assert_eq!(node.smsc.totals().texts, 20, "each came at least once, always under the same id");
+    assert_eq!(node.smsc.totals().accepted, 20, "each came at least once, always under the same id");
 }
 
 #[tokio::test(start_paused = true)]
 async fn gateway_panic_loses_no_sms() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     queue_twenty_sms(&node).await;
     node.smsc.behave(Behaviour { mode: Mode::Crashes, delay_ms: 0 });
     let _actors = node.actors().await;
     eventually("the gateway panicked twice", || node.smsc.totals().requests >= 2).await;
     node.smsc.behave(Behaviour { mode: Mode::Accepts, delay_ms: 0 });
     wait_until_all_sms_sent(&node).await;
-    assert_eq!((node.smsc.totals().texts, node.smsc.totals().repetitions), (20, 0));
+    assert_eq!((node.smsc.totals().accepted, node.smsc.totals().repetitions), (20, 0));
 }
 
-async fn buy(node: &Trial, product: ProductId) -> OrderId {
-    let reply = node.serving.place_order(node.request(), purchase(local(1), product, RIGHT)).await.unwrap();
+async fn buy(node: &TestNode, product: ProductId) -> OrderId {
+    let reply = node.serving.place_order(node.request(), purchase(local(1), product, TEST_PASSWORD)).await.unwrap();
     match reply.outcome {
         Outcome::Order(order) => order,
         outcome => panic!("{outcome:?}"),
     }
 }
 
-async fn until(node: &Trial, id: OrderId, status: OrderStatus) {
+async fn until(node: &TestNode, id: OrderId, status: OrderStatus) {
     let is = |state: &State| state.order(id).filter(|order| order.status == status).map(|_| ());
     node.until(status.name(), is).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn accepted_order_is_delivered_and_refused_order_is_reversed() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     node.open(local(1), Money::yuan(100)).await;
     let yes = node.product_of("yes", Scope::Local, 60_000).await;
     let no = node.product_of("no", Scope::Local, 60_000).await;
@@ -103,19 +103,19 @@ async fn accepted_order_is_delivered_and_refused_order_is_reversed() {
     until(&node, buy(&node, yes).await, OrderStatus::Delivered).await;
     until(&node, buy(&node, no).await, OrderStatus::Reversed).await;
     until(&node, buy(&node, twice).await, OrderStatus::Delivered).await;
-    let notices = node.sps.batches.lock().concat();
-    assert_eq!(notices.len(), 3, "one notification per order; a refused order needs no cancellation");
-    assert_eq!(notices[0].amount, "1.00");
-    assert_eq!(notices[0].msisdn_masked, "189****0001");
+    let webhooks = node.sps.batches.lock().concat();
+    assert_eq!(webhooks.len(), 3, "one notification per order; a refused order needs no cancellation");
+    assert_eq!(webhooks[0].amount, "1.00");
+    assert_eq!(webhooks[0].msisdn_masked, "189****0001");
 }
 
 #[tokio::test(start_paused = true)]
 async fn unresponsive_sp_has_its_orders_reversed_without_delaying_others() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     node.open(local(1), Money::yuan(100)).await;
     let silent = node.product_of("silent", Scope::Local, 300).await;
     let garbage = node.product_of("garbage", Scope::Local, 300).await;
-    let good = node.product_of("good", Scope::Local, 60_000).await;
+    let valid = node.product_of("good", Scope::Local, 60_000).await;
     node.sps.behave("silent", SpMode::Silent);
     node.sps.behave("garbage", SpMode::Garbage);
     let _actors = node.actors().await;
@@ -125,7 +125,7 @@ async fn unresponsive_sp_has_its_orders_reversed_without_delaying_others() {
             late.push((buy(&node, product).await, product));
         }
     }
-    until(&node, buy(&node, good).await, OrderStatus::Delivered).await;
+    until(&node, buy(&node, valid).await, OrderStatus::Delivered).await;
     for (order, _) in &late {
         until(&node, *order, OrderStatus::Reversed).await;
     }
@@ -133,19 +133,20 @@ async fn unresponsive_sp_has_its_orders_reversed_without_delaying_others() {
     node.sps.behave("garbage", SpMode::Accepts);
     let all_acknowledged = |state: &State| {
         let open = state.effects_from(EffectId(0)).any(|row| match row.effect {
-            Effect::CancelNotice { order, .. } => late.iter().any(|(id, product)| *id == order && *product == garbage),
+            Effect::CancelWebhook { order, .. } => late.iter().any(|(id, product)| *id == order && *product == garbage),
             _ => false,
         });
         (!open).then_some(())
     };
     node.until("every cancellation is acknowledged", all_acknowledged).await;
-    let cancelled = node.sps.batches.lock().iter().flatten().filter(|notice| notice.kind == NoticeKind::Cancel).count();
+    let cancelled =
+        node.sps.batches.lock().iter().flatten().filter(|webhook| webhook.kind == WebhookKind::Cancel).count();
     assert!(cancelled >= 6);
 }
 
 #[tokio::test(start_paused = true)]
 async fn order_missing_from_the_response_is_resent_with_the_same_id() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     node.open(local(1), Money::yuan(100)).await;
     let product = node.product_of("half", Scope::Local, 60_000).await;
     node.sps.behave("half", SpMode::Partial);
@@ -160,19 +161,19 @@ async fn order_missing_from_the_response_is_resent_with_the_same_id() {
     for order in &orders {
         until(&node, *order, OrderStatus::Delivered).await;
     }
-    let notices = node.sps.batches.lock().concat();
+    let webhooks = node.sps.batches.lock().concat();
     let mut ids: BTreeMap<&str, &str> = BTreeMap::new();
-    for notice in &notices {
-        let known = ids.insert(&notice.order_id, &notice.notice_id);
-        assert!(known.is_none_or(|known| known == notice.notice_id), "one notice id for each order");
+    for webhook in &webhooks {
+        let known = ids.insert(&webhook.order_id, &webhook.webhook_id);
+        assert!(known.is_none_or(|known| known == webhook.webhook_id), "one notice id for each order");
     }
-    assert!(notices.len() > orders.len(), "some were resent");
+    assert!(webhooks.len() > orders.len(), "some were resent");
     assert!(node.sps.batches.lock().iter().all(|batch| batch.len() <= 4));
 }
 
 #[tokio::test(start_paused = true)]
 async fn busy_sp_receives_full_batches() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     node.open(local(1), Money::yuan(500)).await;
     let product = node.product_of("hot", Scope::Local, 60_000).await;
     let mut orders = Vec::new();

@@ -13,7 +13,7 @@ use mpss_domain::base::ids::BillNumber;
 use mpss_domain::fulfilment::bills::{Bill, BillCustomer};
 use mpss_domain::products::{Application, ProductStatus};
 use mpss_domain::{Money, OrderId, OrderStatus, ProductId, Refusal, SpId, State};
-use mpss_gateways::sp::{BillAnswer, BillQuery, BillStatus};
+use mpss_gateways::sp::{BillQuery, BillResponse, BillStatus};
 use mpss_secrets::sp_digest::sp_digest;
 
 use super::Serving;
@@ -25,7 +25,7 @@ const CUSTOMER_BYTES_MAX: usize = 64;
 
 /// The current status of a bill.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct BillStanding {
+pub struct BillDetails {
     /// Whether the bill is due, paid or unknown.
     pub status: BillStatus,
     /// Amount due, in fen; `None` when nothing is due.
@@ -57,11 +57,11 @@ impl Serving {
     /// # Errors
     /// [`RequestError::Refused`] if the product is not on sale or is not a bill payment; [`RequestError::Unavailable`]
     /// if the SP gives no usable response.
-    pub async fn query_bill(&self, product: ProductId, number: BillNumber) -> Result<BillStanding, RequestError> {
+    pub async fn query_bill(&self, product: ProductId, number: BillNumber) -> Result<BillDetails, RequestError> {
         let query = |state: &State| prepare_enquiry(state, product, number);
         let enquiry = self.context.replica.read_linearizable(query).await??;
         enquiry.off_sale.map_or(Ok(()), |refusal| Err(RequestError::refused(refusal)))?;
-        self.standing(enquiry).await
+        self.bill_details(enquiry).await
     }
 
     /// Checks that the bill is still as the payer saw it, and returns it with the customer that the SP names. A retried
@@ -83,7 +83,7 @@ impl Serving {
             (!request.id.is_some_and(|id| state.knows_request(id)))
                 .then(|| prepare_enquiry(state, product, bill.number))
         };
-        self.context.replica.recall_answer(request.id).await?;
+        self.context.replica.recall_response(request.id).await?;
         let Some(Ok(enquiry)) = self.context.replica.read(query) else { return Ok(bill) };
         let off_sale = enquiry.off_sale;
         self.verify_bill(enquiry, bill).await.map_err(|error| off_sale.map_or(error, RequestError::refused))
@@ -92,7 +92,8 @@ impl Serving {
     /// Verifies `bill` against the local order that already has it, or else by querying the SP.
     async fn verify_bill(&self, enquiry: Enquiry, bill: Bill) -> Result<Bill, RequestError> {
         if let Some((order, _)) = enquiry.held
-            && let Some(known) = self.context.replica.read_about(&[order.into()], |state| state.bill_of(order)).await?
+            && let Some(known) =
+                self.context.replica.read_with_cold(&[order.into()], |state| state.bill_of(order)).await?
         {
             return if known.amount == bill.amount {
                 Ok(known)
@@ -100,11 +101,9 @@ impl Serving {
                 Err(RequestError::refused(Refusal::PriceChanged))
             };
         }
-        let standing = self.standing(enquiry).await?;
-        match (standing.status, standing.amount) {
-            (BillStatus::Due, Some(amount)) if amount == bill.amount => {
-                Ok(Bill { customer: standing.customer, ..bill })
-            }
+        let details = self.bill_details(enquiry).await?;
+        match (details.status, details.amount) {
+            (BillStatus::Due, Some(amount)) if amount == bill.amount => Ok(Bill { customer: details.customer, ..bill }),
             (BillStatus::Due, _) => Err(RequestError::refused(Refusal::PriceChanged)),
             (BillStatus::Paid, _) => Err(RequestError::refused(Refusal::BillPaid)),
             (BillStatus::Unknown, _) => Err(RequestError::Malformed {
@@ -115,12 +114,12 @@ impl Serving {
         }
     }
 
-    async fn standing(&self, enquiry: Enquiry) -> Result<BillStanding, RequestError> {
+    async fn bill_details(&self, enquiry: Enquiry) -> Result<BillDetails, RequestError> {
         let response = self.context.sps.bill(&enquiry.url, enquiry.query).await.map_err(|error| {
             tracing::warn!(%error, "a bill query to an SP failed");
             RequestError::Unavailable("the SP of this bill is not responding".into())
         })?;
-        let BillAnswer { status, amount, payer, period, customer } = response;
+        let BillResponse { status, amount, payer, period, customer } = response;
         let amount = amount.filter(|_| status == BillStatus::Due);
         let amount = amount.map(|text| crate::amount::parse_amount(&text)).transpose();
         // A response with an invalid amount counts as no response.
@@ -135,7 +134,7 @@ impl Serving {
         // An empty or overlong customer number is ignored.
         let customer = customer.filter(|number| (1..=CUSTOMER_BYTES_MAX).contains(&number.len()));
         let customer = customer.map(|number| BillCustomer::new(sp_digest("mpss-bill-customer", enquiry.sp, &number)));
-        Ok(BillStanding { status, amount, payer, period, customer, being_paid })
+        Ok(BillDetails { status, amount, payer, period, customer, being_paid })
     }
 }
 
@@ -148,8 +147,8 @@ fn prepare_enquiry(state: &State, product: ProductId, number: BillNumber) -> Res
     if terms.application != Application::BillPayment {
         return Err(RequestError::refused(off_sale.unwrap_or(Refusal::NotForBills)));
     }
-    let held = state.bill_payer(sp.id, number).zip(state.bill_standing(sp.id, number));
+    let held = state.bill_payer(sp.id, number).zip(state.bill_status(sp.id, number));
     let query =
         BillQuery { sp_id: sp.id.to_string(), product_id: product.to_string(), bill_number: number.to_string() };
-    Ok(Enquiry { sp: sp.id, url: sp.notice_url.clone(), query, held, off_sale })
+    Ok(Enquiry { sp: sp.id, url: sp.webhook_url.clone(), query, held, off_sale })
 }

@@ -9,11 +9,11 @@
 //! A retried request is recognized before the code is looked up, because by then the code is used.
 
 use mpss_domain::fulfilment::payment_codes::Presenter;
-use mpss_domain::{AccountSelector, Channel, Outcome, ProductId, ProvinceId, Purchase, Refusal, Reply, State, Verb};
+use mpss_domain::{AccountSelector, Channel, Command, Outcome, ProductId, ProvinceId, Purchase, Refusal, Reply, State};
 use mpss_routing::CodeOwner;
 use mpss_secrets::code_digits::CodeDigits;
 
-use super::payment::Proof;
+use super::payment::PayerCredential;
 use super::{Serving, result_name};
 use crate::caller::{Caller, CallerRequest};
 use crate::request_error::{RequestError, accepted};
@@ -38,16 +38,16 @@ impl Serving {
     /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn place_by_code(&self, request: CallerRequest, params: OrderByCode) -> Result<Reply, RequestError> {
         let result = self.try_place_by_code(request, params).await;
-        metrics::counter!("mpss_purchases_total", "way" => "code", "result" => result_name(&result)).increment(1);
+        metrics::counter!("mpss_purchases_total", "route" => "code", "result" => result_name(&result)).increment(1);
         result
     }
 
     async fn try_place_by_code(&self, request: CallerRequest, params: OrderByCode) -> Result<Reply, RequestError> {
         let query = |state: &State| {
             let sp = state.product(params.product).map(|product| product.terms().sp);
-            (request.id.and_then(|id| state.first_answer(id)), sp)
+            (request.id.and_then(|id| state.stored_reply(id)), sp)
         };
-        self.context.replica.recall_answer(request.id).await?;
+        self.context.replica.recall_response(request.id).await?;
         let (first, sp) = self.context.replica.read(query);
         if let Some(first) = first {
             return self.complete_payment(accepted(first)?, params.code).await;
@@ -67,10 +67,10 @@ impl Serving {
             quantity: params.quantity,
             account: AccountSelector::Id(owner.account),
             channel: Channel::Pos,
-            verdict: None,
+            password_check: None,
             kind: mpss_domain::PurchaseKind::Code(code.flatten()),
         };
-        let command = Verb::PlaceOrder(purchase);
+        let command = Command::PlaceOrder(purchase);
         let placed = self.context.propose(&request, command).await?;
         self.complete_payment(accepted(placed)?, params.code).await
     }
@@ -79,7 +79,7 @@ impl Serving {
     async fn complete_payment(&self, placed: Reply, code: CodeDigits) -> Result<Reply, RequestError> {
         match placed.outcome {
             Outcome::Order(_) if code.home() == self.context.province => self.paid_here(placed).await,
-            Outcome::Order(order) => self.ask_home_to_pay(order, placed, Proof::Code(code)).await,
+            Outcome::Order(order) => self.request_payment(order, placed, PayerCredential::Code(code)).await,
             _ => Ok(placed),
         }
     }
@@ -87,13 +87,13 @@ impl Serving {
     async fn owner_of(&self, caller: &Caller, code: &CodeDigits, by: Presenter) -> Result<CodeOwner, RequestError> {
         let home = code.home();
         if home == self.context.province {
-            let row = self.home.whose_code(caller, by, code).await?;
+            let row = self.home.code_owner(caller, by, code).await?;
             return Ok(CodeOwner { msisdn: row.msisdn, account: row.account });
         }
         if !self.context.is_connected(home) {
             return Err(RequestError::not_connected(home));
         }
-        match self.context.dispatch.whose_code(home, code.reveal()).await {
+        match self.context.dispatch.code_owner(home, code.reveal()).await {
             Ok(owner) => owner.map_err(RequestError::refused),
             // This was only a lookup, so it cannot have had an effect.
             Err(error) => {

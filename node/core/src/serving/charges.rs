@@ -11,17 +11,17 @@ use std::time::Duration;
 use mpss_domain::command;
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::{
-    AccountSelector, Channel, Msisdn, OrderId, OrderStatus, ProductId, ProvinceId, Refusal, Reply, SpId, State, Verb,
+    AccountSelector, Channel, Command, Msisdn, OrderId, OrderStatus, ProductId, ProvinceId, Refusal, Reply, SpId, State,
 };
 
-use super::{PlaceOrder, PurchaseKind, Serving};
+use super::{OrderKind, PlaceOrder, Serving};
 use crate::caller::CallerRequest;
 use crate::request_error::RequestError;
 use crate::wait_for_state::wait_for_state;
 
 /// An SP's request to charge a subscriber.
 #[derive(Debug, Clone)]
-pub struct AskCharge {
+pub struct ChargeRequest {
     /// Id of the SP.
     pub sp: SpId,
     /// Id of a product of this SP.
@@ -45,14 +45,14 @@ impl Serving {
     ///
     /// # Errors
     /// [`Refusal::ProductNotFound`] also for another SP's product; otherwise as [`Serving::place_order`].
-    pub async fn ask_charge(&self, request: CallerRequest, params: AskCharge) -> Result<Reply, RequestError> {
-        let AskCharge { sp, product, msisdn, quantity, account, channel, location, reserve } = params;
+    pub async fn request_charge(&self, request: CallerRequest, params: ChargeRequest) -> Result<Reply, RequestError> {
+        let ChargeRequest { sp, product, msisdn, quantity, account, channel, location, reserve } = params;
         let query = |state: &State| state.product(product).map(|product| product.terms().sp);
         if self.context.replica.read_linearizable(query).await? != Some(sp) {
             return Err(RequestError::refused(Refusal::ProductNotFound));
         }
-        let with = PurchaseKind::Consent { reserve };
-        let order = PlaceOrder { msisdn, product, quantity, account, password: None, channel, location, with };
+        let kind = OrderKind::Consent { reserve };
+        let order = PlaceOrder { msisdn, product, quantity, account, password: None, channel, location, kind };
         self.place_order(request, order).await
     }
 
@@ -77,7 +77,7 @@ impl Serving {
         order: OrderId,
         quantity: u32,
     ) -> Result<Reply, RequestError> {
-        let charge = Verb::ChargeReservation(command::ChargeReservation { order, quantity });
+        let charge = Command::ChargeReservation(command::ChargeReservation { order, quantity });
         self.propose(&request, charge).await
     }
 
@@ -86,6 +86,6 @@ impl Serving {
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn release_reservation(&self, request: CallerRequest, order: OrderId) -> Result<Reply, RequestError> {
-        self.reverse_order(request, order, ReversalReason::SpAsked, String::new()).await
+        self.reverse_order(request, order, ReversalReason::SpRequested, String::new()).await
     }
 }

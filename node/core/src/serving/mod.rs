@@ -18,8 +18,8 @@ use mpss_domain::fulfilment::shipping::Recipient;
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::orders::confirmation::ConfirmationRequest;
 use mpss_domain::{
-    AccountSelector, Channel, LogTime, Money, Msisdn, OrderId, Outcome, PasswordVerdict, ProductId, ProvinceId,
-    Purchase, Refusal, Reply, Verb,
+    AccountSelector, Channel, Command, LogTime, Money, Msisdn, OrderId, Outcome, PasswordCheck, ProductId, ProvinceId,
+    Purchase, Refusal, Reply,
 };
 use mpss_routing::Route;
 use mpss_secrets::password::PaymentPassword;
@@ -27,21 +27,21 @@ use mpss_secrets::password::PaymentPassword;
 use crate::caller::CallerRequest;
 use crate::context::Context;
 use crate::home::Home;
-use crate::home::judging::{Owner, propose_judged};
+use crate::home::password_check::{Owner, propose_verified};
 use crate::request_error::{RequestError, accepted};
 
 mod bills;
 mod by_code;
 mod charges;
-mod password_way;
+mod password_encryption;
 mod payment;
 mod settling;
 
-pub use bills::BillStanding;
+pub use bills::BillDetails;
 pub use by_code::OrderByCode;
-pub use charges::AskCharge;
-use payment::Proof;
-pub(crate) use payment::{confirmation_message, goods_note};
+pub use charges::ChargeRequest;
+use payment::PayerCredential;
+pub(crate) use payment::{confirmation_message, product_note};
 
 /// Time that a reversal or refund waits for the home province's acknowledgement, so that the response is usually final.
 const SETTLING_WAIT: Duration = Duration::from_secs(2);
@@ -74,14 +74,14 @@ pub struct PlaceOrder {
     /// The buyer's current province.
     pub location: ProvinceId,
     /// Kind of purchase, and its data.
-    pub with: PurchaseKind,
+    pub kind: OrderKind,
 }
 
 /// Kind of purchase, and its data.
 #[derive(Debug, Clone)]
-pub enum PurchaseKind {
+pub enum OrderKind {
     /// A plain purchase without further data.
-    Nothing,
+    Plain,
     /// The bill to pay, as the payer saw it.
     Bill(Bill),
     /// The recipient of a shipped product.
@@ -124,8 +124,8 @@ impl Serving {
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn place_order(&self, request: CallerRequest, mut params: PlaceOrder) -> Result<Reply, RequestError> {
-        if let PurchaseKind::Bill(bill) = params.with {
-            params.with = PurchaseKind::Bill(self.check_bill(&request, params.product, bill).await?);
+        if let OrderKind::Bill(bill) = params.kind {
+            params.kind = OrderKind::Bill(self.check_bill(&request, params.product, bill).await?);
         }
         // Moved out, so that it is zeroized once it is verified or encrypted, not only when the response is sent.
         let mut input = PasswordInput { is_absent: params.password.is_none(), password: params.password.take() };
@@ -139,7 +139,7 @@ impl Serving {
             }
             result => result,
         };
-        metrics::counter!("mpss_purchases_total", "way" => order_route.name, "result" => result_name(&result))
+        metrics::counter!("mpss_purchases_total", "route" => order_route.name, "result" => result_name(&result))
             .increment(1);
         result
     }
@@ -155,16 +155,16 @@ impl Serving {
         let OrderRoute { home, epoch, .. } = order_route;
         let code = self.home.six_digits();
         let without_password = input.is_absent;
-        let build = |verdict: Option<PasswordVerdict>| {
-            let kind = match &params.with {
-                PurchaseKind::Nothing => command::PurchaseKind::Plain,
-                &PurchaseKind::Bill(bill) => command::PurchaseKind::Bill { bill: Box::new(bill), without_password },
-                PurchaseKind::Recipient(to) => command::PurchaseKind::Shipped(Box::new(to.clone())),
-                &PurchaseKind::Consent { reserve } => {
+        let build = |check: Option<PasswordCheck>| {
+            let kind = match &params.kind {
+                OrderKind::Plain => command::PurchaseKind::Plain,
+                &OrderKind::Bill(bill) => command::PurchaseKind::Bill { bill: Box::new(bill), without_password },
+                OrderKind::Recipient(to) => command::PurchaseKind::Shipped(Box::new(to.clone())),
+                &OrderKind::Consent { reserve } => {
                     command::PurchaseKind::Confirmed(ConfirmationRequest { code, reserve })
                 }
             };
-            Verb::PlaceOrder(Purchase {
+            Command::PlaceOrder(Purchase {
                 msisdn,
                 home,
                 epoch,
@@ -173,11 +173,11 @@ impl Serving {
                 quantity,
                 account,
                 channel,
-                verdict,
+                password_check: check,
                 kind,
             })
         };
-        if matches!(params.with, PurchaseKind::Consent { .. })
+        if matches!(params.kind, OrderKind::Consent { .. })
             && (home == self.context.province || self.is_connected(home))
         {
             // The subscriber has minutes to reply, so do not wait here.
@@ -186,9 +186,9 @@ impl Serving {
         if home == self.context.province {
             let placed = match &input.password {
                 Some(password) => {
-                    let build = |verdict| build(Some(verdict));
+                    let build = |check| build(Some(check));
                     let owner = Owner::Number(msisdn);
-                    propose_judged(&self.context, request, owner, password.clone(), build).await?
+                    propose_verified(&self.context, request, owner, password.clone(), build).await?
                 }
                 None => self.propose(request, build(None)).await?,
             };
@@ -205,11 +205,11 @@ impl Serving {
         };
         let placed = self.propose(request, build(None)).await?;
         let proof = match (input.password.take(), home_key) {
-            (Some(password), Some(key)) => Proof::Password(password, key, home),
-            _ => Proof::Bill,
+            (Some(password), Some(key)) => PayerCredential::Password(password, key, home),
+            _ => PayerCredential::Bill,
         };
         match placed.outcome {
-            Outcome::Order(order) => self.ask_home_to_pay(order, placed, proof).await,
+            Outcome::Order(order) => self.request_payment(order, placed, proof).await,
             _ => Ok(placed),
         }
     }
@@ -221,7 +221,7 @@ impl Serving {
     /// Finds the buyer's home province by this replica's number plan.
     fn resolve_route(&self, params: &PlaceOrder) -> Result<OrderRoute, RequestError> {
         let here = self.context.province;
-        let wall = LogTime(self.context.seams.clock.wall_ms());
+        let wall = LogTime(self.context.env.clock.wall_ms());
         self.context.replica.read(|state| {
             let (plan, at) = (state.plan(), state.now().max(wall));
             if plan.epoch == 0 {
@@ -253,7 +253,8 @@ impl Serving {
         reason: ReversalReason,
         note: String,
     ) -> Result<Reply, RequestError> {
-        let reply = self.propose(&request, Verb::ReverseOrder(command::ReverseOrder { order, reason, note })).await?;
+        let reply =
+            self.propose(&request, Command::ReverseOrder(command::ReverseOrder { order, reason, note })).await?;
         Ok(self.settled_reversal(order, reply).await)
     }
 
@@ -269,15 +270,15 @@ impl Serving {
         amount: Money,
         note: String,
     ) -> Result<Reply, RequestError> {
-        let reply = self.propose(&request, Verb::RefundOrder(command::RefundOrder { order, amount, note })).await?;
+        let reply = self.propose(&request, Command::RefundOrder(command::RefundOrder { order, amount, note })).await?;
         match reply.outcome {
             Outcome::Refund(_, refund) => self.settled_refund(order, refund, reply).await,
             _ => Ok(reply),
         }
     }
 
-    async fn propose(&self, request: &CallerRequest, verb: Verb) -> Result<Reply, RequestError> {
-        accepted(self.context.propose(request, verb).await?)
+    async fn propose(&self, request: &CallerRequest, command: Command) -> Result<Reply, RequestError> {
+        accepted(self.context.propose(request, command).await?)
     }
 
     /// Returns the home-province service of the same node.
@@ -295,8 +296,8 @@ fn result_name(result: &Result<Reply, RequestError>) -> &'static str {
         Err(RequestError::Malformed { code, .. }) => code,
         Err(RequestError::Busy { .. }) => "busy",
         Err(RequestError::Unavailable(_)) => "unavailable",
-        Err(RequestError::Waiting { .. }) => "waiting",
-        Err(RequestError::SealKey(_)) => "seal_key_unavailable",
+        Err(RequestError::ApprovalPending { .. }) => "waiting",
+        Err(RequestError::EncryptionKey(_)) => "encryption_key_unavailable",
         Err(RequestError::Unknown) => "unknown",
     }
 }

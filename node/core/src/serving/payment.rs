@@ -6,27 +6,27 @@
 //! ```text
 //!  captured             RecordPayment(Ok)     the order proceeds to delivery
 //!  declined             RecordPayment(Err)    the home province never debits under this id
-//!  transient refusal,   GiveUpPayment         a delayed attempt must not debit later,
+//!  transient refusal,   AbandonPayment         a delayed attempt must not debit later,
 //!  never reached home                         so a reversal is queued
 //!  no response          nothing               the effect worker queries the outcome
 //! ```
 
 use std::time::Duration;
 
-use mpss_domain::accounting::noted::Note;
+use mpss_domain::accounting::notes::Note;
 use mpss_domain::command;
 use mpss_domain::fulfilment::bills::BillCustomer;
 use mpss_domain::orders::OrderEvent;
-use mpss_domain::{AccountSelector, Order, OrderId, OrderStatus, Outcome, ProvinceId, Refusal, Reply, State, Verb};
+use mpss_domain::{AccountSelector, Command, Order, OrderId, OrderStatus, Outcome, ProvinceId, Refusal, Reply, State};
 use mpss_routing::Paid;
 use mpss_routing::wire::{BillMessage, ConfirmationMessage, PaymentMessage};
 use mpss_secrets::code_digits::CodeDigits;
 use mpss_secrets::password::PaymentPassword;
-use mpss_secrets::seal::HomeKey;
+use mpss_secrets::password_encryption::HomeKey;
 use tokio::sync::oneshot;
 use tracing::Instrument;
 
-use super::{RAIL_WAIT, Serving, password_way};
+use super::{RAIL_WAIT, Serving, password_encryption};
 use crate::context::Context;
 use crate::request_error::RequestError;
 use crate::wait_for_state::wait_for_state;
@@ -39,7 +39,7 @@ const RECORD_RETRY_DELAY: Duration = Duration::from_millis(250);
 
 /// The payer's credential for a payment.
 #[derive(Debug)]
-pub(super) enum Proof {
+pub(super) enum PayerCredential {
     /// The payment password, the key of the home province if it is available, and that province.
     Password(PaymentPassword, Option<HomeKey>, ProvinceId),
     /// A one-time code.
@@ -58,15 +58,15 @@ enum PaymentProgress {
 
 impl Serving {
     /// Requests the payment of `order`, which was `placed` by this request or by an earlier one with the same id.
-    pub(super) async fn ask_home_to_pay(
+    pub(super) async fn request_payment(
         &self,
         order: OrderId,
         placed: Reply,
-        proof: Proof,
+        proof: PayerCredential,
     ) -> Result<Reply, RequestError> {
         let find = |state: &State| state.order(order).and_then(|order| progress(state, order));
         // If this replica is too far behind to see the order, the effect worker resolves it.
-        let found = self.context.replica.read_at_about(placed.index, order, find).await.ok().flatten();
+        let found = self.context.replica.read_at_with_cold(placed.index, order, find).await.ok().flatten();
         let decided = match found {
             Some(PaymentProgress::Decided(index, declined)) => Some((index, declined)),
             // The payer was local when the order was placed and has moved since, so no other province is involved.
@@ -75,18 +75,18 @@ impl Serving {
             }
             Some(PaymentProgress::Open(open, mut message)) => {
                 let can_send = match &proof {
-                    Proof::Password(password, key, home) => {
+                    PayerCredential::Password(password, key, home) => {
                         let key =
                             if *home == open.home { key.clone() } else { self.key_for_existing_order(open.home).await };
-                        message.sealed_password =
-                            key.and_then(|key| password_way::encrypt(&self.context, &open, password, &key));
-                        message.sealed_password.is_some()
+                        message.encrypted_password =
+                            key.and_then(|key| password_encryption::encrypt(&self.context, &open, password, &key));
+                        message.encrypted_password.is_some()
                     }
-                    Proof::Code(code) => {
+                    PayerCredential::Code(code) => {
                         message.payment_code = Some(code.reveal().to_owned());
                         true
                     }
-                    Proof::Bill => true,
+                    PayerCredential::Bill => true,
                 };
                 drop(proof);
                 // A request that cannot be sent is left to the effect worker, as if the caller had died.
@@ -134,7 +134,7 @@ impl Serving {
             // The caller may be gone.
             let _ = done.send(decided);
         };
-        self.context.seams.spawner.spawn("payment", Box::pin(task.instrument(span)));
+        self.context.env.spawner.spawn("payment", Box::pin(task.instrument(span)));
         result_receiver.await.ok().flatten()
     }
 }
@@ -146,10 +146,10 @@ async fn pay_and_record(
     home: ProvinceId,
     message: PaymentMessage,
 ) -> Option<(u64, Option<Refusal>)> {
-    let exchange = context.dispatch.exchange(context.replica.read(|state| goods_note(state, order)));
-    let verb = match exchange.ask().pay(home, message).await {
-        Ok(Ok(Paid { held: true, .. })) => Verb::RecordHold(command::RecordHold { order }),
-        Ok(result) => Verb::RecordPayment(command::RecordPayment { order, result: result.map(|_| ()) }),
+    let exchange = context.dispatch.exchange(context.replica.read(|state| product_note(state, order)));
+    let cmd = match exchange.request().pay(home, message).await {
+        Ok(Ok(Paid { held: true, .. })) => Command::RecordHold(command::RecordHold { order }),
+        Ok(result) => Command::RecordPayment(command::RecordPayment { order, result: result.map(|_| ()) }),
         Err(error) if error.is_unknown() => {
             tracing::warn!(%error, "the payment is left to the effect worker");
             return None;
@@ -157,21 +157,21 @@ async fn pay_and_record(
         Err(error) => {
             tracing::warn!(%error, "the home province did not process the payment; it is abandoned");
             // The home province may no longer accept the cached key.
-            context.home_keys.doubt(home);
-            Verb::GiveUpPayment(command::GiveUpPayment { order })
+            context.home_keys.mark_stale(home);
+            Command::AbandonPayment(command::AbandonPayment { order })
         }
     };
-    let command = exchange.dated(verb);
+    let command = exchange.dated(cmd);
     for _ in 0..RECORD_ATTEMPTS_MAX {
         // Recording is idempotent: the order's status guards it.
         match context.replica.propose(command.clone()).await {
             Ok(reply) => {
                 let find = |state: &State| state.order(order).and_then(decided);
-                return context.replica.read_at_about(reply.index, order, find).await.ok().flatten();
+                return context.replica.read_at_with_cold(reply.index, order, find).await.ok().flatten();
             }
             Err(error) => tracing::warn!(%error, "cannot record the payment's response yet"),
         }
-        context.seams.clock.sleep(RECORD_RETRY_DELAY).await;
+        context.env.clock.sleep(RECORD_RETRY_DELAY).await;
     }
     None
 }
@@ -188,7 +188,7 @@ fn progress(state: &State, order: &Order) -> Option<PaymentProgress> {
 /// so a retry gets the same response.
 fn decided(order: &Order) -> Option<(u64, Option<Refusal>)> {
     order.timeline.iter().find_map(|entry| match entry.event {
-        OrderEvent::Paid | OrderEvent::ReversalAsked(..) => Some((entry.index, None)),
+        OrderEvent::Paid | OrderEvent::ReversalRequested(..) => Some((entry.index, None)),
         OrderEvent::Declined(refusal) => Some((entry.index, Some(refusal))),
         _ => None,
     })
@@ -212,7 +212,7 @@ fn message(state: &State, order: &Order) -> Option<PaymentMessage> {
         account_kind,
         amount_fen: order.amount.as_fen(),
         title: state.terms_of(order)?.title.clone(),
-        sealed_password: None,
+        encrypted_password: None,
         payment_code: None,
         bill: state.bill_of(order.id).map(|bill| BillMessage { customer: bill.customer.map(hex) }),
         confirmation: None,
@@ -228,9 +228,9 @@ pub(crate) fn confirmation_message(state: &State, id: OrderId) -> Option<Payment
 }
 
 /// Returns the product details that the home province needs for its CDRs (accounting 1.1).
-pub(crate) fn goods_note(state: &State, id: OrderId) -> Option<Note> {
+pub(crate) fn product_note(state: &State, id: OrderId) -> Option<Note> {
     let order = state.order(id)?;
-    Some(Note::Goods(order.payment, state.goods_of(order)?))
+    Some(Note::Product(order.payment, state.product_details_of(order)?))
 }
 
 fn hex(customer: BillCustomer) -> String {

@@ -2,8 +2,8 @@
 //! arguments. The keywords come from the table in `mpss_domain::sms::keyword`.
 
 use mpss_domain::accounts::Language;
-use mpss_domain::sms::answer::SmsAnswer;
 use mpss_domain::sms::keyword::{Keyword, TABLE};
+use mpss_domain::sms::reply::SmsReply;
 use mpss_domain::{AccountKind, Money, Msisdn, half_width, without_grouping};
 use mpss_secrets::card_cipher::CardPin;
 use mpss_secrets::password::PaymentPassword;
@@ -13,7 +13,7 @@ use crate::amount::parse_amount;
 
 /// Punctuation that is significant; all other punctuation only separates. Dropping `-` or `%` would change an amount,
 /// and a question mark is not consent.
-const MEANINGFUL: &str = ".-%?";
+const SIGNIFICANT_SYMBOLS: &str = ".-%?";
 
 /// Symbols that mean "no".
 const NEGATIVE_SYMBOLS: &str = "❌✖✗✘👎🙅🚫";
@@ -36,27 +36,27 @@ const KINDS: [(AccountKind, [&str; 3]); 3] = [
 
 /// A parsed SMS command. Passwords and PINs in it are never printed.
 #[derive(Debug)]
-pub(crate) enum Spoken {
+pub(crate) enum SmsCommand {
     Help,
     Balance,
-    Mine,
+    Accounts,
     Statement,
     Open { kind: Option<AccountKind>, password: PaymentPassword },
     Close { kind: Option<AccountKind>, password: PaymentPassword },
     Freeze { kind: Option<AccountKind>, password: PaymentPassword },
-    Thaw { kind: Option<AccountKind>, password: PaymentPassword },
+    Unfreeze { kind: Option<AccountKind>, password: PaymentPassword },
     Limits { kind: Option<AccountKind>, per_payment: Money, daily: Money, password: PaymentPassword },
     Password { old: PaymentPassword, new: PaymentPassword },
     Pay { payee: Msisdn, amount: Money, password: PaymentPassword },
-    TopUp { whose: Option<Msisdn>, pin: CardPin },
+    TopUp { payee: Option<Msisdn>, pin: CardPin },
     Bind { code: u32, password: PaymentPassword },
     Confirm { code: u32, agreed: bool },
 }
 
 /// Parses an SMS into its language and command. An incomplete command yields `Some(Err(reply))`, and input that is not
 /// a command yields `None`.
-pub(crate) fn understand(input: &str) -> (Language, Option<Result<Spoken, SmsAnswer>>) {
-    let plain = plain(input);
+pub(crate) fn parse(input: &str) -> (Language, Option<Result<SmsCommand, SmsReply>>) {
+    let plain = normalize(input);
     let plain = without_courtesies(&plain);
     let Some((keyword, word, rest)) = keyword_of(plain) else { return (language_of(plain, None), None) };
     let parts: Vec<&str> = rest.split_whitespace().collect();
@@ -70,7 +70,7 @@ pub(crate) fn understand(input: &str) -> (Language, Option<Result<Spoken, SmsAns
 }
 
 /// Normalizes input to upper case and half width, with a single space for each run of separators.
-fn plain(input: &str) -> Zeroizing<String> {
+fn normalize(input: &str) -> Zeroizing<String> {
     let mut plain = Zeroizing::new(String::with_capacity(input.len()));
     let mut letters = input.chars().map(half_width).filter(|letter| !is_zero_width(*letter)).peekable();
     while let Some(letter) = letters.next() {
@@ -79,7 +79,9 @@ fn plain(input: &str) -> Zeroizing<String> {
             letter if NEGATIVE_SYMBOLS.contains(letter) => plain.push('?'),
             // A full stop, not a decimal point.
             '.' if !before_digit => plain.push(' '),
-            letter if letter.is_alphanumeric() || MEANINGFUL.contains(letter) => plain.extend(letter.to_uppercase()),
+            letter if letter.is_alphanumeric() || SIGNIFICANT_SYMBOLS.contains(letter) => {
+                plain.extend(letter.to_uppercase())
+            }
             _ if plain.ends_with(' ') => {}
             _ => plain.push(' '),
         }
@@ -116,13 +118,13 @@ fn number_in_front<'a>(parts: &'a [&'a str]) -> Option<(Msisdn, &'a [&'a str])> 
     let is_grouped = parts.len() >= 3 && parts[..3].iter().map(|part| part.len()).eq([3, 4, 4]);
     let (number, rest) = parts.split_at_checked(if is_grouped { 3 } else { 1 })?;
     // This may be a secret, so it is zeroized.
-    let number = Msisdn::as_written(&Zeroizing::new(number.concat()))?;
+    let number = Msisdn::parse_lenient(&Zeroizing::new(number.concat()))?;
     (!rest.is_empty()).then_some((number, rest))
 }
 
 /// Returns the longest keyword that the input starts with, and the remaining input.
 fn keyword_of(plain: &str) -> Option<(Keyword, &'static str, &str)> {
-    let known = TABLE.iter().flat_map(|usage| usage.words.iter().map(|word| (usage.keyword, *word)));
+    let known = TABLE.iter().flat_map(|usage| usage.keywords.iter().map(|word| (usage.keyword, *word)));
     let begins = known.filter(|(_, word)| {
         plain.strip_prefix(*word).is_some_and(|rest| {
             let is_number = word.bytes().all(|byte| byte.is_ascii_digit());
@@ -144,8 +146,8 @@ fn language_of(plain: &str, word: Option<&str>) -> Language {
     if english { Language::English } else { Language::Chinese }
 }
 
-fn parse_arguments(keyword: Keyword, parts: &[&str]) -> Result<Spoken, SmsAnswer> {
-    let usage_reply = || SmsAnswer::HowToUse(keyword);
+fn parse_arguments(keyword: Keyword, parts: &[&str]) -> Result<SmsCommand, SmsReply> {
+    let usage_reply = || SmsReply::Usage(keyword);
     let password = |text: &str| PaymentPassword::parse(text).ok_or_else(usage_reply);
     let money = |text: &str| {
         let text = text.strip_prefix("RMB").unwrap_or(text);
@@ -153,7 +155,7 @@ fn parse_arguments(keyword: Keyword, parts: &[&str]) -> Result<Spoken, SmsAnswer
         let bare = ["元", "块", "圆", "YUAN", "RMB"].iter().find_map(|unit| text.strip_suffix(unit));
         parse_amount(bare.unwrap_or(text)).map_err(|_| usage_reply())
     };
-    let code = |text: &str| -> Result<u32, SmsAnswer> {
+    let code = |text: &str| -> Result<u32, SmsReply> {
         let six = text.len() == 6 && text.bytes().all(|byte| byte.is_ascii_digit());
         if six { text.parse().map_err(|_| usage_reply()) } else { Err(usage_reply()) }
     };
@@ -165,31 +167,31 @@ fn parse_arguments(keyword: Keyword, parts: &[&str]) -> Result<Spoken, SmsAnswer
         None => (None, parts),
     };
     match (keyword, plain_parts) {
-        (Keyword::Help, _) => Ok(Spoken::Help),
-        (Keyword::Balance, []) => Ok(Spoken::Balance),
-        (Keyword::Mine, []) => Ok(Spoken::Mine),
-        (Keyword::Statement, []) => Ok(Spoken::Statement),
+        (Keyword::Help, _) => Ok(SmsCommand::Help),
+        (Keyword::Balance, []) => Ok(SmsCommand::Balance),
+        (Keyword::Accounts, []) => Ok(SmsCommand::Accounts),
+        (Keyword::Statement, []) => Ok(SmsCommand::Statement),
         // Two groups of three digits, as codes are displayed.
         (Keyword::Open, [first, second]) if first.len() == 3 && second.len() == 3 => {
-            Ok(Spoken::Open { kind, password: password(&Zeroizing::new([*first, *second].concat()))? })
+            Ok(SmsCommand::Open { kind, password: password(&Zeroizing::new([*first, *second].concat()))? })
         }
         // The password may optionally be repeated.
-        (Keyword::Open, [first, again]) if first != again => Err(SmsAnswer::PasswordsDiffer),
-        (Keyword::Open, [first] | [first, _]) => Ok(Spoken::Open { kind, password: password(first)? }),
-        (Keyword::Close, [given]) => Ok(Spoken::Close { kind, password: password(given)? }),
-        (Keyword::Freeze, [given]) => Ok(Spoken::Freeze { kind, password: password(given)? }),
-        (Keyword::Thaw, [given]) => Ok(Spoken::Thaw { kind, password: password(given)? }),
-        (Keyword::Limits, [per_payment, daily, given]) => Ok(Spoken::Limits {
+        (Keyword::Open, [first, again]) if first != again => Err(SmsReply::PasswordsDiffer),
+        (Keyword::Open, [first] | [first, _]) => Ok(SmsCommand::Open { kind, password: password(first)? }),
+        (Keyword::Close, [given]) => Ok(SmsCommand::Close { kind, password: password(given)? }),
+        (Keyword::Freeze, [given]) => Ok(SmsCommand::Freeze { kind, password: password(given)? }),
+        (Keyword::Unfreeze, [given]) => Ok(SmsCommand::Unfreeze { kind, password: password(given)? }),
+        (Keyword::Limits, [per_payment, daily, given]) => Ok(SmsCommand::Limits {
             kind,
             per_payment: money(per_payment)?,
             daily: money(daily)?,
             password: password(given)?,
         }),
-        (Keyword::Password, [_, new, again]) if new != again => Err(SmsAnswer::PasswordsDiffer),
+        (Keyword::Password, [_, new, again]) if new != again => Err(SmsReply::PasswordsDiffer),
         (Keyword::Password, [old, new] | [old, new, _]) => {
-            Ok(Spoken::Password { old: password(old)?, new: password(new)? })
+            Ok(SmsCommand::Password { old: password(old)?, new: password(new)? })
         }
-        (Keyword::Pay, [payee, sum, given]) => Ok(Spoken::Pay {
+        (Keyword::Pay, [payee, sum, given]) => Ok(SmsCommand::Pay {
             payee: payee.parse().map_err(|_| usage_reply())?,
             amount: money(sum)?,
             password: password(given)?,
@@ -200,28 +202,28 @@ fn parse_arguments(keyword: Keyword, parts: &[&str]) -> Result<Spoken, SmsAnswer
             let whose = first.parse::<Msisdn>().ok();
             let pin = Zeroizing::new(if whose.is_some() { groups.concat() } else { parts.concat() });
             let pin = Zeroizing::new(without_grouping(&pin));
-            Ok(Spoken::TopUp { whose, pin: CardPin::parse_recharge(&pin).ok_or_else(usage_reply)? })
+            Ok(SmsCommand::TopUp { payee: whose, pin: CardPin::parse_recharge(&pin).ok_or_else(usage_reply)? })
         }
-        (Keyword::Bind, [sent, given]) => Ok(Spoken::Bind { code: code(sent)?, password: password(given)? }),
+        (Keyword::Bind, [sent, given]) => Ok(SmsCommand::Bind { code: code(sent)?, password: password(given)? }),
         // Never guess which charge is meant.
-        (Keyword::Yes | Keyword::No, []) => Err(SmsAnswer::CodeNeeded(keyword)),
+        (Keyword::Yes | Keyword::No, []) => Err(SmsReply::CodeNeeded(keyword)),
         (Keyword::Yes | Keyword::No, groups) => {
-            Ok(Spoken::Confirm { code: code(&groups.concat())?, agreed: keyword == Keyword::Yes })
+            Ok(SmsCommand::Confirm { code: code(&groups.concat())?, agreed: keyword == Keyword::Yes })
         }
         _ => Err(usage_reply()),
     }
 }
 
 fn kind_of(word: &str) -> Option<AccountKind> {
-    KINDS.iter().find(|(_, words)| words.contains(&word)).map(|(kind, _)| *kind)
+    KINDS.iter().find(|(_, content)| content.contains(&word)).map(|(kind, _)| *kind)
 }
 
 /// Parses a PIN, or a phone number directly followed by a PIN.
-fn top_up(digits: &str) -> Option<Spoken> {
+fn top_up(digits: &str) -> Option<SmsCommand> {
     let glued = digits.len() == 11 + GLUED_PIN_DIGITS && digits.is_ascii();
-    let whose = digits.get(..11).filter(|_| glued).and_then(|number| number.parse::<Msisdn>().ok());
-    let pin = if whose.is_some() { &digits[11..] } else { digits };
-    Some(Spoken::TopUp { whose, pin: CardPin::parse_recharge(pin)? })
+    let payee = digits.get(..11).filter(|_| glued).and_then(|number| number.parse::<Msisdn>().ok());
+    let pin = if payee.is_some() { &digits[11..] } else { digits };
+    Some(SmsCommand::TopUp { payee, pin: CardPin::parse_recharge(pin)? })
 }
 
 /// Fuzzing entry point. Returns `true` if `bytes` are a complete command.
@@ -231,9 +233,9 @@ fn top_up(digits: &str) -> Option<Spoken> {
 #[must_use]
 pub fn is_command(bytes: &[u8]) -> bool {
     let Ok(input) = std::str::from_utf8(bytes) else { return false };
-    let (language, parsed) = understand(input);
-    if let Some(Err(answer)) = &parsed {
-        let text = mpss_domain::SmsText::Answer(Box::new(answer.clone())).render(language);
+    let (language, parsed) = parse(input);
+    if let Some(Err(response)) = &parsed {
+        let text = mpss_domain::SmsContent::Reply(Box::new(response.clone())).render(language);
         assert!(!text.is_empty(), "every reply can be parsed");
     }
     matches!(parsed, Some(Ok(_)))

@@ -11,24 +11,24 @@
 //! account also need the payment password, as on the web. No reply repeats the password.
 
 use mpss_domain::accounts::Language;
-use mpss_domain::command::SmsOrder;
-use mpss_domain::sms::answer::SmsAnswer;
+use mpss_domain::command::SmsCommandKind;
 use mpss_domain::sms::inbound::REPEATED_MS;
 use mpss_domain::sms::keyword::Keyword;
+use mpss_domain::sms::reply::SmsReply;
 use mpss_domain::{
-    LogTime, Msisdn, Operator, Outcome, ProvinceId, Refusal, Reply, Request as RequestId, State, Verb, command,
+    Command, LogTime, Msisdn, Operator, Outcome, ProvinceId, Refusal, Reply, Request as RequestId, State, command,
 };
 use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
 
-use crate::caller::{Caller, CallerRequest, Proof, Who};
+use crate::caller::{AuthMethod, Caller, CallerIdentity, CallerRequest};
 use crate::context::Context;
 use crate::home::Home;
 use crate::request_error::{RequestError, accepted};
 
-mod act;
 pub(crate) mod command_parser;
-mod show;
+mod execute;
+mod queries;
 
 #[cfg(test)]
 mod tests;
@@ -36,13 +36,13 @@ mod tests;
 /// Fuzzing entry point for the command parser.
 pub use command_parser::is_command;
 
-use command_parser::{Spoken, understand};
+use command_parser::{SmsCommand, parse};
 
 /// Help is sent at most once in each period of this length, in ms: unrecognized messages may come from a machine.
 const HELP_EVERY_MS: u64 = 3_600_000;
 
 /// The SMS command processor. Cheap to share.
-pub struct Words {
+pub struct SmsCommands {
     context: Context,
     home: Home,
 }
@@ -51,14 +51,14 @@ pub struct Words {
 #[derive(Debug, Clone, Copy)]
 enum Step {
     /// The operation itself.
-    Act,
+    Execute,
     /// The reply.
-    Answer,
+    Reply,
     /// The reply to a later repetition of the same SMS.
-    Again,
+    RepeatedReply,
 }
 
-impl Words {
+impl SmsCommands {
     /// Creates the processor.
     #[must_use]
     pub fn new(context: Context) -> Self {
@@ -71,55 +71,59 @@ impl Words {
     /// # Errors
     /// [`RequestError::Busy`], [`RequestError::Unavailable`], [`RequestError::Unknown`]: redeliver the SMS, which is
     /// safe. [`RequestError::Refused`] if the request id was used for a different SMS.
-    pub async fn hear(&self, request: CallerRequest, from: Msisdn, words: &str) -> Result<Reply, RequestError> {
-        self.process(None, request, from, words).await
+    pub async fn receive(&self, request: CallerRequest, from: Msisdn, content: &str) -> Result<Reply, RequestError> {
+        self.process(None, request, from, content).await
     }
 
-    /// Like [`Self::hear`]. `refused` is the number of an identical, refused SMS, and makes this one count as new.
+    /// Like [`Self::receive`]. `refused` is the number of an identical, refused SMS, and makes this one count as new.
     async fn process(
         &self,
         refused: Option<u64>,
         request: CallerRequest,
         from: Msisdn,
-        words: &str,
+        content: &str,
     ) -> Result<Reply, RequestError> {
-        let verb = self.record_command(refused, from, words).await?;
-        let payment = match &verb {
-            Verb::RecordInboundSms(command::RecordInboundSms { words, order: SmsOrder::Payment, .. }) => Some(*words),
+        let command = self.record_command(refused, from, content).await?;
+        let payment = match &command {
+            Command::RecordInboundSms(command::RecordInboundSms {
+                digest: content,
+                kind: SmsCommandKind::Payment,
+                ..
+            }) => Some(*content),
             _ => None,
         };
-        let wall = LogTime(self.context.seams.clock.wall_ms());
+        let wall = LogTime(self.context.env.clock.wall_ms());
         let home = self.context.replica.read(|state| {
             let belonging = state.plan().lookup(from, state.now().max(wall));
             belonging.filter(|found| found.operator == Operator::ChinaTelecom).map(|found| found.home)
         });
         let Some(home) = home else {
             // The sender is not a subscriber of this operator.
-            metrics::counter!("mpss_sms_words_total", "result" => "stranger").increment(1);
+            metrics::counter!("mpss_sms_inbound_total", "result" => "stranger").increment(1);
             let index = self.context.replica.read(State::index);
             return Ok(Reply { outcome: Outcome::Done, index, replayed: false });
         };
-        let mut reply = self.context.propose(&request, verb).await?;
+        let mut reply = self.context.propose(&request, command).await?;
         if let Outcome::Refused(refusal @ (Refusal::DuplicateRequest | Refusal::RequestTooOld)) = reply.outcome {
             return Err(RequestError::refused(refusal));
         }
-        let Outcome::Heard { number, again } = reply.outcome else {
+        let Outcome::InboundSms { number, duplicate } = reply.outcome else {
             // Rate limited. A reply would only add to the traffic.
-            metrics::counter!("mpss_sms_words_total", "result" => "too_many").increment(1);
+            metrics::counter!("mpss_sms_inbound_total", "result" => "too_many").increment(1);
             return Ok(reply);
         };
-        let is_resent_by_user = again && !reply.replayed && home == self.context.province && {
-            let since = |digest| self.context.replica.read(|state| state.heard_since(from, digest));
+        let is_resent_by_user = duplicate && !reply.replayed && home == self.context.province && {
+            let since = |digest| self.context.replica.read(|state| state.inbound_age_ms(from, digest));
             payment.and_then(since).is_some_and(|ms| ms > REPEATED_MS)
         };
-        let again = again || reply.replayed;
-        let result = if again { "again" } else { "heard" };
-        metrics::counter!("mpss_sms_words_total", "result" => result).increment(1);
+        let duplicate = duplicate || reply.replayed;
+        let result = if duplicate { "again" } else { "heard" };
+        metrics::counter!("mpss_sms_inbound_total", "result" => result).increment(1);
         if is_resent_by_user {
-            return self.repeat_payment(reply, number, request.caller, from, words).await;
+            return self.repeat_payment(reply, number, request.caller, from, content).await;
         }
-        self.execute_and_reply(from, number, home, words).await?;
-        reply.replayed = again;
+        self.execute_and_reply(from, number, home, content).await?;
+        reply.replayed = duplicate;
         Ok(reply)
     }
 
@@ -132,39 +136,43 @@ impl Words {
         number: u64,
         caller: Caller,
         from: Msisdn,
-        words: &str,
+        content: &str,
     ) -> Result<Reply, RequestError> {
-        let (language, Some(Ok(parsed_command))) = understand(words) else { return Ok(recorded) };
+        let (language, Some(Ok(parsed_command))) = parse(content) else { return Ok(recorded) };
         let keyword = parsed_command.keyword();
-        match self.execute(from, request(from, number, Step::Act), language, parsed_command).await {
+        match self.execute(from, request(from, number, Step::Execute), language, parsed_command).await {
             Err(RequestError::Refused { .. }) => {
-                Box::pin(self.process(Some(number), CallerRequest::without_id(caller), from, words)).await
+                Box::pin(self.process(Some(number), CallerRequest::without_id(caller), from, content)).await
             }
             Err(error) => Err(error),
             Ok(_) => {
-                let answer = SmsAnswer::DoneBefore(keyword);
-                let verb = Verb::ReplyBySms(command::ReplyBySms { to: from, language, answer });
-                accepted(self.context.propose(&request(from, number, Step::Again), verb).await?)?;
+                let response = SmsReply::Duplicate(keyword);
+                let command = Command::ReplyBySms(command::ReplyBySms { to: from, language, reply: response });
+                accepted(self.context.propose(&request(from, number, Step::RepeatedReply), command).await?)?;
                 Ok(Reply { replayed: true, ..recorded })
             }
         }
     }
 
     /// Builds the command that records an inbound SMS.
-    async fn record_command(&self, refused: Option<u64>, from: Msisdn, words: &str) -> Result<Verb, RequestError> {
+    async fn record_command(&self, refused: Option<u64>, from: Msisdn, content: &str) -> Result<Command, RequestError> {
         let digest = match refused {
-            None => self.context.judge.words_digest(from, words),
-            Some(number) => self.context.judge.words_digest(from, &Zeroizing::new(format!("{words}\0{number}"))),
+            None => self.context.password_verifier.inbound_sms_digest(from, content),
+            Some(number) => {
+                self.context.password_verifier.inbound_sms_digest(from, &Zeroizing::new(format!("{content}\0{number}")))
+            }
         };
-        let order = match understand(words).1 {
-            Some(Ok(Spoken::Pay { .. } | Spoken::TopUp { .. })) => SmsOrder::Payment,
+        let kind = match parse(content).1 {
+            Some(Ok(SmsCommand::Pay { .. } | SmsCommand::TopUp { .. })) => SmsCommandKind::Payment,
             // Limits may have been changed elsewhere, so they are deduplicated like queries: only immediate repeats are
             // dropped.
-            Some(Ok(Spoken::Balance | Spoken::Mine | Spoken::Statement | Spoken::Limits { .. })) => SmsOrder::Question,
-            Some(Ok(Spoken::Freeze { .. })) => SmsOrder::Idempotent,
-            _ => SmsOrder::Setting,
+            Some(Ok(
+                SmsCommand::Balance | SmsCommand::Accounts | SmsCommand::Statement | SmsCommand::Limits { .. },
+            )) => SmsCommandKind::Query,
+            Some(Ok(SmsCommand::Freeze { .. })) => SmsCommandKind::Idempotent,
+            _ => SmsCommandKind::Setting,
         };
-        Ok(Verb::RecordInboundSms(command::RecordInboundSms { from, words: digest, order }))
+        Ok(Command::RecordInboundSms(command::RecordInboundSms { from, digest, kind }))
     }
 
     /// Executes a recorded SMS and sends the reply.
@@ -173,47 +181,47 @@ impl Words {
         from: Msisdn,
         number: u64,
         home: ProvinceId,
-        words: &str,
+        content: &str,
     ) -> Result<(), RequestError> {
-        let (language, parsed) = understand(words);
+        let (language, parsed) = parse(content);
         if home != self.context.province {
-            return self.answer(from, number, language, SmsAnswer::HomeElsewhere(home)).await;
+            return self.reply(from, number, language, SmsReply::HomeElsewhere(home)).await;
         }
         match parsed {
             Some(Ok(parsed_command)) => {
                 let keyword = parsed_command.keyword();
-                match self.execute(from, request(from, number, Step::Act), language, parsed_command).await {
+                match self.execute(from, request(from, number, Step::Execute), language, parsed_command).await {
                     Ok(None) => Ok(()),
-                    Ok(Some(answer)) => self.answer(from, number, language, answer).await,
+                    Ok(Some(response)) => self.reply(from, number, language, response).await,
                     Err(RequestError::Refused { refusal, .. }) => {
-                        self.answer(from, number, language, SmsAnswer::Refused(keyword, refusal)).await
+                        self.reply(from, number, language, SmsReply::Refused(keyword, refusal)).await
                     }
                     Err(RequestError::Malformed { code: "weak_password", .. }) => {
-                        self.answer(from, number, language, SmsAnswer::WeakPassword).await
+                        self.reply(from, number, language, SmsReply::WeakPassword).await
                     }
                     Err(RequestError::Malformed { .. }) => {
-                        self.answer(from, number, language, SmsAnswer::HowToUse(keyword)).await
+                        self.reply(from, number, language, SmsReply::Usage(keyword)).await
                     }
                     Err(error) => Err(error),
                 }
             }
-            Some(Err(answer)) => self.answer(from, number, language, answer).await,
+            Some(Err(response)) => self.reply(from, number, language, response).await,
             None => self.help(from, language).await,
         }
     }
 
-    async fn answer(&self, to: Msisdn, number: u64, language: Language, answer: SmsAnswer) -> Result<(), RequestError> {
-        let verb = Verb::ReplyBySms(command::ReplyBySms { to, language, answer });
-        accepted(self.context.propose(&request(to, number, Step::Answer), verb).await?).map(drop)
+    async fn reply(&self, to: Msisdn, number: u64, language: Language, response: SmsReply) -> Result<(), RequestError> {
+        let command = Command::ReplyBySms(command::ReplyBySms { to, language, reply: response });
+        accepted(self.context.propose(&request(to, number, Step::Reply), command).await?).map(drop)
     }
 
     /// Sends the help message, at most once an hour.
     async fn help(&self, to: Msisdn, language: Language) -> Result<(), RequestError> {
         let hour = self.context.replica.read(|state| state.now().0) / HELP_EVERY_MS;
         let key = digest(&[b"mpss-sms-help", &to.number().to_be_bytes(), &hour.to_be_bytes()]);
-        let verb = Verb::ReplyBySms(command::ReplyBySms { to, language, answer: SmsAnswer::Help });
+        let command = Command::ReplyBySms(command::ReplyBySms { to, language, reply: SmsReply::Help });
         let request = CallerRequest::new(sender(to), RequestId { key, content: hour });
-        accepted(self.context.propose(&request, verb).await?).map(drop)
+        accepted(self.context.propose(&request, command).await?).map(drop)
     }
 
     /// Executes a command. Returns the reply, or `None` if the operation sends its own SMS.
@@ -222,42 +230,42 @@ impl Words {
         from: Msisdn,
         request: CallerRequest,
         language: Language,
-        parsed_command: Spoken,
-    ) -> Result<Option<SmsAnswer>, RequestError> {
+        parsed_command: SmsCommand,
+    ) -> Result<Option<SmsReply>, RequestError> {
         match parsed_command {
-            Spoken::Help => Ok(Some(SmsAnswer::Help)),
-            Spoken::Balance | Spoken::Mine => self.own_accounts(from).await.map(Some),
-            Spoken::Statement => self.moves(from).await.map(Some),
-            Spoken::Open { kind, password } => self.open(from, request, language, (kind, password)).await,
-            Spoken::Close { kind, password } => self.close(from, request, (kind, password)).await,
-            Spoken::Freeze { kind, password } => self.freeze(from, request, (kind, password)).await,
-            Spoken::Thaw { kind, password } => self.thaw(from, request, (kind, password)).await,
-            Spoken::Limits { kind, per_payment, daily, password } => {
+            SmsCommand::Help => Ok(Some(SmsReply::Help)),
+            SmsCommand::Balance | SmsCommand::Accounts => self.own_accounts(from).await.map(Some),
+            SmsCommand::Statement => self.statement(from).await.map(Some),
+            SmsCommand::Open { kind, password } => self.open(from, request, language, (kind, password)).await,
+            SmsCommand::Close { kind, password } => self.close(from, request, (kind, password)).await,
+            SmsCommand::Freeze { kind, password } => self.freeze(from, request, (kind, password)).await,
+            SmsCommand::Unfreeze { kind, password } => self.unfreeze(from, request, (kind, password)).await,
+            SmsCommand::Limits { kind, per_payment, daily, password } => {
                 self.limits(from, request, kind, (per_payment, daily), password).await
             }
-            Spoken::Password { old, new } => self.password(from, request, old, new).await,
-            Spoken::Pay { payee, amount, password } => {
+            SmsCommand::Password { old, new } => self.password(from, request, old, new).await,
+            SmsCommand::Pay { payee, amount, password } => {
                 self.home.transfer(request, from, payee, amount, password).await?;
                 Ok(None)
             }
-            Spoken::TopUp { whose, pin } => self.top_up(whose.unwrap_or(from), request, pin).await,
-            Spoken::Bind { code, password } => self.bind(from, request, code, password).await,
-            Spoken::Confirm { code, agreed } => self.confirm(from, request, code, agreed).await,
+            SmsCommand::TopUp { payee: whose, pin } => self.top_up(whose.unwrap_or(from), request, pin).await,
+            SmsCommand::Bind { code, password } => self.bind(from, request, code, password).await,
+            SmsCommand::Confirm { code, agreed } => self.confirm(from, request, code, agreed).await,
         }
     }
 }
 
 /// Returns the caller for an SMS, authenticated by its calling number. Moving money also requires the password.
 const fn sender(of: Msisdn) -> Caller {
-    Caller::new(Who::Subscriber(of), Proof::CallingNumber)
+    Caller::new(CallerIdentity::Subscriber(of), AuthMethod::CallingNumber)
 }
 
 /// Returns the request for one step of handling SMS `number`.
 fn request(from: Msisdn, number: u64, step: Step) -> CallerRequest {
     let step: &[u8] = match step {
-        Step::Act => b"act",
-        Step::Answer => b"answer",
-        Step::Again => b"again",
+        Step::Execute => b"act",
+        Step::Reply => b"answer",
+        Step::RepeatedReply => b"again",
     };
     let key = digest(&[b"mpss-sms-words", step, &number.to_be_bytes()]);
     CallerRequest::new(sender(from), RequestId { key, content: number })
@@ -277,17 +285,17 @@ fn no_account() -> RequestError {
     RequestError::refused(Refusal::AccountNotFound)
 }
 
-impl Spoken {
+impl SmsCommand {
     fn keyword(&self) -> Keyword {
         match self {
             Self::Help => Keyword::Help,
             Self::Balance => Keyword::Balance,
-            Self::Mine => Keyword::Mine,
+            Self::Accounts => Keyword::Accounts,
             Self::Statement => Keyword::Statement,
             Self::Open { .. } => Keyword::Open,
             Self::Close { .. } => Keyword::Close,
             Self::Freeze { .. } => Keyword::Freeze,
-            Self::Thaw { .. } => Keyword::Thaw,
+            Self::Unfreeze { .. } => Keyword::Unfreeze,
             Self::Limits { .. } => Keyword::Limits,
             Self::Password { .. } => Keyword::Password,
             Self::Pay { .. } => Keyword::Pay,

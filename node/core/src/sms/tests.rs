@@ -4,36 +4,36 @@
 
 use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::rails::funding::{Billing, FundingSource};
-use mpss_domain::sms::answer::SmsAnswer;
 use mpss_domain::sms::keyword::{Keyword, TABLE};
+use mpss_domain::sms::reply::SmsReply;
 use mpss_domain::{
-    AccountKind, AccountSelector, AccountStatus, Effect, EffectId, LogTime, Money, Msisdn, PasswordVerdict, SmsText,
-    State, Verb, command,
+    AccountKind, AccountSelector, AccountStatus, Command, Effect, EffectId, LogTime, Money, Msisdn, PasswordCheck,
+    SmsContent, State, command,
 };
 use proptest::prelude::*;
 
-use super::Words;
-use super::command_parser::{Spoken, is_command, understand};
+use super::SmsCommands;
+use super::command_parser::{SmsCommand, is_command, parse};
 use crate::caller::{Caller, CallerRequest};
-use crate::test_province::{Trial, local, visitor};
+use crate::test_province::{TestNode, local, visitor};
 
-fn command(words: &str) -> Spoken {
-    match understand(words).1 {
+fn command(content: &str) -> SmsCommand {
+    match parse(content).1 {
         Some(Ok(parsed)) => parsed,
-        other => panic!("{words}: {other:?}"),
+        other => panic!("{content}: {other:?}"),
     }
 }
 
-fn error_reply(words: &str) -> SmsAnswer {
-    match understand(words).1 {
-        Some(Err(answer)) => answer,
-        other => panic!("{words}: {other:?}"),
+fn error_reply(content: &str) -> SmsReply {
+    match parse(content).1 {
+        Some(Err(response)) => response,
+        other => panic!("{content}: {other:?}"),
     }
 }
 
 #[test]
 fn command_is_parsed_in_all_spellings() {
-    for words in [
+    for content in [
         "ZF 18900000002 12.5 739164",
         "zf18900000002#12.50*739164",
         "ＺＦ１８９０００００００２　１２．５　７３９１６４",
@@ -47,11 +47,11 @@ fn command_is_parsed_in_all_spellings() {
         "ZF 18900000002 12.5元整 739164 好的",
         "ZF \u{202d}189 0000 0002\u{202c} 12.5圆 739164…",
     ] {
-        let Spoken::Pay { payee, amount, password } = command(words) else { panic!("{words}") };
-        assert_eq!((payee.number(), amount), (18_900_000_002, Money::fen(1_250)), "{words}");
+        let SmsCommand::Pay { payee, amount, password } = command(content) else { panic!("{content}") };
+        assert_eq!((payee.number(), amount), (18_900_000_002, Money::fen(1_250)), "{content}");
         assert_eq!(password.reveal(), "739164");
     }
-    for words in [
+    for content in [
         "YE",
         "ye ",
         "余额",
@@ -66,9 +66,9 @@ fn command_is_parsed_in_all_spellings() {
         "YE谢谢",
         "\u{200b}YE",
     ] {
-        assert!(matches!(command(words), Spoken::Balance), "{words}");
+        assert!(matches!(command(content), SmsCommand::Balance), "{content}");
     }
-    for words in [
+    for content in [
         "Y123456",
         "y 123456",
         "是123456",
@@ -86,13 +86,13 @@ fn command_is_parsed_in_all_spellings() {
         "Y123456\u{200b}",
         "Y123456 好的",
     ] {
-        assert!(matches!(command(words), Spoken::Confirm { code: 123_456, agreed: true }), "{words}");
+        assert!(matches!(command(content), SmsCommand::Confirm { code: 123_456, agreed: true }), "{content}");
     }
-    assert!(matches!(command("N 000001"), Spoken::Confirm { code: 1, agreed: false }));
-    assert!(matches!(command("0000"), Spoken::Mine) && matches!(command("00000"), Spoken::Mine));
-    assert!(matches!(command("dj tx 739164"), Spoken::Freeze { kind: Some(AccountKind::Communication), .. }));
-    assert!(matches!(command("XE 50 80.00 739164"), Spoken::Limits { .. }));
-    assert!(matches!(command("BK 123456 739164"), Spoken::Bind { code: 123_456, .. }));
+    assert!(matches!(command("N 000001"), SmsCommand::Confirm { code: 1, agreed: false }));
+    assert!(matches!(command("0000"), SmsCommand::Accounts) && matches!(command("00000"), SmsCommand::Accounts));
+    assert!(matches!(command("dj tx 739164"), SmsCommand::Freeze { kind: Some(AccountKind::Communication), .. }));
+    assert!(matches!(command("XE 50 80.00 739164"), SmsCommand::Limits { .. }));
+    assert!(matches!(command("BK 123456 739164"), SmsCommand::Bind { code: 123_456, .. }));
 }
 
 #[test]
@@ -112,41 +112,41 @@ fn recharge_pin_may_follow_a_phone_number() {
         // 29 digits that do not start with a phone number are one PIN.
         ("CZ28900000002123456789012345678", None, "28900000002123456789012345678"),
     ];
-    for (words, number, digits) in cards {
-        let Spoken::TopUp { whose, pin } = command(words) else { panic!("{words}") };
-        assert_eq!((whose.map(Msisdn::number), pin.reveal()), (number, digits), "{words}");
+    for (content, number, digits) in cards {
+        let SmsCommand::TopUp { payee, pin } = command(content) else { panic!("{content}") };
+        assert_eq!((payee.map(Msisdn::number), pin.reveal()), (number, digits), "{content}");
     }
-    assert_eq!(error_reply("CZ 1234567"), SmsAnswer::HowToUse(Keyword::TopUp));
+    assert_eq!(error_reply("CZ 1234567"), SmsReply::Usage(Keyword::TopUp));
 }
 
 #[test]
 fn incomplete_command_gets_usage_and_other_input_is_not_guessed() {
-    for (words, answer) in [
-        ("Y", SmsAnswer::CodeNeeded(Keyword::Yes)),
-        ("否", SmsAnswer::CodeNeeded(Keyword::No)),
-        ("Y12345", SmsAnswer::HowToUse(Keyword::Yes)),
-        ("KT", SmsAnswer::HowToUse(Keyword::Open)),
-        ("KT 12345", SmsAnswer::HowToUse(Keyword::Open)),
-        ("KT 739164 739165", SmsAnswer::PasswordsDiffer),
-        ("GM 739164 591837 591838", SmsAnswer::PasswordsDiffer),
-        ("ZF 18900000002 1.234 739164", SmsAnswer::HowToUse(Keyword::Pay)),
-        ("YE 1", SmsAnswer::HowToUse(Keyword::Balance)),
+    for (content, response) in [
+        ("Y", SmsReply::CodeNeeded(Keyword::Yes)),
+        ("否", SmsReply::CodeNeeded(Keyword::No)),
+        ("Y12345", SmsReply::Usage(Keyword::Yes)),
+        ("KT", SmsReply::Usage(Keyword::Open)),
+        ("KT 12345", SmsReply::Usage(Keyword::Open)),
+        ("KT 739164 739165", SmsReply::PasswordsDiffer),
+        ("GM 739164 591837 591838", SmsReply::PasswordsDiffer),
+        ("ZF 18900000002 1.234 739164", SmsReply::Usage(Keyword::Pay)),
+        ("YE 1", SmsReply::Usage(Keyword::Balance)),
         // Anything beyond a polite ending may change the meaning.
-        ("Y123456 不同意", SmsAnswer::HowToUse(Keyword::Yes)),
-        ("Y123456？", SmsAnswer::HowToUse(Keyword::Yes)),
-        ("Y123456 👎", SmsAnswer::HowToUse(Keyword::Yes)),
-        (&format!("Y123456{}我不同意，不要扣款", " ".repeat(160)), SmsAnswer::HowToUse(Keyword::Yes)),
-        (&format!("Y123456 {}", "字".repeat(200)), SmsAnswer::HowToUse(Keyword::Yes)),
-        ("CZ 1234 567", SmsAnswer::HowToUse(Keyword::TopUp)),
-        ("ZF 18900000002 -5 739164", SmsAnswer::HowToUse(Keyword::Pay)),
-        ("ZF 18900000002 5% 739164", SmsAnswer::HowToUse(Keyword::Pay)),
+        ("Y123456 不同意", SmsReply::Usage(Keyword::Yes)),
+        ("Y123456？", SmsReply::Usage(Keyword::Yes)),
+        ("Y123456 👎", SmsReply::Usage(Keyword::Yes)),
+        (&format!("Y123456{}我不同意，不要扣款", " ".repeat(160)), SmsReply::Usage(Keyword::Yes)),
+        (&format!("Y123456 {}", "字".repeat(200)), SmsReply::Usage(Keyword::Yes)),
+        ("CZ 1234 567", SmsReply::Usage(Keyword::TopUp)),
+        ("ZF 18900000002 -5 739164", SmsReply::Usage(Keyword::Pay)),
+        ("ZF 18900000002 5% 739164", SmsReply::Usage(Keyword::Pay)),
     ] {
-        assert_eq!(error_reply(words), answer, "{words}");
+        assert_eq!(error_reply(content), response, "{content}");
     }
-    for words in ["", "   ", "你好", "YEAH", "KTV", "ZFB 1", "000000", "是的", "余额宝", "\u{0}"] {
-        assert!(understand(words).1.is_none(), "{words}");
+    for content in ["", "   ", "你好", "YEAH", "KTV", "ZFB 1", "000000", "是的", "余额宝", "\u{0}"] {
+        assert!(parse(content).1.is_none(), "{content}");
     }
-    for (words, language) in [
+    for (content, language) in [
         ("YE", Language::Chinese),
         ("BALANCE", Language::English),
         ("hello", Language::English),
@@ -154,23 +154,23 @@ fn incomplete_command_gets_usage_and_other_input_is_not_guessed() {
         ("你好", Language::Chinese),
         ("KT", Language::Chinese),
     ] {
-        assert_eq!(understand(words).0, language, "{words}");
+        assert_eq!(parse(content).0, language, "{content}");
     }
 }
 
 #[test]
 fn keywords_are_unambiguous() {
-    let mut words: Vec<&str> = TABLE.iter().flat_map(|usage| usage.words).copied().collect();
-    let all = words.len();
-    words.sort_unstable();
-    words.dedup();
-    assert_eq!(words.len(), all);
+    let mut content: Vec<&str> = TABLE.iter().flat_map(|usage| usage.keywords).copied().collect();
+    let all = content.len();
+    content.sort_unstable();
+    content.dedup();
+    assert_eq!(content.len(), all);
     for usage in TABLE {
-        for word in usage.words {
+        for word in usage.keywords {
             // Each keyword matches itself, even if it is a prefix of another.
-            let keyword = match understand(word).1 {
+            let keyword = match parse(word).1 {
                 Some(Ok(parsed)) => parsed.keyword(),
-                Some(Err(SmsAnswer::HowToUse(keyword) | SmsAnswer::CodeNeeded(keyword))) => keyword,
+                Some(Err(SmsReply::Usage(keyword) | SmsReply::CodeNeeded(keyword))) => keyword,
                 other => panic!("{word}: {other:?}"),
             };
             assert_eq!(keyword, usage.keyword, "{word}");
@@ -180,47 +180,50 @@ fn keywords_are_unambiguous() {
 
 #[test]
 fn debug_output_hides_passwords() {
-    for words in ["KT 739164", "ZF 18900000002 5 739164", "GM 739164 739165", "CZ 739164739164", "XE 5 6 739164"] {
-        let shown = format!("{:?}", understand(words).1);
+    for content in ["KT 739164", "ZF 18900000002 5 739164", "GM 739164 739165", "CZ 739164739164", "XE 5 6 739164"] {
+        let shown = format!("{:?}", parse(content).1);
         assert!(!shown.contains("739164"), "{shown}");
     }
 }
 
 proptest! {
     #[test]
-    fn parser_never_panics(words in any::<String>()) {
-        let _ = is_command(words.as_bytes());
+    fn parser_never_panics(content in any::<String>()) {
+        let _ = is_command(content.as_bytes());
     }
 }
 
 /// Returns the rendered SMS messages queued for a number.
-fn texts(state: &State, to: Msisdn) -> Vec<String> {
+fn sent_sms(state: &State, to: Msisdn) -> Vec<String> {
     let rows = state.effects_from(EffectId(0));
     rows.filter_map(|row| match &row.effect {
-        Effect::Sms { to: recipient, language, text } if *recipient == to => Some(text.render(*language)),
+        Effect::Sms { to: recipient, language, content } if *recipient == to => Some(content.render(*language)),
         _ => None,
     })
     .collect()
 }
 
-impl Trial {
-    async fn send_sms(&self, from: Msisdn, words: &str) -> Vec<String> {
-        let before = self.context.replica.read(|state| texts(state, from)).len();
-        Words::new(self.context.clone()).hear(CallerRequest::without_id(Caller::ANYBODY), from, words).await.unwrap();
-        self.context.replica.read(|state| texts(state, from)).split_off(before)
+impl TestNode {
+    async fn send_sms(&self, from: Msisdn, content: &str) -> Vec<String> {
+        let before = self.context.replica.read(|state| sent_sms(state, from)).len();
+        SmsCommands::new(self.context.clone())
+            .receive(CallerRequest::without_id(Caller::ANONYMOUS), from, content)
+            .await
+            .unwrap();
+        self.context.replica.read(|state| sent_sms(state, from)).split_off(before)
     }
 
-    fn account_of(&self, whose: Msisdn) -> Option<(AccountStatus, Money)> {
+    fn account_of(&self, payee: Msisdn) -> Option<(AccountStatus, Money)> {
         let stored = AccountSelector::Kind(AccountKind::StoredValue);
         self.context
             .replica
-            .read(|state| state.select_account(whose, stored).map(|account| (account.status, account.available)))
+            .read(|state| state.select_account(payee, stored).map(|account| (account.status, account.available)))
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn account_lifecycle_works_by_sms() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     let (me, other) = (local(1), local(2));
     assert!(node.send_sms(me, "0000").await[0].contains("您尚未开通账户"));
     assert!(node.send_sms(me, "KT 739164").await[0].contains("您的虚拟账户已开通"));
@@ -249,14 +252,14 @@ async fn account_lifecycle_works_by_sms() {
 
 #[tokio::test(start_paused = true)]
 async fn duplicate_sms_has_no_effect_and_no_reply() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     let (me, other) = (local(1), local(2));
     node.open(me, Money::yuan(50)).await;
     node.open(other, Money::ZERO).await;
-    for words in ["ZF 18900000002 5 739164", "YE", "Y", "DJ 111112", "ZF"] {
-        assert_eq!(node.send_sms(me, words).await.len(), 1, "{words}");
+    for content in ["ZF 18900000002 5 739164", "YE", "Y", "DJ 111112", "ZF"] {
+        assert_eq!(node.send_sms(me, content).await.len(), 1, "{content}");
         for _ in 0..3 {
-            assert_eq!(node.send_sms(me, words).await, Vec::<String>::new(), "{words} again");
+            assert_eq!(node.send_sms(me, content).await, Vec::<String>::new(), "{content} again");
         }
     }
     assert_eq!(node.account_of(other).unwrap().1, Money::yuan(5), "paid once");
@@ -266,8 +269,8 @@ async fn duplicate_sms_has_no_effect_and_no_reply() {
     assert_eq!(node.send_sms(me, "hello").await.len(), 1);
     assert_eq!(node.send_sms(me, "hello?").await.len(), 0);
     // The eleventh message in two minutes is ignored.
-    for words in ["a", "b", "c"] {
-        node.send_sms(me, words).await;
+    for content in ["a", "b", "c"] {
+        node.send_sms(me, content).await;
     }
     assert_eq!(node.send_sms(me, "MX").await.len(), 0);
     assert_eq!(node.send_sms(other, "MX").await.len(), 1, "the limit is per sender");
@@ -275,29 +278,32 @@ async fn duplicate_sms_has_no_effect_and_no_reply() {
 
 #[tokio::test(start_paused = true)]
 async fn resent_payment_is_executed_only_if_the_first_was_refused() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     let (me, other) = (local(1), local(2));
     let account = node.open(me, Money::yuan(10)).await;
     node.open(other, Money::ZERO).await;
-    let words = "ZF 18900000002 50 739164";
-    assert!(node.send_sms(me, words).await[0].contains("余额不足"));
-    assert_eq!(node.send_sms(me, words).await.len(), 0, "redelivery by the SMSC");
+    let content = "ZF 18900000002 50 739164";
+    assert!(node.send_sms(me, content).await[0].contains("余额不足"));
+    assert_eq!(node.send_sms(me, content).await.len(), 0, "redelivery by the SMSC");
     let top_up = command::TopUpCash { account, amount: Money::yuan(100) };
-    node.propose(Verb::TopUpCash(top_up)).await;
-    node.later(21_000).await;
-    assert!(node.send_sms(me, words).await[0].contains("转账50.00元"), "the first was refused, so this is a new order");
-    assert_eq!(node.send_sms(me, words).await.len(), 0, "redelivery of the new order");
-    node.later(21_000).await;
-    assert!(node.send_sms(me, words).await[0].contains("本次未重复执行"));
-    assert_eq!(node.send_sms(me, words).await.len(), 0, "notified once");
+    node.propose(Command::TopUpCash(top_up)).await;
+    node.advance_time(21_000).await;
+    assert!(
+        node.send_sms(me, content).await[0].contains("转账50.00元"),
+        "the first was refused, so this is a new order"
+    );
+    assert_eq!(node.send_sms(me, content).await.len(), 0, "redelivery of the new order");
+    node.advance_time(21_000).await;
+    assert!(node.send_sms(me, content).await[0].contains("本次未重复执行"));
+    assert_eq!(node.send_sms(me, content).await.len(), 0, "notified once");
     assert_eq!(node.account_of(other).unwrap().1, Money::yuan(50), "paid once");
-    node.later(121_000).await;
-    assert!(node.send_sms(me, words).await[0].contains("转账50.00元"), "a new order after the deduplication window");
+    node.advance_time(121_000).await;
+    assert!(node.send_sms(me, content).await[0].contains("转账50.00元"), "a new order after the deduplication window");
 }
 
 #[tokio::test(start_paused = true)]
 async fn command_without_a_kind_does_not_fall_through_to_another_account() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     let me = local(1);
     node.open(me, Money::ZERO).await;
     let verifier = node.context.replica.read(|state| state.subscriber(me).unwrap().credential.verifier.clone());
@@ -307,14 +313,14 @@ async fn command_without_a_kind_does_not_fall_through_to_another_account() {
         tier: Tier::Basic,
         language: Language::Chinese,
         verifier,
-        verdict: PasswordVerdict { verifier_version: 1, matches: true },
+        password_check: PasswordCheck { verifier_version: 1, matches: true },
         per_payment_limit: None,
         daily_limit: None,
         funding: Some(FundingSource::PhoneBill(Billing::Postpaid)),
     };
-    node.propose(Verb::OpenAccount(opening)).await;
+    node.propose(Command::OpenAccount(opening)).await;
     assert!(node.send_sms(me, "ZX 739164").await[0].contains("虚拟账户已注销"));
-    node.later(21_000).await;
+    node.advance_time(21_000).await;
     node.send_sms(me, "YE").await;
     assert!(node.send_sms(me, "ZX 739164").await[0].contains("账户已注销"));
     assert!(node.send_sms(me, "XE 5 10 739164").await[0].contains("账户已注销"));
@@ -326,30 +332,30 @@ async fn command_without_a_kind_does_not_fall_through_to_another_account() {
 
 #[tokio::test(start_paused = true)]
 async fn recorded_but_unfinished_sms_completes_on_redelivery() {
-    use mpss_domain::{Command, Outcome, Verb};
-    let node = Trial::start().await;
+    use mpss_domain::{Command, CommandEnvelope, Outcome};
+    let node = TestNode::start().await;
     let me = local(1);
     node.open(me, Money::yuan(50)).await;
     // A node recorded the SMS and then crashed.
-    let words = node.context.judge.words_digest(me, "YE");
+    let content = node.context.password_verifier.inbound_sms_digest(me, "YE");
     let recorded = node
         .context
         .replica
-        .propose(Command::internal(Verb::RecordInboundSms(command::RecordInboundSms {
+        .propose(CommandEnvelope::internal(Command::RecordInboundSms(command::RecordInboundSms {
             from: me,
-            words,
-            order: command::SmsOrder::Question,
+            digest: content,
+            kind: command::SmsCommandKind::Query,
         })))
         .await
         .unwrap();
-    assert!(matches!(recorded.outcome, Outcome::Heard { again: false, .. }));
+    assert!(matches!(recorded.outcome, Outcome::InboundSms { duplicate: false, .. }));
     assert_eq!(node.send_sms(me, "YE").await.len(), 1);
     assert_eq!(node.send_sms(me, "YE").await.len(), 0);
 }
 
 #[tokio::test(start_paused = true)]
 async fn visitor_is_referred_to_the_home_province_and_foreign_number_is_ignored() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     assert_eq!(
         node.send_sms(visitor(1), "KT 739164").await,
         ["【移动支付】本号码的归属省为51，请发送至归属省的服务号码。"]
@@ -362,7 +368,7 @@ async fn visitor_is_referred_to_the_home_province_and_foreign_number_is_ignored(
 #[test]
 fn sms_with_a_code_expires_with_the_code() {
     let until = LogTime(7);
-    let text = SmsText::ConfirmBinding { last_four: "1234".into(), code: 1, until };
-    assert_eq!(text.good_until(), Some(until));
-    assert_eq!(SmsText::AccountThawed { kind: AccountKind::Bank }.good_until(), None);
+    let text = SmsContent::ConfirmBinding { last_four: "1234".into(), code: 1, until };
+    assert_eq!(text.valid_until(), Some(until));
+    assert_eq!(SmsContent::AccountUnfrozen { kind: AccountKind::Bank }.valid_until(), None);
 }

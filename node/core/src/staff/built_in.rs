@@ -6,10 +6,10 @@
 use std::time::Duration;
 
 use mpss_cluster::Role as RaftRole;
-use mpss_domain::command::{ChangePerson, MakeToken, RecoverPerson};
-use mpss_domain::staff::people::PersonChange;
+use mpss_domain::command::{ChangeUser, CreateToken, RecoverUser};
+use mpss_domain::staff::users::UserChange;
 use mpss_domain::staff::{Actor, Grant, Holder, Name, Role, SecretDigest};
-use mpss_domain::{Command, LogTime, Money, SpId, State, Verb};
+use mpss_domain::{Command, CommandEnvelope, LogTime, Money, SpId, State};
 use mpss_secrets::staff_keys::{digest, draw};
 
 use crate::context::Context;
@@ -87,16 +87,16 @@ pub fn name(text: &str) -> Name {
 /// Returns the built-in user or channel that has this token.
 #[must_use]
 pub fn actor_of(token: &str) -> Option<Actor> {
-    let user = USERS.iter().find(|user| user.token == token).map(|user| Actor::Person(name(user.name)));
+    let user = USERS.iter().find(|user| user.token == token).map(|user| Actor::User(name(user.name)));
     user.or_else(|| [CHANNEL, AGENT].iter().find(|row| row.token == token).map(|row| Actor::Token(name(row.name))))
 }
 
 impl Channel {
     /// Returns the command that creates this channel with the token that has this digest.
     #[must_use]
-    pub fn create(self, digest: SecretDigest) -> Verb {
-        let (name, holder) = (name(self.name), Holder::Channel { cash_a_day: self.daily_cash });
-        Verb::MakeToken(Box::new(MakeToken { name, digest, holder, from: Vec::new(), days: u16::MAX }))
+    pub fn create(self, digest: SecretDigest) -> Command {
+        let (name, holder) = (name(self.name), Holder::Channel { daily_cash_limit: self.daily_cash });
+        Command::CreateToken(Box::new(CreateToken { name, digest, holder, from: Vec::new(), days: u16::MAX }))
     }
 }
 
@@ -104,33 +104,33 @@ impl User {
     /// Returns the command that adds this user with an open invitation. With `is_first` the user becomes a security officer
     /// the way the first two users of a real province do, which also sets the key of the audit log.
     #[must_use]
-    pub fn add(self, context: &Context, grant: Grant, invitation: SecretDigest, is_first: bool) -> Verb {
+    pub fn add(self, context: &Context, grant: Grant, invitation: SecretDigest, is_first: bool) -> Command {
         let name = name(self.name);
         if is_first {
             let salt = random_digest(context);
             let salt = u128::from_be_bytes(std::array::from_fn(|index| salt[index]));
-            Verb::RecoverPerson(Box::new(RecoverPerson { name, node: context.number, invitation, salt }))
+            Command::RecoverUser(Box::new(RecoverUser { name, node: context.number, invitation, salt }))
         } else {
-            Verb::ChangePerson(Box::new(ChangePerson { name, change: PersonChange::Add(grant, invitation) }))
+            Command::ChangeUser(Box::new(ChangeUser { name, change: UserChange::Add(grant, invitation) }))
         }
     }
 
     /// A user has permissions only with a password or a company account. This grant has an account that no provider knows.
     fn grant(self, context: &Context, sp: Option<SpId>) -> Grant {
-        let company_account = Some(format!("built-in:{}", draw::<20>(&*context.seams.random)));
+        let company_account = Some(format!("built-in:{}", draw::<20>(&*context.env.random)));
         Grant { roles: vec![self.role], sp, msisdn: None, company_account }
     }
 }
 
 /// The digest of a secret that is discarded.
 fn random_digest(context: &Context) -> SecretDigest {
-    digest(&draw::<20>(&*context.seams.random))
+    digest(&draw::<20>(&*context.env.random))
 }
 
 /// Returns `true` once [`provision`] has created all rows.
 #[must_use]
 pub fn is_provisioned(state: &State) -> bool {
-    state.person(name(AUDITOR.name)).is_some()
+    state.staff_user(name(AUDITOR.name)).is_some()
 }
 
 /// Creates the built-in users and channels while this node leads, and renews the channels if they have expired. Returns when
@@ -139,11 +139,11 @@ pub async fn provision(context: Context) {
     let mut changes = context.replica.watch();
     loop {
         let is_leader = changes.borrow_and_update().role == RaftRole::Leader;
-        let Some(verb) = context.replica.read(|state| next_command(&context, state)) else { return };
+        let Some(command) = context.replica.read(|state| next_command(&context, state)) else { return };
         if is_leader {
-            if let Err(error) = propose(&context, verb).await {
+            if let Err(error) = propose(&context, command).await {
                 tracing::debug!(%error, "a built-in user or channel was not created yet");
-                context.seams.clock.sleep(BACKOFF).await;
+                context.env.clock.sleep(BACKOFF).await;
             }
         } else if changes.changed().await.is_err() {
             return;
@@ -151,9 +151,9 @@ pub async fn provision(context: Context) {
     }
 }
 
-fn next_command(context: &Context, state: &State) -> Option<Verb> {
-    let now = state.now().max(LogTime(context.seams.clock.wall_ms()));
-    let is_missing = |channel: &Channel| state.token(name(channel.name)).is_none_or(|token| !token.is_good_at(now));
+fn next_command(context: &Context, state: &State) -> Option<Command> {
+    let now = state.now().max(LogTime(context.env.clock.wall_ms()));
+    let is_missing = |channel: &Channel| state.token(name(channel.name)).is_none_or(|token| !token.is_valid_at(now));
     if let Some(channel) = [CHANNEL, AGENT].into_iter().find(is_missing) {
         return Some(channel.create(random_digest(context)));
     }
@@ -162,15 +162,15 @@ fn next_command(context: &Context, state: &State) -> Option<Verb> {
     }
     let is_here =
         |user: &User| user.role != Role::Sp && (user.role != Role::National || context.province.is_national());
-    USERS.into_iter().filter(is_here).find_map(|user| match state.person(name(user.name)) {
+    USERS.into_iter().filter(is_here).find_map(|user| match state.staff_user(name(user.name)) {
         None => {
-            let is_first = state.people().next().is_none();
+            let is_first = state.staff_users().next().is_none();
             Some(user.add(context, user.grant(context, None), random_digest(context), is_first))
         }
         // The first user is added without a company account.
         Some(row) if row.factors.is_none() && row.grant.company_account.is_none() => {
-            let change = PersonChange::Grant(user.grant(context, None));
-            Some(Verb::ChangePerson(Box::new(ChangePerson { name: name(user.name), change })))
+            let change = UserChange::Grant(user.grant(context, None));
+            Some(Command::ChangeUser(Box::new(ChangeUser { name: name(user.name), change })))
         }
         Some(_) => None,
     })
@@ -182,14 +182,14 @@ fn next_command(context: &Context, state: &State) -> Option<Verb> {
 /// Returns an error if the SP does not exist or the command is not committed.
 pub async fn add_sp_user(context: &Context, sp: SpId) -> Result<(), RequestError> {
     let (name, grant) = (name(SP_USER.name), SP_USER.grant(context, Some(sp)));
-    let change = match context.replica.read_linearizable(|state| state.person(name).is_some()).await? {
-        true => PersonChange::Grant(grant),
-        false => PersonChange::Add(grant, random_digest(context)),
+    let change = match context.replica.read_linearizable(|state| state.staff_user(name).is_some()).await? {
+        true => UserChange::Grant(grant),
+        false => UserChange::Add(grant, random_digest(context)),
     };
-    propose(context, Verb::ChangePerson(Box::new(ChangePerson { name, change }))).await
+    propose(context, Command::ChangeUser(Box::new(ChangeUser { name, change }))).await
 }
 
-async fn propose(context: &Context, verb: Verb) -> Result<(), RequestError> {
-    let reply = accepted(context.replica.propose(Command::internal(verb)).await?)?;
+async fn propose(context: &Context, command: Command) -> Result<(), RequestError> {
+    let reply = accepted(context.replica.propose(CommandEnvelope::internal(command)).await?)?;
     Ok(context.replica.read_at(reply.index, |_| ()).await?)
 }

@@ -3,16 +3,16 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use mpss_domain::audit::{LINES, tree};
+use mpss_domain::audit::{RECORDS, tree};
 use mpss_domain::command::Checkpoint;
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::{ProvinceId, Verb};
+use mpss_domain::{Command, ProvinceId};
 use mpss_secrets::checkpoint::{AuditKey, Head, VerifierKey};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use serde::{Deserialize, Serialize};
 
 use crate::actors::leadership::LeadershipTerm;
-use crate::actors::tasks::{Report, Task};
+use crate::actors::tasks::{CompletionGuard, Task};
 use crate::context::Context;
 
 /// Path of the witnesses' cosigning endpoint.
@@ -36,7 +36,7 @@ pub struct WitnessMessage {
 
 /// A witness's response.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct WitnessAnswer {
+pub struct WitnessResponse {
     /// Current size of the witness's tree.
     pub size: u64,
     /// The witness's signature line, once its tree has reached the checkpoint's size.
@@ -58,17 +58,17 @@ impl Actor for Checkpointer {
         (context, term): Self::Arguments,
     ) -> Result<Task, ActorProcessingErr> {
         let key = AuditKey::of(&context.settings).ok_or("audit.key is not set")?;
-        let (report, seams) = (Report::new(myself, ()), context.seams.clone());
+        let (report, env) = (CompletionGuard::new(myself, ()), context.env.clone());
         let work = async move {
             let _report = report;
             let missing = MissingGauge(metrics::gauge!("mpss_audit_not_witnessed"));
             loop {
-                context.seams.clock.sleep(Duration::from_millis(context.settings.audit.checkpoint_ms)).await;
+                context.env.clock.sleep(Duration::from_millis(context.settings.audit.checkpoint_ms)).await;
                 let witnesses = witnesses_of(context.province, context.peer_urls().into_keys().collect());
                 missing.0.set(checkpoint(&context, &term, &key, &witnesses).await as f64);
             }
         };
-        Ok(Task::start(&seams, "checkpointer", Box::pin(work)))
+        Ok(Task::start(&env, "checkpointer", Box::pin(work)))
     }
 
     async fn handle(&self, _: ActorRef<()>, (): (), _: &mut Task) -> Result<(), ActorProcessingErr> {
@@ -111,12 +111,14 @@ async fn checkpoint(context: &Context, term: &LeadershipTerm, key: &AuditKey, wi
                 note.push_str(&line);
                 keys.push(key);
             }
-            Err(why) => tracing::warn!(alarm = "audit_not_witnessed", %witness, %why, "the audit log is not cosigned"),
+            Err(reason) => {
+                tracing::warn!(alarm = "audit_not_witnessed", %witness, %reason, "the audit log is not cosigned")
+            }
         }
     }
     let missing = witnesses.len() + 1 - keys.len();
     if last < Some((head.size, keys.len()))
-        && let Err(error) = term.record(Verb::RecordCheckpoint(Checkpoint { size: head.size, note, keys })).await
+        && let Err(error) = term.record(Command::RecordCheckpoint(Checkpoint { size: head.size, note, keys })).await
     {
         tracing::info!(%error, "a checkpoint was not recorded");
     }
@@ -137,16 +139,16 @@ async fn cosigned_by(
             let problem: serde_json::Value = serde_json::from_slice(&reply.body)?;
             return Err(format!("{} {:.64}", reply.status, problem["code"].to_string()).into());
         }
-        let response: WitnessAnswer = serde_json::from_slice(&reply.body)?;
+        let response: WitnessResponse = serde_json::from_slice(&reply.body)?;
         if let Some(line) = response.cosignature {
             let is_valid = VerifierKey::parse(&response.key)
                 .is_some_and(|key| key.province == witness && key.has_signed(head, &line));
             return if is_valid { Ok((line, response.key)) } else { Err("the witness's signature is invalid".into()) };
         }
         let count = head.size.saturating_sub(response.size).min(LEAVES_MAX as u64);
-        let records = crate::streams::read(context, LINES, response.size, count as usize, head.size).await?;
+        let records = crate::streams::read(context, RECORDS, response.size, count as usize, head.size).await?;
         let leaves = records.into_iter().filter_map(|record| match record.body {
-            JournalBody::Audited { line, .. } => Some(hex::encode(tree::leaf(line.as_bytes()))),
+            JournalBody::Audited { record: line, .. } => Some(hex::encode(tree::leaf(line.as_bytes()))),
             _ => None,
         });
         (message.after, message.leaves) = (response.size, leaves.collect());

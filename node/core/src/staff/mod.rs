@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use mpss_domain::command::{Enrol, SignIn};
-use mpss_domain::staff::sign_in::SignInVerdict;
-use mpss_domain::staff::{Actor, Factors, Name, Rights, SecretDigest};
-use mpss_domain::{LogTime, Refusal, Reply, State, Verb};
+use mpss_domain::staff::sign_in::SignInResult;
+use mpss_domain::staff::{Actor, Factors, Name, Principal, SecretDigest};
+use mpss_domain::{Command, LogTime, Refusal, Reply, State};
 use mpss_runtime::real::handshake::Client;
 use mpss_secrets::long_password;
 use mpss_secrets::staff_keys::{StaffKeys, digest, draw, totp_step};
@@ -18,14 +18,14 @@ use crate::context::Context;
 use crate::request_error::{RequestError, accepted};
 
 pub(crate) mod approved;
+mod audit_events;
 pub mod built_in;
 pub mod checkpoints;
-mod notes;
 mod session;
 
-pub use session::{Session, SessionOf};
+pub use session::{Session, SessionHolder};
 
-/// Prefix of an invitation that is valid only with its [`Staff::approver_code`]. The maker has the link and the checker
+/// Prefix of an invitation that is valid only with its [`StaffAuth::approver_code`]. The maker has the link and the checker
 /// the code, so neither can enrol as the new user alone.
 pub const NEEDS_APPROVER: &str = "2-";
 /// Number of recovery codes per user.
@@ -35,33 +35,33 @@ const CODE_DIGITS: usize = 6;
 
 /// Verifies the credentials of staff users. Cheap to clone.
 #[derive(Clone)]
-pub struct Staff {
+pub struct StaffAuth {
     context: Context,
     keys: Arc<StaffKeys>,
     hashing: Arc<Semaphore>,
-    gathered: Arc<parking_lot::Mutex<Option<mpss_domain::command::NoteActs>>>,
+    pending_events: Arc<parking_lot::Mutex<Option<mpss_domain::command::RecordAuditEvents>>>,
 }
 
 /// Returns the effective roles of a user whose session began at log index `begun`, or `None` if it was revoked.
 #[must_use]
-pub fn rights_in_session(state: &State, name: Name, begun: u64) -> Option<Rights> {
+pub fn principal_in_session(state: &State, name: Name, begun: u64) -> Option<Principal> {
     state
-        .rights_of(Actor::Person(name), state.now())
-        .filter(|_| state.person(name).is_some_and(|row| begun > row.sessions_from))
+        .principal_of(Actor::User(name), state.now())
+        .filter(|_| state.staff_user(name).is_some_and(|row| begun > row.sessions_from))
 }
 
-impl Staff {
+impl StaffAuth {
     /// Creates a verifier with the configured keys.
     #[must_use]
     pub fn new(context: Context) -> Self {
         let keys = Arc::new(StaffKeys::new(&context.settings.password.pepper_keys()));
         let hashing = Arc::new(Semaphore::new(context.settings.portal.hashes_at_once_max));
-        Self { context, keys, hashing, gathered: Arc::default() }
+        Self { context, keys, hashing, pending_events: Arc::default() }
     }
 
     /// Returns real time, because sessions and one-time codes follow the users' clocks.
     fn real_ms(&self) -> u64 {
-        self.context.seams.clock.real_ms()
+        self.context.env.clock.real_ms()
     }
 
     /// Returns the checker's half of the invitation with this digest: 48 bits, keyed with the newest pepper.
@@ -90,10 +90,8 @@ impl Staff {
     /// # Errors
     /// [`Refusal::InvitationUnknown`]; any error of a linearizable read.
     pub async fn check_invitation(&self, name: Name, invitation: &str) -> Result<(), RequestError> {
-        match self.context.replica.read_linearizable(|state| state.person(name)?.invitation).await? {
-            Some((open, until))
-                if open == digest(invitation) && LogTime(self.context.seams.clock.wall_ms()) <= until =>
-            {
+        match self.context.replica.read_linearizable(|state| state.staff_user(name)?.invitation).await? {
+            Some((open, until)) if open == digest(invitation) && LogTime(self.context.env.clock.wall_ms()) <= until => {
                 Ok(())
             }
             _ => Err(RequestError::refused(Refusal::InvitationUnknown)),
@@ -111,15 +109,15 @@ impl Staff {
         password: &str,
         totp: &str,
     ) -> Result<Vec<String>, RequestError> {
-        let random = self.context.seams.random.clone();
+        let random = self.context.env.random.clone();
         let (password, salts) = (Zeroizing::new(password.to_owned()), random.clone());
         let hash = self.hashed(move || long_password::hash(&password, &*salts)).await?;
         let codes: Vec<_> = (0..RECOVERY_CODES).map(|_| draw::<10>(&*random)).collect();
         let factors = Factors {
-            sealed: self.keys.seal(&purpose(name), Zeroizing::new(format!("{hash} {totp}")).as_bytes(), &*random),
+            encrypted: self.keys.encrypt(&purpose(name), Zeroizing::new(format!("{hash} {totp}")).as_bytes(), &*random),
             recovery_codes: codes.iter().map(|code| digest(code)).collect(),
         };
-        self.propose(Verb::Enrol(Box::new(Enrol { name, invitation: digest(invitation), factors }))).await?;
+        self.propose(Command::Enrol(Box::new(Enrol { name, invitation: digest(invitation), factors }))).await?;
         Ok(codes)
     }
 
@@ -135,27 +133,35 @@ impl Staff {
         address: &str,
         client: Option<&Client>,
     ) -> Result<Reply, RequestError> {
-        let person = self.context.replica.read_linearizable(|state| state.person(name).cloned()).await?;
-        let judged_at = person.as_ref().map_or(0, |person| person.sessions_from);
+        let user = self.context.replica.read_linearizable(|state| state.staff_user(name).cloned()).await?;
+        let verified_at = user.as_ref().map_or(0, |user| user.sessions_from);
         let missing_pepper = || RequestError::Unavailable("this node lacks a version of password.peppers".to_owned());
         let opened =
-            person.and_then(|person| person.factors).map(|factors| self.keys.open(&purpose(name), &factors.sealed));
+            user.and_then(|user| user.factors).map(|factors| self.keys.decrypt(&purpose(name), &factors.encrypted));
         let opened = opened.map(|opened| opened.ok_or_else(missing_pepper)).transpose()?.unwrap_or_default();
-        let (hash, totp) =
-            str::from_utf8(&opened).ok().and_then(|text| text.split_once(' ')).unwrap_or((long_password::NOBODYS, ""));
+        let (hash, totp) = str::from_utf8(&opened)
+            .ok()
+            .and_then(|text| text.split_once(' '))
+            .unwrap_or((long_password::DUMMY_HASH, ""));
         let (password, hash) = (Zeroizing::new(password.to_owned()), hash.to_owned());
-        let verdict = match self.hashed(move || long_password::is_right(&password, &hash)).await? {
-            false => SignInVerdict::Wrong,
+        let check = match self.hashed(move || long_password::verify(&password, &hash)).await? {
+            false => SignInResult::Wrong,
             true if code.len() == CODE_DIGITS => {
-                totp_step(totp, code, self.real_ms()).map_or(SignInVerdict::Wrong, SignInVerdict::Code)
+                totp_step(totp, code, self.real_ms()).map_or(SignInResult::Wrong, SignInResult::Code)
             }
             true if code.is_empty() => match client.filter(|client| *client.name == name.to_string()) {
-                Some(own) => SignInVerdict::Certificate(LogTime(self.context.seams.clock.wall_ms_of(own.issued_ms))),
-                None => SignInVerdict::Wrong,
+                Some(own) => SignInResult::Certificate(LogTime(self.context.env.clock.wall_ms_of(own.issued_ms))),
+                None => SignInResult::Wrong,
             },
-            true => SignInVerdict::Recovery(digest(&code.to_ascii_uppercase())),
+            true => SignInResult::Recovery(digest(&code.to_ascii_uppercase())),
         };
-        self.propose(Verb::SignIn(Box::new(SignIn { name, address: address.to_owned(), judged_at, verdict }))).await
+        self.propose(Command::SignIn(Box::new(SignIn {
+            name,
+            address: address.to_owned(),
+            verified_at,
+            result: check,
+        })))
+        .await
     }
 
     /// Signs in the user with this company account. `account` is `None` if the provider's token was invalid.
@@ -167,11 +173,12 @@ impl Staff {
         account: Option<&str>,
         address: &str,
     ) -> Result<(Name, Reply), RequestError> {
-        let find = |state: &State| state.person_with_account(account?).map(|(name, row)| (*name, row.sessions_from));
+        let find =
+            |state: &State| state.staff_user_with_account(account?).map(|(name, row)| (*name, row.sessions_from));
         let unknown = (mpss_domain::audit::UNKNOWN.parse().expect("a visible character"), 0);
-        let (name, judged_at) = self.context.replica.read_linearizable(find).await?.unwrap_or(unknown);
-        let attempt = SignIn { name, address: address.to_owned(), judged_at, verdict: SignInVerdict::Company };
-        Ok((name, self.propose(Verb::SignIn(Box::new(attempt))).await?))
+        let (name, verified_at) = self.context.replica.read_linearizable(find).await?.unwrap_or(unknown);
+        let attempt = SignIn { name, address: address.to_owned(), verified_at, result: SignInResult::Company };
+        Ok((name, self.propose(Command::SignIn(Box::new(attempt))).await?))
     }
 
     /// Signs in a built-in user without credentials.
@@ -183,12 +190,13 @@ impl Staff {
             return Err(RequestError::refused(Refusal::SignInRefused));
         }
         let name = built_in::name(name);
-        let account = self.context.replica.read_linearizable(|state| state.person(name)?.grant.company_account.clone());
+        let account =
+            self.context.replica.read_linearizable(|state| state.staff_user(name)?.grant.company_account.clone());
         self.sign_in_by_company(account.await?.as_deref(), address).await
     }
 
-    async fn propose(&self, verb: Verb) -> Result<Reply, RequestError> {
-        accepted(self.context.propose(&CallerRequest::without_id(Caller::ANYBODY), verb).await?)
+    async fn propose(&self, command: Command) -> Result<Reply, RequestError> {
+        accepted(self.context.propose(&CallerRequest::without_id(Caller::ANONYMOUS), command).await?)
     }
 
     /// Runs argon2id on a dedicated thread, with limited concurrency.

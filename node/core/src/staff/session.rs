@@ -5,15 +5,15 @@ use mpss_runtime::Random;
 use mpss_secrets::staff_keys::{StaffKeys, issuer_of};
 use serde::{Deserialize, Serialize};
 
-use super::Staff;
+use super::StaffAuth;
 
 const PURPOSE: &str = "session";
 
 /// The holder of a session.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub enum SessionOf {
+pub enum SessionHolder {
     /// A staff user's name, and the log index of the sign-in.
-    Person(String, u64),
+    User(String, u64),
     /// A subscriber, and the version of the password used to sign in.
     Subscriber(Msisdn, u32),
 }
@@ -22,7 +22,7 @@ pub enum SessionOf {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Session {
     /// The session's holder.
-    pub of: SessionOf,
+    pub of: SessionHolder,
     begun_ms: u64,
     used_ms: u64,
 }
@@ -31,25 +31,25 @@ impl Session {
     /// Idle timeout of a session, in ms.
     pub const IDLE_MS: u64 = 900_000;
     /// Maximum lifetime of a session, in ms.
-    pub const WHOLE_MS: u64 = 8 * 3_600_000;
+    pub const LIFETIME_MS: u64 = 8 * 3_600_000;
 
     /// Creates a session that starts at `now_ms`, in system time.
     #[must_use]
-    pub const fn new(of: SessionOf, now_ms: u64) -> Self {
+    pub const fn new(of: SessionHolder, now_ms: u64) -> Self {
         Self { of, begun_ms: now_ms, used_ms: now_ms }
     }
 
     /// Returns the token of this session, encrypted with the keys of `province`.
     #[must_use]
     pub fn encrypt(&self, province: ProvinceId, keys: &StaffKeys, random: &dyn Random) -> String {
-        format!("mpss_{province}_{}", keys.seal(PURPOSE, serde_json::json!(self).to_string().as_bytes(), random))
+        format!("mpss_{province}_{}", keys.encrypt(PURPOSE, serde_json::json!(self).to_string().as_bytes(), random))
     }
 }
 
-impl Staff {
+impl StaffAuth {
     /// Starts a session and returns its token.
     #[must_use]
-    pub fn begin_session(&self, of: SessionOf) -> String {
+    pub fn begin_session(&self, of: SessionHolder) -> String {
         self.renew_session(Session::new(of, self.real_ms()))
     }
 
@@ -57,14 +57,14 @@ impl Staff {
     #[must_use]
     pub fn renew_session(&self, session: Session) -> String {
         let session = Session { used_ms: self.real_ms(), ..session };
-        session.encrypt(self.context.province, &self.keys, &*self.context.seams.random)
+        session.encrypt(self.context.province, &self.keys, &*self.context.env.random)
     }
 
     /// Decrypts a token of this province. Returns `None` if it is invalid or expired. Does not check for revocation.
     #[must_use]
     pub fn open_session(&self, token: &str) -> Option<Session> {
-        let session: Session = serde_json::from_slice(&self.keys.open(PURPOSE, issuer_of(token)?.1)?).ok()?;
+        let session: Session = serde_json::from_slice(&self.keys.decrypt(PURPOSE, issuer_of(token)?.1)?).ok()?;
         let age = |since| self.real_ms().saturating_sub(since);
-        (age(session.used_ms) <= Session::IDLE_MS && age(session.begun_ms) <= Session::WHOLE_MS).then_some(session)
+        (age(session.used_ms) <= Session::IDLE_MS && age(session.begun_ms) <= Session::LIFETIME_MS).then_some(session)
     }
 }

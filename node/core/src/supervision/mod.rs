@@ -9,10 +9,10 @@
 //!     ├── SmsRelay                 outbound SMS; or
 //!     │   SmsDispatcher            outbound SMS with delivery receipts, and inbound SMS
 //!     ├── Worker                   accounting: matcher, day-end close, digests and push of CDR files
-//!     ├── GoodsPuller              replicates national products; only in provinces
+//!     ├── ProductPuller              replicates national products; only in provinces
 //!     ├── Checkpointer             signs audit log checkpoints; only with `audit.key`
-//!     └── SpNoticeDispatcher       queues webhook notifications by SP
-//!         └── SpNotice[sp]         delivers to one SP, so that a slow SP delays no other
+//!     └── WebhookDispatcher       queues webhook notifications by SP
+//!         └── WebhookSender[sp]         delivers to one SP, so that a slow SP delays no other
 //! ```
 //!
 //! Actors keep no authoritative state. Pending work is stored as rows of the replicated state, which an actor reads
@@ -29,12 +29,12 @@ use ractor::{Actor, ActorRef, SpawnErr};
 
 use crate::actors::leadership::LeadershipTerm;
 use crate::effect_worker::EffectWorker;
-use crate::national_goods_puller::GoodsPuller;
+use crate::national_products_puller::ProductPuller;
 use crate::outbox::sms_dispatcher::SmsDispatcher;
 use crate::outbox::sms_relay::SmsRelay;
-use crate::outbox::sp_notice_dispatcher::SpNoticeDispatcher;
+use crate::outbox::webhook_dispatcher::WebhookDispatcher;
 use crate::staff::checkpoints::Checkpointer;
-use crate::{context::Context, outside::Outside};
+use crate::{context::Context, external::ExternalSystems};
 
 mod node_supervisor;
 mod raft_watch;
@@ -59,10 +59,10 @@ impl Tree {
     /// Fails if the root supervisor cannot be started.
     pub async fn start(
         context: &Context,
-        outside: &Outside,
+        external: &ExternalSystems,
         fatal: Arc<dyn Fn(String) + Send + Sync>,
     ) -> Result<Self, SpawnErr> {
-        let root = NodeSupervisor { context: context.clone(), outside: outside.clone(), fatal };
+        let root = NodeSupervisor { context: context.clone(), external: external.clone(), fatal };
         Ok(Self { root: Actor::spawn(None, root, ()).await?.0 })
     }
 
@@ -80,33 +80,33 @@ impl Tree {
 }
 
 /// Returns the actors that run only on the leader.
-fn leader_children(context: &Context, outside: &Outside, leadership: &LeadershipTerm) -> Vec<Child> {
+fn leader_children(context: &Context, external: &ExternalSystems, leadership: &LeadershipTerm) -> Vec<Child> {
     let effects = {
         let (context, leadership) = (context.clone(), leadership.clone());
         Child::new("effect worker", move || (EffectWorker, (context.clone(), leadership.clone())))
     };
     let sms = {
-        let (context, outside, leadership) = (context.clone(), outside.clone(), leadership.clone());
-        match outside.centre {
+        let (context, external, leadership) = (context.clone(), external.clone(), leadership.clone());
+        match external.smsc {
             Some(open) => Child::new("SMS dispatcher", move || {
                 (SmsDispatcher, (context.clone(), open.clone(), leadership.clone()))
             }),
             None => {
-                Child::new("sms relay", move || (SmsRelay, (context.clone(), outside.sms.clone(), leadership.clone())))
+                Child::new("sms relay", move || (SmsRelay, (context.clone(), external.sms.clone(), leadership.clone())))
             }
         }
     };
-    let notices = {
+    let webhooks = {
         let (context, leadership) = (context.clone(), leadership.clone());
         Child::new("webhook dispatcher", move || {
-            (SpNoticeDispatcher, (context.clone(), context.sps.clone(), leadership.clone()))
+            (WebhookDispatcher, (context.clone(), context.sps.clone(), leadership.clone()))
         })
     };
-    let mut children = vec![effects, sms, notices];
+    let mut children = vec![effects, sms, webhooks];
     children.extend(crate::accounting::leader_workers(context, leadership));
     if !context.province.is_national() {
         let (context, leadership) = (context.clone(), leadership.clone());
-        children.push(Child::new("product puller", move || (GoodsPuller, (context.clone(), leadership.clone()))));
+        children.push(Child::new("product puller", move || (ProductPuller, (context.clone(), leadership.clone()))));
     }
     if !context.settings.audit.key.is_empty() {
         let (context, leadership) = (context.clone(), leadership.clone());

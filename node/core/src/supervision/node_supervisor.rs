@@ -11,7 +11,7 @@ use super::raft_watch::RaftWatch;
 use super::restarts::Restarts;
 use super::supervisor::{Child, Supervisor, ended};
 use crate::actors::leadership::LeadershipTerm;
-use crate::{context::Context, outside::Outside};
+use crate::{context::Context, external::ExternalSystems};
 
 /// Maximum number of restarts of the root's children within [`RESTART_WINDOW`].
 const RESTARTS_MAX: usize = 5;
@@ -30,12 +30,12 @@ pub(crate) enum NodeMessage {
 /// The root supervisor.
 pub(crate) struct NodeSupervisor {
     pub(crate) context: Context,
-    pub(crate) outside: Outside,
+    pub(crate) external: ExternalSystems,
     pub(crate) fatal: Arc<dyn Fn(String) + Send + Sync>,
 }
 
 /// The root's running children.
-pub(crate) struct Roots {
+pub(crate) struct RootChildren {
     watch: ActorCell,
     workers: ActorCell,
     leading: Option<(LeadershipTerm, ActorCell)>,
@@ -44,20 +44,20 @@ pub(crate) struct Roots {
 
 impl Actor for NodeSupervisor {
     type Msg = NodeMessage;
-    type State = Roots;
+    type State = RootChildren;
     type Arguments = ();
 
-    async fn pre_start(&self, myself: ActorRef<NodeMessage>, (): ()) -> Result<Roots, ActorProcessingErr> {
+    async fn pre_start(&self, myself: ActorRef<NodeMessage>, (): ()) -> Result<RootChildren, ActorProcessingErr> {
         let watch = self.start_watch(&myself).await?;
         let workers = self.start_workers(&myself).await?;
-        Ok(Roots { watch, workers, leading: None, restarts: Restarts::new(RESTARTS_MAX, RESTART_WINDOW) })
+        Ok(RootChildren { watch, workers, leading: None, restarts: Restarts::new(RESTARTS_MAX, RESTART_WINDOW) })
     }
 
     async fn handle(
         &self,
         myself: ActorRef<NodeMessage>,
         NodeMessage::Leads(leadership): NodeMessage,
-        state: &mut Roots,
+        state: &mut RootChildren,
     ) -> Result<(), ActorProcessingErr> {
         if let Some((old, actors)) = state.leading.take() {
             tracing::info!(term = old.term(), "stopping the leader's actors");
@@ -78,9 +78,9 @@ impl Actor for NodeSupervisor {
         &self,
         myself: ActorRef<NodeMessage>,
         event: SupervisionEvent,
-        state: &mut Roots,
+        state: &mut RootChildren,
     ) -> Result<(), ActorProcessingErr> {
-        let Some((actor_id, why)) = ended(&event) else { return Ok(()) };
+        let Some((actor_id, reason)) = ended(&event) else { return Ok(()) };
         let is = |cell: &ActorCell| -> bool { ActorId::eq(&cell.get_id(), &actor_id) };
         let watch_ended = is(&state.watch);
         let leader_ended = state.leading.as_ref().is_some_and(|(_, actors)| is(actors));
@@ -88,9 +88,9 @@ impl Actor for NodeSupervisor {
         if !watch_ended && !leader_ended && !workers_ended {
             return Ok(());
         }
-        tracing::error!(%why, leader = leader_ended, "a supervisor stopped; restarting");
-        if !state.restarts.allow(self.context.seams.clock.monotonic()) {
-            (self.fatal)(format!("the node's actors fail too often: {why}"));
+        tracing::error!(%reason, leader = leader_ended, "a supervisor stopped; restarting");
+        if !state.restarts.allow(self.context.env.clock.monotonic()) {
+            (self.fatal)(format!("the node's actors fail too often: {reason}"));
             return Err("the node's actors fail too often".into());
         }
         if watch_ended {
@@ -107,14 +107,14 @@ impl Actor for NodeSupervisor {
 
 impl NodeSupervisor {
     async fn start_watch(&self, myself: &ActorRef<NodeMessage>) -> Result<ActorCell, ActorProcessingErr> {
-        let (replica, seams) = (self.context.replica.clone(), self.context.seams.clone());
-        let watch = RaftWatch { replica, seams, tell: myself.clone() };
+        let (replica, env) = (self.context.replica.clone(), self.context.env.clone());
+        let watch = RaftWatch { replica, env, notify: myself.clone() };
         Ok(Actor::spawn_linked(None, watch, (), myself.get_cell()).await?.0.get_cell())
     }
 
     async fn start_workers(&self, myself: &ActorRef<NodeMessage>) -> Result<ActorCell, ActorProcessingErr> {
         let children = crate::accounting::replica_workers(&self.context);
-        let workers = Supervisor::new("replica", self.context.seams.clone(), children);
+        let workers = Supervisor::new("replica", self.context.env.clone(), children);
         Ok(Actor::spawn_linked(None, workers, (), myself.get_cell()).await?.0.get_cell())
     }
 
@@ -123,8 +123,8 @@ impl NodeSupervisor {
         myself: &ActorRef<NodeMessage>,
         leadership: &LeadershipTerm,
     ) -> Result<ActorCell, ActorProcessingErr> {
-        let children: Vec<Child> = leader_children(&self.context, &self.outside, leadership);
-        let leader = Supervisor::new("leader", self.context.seams.clone(), children);
+        let children: Vec<Child> = leader_children(&self.context, &self.external, leadership);
+        let leader = Supervisor::new("leader", self.context.env.clone(), children);
         Ok(Actor::spawn_linked(None, leader, (), myself.get_cell()).await?.0.get_cell())
     }
 }

@@ -1,7 +1,7 @@
 //! Notifies the root supervisor when this replica gains or loses leadership.
 
 use mpss_cluster::Replica;
-use mpss_runtime::Seams;
+use mpss_runtime::Env;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
 use super::node_supervisor::NodeMessage;
@@ -11,12 +11,12 @@ use crate::actors::tasks::Task;
 /// The actor that watches one replica's Raft status.
 pub(crate) struct RaftWatch {
     pub(crate) replica: Replica,
-    pub(crate) seams: Seams,
-    pub(crate) tell: ActorRef<NodeMessage>,
+    pub(crate) env: Env,
+    pub(crate) notify: ActorRef<NodeMessage>,
 }
 
 /// Message to the watcher.
-pub(crate) enum Seen {
+pub(crate) enum WatchMessage {
     /// The leadership has changed.
     Changed(Option<LeadershipTerm>),
     /// The replica has stopped.
@@ -24,16 +24,16 @@ pub(crate) enum Seen {
 }
 
 /// The task that waits for changes.
-pub(crate) struct Watching {
+pub(crate) struct WatchState {
     _task: Task,
 }
 
 impl Actor for RaftWatch {
-    type Msg = Seen;
-    type State = Watching;
+    type Msg = WatchMessage;
+    type State = WatchState;
     type Arguments = ();
 
-    async fn pre_start(&self, myself: ActorRef<Seen>, (): ()) -> Result<Watching, ActorProcessingErr> {
+    async fn pre_start(&self, myself: ActorRef<WatchMessage>, (): ()) -> Result<WatchState, ActorProcessingErr> {
         let (replica, mut changes) = (self.replica.clone(), self.replica.watch());
         let work = async move {
             let mut known = None;
@@ -43,29 +43,29 @@ impl Actor for RaftWatch {
                 // The status changes with every entry, but the leadership rarely does.
                 if known != Some(term) {
                     known = Some(term);
-                    let _ = myself.send_message(Seen::Changed(leadership));
+                    let _ = myself.send_message(WatchMessage::Changed(leadership));
                 }
                 if changes.changed().await.is_err() {
-                    let _ = myself.send_message(Seen::Stopped);
+                    let _ = myself.send_message(WatchMessage::Stopped);
                     return;
                 }
             }
         };
-        Ok(Watching { _task: Task::start(&self.seams, "raft watch", Box::pin(work)) })
+        Ok(WatchState { _task: Task::start(&self.env, "raft watch", Box::pin(work)) })
     }
 
     async fn handle(
         &self,
-        _myself: ActorRef<Seen>,
-        event: Seen,
-        _state: &mut Watching,
+        _myself: ActorRef<WatchMessage>,
+        event: WatchMessage,
+        _state: &mut WatchState,
     ) -> Result<(), ActorProcessingErr> {
         let leadership = match event {
-            Seen::Changed(leadership) => leadership,
-            Seen::Stopped => None,
+            WatchMessage::Changed(leadership) => leadership,
+            WatchMessage::Stopped => None,
         };
         // If the supervisor has stopped, this actor is stopped with it.
-        let _ = self.tell.send_message(NodeMessage::Leads(leadership));
+        let _ = self.notify.send_message(NodeMessage::Leads(leadership));
         Ok(())
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_runtime::{BoxFuture, Seams};
+use mpss_runtime::{BoxFuture, Env};
 use ractor::{Actor, ActorCell, ActorId, ActorProcessingErr, ActorRef, SpawnErr, SupervisionEvent};
 
 use super::restarts::Restarts;
@@ -56,50 +56,50 @@ impl Child {
 /// An actor that starts its children in order and keeps them running.
 pub(crate) struct Supervisor {
     name: &'static str,
-    seams: Seams,
+    env: Env,
     children: Vec<Child>,
 }
 
 impl Supervisor {
     /// Creates a supervisor of `children`.
-    pub(crate) const fn new(name: &'static str, seams: Seams, children: Vec<Child>) -> Self {
-        Self { name, seams, children }
+    pub(crate) const fn new(name: &'static str, env: Env, children: Vec<Child>) -> Self {
+        Self { name, env, children }
     }
 }
 
 /// Running children, and restart counts.
-pub(crate) struct Running {
+pub(crate) struct SupervisorState {
     children: BTreeMap<ActorId, usize>,
     restarts: Restarts,
 }
 
 impl Actor for Supervisor {
     type Msg = ();
-    type State = Running;
+    type State = SupervisorState;
     type Arguments = ();
 
-    async fn pre_start(&self, myself: ActorRef<()>, (): ()) -> Result<Running, ActorProcessingErr> {
+    async fn pre_start(&self, myself: ActorRef<()>, (): ()) -> Result<SupervisorState, ActorProcessingErr> {
         let mut children = BTreeMap::new();
         for (row, child) in self.children.iter().enumerate() {
             let cell = child.start(myself.get_cell()).await?;
             children.insert(cell.get_id(), row);
         }
-        Ok(Running { children, restarts: Restarts::new(RESTARTS_MAX, RESTART_WINDOW) })
+        Ok(SupervisorState { children, restarts: Restarts::new(RESTARTS_MAX, RESTART_WINDOW) })
     }
 
     async fn handle_supervisor_evt(
         &self,
         myself: ActorRef<()>,
         event: SupervisionEvent,
-        state: &mut Running,
+        state: &mut SupervisorState,
     ) -> Result<(), ActorProcessingErr> {
-        let Some((actor_id, why)) = ended(&event) else { return Ok(()) };
+        let Some((actor_id, reason)) = ended(&event) else { return Ok(()) };
         let Some(row) = state.children.remove(&actor_id) else { return Ok(()) };
         let child = &self.children[row];
-        tracing::error!(supervisor = self.name, child = child.name(), %why, "an actor stopped; restarting");
+        tracing::error!(supervisor = self.name, child = child.name(), %reason, "an actor stopped; restarting");
         metrics::counter!("mpss_actor_restarts_total", "actor" => child.name()).increment(1);
-        if !state.restarts.allow(self.seams.clock.monotonic()) {
-            return Err(format!("{} fails too often: {why}", child.name()).into());
+        if !state.restarts.allow(self.env.clock.monotonic()) {
+            return Err(format!("{} fails too often: {reason}", child.name()).into());
         }
         let cell = child.start(myself.get_cell()).await?;
         state.children.insert(cell.get_id(), row);
@@ -110,9 +110,9 @@ impl Actor for Supervisor {
 /// Returns the actor's id and the reason if `event` reports a failure or termination.
 pub(crate) fn ended(event: &SupervisionEvent) -> Option<(ActorId, String)> {
     match event {
-        SupervisionEvent::ActorFailed(actor_id, why) => Some((actor_id.get_id(), why.to_string())),
-        SupervisionEvent::ActorTerminated(actor_id, _, why) => {
-            Some((actor_id.get_id(), why.clone().unwrap_or_else(|| "stopped".to_owned())))
+        SupervisionEvent::ActorFailed(actor_id, reason) => Some((actor_id.get_id(), reason.to_string())),
+        SupervisionEvent::ActorTerminated(actor_id, _, reason) => {
+            Some((actor_id.get_id(), reason.clone().unwrap_or_else(|| "stopped".to_owned())))
         }
         _ => None,
     }

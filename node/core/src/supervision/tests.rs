@@ -5,52 +5,52 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use mpss_domain::command;
-use mpss_domain::{Effect, EffectId, Money, State, Verb};
+use mpss_domain::{Command, Effect, EffectId, Money, State};
 use ractor::{ActorProcessingErr, SupervisionEvent};
 use tokio::sync::watch;
 
 use super::node_supervisor::NodeMessage;
 use super::supervisor::{Child, Supervisor};
 use super::*;
-use crate::actors::leadership::{LeadershipTerm, NotRecorded};
-use crate::test_province::{Trial, eventually, local};
+use crate::actors::leadership::{LeadershipTerm, RecordError};
+use crate::test_province::{TestNode, eventually, local};
 
-fn texts(state: &State) -> usize {
+fn sent_sms(state: &State) -> usize {
     state.effects_from(EffectId(0)).filter(|row| matches!(row.effect, Effect::Sms { .. })).count()
 }
 
 #[tokio::test(start_paused = true)]
 async fn leader_actors_run_only_while_the_replica_leads() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     let tree = node.actors().await;
     node.open(local(1), Money::ZERO).await;
-    node.until("the SMS is sent", |state| (texts(state) == 0).then_some(())).await;
+    node.until("the SMS is sent", |state| (sent_sms(state) == 0).then_some(())).await;
 
     tree.root.send_message(NodeMessage::Leads(None)).unwrap();
     eventually("the leader's actors have stopped", || tree.root.get_children().len() == 2).await;
     node.open(local(2), Money::ZERO).await;
-    let tries = node.smsc.totals().requests;
+    let attempts = node.smsc.totals().requests;
 
     let status = node.context.replica.watch().borrow().clone();
     let leadership = LeadershipTerm::of(&node.context.replica, &status);
-    assert_eq!(texts(&node.context.replica.view()), 1);
-    assert_eq!(node.smsc.totals().requests, tries, "a follower sends nothing");
+    assert_eq!(sent_sms(&node.context.replica.view()), 1);
+    assert_eq!(node.smsc.totals().requests, attempts, "a follower sends nothing");
     tree.root.send_message(NodeMessage::Leads(leadership)).unwrap();
-    node.until("the next leader sends the SMS", |state| (texts(state) == 0).then_some(())).await;
+    node.until("the next leader sends the SMS", |state| (sent_sms(state) == 0).then_some(())).await;
     tree.stop().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn proposal_in_an_ended_term_fails() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     let mut status = node.context.replica.watch().borrow().clone();
     let now = LeadershipTerm::of(&node.context.replica, &status).unwrap();
-    assert!(now.holds());
+    assert!(now.is_current());
     status.term -= 1;
     let before = LeadershipTerm::of(&node.context.replica, &status).unwrap();
-    assert!(!before.holds());
-    let result = before.record(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: Vec::new() })).await;
-    assert!(matches!(result, Err(NotRecorded::TermOver)), "{result:?}");
+    assert!(!before.is_current());
+    let result = before.record(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: Vec::new() })).await;
+    assert!(matches!(result, Err(RecordError::TermEnded)), "{result:?}");
     status.role = mpss_cluster::Role::Follower;
     assert!(LeadershipTerm::of(&node.context.replica, &status).is_none());
 }
@@ -103,25 +103,25 @@ impl Actor for Parent {
     }
 }
 
-async fn supervise(node: &Trial, fails: u32) -> (Arc<AtomicU32>, watch::Receiver<bool>) {
+async fn supervise(node: &TestNode, fails: u32) -> (Arc<AtomicU32>, watch::Receiver<bool>) {
     let started = Arc::new(AtomicU32::new(0));
-    let (sender, gave_up) = watch::channel(false);
+    let (sender, abandoned) = watch::channel(false);
     let (parent, _) = Actor::spawn(None, Parent(sender), ()).await.unwrap();
     let counted = started.clone();
     let child = Child::new("fragile", move || (Fragile { started: counted.clone(), fails }, ()));
-    let supervisor = Supervisor::new("trial", node.context.seams.clone(), vec![child]);
+    let supervisor = Supervisor::new("trial", node.context.env.clone(), vec![child]);
     Actor::spawn_linked(None, supervisor, (), parent.get_cell()).await.unwrap();
-    (started, gave_up)
+    (started, abandoned)
 }
 
 #[tokio::test(start_paused = true)]
 async fn failed_child_is_restarted_up_to_the_limit() {
-    let node = Trial::start().await;
-    let (started, gave_up) = supervise(&node, 3).await;
+    let node = TestNode::start().await;
+    let (started, abandoned) = supervise(&node, 3).await;
     eventually("it runs at the fourth start", || started.load(Ordering::SeqCst) == 4).await;
-    assert!(!*gave_up.borrow());
+    assert!(!*abandoned.borrow());
 
-    let (started, mut gave_up) = supervise(&node, u32::MAX).await;
-    gave_up.wait_for(|gave_up| *gave_up).await.unwrap();
+    let (started, mut abandoned) = supervise(&node, u32::MAX).await;
+    abandoned.wait_for(|abandoned| *abandoned).await.unwrap();
     assert_eq!(started.load(Ordering::SeqCst), 6, "one start and five restarts");
 }

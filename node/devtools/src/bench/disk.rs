@@ -25,17 +25,17 @@ pub(super) struct DurableWrites {
     pub(super) latency: Latency,
 }
 
-/// Measures for `time` with a file in `folder`.
-pub(super) fn measure(folder: &Path, time: Duration) -> Result<DurableWrites, Failure> {
-    let path = folder.join("fdatasync.probe");
+/// Measures for `time` with a file in `dir`.
+pub(super) fn measure(dir: &Path, time: Duration) -> Result<DurableWrites, Failure> {
+    let path = dir.join("fdatasync.probe");
     let failed = |error: std::io::Error| Failure::start(format!("{}: {error}", path.display()));
     let mut file = OpenOptions::new().create(true).truncate(true).write(true).open(&path).map_err(failed)?;
     file.write_all(&vec![0; FILE_BYTES]).map_err(failed)?;
     file.sync_all().map_err(failed)?;
     let mut histogram = new_histogram();
     let (mut count, mut at, mut bytes) = (0_u64, 0_usize, vec![0_u8; WRITE_BYTES]);
-    let begun = Instant::now();
-    while begun.elapsed() < time {
+    let started = Instant::now();
+    while started.elapsed() < time {
         bytes[0] = bytes[0].wrapping_add(1);
         let before = Instant::now();
         file.write_all_at(&bytes, at as u64).map_err(failed)?;
@@ -44,7 +44,7 @@ pub(super) fn measure(folder: &Path, time: Duration) -> Result<DurableWrites, Fa
         count += 1;
         at = (at + WRITE_BYTES) % FILE_BYTES;
     }
-    let per_second = per_second(count, millis(begun.elapsed()));
+    let per_second = per_second(count, millis(started.elapsed()));
     let _ = std::fs::remove_file(&path);
     Ok(DurableWrites { per_second, latency: Latency::of(&histogram) })
 }
@@ -55,9 +55,9 @@ mod tests {
 
     #[test]
     fn measurement_removes_its_file() {
-        let folder = tempfile::tempdir().expect("a directory");
-        let writes = measure(folder.path(), Duration::from_millis(50)).expect("a disk that works");
+        let dir = tempfile::tempdir().expect("a directory");
+        let writes = measure(dir.path(), Duration::from_millis(50)).expect("a disk that works");
         assert!(writes.per_second > 0 && writes.latency.p50_us > 0);
-        assert_eq!(std::fs::read_dir(folder.path()).expect("readable").count(), 0);
+        assert_eq!(std::fs::read_dir(dir.path()).expect("readable").count(), 0);
     }
 }

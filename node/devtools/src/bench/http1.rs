@@ -8,7 +8,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 /// Maximum size of a response, in bytes.
-const ANSWER_BYTES_MAX: usize = 1 << 20;
+const RESPONSE_BYTES_MAX: usize = 1 << 20;
 /// Size of one read, in bytes.
 const READ_BYTES: usize = 4_096;
 
@@ -19,7 +19,7 @@ pub(super) struct Connection {
 }
 
 /// A response. Its body borrows the connection's buffer until the next request.
-pub(super) struct Answer<'a> {
+pub(super) struct RawResponse<'a> {
     pub(super) status: u16,
     pub(super) body: &'a [u8],
 }
@@ -32,7 +32,7 @@ impl Connection {
     }
 
     /// Sends a complete request and waits for the response.
-    pub(super) async fn ask(&mut self, request: &[u8]) -> io::Result<Answer<'_>> {
+    pub(super) async fn send(&mut self, request: &[u8]) -> io::Result<RawResponse<'_>> {
         self.stream.write_all(request).await?;
         self.buffer.clear();
         let head = loop {
@@ -45,11 +45,11 @@ impl Connection {
         while self.buffer.len() < end {
             self.read_more().await?;
         }
-        Ok(Answer { status: head.status, body: &self.buffer[head.bytes..end] })
+        Ok(RawResponse { status: head.status, body: &self.buffer[head.bytes..end] })
     }
 
     async fn read_more(&mut self) -> io::Result<()> {
-        if self.buffer.len() > ANSWER_BYTES_MAX {
+        if self.buffer.len() > RESPONSE_BYTES_MAX {
             return Err(io::Error::new(io::ErrorKind::InvalidData, "the response is too long"));
         }
         self.buffer.reserve(READ_BYTES);
@@ -74,15 +74,16 @@ impl Head {
     fn parse(bytes: &[u8]) -> io::Result<Option<Self>> {
         const END: &[u8] = b"\r\n\r\n";
         const LENGTH: &[u8] = b"content-length:";
-        let wrong = |what: &'static str| io::Error::new(io::ErrorKind::InvalidData, what);
+        let violations = |what: &'static str| io::Error::new(io::ErrorKind::InvalidData, what);
         let Some(end) = bytes.windows(END.len()).position(|window| window == END) else { return Ok(None) };
         let mut lines = bytes[..end].split(|byte| *byte == b'\n');
-        let status = lines.next().and_then(|line| line.get(9..12)).ok_or_else(|| wrong("no status line"))?;
-        let status = decimal(status).and_then(|status| u16::try_from(status).ok()).ok_or_else(|| wrong("no status"))?;
+        let status = lines.next().and_then(|line| line.get(9..12)).ok_or_else(|| violations("no status line"))?;
+        let status =
+            decimal(status).and_then(|status| u16::try_from(status).ok()).ok_or_else(|| violations("no status"))?;
         let length = lines
             .find(|line| line.len() > LENGTH.len() && line[..LENGTH.len()].eq_ignore_ascii_case(LENGTH))
             .and_then(|line| decimal(line[LENGTH.len()..].trim_ascii()))
-            .ok_or_else(|| wrong("no content-length"))?;
+            .ok_or_else(|| violations("no content-length"))?;
         Ok(Some(Self { status, content_length: length, bytes: end + END.len() }))
     }
 }
@@ -93,7 +94,7 @@ fn decimal(digits: &[u8]) -> Option<usize> {
 
 /// The form in which purchases are requested.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Manner {
+pub(super) enum RequestStyle {
     /// One purchase per request; the response has the whole order.
     Single,
     /// Like `Single`, with `Prefer: return=minimal`.
@@ -106,7 +107,7 @@ pub(super) enum Manner {
 pub(super) struct PurchaseRequest {
     bytes: Vec<u8>,
     /// The offsets of each purchase's key, buyer and product.
-    places: Vec<[usize; 3]>,
+    offsets: Vec<[usize; 3]>,
 }
 
 /// Number of digits of an idempotency key.
@@ -117,17 +118,17 @@ pub(super) const ID_BYTES: usize = 27;
 
 impl PurchaseRequest {
     /// Creates a template for purchases of one item at `host`.
-    pub(super) fn new(host: SocketAddr, password: &str, manner: Manner) -> Self {
+    pub(super) fn new(host: SocketAddr, password: &str, style: RequestStyle) -> Self {
         let [key, msisdn, product] =
             [("#", KEY_DIGITS), ("$", MSISDN_DIGITS), ("%", ID_BYTES)].map(|(mark, bytes)| mark.repeat(bytes));
         let order = format!(
             "{{\"msisdn\":\"{msisdn}\",\"product_id\":\"{product}\",\"quantity\":1,\"account_kind\":\"virtual\",\
              \"payment_password\":\"{password}\",\"channel\":\"app\"}}"
         );
-        let (path, more, body) = match manner {
-            Manner::Single => ("orders", key.clone(), order),
-            Manner::Minimal => ("orders", format!("{key}\r\nprefer: return=minimal"), order),
-            Manner::Batch(lines) => {
+        let (path, more, body) = match style {
+            RequestStyle::Single => ("orders", key.clone(), order),
+            RequestStyle::Minimal => ("orders", format!("{key}\r\nprefer: return=minimal"), order),
+            RequestStyle::Batch(lines) => {
                 let lines = vec![format!("{{\"request_id\":\"{key}\",\"body\":{order}}}"); lines];
                 ("order-batches", "bench".to_owned(), format!("{{\"requests\":[{}]}}", lines.join(",")))
             }
@@ -139,19 +140,19 @@ impl PurchaseRequest {
         );
         let [keys, buyers, products] =
             [&key, &msisdn, &product].map(|mark| text.match_indices(mark.as_str()).map(|(at, _)| at));
-        let places = keys.zip(buyers).zip(products).map(|((key, buyer), product)| [key, buyer, product]).collect();
-        Self { bytes: text.into_bytes(), places }
+        let offsets = keys.zip(buyers).zip(products).map(|((key, buyer), product)| [key, buyer, product]).collect();
+        Self { bytes: text.into_bytes(), offsets }
     }
 
     /// Returns the number of purchases in the request.
     pub(super) const fn purchases(&self) -> usize {
-        self.places.len()
+        self.offsets.len()
     }
 
     /// Returns the request with consecutive keys from `first_key`, and the buyer and product that `of` returns for
     /// each.
     pub(super) fn patched<'a>(&mut self, first_key: u64, of: impl Fn(u64) -> (u64, &'a [u8; ID_BYTES])) -> &[u8] {
-        for (key, &[key_at, msisdn_at, product_at]) in (first_key..).zip(&self.places) {
+        for (key, &[key_at, msisdn_at, product_at]) in (first_key..).zip(&self.offsets) {
             let (msisdn, product) = of(key);
             write_digits(&mut self.bytes[key_at..key_at + KEY_DIGITS], key);
             write_digits(&mut self.bytes[msisdn_at..msisdn_at + MSISDN_DIGITS], msisdn);
@@ -181,17 +182,18 @@ mod tests {
 
     #[test]
     fn head_is_parsed_once_complete() {
-        let answer = b"HTTP/1.1 201 Created\r\nContent-Length: 5\r\nx: y\r\n\r\nhello";
-        assert_eq!(Head::parse(&answer[..30]).expect("no fault yet"), None);
-        let head = Head::parse(answer).expect("well formed").expect("complete");
-        assert_eq!((head.status, head.content_length, &answer[head.bytes..]), (201, 5, &b"hello"[..]));
+        let response = b"HTTP/1.1 201 Created\r\nContent-Length: 5\r\nx: y\r\n\r\nhello";
+        assert_eq!(Head::parse(&response[..30]).expect("no fault yet"), None);
+        let head = Head::parse(response).expect("well formed").expect("complete");
+        assert_eq!((head.status, head.content_length, &response[head.bytes..]), (201, 5, &b"hello"[..]));
         assert!(Head::parse(b"HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n").is_err());
         assert!(Head::parse(b"nonsense\r\n\r\n").is_err());
     }
 
     #[test]
     fn patched_request_is_well_formed() {
-        let mut request = PurchaseRequest::new("127.0.0.1:80".parse().expect("an address"), "482913", Manner::Single);
+        let mut request =
+            PurchaseRequest::new("127.0.0.1:80".parse().expect("an address"), "482913", RequestStyle::Single);
         let product = *b"G20260101120000000-44-00001";
         let text = String::from_utf8(request.patched(77, |_| (18_912_345_678, &product)).to_vec()).expect("ASCII");
         let (head, body) = text.split_once("\r\n\r\n").expect("a head and a body");

@@ -11,11 +11,11 @@ use serde::Serialize;
 use super::count::bytes_below;
 use super::latency::{Latency, figure, ms, per_second, ratio};
 use super::processes::{Province, bench_url, usage_of};
-use super::proof::Acknowledged;
-use super::proposer::{Done, Purchases, Refunds, Rows, millis};
+use super::proposer::{Purchases, Refunds, Rows, RunResult, millis};
+use super::reconcile::AcknowledgedPurchases;
 use super::scale::{follower, fresh_start};
 use super::usage::Usage;
-use super::{Bench, PRICE, ask_leader, read, rows, shop, wait_for_eviction_policy};
+use super::{Bench, PRICE, query_leader, read, rows, shop, wait_for_eviction_policy};
 use crate::command_line::{BenchArguments, Failure, Printer};
 
 const PARTS: u64 = 20;
@@ -52,33 +52,31 @@ pub(super) struct LongRun {
 }
 
 /// Runs the measurement in a new province.
-pub(super) async fn measure(
-    arguments: &BenchArguments,
-    folder: &Path,
-    printer: &mut Printer,
-) -> Result<LongRun, Failure> {
+pub(super) async fn measure(arguments: &BenchArguments, dir: &Path, printer: &mut Printer) -> Result<LongRun, Failure> {
     printer.heading(format!("{} purchases in one run; replicas: {}", figure(arguments.purchases), arguments.replicas));
-    let province = Province::start_of(folder, arguments.replicas).await?;
+    let province = Province::start_of(dir, arguments.replicas).await?;
     wait_for_eviction_policy(&province).await?;
-    let bench = Bench { arguments, province: &province, visitors: None };
+    let bench = Bench { arguments, province: &province, roaming_buyers: None };
     bench.load(printer).await?;
     let (shop, mut days) = (shop::open(&province, arguments.sps).await?, 0);
     pass_half_a_day(&bench).await?;
     let restarted = follower(&province).await?;
     let (_, resident_before, _) = fresh_start(&province, restarted).await?;
     let ids_before = rows(&province).await?.cold_requests;
-    let bench = Bench { arguments, province: &province, visitors: None };
+    let bench = Bench { arguments, province: &province, roaming_buyers: None };
     // A restarted node is back at the system time.
     catch_up_clocks(&province).await?;
 
-    let data = folder.join(province.nodes[0].name());
+    let data = dir.join(province.nodes[0].name());
     let on_disk = || bytes_below(&data).map_err(|error| Failure::check(format!("{}: {error}", data.display())));
-    let (mut proof, mut parts, mut first, disk_before) = (Acknowledged::default(), Vec::new(), Vec::new(), on_disk()?);
+    let (mut proof, mut parts, mut first, disk_before) =
+        (AcknowledgedPurchases::default(), Vec::new(), Vec::new(), on_disk()?);
     let usual = Purchases::counted(&shop, arguments.accounts.into(), arguments.purchases.div_ceil(PARTS));
     printer.line("   purchases  day    rate/s  leader µs  resident MiB  orders in memory  cold request ids");
     for part in 1..=PARTS {
         let before = Usage::now(&province);
-        let done: Done = ask_leader(&province, "/bench/purchases", &Purchases { run: part, ..usual.clone() }).await?;
+        let done: RunResult =
+            query_leader(&province, "/bench/purchases", &Purchases { run: part, ..usual.clone() }).await?;
         let (leader, rows) = (province.leader().await?.name(), rows(&province).await?);
         let resident_mib = usage_of(province.leader().await?).resident_bytes >> 20;
         if part >= PARTS / 2 {
@@ -104,7 +102,7 @@ pub(super) async fn measure(
             first = done.orders;
         }
     }
-    let disk_bytes_per_purchase = on_disk()?.kept.saturating_sub(disk_before.kept) / (PARTS * usual.count);
+    let disk_bytes_per_purchase = on_disk()?.total.saturating_sub(disk_before.total) / (PARTS * usual.count);
     proof.check(&province, arguments.connections, &[&shop], PRICE, printer).await?;
 
     let refunds = refund(&bench, &usual, first, printer).await?;
@@ -136,14 +134,17 @@ async fn refund(
     printer: &mut Printer,
 ) -> Result<[[Latency; 2]; 2], Failure> {
     let fresh = Purchases { run: PARTS + 1, count: NEW_PURCHASES.min(usual.count), ..usual.clone() };
-    let mut new = bench.ask_leader::<Done>("/bench/purchases", &fresh).await?.orders;
-    bench.rest().await?;
+    let mut new = bench.query_leader::<RunResult>("/bench/purchases", &fresh).await?.orders;
+    bench.wait_until_idle().await?;
     let half = first.len().min(new.len()) / 2;
     let later = Refunds { old: first.split_off(half), new: new.split_off(half) };
-    let quiet: Result<[Latency; 2], String> = bench.ask_leader("/bench/refunds", &Refunds { old: first, new }).await?;
+    let quiet: Result<[Latency; 2], String> =
+        bench.query_leader("/bench/refunds", &Refunds { old: first, new }).await?;
     let beside = Purchases { run: PARTS + 2, count: 0, in_flight: BESIDE.0, run_ms: BESIDE.1, ..usual.clone() };
-    let (_, busy): (Done, Result<[Latency; 2], String>) =
-        tokio::try_join!(bench.ask_leader("/bench/purchases", &beside), bench.ask_leader("/bench/refunds", &later))?;
+    let (_, busy): (RunResult, Result<[Latency; 2], String>) = tokio::try_join!(
+        bench.query_leader("/bench/purchases", &beside),
+        bench.query_leader("/bench/refunds", &later)
+    )?;
     let both = [quiet.map_err(Failure::check)?, busy.map_err(Failure::check)?];
     for (name, [old, new]) in ["in an idle province", "under load"].into_iter().zip(both) {
         printer.line(format!(
@@ -160,18 +161,18 @@ async fn refund(
 
 /// Waits until the province is idle, advances its clocks by half a day, and waits until completed rows are evicted.
 async fn pass_half_a_day(bench: &Bench<'_>) -> Result<(), Failure> {
-    bench.rest().await?;
+    bench.wait_until_idle().await?;
     for node in &bench.province.nodes {
         move_clock(bench.province, &bench_url(node), HALF_DAY_MS).await?;
     }
     bench.until("rows are not evicted", |rows| rows.orders + rows.requests == 0).await?;
-    bench.rest().await.map(drop)
+    bench.wait_until_idle().await.map(drop)
 }
 
 async fn move_clock(province: &Province, url: &String, by_ms: i64) -> Result<i64, Failure> {
-    let ask =
+    let request =
         async |ms: i64| read::<i64>(province.caller.post(std::slice::from_ref(url), "/bench/clock", &ms.into()).await?);
-    ask(ask(0).await? + by_ms).await
+    request(request(0).await? + by_ms).await
 }
 
 async fn catch_up_clocks(province: &Province) -> Result<(), Failure> {

@@ -8,12 +8,12 @@ use std::time::{Duration, Instant};
 use serde::Serialize;
 use serde_json::json;
 
-use super::door::{self, Errand};
-use super::http1::Manner;
+use super::http_load::{self, HttpLoad};
+use super::http1::RequestStyle;
 use super::latency::{Latency, figure, ms, new_histogram, ratio};
 use super::processes::Province;
-use super::proof::Acknowledged;
 use super::proposer::{micros, millis};
+use super::reconcile::AcknowledgedPurchases;
 use super::shop::Shop;
 use super::{Bench, OPEN_LOOP_CONNECTIONS, shop};
 use crate::command_line::{BenchArguments, Failure, Printer};
@@ -40,43 +40,43 @@ pub(super) struct ManyAccounts {
 pub(super) async fn measure(
     arguments: &BenchArguments,
     (province, accounts): (&Province, u64),
-    folder: &Path,
+    dir: &Path,
     printer: &mut Printer,
 ) -> Result<ManyAccounts, Failure> {
-    let small = Province::start_of(folder, arguments.replicas).await?;
-    let [many, few] = [province, &small].map(|province| Bench { arguments, province, visitors: None });
+    let small = Province::start_of(dir, arguments.replicas).await?;
+    let [many, few] = [province, &small].map(|province| Bench { arguments, province, roaming_buyers: None });
     let buyers = [many.buyers(accounts), few.load_only(FEW_ACCOUNTS, printer).await?];
     let shops = [shop::open(province, arguments.sps).await?, shop::open(&small, arguments.sps).await?];
-    let (mut key, mut proof, mut rounds, mut rates) = (1, Acknowledged::default(), Vec::new(), Vec::new());
+    let (mut key, mut proof, mut rounds, mut rates) = (1, AcknowledgedPurchases::default(), Vec::new(), Vec::new());
     for round in 0..ROUNDS {
         let mut costs = [[0; 2]; 2];
         // Alternate the order, so that a machine that slows down favours neither side.
         for side in [round % 2, 1 - round % 2].map(|side| side as usize) {
             let (bench, shop, buyers) = ([&many, &few][side], &shops[side], &buyers[side]);
-            bench.rest().await?;
-            let door = bench.at_the_door("", (Manner::Single, None), shop, buyers, &mut key, &mut proof).await?;
-            let proposer = bench.at_the_proposer(shop, buyers.len() as u64, 10 + round, &mut proof).await?;
-            let [at_door, at_proposer] = [door.leader_ns, proposer.leader_ns].map(|ns| ratio(ns, 1_000));
+            bench.wait_until_idle().await?;
+            let url = bench.measure_http("", (RequestStyle::Single, None), shop, buyers, &mut key, &mut proof).await?;
+            let proposer = bench.measure_proposer(shop, buyers.len() as u64, 10 + round, &mut proof).await?;
+            let [over_http, at_proposer] = [url.leader_ns, proposer.leader_ns].map(|ns| ratio(ns, 1_000));
             let accounts = figure(buyers.len() as u64);
             printer.line(format!(
-                "  {accounts} accounts: {at_door} µs of leader CPU over HTTP, {at_proposer} at the proposer"
+                "  {accounts} accounts: {over_http} µs of leader CPU over HTTP, {at_proposer} at the proposer"
             ));
-            (costs[0][side], costs[1][side]) = (door.leader_ns, proposer.leader_ns);
-            rates.push(door.sustained_per_second);
+            (costs[0][side], costs[1][side]) = (url.leader_ns, proposer.leader_ns);
+            rates.push(url.sustained_per_second);
         }
         rounds.push(costs.map(|[many, few]| many * 100 / few.max(1)));
     }
     let cost_percent = [0, 1].map(|place| median(&mut rounds, |round| round[place])[place]);
-    let [door, proposer] = cost_percent;
+    let [url, proposer] = cost_percent;
     printer.line(format!(
-        "  with many accounts a purchase takes {door} % of the time over HTTP, {proposer} % at the proposer"
+        "  with many accounts a purchase takes {url} % of the time over HTTP, {proposer} % at the proposer"
     ));
     drop(small);
-    let many = Bench { arguments, province, visitors: None };
+    let many = Bench { arguments, province, roaming_buyers: None };
     let (rate, mut latencies) = (median(&mut rates, |rate| *rate) / 2, Vec::new());
     for first_key in (0..SNAPSHOTS).map(|number| key + number * KEYS_PER_SNAPSHOT) {
-        many.rest().await?;
-        latencies.push(beside_a_snapshot(&many, &shops[0], &buyers[0], (rate, first_key), printer).await?);
+        many.wait_until_idle().await?;
+        latencies.push(during_snapshot(&many, &shops[0], &buyers[0], (rate, first_key), printer).await?);
     }
     let latency = median(&mut latencies, |[before, beside]| beside.p99_us * 100 / before.p99_us.max(1));
     printer.line(format!("  a snapshot moves p99 by {} ×", ratio(latency[1].p99_us, latency[0].p99_us)));
@@ -88,37 +88,37 @@ fn median<T: Copy>(all: &mut [T], key: impl Fn(&T) -> u64) -> T {
 }
 
 /// Buys at a fixed `rate`, with request ids from `first_key`, until the leader has written a snapshot.
-async fn beside_a_snapshot(
+async fn during_snapshot(
     bench: &Bench<'_>,
     shop: &Shop,
     buyers: &[mpss_domain::Msisdn],
     (rate, first_key): (u64, u64),
     printer: &mut Printer,
 ) -> Result<[Latency; 2], Failure> {
-    let (doors, warm_up) = (bench.doors().await?, Duration::from_secs(bench.arguments.warm_up_seconds));
-    let (begun, windows) = (Cell::new(None), [(); 2].map(|()| RefCell::new(new_histogram())));
+    let (urls, warm_up) = (bench.urls().await?, Duration::from_secs(bench.arguments.warm_up_seconds));
+    let (started, windows) = (Cell::new(None), [(); 2].map(|()| RefCell::new(new_histogram())));
     let counts_from = Instant::now() + warm_up;
     let each = |sent: Instant, took: Duration| {
         if sent >= counts_from {
-            let is_beside = begun.get().is_some_and(|begun| sent + took >= begun);
+            let is_beside = started.get().is_some_and(|started| sent + took >= started);
             windows[usize::from(is_beside)].borrow_mut().saturating_record(micros(took));
         }
     };
-    let usual = Errand::new(&doors, bench.arguments.connections * OPEN_LOOP_CONNECTIONS, buyers, &shop.products);
-    let errand = Errand { rate: Some(rate.max(1)), first_key, each: &each, ..usual };
+    let usual = HttpLoad::new(&urls, bench.arguments.connections * OPEN_LOOP_CONNECTIONS, buyers, &shop.products);
+    let request = HttpLoad { rate: Some(rate.max(1)), first_key, each: &each, ..usual };
     let snapshot = async {
         tokio::time::sleep(warm_up + BEFORE).await;
-        begun.set(Some(Instant::now()));
-        bench.ask_leader::<serde_json::Value>("/bench/snapshot", &json!({})).await
+        started.set(Some(Instant::now()));
+        bench.query_leader::<serde_json::Value>("/bench/snapshot", &json!({})).await
     };
     tokio::select! {
         biased;
         taken = snapshot => if let Some(error) = taken?["error"].as_str() {
             return Err(Failure::check(format!("no snapshot: {error}")));
         },
-        _ = door::buy(&errand) => return Err(Failure::check("the snapshot takes more than an hour")),
+        _ = http_load::buy(&request) => return Err(Failure::check("the snapshot takes more than an hour")),
     }
-    let took = figure(begun.get().map_or(0, |begun| millis(begun.elapsed())));
+    let took = figure(started.get().map_or(0, |started| millis(started.elapsed())));
     let [before, beside] = [0, 1].map(|window| Latency::of(&windows[window].borrow()));
     printer.line(format!(
         "  at {} per second: p99 {} ms, and {} ms in the {took} ms of a snapshot: {} ×",

@@ -10,11 +10,11 @@ use mpss_runtime::Clock;
 use mpss_runtime::real::TokioClock;
 use serde::Serialize;
 
-use super::door::{self, Errand};
+use super::http_load::{self, HttpLoad};
 use super::latency::{Latency, figure, ms, new_histogram};
 use super::processes::{Province, bench_url};
-use super::proof::Acknowledged;
 use super::proposer::{micros, millis};
+use super::reconcile::AcknowledgedPurchases;
 use super::{Bench, PRICE, read, rows, shop, wait_for_eviction_policy};
 use crate::command_line::{BenchArguments, Failure, Printer};
 use crate::launcher::clocks::ahead_ms;
@@ -46,20 +46,20 @@ pub(super) struct Midnight {
 /// Runs the measurement in a new province.
 pub(super) async fn measure(
     arguments: &BenchArguments,
-    folder: &Path,
+    dir: &Path,
     printer: &mut Printer,
 ) -> Result<Midnight, Failure> {
     printer.heading("Midnight under load");
-    let province = Province::start(folder).await?;
+    let province = Province::start(dir).await?;
     wait_for_eviction_policy(&province).await?;
     let day = LogTime(TokioClock::new().wall_ms()).plus_ms(2 * millis(PREPARATION)).business_day();
     let midnight = day.next().start();
     set_clocks(&province, midnight, PREPARATION).await?;
-    let bench = Bench { arguments, province: &province, visitors: None };
+    let bench = Bench { arguments, province: &province, roaming_buyers: None };
     let (buyers, shop) = (bench.load(printer).await?, shop::open(&province, arguments.sps).await?);
-    bench.rest().await?;
+    bench.wait_until_idle().await?;
 
-    let (doors, warm_up) = (bench.doors().await?, Duration::from_secs(arguments.warm_up_seconds));
+    let (urls, warm_up) = (bench.urls().await?, Duration::from_secs(arguments.warm_up_seconds));
     let cut_at = set_clocks(&province, midnight, warm_up + BEFORE + HALF).await?;
     let (before, cut) = (RefCell::new(new_histogram()), RefCell::new(new_histogram()));
     let each = |sent: Instant, took: Duration| {
@@ -68,9 +68,9 @@ pub(super) async fn measure(
             window.borrow_mut().saturating_record(micros(took));
         }
     };
-    let usual = Errand::new(&doors, arguments.connections, &buyers, &shop.products);
-    let errand = Errand { warm_up, run: BEFORE + 2 * HALF + AFTER, each: &each, ..usual };
-    let bought = door::buy(&errand).await;
+    let usual = HttpLoad::new(&urls, arguments.connections, &buyers, &shop.products);
+    let request = HttpLoad { warm_up, run: BEFORE + 2 * HALF + AFTER, each: &each, ..usual };
+    let bought = http_load::buy(&request).await;
     if rows(&province).await?.now_ms < midnight.0 || cut.borrow().is_empty() {
         return Err(Failure::check("no purchase was made in the second of the cut".to_owned()));
     }
@@ -83,9 +83,9 @@ pub(super) async fn measure(
         ms(before.p99_us),
         figure(refused)
     ));
-    let mut proof = Acknowledged::default();
+    let mut proof = AcknowledgedPurchases::default();
     proof.bought(&bought.done, bought.orders);
-    bench.rest().await?;
+    bench.wait_until_idle().await?;
     proof.check(&province, arguments.connections, &[&shop], PRICE, printer).await?;
     Ok(Midnight { day: day.to_string(), before, cut, p99_percent, refused })
 }
@@ -95,8 +95,8 @@ pub(super) async fn set_clocks(province: &Province, midnight: LogTime, left: Dur
     let comes = Instant::now() + left;
     let asked_ms = ahead_ms(LogTime(midnight.0 - millis(left)), &TokioClock::new());
     for node in &province.nodes {
-        let answer = province.caller.post(&[bench_url(node)], "/bench/clock", &asked_ms.into()).await?;
-        if read::<i64>(answer)? != asked_ms {
+        let response = province.caller.post(&[bench_url(node)], "/bench/clock", &asked_ms.into()).await?;
+        if read::<i64>(response)? != asked_ms {
             return Err(Failure::check("midnight came while the accounts were opened".to_owned()));
         }
     }

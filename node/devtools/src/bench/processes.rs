@@ -70,7 +70,7 @@ impl Province {
     pub(super) async fn restart(&self, number: u64) -> Result<Duration, Failure> {
         let node = self.node(number);
         node.process.terminate();
-        node.process.ended(STOP_TIMEOUT).await;
+        node.process.wait_for_exit(STOP_TIMEOUT).await;
         let start = Instant::now();
         self.cluster.restart(node).await?;
         Ok(start.elapsed())
@@ -82,7 +82,7 @@ impl Province {
     }
 
     /// Returns the addresses of the public API, the leader's first.
-    pub(super) async fn doors(&self) -> Result<Vec<SocketAddr>, Failure> {
+    pub(super) async fn urls(&self) -> Result<Vec<SocketAddr>, Failure> {
         let leader = self.leader().await?.number;
         let mut nodes = self.nodes.clone();
         nodes.sort_by_key(|node| node.number != leader);
@@ -111,5 +111,5 @@ fn plan(wrapper: &[String], codes: &[u8], replicas: u64) -> Result<Plan, Failure
     let command = wrapper.iter().cloned().chain([binary.display().to_string(), "bench-node".to_owned()]);
     let provinces: Vec<_> = codes.iter().copied().filter_map(ProvinceId::new).collect();
     let plan = Plan::new(Runner::Processes(command.collect()), &provinces, replicas);
-    Ok(plan.set("door.subscriber_requests_per_second = 0").set("telemetry.log = \"warn\""))
+    Ok(plan.set("http.subscriber_requests_per_second = 0").set("telemetry.log = \"warn\""))
 }

@@ -17,8 +17,8 @@ use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command;
 use mpss_domain::{
-    AccountKind, AccountSelector, Channel, Command, Money, Msisdn, OrderId, Outcome, PasswordVerdict, ProductId, Reply,
-    Request, Verb,
+    AccountKind, AccountSelector, Channel, Command, CommandEnvelope, Money, Msisdn, OrderId, Outcome, PasswordCheck,
+    ProductId, Reply, Request,
 };
 use mpss_routing::{Subscribers, subscribers_of};
 use mpss_runtime::MovableClock;
@@ -34,13 +34,13 @@ use crate::command_line::Failure;
 /// The payment password of every account.
 pub(super) const PASSWORD: &str = "482913";
 /// Backoff before a command is proposed again.
-const PAUSE: Duration = Duration::from_millis(2);
+const RETRY_DELAY: Duration = Duration::from_millis(2);
 /// Maximum number of pending effects in a paced run.
 const OUTBOX_MAX: usize = 50_000;
 /// Number of order ids that a run returns, and the number of purchases between two of them.
 const NAMED: (u64, u64) = (1_000, 47);
 /// Maximum number of attempts per command.
-const TRIES_MAX: u32 = 2_000;
+const ATTEMPTS_MAX: u32 = 2_000;
 
 /// Opens the endpoint.
 ///
@@ -128,7 +128,7 @@ pub(super) struct Refunds {
 
 /// Result of a proposer run.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(super) struct Done {
+pub(super) struct RunResult {
     /// Number of acknowledged purchases, including the warm-up.
     pub(super) acknowledged: u64,
     /// Number of purchases acknowledged during the measurement.
@@ -190,13 +190,13 @@ impl Run {
     /// Waits while the outbox has a large backlog, which would otherwise grow without limit in a long run.
     async fn keep_pace(&self) {
         while self.context.replica.read(|state| state.row_counts().effects) > OUTBOX_MAX {
-            tokio::time::sleep(10 * PAUSE).await;
+            tokio::time::sleep(10 * RETRY_DELAY).await;
         }
     }
 
     /// Proposes `command` until there is a reply. Its request id makes the retries idempotent.
-    async fn propose(&self, command: &Command) -> Option<Reply> {
-        for _ in 0..TRIES_MAX {
+    async fn propose(&self, command: &CommandEnvelope) -> Option<Reply> {
+        for _ in 0..ATTEMPTS_MAX {
             let error = match self.context.replica.propose(command.clone()).await {
                 Ok(reply) => return Some(reply),
                 Err(error) => error,
@@ -208,13 +208,13 @@ impl Run {
                 ProposeError::Unknown => "unknown",
                 ProposeError::Stopped => "stopped",
             });
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
         None
     }
 
-    fn done(&self, counted: u64, counted_ms: u64) -> Done {
-        Done {
+    fn done(&self, counted: u64, counted_ms: u64) -> RunResult {
+        RunResult {
             acknowledged: self.acknowledged.load(Ordering::Relaxed),
             counted,
             counted_ms,
@@ -225,8 +225,8 @@ impl Run {
     }
 }
 
-async fn load(State(context): State<Context>, Json(load): Json<Load>) -> Json<Done> {
-    let begun = Instant::now();
+async fn load(State(context): State<Context>, Json(load): Json<Load>) -> Json<RunResult> {
+    let started = Instant::now();
     let run = Run::new(context);
     let numbers = Arc::new(numbers_of(&run.context));
     let mut tasks = JoinSet::new();
@@ -245,22 +245,22 @@ async fn load(State(context): State<Context>, Json(load): Json<Load>) -> Json<Do
         });
     }
     while tasks.join_next().await.is_some() {}
-    let took = u64::try_from(begun.elapsed().as_millis()).unwrap_or(u64::MAX);
+    let took = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
     Json(run.done(run.acknowledged.load(Ordering::Relaxed), took))
 }
 
 async fn open(run: &Run, msisdn: Msisdn, turn: u64, balance: i64) {
     let password = PaymentPassword::parse(PASSWORD).expect("six digits");
-    let verifier = run.context.judge.verifier(msisdn, &password, &*run.context.seams.random);
-    let command = Command::new(
+    let verifier = run.context.password_verifier.verifier(msisdn, &password, &*run.context.env.random);
+    let command = CommandEnvelope::new(
         Some(request(LOAD_RUN, turn)),
-        Verb::OpenAccount(command::OpenAccount {
+        Command::OpenAccount(command::OpenAccount {
             msisdn,
             kind: AccountKind::StoredValue,
             tier: Tier::Basic,
             language: Language::Chinese,
             verifier,
-            verdict: PasswordVerdict { verifier_version: 0, matches: false },
+            password_check: PasswordCheck { verifier_version: 0, matches: false },
             per_payment_limit: None,
             daily_limit: None,
             funding: None,
@@ -271,8 +271,12 @@ async fn open(run: &Run, msisdn: Msisdn, turn: u64, balance: i64) {
         Some(Outcome::Refused(refusal)) => return run.error(refusal.code()),
         _ => return run.error("no_response"),
     };
-    let verb = Verb::TopUpCash(command::TopUpCash { account, amount: Money::fen(balance) });
-    match run.propose(&Command::new(Some(request(TOP_UP_RUN, turn)), verb)).await.map(|reply| reply.outcome) {
+    let operation = Command::TopUpCash(command::TopUpCash { account, amount: Money::fen(balance) });
+    match run
+        .propose(&CommandEnvelope::new(Some(request(TOP_UP_RUN, turn)), operation))
+        .await
+        .map(|reply| reply.outcome)
+    {
         Some(Outcome::ToppedUp { .. }) => {
             run.acknowledged.fetch_add(1, Ordering::Relaxed);
         }
@@ -294,47 +298,47 @@ fn request(run: u64, turn: u64) -> Request {
     Request { key: (u128::from(high) << 64) | u128::from(turn), content: turn }
 }
 
-async fn purchases(State(context): State<Context>, Json(ask): Json<Purchases>) -> Json<Done> {
+async fn purchases(State(context): State<Context>, Json(query): Json<Purchases>) -> Json<RunResult> {
     let run = Run::new(context);
-    let products: Vec<ProductId> = ask.products.iter().filter_map(|id| id.parse().ok()).collect();
-    if products.is_empty() || ask.accounts == 0 {
+    let products: Vec<ProductId> = query.products.iter().filter_map(|id| id.parse().ok()).collect();
+    if products.is_empty() || query.accounts == 0 {
         run.error("nothing_to_buy");
         return Json(run.done(0, 0));
     }
     let epoch = run.context.replica.read(|state| state.plan().epoch);
-    let shared = Arc::new((numbers_of(&run.context), products, ask.clone()));
-    let begun = Instant::now();
-    let counts_from = begun + Duration::from_millis(ask.warm_up_ms);
-    let ends = counts_from + Duration::from_millis(ask.run_ms);
+    let shared = Arc::new((numbers_of(&run.context), products, query.clone()));
+    let started = Instant::now();
+    let counts_from = started + Duration::from_millis(query.warm_up_ms);
+    let ends = counts_from + Duration::from_millis(query.run_ms);
     let counted = Arc::new(AtomicU64::new(0));
     let mut tasks = JoinSet::new();
-    for _ in 0..ask.in_flight {
+    for _ in 0..query.in_flight {
         let (run, shared, counted) = (run.clone(), shared.clone(), counted.clone());
         tasks.spawn(async move {
-            let (numbers, products, ask) = &*shared;
+            let (numbers, products, query) = &*shared;
             loop {
                 let turn = run.next.fetch_add(1, Ordering::Relaxed);
-                let over = if ask.count > 0 { turn >= ask.count } else { Instant::now() >= ends };
+                let over = if query.count > 0 { turn >= query.count } else { Instant::now() >= ends };
                 if over {
                     return;
                 }
-                let Some(msisdn) = numbers.at(scattered(turn) % ask.accounts) else { continue };
+                let Some(msisdn) = numbers.at(scattered(turn) % query.accounts) else { continue };
                 let product = products[usize::try_from(turn).unwrap_or_default() % products.len()];
-                let command = purchase(&run.context, msisdn, product, epoch, request(ask.run, turn));
-                if ask.is_paced {
+                let command = purchase(&run.context, msisdn, product, epoch, request(query.run, turn));
+                if query.is_paced {
                     run.keep_pace().await;
                 }
                 let sent = Instant::now();
                 match run.propose(&command).await.map(|reply| reply.outcome) {
                     Some(Outcome::Order(id)) => {
-                        let answered = Instant::now();
+                        let buffered = Instant::now();
                         if turn < NAMED.0 * NAMED.1 && turn.is_multiple_of(NAMED.1) {
                             run.orders.lock().push(id.to_string());
                         }
                         run.acknowledged.fetch_add(1, Ordering::Relaxed);
-                        if sent >= counts_from && (answered <= ends || ask.count > 0) {
+                        if sent >= counts_from && (buffered <= ends || query.count > 0) {
                             counted.fetch_add(1, Ordering::Relaxed);
-                            run.latency.lock().saturating_record(micros(answered - sent));
+                            run.latency.lock().saturating_record(micros(buffered - sent));
                         }
                     }
                     Some(Outcome::Refused(refusal)) => run.error(refusal.code()),
@@ -344,14 +348,14 @@ async fn purchases(State(context): State<Context>, Json(ask): Json<Purchases>) -
         });
     }
     while tasks.join_next().await.is_some() {}
-    let took = if ask.count > 0 { millis(begun.elapsed()) } else { ask.run_ms };
+    let took = if query.count > 0 { millis(started.elapsed()) } else { query.run_ms };
     Json(run.done(counted.load(Ordering::Relaxed), took))
 }
 
-fn purchase(context: &Context, msisdn: Msisdn, product: ProductId, epoch: u64, request: Request) -> Command {
-    Command::new(
+fn purchase(context: &Context, msisdn: Msisdn, product: ProductId, epoch: u64, request: Request) -> CommandEnvelope {
+    CommandEnvelope::new(
         Some(request),
-        Verb::PlaceOrder(command::Purchase {
+        Command::PlaceOrder(command::Purchase {
             msisdn,
             home: context.province,
             epoch,
@@ -361,23 +365,24 @@ fn purchase(context: &Context, msisdn: Msisdn, product: ProductId, epoch: u64, r
             account: AccountSelector::Kind(AccountKind::StoredValue),
             channel: Channel::App,
             // No account of the benchmark has changed its password.
-            verdict: Some(PasswordVerdict { verifier_version: 1, matches: true }),
+            password_check: Some(PasswordCheck { verifier_version: 1, matches: true }),
             kind: command::PurchaseKind::Plain,
         }),
     )
 }
 
 /// Refunds the orders and returns the latencies for the old and for the new ones.
-async fn refunds(State(context): State<Context>, Json(ask): Json<Refunds>) -> Json<Result<[Latency; 2], String>> {
+async fn refunds(State(context): State<Context>, Json(query): Json<Refunds>) -> Json<Result<[Latency; 2], String>> {
     let mut latencies = [new_histogram(), new_histogram()];
-    for (side, id) in ask.old.iter().zip(&ask.new).flat_map(|(old, new)| [(0, old), (1, new)]) {
+    for (side, id) in query.old.iter().zip(&query.new).flat_map(|(old, new)| [(0, old), (1, new)]) {
         let Ok(order) = id.parse::<OrderId>() else { return Json(Err(format!("{id} is not an order id"))) };
         if context.replica.read(|state| state.may_be_cold(order.into())) != (side == 0) {
             return Json(Err(format!("{id} is in memory although it is old, or evicted although it is new")));
         }
-        let verb = Verb::RefundOrder(command::RefundOrder { order, amount: Money::fen(1), note: String::new() });
+        let operation =
+            Command::RefundOrder(command::RefundOrder { order, amount: Money::fen(1), note: String::new() });
         let sent = Instant::now();
-        match context.replica.propose(Command::new(Some(request(REFUND_RUN, order.bits())), verb)).await {
+        match context.replica.propose(CommandEnvelope::new(Some(request(REFUND_RUN, order.bits())), operation)).await {
             Ok(Reply { outcome: Outcome::Refund(..), .. }) => latencies[side].saturating_record(micros(sent.elapsed())),
             other => return Json(Err(format!("{id} is not refunded: {other:?}"))),
         }
@@ -386,10 +391,10 @@ async fn refunds(State(context): State<Context>, Json(ask): Json<Refunds>) -> Js
 }
 
 async fn snapshot(State(context): State<Context>) -> Json<serde_json::Value> {
-    let begun = Instant::now();
+    let started = Instant::now();
     let taken = context.replica.snapshot_now().await;
     let error = taken.err().map(|error| error.to_string());
-    Json(serde_json::json!({ "took_ms": millis(begun.elapsed()), "error": error }))
+    Json(serde_json::json!({ "took_ms": millis(started.elapsed()), "error": error }))
 }
 
 async fn state(State(context): State<Context>) -> Json<Rows> {
@@ -400,7 +405,7 @@ async fn state(State(context): State<Context>) -> Json<Rows> {
             orders: rows.orders as u64,
             payments: rows.payments as u64,
             effects: rows.effects as u64,
-            requests: state.cold_counts().hot_answers as u64,
+            requests: state.cold_counts().hot_replies as u64,
             has_cold_policy: state.cold_policy().is_some(),
             cold_requests: state.cold_counts().requests as u64,
             cdr_files: state.cdr_files_after(0).filter(|row| row.rendered.is_none()).count() as u64,

@@ -9,9 +9,9 @@ use super::latency::{Latency, figure, ms, per_second, ratio};
 use super::long_run::LongRun;
 use super::midnight::Midnight;
 use super::postgres::Postgres;
-use super::proposer::Done;
+use super::proposer::RunResult;
 use super::scale::Scale;
-use super::usage::{Used, processor};
+use super::usage::{UsageDelta, processor};
 use crate::command_line::{Align, Failure, Paint, Printer, Table};
 
 /// Maximum throughput loss with one hot SP compared with many SPs, in percent.
@@ -19,7 +19,7 @@ const HOT_COST_MAX_PERCENT: u64 = 10;
 
 /// One measurement.
 #[derive(Debug, Serialize)]
-pub(super) struct Measured {
+pub(super) struct Measurement {
     name: String,
     pub(super) purchases_per_second: u64,
     /// Rate of all purchases, including the warm-up, over the time until their SMS, webhooks and CDR files were
@@ -30,14 +30,14 @@ pub(super) struct Measured {
     /// Ratio to the disk's durable write rate, in tenths.
     disk_ratio_tenths: u64,
     #[serde(flatten)]
-    done: Done,
-    processes: Vec<Used>,
+    done: RunResult,
+    processes: Vec<UsageDelta>,
     /// Number of effects (SMS, webhooks) pending at the last response.
     outbox_waiting: u64,
 }
 
 /// The work that remained after the last response of a measurement.
-pub(super) struct Aftermath<'a> {
+pub(super) struct DrainResult<'a> {
     pub(super) leader: &'a str,
     /// Number of effects pending at the last response.
     pub(super) outbox_waiting: u64,
@@ -45,8 +45,8 @@ pub(super) struct Aftermath<'a> {
     pub(super) all_ms: u64,
 }
 
-impl Measured {
-    pub(super) fn new(name: String, done: Done, processes: Vec<Used>, after: &Aftermath<'_>) -> Self {
+impl Measurement {
+    pub(super) fn new(name: String, done: RunResult, processes: Vec<UsageDelta>, after: &DrainResult<'_>) -> Self {
         let leader_ms = processes.iter().find(|used| used.process == after.leader).map_or(0, |used| used.cpu_ms);
         Self {
             name,
@@ -72,7 +72,7 @@ pub(super) struct Report {
     processor: String,
     durable_writes: DurableWrites,
     postgres: Option<Postgres>,
-    measured: Vec<Measured>,
+    measured: Vec<Measurement>,
     /// Throughput loss with one hot SP against the mean of the runs with many, in percent; 0 if there is none.
     hot_sp_cost_percent: Option<u64>,
     /// The HTTP rate with TLS between nodes, in percent of that without.
@@ -80,7 +80,7 @@ pub(super) struct Report {
     pub(super) midnight: Option<Midnight>,
     pub(super) long_run: Option<LongRun>,
     /// The discrepancy that the reconciliation found, if any.
-    wrong: Option<String>,
+    violations: Option<String>,
     scale: Option<Scale>,
 }
 
@@ -95,7 +95,7 @@ impl Report {
             tls_rate_percent: None,
             midnight: None,
             long_run: None,
-            wrong: None,
+            violations: None,
             scale: None,
         }
     }
@@ -111,7 +111,7 @@ impl Report {
     }
 
     /// Adds a measurement and prints it.
-    pub(super) fn add(&mut self, mut measured: Measured, printer: &mut Printer) {
+    pub(super) fn add(&mut self, mut measured: Measurement, printer: &mut Printer) {
         let rate = measured.purchases_per_second;
         measured.disk_ratio_tenths = rate.saturating_mul(10) / self.durable_writes.per_second.max(1);
         let latency = measured.done.latency;
@@ -132,7 +132,7 @@ impl Report {
         ));
         if !measured.done.errors.is_empty() {
             let errors: Vec<_> = measured.done.errors.iter().map(|(name, count)| format!("{name} {count}")).collect();
-            let errors = printer.paint(Paint::Notice, &errors.join(", "));
+            let errors = printer.paint(Paint::Warning, &errors.join(", "));
             printer.line(format!("    other responses, retried where safe: {errors}"));
         }
         self.measured.push(measured);
@@ -174,10 +174,10 @@ impl Report {
         let cost = many.saturating_sub(hot) * 100 / many.max(1);
         self.hot_sp_cost_percent = Some(cost);
         let good = cost < HOT_COST_MAX_PERCENT;
-        let verdict = printer.paint(if good { Paint::Good } else { Paint::Bad }, &format!("{cost} %"));
+        let result = printer.paint(if good { Paint::Success } else { Paint::Error }, &format!("{cost} %"));
         let faster = if hot > many { " (it is faster: webhooks to one SP share requests)" } else { "" };
         let (hot, many) = (figure(hot), figure(many));
-        printer.line(format!("  one hot SP: {hot} against {many} with many: it costs {verdict}{faster}"));
+        printer.line(format!("  one hot SP: {hot} against {many} with many: it costs {result}{faster}"));
     }
 
     /// Returns half the HTTP rate with many SPs, in purchases per second.
@@ -198,8 +198,8 @@ impl Report {
         self.postgres = Some(postgres);
     }
 
-    pub(super) fn proof_failed(&mut self, wrong: Option<String>) {
-        self.wrong = wrong;
+    pub(super) fn reconciliation_failed(&mut self, violations: Option<String>) {
+        self.violations = violations;
     }
 
     pub(super) fn scale(&mut self, scale: Scale) {

@@ -9,8 +9,8 @@ use serde_json::json;
 use super::latency::figure;
 use super::many_accounts::{self, ManyAccounts};
 use super::processes::{Province, bench_url, usage_of};
-use super::proposer::{Done, Load, Purchases, Rows, millis};
-use super::{ask_leader, read, rows, shop};
+use super::proposer::{Load, Purchases, Rows, RunResult, millis};
+use super::{query_leader, read, rows, shop};
 use crate::command_line::{Align, BenchArguments, Failure, Printer, Table};
 
 /// Maximum number of open orders. They must not reach their delivery deadline before a replica has restarted.
@@ -20,10 +20,10 @@ const BALANCE: i64 = 10_000;
 /// Number of commands in flight while accounts are opened.
 const IN_FLIGHT: usize = 1_024;
 /// Timeout for the SMS of all new accounts to be sent.
-const REST_MAX: Duration = Duration::from_secs(1_800);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(1_800);
 /// Timeout for a replica to catch up with its leader.
-const CATCH_UP_MAX: Duration = Duration::from_secs(600);
-const LOOK_PAUSE: Duration = Duration::from_millis(100);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(600);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Figures of the scalability measurement.
 #[derive(Debug, Clone, Copy, Default, Serialize)]
@@ -43,39 +43,35 @@ pub(super) struct Scale {
 }
 
 /// Runs the measurement in a new province.
-pub(super) async fn measure(
-    arguments: &BenchArguments,
-    folder: &Path,
-    printer: &mut Printer,
-) -> Result<Scale, Failure> {
+pub(super) async fn measure(arguments: &BenchArguments, dir: &Path, printer: &mut Printer) -> Result<Scale, Failure> {
     let accounts = u64::from(arguments.scale_accounts);
     printer.heading(format!("{} accounts; replicas: {}", figure(accounts), arguments.replicas));
-    let (open_orders, bytes_per_open_order) = open_orders(&folder.join("orders"), accounts.min(ORDERS_MAX)).await?;
+    let (open_orders, bytes_per_open_order) = open_orders(&dir.join("orders"), accounts.min(ORDERS_MAX)).await?;
     printer.line(format!("  {} open orders: {} bytes each", figure(open_orders), figure(bytes_per_open_order)));
-    let province = Province::start_of(folder, arguments.replicas).await?;
+    let province = Province::start_of(dir, arguments.replicas).await?;
     let follower = follower(&province).await?;
     let mut scale = Scale { accounts, open_orders, bytes_per_open_order, ..Scale::default() };
     let (_, resident, start) = fresh_start(&province, follower).await?;
     (scale.empty_resident_bytes, scale.empty_start_ms) = (resident, start);
 
-    let begun = Instant::now();
+    let started = Instant::now();
     load(&province, accounts).await?;
-    printer.line(format!("  opened and funded in {} s", begun.elapsed().as_secs()));
-    texts_sent(&province).await?;
-    printer.line(format!("  all SMS sent after {} s", begun.elapsed().as_secs()));
+    printer.line(format!("  opened and funded in {} s", started.elapsed().as_secs()));
+    wait_for_sms(&province).await?;
+    printer.line(format!("  all SMS sent after {} s", started.elapsed().as_secs()));
     let (snapshot, resident, start) = fresh_start(&province, follower).await?;
     (scale.snapshot_ms, scale.with_accounts_resident_bytes, scale.with_accounts_start_ms) = (snapshot, resident, start);
 
     scale.bytes_per_account = resident.saturating_sub(scale.empty_resident_bytes) / accounts;
     print(&scale, printer);
 
-    scale.many = many_accounts::measure(arguments, (&province, accounts), &folder.join("few"), printer).await?;
+    scale.many = many_accounts::measure(arguments, (&province, accounts), &dir.join("few"), printer).await?;
     Ok(scale)
 }
 
 async fn load(province: &Province, accounts: u64) -> Result<(), Failure> {
     let load = Load { accounts, balance: BALANCE, in_flight: IN_FLIGHT };
-    let done: Done = ask_leader(province, "/bench/load", &load).await?;
+    let done: RunResult = query_leader(province, "/bench/load", &load).await?;
     if done.acknowledged != accounts {
         return Err(Failure::check(format!(
             "{} of {accounts} accounts were opened: {:?}",
@@ -87,17 +83,17 @@ async fn load(province: &Province, accounts: u64) -> Result<(), Failure> {
 
 /// Returns the number of open orders and the memory of each in bytes, including its payment, webhook and response. It
 /// uses a small province, because next to gigabytes of accounts the allocator's slack would hide the difference.
-async fn open_orders(folder: &Path, orders: u64) -> Result<(u64, u64), Failure> {
-    let province = Province::start_of(folder, 1).await?;
+async fn open_orders(dir: &Path, orders: u64) -> Result<(u64, u64), Failure> {
+    let province = Province::start_of(dir, 1).await?;
     let number = follower(&province).await?;
     load(&province, orders).await?;
     let shop = shop::open(&province, 1).await?;
-    texts_sent(&province).await?;
+    wait_for_sms(&province).await?;
     let (_, without, _) = fresh_start(&province, number).await?;
     province.caller.put(&[province.cluster.sp_url()], "/simulator/sps/bench-1-0", &json!({ "mode": "silent" })).await?;
-    let ask = Purchases { is_paced: false, run: 2, ..Purchases::counted(&shop, orders, orders) };
-    let open = ask_leader::<Done>(&province, "/bench/purchases", &ask).await?.acknowledged;
-    notices_only(&province, open).await?;
+    let request = Purchases { is_paced: false, run: 2, ..Purchases::counted(&shop, orders, orders) };
+    let open = query_leader::<RunResult>(&province, "/bench/purchases", &request).await?.acknowledged;
+    webhooks_only(&province, open).await?;
     let (_, with, _) = fresh_start(&province, number).await?;
     Ok((open, with.saturating_sub(without) / open.max(1)))
 }
@@ -142,35 +138,35 @@ pub(super) async fn fresh_start(province: &Province, number: u64) -> Result<(u64
 
 async fn caught_up(province: &Province, number: u64, target: u64) -> Result<(), Failure> {
     let node = province.node(number);
-    let give_up = Instant::now() + CATCH_UP_MAX;
+    let abandon = Instant::now() + CATCH_UP_TIMEOUT;
     loop {
-        let answer = province.caller.get(&[bench_url(node)], "/bench/state").await?;
-        let rows: Rows = read(answer)?;
+        let response = province.caller.get(&[bench_url(node)], "/bench/state").await?;
+        let rows: Rows = read(response)?;
         if rows.index >= target {
             return Ok(());
         }
-        if Instant::now() > give_up {
+        if Instant::now() > abandon {
             return Err(Failure::check(format!("{} is at log index {}, not at {target}", node.name(), rows.index)));
         }
-        tokio::time::sleep(LOOK_PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
-async fn texts_sent(province: &Province) -> Result<(), Failure> {
-    notices_only(province, 0).await
+async fn wait_for_sms(province: &Province) -> Result<(), Failure> {
+    webhooks_only(province, 0).await
 }
 
-/// Waits until at most `notices` effects are pending.
-async fn notices_only(province: &Province, notices: u64) -> Result<(), Failure> {
-    let give_up = Instant::now() + REST_MAX;
+/// Waits until at most `webhooks` effects are pending.
+async fn webhooks_only(province: &Province, webhooks: u64) -> Result<(), Failure> {
+    let abandon = Instant::now() + IDLE_TIMEOUT;
     loop {
         let left = rows(province).await?.effects;
-        if left <= notices {
+        if left <= webhooks {
             return Ok(());
         }
-        if Instant::now() > give_up {
-            return Err(Failure::check(format!("{left} effects are pending; expected at most {notices}")));
+        if Instant::now() > abandon {
+            return Err(Failure::check(format!("{left} effects are pending; expected at most {webhooks}")));
         }
-        tokio::time::sleep(LOOK_PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }

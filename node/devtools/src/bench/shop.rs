@@ -33,16 +33,16 @@ pub(super) async fn open(province: &Province, count: u32) -> Result<Shop, Failur
 /// Like [`open`], with products of this scope.
 pub(super) async fn open_for(province: &Province, count: u32, scope: &str) -> Result<Shop, Failure> {
     let leader = province.leader().await?.url();
-    let doors = [leader];
+    let urls = [leader];
     let mut shop = Shop { products: Vec::new(), sps: Vec::new() };
     for number in 0..count {
-        let notice_url = format!("{}/sps/bench-{count}-{number}/notices", province.cluster.sp_url());
+        let webhook_url = format!("{}/sps/bench-{count}-{number}/webhooks", province.cluster.sp_url());
         let sp =
-            province.caller.call(&doors, &endpoints::admit_sp(&format!("SP {number} of {count}"), &notice_url)).await?;
+            province.caller.call(&urls, &endpoints::admit_sp(&format!("SP {number} of {count}"), &webhook_url)).await?;
         let sp = sp["sp_id"].as_str().unwrap_or_default().to_owned();
         let mut product = ProductRequest::new(&sp, "bench", "pay_per_use", scope, yuan(PRICE));
         product.delivery_deadline_ms = Some(DELIVERY_DEADLINE_MS);
-        let product = put_on_sale(&province.caller, &doors, &product).await?;
+        let product = put_on_sale(&province.caller, &urls, &product).await?;
         let id = product.as_bytes().try_into();
         shop.products.push(id.map_err(|_| Failure::start(format!("{product:?} is not a product id")))?);
         shop.sps.push(sp);

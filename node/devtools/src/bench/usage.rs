@@ -16,7 +16,7 @@ pub(super) struct Usage {
 
 /// Resource usage of one process during a measurement.
 #[derive(Debug, Clone, Serialize)]
-pub(super) struct Used {
+pub(super) struct UsageDelta {
     pub(super) process: String,
     /// CPU use, in percent of one core.
     pub(super) cpu_percent: u64,
@@ -34,7 +34,7 @@ impl Usage {
     }
 
     /// Returns the resources used since this reading.
-    pub(super) fn until_now(self, province: &Province) -> Vec<Used> {
+    pub(super) fn until_now(self, province: &Province) -> Vec<UsageDelta> {
         let wall = self.at.elapsed();
         let after = province.usage();
         let pairs = self.before.iter().zip(&after);
@@ -52,9 +52,9 @@ pub(super) fn processor() -> String {
     format!("{}, {cores} cores, {sha} SHA instructions", model.map_or("unknown", |(_, name)| name.trim()))
 }
 
-fn used(name: &str, before: &ProcessUsage, after: &ProcessUsage, wall: Duration) -> Used {
+fn used(name: &str, before: &ProcessUsage, after: &ProcessUsage, wall: Duration) -> UsageDelta {
     let cpu = after.cpu.saturating_sub(before.cpu);
-    Used {
+    UsageDelta {
         process: name.to_owned(),
         cpu_percent: millis(cpu) * 100 / millis(wall).max(1),
         cpu_ms: millis(cpu),

@@ -109,7 +109,7 @@ pub(crate) struct DemoArguments {
 
     /// Business time at the start (RFC 3339), past or future; PUT /simulator/clock at simulators.clock of the ready file
     /// sets it forward
-    #[arg(long, value_name = "TIME", value_parser = crate::launcher::clocks::moment)]
+    #[arg(long, value_name = "TIME", value_parser = crate::launcher::clocks::parse_time)]
     pub starts_at: Option<LogTime>,
     /// Keep state (and ports) in this directory; without it a temporary directory is used and removed
     #[arg(long, value_name = "DIR")]
@@ -130,24 +130,24 @@ pub(crate) struct DemoArguments {
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  mpss sandbox --notice-url http://127.0.0.1:9000/mpss/notices      with your SP
+  mpss sandbox --webhook-url http://127.0.0.1:9000/mpss/webhooks      with your SP
   mpss sandbox                                                      with a simulated SP
 Faults of the SP's requests (request-faults) and of webhooks (webhook-faults); rates are per million:
   curl -X PUT localhost:8090/sandbox/request-faults -H 'content-type: application/json' \\
-       -d '{\"answer_lost\": 100000, \"latency_ms\": 30, \"next\": [\"lost\", \"crash\"]}'
-  rates: lost (503), answer_lost (504), late (with late_ms), twice (webhooks only), refused (429),
+       -d '{\"response_lost\": 100000, \"latency_ms\": 30, \"next\": [\"lost\", \"crash\"]}'
+  rates: lost (503), response_lost (504), late (with late_ms), twice (webhooks only), refused (429),
   crash (504, and the leader is killed and restarted); dead: true
-  next: faults of the next requests: none, lost, answer_lost, late, twice, refused, crash
+  next: faults of the next requests: none, lost, response_lost, late, twice, refused, crash
 Reply of a subscriber to a purchase confirmation: yes, no or silent, after a delay in ms:
   curl -X PUT localhost:8090/sandbox/subscribers/18900000000 -H 'content-type: application/json' \\
        -d '{\"reply\": \"no\", \"after_ms\": 2000}'
 Resend the webhooks of orders; valid variants: again, more_members, next_key; invalid variants: unsigned,
 other_body, other_key, unknown_key, old, other_target, digest_not_covered, no_digest, replayed:
-  curl -X POST localhost:8090/sandbox/notices -H 'content-type: application/json' \\
+  curl -X POST localhost:8090/sandbox/webhooks -H 'content-type: application/json' \\
        -d '{\"orders\": [\"O…\"], \"as\": \"old\"}'
 Change the webhook URL:
   curl -X PUT localhost:8090/sandbox/sp -H 'content-type: application/json' \\
-       -d '{\"notice_url\": \"http://…\"}'
+       -d '{\"webhook_url\": \"http://…\"}'
 Show the test data, and the recorded traffic:
   curl localhost:8090/sandbox
   curl localhost:8090/sandbox/traffic?after=0")]
@@ -158,11 +158,11 @@ pub(crate) struct SandboxArguments {
 
     /// The SP's webhook URL; defaults to a simulated SP
     #[arg(long, value_name = "URL")]
-    pub notice_url: Option<String>,
+    pub webhook_url: Option<String>,
 
     /// Business time at the start (RFC 3339), past or future; PUT /simulator/clock at simulators.clock of the ready file
     /// sets it forward
-    #[arg(long, value_name = "TIME", value_parser = crate::launcher::clocks::moment)]
+    #[arg(long, value_name = "TIME", value_parser = crate::launcher::clocks::parse_time)]
     pub starts_at: Option<LogTime>,
     /// Random seed of the fault rates
     #[arg(long, value_name = "N", default_value_t = 1)]
@@ -196,7 +196,7 @@ pub(crate) struct ConformanceArguments {
 
     /// Timeout of each step, in seconds
     #[arg(long, value_name = "SECONDS", default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=3_600))]
-    pub patience_s: u64,
+    pub timeout_s: u64,
 
     /// Run only these cases, by name
     #[arg(long, value_name = "CASE", value_delimiter = ',')]
@@ -229,7 +229,7 @@ pub(crate) struct SimulateArguments {
 /// The simulators.
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum Simulator {
-    /// Service providers (SP), any number of them: POST /sps/{name}/notices
+    /// Service providers (SP), any number of them: POST /sps/{name}/webhooks
     #[command(after_help = "\
 Set the behaviour of an SP while it runs:
   curl -X PUT localhost:9100/simulator/sps/lotto -H 'content-type: application/json' \\
@@ -243,26 +243,26 @@ Show what it received:
     #[command(after_help = "\
 Set its behaviour while it runs:
   curl -X PUT localhost:9101/simulator/sms -H 'content-type: application/json' -d '{\"mode\": \"refuses\"}'
-  modes: accepts, refuses, loses_answers, slow (with delay_ms), partial, crashes
+  modes: accepts, refuses, loses_responses, slow (with delay_ms), partial, crashes
 Show what it received:
   curl localhost:9101/simulator/sms
   curl localhost:9101/simulator/sms/18912345678
 With --node and --config, send an SMS command as a subscriber, here twice as if our response was lost:
-  curl -X POST localhost:9101/simulator/sms/18912345678/words -H 'content-type: application/json' \
+  curl -X POST localhost:9101/simulator/sms/18912345678/inbound -H 'content-type: application/json' \
     -d '{\"text\":\"YE\",\"times\":2}'")]
     Sms(SmsArguments),
     /// The ISMP (integrated service management platform), which holds phone bills: POST /ismp/v1/calls
     #[command(after_help = "\
 Set its behaviour while it runs; rates are per million:
   curl -X PUT localhost:9102/simulator/ismp -H 'content-type: application/json' \\
-       -d '{\"answer_lost\": 100000, \"latency_ms\": 30, \"next\": [\"lost\", \"crash\"]}'
-  rates: lost, answer_lost, late (with late_ms), twice, refused (with refusal), crash; dead: true
-  next: faults of the next requests: none, lost, answer_lost, late, twice, refused, crash
+       -d '{\"response_lost\": 100000, \"latency_ms\": 30, \"next\": [\"lost\", \"crash\"]}'
+  rates: lost, response_lost, late (with late_ms), twice, refused (with refusal), crash; dead: true
+  next: faults of the next requests: none, lost, response_lost, late, twice, refused, crash
 Set a subscriber's phone bill, in fen:
   curl -X PUT localhost:9102/simulator/ismp/lines/18912345678 -H 'content-type: application/json' \\
        -d '{\"in_service\": true, \"billing\": \"postpaid\", \"credit_fen\": 5000}'
 Fault profile of one subscriber, with the remaining entries of next:
-  PUT, GET /simulator/ismp/lines/18912345678/manner
+  PUT, GET /simulator/ismp/lines/18912345678/faults
 Show what it received:
   curl localhost:9102/simulator/ismp")]
     Ismp(IsmpArguments),
@@ -271,21 +271,21 @@ Show what it received:
 Set its behaviour while it runs; rates are per million:
   curl -X PUT localhost:9103/simulator/bank -H 'content-type: application/json' \\
        -d '{\"refused\": 50000, \"refusal\": \"51\", \"late\": 10000, \"late_ms\": 30000}'
-  rates: lost, answer_lost, late (with late_ms), twice, refused (with refusal), crash; dead: true
-  next: faults of the next requests: none, lost, answer_lost, late, twice, refused, crash
+  rates: lost, response_lost, late (with late_ms), twice, refused (with refusal), crash; dead: true
+  next: faults of the next requests: none, lost, response_lost, late, twice, refused, crash
 Set a card's balance, in fen:
   curl -X PUT localhost:9103/simulator/bank/cards/6200000000000000001 -H 'content-type: application/json' \\
        -d '{\"balance_fen\": 100000}'
 Fault profile of one card, with the remaining entries of next:
-  PUT, GET /simulator/bank/cards/6200000000000000001/manner
+  PUT, GET /simulator/bank/cards/6200000000000000001/faults
 Replace a card, with its balance and holds:
   curl -X POST localhost:9103/simulator/bank/cards/6200000000000000001/replacement \\
        -H 'content-type: application/json' -d '{\"card_token\": \"6200000000000000002\"}'
-Set its decision on card binding requests, with --node; notified at POST /bank/v1/notices:
-  curl -X PUT localhost:9103/simulator/bank/wishes -H 'content-type: application/json' \\
-       -d '{\"answer\": \"refuses\", \"reason\": \"not_the_holder\", \"after_ms\": 500}'
-  answers: binds (with mode: real_time, pre_freeze), refuses (with reason), silent; deaf: true
-  curl localhost:9103/simulator/bank/wishes/Q20260101120000000-44-00001
+Set its decision on card binding requests, with --node; notified at POST /bank/v1/webhooks:
+  curl -X PUT localhost:9103/simulator/bank/binding-requests -H 'content-type: application/json' \\
+       -d '{\"decision\": \"refuses\", \"reason\": \"not_the_holder\", \"after_ms\": 500}'
+  decisions: binds (with mode: real_time, pre_freeze), refuses (with reason), silent; unavailable: true
+  curl localhost:9103/simulator/bank/binding-requests/Q20260101120000000-44-00001
 Close its business day; crash it:
   curl -X POST localhost:9103/simulator/bank/day-cut
   curl -X POST localhost:9103/simulator/bank/crash")]
@@ -294,21 +294,21 @@ Close its business day; crash it:
     #[command(after_help = "\
 Set its behaviour while it runs; rates are per million:
   curl -X PUT localhost:9104/simulator/recharge -H 'content-type: application/json' \\
-       -d '{\"answer_lost\": 100000, \"latency_ms\": 30, \"next\": [\"lost\", \"crash\"]}'
-  rates: lost, answer_lost, late (with late_ms), twice, refused (with refusal), crash; dead: true
-  next: faults of the next requests: none, lost, answer_lost, late, twice, refused, crash
+       -d '{\"response_lost\": 100000, \"latency_ms\": 30, \"next\": [\"lost\", \"crash\"]}'
+  rates: lost, response_lost, late (with late_ms), twice, refused (with refusal), crash; dead: true
+  next: faults of the next requests: none, lost, response_lost, late, twice, refused, crash
   refusal: unknown_pin, used, expired, set_aside, not_active, not_set_aside, refused
 Add a card by its PIN, in fen; there are no others:
   curl -X PUT localhost:9104/simulator/recharge/cards/730955118842907716 \\
        -H 'content-type: application/json' -d '{\"worth_fen\": 5000, \"state\": \"active\"}'
   states: active, not_active, expired, set_aside, used
 Fault profile of one card, with the remaining entries of next:
-  PUT, GET /simulator/recharge/cards/730955118842907716/manner
+  PUT, GET /simulator/recharge/cards/730955118842907716/faults
 Show what it received, and the status of a card:
   curl localhost:9104/simulator/recharge
   curl localhost:9104/simulator/recharge/cards/730955118842907716")]
     Recharge(IsmpArguments),
-    /// The UPP (unified payment platform), whose orders are paid here: POST /upp/v1/notices
+    /// The UPP (unified payment platform), whose orders are paid here: POST /upp/v1/webhooks
     #[command(after_help = "\
 Make it send a signed request to a node; times repeats it under the same request id:
   curl -X POST localhost:9105/simulator/upp/orders/N1/payment -H 'content-type: application/json' \\
@@ -322,16 +322,16 @@ Set the delivery result of paid orders: silent, confirmed, or refused and so rev
 for one order alone, give the same as \"delivery\" with its payment request
 Set its fault profile for webhooks, for all orders or one; rates are per million:
   curl -X PUT localhost:9105/simulator/upp -H 'content-type: application/json' \\
-       -d '{\"answer_lost\": 100000, \"latency_ms\": 30, \"next\": [\"lost\", \"refused\", \"crash\"]}'
-  rates: lost, answer_lost, late (with late_ms), twice, refused, crash; dead: true
+       -d '{\"response_lost\": 100000, \"latency_ms\": 30, \"next\": [\"lost\", \"refused\", \"crash\"]}'
+  rates: lost, response_lost, late (with late_ms), twice, refused, crash; dead: true
 Show what it received, and an order:
   curl localhost:9105/simulator/upp
   curl localhost:9105/simulator/upp/orders/N1
-  PUT, GET /simulator/upp/orders/N1/manner
+  PUT, GET /simulator/upp/orders/N1/faults
 Set a virtual account that it holds, in fen, and its behaviour for all accounts or one:
   curl -X PUT localhost:9105/simulator/upp/accounts/18912345678 \\
        -H 'content-type: application/json' -d '{\"balance_fen\": 10000}'
-  PUT, GET /simulator/upp/accounts and /simulator/upp/accounts/18912345678/manner")]
+  PUT, GET /simulator/upp/accounts and /simulator/upp/accounts/18912345678/faults")]
     Upp(UppArguments),
 }
 
@@ -346,7 +346,7 @@ pub(crate) struct SmsArguments {
     #[arg(long, value_name = "URL", requires = "config")]
     pub node: Vec<String>,
 
-    /// The node's settings; requests are signed with its outbox.sms_door_key
+    /// The node's settings; requests are signed with its outbox.sms_inbound_key
     #[arg(long, value_name = "FILE", requires = "node")]
     pub config: Option<PathBuf>,
 
@@ -366,7 +366,7 @@ pub(crate) struct UppArguments {
     #[arg(long, value_name = "URL", required = true)]
     pub node: Vec<String>,
 
-    /// The node's settings; requests are signed with its upp.door_key
+    /// The node's settings; requests are signed with its upp.inbound_key
     #[arg(long, value_name = "FILE")]
     pub config: PathBuf,
 
@@ -394,7 +394,7 @@ pub(crate) struct BankArguments {
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
 
-    /// Node that receives its decisions on card binding requests; signed with rails.bank_door_key
+    /// Node that receives its decisions on card binding requests; signed with rails.bank_inbound_key
     #[arg(long, value_name = "URL", requires = "config")]
     pub node: Option<String>,
 

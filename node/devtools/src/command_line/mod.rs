@@ -2,7 +2,8 @@
 
 pub(crate) use mpss_node::command_line::secret_files::pepper;
 pub(crate) use mpss_node::command_line::{
-    Align, Failure, Paint, Printer, Table, client_runtime, pad, ready_file, stop_signal, told, verify_close, wrap,
+    Align, Failure, Paint, Printer, Table, client_runtime, error_chain, pad, ready_file, stop_signal, verify_close,
+    wrap,
 };
 
 mod arguments;

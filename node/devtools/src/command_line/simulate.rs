@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use mpss_gateways::bank::wire::Wire;
 use mpss_runtime::real::TokioClock;
-use mpss_simulators::bank::{BankSimulator, BindingRequestDesk};
+use mpss_simulators::bank::{BankSimulator, BindingRequestSimulator};
 use mpss_simulators::ismp::IsmpSimulator;
 use mpss_simulators::recharge::RechargeSimulator;
 use mpss_simulators::sms::SmsSimulator;
@@ -18,7 +18,7 @@ use tokio::sync::watch;
 use super::arguments::{BankArguments, SimulateArguments, Simulator, SmsArguments, UppArguments};
 use super::stop_signal::StopSignal;
 use super::test_clock::with_test_offset;
-use super::{Failure, Printer, client_runtime, ready_file, told};
+use super::{Failure, Printer, client_runtime, error_chain, ready_file};
 
 /// Runs the simulator until the process receives a stop signal.
 pub(super) fn run(arguments: &SimulateArguments, printer: &mut Printer) -> Result<(), Failure> {
@@ -26,18 +26,18 @@ pub(super) fn run(arguments: &SimulateArguments, printer: &mut Printer) -> Resul
     let clock = with_test_offset(Arc::new(runtime.block_on(async { TokioClock::new() })));
     let (listen, ready, router, what) = match &arguments.simulator {
         Simulator::Sp(listen) => {
-            (listen.listen, &listen.ready_file, SpSimulator::new().following(clock).router(), "service providers")
+            (listen.listen, &listen.ready_file, SpSimulator::new().with_clock(clock).router(), "service providers")
         }
         Simulator::Sms(sms) => (sms.listen, &sms.ready_file, sms_of(sms)?.router(), "SMSC"),
         Simulator::Ismp(ismp) => {
-            (ismp.listen, &ismp.ready_file, IsmpSimulator::new(ismp.seed).following(clock).router(), "ISMP")
+            (ismp.listen, &ismp.ready_file, IsmpSimulator::new(ismp.seed).with_clock(clock).router(), "ISMP")
         }
         Simulator::Recharge(recharge) => {
-            let router = RechargeSimulator::new(recharge.seed).following(clock).router();
+            let router = RechargeSimulator::new(recharge.seed).with_clock(clock).router();
             (recharge.listen, &recharge.ready_file, router, "recharge platform")
         }
         Simulator::Upp(upp) => {
-            (upp.listen, &upp.ready_file, upp_of(upp)?.following(clock).router(), "unified payment platform")
+            (upp.listen, &upp.ready_file, upp_of(upp)?.with_clock(clock).router(), "unified payment platform")
         }
         Simulator::Bank(bank) => return runtime.block_on(serve_bank(bank, printer)),
     };
@@ -48,22 +48,22 @@ pub(super) fn run(arguments: &SimulateArguments, printer: &mut Printer) -> Resul
 fn sms_of(arguments: &SmsArguments) -> Result<SmsSimulator, Failure> {
     let Some(config) = &arguments.config else { return Ok(SmsSimulator::new()) };
     let settings = mpss_config::Settings::load(Some(config), std::env::vars());
-    let settings = settings.map_err(|error| Failure::usage(told(&error)))?;
-    let key = settings.outbox.sms_door_key_bytes();
+    let settings = settings.map_err(|error| Failure::usage(error_chain(&error)))?;
+    let key = settings.outbox.sms_inbound_key_bytes();
     let key = key.ok_or_else(|| {
-        Failure::usage("--config: outbox.sms_door_key is empty; the SMSC needs it to sign requests".to_owned())
+        Failure::usage("--config: outbox.sms_inbound_key is empty; the SMSC needs it to sign requests".to_owned())
     })?;
-    let centre = SmsSimulator::new().bringing_words_to(&arguments.node, key.to_vec());
-    centre.map_err(|error| Failure::start(error.to_string()))
+    let smsc = SmsSimulator::new().with_nodes(&arguments.node, key.to_vec());
+    smsc.map_err(|error| Failure::start(error.to_string()))
 }
 
 /// Creates the UPP simulator, which signs its requests with the key in `--config`.
 fn upp_of(arguments: &UppArguments) -> Result<UppSimulator, Failure> {
     let settings = mpss_config::Settings::load(Some(&arguments.config), std::env::vars());
-    let settings = settings.map_err(|error| Failure::usage(told(&error)))?;
-    let key = settings.upp.door_key_bytes();
+    let settings = settings.map_err(|error| Failure::usage(error_chain(&error)))?;
+    let key = settings.upp.inbound_key_bytes();
     let key = key.ok_or_else(|| {
-        Failure::usage("--config: upp.door_key is empty; the UPP needs it to sign requests".to_owned())
+        Failure::usage("--config: upp.inbound_key is empty; the UPP needs it to sign requests".to_owned())
     })?;
     let upp = UppSimulator::new(arguments.seed, &arguments.node, key.to_vec());
     upp.map_err(|error| Failure::start(error.to_string()))
@@ -100,30 +100,30 @@ async fn serve(
 }
 
 /// Creates the handler of card binding requests, which signs its decisions with the key in `--config`.
-fn desk_of(node: &str, arguments: &BankArguments) -> Result<BindingRequestDesk, Failure> {
+fn binding_handler_of(node: &str, arguments: &BankArguments) -> Result<BindingRequestSimulator, Failure> {
     let settings = mpss_config::Settings::load(arguments.config.as_deref(), std::env::vars());
-    let rails = settings.map_err(|error| Failure::usage(told(&error)))?.rails;
-    if rails.bank_door_key.is_empty() {
+    let rails = settings.map_err(|error| Failure::usage(error_chain(&error)))?.rails;
+    if rails.bank_inbound_key.is_empty() {
         return Err(Failure::usage(
-            "--config: rails.bank_door_key is empty; the bank needs it to sign requests".to_owned(),
+            "--config: rails.bank_inbound_key is empty; the bank needs it to sign requests".to_owned(),
         ));
     }
-    let key = hex::decode(&rails.bank_door_key).expect("loaded settings have a key in hex");
-    BindingRequestDesk::new(node, key).map_err(|error| Failure::start(error.to_string()))
+    let key = hex::decode(&rails.bank_inbound_key).expect("loaded settings have a key in hex");
+    BindingRequestSimulator::new(node, key).map_err(|error| Failure::start(error.to_string()))
 }
 
 async fn serve_bank(arguments: &BankArguments, printer: &mut Printer) -> Result<(), Failure> {
     let mut stop = StopSignal::listen()?;
-    let desk = arguments.node.as_deref().map(|node| desk_of(node, arguments)).transpose()?;
+    let desk = arguments.node.as_deref().map(|node| binding_handler_of(node, arguments)).transpose()?;
     let rails = match &arguments.config {
         Some(path) => {
             let settings = mpss_config::Settings::load(Some(path), std::env::vars());
-            settings.map_err(|error| Failure::usage(told(&error)))?.rails
+            settings.map_err(|error| Failure::usage(error_chain(&error)))?.rails
         }
         None => mpss_config::RailSettings::defaults(),
     };
     let wire = Wire::of(&rails).map_err(|error| Failure::start(error.to_string()))?;
-    let bank = BankSimulator::new(arguments.seed).following(with_test_offset(Arc::new(TokioClock::new())));
+    let bank = BankSimulator::new(arguments.seed).with_clock(with_test_offset(Arc::new(TokioClock::new())));
     let (listener, address) = bind(arguments.listen, "--listen")?;
     let (bank_listener, bank_address) = bind(arguments.bank_listen, "--bank-listen")?;
     let (end, ended) = watch::channel(false);

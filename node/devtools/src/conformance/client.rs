@@ -10,11 +10,11 @@ use crate::command_line::Failure;
 use crate::sandbox::Exchange;
 
 /// Timeout of one request.
-const LOOK_MAX: Duration = Duration::from_secs(20);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Client of a running sandbox.
 pub(super) struct SandboxClient {
-    caller: Client,
+    client: Client,
     url: String,
 }
 
@@ -24,13 +24,13 @@ impl SandboxClient {
         // A new name per run keeps idempotency keys of different runs apart.
         let mut name = crate::command_line::pepper();
         name.truncate(16);
-        Ok(Self { caller: development::client(format!("conformance-{name}")), url })
+        Ok(Self { client: development::client(format!("conformance-{name}")), url })
     }
 
     /// Returns the description of the sandbox: its SP, product and subscribers.
     pub(super) async fn sandbox(&self) -> Result<Value, Failure> {
-        let found = self.caller.probe(&self.url, "/sandbox", LOOK_MAX).await;
-        let found = found.map_err(|why| Failure::usage(format!("--sandbox {}: {why}", self.url)))?;
+        let found = self.client.probe(&self.url, "/sandbox", REQUEST_TIMEOUT).await;
+        let found = found.map_err(|reason| Failure::usage(format!("--sandbox {}: {reason}", self.url)))?;
         if found.is_success() && found.body["sp_id"].is_string() {
             Ok(found.body)
         } else {
@@ -39,36 +39,36 @@ impl SandboxClient {
     }
 
     /// Sets the fault profile at `/sandbox/{what}`, for the SP's requests or for its webhooks.
-    pub(super) async fn play(&self, what: &str, manner: Value) -> Result<(), Failure> {
+    pub(super) async fn set_faults(&self, what: &str, variant: Value) -> Result<(), Failure> {
         let path = format!("/sandbox/{what}");
-        done(&path, self.send(Request::put(&path, manner)).await?).map(|_| ())
+        expect_success(&path, self.send(Request::put(&path, variant)).await?).map(|_| ())
     }
 
     /// Returns the exchanges numbered above `after`, and the number of the last one.
-    pub(super) async fn seen(&self, after: u64) -> Result<(Vec<Exchange>, u64), Failure> {
+    pub(super) async fn exchanges(&self, after: u64) -> Result<(Vec<Exchange>, u64), Failure> {
         let path = format!("/sandbox/traffic?after={after}");
-        let answer = done(&path, self.send(Request::get(&path)).await?)?;
-        let exchanges = serde_json::from_value(answer.body["exchanges"].clone());
+        let response = expect_success(&path, self.send(Request::get(&path)).await?)?;
+        let exchanges = serde_json::from_value(response.body["exchanges"].clone());
         let exchanges = exchanges.map_err(|error| Failure::start(format!("{path}: {error}")))?;
-        Ok((exchanges, answer.body["last"].as_u64().unwrap_or(after)))
+        Ok((exchanges, response.body["last"].as_u64().unwrap_or(after)))
     }
 
     /// Resends the webhooks of `orders` in the named variant and returns the SP's response status and body.
-    pub(super) async fn tell(&self, orders: &[String], manner: &str) -> Result<(u64, Value), Failure> {
-        let body = json!({ "orders": orders, "as": manner });
-        let answer = done("/sandbox/notices", self.send(Request::post("/sandbox/notices", body)).await?)?;
-        Ok((answer.body["status"].as_u64().unwrap_or_default(), answer.body["answer"].clone()))
+    pub(super) async fn resend_webhooks(&self, orders: &[String], variant: &str) -> Result<(u64, Value), Failure> {
+        let body = json!({ "orders": orders, "as": variant });
+        let response = expect_success("/sandbox/webhooks", self.send(Request::post("/sandbox/webhooks", body)).await?)?;
+        Ok((response.body["status"].as_u64().unwrap_or_default(), response.body["response"].clone()))
     }
 
     pub(super) async fn send<T>(&self, request: Request<T>) -> Result<Response, Failure> {
-        Ok(self.caller.send(std::slice::from_ref(&self.url), &request).await?)
+        Ok(self.client.send(std::slice::from_ref(&self.url), &request).await?)
     }
 
     /// Posts a task to the SP's test driver.
-    pub(super) async fn give(&self, driver: &str, task: &Value) -> Result<(), String> {
+    pub(super) async fn post_task(&self, driver: &str, task: &Value) -> Result<(), String> {
         let (url, path) = split(driver).ok_or_else(|| "expected an http or https URL".to_owned())?;
-        let answer = self.caller.post(&[url.to_owned()], path, task).await?;
-        if answer.is_success() { Ok(()) } else { Err(answer.to_string()) }
+        let response = self.client.post(&[url.to_owned()], path, task).await?;
+        if response.is_success() { Ok(()) } else { Err(response.to_string()) }
     }
 }
 
@@ -79,8 +79,8 @@ fn split(url: &str) -> Option<(&str, &str)> {
     Some((&url[..end], &url[end..]))
 }
 
-fn done(what: &str, answer: Response) -> Result<Response, Failure> {
-    if answer.is_success() { Ok(answer) } else { Err(Failure::start(format!("{what}: {answer}"))) }
+fn expect_success(what: &str, response: Response) -> Result<Response, Failure> {
+    if response.is_success() { Ok(response) } else { Err(Failure::start(format!("{what}: {response}"))) }
 }
 
 #[cfg(test)]

@@ -8,23 +8,23 @@ use std::time::Duration;
 use crate::command_line::{ConformanceArguments, Failure, Paint, Printer, client_runtime};
 
 mod cases;
+mod checks;
 mod client;
-mod judge;
-mod play;
 mod report;
+mod scenarios;
 
 use cases::{CASES, Case, Level};
 use client::SandboxClient;
-use play::{Run, Verdict};
 use report::Report;
+use scenarios::{CaseResult, Run};
 
 /// Runs `mpss sp-conformance`.
 pub(crate) fn run(arguments: &ConformanceArguments, printer: &mut Printer) -> Result<(), Failure> {
-    let cases = chosen(&arguments.only)?;
-    client_runtime()?.block_on(play_all(arguments, &cases, printer))
+    let cases = selected_cases(&arguments.only)?;
+    client_runtime()?.block_on(run_all(arguments, &cases, printer))
 }
 
-fn chosen(only: &[String]) -> Result<Vec<&'static Case>, Failure> {
+fn selected_cases(only: &[String]) -> Result<Vec<&'static Case>, Failure> {
     if let Some(unknown) = only.iter().find(|name| CASES.iter().all(|case| case.id != **name)) {
         let ids: Vec<_> = CASES.iter().map(|case| case.id).collect();
         return Err(Failure::usage(format!("--only {unknown}: no such case; the cases are {}", ids.join(", "))));
@@ -32,25 +32,25 @@ fn chosen(only: &[String]) -> Result<Vec<&'static Case>, Failure> {
     Ok(CASES.iter().filter(|case| only.is_empty() || only.iter().any(|name| *name == case.id)).collect())
 }
 
-async fn play_all(
+async fn run_all(
     arguments: &ConformanceArguments,
     cases: &[&'static Case],
     printer: &mut Printer,
 ) -> Result<(), Failure> {
     let client = SandboxClient::new(&arguments.sandbox)?;
     let sandbox = client.sandbox().await?;
-    let patience = Duration::from_secs(arguments.patience_s);
-    let mut run = Run::begin(client, &sandbox, arguments.driver.clone(), patience).await?;
+    let timeout = Duration::from_secs(arguments.timeout_s);
+    let mut run = Run::begin(client, &sandbox, arguments.driver.clone(), timeout).await?;
     let mut report = Report::begin(&arguments.sandbox, &sandbox);
-    printer.heading(format!("{} at {}", report.sp_id, report.notice_url));
+    printer.heading(format!("{} at {}", report.sp_id, report.webhook_url));
     for case in cases {
-        let verdict = run.play(case, printer).await?;
-        let paint = match (&verdict, case.level) {
-            (Verdict::Passed(_), _) => Paint::Good,
-            (_, Level::Must) => Paint::Bad,
-            (_, Level::Should) => Paint::Notice,
+        let result = run.run_case(case, printer).await?;
+        let paint = match (&result, case.level) {
+            (CaseResult::Passed(_), _) => Paint::Success,
+            (_, Level::Must) => Paint::Error,
+            (_, Level::Should) => Paint::Warning,
         };
-        let entry = report.add(case, &verdict);
+        let entry = report.add(case, &result);
         let line = entry.line();
         printer.line(printer.paint(paint, &line));
     }
@@ -65,7 +65,7 @@ async fn play_all(
     printer.line("");
     let summary = report.summary();
     if report.ready {
-        printer.line(printer.paint(Paint::Good, &summary));
+        printer.line(printer.paint(Paint::Success, &summary));
         Ok(())
     } else {
         Err(Failure::check(summary))

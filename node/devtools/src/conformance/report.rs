@@ -6,13 +6,13 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::cases::{Case, Level};
-use super::play::Verdict;
+use super::scenarios::CaseResult;
 use crate::command_line::{Failure, pad};
 
 /// Width of the case id column.
 const ID_COLUMNS: usize = 26;
 /// Maximum length of the evidence, in characters.
-const SEEN_CHARS_MAX: usize = 400;
+const EVIDENCE_CHARS_MAX: usize = 400;
 
 /// One case and its result.
 #[derive(Debug, Clone, Serialize)]
@@ -21,23 +21,23 @@ pub(super) struct Entry {
     level: Level,
     title: &'static str,
     title_zh: &'static str,
-    /// `passed`, `failed` or `not_shown`.
-    verdict: &'static str,
+    /// `passed`, `failed` or `not_observed`.
+    result: &'static str,
     /// Evidence.
-    seen: String,
+    evidence: String,
 }
 
 impl Entry {
     fn passed(&self) -> bool {
-        self.verdict == "passed"
+        self.result == "passed"
     }
 
-    fn must(&self) -> bool {
+    fn is_mandatory(&self) -> bool {
         self.level == Level::Must
     }
 
     fn sign(&self) -> &'static str {
-        match self.verdict {
+        match self.result {
             "passed" => "✓",
             "failed" => "✗",
             _ => "–",
@@ -46,8 +46,8 @@ impl Entry {
 
     /// Formats the entry for the terminal.
     pub(super) fn line(&self) -> String {
-        let should = if self.must() { "" } else { " (should)" };
-        format!("  {} {} {}{should}: {}", self.sign(), pad(self.id, ID_COLUMNS), self.title, self.seen)
+        let should = if self.is_mandatory() { "" } else { " (should)" };
+        format!("  {} {} {}{should}: {}", self.sign(), pad(self.id, ID_COLUMNS), self.title, self.evidence)
     }
 }
 
@@ -55,10 +55,10 @@ impl Entry {
 #[derive(Debug, Clone, Serialize, Template)]
 #[template(path = "conformance/report.html")]
 pub(super) struct Report {
-    program: String,
+    version: String,
     sandbox: String,
     pub(super) sp_id: String,
-    pub(super) notice_url: String,
+    pub(super) webhook_url: String,
     begun_at: String,
     ended_at: String,
     /// Whether all mandatory cases passed.
@@ -74,10 +74,10 @@ impl Report {
     pub(super) fn begin(url: &str, sandbox: &Value) -> Self {
         let text = |name: &str| sandbox[name].as_str().unwrap_or_default().to_owned();
         Self {
-            program: format!("mpss {}", env!("CARGO_PKG_VERSION")),
+            version: format!("mpss {}", env!("CARGO_PKG_VERSION")),
             sandbox: url.to_owned(),
             sp_id: text("sp_id"),
-            notice_url: text("notice_url"),
+            webhook_url: text("webhook_url"),
             begun_at: now(),
             ended_at: String::new(),
             ready: false,
@@ -85,15 +85,15 @@ impl Report {
         }
     }
 
-    pub(super) fn add(&mut self, case: &Case, verdict: &Verdict) -> &Entry {
-        let (verdict, seen) = match verdict {
-            Verdict::Passed(seen) => ("passed", seen),
-            Verdict::Failed(seen) => ("failed", seen),
-            Verdict::NotShown(seen) => ("not_shown", seen),
+    pub(super) fn add(&mut self, case: &Case, result: &CaseResult) -> &Entry {
+        let (result, exchanges) = match result {
+            CaseResult::Passed(exchanges) => ("passed", exchanges),
+            CaseResult::Failed(exchanges) => ("failed", exchanges),
+            CaseResult::NotObserved(exchanges) => ("not_observed", exchanges),
         };
-        let seen = seen.chars().take(SEEN_CHARS_MAX).collect();
+        let exchanges = exchanges.chars().take(EVIDENCE_CHARS_MAX).collect();
         let Case { id, level, title, title_zh, .. } = *case;
-        self.cases.push(Entry { id, level, title, title_zh, verdict, seen });
+        self.cases.push(Entry { id, level, title, title_zh, result, evidence: exchanges });
         self.cases.last().expect("it was just added")
     }
 
@@ -102,16 +102,16 @@ impl Report {
         self.ready = self.cases.iter().all(|case| case.passed() || case.level == Level::Should);
     }
 
-    fn count(&self, verdict: &str) -> usize {
-        self.cases.iter().filter(|case| case.verdict == verdict).count()
+    fn count(&self, result: &str) -> usize {
+        self.cases.iter().filter(|case| case.result == result).count()
     }
 
     /// Returns a one-line summary.
     pub(super) fn summary(&self) -> String {
         let (all, passed) = (self.cases.len(), self.count("passed"));
-        let (failed, not_shown) = (self.count("failed"), self.count("not_shown"));
+        let (failed, not_observed) = (self.count("failed"), self.count("not_observed"));
         let ready = if self.ready { "ready" } else { "not ready" };
-        format!("{ready}: {passed} of {all} cases passed, {failed} failed, {not_shown} not observed")
+        format!("{ready}: {passed} of {all} cases passed, {failed} failed, {not_observed} not observed")
     }
 
     /// Renders the report as HTML.
@@ -127,11 +127,11 @@ mod tests {
     use super::super::cases::CASES;
     use super::*;
 
-    fn report(verdict: impl Fn(&Case) -> Verdict) -> Report {
-        let sandbox = json!({ "sp_id": "S1", "notice_url": "http://sp.example/<notices>" });
+    fn report(result: impl Fn(&Case) -> CaseResult) -> Report {
+        let sandbox = json!({ "sp_id": "S1", "webhook_url": "http://sp.example/<notices>" });
         let mut report = Report::begin("http://127.0.0.1:1", &sandbox);
         for case in &CASES {
-            report.add(case, &verdict(case));
+            report.add(case, &result(case));
         }
         report.end();
         report
@@ -139,13 +139,13 @@ mod tests {
 
     #[test]
     fn ready_requires_all_mandatory_cases() {
-        let passed = || Verdict::Passed("seen".into());
+        let passed = || CaseResult::Passed("seen".into());
         let good = report(|_| passed());
         assert!(good.ready);
         assert_eq!(good.summary(), "ready: 26 of 26 cases passed, 0 failed, 0 not observed");
-        let should = report(|case| if case.level == Level::Should { Verdict::Failed("x".into()) } else { passed() });
+        let should = report(|case| if case.level == Level::Should { CaseResult::Failed("x".into()) } else { passed() });
         assert!(should.ready, "recommended cases do not affect readiness");
-        for bad in [Verdict::Failed("x".into()), Verdict::NotShown("x".into())] {
+        for bad in [CaseResult::Failed("x".into()), CaseResult::NotObserved("x".into())] {
             let one = report(|case| if case.id == "forged-key" { bad.clone() } else { passed() });
             assert!(!one.ready, "{}", one.summary());
         }
@@ -153,7 +153,7 @@ mod tests {
 
     #[test]
     fn html_lists_all_cases_and_escapes_text() {
-        let page = report(|_| Verdict::Failed("<script>alert(1)</script>".into())).page().expect("a page");
+        let page = report(|_| CaseResult::Failed("<script>alert(1)</script>".into())).page().expect("a page");
         for case in CASES {
             assert!(page.contains(case.id) && page.contains(case.title_zh), "{}", case.id);
         }

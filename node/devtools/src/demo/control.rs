@@ -14,24 +14,24 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use mpss_domain::{Command, LogTime, ProvinceId, Verb};
+use mpss_domain::{Command, CommandEnvelope, LogTime, ProvinceId};
 use mpss_runtime::{Clock, MovableClock};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::command_line::Failure;
-use crate::launcher::clocks::moment;
+use crate::launcher::clocks::parse_time;
 use crate::launcher::{Cluster, Node};
 
 /// Timeout for timers that a clock change made due, and for the listener of a stopped node to close.
-const SETTLE_MAX: Duration = Duration::from_secs(5);
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Timeout for a province's log to reach a new time.
 const REACH_TIMEOUT: Duration = Duration::from_secs(90);
 /// Interval between two checks of a condition.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-type Refused = (StatusCode, Json<Value>);
-type Answer = Result<Json<Value>, Refused>;
+type ControlError = (StatusCode, Json<Value>);
+type ControlResult = Result<Json<Value>, ControlError>;
 
 #[derive(Clone)]
 struct Control {
@@ -61,13 +61,13 @@ async fn show_clock(State(control): State<Control>) -> Json<Value> {
     let clocks = &control.cluster.clocks;
     let provinces: BTreeMap<_, _> =
         clocks.provinces.iter().map(|(code, clock)| (code.to_string(), shown(clock))).collect();
-    Json(json!({ "at": shown(&clocks.outside), "provinces": provinces }))
+    Json(json!({ "at": shown(&clocks.external), "provinces": provinces }))
 }
 
-async fn set_clock(State(control): State<Control>, body: Bytes) -> Answer {
+async fn set_clock(State(control): State<Control>, body: Bytes) -> ControlResult {
     let invalid = |detail: String| refused(StatusCode::BAD_REQUEST, "invalid_request", &detail);
     let setting: Setting = serde_json::from_slice(&body).map_err(|error| invalid(error.to_string()))?;
-    let at = moment(&setting.at).map_err(|what| invalid(format!("at: {what}")))?;
+    let at = parse_time(&setting.at).map_err(|what| invalid(format!("at: {what}")))?;
     let clocks = &control.cluster.clocks;
     let known = |code: String| {
         let province = code.parse().ok().filter(|province| clocks.provinces.contains_key(province));
@@ -76,7 +76,7 @@ async fn set_clock(State(control): State<Control>, body: Bytes) -> Answer {
     let only: Option<ProvinceId> = setting.province.map(known).transpose()?;
 
     let _turn = control.turn.lock().await;
-    let clock = only.map_or_else(|| clocks.outside.clone(), |province| clocks.of(province));
+    let clock = only.map_or_else(|| clocks.external.clone(), |province| clocks.of(province));
     if at.0 < clock.wall_ms() {
         let detail = format!("at: the clock only goes forward, and it is {}", shown(&clock));
         return Err(refused(StatusCode::CONFLICT, "clock_only_forward", &detail));
@@ -92,16 +92,16 @@ async fn set_clock(State(control): State<Control>, body: Bytes) -> Answer {
 /// Waits until every running replica of a province has applied an entry at `at` or later, and the timers due by then
 /// have fired. A province without a majority catches up once it has one again.
 async fn reach(cluster: &Cluster, province: ProvinceId, at: LogTime) -> Result<(), Failure> {
-    let begun = Instant::now();
+    let started = Instant::now();
     while let Some(nodes) = Node::quorum(&cluster.nodes(), province) {
         let is_there = |state: &mpss_domain::State| {
-            state.now() >= at && (state.next_timer().is_none_or(|due| due > at) || begun.elapsed() > SETTLE_MAX)
+            state.now() >= at && (state.next_timer().is_none_or(|due| due > at) || started.elapsed() > SETTLE_TIMEOUT)
         };
         let Some(behind) = nodes.iter().find(|node| !node.replica.read(is_there)) else { break };
-        if begun.elapsed() > REACH_TIMEOUT {
+        if started.elapsed() > REACH_TIMEOUT {
             return Err(Failure::check(format!("the log of province {province} has not reached {at}")));
         }
-        match behind.replica.propose(Command::internal(Verb::Tick)).await {
+        match behind.replica.propose(CommandEnvelope::internal(Command::Tick)).await {
             Ok(reply) => {
                 // A replica that has not applied it in time is found in the next round.
                 let _ =
@@ -113,19 +113,19 @@ async fn reach(cluster: &Cluster, province: ProvinceId, at: LogTime) -> Result<(
     Ok(())
 }
 
-async fn stop(State(control): State<Control>, Path(name): Path<String>) -> Answer {
+async fn stop(State(control): State<Control>, Path(name): Path<String>) -> ControlResult {
     let node = control.node(&name)?;
     let _turn = control.turn.lock().await;
     node.kill();
     // Its threads end a moment later, and no request may be served after this response.
-    let give_up = Instant::now() + SETTLE_MAX;
-    while tokio::net::TcpStream::connect(node.public).await.is_ok() && Instant::now() < give_up {
+    let abandon = Instant::now() + SETTLE_TIMEOUT;
+    while tokio::net::TcpStream::connect(node.public).await.is_ok() && Instant::now() < abandon {
         tokio::time::sleep(POLL_INTERVAL).await;
     }
     Ok(Json(json!({ "node": name, "running": false })))
 }
 
-async fn start(State(control): State<Control>, Path(name): Path<String>) -> Answer {
+async fn start(State(control): State<Control>, Path(name): Path<String>) -> ControlResult {
     let node = control.node(&name)?;
     let _turn = control.turn.lock().await;
     control.cluster.start_node(&node).await.map_err(failed)?;
@@ -137,7 +137,7 @@ async fn start(State(control): State<Control>, Path(name): Path<String>) -> Answ
 }
 
 impl Control {
-    fn node(&self, name: &str) -> Result<Arc<Node>, Refused> {
+    fn node(&self, name: &str) -> Result<Arc<Node>, ControlError> {
         let node = self.cluster.nodes().into_iter().find(|node| node.name() == name);
         node.ok_or_else(|| refused(StatusCode::NOT_FOUND, "node_not_found", "a node is named like 44-1"))
     }
@@ -149,11 +149,11 @@ fn shown(clock: &MovableClock) -> String {
     format!("{:.3}", at.display_with_offset(jiff::tz::offset(8)))
 }
 
-fn refused(status: StatusCode, code: &str, detail: &str) -> Refused {
+fn refused(status: StatusCode, code: &str, detail: &str) -> ControlError {
     (status, Json(json!({ "code": code, "detail": detail })))
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "given to map_err")]
-fn failed(failure: Failure) -> Refused {
-    refused(StatusCode::SERVICE_UNAVAILABLE, "unavailable", &failure.what)
+fn failed(failure: Failure) -> ControlError {
+    refused(StatusCode::SERVICE_UNAVAILABLE, "unavailable", &failure.message)
 }

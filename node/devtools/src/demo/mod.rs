@@ -13,109 +13,109 @@ use crate::command_line::stop_signal::StopSignal;
 use crate::command_line::{Breakage, DemoArguments, Failure, Paint, Printer, client_runtime, ready_file};
 use crate::launcher::{DataDir, Mode, Plan, Runner};
 
-mod books;
-mod cast;
+pub(crate) mod cluster;
 mod control;
 mod day;
 mod live;
-pub(crate) mod nation;
 pub(crate) mod payout_account;
+mod reconcile;
+mod runner;
 mod secure;
-mod stage;
+mod subscribers;
 
-use nation::Nation;
-use stage::Stage;
+use cluster::DemoCluster;
+use runner::DayRunner;
 
 /// Runs `mpss demo`.
 pub(crate) fn run(arguments: &DemoArguments, printer: &mut Printer) -> Result<(), Failure> {
     if let Some(Breakage::Books) = arguments.breakage {
-        break_books()?;
+        break_ledger()?;
     }
-    let mut folder = DataDir::open(arguments.data_dir.as_deref(), "demo")?;
-    folder.start_logs(&arguments.log)?;
+    let mut dir = DataDir::open(arguments.data_dir.as_deref(), "demo")?;
+    dir.start_logs(&arguments.log)?;
     let runtime = client_runtime()?;
-    let ended = runtime.block_on(demo(arguments, folder.path(), printer));
+    let ended = runtime.block_on(demo(arguments, dir.path(), printer));
     runtime.shutdown_background();
-    ended.map_err(|failure| folder.keep_for(failure))
+    ended.map_err(|failure| dir.keep_on_failure(failure))
 }
 
 /// Makes the nodes of this process post only one side of clearing.
 #[cfg(feature = "mutants")]
-fn break_books() -> Result<(), Failure> {
-    mpss_domain::base::mutant::plant_everywhere(mpss_domain::base::mutant::Mutant::ClearingOneSide);
+fn break_ledger() -> Result<(), Failure> {
+    mpss_domain::base::mutant::enable_globally(mpss_domain::base::mutant::Mutant::ClearingOneSide);
     Ok(())
 }
 
 #[cfg(not(feature = "mutants"))]
-fn break_books() -> Result<(), Failure> {
+fn break_ledger() -> Result<(), Failure> {
     Err(Failure::usage("--break books: not available in this build; build it with --features mutants"))
 }
 
-async fn demo(arguments: &DemoArguments, folder: &std::path::Path, printer: &mut Printer) -> Result<(), Failure> {
+async fn demo(arguments: &DemoArguments, dir: &std::path::Path, printer: &mut Printer) -> Result<(), Failure> {
     let mut stop = StopSignal::listen()?;
-    let begun = Instant::now();
+    let started = Instant::now();
     let mode = if arguments.secure { Mode::Production } else { Mode::Development };
-    let plan = Plan::new(Runner::Threads, &nation::provinces(), 3).mode(mode).crowded();
+    let plan = Plan::new(Runner::Threads, &cluster::provinces(), 3).mode(mode).shared_machine();
     let plan = Plan { has_rails: true, has_portal: true, starts_at: arguments.starts_at, ..plan };
     let plan = arguments.set.iter().fold(plan, Plan::set);
-    let mut nation = tokio::select! {
+    let mut cluster = tokio::select! {
         biased;
-        nation = start(folder, plan, printer) => nation?,
+        cluster = start(dir, plan, printer) => cluster?,
         signal = stop.wait() => return Err(Failure::start(format!("{signal} before it was ready"))),
     };
     if let Some(file) = arguments.ready_file.as_ref().filter(|_| arguments.secure) {
-        Box::pin(secure::open(&nation, file, printer)).await?;
-        return serve(nation, stop, printer).await;
+        Box::pin(secure::open(&cluster, file, printer)).await?;
+        return serve(cluster, stop, printer).await;
     }
     // With corrupted ledgers the demo stays up only for a tester who drives it.
     let once = arguments.once || arguments.breakage.is_some() && arguments.ready_file.is_none();
     if !once {
         // The scripted day has its own SPs and uses no pages.
-        nation.admit_portal_sp().await?;
+        cluster.admit_portal_sp().await?;
     }
     if once || arguments.ready_file.is_some() {
-        introduce(&nation, printer, begun.elapsed());
+        print_instructions(&cluster, printer, started.elapsed());
     } else {
-        let provinces = nation::PROVINCES.len() - 1;
+        let provinces = cluster::PROVINCES.len() - 1;
         printer.heading(format!("MPSS: the national platform and {provinces} provinces, three nodes each"));
     }
     if let Some(path) = &arguments.ready_file {
-        ready_file::write(path, &nation.ready_file())?;
+        ready_file::write(path, &cluster.ready_file())?;
     }
     if once {
-        return play(nation, printer).await;
+        return run_day(cluster, printer).await;
     }
     if arguments.ready_file.is_none() {
-        let (nation, cast) = tokio::select! {
+        let (cluster, subscribers) = tokio::select! {
             biased;
-            played = quiet_day(nation, printer) => played?,
+            fault = quiet_day(cluster, printer) => fault?,
             signal = stop.wait() => return Err(Failure::start(format!("{signal} during the scripted day"))),
         };
-        return live::stay(nation, &cast, printer, &mut stop).await;
+        return live::stay(cluster, &subscribers, printer, &mut stop).await;
     }
-    invite(&nation, printer);
-    serve(nation, stop, printer).await
+    invite(&cluster, printer);
+    serve(cluster, stop, printer).await
 }
 
 /// Runs until a stop signal or a fatal error.
-async fn serve(nation: Nation, mut stop: StopSignal, printer: &mut Printer) -> Result<(), Failure> {
+async fn serve(cluster: DemoCluster, mut stop: StopSignal, printer: &mut Printer) -> Result<(), Failure> {
     let ended = tokio::select! {
         biased;
-        why = nation.wait_fatal() => Err(Failure::stopped(why)),
+        reason = cluster.wait_fatal() => Err(Failure::stopped(reason)),
         _ = stop.wait() => Ok(()),
     };
     printer.line("\nstopping");
-    nation.stop();
+    cluster.stop();
     ended
 }
 
-async fn start(folder: &std::path::Path, plan: Plan, printer: &Printer) -> Result<Nation, Failure> {
+async fn start(dir: &std::path::Path, plan: Plan, printer: &Printer) -> Result<DemoCluster, Failure> {
     let target = if printer.is_terminal() { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
     let nodes: u64 = plan.provinces.iter().map(|(_, replicas)| replicas).sum();
     let bar = ProgressBar::with_draw_target(Some(2 * nodes), target);
     let style = ProgressStyle::with_template("  {bar:32} {pos}/{len} {msg}").expect("a valid template");
     bar.set_style(style);
-    let started = Nation::start(folder, plan, |node, state| {
+    let started = DemoCluster::start(dir, plan, |node, state| {
         bar.inc(1);
         bar.set_message(format!("{} {state}", node.name()));
     })
@@ -128,21 +128,21 @@ fn guangdong() -> ProvinceId {
     ProvinceId::new(44).expect("a province of the demo")
 }
 
-fn introduce(nation: &Nation, printer: &mut Printer, took: Duration) {
+fn print_instructions(cluster: &DemoCluster, printer: &mut Printer, took: Duration) {
     printer.heading(format!(
         "MPSS: the national platform and {} provinces, three replicas each, ready in {} ms",
-        nation::PROVINCES.len() - 1,
+        cluster::PROVINCES.len() - 1,
         took.as_millis()
     ));
-    for province in nation::provinces() {
-        let urls = nation.urls(province).join("  ");
+    for province in cluster::provinces() {
+        let urls = cluster.urls(province).join("  ");
         printer.line(format!("  {} {province}  {urls}", crate::command_line::pad(province.name_zh(), 8)));
     }
-    for province in nation::provinces() {
-        let urls = nation::portals(nation, province).join("  ");
+    for province in cluster::provinces() {
+        let urls = cluster::portals(cluster, province).join("  ");
         printer.line(format!("  {} {province}  {urls}", crate::command_line::pad("门户", 8)));
     }
-    for (name, url) in nation.simulators() {
+    for (name, url) in cluster.simulators() {
         printer.line(format!(
             "  {}  {}  {url}",
             crate::command_line::pad("模拟器", 11),
@@ -151,77 +151,80 @@ fn introduce(nation: &Nation, printer: &mut Printer, took: Duration) {
     }
 }
 
-fn invite(nation: &Nation, printer: &mut Printer) {
+fn invite(cluster: &DemoCluster, printer: &mut Printer) {
     let guangdong = guangdong();
-    let Some(door) = nation.urls(guangdong).into_iter().next() else { return };
+    let Some(listener) = cluster.urls(guangdong).into_iter().next() else { return };
     let plan = mpss_routing::national_plan();
     let number = mpss_routing::subscribers_of(&plan, guangdong).at(1_000);
     let number = number.map_or_else(|| "18900000000".to_owned(), |number| number.to_string());
-    let sms = nation.sms_url();
+    let sms = cluster.sms_url();
     printer.heading("Try it");
-    printer.line(format!("  curl {door}/v1/number-plan/{number}"));
+    printer.line(format!("  curl {listener}/v1/number-plan/{number}"));
     printer.line(format!(
-        "  curl {door}/v1/accounts -H 'authorization: Bearer dev-channel' -H 'idempotency-key: first' \\\n    \
+        "  curl {listener}/v1/accounts -H 'authorization: Bearer dev-channel' -H 'idempotency-key: first' \\\n    \
          -H 'content-type: application/json' -d '{{\"msisdn\": \"{number}\", \"kind\": \"virtual\", \"payment_password\": \"{}\"}}'",
-        cast::PASSWORD
+        subscribers::PASSWORD
     ));
     printer.line(format!("  curl {sms}/simulator/sms/{number}"));
     printer.line(format!(
-        "  curl {sms}/simulator/sms/{number}/words -H 'content-type: application/json' -d '{{\"text\": \"YE\"}}'"
+        "  curl {sms}/simulator/sms/{number}/inbound -H 'content-type: application/json' -d '{{\"text\": \"YE\"}}'"
     ));
-    printer.line(format!("  curl {door}/v1/cluster -H 'authorization: Bearer dev-operator'"));
-    printer.line(format!("  {door}/operator in a browser, to sign in as any built-in staff user"));
-    printer.line(format!("  curl {door}/openapi.json"));
-    let urls = |province| nation.urls(province).iter().map(|url| format!(" --url {url}")).collect::<String>();
-    let all: Vec<_> = nation::provinces().into_iter().map(urls).collect();
+    printer.line(format!("  curl {listener}/v1/cluster -H 'authorization: Bearer dev-operator'"));
+    printer.line(format!("  {listener}/operator in a browser, to sign in as any built-in staff user"));
+    printer.line(format!("  curl {listener}/openapi.json"));
+    let urls = |province| cluster.urls(province).iter().map(|url| format!(" --url {url}")).collect::<String>();
+    let all: Vec<_> = cluster::provinces().into_iter().map(urls).collect();
     printer.line(format!("  mpss status{}", all.join(" \\\n   ")));
-    printer.line(format!("\ndata and logs in {}; Ctrl-C ends it", nation.dir().display()));
+    printer.line(format!("\ndata and logs in {}; Ctrl-C ends it", cluster.dir().display()));
 }
 
 /// Runs the scripted day without printing its steps, to give the live demo some data.
-async fn quiet_day(nation: Nation, printer: &mut Printer) -> Result<(Nation, cast::Cast), Failure> {
+async fn quiet_day(
+    cluster: DemoCluster,
+    printer: &mut Printer,
+) -> Result<(DemoCluster, subscribers::Subscribers), Failure> {
     printer.line("\nRunning a scripted day: accounts, products, purchases, refunds, a failover …");
     let mut quiet = Printer::to(Box::new(std::io::sink()));
-    let mut stage = Stage::new(nation, &mut quiet)?;
-    day::play(&mut stage).await?;
-    let (wrong, steps, cast) = (stage.wrong().to_vec(), stage.steps(), stage.cast.clone());
-    let nation = stage.into_nation();
+    let mut runner = DayRunner::new(cluster, &mut quiet)?;
+    day::run(&mut runner).await?;
+    let (violations, steps, subscribers) = (runner.violations().to_vec(), runner.steps(), runner.subscribers.clone());
+    let cluster = runner.into_cluster();
     printer.line(format!("{steps} steps done; `mpss demo --once` prints each of them and reconciles the books"));
-    for what in wrong {
-        printer.line(printer.paint(Paint::Bad, &format!("  ✗ {what}")));
+    for what in violations {
+        printer.line(printer.paint(Paint::Error, &format!("  ✗ {what}")));
     }
-    Ok((nation, cast))
+    Ok((cluster, subscribers))
 }
 
-async fn play(nation: Nation, printer: &mut Printer) -> Result<(), Failure> {
-    let begun = Instant::now();
-    let mut stage = Stage::new(nation, printer)?;
-    let fatal = stage.nation.wait_fatal();
-    let played = tokio::select! {
+async fn run_day(cluster: DemoCluster, printer: &mut Printer) -> Result<(), Failure> {
+    let started = Instant::now();
+    let mut runner = DayRunner::new(cluster, printer)?;
+    let fatal = runner.cluster.wait_fatal();
+    let fault = tokio::select! {
         biased;
-        why = fatal => Err(Failure::check(why)),
-        played = day::play(&mut stage) => played,
+        reason = fatal => Err(Failure::check(reason)),
+        fault = day::run(&mut runner) => fault,
     };
-    let mut found: Vec<_> = played.err().map(|failure| failure.what).into_iter().collect();
+    let mut found: Vec<_> = fault.err().map(|failure| failure.message).into_iter().collect();
     let is_played = found.is_empty();
-    found.extend(books::prove(&mut stage).await?);
-    if is_played && stage.nation.fatal().is_none() {
-        day::day_end::play(&mut stage).await?;
+    found.extend(reconcile::check(&mut runner).await?);
+    if is_played && runner.cluster.fatal().is_none() {
+        day::day_end::run(&mut runner).await?;
     }
-    let mut wrong = [stage.wrong(), &found].concat();
-    wrong.dedup();
-    let steps = stage.steps();
-    let printer = stage.printer();
+    let mut violations = [runner.violations(), &found].concat();
+    violations.dedup();
+    let steps = runner.steps();
+    let printer = runner.printer();
     printer.line("");
-    let verdict = if wrong.is_empty() {
-        let seconds = begun.elapsed().as_secs();
+    let result = if violations.is_empty() {
+        let seconds = started.elapsed().as_secs();
         let good = format!("{steps} steps in {seconds} s, all as expected; the books balance");
-        printer.line(printer.paint(Paint::Good, &good));
+        printer.line(printer.paint(Paint::Success, &good));
         Ok(())
     } else {
-        let list = wrong.iter().map(|what| format!("\n  {what}")).collect::<String>();
-        Err(Failure::check(format!("{} checks failed:{list}", wrong.len())))
+        let list = violations.iter().map(|what| format!("\n  {what}")).collect::<String>();
+        Err(Failure::check(format!("{} checks failed:{list}", violations.len())))
     };
-    stage.into_nation().stop();
-    verdict
+    runner.into_cluster().stop();
+    result
 }

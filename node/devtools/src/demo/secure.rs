@@ -4,21 +4,21 @@ use std::path::Path;
 
 use mpss_core::context::Context;
 use mpss_core::request_error::{RequestError, accepted};
-use mpss_core::staff::Staff;
+use mpss_core::staff::StaffAuth;
 use mpss_core::staff::built_in::{AGENT, CHANNEL, USERS, name as named};
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::settlement::PayoutAccount;
 use mpss_domain::accounting::terms::AccountingPolicy;
 use mpss_domain::command::SetPayoutAccount;
-use mpss_domain::command::{AdmitSp, MakeToken};
+use mpss_domain::command::{AdmitSp, CreateToken};
 use mpss_domain::sps::admission::SettlementAccount;
 use mpss_domain::staff::{Grant, Holder, Role};
-use mpss_domain::{Command, Money, Outcome, Verb};
+use mpss_domain::{Command, CommandEnvelope, Money, Outcome};
 use mpss_runtime::real::OsRandom;
 use mpss_secrets::staff_keys::{digest, draw, draw_token};
 use serde_json::{Value, json};
 
-use super::nation::{Nation, provinces};
+use super::cluster::{DemoCluster, provinces};
 use super::payout_account;
 use crate::command_line::{Failure, Printer, ready_file};
 use crate::launcher::Node;
@@ -27,16 +27,16 @@ use crate::launcher::Node;
 const SP_NAME: &str = "珠江商户";
 
 /// Creates the staff users, and writes their credentials and the listeners' URLs to the ready file.
-pub(super) async fn open(nation: &Nation, file: &Path, printer: &mut Printer) -> Result<(), Failure> {
-    let ca = nation.root_certificate();
-    let mut ready = json!({ "ca": ca, "simulators": nation.simulators() });
+pub(super) async fn open(cluster: &DemoCluster, file: &Path, printer: &mut Printer) -> Result<(), Failure> {
+    let ca = cluster.root_certificate();
+    let mut ready = json!({ "ca": ca, "simulators": cluster.simulators() });
     printer.heading("MPSS: the national platform and 3 provinces, all listeners as in production");
     for province in provinces() {
-        let (code, nodes) = (province.to_string(), nation.nodes_of(province));
+        let (code, nodes) = (province.to_string(), cluster.nodes_of(province));
         let urls = |scheme: &str, listener: fn(&Node) -> std::net::SocketAddr| {
             nodes.iter().map(|node| format!("{scheme}{}", listener(node))).collect::<Value>()
         };
-        let doors = json!({
+        let listeners = json!({
             "public": urls("https://", |node| node.public),
             "sp": urls("https://", |node| node.sp),
             "operator": urls("https://", |node| node.operator),
@@ -44,14 +44,14 @@ pub(super) async fn open(nation: &Nation, file: &Path, printer: &mut Printer) ->
             "peer": urls("https://", |node| node.peer),
             "raft": urls("", |node| node.raft),
         });
-        printer.line(format!("  {code}  {}/operator", doors["operator"][0].as_str().unwrap_or_default()));
+        printer.line(format!("  {code}  {}/operator", listeners["operator"][0].as_str().unwrap_or_default()));
         *if province.is_national() { &mut ready["national"] } else { &mut ready["provinces"][&code] } =
-            doors["public"].clone();
+            listeners["public"].clone();
         ready["portals"][&code] = urls("https://", |node| node.portal);
-        ready["doors"][&code] = doors;
+        ready["listeners"][&code] = listeners;
         let node = nodes[0].context().ok_or_else(|| Failure::start("a node was stopped before it was ready"))?;
-        let staffed = staff(&node, &nation.sp_url()).await;
-        (ready["people"][&code], ready["tokens"][&code]) = staffed
+        let staffed = staff(&node, &cluster.sp_url()).await;
+        (ready["users"][&code], ready["tokens"][&code]) = staffed
             .map_err(|error| Failure::start(format!("the staff users of {province} were not created: {error}")))?;
     }
     printer.line(format!("\nStaff users, their passwords and tokens are in {}.", file.display()));
@@ -60,26 +60,26 @@ pub(super) async fn open(nation: &Nation, file: &Path, printer: &mut Printer) ->
 }
 
 async fn staff(context: &Context, sps: &str) -> Result<(Value, Value), RequestError> {
-    let propose = async |verb| accepted(context.replica.propose(Command::internal(verb)).await?);
-    let sp = AdmitSp { name: SP_NAME.to_owned(), notice_url: format!("{sps}/sps/portal/notices") };
-    let Outcome::Sp(sp) = propose(Verb::AdmitSp(sp)).await?.outcome else { return Err(RequestError::Unknown) };
+    let propose = async |operation| accepted(context.replica.propose(CommandEnvelope::internal(operation)).await?);
+    let sp = AdmitSp { name: SP_NAME.to_owned(), webhook_url: format!("{sps}/sps/portal/webhooks") };
+    let Outcome::Sp(sp) = propose(Command::AdmitSp(sp)).await?.outcome else { return Err(RequestError::Unknown) };
     if let Some(safe) = context.pins.as_ref() {
         let number = payout_account::number_of(&sp.to_string());
         let account = SettlementAccount {
             bank: payout_account::BANK.to_owned(),
             last_four: number[number.len() - 4..].to_owned(),
-            number: safe.seal_bank_account(SP_NAME, &number, &OsRandom),
+            number: safe.encrypt_bank_account(SP_NAME, &number, &OsRandom),
         };
         let account = PayoutAccount { holder: SP_NAME.to_owned(), account };
-        propose(Verb::SetPayoutAccount(Box::new(SetPayoutAccount { counterparty: Counterparty::Sp(sp), account })))
+        propose(Command::SetPayoutAccount(Box::new(SetPayoutAccount { counterparty: Counterparty::Sp(sp), account })))
             .await?;
         let policy =
             AccountingPolicy { version: 1, custody_account: payout_account::custody_account(), ..Default::default() };
         if context.replica.read(|state| state.accounting_policy().version == 0) {
-            propose(Verb::SetAccountingPolicy(Box::new(policy))).await?;
+            propose(Command::SetAccountingPolicy(Box::new(policy))).await?;
         }
     }
-    let (mut people, mut tokens, staff) = (json!({}), json!({}), Staff::new(context.clone()));
+    let (mut users, mut tokens, staff) = (json!({}), json!({}), StaffAuth::new(context.clone()));
     for user in USERS.into_iter().filter(|user| user.role != Role::National || context.province.is_national()) {
         let [link, password, totp] = std::array::from_fn(|_| draw::<20>(&OsRandom));
         let (text, role) = (user.name, user.role);
@@ -87,19 +87,19 @@ async fn staff(context: &Context, sps: &str) -> Result<(Value, Value), RequestEr
         let grant = Grant { roles: vec![role], sp, msisdn: None, company_account: Some(format!("{text}@example.com")) };
         propose(user.add(context, grant, digest(&link), role == Role::Security)).await?;
         let codes = staff.enrol(name, &link, &password, &totp).await?;
-        people[text] = json!({
+        users[text] = json!({
             "password": password, "totp": totp, "recovery_codes": codes, "roles": [role.name()], "sp_id": sp.map(|sp| sp.to_string()),
         });
     }
     for (name, holder) in [
-        (CHANNEL.name, Holder::Channel { cash_a_day: CHANNEL.daily_cash }),
-        (AGENT.name, Holder::Channel { cash_a_day: Money::yuan(5_000) }),
+        (CHANNEL.name, Holder::Channel { daily_cash_limit: CHANNEL.daily_cash }),
+        (AGENT.name, Holder::Channel { daily_cash_limit: Money::yuan(5_000) }),
         ("nightly", Holder::Script { maker: named("shen"), roles: vec![Role::Auditor] }),
     ] {
         let token = draw_token(context.province, &OsRandom);
-        let made = MakeToken { name: named(name), digest: digest(&token), holder, from: Vec::new(), days: 30 };
-        propose(Verb::MakeToken(Box::new(made))).await?;
+        let made = CreateToken { name: named(name), digest: digest(&token), holder, from: Vec::new(), days: 30 };
+        propose(Command::CreateToken(Box::new(made))).await?;
         tokens[name] = token.into();
     }
-    Ok((people, tokens))
+    Ok((users, tokens))
 }

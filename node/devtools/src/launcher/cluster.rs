@@ -20,8 +20,8 @@ use super::clocks::Clocks;
 use super::config::{self, Layout, Routes, Secret, Simulator};
 use super::credentials::{self, ProductionLink};
 use super::node::Node;
-use super::patience::Pause;
 use super::plan::{Mode, Plan, Runner};
+use super::poll::Backoff;
 use super::simulators::Simulators;
 use super::threads::{Fatal, NodeThreads, Threads};
 
@@ -78,7 +78,7 @@ impl Cluster {
         let nodes = Arc::new(Mutex::new(list.clone()));
         let is_production = plan.mode == Mode::Production;
         let http = || if is_production { tls_client(dir, &list[0]) } else { Ok(client_builder()) };
-        let clock: Arc<dyn Clock> = clocks.outside.clone();
+        let clock: Arc<dyn Clock> = clocks.external.clone();
         let simulators = Simulators::start(&plan, &layout, &list, &clock, http()?)?;
         let mut link = sockets_of(http()?.connect_timeout(CONNECT_TIMEOUT), Box::new(|_| {}));
         if is_production {
@@ -126,7 +126,7 @@ impl Cluster {
     /// Fails if a node on threads cannot open its listeners or its data.
     pub async fn start_node(&self, node: &Node) -> Result<(), Failure> {
         match self.plan.runner {
-            _ if node.runs() => {}
+            _ if node.is_running() => {}
             Runner::Processes(_) => node.process.start(),
             Runner::Threads => {
                 let clock = self.clocks.of(node.province_id());
@@ -163,9 +163,9 @@ impl Cluster {
     }
 
     async fn wait_for_success(&self, node: &Node, client: &Client, url: &str, path: &str) -> Result<(), Failure> {
-        let (deadline, mut backoff) = (Instant::now() + READY_TIMEOUT, Pause::default());
+        let (deadline, mut backoff) = (Instant::now() + READY_TIMEOUT, Backoff::default());
         loop {
-            let why = match client.probe(url, path, PROBE_TIMEOUT).await {
+            let reason = match client.probe(url, path, PROBE_TIMEOUT).await {
                 Ok(response) if response.is_success() => return Ok(()),
                 Ok(response) => response.to_string(),
                 Err(error) => error.to_string(),
@@ -173,9 +173,9 @@ impl Cluster {
             if let Some(fatal) = self.fatal() {
                 return Err(Failure::start(fatal));
             }
-            if !node.runs() || Instant::now() > deadline {
+            if !node.is_running() || Instant::now() > deadline {
                 let log = node.process.pid().map(|_| node.process.log_tail()).unwrap_or_default();
-                return Err(Failure::start(format!("node {} is not ready: {path}: {why}\n{log}", node.name())));
+                return Err(Failure::start(format!("node {} is not ready: {path}: {reason}\n{log}", node.name())));
             }
             backoff.wait().await;
         }
@@ -200,7 +200,7 @@ impl Cluster {
 
     /// Returns `true` if `node` runs and reports that it is the leader.
     pub async fn is_leader(&self, node: &Node) -> bool {
-        node.runs() && self.probe(node, "/v1/cluster").await.is_ok_and(|status| status["leader"] == node.number)
+        node.is_running() && self.probe(node, "/v1/cluster").await.is_ok_and(|status| status["leader"] == node.number)
     }
 
     /// Reads one node's own view of `path`, in one attempt.
@@ -340,7 +340,7 @@ impl Cluster {
         let mut fatal = self.fatal.subscribe();
         async move {
             match fatal.wait_for(Option::is_some).await {
-                Ok(why) => why.clone().unwrap_or_default(),
+                Ok(reason) => reason.clone().unwrap_or_default(),
                 Err(_) => std::future::pending().await,
             }
         }
@@ -349,7 +349,7 @@ impl Cluster {
 
 /// Returns an HTTP client that trusts the root certificate in `dir` and resolves every name to the host of `node`.
 fn tls_client(dir: &Path, node: &Node) -> Result<reqwest::ClientBuilder, Failure> {
-    let root = mpss_tls::folder::read(&config::root_certificate(dir), |text| Ok(text.to_owned()))?;
+    let root = mpss_tls::directory::read(&config::root_certificate(dir), |text| Ok(text.to_owned()))?;
     let (builder, _) = mpss_tls::client_of(&node.url(), node.province_id(), &root, None)?;
     // Idle connections are dropped before a node closes them, which could lose a request.
     Ok(builder.http1_only().tcp_nodelay(true).pool_idle_timeout(Duration::from_secs(3)))
@@ -394,11 +394,11 @@ mod tests {
         for mode in [Mode::Production, Mode::Development, Mode::Plaintext] {
             let dir = tempfile::tempdir().expect("a directory");
             let plan = Plan { has_smpp: mode == Mode::Production, ..plan() }.mode(mode);
-            let plan = plan.crowded().set("replication.heartbeat_ms=90");
+            let plan = plan.shared_machine().set("replication.heartbeat_ms=90");
             for node in Cluster::create(dir.path(), plan).expect("a cluster").nodes() {
                 let settings = Settings::load(Some(&node.config), []).unwrap_or_else(|error| panic!("{error}"));
                 assert_eq!((settings.node.number, settings.listen.raft), (node.number, node.raft));
-                assert_eq!((settings.founders.len(), settings.provinces.len()), (3, 2));
+                assert_eq!((settings.initial_members.len(), settings.provinces.len()), (3, 2));
                 assert_eq!(settings.replication.heartbeat_ms, 90, "the last line of a key wins");
                 assert_eq!(settings.auth.is_development(), mode != Mode::Production);
                 assert_eq!(settings.tls.dir().is_some(), mode != Mode::Plaintext);

@@ -10,7 +10,7 @@ use mpss_domain::ProvinceId;
 use mpss_node::command_line::Failure;
 use mpss_node::command_line::secret_files::{pepper, write_private};
 use mpss_secrets::staff_keys::digest;
-use mpss_tls::folder::{Folder, write};
+use mpss_tls::directory::{TlsDir, write};
 use mpss_tls::{CA_DAYS, ProvinceKey, Request, Root, TlsError};
 use serde::{Deserialize, Serialize};
 
@@ -75,11 +75,11 @@ impl Layout {
     /// Loads the layout in `dir` or creates one, and assigns ports to the nodes of `plan` that have none.
     pub(super) fn open(dir: &Path, plan: &Plan) -> Result<Self, Failure> {
         let path = dir.join(LAYOUT_FILE);
-        let failed = |why: String| Failure::start(format!("{}: {why}", path.display()));
+        let failed = |reason: String| Failure::start(format!("{}: {reason}", path.display()));
         let mut layout: Self = match std::fs::read_to_string(&path) {
             Ok(text) => serde_json::from_str(&text).map_err(|error| failed(error.to_string()))?,
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
-                Self { seed: pepper(), simulators: ports::free_in_a_row(PORTS), nodes: BTreeMap::new() }
+                Self { seed: pepper(), simulators: ports::free_range(PORTS), nodes: BTreeMap::new() }
             }
             Err(error) => return Err(failed(error.to_string())),
         };
@@ -95,7 +95,7 @@ impl Layout {
 
     /// Returns the first port of a node; a newly reserved one if the node is unknown.
     pub(super) fn node(&self, province: ProvinceId, number: u64) -> SocketAddr {
-        self.nodes.get(&format!("{province}-{number}")).copied().unwrap_or_else(|| ports::free_in_a_row(PORTS))
+        self.nodes.get(&format!("{province}-{number}")).copied().unwrap_or_else(|| ports::free_range(PORTS))
     }
 
     pub(super) fn simulator(&self, simulator: Simulator) -> SocketAddr {
@@ -118,15 +118,15 @@ impl Layout {
         nodes: &[Arc<Node>],
         routes: Routes<'_>,
     ) -> Result<(), Failure> {
-        let mut values = self.text_settings(plan, dir, node);
+        let mut values = self.sms_settings(plan, dir, node);
         let scheme = if plan.mode == Mode::Plaintext { "http" } else { "https" };
         let mut peer_urls = BTreeMap::<&str, Vec<String>>::new();
         let mut lines = vec![format!("node.number = {}", node.number)];
         for other in nodes {
             let Addresses { public, peer, raft } = routes(node, other);
             if other.province == node.province {
-                lines.push(format!("founders.{}.raft_address = \"{raft}\"", other.number));
-                lines.push(format!("founders.{}.public_url = \"http://{public}\"", other.number));
+                lines.push(format!("initial_members.{}.raft_address = \"{raft}\"", other.number));
+                lines.push(format!("initial_members.{}.public_url = \"http://{public}\"", other.number));
             } else {
                 peer_urls.entry(&other.province).or_default().push(format!("{scheme}://{peer}"));
             }
@@ -143,7 +143,7 @@ impl Layout {
     }
 
     /// Returns the settings of `node` whose values are strings.
-    fn text_settings(&self, plan: &Plan, dir: &Path, node: &Node) -> Vec<(&'static str, String)> {
+    fn sms_settings(&self, plan: &Plan, dir: &Path, node: &Node) -> Vec<(&'static str, String)> {
         let province = &node.province;
         let shared = |secret| hex::encode(self.secret(secret));
         let own = |key: &'static str| (key, hex::encode(self.derive(&format!("{key} {province}"))));
@@ -158,9 +158,9 @@ impl Layout {
             ("listen.operator", node.operator.to_string()),
             ("listen.metrics", node.metrics.to_string()),
             ("password.peppers.1", shared(Secret::Pepper(node.province_id()))),
-            ("outbox.sms_door_key", shared(Secret::Sms)),
+            ("outbox.sms_inbound_key", shared(Secret::Sms)),
         ];
-        values.extend(["accounting.sign_key", "seal.keys.1", "tickets.key", "vault.key"].map(own));
+        values.extend(["accounting.sign_key", "password_encryption.keys.1", "tickets.key", "vault.key"].map(own));
         if plan.mode != Mode::Plaintext {
             values.push(("tls.dir", tls_dir(dir).display().to_string()));
         }
@@ -184,10 +184,10 @@ impl Layout {
                 ("rails.bank_institution", format!("4802{province}00")),
                 ("rails.bank_terminal", format!("DEMO{province}01")),
                 ("rails.bank_merchant", format!("898{province}0148140001")),
-                ("rails.bank_door_key", shared(Secret::Bank)),
+                ("rails.bank_inbound_key", shared(Secret::Bank)),
                 ("recharge.url", url(Simulator::Recharge, "")),
-                ("upp.door_key", shared(Secret::Upp)),
-                ("upp.notice_url", url(Simulator::Upp, "/upp/v1/notices")),
+                ("upp.inbound_key", shared(Secret::Upp)),
+                ("upp.webhook_url", url(Simulator::Upp, "/upp/v1/webhooks")),
                 ("upp.account_url", url(Simulator::Upp, "")),
             ]);
         }
@@ -209,10 +209,10 @@ pub(super) fn issue_certificates(dir: &Path, plan: &Plan) -> Result<(), TlsError
     let now = jiff::Timestamp::now().as_second();
     let root = Root::generate("Demo", now)?;
     for (province, _) in &plan.provinces {
-        let (key, files) = (ProvinceKey::generate(*province)?, Folder::new(&tls_dir(dir), *province));
+        let (key, files) = (ProvinceKey::generate(*province)?, TlsDir::new(&tls_dir(dir), *province));
         write(&files.key, &key.to_pem())?;
         let chain = root.sign(&Request::from_pem(&key.request()?)?, now, CA_DAYS)?;
-        write(&files.answer, &chain.to_pem())?;
+        write(&files.chain, &chain.to_pem())?;
         write(&root_certificate(dir), &chain.root.to_pem())?;
     }
     Ok(())

@@ -11,8 +11,8 @@ use std::time::Duration;
 use mpss_api::development::authorization;
 use mpss_core::context::Context;
 use mpss_core::staff::built_in::{self, AGENT, CHANNEL, Channel, USERS};
-use mpss_core::staff::{Session, SessionOf};
-use mpss_domain::{Command, ProvinceId};
+use mpss_core::staff::{Session, SessionHolder};
+use mpss_domain::{CommandEnvelope, ProvinceId};
 use mpss_routing::http::{NoReply, NodeLink};
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::BoxFuture;
@@ -34,7 +34,8 @@ pub(crate) async fn provision(context: Context) {
             match context.replica.read_linearizable(|state| state.token_with(&token).is_some()).await {
                 Ok(true) => break,
                 // The next read shows whether the command was applied.
-                Ok(false) if context.replica.propose(Command::internal(channel.create(token))).await.is_ok() => {}
+                Ok(false)
+                    if context.replica.propose(CommandEnvelope::internal(channel.create(token))).await.is_ok() => {}
                 _ => tokio::time::sleep(BACKOFF).await,
             }
         }
@@ -53,7 +54,7 @@ pub(super) fn credential(province: ProvinceId, pepper: &[u8], token: &str) -> Op
     }
     let user = USERS.into_iter().find(|user| user.token == token)?;
     // The highest log index counts as later than the user's last sign-out.
-    let holder = SessionOf::Person(user.name.to_owned(), u64::MAX);
+    let holder = SessionHolder::User(user.name.to_owned(), u64::MAX);
     let session = Session::new(holder, jiff::Timestamp::now().as_millisecond().cast_unsigned());
     Some(session.encrypt(province, &StaffKeys::new(&[(1, pepper.to_vec().into())]), &OsRandom))
 }
@@ -90,7 +91,7 @@ impl ProductionLink {
 }
 
 impl NodeLink for ProductionLink {
-    fn ask<'a>(
+    fn send<'a>(
         &'a self,
         url: &'a str,
         call: &'a PeerCall,
@@ -98,7 +99,7 @@ impl NodeLink for ProductionLink {
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
         let mut call = call.clone();
         let url = self.route(url, &mut call);
-        Box::pin(async move { self.sockets.ask(&url, &call, timeout).await })
+        Box::pin(async move { self.sockets.send(&url, &call, timeout).await })
     }
 }
 

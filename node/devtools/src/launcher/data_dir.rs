@@ -36,9 +36,12 @@ impl DataDir {
     }
 
     /// Keeps the directory, whose logs explain `failure`, and adds its path to the message.
-    pub(crate) fn keep_for(&mut self, failure: Failure) -> Failure {
+    pub(crate) fn keep_on_failure(&mut self, failure: Failure) -> Failure {
         self.is_temporary = false;
-        Failure { what: format!("{}\nlogs and data are kept in {}", failure.what, self.path.display()), ..failure }
+        Failure {
+            message: format!("{}\nlogs and data are kept in {}", failure.message, self.path.display()),
+            ..failure
+        }
     }
 }
 

@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 
 use mpss_api_types::yuan;
 use mpss_domain::ProvinceId;
-use mpss_node::command_line::Books;
+use mpss_node::command_line::TrialBalance;
 
 use super::cluster::Cluster;
-use super::patience::Pause;
+use super::poll::Backoff;
 
 /// The trial balances of a cluster, and one message for each violation.
 ///
@@ -16,7 +16,7 @@ use super::patience::Pause;
 #[derive(Debug, Default)]
 pub struct Ledgers {
     /// The newest trial balance of each province that responded.
-    pub books: BTreeMap<ProvinceId, Books>,
+    pub trial_balances: BTreeMap<ProvinceId, TrialBalance>,
     /// Number of replicas that responded.
     pub replicas: usize,
     /// Trial balances whose debits and credits, or whose accounts and totals, differ.
@@ -33,21 +33,21 @@ impl Ledgers {
     /// Reads every running replica once.
     pub async fn read(cluster: &Cluster) -> Self {
         let (mut nodes, mut reads) = (cluster.nodes(), Vec::new());
-        nodes.retain(|node| node.runs());
+        nodes.retain(|node| node.is_running());
         for node in &nodes {
             reads.push(cluster.probe(node, "/v1/trial-balance"));
         }
         let bodies = futures::future::join_all(reads).await;
         let replicas = nodes.iter().zip(bodies).map(|(node, body)| {
-            let books = body.and_then(|body| Books::read(&body).ok_or_else(|| body.to_string()));
-            (node.province_id(), node.number, books)
+            let trial_balance = body.and_then(|body| TrialBalance::read(&body).ok_or_else(|| body.to_string()));
+            (node.province_id(), node.number, trial_balance)
         });
         Self::check(&cluster.province_ids(), replicas)
     }
 
     /// Reads until there is no violation, there is one that cannot be transient, or `timeout` has passed.
     pub async fn settled(cluster: &Cluster, timeout: Duration) -> Self {
-        let (deadline, mut backoff) = (Instant::now() + timeout, Pause::default());
+        let (deadline, mut backoff) = (Instant::now() + timeout, Backoff::default());
         loop {
             let ledgers = Self::read(cluster).await;
             let is_final = ledgers.violations().is_empty() || !ledgers.permanent_violations().is_empty();
@@ -72,47 +72,57 @@ impl Ledgers {
 
     fn check(
         provinces: &[ProvinceId],
-        replicas: impl IntoIterator<Item = (ProvinceId, u64, Result<Books, String>)>,
+        replicas: impl IntoIterator<Item = (ProvinceId, u64, Result<TrialBalance, String>)>,
     ) -> Self {
         let mut ledgers = Self::default();
-        let mut by_index = BTreeMap::<ProvinceId, BTreeMap<u64, Books>>::new();
-        for (province, number, books) in replicas {
+        let mut by_index = BTreeMap::<ProvinceId, BTreeMap<u64, TrialBalance>>::new();
+        for (province, number, trial_balance) in replicas {
             let replica = format!("{}: replica {province}-{number}", title(province));
-            match books {
-                Ok(books) => {
+            match trial_balance {
+                Ok(trial_balance) => {
                     ledgers.replicas += 1;
-                    ledgers.unbalanced.extend(books.unbalanced(province));
-                    let first = by_index.entry(province).or_default().entry(books.index).or_insert(books.clone());
-                    if first.digest != books.digest {
-                        ledgers.diverged.push(format!("{replica} has another digest at log position {}", books.index));
+                    ledgers.unbalanced.extend(trial_balance.unbalanced(province));
+                    let first = by_index
+                        .entry(province)
+                        .or_default()
+                        .entry(trial_balance.index)
+                        .or_insert(trial_balance.clone());
+                    if first.digest != trial_balance.digest {
+                        ledgers
+                            .diverged
+                            .push(format!("{replica} has another digest at log position {}", trial_balance.index));
                     }
                 }
-                Err(why) => ledgers.lagging.push(format!("{replica} does not return its trial balance: {why}")),
+                Err(reason) => ledgers.lagging.push(format!("{replica} does not return its trial balance: {reason}")),
             }
         }
         ledgers.unbalanced.dedup();
         for province in provinces {
-            let mut seen = by_index.remove(province).unwrap_or_default();
-            if seen.len() != 1 {
-                ledgers.lagging.push(format!("{}: replicas are at log positions {:?}", title(*province), seen.keys()));
+            let mut exchanges = by_index.remove(province).unwrap_or_default();
+            if exchanges.len() != 1 {
+                ledgers.lagging.push(format!(
+                    "{}: replicas are at log positions {:?}",
+                    title(*province),
+                    exchanges.keys()
+                ));
             }
-            ledgers.books.extend(seen.pop_last().map(|(_, books)| (*province, books)));
+            ledgers.trial_balances.extend(exchanges.pop_last().map(|(_, trial_balance)| (*province, trial_balance)));
         }
-        ledgers.clearing = clearing_violations(provinces, &ledgers.books);
+        ledgers.clearing = clearing_violations(provinces, &ledgers.trial_balances);
         ledgers
     }
 }
 
-fn clearing_violations(provinces: &[ProvinceId], books: &BTreeMap<ProvinceId, Books>) -> Vec<String> {
+fn clearing_violations(provinces: &[ProvinceId], trial_balance: &BTreeMap<ProvinceId, TrialBalance>) -> Vec<String> {
     let mut violations = Vec::new();
-    for (a, of_a) in books {
-        for account in of_a.lines.keys() {
+    for (a, of_a) in trial_balance {
+        for account in of_a.accounts.keys() {
             let other = account.strip_prefix("due_to:").or_else(|| account.strip_prefix("due_from:"));
             if other.is_some_and(|other| other != "upp" && provinces.iter().all(|code| code.to_string() != other)) {
                 violations.push(format!("{}: {account} names a province that is not in this cluster", title(*a)));
             }
         }
-        for (b, of_b) in books.iter().filter(|(b, _)| *b > a) {
+        for (b, of_b) in trial_balance.iter().filter(|(b, _)| *b > a) {
             let (ours, theirs) = (of_a.claims_on(*b), of_b.claims_on(*a));
             if ours + theirs != 0 {
                 let (pair, ours, theirs) = (format!("{} and {}", title(*a), title(*b)), yuan(ours), yuan(theirs));
@@ -136,47 +146,47 @@ mod tests {
     use super::*;
 
     /// Returns balanced books in which `account` has a debit balance of `fen`.
-    fn books(account: &str, fen: i128) -> Books {
+    fn trial_balances(account: &str, fen: i128) -> TrialBalance {
         let (debit, credit) = (fen.max(0), (-fen).max(0));
-        let lines = BTreeMap::from([(account.to_owned(), (debit, credit)), ("wallets".to_owned(), (credit, debit))]);
-        Books { lines, debits: fen.abs(), credits: fen.abs(), index: 7, digest: "ab".to_owned() }
+        let accounts = BTreeMap::from([(account.to_owned(), (debit, credit)), ("wallets".to_owned(), (credit, debit))]);
+        TrialBalance { accounts, debits: fen.abs(), credits: fen.abs(), index: 7, digest: "ab".to_owned() }
     }
 
     /// Checks one replica of Beijing, which owes Guangdong 80 yuan, with these replicas of Guangdong.
-    fn check(guangdong: impl IntoIterator<Item = Result<Books, String>>) -> Ledgers {
+    fn check(guangdong: impl IntoIterator<Item = Result<TrialBalance, String>>) -> Ledgers {
         let [a, b] = [11, 44].map(|code| ProvinceId::new(code).expect("a province"));
-        let replicas = guangdong.into_iter().zip(1..).map(|(books, number)| (b, number, books));
-        Ledgers::check(&[a, b], replicas.chain([(a, 1, Ok(books("due_to:44", -8_000)))]))
+        let replicas = guangdong.into_iter().zip(1..).map(|(trial_balance, number)| (b, number, trial_balance));
+        Ledgers::check(&[a, b], replicas.chain([(a, 1, Ok(trial_balances("due_to:44", -8_000)))]))
     }
 
-    fn matching() -> Books {
-        books("due_from:11", 8_000)
+    fn matching() -> TrialBalance {
+        trial_balances("due_from:11", 8_000)
     }
 
     #[test]
     fn consistent_replicas_have_no_violation() {
         let ledgers = check([Ok(matching()), Ok(matching())]);
-        assert_eq!((ledgers.violations(), ledgers.replicas, ledgers.books.len()), (Vec::new(), 3, 2));
+        assert_eq!((ledgers.violations(), ledgers.replicas, ledgers.trial_balances.len()), (Vec::new(), 3, 2));
     }
 
     #[test]
     fn wrong_totals_are_reported() {
-        let unbalanced = check([Ok(Books { debits: 8_001, ..matching() })]).unbalanced;
+        let unbalanced = check([Ok(TrialBalance { debits: 8_001, ..matching() })]).unbalanced;
         assert!(unbalanced.len() == 2 && unbalanced[0].contains("广东 44: debits 80.01"), "{unbalanced:?}");
-        assert_eq!(check([Ok(Books { debits: 1, credits: 1, ..matching() })]).unbalanced.len(), 1);
+        assert_eq!(check([Ok(TrialBalance { debits: 1, credits: 1, ..matching() })]).unbalanced.len(), 1);
     }
 
     #[test]
     fn clearing_that_does_not_net_to_zero_is_reported() {
         for (account, fen, count) in [("due_from:11", 7_999, 1), ("agent_cash", 8_000, 1), ("due_from:51", 8_000, 2)] {
-            let clearing = check([Ok(books(account, fen))]).clearing;
+            let clearing = check([Ok(trial_balances(account, fen))]).clearing;
             assert!(clearing.len() == count && clearing[0].contains("北京 11 and 广东 44"), "{clearing:?}");
         }
     }
 
     #[test]
     fn different_digest_is_divergence_only_at_the_same_index() {
-        let other = |index| Ok(Books { index, digest: "cd".to_owned(), ..matching() });
+        let other = |index| Ok(TrialBalance { index, digest: "cd".to_owned(), ..matching() });
         let counts = |ledgers: Ledgers| (ledgers.diverged.len(), ledgers.lagging.len());
         assert_eq!(counts(check([Ok(matching()), other(7)])), (1, 0));
         assert_eq!(counts(check([Ok(matching()), other(8)])), (0, 1));
@@ -186,7 +196,7 @@ mod tests {
 
     #[test]
     fn malformed_trial_balance_is_rejected() {
-        assert!(Books::read(&json!({ "accounts": [], "debits": "1" })).is_none());
-        assert!(Books::read(&json!({ "code": "unavailable" })).is_none());
+        assert!(TrialBalance::read(&json!({ "accounts": [], "debits": "1" })).is_none());
+        assert!(TrialBalance::read(&json!({ "code": "unavailable" })).is_none());
     }
 }

@@ -118,8 +118,8 @@ impl Node {
 
     /// Returns `true` while it runs.
     #[must_use]
-    pub fn runs(&self) -> bool {
-        self.threads.lock().is_some() || self.process.runs()
+    pub fn is_running(&self) -> bool {
+        self.threads.lock().is_some() || self.process.is_running()
     }
 
     /// Stops it as a crash would, if it runs.

@@ -85,7 +85,7 @@ impl Plan {
 
     /// Adapts the settings to many nodes on one machine: longer election timeouts, and less preallocated disk space.
     #[must_use]
-    pub fn crowded(self) -> Self {
+    pub fn shared_machine(self) -> Self {
         self.set("replication.heartbeat_ms = 100")
             .set("replication.election_min_ms = 400")
             .set("replication.election_max_ms = 800")

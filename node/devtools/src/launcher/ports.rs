@@ -20,7 +20,7 @@ const PORTS: Range<u16> = 160 * BLOCK..512 * BLOCK;
 /// Panics if all ports are taken.
 #[must_use]
 pub fn free() -> SocketAddr {
-    free_in_a_row(1)
+    free_range(1)
 }
 
 /// Reserves `count` consecutive ports, at most 63, for the lifetime of this process and returns the first address.
@@ -28,7 +28,7 @@ pub fn free() -> SocketAddr {
 /// # Panics
 /// Panics if all ports are taken.
 #[must_use]
-pub fn free_in_a_row(count: u16) -> SocketAddr {
+pub fn free_range(count: u16) -> SocketAddr {
     static UNUSED: Mutex<Range<u16>> = Mutex::new(0..0);
     let mut unused = UNUSED.lock();
     loop {

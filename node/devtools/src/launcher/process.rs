@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, waitid};
 
-use super::{patience, reaper};
+use super::{poll, reaper};
 
 /// Environment variable from which a build with the `mutants` feature reads the offset of business time, in ms.
 pub(crate) const CLOCK_OFFSET_VARIABLE: &str = "MPSS_TEST_CLOCK_OFFSET_MS";
@@ -20,7 +20,7 @@ const LOG_LINES_SHOWN: usize = 40;
 #[derive(Debug)]
 pub struct Process {
     name: String,
-    program: PathBuf,
+    binary: PathBuf,
     arguments: Vec<String>,
     environment: Vec<(String, String)>,
     log: PathBuf,
@@ -30,10 +30,10 @@ pub struct Process {
 impl Process {
     /// Creates a process that is not started yet and whose output goes to `log`.
     #[must_use]
-    pub fn new(name: &str, program: &Path, arguments: &[&str], log: &Path) -> Self {
+    pub fn new(name: &str, binary: &Path, arguments: &[&str], log: &Path) -> Self {
         Self {
             name: name.into(),
-            program: program.into(),
+            binary: binary.into(),
             arguments: arguments.iter().map(|argument| (*argument).to_owned()).collect(),
             environment: vec![("RUST_BACKTRACE".into(), "1".into())],
             log: log.into(),
@@ -62,16 +62,16 @@ impl Process {
         let mut child = self.lock();
         assert!(child.is_none(), "{} is already running", self.name);
         let log = self.open_log();
-        let program = &self.program;
-        let started = Command::new(program)
+        let binary = &self.binary;
+        let started = Command::new(binary)
             .args(&self.arguments)
             .envs(self.environment.iter().map(|(name, value)| (name, value)))
             .stdin(Stdio::null())
             .stdout(log.try_clone().expect("a second handle of the log"))
             .stderr(log)
             .spawn()
-            .unwrap_or_else(|error| panic!("{} cannot be started from {}: {error}", self.name, program.display()));
-        reaper::born(started.id());
+            .unwrap_or_else(|error| panic!("{} cannot be started from {}: {error}", self.name, binary.display()));
+        reaper::register(started.id());
         *child = Some(started);
     }
 
@@ -83,7 +83,7 @@ impl Process {
         let mut child = self.lock().take().unwrap_or_else(|| panic!("{} is not running", self.name));
         child.kill().expect("a child can be killed");
         child.wait().expect("the child exits");
-        reaper::dead(child.id());
+        reaper::unregister(child.id());
     }
 
     /// Sends SIGTERM.
@@ -92,7 +92,7 @@ impl Process {
     }
 
     /// Sends SIGSTOP and waits until the process has stopped or exited. Its connections stay open.
-    pub fn freeze(&self) {
+    pub fn suspend(&self) {
         self.signal(Signal::STOP);
         // The other threads keep serving requests until the thread that received the signal is scheduled.
         if let Some(child) = self.lock().as_ref() {
@@ -103,13 +103,13 @@ impl Process {
     }
 
     /// Sends SIGCONT.
-    pub fn thaw(&self) {
+    pub fn resume(&self) {
         self.signal(Signal::CONT);
     }
 
     /// Returns `true` while it is running.
     #[must_use]
-    pub fn runs(&self) -> bool {
+    pub fn is_running(&self) -> bool {
         let mut child = self.lock();
         child.as_mut().is_some_and(|child| child.try_wait().is_ok_and(|ended| ended.is_none()))
     }
@@ -123,16 +123,16 @@ impl Process {
     /// Waits until the process exits by itself.
     ///
     /// # Panics
-    /// Panics if `bound` elapses first.
-    pub async fn ended(&self, bound: Duration) -> ExitStatus {
-        let status = patience::until(&format!("{} exits", self.name), bound, async || {
+    /// Panics if `limit` elapses first.
+    pub async fn wait_for_exit(&self, limit: Duration) -> ExitStatus {
+        let status = poll::until(&format!("{} exits", self.name), limit, async || {
             let mut child = self.lock();
             let running = child.as_mut().ok_or("it was not started")?;
             running.try_wait().map_err(|_| "it cannot be waited for")?.ok_or("it is still running")
         })
         .await;
         if let Some(child) = self.lock().take() {
-            reaper::dead(child.id());
+            reaper::unregister(child.id());
         }
         status
     }

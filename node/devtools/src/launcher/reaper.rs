@@ -30,7 +30,7 @@ printf %s "$mounts" | while read -r mount; do umount -l "$mount" 2>/dev/null; do
 
 struct Reaper {
     _shell: Child,
-    orders: ChildStdin,
+    commands: ChildStdin,
 }
 
 static REAPER: LazyLock<Mutex<Reaper>> = LazyLock::new(|| {
@@ -41,34 +41,34 @@ static REAPER: LazyLock<Mutex<Reaper>> = LazyLock::new(|| {
         .stderr(Stdio::null())
         .spawn()
         .expect("sh starts");
-    let orders = shell.stdin.take().expect("piped above");
-    Mutex::new(Reaper { _shell: shell, orders })
+    let commands = shell.stdin.take().expect("piped above");
+    Mutex::new(Reaper { _shell: shell, commands })
 });
 
-fn tell(order: &str) {
+fn send(order: &str) {
     let mut reaper = REAPER.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
     // The write fails only if the shell was killed, and then this process is being killed too.
-    let _ = reaper.orders.write_all(order.as_bytes());
+    let _ = reaper.commands.write_all(order.as_bytes());
 }
 
 /// Registers a process to be killed when this one exits.
-pub fn born(pid: u32) {
-    tell(&format!("born {pid}\n"));
+pub fn register(pid: u32) {
+    send(&format!("born {pid}\n"));
 }
 
 /// Unregisters a process that has been reaped, whose id may be reused.
-pub fn dead(pid: u32) {
-    tell(&format!("dead {pid}\n"));
+pub fn unregister(pid: u32) {
+    send(&format!("dead {pid}\n"));
 }
 
 /// Registers a file system to be unmounted when this process exits. It may be unmounted earlier.
-pub fn mount(path: &Path) {
-    tell(&format!("mount {}\n", path.display()));
+pub fn unmount_on_exit(path: &Path) {
+    send(&format!("mount {}\n", path.display()));
 }
 
 /// Registers a directory to be removed when this process exits.
-pub fn folder(path: &Path) {
-    tell(&format!("folder {}\n", path.display()));
+pub fn remove_on_exit(path: &Path) {
+    send(&format!("folder {}\n", path.display()));
 }
 
 #[cfg(test)]
@@ -83,26 +83,26 @@ mod tests {
     fn only_registered_processes_are_killed() {
         let sleeper = || Command::new("sleep").arg("60").spawn().expect("sleep starts");
         let (mut left, mut told_dead, mut also_left) = (sleeper(), sleeper(), sleeper());
-        let folder = tempfile::tempdir().expect("a directory").keep();
+        let dir = tempfile::tempdir().expect("a directory").keep();
         let mut shell = Command::new("sh").args(["-c", SCRIPT]).stdin(Stdio::piped()).spawn().expect("sh starts");
         let orders = format!(
             "born {}\nborn {}\nborn {}\nfolder {}\ndead {}\n",
             left.id(),
             told_dead.id(),
             also_left.id(),
-            folder.display(),
+            dir.display(),
             told_dead.id()
         );
         std::io::Write::write_all(&mut shell.stdin.take().expect("piped"), orders.as_bytes()).expect("it reads");
         shell.wait().expect("it ends with its input");
-        let begun = Instant::now();
+        let started = Instant::now();
         for child in [&mut left, &mut also_left] {
             while child.try_wait().expect("a child").is_none() {
-                assert!(begun.elapsed() < Duration::from_secs(10), "still there");
+                assert!(started.elapsed() < Duration::from_secs(10), "still there");
                 std::thread::yield_now();
             }
         }
-        assert!(!folder.exists());
+        assert!(!dir.exists());
         assert!(told_dead.try_wait().expect("a child").is_none(), "killed although it was unregistered");
         told_dead.kill().expect("ours");
         told_dead.wait().expect("ended");

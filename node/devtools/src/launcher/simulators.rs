@@ -7,7 +7,7 @@ use mpss_domain::ProvinceId;
 use mpss_gateways::bank::wire::Wire;
 use mpss_node::command_line::Failure;
 use mpss_runtime::Clock;
-use mpss_simulators::bank::{BankSimulator, PushDesk};
+use mpss_simulators::bank::{BankSimulator, TopUpSimulator};
 use mpss_simulators::ismp::IsmpSimulator;
 use mpss_simulators::recharge::RechargeSimulator;
 use mpss_simulators::sms::SmsSimulator;
@@ -53,30 +53,29 @@ impl Simulators {
         };
         let key = |secret: Secret| layout.secret(secret).to_vec();
 
-        let mut sps = SpSimulator::new().following(clock.clone());
+        let mut sps = SpSimulator::new().with_clock(clock.clone());
         if plan.runner == Runner::Threads {
-            sps = sps.reading(Arc::new(SpEvents(nodes.to_vec())));
+            sps = sps.with_feed(Arc::new(SpEvents(nodes.to_vec())));
         }
         serve(Simulator::Sp, sps.router())?;
-        let sms =
-            SmsSimulator::new().bringing_words_to(&urls(INBOUND_SMS_PROVINCE), key(Secret::Sms)).map_err(failed)?;
+        let sms = SmsSimulator::new().with_nodes(&urls(INBOUND_SMS_PROVINCE), key(Secret::Sms)).map_err(failed)?;
         serve(Simulator::Sms, sms.router())?;
         if plan.has_smpp {
             tokio::spawn(mpss_simulators::sms::serve_smpp(bind(Simulator::Smpp)?, sms.clone()));
         }
         if plan.has_rails {
-            serve(Simulator::Ismp, IsmpSimulator::new(0).following(clock.clone()).router())?;
-            serve(Simulator::Recharge, RechargeSimulator::new(0).following(clock.clone()).router())?;
+            serve(Simulator::Ismp, IsmpSimulator::new(0).with_clock(clock.clone()).router())?;
+            serve(Simulator::Recharge, RechargeSimulator::new(0).with_clock(clock.clone()).router())?;
             let national = nodes.iter().filter(|node| node.province_id().is_national()).map(|node| match plan.mode {
                 Mode::Production => tls_url(ProvinceId::NATIONAL, node.sp.port()),
                 Mode::Development | Mode::Plaintext => node.url(),
             });
             let upp = UppSimulator::with_http(http, 0, &Vec::from_iter(national), key(Secret::Upp)).map_err(failed)?;
-            serve(Simulator::Upp, upp.following(clock.clone()).router())?;
+            serve(Simulator::Upp, upp.with_clock(clock.clone()).router())?;
 
-            let bank = BankSimulator::new(0).following(clock.clone());
+            let bank = BankSimulator::new(0).with_clock(clock.clone());
             let provinces = plan.provinces.iter().map(|(province, _)| (*province, urls(province.code())));
-            let pushes = PushDesk::new(&bank, provinces, &key(Secret::Bank)).map_err(failed)?;
+            let pushes = TopUpSimulator::new(&bank, provinces, &key(Secret::Bank)).map_err(failed)?;
             serve(Simulator::Bank, bank.router().merge(pushes.router()))?;
             let wire = Arc::new(Wire::of(&mpss_config::RailSettings::defaults()).map_err(failed)?);
             tokio::spawn(mpss_simulators::bank::serve(bind(Simulator::BankHost)?, bank, wire, stopped.clone()));

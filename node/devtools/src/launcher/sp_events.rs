@@ -10,7 +10,7 @@ use mpss_domain::orders::OrderEvent;
 use mpss_domain::sps::events::SpEvent;
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{JournalRecord, SpId};
-use mpss_node::command_line::told;
+use mpss_node::command_line::error_chain;
 use mpss_runtime::BoxFuture;
 use mpss_simulators::sp::{EventFeed, EventPage, MoneyEvent, MoneyEventKind};
 
@@ -28,14 +28,14 @@ impl EventFeed for SpEvents {
             let nodes = sp.province().and_then(|province| Node::quorum(&self.0, province));
             let node = nodes.and_then(|mut nodes| nodes.pop()).ok_or("the SP's province does not run")?;
             let last = node.replica.read_linearizable(|state| state.last_sp_event(sp)).await;
-            let last = last.map_err(|error| told(&error))?;
+            let last = last.map_err(|error| error_chain(&error))?;
             if last <= after {
                 return Ok(EventPage { events: Vec::new(), read_to: after });
             }
             let records = mpss_core::streams::read(&node, sp.bits(), after, PAGE_EVENTS_MAX, last).await;
-            let records = records.map_err(|error| told(&error))?;
+            let records = records.map_err(|error| error_chain(&error))?;
             let numbers = records.iter().filter_map(|record| match record.body {
-                JournalBody::SpTold { number, .. } => Some(number),
+                JournalBody::SpEventPublished { number, .. } => Some(number),
                 _ => None,
             });
             let events = records.iter().filter_map(|record| money_event(&node, record)).collect();
@@ -45,7 +45,7 @@ impl EventFeed for SpEvents {
 }
 
 fn money_event(node: &Context, record: &JournalRecord) -> Option<MoneyEvent> {
-    let JournalBody::SpTold { event, .. } = record.body else { return None };
+    let JournalBody::SpEventPublished { event, .. } = record.body else { return None };
     let (kind, id, order, amount) = match event {
         SpEvent::Order { order, event: OrderEvent::Refunded(refund, amount), .. } => {
             (MoneyEventKind::Refund, refund.to_string(), order, amount)

@@ -7,18 +7,18 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use mpss_config::Settings;
-use mpss_core::seams::real_seams_over;
-use mpss_node::command_line::{Failure, told};
+use mpss_core::env::real_env_over;
+use mpss_node::command_line::{Failure, error_chain};
 use mpss_node::node::{Listeners, Node, NodeError};
 use mpss_node::telemetry::NodeMetrics;
 use mpss_runtime::real::{TcpTransport, TokioSpawner};
-use mpss_runtime::{MovableClock, Seams};
+use mpss_runtime::{Env, MovableClock};
 use tokio::sync::{oneshot, watch};
 
 /// Number of threads per runtime. With two, one long task does not stop heartbeats.
 const THREADS: usize = 2;
 /// Timeout for a killed node's ports and directory lock to be released.
-const RELEASE_MAX: Duration = Duration::from_secs(10);
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A node that runs on its own threads.
 pub(super) struct NodeThreads {
@@ -67,7 +67,7 @@ impl NodeThreads {
         let settings = Settings::load(Some(config), []).map_err(|error| Failure::usage(error.to_string()))?;
         let metrics = NodeMetrics::of(&settings.node.province, settings.node.number);
         let runtime = Threads::start(name, move || metrics.adopt_thread())?;
-        let (told, started) = oneshot::channel();
+        let (response, started) = oneshot::channel();
         let label = format!("node {name}");
         let is_killed = Arc::new(AtomicBool::new(false));
         let was_killed = is_killed.clone();
@@ -75,25 +75,25 @@ impl NodeThreads {
             // This task owns the node, so that a kill drops it with all other tasks.
             let node = match Box::pin(start_when_free(settings, clock)).await {
                 Ok((node, spawner)) => {
-                    let _ = told.send(Ok((spawner, node.context().clone())));
+                    let _ = response.send(Ok((spawner, node.context().clone())));
                     node
                 }
                 Err(failure) => {
-                    let _ = told.send(Err(failure));
+                    let _ = response.send(Err(failure));
                     return;
                 }
             };
-            let why = node.wait_fatal().await;
+            let reason = node.wait_fatal().await;
             // Unlike a process, a killed node stops task by task, and the remaining tasks see the others fail.
             if !was_killed.load(Ordering::Acquire) {
-                fatal.send_replace(Some(format!("{label} stopped with a fatal error: {why}")));
+                fatal.send_replace(Some(format!("{label} stopped with a fatal error: {reason}")));
             }
             node.kill();
         });
         let panicked = Failure::start("it panicked during its start");
         match started.await.unwrap_or(Err(panicked)) {
             Ok((spawner, context)) => Ok(Self { runtime, spawner, is_killed, context }),
-            Err(failure) => Err(Failure { what: format!("node {name}: {}", failure.what), ..failure }),
+            Err(failure) => Err(Failure { message: format!("node {name}: {}", failure.message), ..failure }),
         }
     }
 }
@@ -107,10 +107,10 @@ impl Drop for NodeThreads {
 }
 
 async fn start_when_free(settings: Settings, clock: Arc<MovableClock>) -> Result<(Node, Arc<TokioSpawner>), Failure> {
-    let give_up = Instant::now() + RELEASE_MAX;
+    let abandon = Instant::now() + RELEASE_TIMEOUT;
     loop {
         match start(settings.clone(), clock.clone()).await {
-            Err(failure) if is_taken(&failure) && Instant::now() < give_up => {
+            Err(failure) if is_in_use(&failure) && Instant::now() < abandon => {
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
             done => return done.map_err(|(failure, _)| failure),
@@ -119,32 +119,32 @@ async fn start_when_free(settings: Settings, clock: Arc<MovableClock>) -> Result
 }
 
 /// A start failure, and whether it is transient because a killed node still holds a resource.
-type Refused = (Failure, bool);
+type StartFailure = (Failure, bool);
 
-fn is_taken(refused: &Refused) -> bool {
+fn is_in_use(refused: &StartFailure) -> bool {
     refused.1
 }
 
-async fn start(settings: Settings, clock: Arc<MovableClock>) -> Result<(Node, Arc<TokioSpawner>), Refused> {
+async fn start(settings: Settings, clock: Arc<MovableClock>) -> Result<(Node, Arc<TokioSpawner>), StartFailure> {
     let refused = |error: NodeError| {
-        let passing = chain(&error).any(is_passing);
-        (Failure::start(told(&error)), passing)
+        let passing = chain(&error).any(is_transient);
+        (Failure::start(error_chain(&error)), passing)
     };
     let listeners = Listeners::bind(&settings).map_err(refused)?;
     let raft = settings.listen.raft;
     let transport = TcpTransport::bind_with(&raft.to_string(), listeners.tls.with_replicas(&settings))
         .await
-        .map_err(|error| (Failure::start(format!("listen.raft = {raft}: {error}")), is_passing(&error)))?;
+        .map_err(|error| (Failure::start(format!("listen.raft = {raft}: {error}")), is_transient(&error)))?;
     let spawner = Arc::new(TokioSpawner::new());
-    let seams = real_seams_over(&settings.node.data_dir, Arc::new(transport), spawner.clone())
+    let env = real_env_over(&settings.node.data_dir, Arc::new(transport), spawner.clone())
         .map_err(|error| refused(error.into()))?;
-    let seams = Seams { clock: clock.over(seams.clock.clone()), ..seams };
-    let node = Node::start(settings, seams, listeners).await.map_err(refused)?;
+    let env = Env { clock: clock.over(env.clock.clone()), ..env };
+    let node = Node::start(settings, env, listeners).await.map_err(refused)?;
     Ok((node, spawner))
 }
 
 /// Returns `true` for errors caused by the ports and locks of a node that was just killed.
-fn is_passing(error: &std::io::Error) -> bool {
+fn is_transient(error: &std::io::Error) -> bool {
     use std::io::ErrorKind::{AddrInUse, ResourceBusy, WouldBlock};
     matches!(error.kind(), AddrInUse | ResourceBusy | WouldBlock)
 }

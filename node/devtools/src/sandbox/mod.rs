@@ -15,7 +15,7 @@ use axum::extract::State;
 use axum::routing::{get, post, put};
 use axum::{Json, Router};
 use mpss_api::development;
-use mpss_simulators::manner::Temper;
+use mpss_simulators::faults::FaultInjector;
 use parking_lot::Mutex;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -23,101 +23,102 @@ use tokio::sync::{mpsc, watch};
 
 use crate::command_line::stop_signal::StopSignal;
 use crate::command_line::{Failure, Printer, SandboxArguments, client_runtime, ready_file};
-use crate::demo::nation::Nation;
+use crate::demo::cluster::DemoCluster;
 use crate::launcher::DataDir;
 
-mod cast;
-mod front;
-mod seen;
+mod proxy;
+mod relay;
 mod settings;
 mod subscribers;
-mod teller;
+mod test_data;
+mod traffic;
 
-use cast::Cast;
-use seen::Seen;
-pub(crate) use seen::{Direction, Exchange};
+use relay::WebhookRelay;
 use subscribers::Subscribers;
-use teller::Teller;
+use test_data::TestData;
+use traffic::TrafficLog;
+pub(crate) use traffic::{Direction, Exchange};
 
 /// Shared state of the sandbox proxy. Cheap to clone.
 #[derive(Clone)]
 struct Sandbox {
     /// Faults injected into the SP's requests.
-    asking: Arc<Temper>,
+    request_faults: Arc<FaultInjector>,
     /// Faults injected into webhooks.
-    telling: Arc<Temper>,
-    seen: Seen,
-    front: Arc<front::Nodes>,
-    teller: Arc<Teller>,
+    webhook_faults: Arc<FaultInjector>,
+    traffic: TrafficLog,
+    nodes: Arc<proxy::Nodes>,
+    relay: Arc<WebhookRelay>,
     subscribers: Subscribers,
-    cast: Arc<Mutex<Value>>,
+    test_data: Arc<Mutex<Value>>,
     /// Requests that the leader be killed and restarted.
     crash: mpsc::UnboundedSender<()>,
 }
 
 /// Runs `mpss sandbox`.
 pub(crate) fn run(arguments: &SandboxArguments, printer: &mut Printer) -> Result<(), Failure> {
-    let mut folder = DataDir::open(None, "sandbox")?;
-    folder.start_logs(&arguments.log)?;
+    let mut dir = DataDir::open(None, "sandbox")?;
+    dir.start_logs(&arguments.log)?;
     let runtime = client_runtime()?;
-    let ended = runtime.block_on(serve(arguments, folder.path(), printer));
+    let ended = runtime.block_on(serve(arguments, dir.path(), printer));
     runtime.shutdown_background();
-    ended.map_err(|failure| folder.keep_for(failure))
+    ended.map_err(|failure| dir.keep_on_failure(failure))
 }
 
-async fn serve(arguments: &SandboxArguments, folder: &Path, printer: &mut Printer) -> Result<(), Failure> {
+async fn serve(arguments: &SandboxArguments, dir: &Path, printer: &mut Printer) -> Result<(), Failure> {
     let mut stop = StopSignal::listen()?;
     let failed = |error: std::io::Error| Failure::start(format!("--listen {}: {error}", arguments.listen));
     let listener = std::net::TcpListener::bind(arguments.listen).map_err(failed)?;
     let url = format!("http://{}", listener.local_addr().map_err(failed)?);
-    let nation = tokio::select! {
+    let cluster = tokio::select! {
         biased;
-        nation = Nation::start(folder, settings::plan(arguments.starts_at), |_, _| {}) => nation?,
+        cluster = DemoCluster::start(dir, settings::plan(arguments.starts_at), |_, _| {}) => cluster?,
         signal = stop.wait() => return Err(Failure::start(format!("{signal} before it was ready"))),
     };
     let caller = development::client("sandbox");
-    let nodes = nation.urls(cast::home());
-    let notice_url = arguments.notice_url.clone().unwrap_or_else(|| format!("{}/sps/sandbox/notices", nation.sp_url()));
-    let cast = cast::play_in(&caller, &nodes, &url).await?;
-    let signers = settings::signers(&nation.nodes()[0].config)?;
+    let nodes = cluster.urls(test_data::home());
+    let webhook_url =
+        arguments.webhook_url.clone().unwrap_or_else(|| format!("{}/sps/sandbox/webhooks", cluster.sp_url()));
+    let data = test_data::create(&caller, &nodes, &url).await?;
+    let signers = settings::signers(&cluster.nodes()[0].config)?;
     let (crash, mut crashes) = mpsc::unbounded_channel();
-    let seen = Seen::new();
+    let exchanges = TrafficLog::new();
     let sandbox = Sandbox {
-        asking: Arc::new(Temper::new(arguments.seed)),
-        telling: Arc::new(Temper::new(arguments.seed)),
-        front: Arc::new(front::Nodes::new(&nodes)?),
-        teller: Arc::new(Teller::new(&notice_url, signers, seen.clone())?),
-        subscribers: Subscribers::of(&cast),
-        cast: Arc::new(Mutex::new(cast.shown(&url, &notice_url))),
-        seen,
+        request_faults: Arc::new(FaultInjector::new(arguments.seed)),
+        webhook_faults: Arc::new(FaultInjector::new(arguments.seed)),
+        nodes: Arc::new(proxy::Nodes::new(&nodes)?),
+        relay: Arc::new(WebhookRelay::new(&webhook_url, signers, exchanges.clone())?),
+        subscribers: Subscribers::of(&data),
+        test_data: Arc::new(Mutex::new(data.to_json(&url, &webhook_url))),
+        traffic: exchanges,
         crash,
     };
-    sandbox.cast.lock()["simulators"] = json!(nation.simulators());
-    sandbox.cast.lock()["provinces"] = json!({ cast::home().to_string(): nodes });
-    sandbox.cast.lock()["cdr_folders"] = nation.folders(|settings| &settings.cdr_folder);
-    sandbox.cast.lock()["inboxes"] = nation.folders(|settings| &settings.inbox);
-    tokio::spawn(sandbox.subscribers.clone().answer(nation.sms().clone()));
+    sandbox.test_data.lock()["simulators"] = json!(cluster.simulators());
+    sandbox.test_data.lock()["provinces"] = json!({ test_data::home().to_string(): nodes });
+    sandbox.test_data.lock()["cdr_dirs"] = cluster.dirs(|settings| &settings.cdr_dir);
+    sandbox.test_data.lock()["inboxes"] = cluster.dirs(|settings| &settings.inbox);
+    tokio::spawn(sandbox.subscribers.clone().run(cluster.sms().clone()));
     let (end, ended) = watch::channel(false);
     tokio::spawn(mpss_simulators::serve(listener, sandbox.router(), ended));
-    introduce(&cast, &url, &notice_url, &nation, printer);
+    print_instructions(&data, &url, &webhook_url, &cluster, printer);
     if let Some(path) = &arguments.ready_file {
-        ready_file::write(path, &sandbox.cast.lock())?;
+        ready_file::write(path, &sandbox.test_data.lock())?;
     }
     let ended = loop {
         tokio::select! {
             biased;
-            why = nation.wait_fatal() => break Err(Failure::stopped(why)),
+            reason = cluster.wait_fatal() => break Err(Failure::stopped(reason)),
             _ = stop.wait() => break Ok(()),
             Some(()) = crashes.recv() => {
-                let leader = nation.leader(cast::home()).await?;
+                let leader = cluster.leader(test_data::home()).await?;
                 leader.kill();
-                nation.restart(&leader).await?;
+                cluster.restart(&leader).await?;
             }
         }
     };
     printer.line("\nstopping");
     let _ = end.send(true);
-    nation.stop();
+    cluster.stop();
     ended
 }
 
@@ -126,62 +127,63 @@ impl Sandbox {
         Router::new()
             .route("/sandbox", get(show))
             .route("/sandbox/sp", put(set_sp))
-            .route("/sandbox/traffic", get(seen::list))
-            .route("/sandbox/notices", post(teller::tell_again))
-            .route(cast::NOTICES_PATH, post(teller::take))
-            .route("/sandbox/subscribers/{msisdn}", put(subscribers::behave))
-            .fallback(front::pass)
+            .route("/sandbox/traffic", get(traffic::list))
+            .route("/sandbox/webhooks", post(relay::resend))
+            .route(test_data::WEBHOOKS_PATH, post(relay::receive))
+            .route("/sandbox/subscribers/{msisdn}", put(subscribers::set_behaviour))
+            .fallback(proxy::forward)
             .layer(axum::extract::DefaultBodyLimit::disable())
             .with_state(self.clone())
-            .merge(self.asking.router("/sandbox/request-faults"))
-            .merge(self.telling.router("/sandbox/webhook-faults"))
+            .merge(self.request_faults.router("/sandbox/request-faults"))
+            .merge(self.webhook_faults.router("/sandbox/webhook-faults"))
     }
 }
 
 async fn show(State(sandbox): State<Sandbox>) -> Json<Value> {
-    let mut shown = sandbox.cast.lock().clone();
-    shown["request_faults"] = json!(sandbox.asking.manner());
-    shown["webhook_faults"] = json!(sandbox.telling.manner());
-    shown["last_exchange"] = json!(sandbox.seen.last());
+    let mut shown = sandbox.test_data.lock().clone();
+    shown["request_faults"] = json!(sandbox.request_faults.profile());
+    shown["webhook_faults"] = json!(sandbox.webhook_faults.profile());
+    shown["last_exchange"] = json!(sandbox.traffic.last());
     Json(shown)
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Sp {
-    notice_url: String,
+    webhook_url: String,
 }
 
 /// Sets the SP's webhook URL.
 async fn set_sp(State(sandbox): State<Sandbox>, Json(sp): Json<Sp>) -> Json<Value> {
-    sandbox.teller.tell_at(&sp.notice_url);
-    let mut cast = sandbox.cast.lock();
-    cast["notice_url"] = json!(sp.notice_url);
-    Json(cast.clone())
+    sandbox.relay.set_url(&sp.webhook_url);
+    let mut data = sandbox.test_data.lock();
+    data["webhook_url"] = json!(sp.webhook_url);
+    Json(data.clone())
 }
 
-fn introduce(cast: &Cast, url: &str, notice_url: &str, nation: &Nation, printer: &mut Printer) {
+fn print_instructions(data: &TestData, url: &str, webhook_url: &str, cluster: &DemoCluster, printer: &mut Printer) {
     printer.heading("沙箱 Sandbox: a province of three replicas, for one SP");
     for (name, value) in [
         ("platform URL", url),
-        ("webhook URL", notice_url),
-        ("SP id", &cast.sp),
-        ("keyid (hmac-sha256)", &cast.key_id),
-        ("secret, hex", &cast.secret),
-        ("product, 1.00 yuan", &cast.product),
-        ("simulated SP", &nation.sp_url()),
-        ("clock and nodes", &nation.simulators()["clock"]),
+        ("webhook URL", webhook_url),
+        ("SP id", &data.sp),
+        ("keyid (hmac-sha256)", &data.key_id),
+        ("secret, hex", &data.secret),
+        ("product, 1.00 yuan", &data.product),
+        ("simulated SP", &cluster.sp_url()),
+        ("clock and nodes", &cluster.simulators()["clock"]),
     ] {
         printer.line(format!("  {name:<26} {value}"));
     }
-    for (answer, numbers) in &cast.subscribers {
-        printer.line(format!("  {:<26} {}", format!("subscriber: {answer}"), numbers.join("  ")));
+    for (response, numbers) in &data.subscribers {
+        printer.line(format!("  {:<26} {}", format!("subscriber: {response}"), numbers.join("  ")));
     }
-    printer.line(format!("  {:<26} {}", "payment password", cast::PASSWORD));
+    printer.line(format!("  {:<26} {}", "payment password", test_data::PASSWORD));
     printer.heading("Try it");
     printer.line(format!("  curl {url}/sandbox"));
     printer.line(format!("  curl {url}/sandbox/traffic"));
-    for (what, body) in [("request-faults", "{\"next\": [\"answer_lost\"]}"), ("webhook-faults", "{\"dead\": true}")] {
+    for (what, body) in [("request-faults", "{\"next\": [\"response_lost\"]}"), ("webhook-faults", "{\"dead\": true}")]
+    {
         let json = "-H 'content-type: application/json'";
         printer.line(format!("  curl -X PUT {url}/sandbox/{what} {json} -d '{body}'"));
     }

@@ -7,17 +7,17 @@ use mpss_domain::LogTime;
 use mpss_secrets::message_signature::Signer;
 use mpss_secrets::platform_keys;
 
-use super::cast;
+use super::test_data;
 use crate::command_line::{Failure, pepper};
 use crate::launcher::{Plan, Runner};
 
 /// Returns the plan of a sandbox: three replicas of one province, with new keys for signing webhooks.
 pub(super) fn plan(starts_at: Option<LogTime>) -> Plan {
-    Plan { starts_at, ..Plan::new(Runner::Threads, &[cast::home()], 3) }
-        .crowded()
+    Plan { starts_at, ..Plan::new(Runner::Threads, &[test_data::home()], 3) }
+        .shared_machine()
         // Testers who inject faults should not wait long for a retry.
-        .set("outbox.pause_max_ms = 500")
-        .set(format!("sp.notice_key = \"{}\"", pepper()))
+        .set("outbox.backoff_max_ms = 500")
+        .set(format!("sp.webhook_key = \"{}\"", pepper()))
         .set(format!("sp.published_key = \"{}\"", pepper()))
 }
 
@@ -26,7 +26,7 @@ pub(super) fn signers(config: &Path) -> Result<[Signer; 2], Failure> {
     let settings = Settings::load(Some(config), []);
     let mut sp = settings.map_err(|error| Failure::start(error.to_string()))?.sp;
     let signs = signer(&sp)?;
-    std::mem::swap(&mut sp.notice_key, &mut sp.published_key);
+    std::mem::swap(&mut sp.webhook_key, &mut sp.published_key);
     Ok([signs, signer(&sp)?])
 }
 

@@ -6,23 +6,23 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::extract::{Path, State};
-use mpss_simulators::sms::{SentWords, SmsSimulator, code_in};
+use mpss_simulators::sms::{InboundSms, SmsSimulator, code_in};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use super::Sandbox;
-use super::cast::Cast;
+use super::test_data::TestData;
 
 /// Maximum reply delay, in ms.
 const AFTER_MS_MAX: u64 = 600_000;
 /// Most attempts to deliver a subscriber's reply.
-const TRIES_MAX: u32 = 100;
+const ATTEMPTS_MAX: u32 = 100;
 /// Delay between delivery attempts.
-const PAUSE: Duration = Duration::from_millis(250);
+const RETRY_DELAY: Duration = Duration::from_millis(250);
 /// A subscriber's reply to a purchase confirmation.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Answers {
+enum Reply {
     #[default]
     Yes,
     No,
@@ -33,7 +33,7 @@ enum Answers {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Behaviour {
-    answers: Answers,
+    reply: Reply,
     /// Reply delay in ms.
     #[serde(default)]
     after_ms: u64,
@@ -45,39 +45,39 @@ pub(super) struct Subscribers(Arc<Mutex<BTreeMap<String, Behaviour>>>);
 
 impl Subscribers {
     /// Creates the behaviours of the sandbox's subscribers. Any other number confirms.
-    pub(super) fn of(cast: &Cast) -> Self {
-        let all = cast.subscribers.iter().flat_map(|(name, numbers)| {
-            let answers = match *name {
-                "no" => Answers::No,
-                "silent" => Answers::Silent,
-                _ => Answers::Yes,
+    pub(super) fn of(data: &TestData) -> Self {
+        let all = data.subscribers.iter().flat_map(|(name, numbers)| {
+            let responses = match *name {
+                "no" => Reply::No,
+                "silent" => Reply::Silent,
+                _ => Reply::Yes,
             };
-            numbers.iter().map(move |msisdn| (msisdn.clone(), Behaviour { answers, after_ms: 0 }))
+            numbers.iter().map(move |msisdn| (msisdn.clone(), Behaviour { reply: responses, after_ms: 0 }))
         });
         Self(Arc::new(Mutex::new(all.collect())))
     }
 
     /// Replies to every confirmation request until the SMSC simulator stops.
-    pub(super) async fn answer(self, sms: SmsSimulator) {
-        let mut texts = sms.listen();
-        while let Some(text) = texts.recv().await {
+    pub(super) async fn run(self, sms: SmsSimulator) {
+        let mut messages = sms.listen();
+        while let Some(text) = messages.recv().await {
             let Some(code) = code_in(&text.text) else { continue };
-            let Behaviour { answers, after_ms } = self.0.lock().get(&text.to).copied().unwrap_or_default();
-            let word = match answers {
-                Answers::Yes => 'Y',
-                Answers::No => 'N',
-                Answers::Silent => continue,
+            let Behaviour { reply, after_ms } = self.0.lock().get(&text.to).copied().unwrap_or_default();
+            let word = match reply {
+                Reply::Yes => 'Y',
+                Reply::No => 'N',
+                Reply::Silent => continue,
             };
-            let words = SentWords { text: format!("{word}{code}"), times: 1 };
+            let inbound = InboundSms { text: format!("{word}{code}"), times: 1 };
             let sms = sms.clone();
             tokio::spawn(async move {
                 tokio::time::sleep(Duration::from_millis(after_ms.min(AFTER_MS_MAX))).await;
-                for _ in 0..TRIES_MAX {
-                    let heard = sms.send_words(&text.to, &words).await;
-                    if heard.is_none_or(|heard| heard.is_answer()) {
+                for _ in 0..ATTEMPTS_MAX {
+                    let response = sms.send_inbound(&text.to, &inbound).await;
+                    if response.is_none_or(|response| response.is_final()) {
                         break;
                     }
-                    tokio::time::sleep(PAUSE).await;
+                    tokio::time::sleep(RETRY_DELAY).await;
                 }
             });
         }
@@ -85,7 +85,7 @@ impl Subscribers {
 }
 
 /// Sets the behaviour of a number.
-pub(super) async fn behave(
+pub(super) async fn set_behaviour(
     State(sandbox): State<Sandbox>,
     Path(msisdn): Path<String>,
     Json(behaviour): Json<Behaviour>,

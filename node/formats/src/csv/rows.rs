@@ -4,7 +4,7 @@ use std::io::Read;
 
 use super::fields::{Fields, unguarded};
 use crate::text_lines::TextLines;
-use crate::{Bounds, Fault, ReadError};
+use crate::{Fault, FileLimits, ReadError};
 
 /// A data row.
 #[derive(Clone, Copy)]
@@ -37,10 +37,10 @@ impl<'a> Row<'a> {
 pub fn read(
     mut file: impl Read,
     required: &[&str],
-    bounds: Bounds,
+    limits: FileLimits,
     mut each: impl FnMut(Result<Row<'_>, Fault>),
 ) -> Result<(), ReadError> {
-    let mut lines = TextLines::new(&mut file, bounds);
+    let mut lines = TextLines::new(&mut file, limits);
     let mut fields = Fields::default();
     let first = lines.next()?.ok_or_else(|| Fault::new(1, "", "the header is missing"))?;
     fields.split_ours(&first, &[""])?;

@@ -3,7 +3,7 @@
 
 use mpss_domain::{BusinessDay, LogTime};
 
-use crate::intake::Intake;
+use crate::validation::LineValidator;
 use crate::{Fault, Line, ReadError, Status};
 
 /// Number of digits in a payout reference (accounting 5.6).
@@ -47,13 +47,19 @@ impl Account {
         Ok(())
     }
 
-    pub(super) fn open(&mut self, at: u64, column: &str, fen: i64, intake: &mut Intake<'_>) -> Result<(), ReadError> {
+    pub(super) fn open(
+        &mut self,
+        at: u64,
+        column: &str,
+        fen: i64,
+        validator: &mut LineValidator<'_>,
+    ) -> Result<(), ReadError> {
         if self.balance_fen.replace(fen.into()).is_some() {
             return Err(Fault::new(at, column, "the previous page has no closing balance").into());
         }
-        intake.summary.opening_fen.get_or_insert(fen);
-        match intake.summary.closing_fen {
-            Some(last) if last != fen => intake.fault(Fault::new(
+        validator.summary.opening_fen.get_or_insert(fen);
+        match validator.summary.closing_fen {
+            Some(last) if last != fen => validator.fault(Fault::new(
                 at,
                 column,
                 format!("the opening balance is {fen} fen, but the previous page closed with {last}"),
@@ -62,11 +68,11 @@ impl Account {
         }
     }
 
-    pub(super) fn book(&mut self, booking: &Booking<'_>, intake: &mut Intake<'_>) -> Result<(), ReadError> {
+    pub(super) fn book(&mut self, booking: &Booking<'_>, validator: &mut LineValidator<'_>) -> Result<(), ReadError> {
         let no_opening = || Fault::new(booking.at, "", "an entry without an opening balance before it");
         let balance_fen = self.balance_fen.as_mut().ok_or_else(no_opening)?;
-        let (number, payout) = (intake.summary.lines + 1, booking.credit == booking.reversal);
-        let fallback_id = fallback_id(intake);
+        let (number, payout) = (validator.summary.lines + 1, booking.credit == booking.reversal);
+        let fallback_id = fallback_id(validator);
         let party = format!("{} {}", booking.name, booking.text);
         let reference = payout_reference(booking.reference).or_else(|| payout_reference(booking.text));
         let line = Line {
@@ -81,29 +87,34 @@ impl Account {
                 Booking { reversal: true, .. } => Status::Failed,
                 _ => Status::Done,
             },
-            day: booking.day.unwrap_or(intake.expected.day),
+            day: booking.day.unwrap_or(validator.expected.day),
             party: party.trim(),
             ..Line::default()
         };
         *balance_fen += i128::from(movement_fen(&line));
-        intake.line(booking.at, &line)
+        validator.line(booking.at, &line)
     }
 
-    pub(super) fn close(&mut self, column: &str, balance: Balance, intake: &mut Intake<'_>) -> Result<(), ReadError> {
+    pub(super) fn close(
+        &mut self,
+        column: &str,
+        balance: Balance,
+        validator: &mut LineValidator<'_>,
+    ) -> Result<(), ReadError> {
         let Balance { at, fen, day } = balance;
         let no_opening = || Fault::new(at, column, "a closing balance without an opening one");
         let reached_fen = self.balance_fen.take().ok_or_else(no_opening)?;
-        (intake.summary.closing_fen, self.closed) = (Some(fen), Some((at, day)));
-        if intake.is_valid() {
-            closes(reached_fen, fen, at, column).or_else(|fault| intake.fault(fault))?;
+        (validator.summary.closing_fen, self.closed) = (Some(fen), Some((at, day)));
+        if validator.is_valid() {
+            closes(reached_fen, fen, at, column).or_else(|fault| validator.fault(fault))?;
         }
         Ok(())
     }
 
     /// Finishes a file that ended at line `end`. The file's day is the date of its last closing balance.
-    pub(super) fn end(self, end: u64, column: &str, intake: &mut Intake<'_>) -> Result<(), ReadError> {
+    pub(super) fn end(self, end: u64, column: &str, validator: &mut LineValidator<'_>) -> Result<(), ReadError> {
         match (self.closed, self.balance_fen) {
-            (Some((at, day)), None) => intake.of_day(day, at, column),
+            (Some((at, day)), None) => validator.of_day(day, at, column),
             _ => Err(Fault::new(end, column, "the file ends without a closing balance").into()),
         }
     }
@@ -119,8 +130,8 @@ pub(super) struct Balance {
 
 /// Returns a position-based id for the next entry, which distinguishes equal entries without a bank reference
 /// (accounting 5.7).
-pub(crate) fn fallback_id(intake: &Intake<'_>) -> String {
-    format!("{}#{}", intake.expected.day, intake.summary.lines + 1)
+pub(crate) fn fallback_id(validator: &LineValidator<'_>) -> String {
+    format!("{}#{}", validator.expected.day, validator.summary.lines + 1)
 }
 
 /// Returns the line's effect on the custody balance in fen. A failed line is the entry that returned the money.

@@ -8,8 +8,8 @@ use mpss_domain::{BusinessDay, LogTime};
 use super::account::{Account, Balance, Booking};
 use super::xml_events::{self, Element};
 use crate::amount::fen_of_yuan;
-use crate::intake::Intake;
 use crate::time::{CHINA_OFFSET_S, rfc3339};
+use crate::validation::LineValidator;
 use crate::{Fault, ReadError};
 
 const NAMESPACES: &[&str] =
@@ -17,16 +17,16 @@ const NAMESPACES: &[&str] =
 /// Maximum bytes buffered for the transactions of one entry.
 const ENTRY_BYTES_MAX: usize = 32 << 20;
 
-pub(crate) fn read(file: &mut dyn Read, currency: &str, intake: &mut Intake<'_>) -> Result<(), ReadError> {
+pub(crate) fn read(file: &mut dyn Read, currency: &str, validator: &mut LineValidator<'_>) -> Result<(), ReadError> {
     let mut page = Page { currency, ..Page::default() };
-    let end = xml_events::walk(file, NAMESPACES, intake.bounds, &mut |element| match element
+    let end = xml_events::walk(file, NAMESPACES, validator.limits, &mut |element| match element
         .path
         .strip_prefix("/Document/BkToCstmrStmt/Stmt")
     {
-        Some(path) => page.element(path, &element, intake),
+        Some(path) => page.element(path, &element, validator),
         None => Ok(()),
     })?;
-    page.account.end(end, "Bal", intake)
+    page.account.end(end, "Bal", validator)
 }
 
 /// The `Stmt` being read.
@@ -70,16 +70,21 @@ struct Transaction {
 }
 
 impl Page<'_> {
-    fn element(&mut self, path: &str, element: &Element<'_>, intake: &mut Intake<'_>) -> Result<(), ReadError> {
+    fn element(
+        &mut self,
+        path: &str,
+        element: &Element<'_>,
+        validator: &mut LineValidator<'_>,
+    ) -> Result<(), ReadError> {
         let at = element.at;
         match path {
             "/Acct/Id/IBAN" | "/Acct/Id/Othr/Id" => Ok(self.account.named(at, "Acct", element.text)?),
-            "/Bal" => self.balance(at, intake),
-            "/Ntry" => self.entry(at, intake),
+            "/Bal" => self.balance(at, validator),
+            "/Ntry" => self.entry(at, validator),
             "" => {
                 self.opened = false;
                 let closing = self.closing.take().ok_or_else(|| Fault::new(at, "Bal", "no closing balance (CLBD)"))?;
-                self.account.close("Bal", closing, intake)
+                self.account.close("Bal", closing, validator)
             }
             _ => {
                 let Some(path) = path.strip_prefix("/Bal/").or_else(|| path.strip_prefix("/Ntry/")) else {
@@ -91,7 +96,7 @@ impl Page<'_> {
                 }
                 self.field(path, element).or_else(|fault| {
                     self.item.faulty = true;
-                    intake.fault(fault)
+                    validator.fault(fault)
                 })
             }
         }
@@ -100,10 +105,10 @@ impl Page<'_> {
     fn field(&mut self, path: &str, element: &Element<'_>) -> Result<(), Fault> {
         let Self { item, transaction, currency, .. } = self;
         let Element { at, text, .. } = *element;
-        let not = |wanted: &str| Fault::not(at, path, text, wanted);
+        let not = |wanted: &str| Fault::expected(at, path, text, wanted);
         let amount = || {
             if element.currency != *currency {
-                return Err(Fault::not(at, path, element.currency, currency));
+                return Err(Fault::expected(at, path, element.currency, currency));
             }
             fen_of_yuan(text).map(Some).ok_or_else(|| not("an amount in whole fen"))
         };
@@ -149,7 +154,7 @@ impl Page<'_> {
         Ok(())
     }
 
-    fn balance(&mut self, at: u64, intake: &mut Intake<'_>) -> Result<(), ReadError> {
+    fn balance(&mut self, at: u64, validator: &mut LineValidator<'_>) -> Result<(), ReadError> {
         let item = std::mem::take(&mut self.item);
         let (Some(fen), Some(credit), Some(day)) = (item.amount_fen, item.credit, item.day) else {
             return Err(Fault::new(at, "Bal", "a balance needs Amt, CdtDbtInd and Dt").into());
@@ -159,7 +164,7 @@ impl Page<'_> {
             // Some banks open with the previous closing balance (`PRCD`), and some give both.
             "OPBD" | "PRCD" if !self.opened => {
                 self.opened = true;
-                self.account.open(at, "Bal", fen, intake)?;
+                self.account.open(at, "Bal", fen, validator)?;
             }
             "CLBD" => self.closing = Some(Balance { at, fen, day }),
             _ => {}
@@ -168,13 +173,13 @@ impl Page<'_> {
     }
 
     /// Emits one line per transaction of the entry, because a bank may book a whole batch as one entry.
-    fn entry(&mut self, at: u64, intake: &mut Intake<'_>) -> Result<(), ReadError> {
+    fn entry(&mut self, at: u64, validator: &mut LineValidator<'_>) -> Result<(), ReadError> {
         let mut item = std::mem::take(&mut self.item);
         if item.faulty {
             return Ok(());
         }
         let (Some(amount_fen), Some(credit), false) = (item.amount_fen, item.credit, item.code.is_empty()) else {
-            return intake.fault(Fault::new(at, "Ntry", "an entry needs Amt, CdtDbtInd and Sts"));
+            return validator.fault(Fault::new(at, "Ntry", "an entry needs Amt, CdtDbtInd and Sts"));
         };
         let batch = item.transactions.len() > 1;
         if !batch {
@@ -183,7 +188,7 @@ impl Page<'_> {
         }
         let sum_fen = item.transactions.iter().try_fold(0_u64, |sum, part| sum.checked_add(part.amount_fen?));
         if sum_fen != Some(amount_fen) {
-            return intake.fault(Fault::new(at, "TxDtls", "the transactions do not add up to their entry"));
+            return validator.fault(Fault::new(at, "TxDtls", "the transactions do not add up to their entry"));
         }
         for (position, part) in (1_u64..).zip(&item.transactions) {
             let reversal = item.reversal || part.returned;
@@ -202,7 +207,7 @@ impl Page<'_> {
                 name: if credit == reversal { &part.creditor } else { &part.debtor },
                 text: if part.text.is_empty() { &item.text } else { &part.text },
             };
-            self.account.book(&booking, intake)?;
+            self.account.book(&booking, validator)?;
         }
         Ok(())
     }

@@ -5,10 +5,10 @@
 mod account;
 mod camt;
 mod swift;
-mod written;
+mod writer;
 mod xml_events;
 
 pub(crate) use account::{closes, fallback_id, movement_fen};
 pub(crate) use camt::read as read_camt053;
 pub(crate) use swift::read as read_mt940;
-pub use written::{CamtVersion, Entry, Movement, Statement, camt053, canonical, mt940};
+pub use writer::{CamtVersion, Entry, Movement, Statement, camt053, canonical, mt940};

@@ -7,42 +7,42 @@ use mpss_domain::BusinessDay;
 
 use super::account::{Account, Balance, Booking};
 use crate::amount::fen_of_yuan;
-use crate::intake::Intake;
 use crate::text_lines::{Encoding, TextLines};
+use crate::validation::LineValidator;
 use crate::{Fault, ReadError, time};
 
 pub(crate) fn read(
     file: &mut dyn Read,
     currency: &str,
     encoding: Encoding,
-    intake: &mut Intake<'_>,
+    validator: &mut LineValidator<'_>,
 ) -> Result<(), ReadError> {
-    let mut lines = TextLines::new(file, intake.bounds);
+    let mut lines = TextLines::new(file, validator.limits);
     let mut message = Message { currency, account: Account::default(), entry: None, more_due: false };
     let mut field: Option<Field> = None;
     while let Some(line) = lines.next()? {
         let at = line.number;
         let text = encoding.decode(line.bytes).ok_or_else(|| encoding.fault(at, ""))?;
-        let begun = Field::begin(at, &text);
-        if begun.is_some() || text.trim_end() == "-" || text.starts_with("-}") {
-            if let Some(whole) = std::mem::replace(&mut field, begun) {
-                message.field(whole, intake)?;
+        let started = Field::begin(at, &text);
+        if started.is_some() || text.trim_end() == "-" || text.starts_with("-}") {
+            if let Some(whole) = std::mem::replace(&mut field, started) {
+                message.field(whole, validator)?;
             }
         } else if let Some(field) = &mut field {
             field.more.push_str(&text);
-            if field.more.len() > intake.bounds.line_bytes_max {
+            if field.more.len() > validator.limits.line_bytes_max {
                 return Err(Fault::new(at, field.tag.as_str(), "the field is longer than a line may be").into());
             }
         }
     }
     if let Some(whole) = field {
-        message.field(whole, intake)?;
+        message.field(whole, validator)?;
     }
-    message.book("", intake)?;
+    message.book("", validator)?;
     if message.more_due {
         return Err(Fault::new(lines.count + 1, "62F", "the file ends without a final closing balance").into());
     }
-    message.account.end(lines.count + 1, "62F", intake)
+    message.account.end(lines.count + 1, "62F", validator)
 }
 
 struct Field {
@@ -74,22 +74,22 @@ struct Message<'a> {
 }
 
 impl Message<'_> {
-    fn field(&mut self, field: Field, intake: &mut Intake<'_>) -> Result<(), ReadError> {
+    fn field(&mut self, field: Field, validator: &mut LineValidator<'_>) -> Result<(), ReadError> {
         let (at, tag) = (field.at, field.tag.as_str());
         if tag == "86" {
-            return self.book(&(field.first + &field.more), intake);
+            return self.book(&(field.first + &field.more), validator);
         }
-        self.book("", intake)?;
+        self.book("", validator)?;
         match tag {
             "20" => self.more_due = true,
             "25" => self.account.named(at, tag, field.first.trim())?,
-            "60M" if intake.summary.opening_fen.is_none() => {
+            "60M" if validator.summary.opening_fen.is_none() => {
                 return Err(Fault::new(at, tag, "the first page of the statement is missing").into());
             }
-            "60F" | "60M" => self.account.open(at, tag, self.balance(&field)?.fen, intake)?,
+            "60F" | "60M" => self.account.open(at, tag, self.balance(&field)?.fen, validator)?,
             "62F" | "62M" => {
                 self.more_due = tag == "62M";
-                self.account.close(tag, self.balance(&field)?, intake)?;
+                self.account.close(tag, self.balance(&field)?, validator)?;
             }
             "61" => self.entry = Some(field),
             _ => {}
@@ -97,12 +97,14 @@ impl Message<'_> {
         Ok(())
     }
 
-    fn book(&mut self, text: &str, intake: &mut Intake<'_>) -> Result<(), ReadError> {
+    fn book(&mut self, text: &str, validator: &mut LineValidator<'_>) -> Result<(), ReadError> {
         let Some(field) = self.entry.take() else { return Ok(()) };
         let text = if text.is_empty() { &field.more } else { text };
         match entry(field.first.trim_end()) {
-            Some(booking) => self.account.book(&Booking { at: field.at, text, ..booking }, intake),
-            None => intake.fault(Fault::not(field.at, "61", &field.first, "date, mark, amount, type and reference")),
+            Some(booking) => self.account.book(&Booking { at: field.at, text, ..booking }, validator),
+            None => {
+                validator.fault(Fault::expected(field.at, "61", &field.first, "date, mark, amount, type and reference"))
+            }
         }
     }
 
@@ -114,9 +116,9 @@ impl Message<'_> {
             let (currency, amount) = rest.split_at_checked(3)?;
             Some((day, currency, parse_amount(amount)?.cast_signed()))
         };
-        let (day, currency, fen) = parts().ok_or_else(|| Fault::not(field.at, &field.tag, text, "a balance"))?;
+        let (day, currency, fen) = parts().ok_or_else(|| Fault::expected(field.at, &field.tag, text, "a balance"))?;
         if currency != self.currency {
-            return Err(Fault::not(field.at, &field.tag, currency, self.currency));
+            return Err(Fault::expected(field.at, &field.tag, currency, self.currency));
         }
         Ok(Balance { at: field.at, fen: if text.starts_with('D') { -fen } else { fen }, day })
     }

@@ -5,7 +5,7 @@ use std::io::{self, BufRead, BufReader, Read};
 
 use quick_xml::events::{BytesStart, Event};
 
-use crate::{Bounds, Fault, ReadError};
+use crate::{Fault, FileLimits, ReadError};
 
 /// Maximum nesting depth.
 const DEPTH_MAX: usize = 32;
@@ -27,11 +27,11 @@ pub(super) struct Element<'a> {
 pub(super) fn walk(
     file: &mut dyn Read,
     namespaces: &[&str],
-    bounds: Bounds,
+    limits: FileLimits,
     each: &mut dyn FnMut(Element<'_>) -> Result<(), ReadError>,
 ) -> Result<u64, ReadError> {
     let metered =
-        MeteredReader { file: BufReader::new(file), line: 1, consumed: 0, consumed_max: bounds.line_bytes_max };
+        MeteredReader { file: BufReader::new(file), line: 1, consumed: 0, consumed_max: limits.line_bytes_max };
     let mut reader = quick_xml::Reader::from_reader(metered);
     reader.config_mut().expand_empty_elements = true;
     let (mut buffer, mut path, mut text, mut currency) = (Vec::new(), String::new(), String::new(), String::new());
@@ -90,8 +90,8 @@ pub(super) fn walk(
         if open.is_empty() && !text.trim().is_empty() {
             return Err(Fault::new(at, "", "text outside of an XML document").into());
         }
-        if text.len() > bounds.line_bytes_max {
-            return Err(too_long(at, bounds.line_bytes_max).into());
+        if text.len() > limits.line_bytes_max {
+            return Err(too_long(at, limits.line_bytes_max).into());
         }
     }
 }

@@ -8,7 +8,7 @@ use rawzip::{CompressionMethod, ZipArchive};
 
 use super::File;
 use crate::text_lines::Encoding;
-use crate::{Bounds, Fault, ReadError};
+use crate::{Fault, FileLimits, ReadError};
 
 /// Maximum number of files in an archive.
 const FILES_MAX: usize = 64;
@@ -21,12 +21,12 @@ pub(super) fn unpack(
     file: &mut dyn File,
     mark: &str,
     wanted: &dyn Fn(&str) -> bool,
-    bounds: Bounds,
+    limits: FileLimits,
     consume: Consumer<'_>,
 ) -> Result<u64, ReadError> {
     let failure = RefCell::new(None);
     let bytes = file.seek(SeekFrom::End(0))?;
-    let result = find(RecordingFile { file, bytes, failure: &failure }, mark, wanted, bounds, consume);
+    let result = find(RecordingFile { file, bytes, failure: &failure }, mark, wanted, limits, consume);
     match (failure.into_inner(), result) {
         (Some(error), _) => Err(ReadError::Io(error)),
         // The underlying file did not fail, so this is a decompression or checksum error.
@@ -39,7 +39,7 @@ fn find(
     file: RecordingFile<'_>,
     mark: &str,
     wanted: &dyn Fn(&str) -> bool,
-    bounds: Bounds,
+    limits: FileLimits,
     consume: Consumer<'_>,
 ) -> Result<u64, ReadError> {
     let mut buffer = vec![0; rawzip::RECOMMENDED_BUFFER_SIZE];
@@ -61,8 +61,8 @@ fn find(
     let [(location, method, bytes)] = found[..] else {
         return Err(Fault::new(0, "", format!("the archive has {} files named {mark}, not one", found.len())).into());
     };
-    if bytes > bounds.file_bytes_max {
-        return Err(Fault::new(0, "", format!("{mark} unpacks to more than {} bytes", bounds.file_bytes_max)).into());
+    if bytes > limits.file_bytes_max {
+        return Err(Fault::new(0, "", format!("{mark} unpacks to more than {} bytes", limits.file_bytes_max)).into());
     }
     let entry = archive.get_entry(location).map_err(damaged)?;
     match method {

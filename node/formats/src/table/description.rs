@@ -128,7 +128,7 @@ impl Table {
     pub(crate) fn status_of(&self, word: &str) -> Status {
         let fitting = self.statuses.iter().filter(|(pattern, _)| fits(word, pattern));
         let best = fitting.max_by_key(|(pattern, _)| (*pattern == word, pattern.len()));
-        best.and_then(|(_, ours)| Status::from_word(ours)).unwrap_or(Status::Unknown)
+        best.and_then(|(_, ours)| Status::from_name(ours)).unwrap_or(Status::Unknown)
     }
 
     pub(crate) fn validate(&self) -> Result<(), LayoutError> {
@@ -166,7 +166,7 @@ impl Table {
             self.sources(&format!("kinds[{at}].fields"), &rule.fields, &within)?;
         }
         for (theirs, ours) in &self.statuses {
-            require(Status::from_word(ours).is_some(), &format!("statuses.{theirs}"), "must be done, failed or open")?;
+            require(Status::from_name(ours).is_some(), &format!("statuses.{theirs}"), "must be done, failed or open")?;
         }
         require(!self.drop.iter().any(When::is_empty), "drop", "an empty condition would drop every row")?;
         within("drop", of_all(&self.drop))?;

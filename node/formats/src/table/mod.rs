@@ -16,7 +16,7 @@ use self::description::{Column, Sources};
 use self::pairs::Pairs;
 use self::rows::{Row, ScannedLine};
 use self::totals::Tally;
-use crate::intake::Intake;
+use crate::validation::LineValidator;
 use crate::{Fault, Line, ReadError, Status, time};
 
 /// A file that can be read more than once.
@@ -24,36 +24,36 @@ pub(crate) trait File: Read + Seek {}
 
 impl<T: Read + Seek> File for T {}
 
-pub(crate) fn read(table: &Table, file: &mut dyn File, intake: &mut Intake<'_>) -> Result<(), ReadError> {
-    let (bounds, day) = (intake.bounds, intake.expected.day);
-    let pairs = Pairs::find(table, file, bounds)?;
+pub(crate) fn read(table: &Table, file: &mut dyn File, validator: &mut LineValidator<'_>) -> Result<(), ReadError> {
+    let (limits, day) = (validator.limits, validator.expected.day);
+    let pairs = Pairs::find(table, file, limits)?;
     let mut tally = Tally::new(table);
     let mut dates = Dates::default();
     let mut each = |found: ScannedLine<'_>| match found {
-        ScannedLine::Fault(fault) => intake.fault(fault),
-        ScannedLine::Comment(at, text) => dates.comment(table, at, text, day).or_else(|fault| intake.fault(fault)),
-        ScannedLine::Totals(row) => tally.set_stated(&row).or_else(|fault| intake.fault(fault)),
+        ScannedLine::Fault(fault) => validator.fault(fault),
+        ScannedLine::Comment(at, text) => dates.comment(table, at, text, day).or_else(|fault| validator.fault(fault)),
+        ScannedLine::Totals(row) => tally.set_stated(&row).or_else(|fault| validator.fault(fault)),
         ScannedLine::Detail(row) => {
             let detail = match tally.add(&row).and_then(|()| Detail::of(table, &row, day)) {
                 Ok(detail) => detail,
-                Err(fault) => return intake.fault(fault),
+                Err(fault) => return validator.fault(fault),
             };
             dates.detail(table, row.at, detail.time, day);
             if table.drop.iter().any(|when| row.is(when)) || pairs.drops(&row) {
                 return Ok(());
             }
-            intake.line(row.at, &detail.line(intake.summary.lines + 1, day))
+            validator.line(row.at, &detail.line(validator.summary.lines + 1, day))
         }
     };
-    let lines = rows::details(table, file, bounds, &mut each)?;
-    rows::summary(table, file, bounds, &mut each)?;
-    if intake.is_valid() {
-        tally.compare(lines + 1).or_else(|fault| intake.fault(fault))?;
+    let lines = rows::details(table, file, limits, &mut each)?;
+    rows::summary(table, file, limits, &mut each)?;
+    if validator.is_valid() {
+        tally.compare(lines + 1).or_else(|fault| validator.fault(fault))?;
     }
     match (dates.stated, dates.elsewhere) {
         (None, _) if table.day.is_some() => Err(Fault::new(0, "day", "the file does not name its day").into()),
-        (Some((at, day)), _) => intake.of_day(day, at, "day"),
-        (None, Some((at, day))) if !dates.any_within => intake.of_day(day, at, "time"),
+        (Some((at, day)), _) => validator.of_day(day, at, "day"),
+        (None, Some((at, day))) if !dates.any_within => validator.of_day(day, at, "time"),
         (None, _) => Ok(()),
     }
 }
@@ -71,8 +71,8 @@ impl Dates {
     fn comment(&mut self, table: &Table, at: u64, text: &str, around: BusinessDay) -> Result<(), Fault> {
         let Some(mark) = &table.day else { return Ok(()) };
         let Some(date) = text.strip_prefix(&mark.after) else { return Ok(()) };
-        let (time, _) =
-            time::by_pattern(date, &mark.format, around).ok_or_else(|| Fault::not(at, "day", date, &mark.format))?;
+        let (time, _) = time::by_pattern(date, &mark.format, around)
+            .ok_or_else(|| Fault::expected(at, "day", date, &mark.format))?;
         self.stated.get_or_insert((at, time.business_day()));
         Ok(())
     }

@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::File;
 use super::description::{PairRule, Table};
 use super::rows::{self, Row, ScannedLine};
-use crate::{Bounds, Fault, ReadError};
+use crate::{Fault, FileLimits, ReadError};
 
 /// Maximum bytes buffered for cancelling rows: about 200 000 UnionPay rows.
-const KEPT_BYTES_MAX: usize = 32 << 20;
+const RETAINED_BYTES_MAX: usize = 32 << 20;
 /// Memory overhead per buffered row in bytes, excluding its keys.
 const ROW_BYTES: usize = 96;
 
@@ -21,12 +21,12 @@ pub(super) struct Pairs {
 }
 
 impl Pairs {
-    pub(super) fn find(table: &Table, file: &mut dyn File, bounds: Bounds) -> Result<Self, ReadError> {
+    pub(super) fn find(table: &Table, file: &mut dyn File, limits: FileLimits) -> Result<Self, ReadError> {
         let mut pairs = Self { lines: BTreeSet::new() };
         let Some(rule) = &table.pairs else { return Ok(pairs) };
-        let mut waiting = cancelling_rows(table, rule, file, bounds)?;
+        let mut waiting = cancelling_rows(table, rule, file, limits)?;
         if !waiting.is_empty() {
-            prescan(table, file, bounds, &mut |row| {
+            prescan(table, file, limits, &mut |row| {
                 if let Some(undo) = waiting.get_mut(&row.joined(&rule.key)).and_then(Vec::pop) {
                     pairs.lines.extend([row.at, undo]);
                 }
@@ -46,18 +46,18 @@ fn cancelling_rows(
     table: &Table,
     rule: &PairRule,
     file: &mut dyn File,
-    bounds: Bounds,
+    limits: FileLimits,
 ) -> Result<BTreeMap<String, Vec<u64>>, ReadError> {
     let (mut undos, mut bytes, mut last) = (Vec::new(), 0, 0);
-    prescan(table, file, bounds, &mut |row| {
+    prescan(table, file, limits, &mut |row| {
         if rule.when.iter().any(|when| row.is(when)) {
             let (key, original) = (row.joined(&rule.key), row.joined(&rule.original));
             (bytes, last) = (bytes + key.len() + original.len() + ROW_BYTES, row.at);
             undos.push((row.at, key, original));
         }
-        bytes <= KEPT_BYTES_MAX
+        bytes <= RETAINED_BYTES_MAX
     })?;
-    if bytes > KEPT_BYTES_MAX {
+    if bytes > RETAINED_BYTES_MAX {
         return Err(Fault::new(last, "", "more reversals and voids than one file may have").into());
     }
     let undone: BTreeSet<&String> = undos.iter().map(|(_, _, original)| original).collect();
@@ -73,10 +73,10 @@ fn cancelling_rows(
 fn prescan(
     table: &Table,
     file: &mut dyn File,
-    bounds: Bounds,
+    limits: FileLimits,
     each: &mut dyn FnMut(&Row<'_>) -> bool,
 ) -> Result<(), ReadError> {
-    let passed = rows::details(table, file, bounds, &mut |found| match found {
+    let passed = rows::details(table, file, limits, &mut |found| match found {
         ScannedLine::Detail(row) if !each(&row) => Err(Fault::new(row.at, "", "enough").into()),
         _ => Ok(()),
     });

@@ -9,7 +9,7 @@ use super::{File, archive};
 use crate::amount::{digits, fen_of_yuan};
 use crate::csv::fields::{Fields, StrayQuote};
 use crate::text_lines::{Ending, TextLine, TextLines};
-use crate::{Bounds, Fault, ReadError, time};
+use crate::{Fault, FileLimits, ReadError, time};
 
 /// A classified line.
 pub(super) enum ScannedLine<'a> {
@@ -69,18 +69,23 @@ impl Row<'_> {
 }
 
 /// Scans the details file and returns its number of lines.
-pub(super) fn details(table: &Table, file: &mut dyn File, bounds: Bounds, each: Each<'_>) -> Result<u64, ReadError> {
+pub(super) fn details(
+    table: &Table,
+    file: &mut dyn File,
+    limits: FileLimits,
+    each: Each<'_>,
+) -> Result<u64, ReadError> {
     file.rewind()?;
-    let Some(zip) = &table.zip else { return walk(table, file, bounds, Part::Head, each) };
+    let Some(zip) = &table.zip else { return walk(table, file, limits, Part::Head, each) };
     let wanted = |name: &str| name.contains(&zip.details) && !table.summary_name().is_some_and(|it| name.contains(it));
-    archive::unpack(file, &zip.details, &wanted, bounds, &mut |text| walk(table, text, bounds, Part::Head, each))
+    archive::unpack(file, &zip.details, &wanted, limits, &mut |text| walk(table, text, limits, Part::Head, each))
 }
 
 /// Scans the separate totals file, if the layout has one.
-pub(super) fn summary(table: &Table, file: &mut dyn File, bounds: Bounds, each: Each<'_>) -> Result<(), ReadError> {
+pub(super) fn summary(table: &Table, file: &mut dyn File, limits: FileLimits, each: Each<'_>) -> Result<(), ReadError> {
     let Some(mark) = table.summary_name() else { return Ok(()) };
     let wanted = |name: &str| name.contains(mark);
-    archive::unpack(file, mark, &wanted, bounds, &mut |text| walk(table, text, bounds, Part::Summary, each))?;
+    archive::unpack(file, mark, &wanted, limits, &mut |text| walk(table, text, limits, Part::Summary, each))?;
     Ok(())
 }
 
@@ -96,8 +101,14 @@ enum Part {
     End,
 }
 
-fn walk(table: &Table, file: &mut dyn Read, bounds: Bounds, mut part: Part, each: Each<'_>) -> Result<u64, ReadError> {
-    let mut lines = TextLines::new(file, bounds);
+fn walk(
+    table: &Table,
+    file: &mut dyn Read,
+    limits: FileLimits,
+    mut part: Part,
+    each: Each<'_>,
+) -> Result<u64, ReadError> {
+    let mut lines = TextLines::new(file, limits);
     let mut fields = Fields::default();
     let skip_lines = if part == Part::Head { table.skip_lines } else { 0 };
     if part == Part::Head && table.header.is_none() {

@@ -25,7 +25,7 @@ fn sample_round_trips_byte_for_byte() {
     );
     let mut again = CanonicalWriter::default();
     let each = |line: &Line<'_>| again.line(line);
-    let summary = crate::read(&reader.layout, std::io::Cursor::new(sample()), &reader.expected, reader.bounds, each);
+    let summary = crate::read(&reader.layout, std::io::Cursor::new(sample()), &reader.expected, reader.limits, each);
     assert_eq!(summary.expect("valid"), Summary { lines: 2, sum_fen: 500, fee_fen: 2, ..Summary::default() });
     assert_eq!(again.finish(SP, day(), at(25)), golden("canonical"));
 }
@@ -78,9 +78,9 @@ fn error_names_first_invalid_position() {
             (",400,2", ",400,3", "incomplete 4 fee_fen"),
             ("0,done", "0,failed", "incomplete 4 amount_fen"),
             ("500,2,done,2026-11-23\n", "500,2,done,2026-11-23\n\n", "incomplete 5"),
-            ("500,2,done,2026-11-23", "500,2,done,2026-11-22", "not_this_one 4 day"),
+            ("500,2,done,2026-11-23", "500,2,done,2026-11-22", "mismatch 4 day"),
             ("500,2,done,2026-11-23", "501,2,done,2026-11-22", "incomplete 4 amount_fen"),
-            (SP, "bank", "not_this_one 4 our_id"),
+            (SP, "bank", "mismatch 4 our_id"),
         ],
     );
     assert_eq!(Reader::of("canonical").outcome(&edited("canonical", "0417", b"\xd6\xd0")), "incomplete 2 their_id");

@@ -53,7 +53,7 @@ fn mutated_layout_is_rejected_or_reads_without_panic() {
 #[test]
 fn mutated_receipt_is_rejected_or_round_trips() {
     proptest!(|(mutations in mutations())| {
-        if let Ok(receipt) = Receipt::parse(&mutated(super::written::receipt().as_bytes(), &mutations)) {
+        if let Ok(receipt) = Receipt::parse(&mutated(super::writers::receipt().as_bytes(), &mutations)) {
             prop_assert!(Receipt::parse(&receipt.to_bytes()).is_ok());
         }
     });
@@ -80,8 +80,8 @@ impl Seek for FailingFile<'_> {
 }
 
 fn refusal(layout: &str, file: &[u8], bytes_left: usize) -> ReadError {
-    let Reader { layout, expected, bounds } = Reader::of(layout);
-    crate::read(&layout, FailingFile { file: Cursor::new(file), bytes_left }, &expected, bounds, |_| {})
+    let Reader { layout, expected, limits } = Reader::of(layout);
+    crate::read(&layout, FailingFile { file: Cursor::new(file), bytes_left }, &expected, limits, |_| {})
         .expect_err("refused")
 }
 
@@ -116,7 +116,7 @@ fn archive_limit_applies_to_unpacked_size() {
     archive.finish().expect("memory");
 
     let mut reader = Reader::of("alipay_trade");
-    reader.bounds.file_bytes_max = 10_000;
+    reader.limits.file_bytes_max = 10_000;
     assert!(reader.read(&bomb).expect_err("refused").to_string().contains("unpacks to more than 10000 bytes"));
     // The same archive with a false size in its central directory.
     let size = bomb.windows(4).rposition(|bytes| bytes == 100_000_u32.to_le_bytes()).expect("the size");

@@ -5,13 +5,13 @@ mod canonical;
 mod hostile;
 mod statements;
 mod tables;
-mod written;
+mod writers;
 
 use std::io::Cursor;
 
 use mpss_domain::{BusinessDay, LogTime};
 
-use crate::{Bounds, Checked, Expected, Layout, ReadError, Summary, china_time};
+use crate::{CheckReport, FileExpectations, FileLimits, Layout, ReadError, Summary, china_time};
 
 const SP: &str = "sp:S20261120020000000-44-00000";
 
@@ -49,23 +49,23 @@ fn at(hour: u64) -> LogTime {
 /// A layout with the expectations for the files that it reads.
 struct Reader {
     layout: Layout,
-    expected: Expected<'static>,
-    bounds: Bounds,
+    expected: FileExpectations<'static>,
+    limits: FileLimits,
 }
 
 impl Reader {
     fn of(layout: &str) -> Self {
-        let expected = Expected { counterparty: SP, day: day(), last_closing_fen: None };
-        Self { layout: Layout::built_in(layout).expect("built in"), expected, bounds: Bounds::default() }
+        let expected = FileExpectations { counterparty: SP, day: day(), last_closing_fen: None };
+        Self { layout: Layout::built_in(layout).expect("built in"), expected, limits: FileLimits::default() }
     }
 
     fn read(&self, file: &[u8]) -> Result<(Vec<String>, Summary), ReadError> {
         let mut lines = Vec::new();
-        let summary = crate::read(&self.layout, Cursor::new(file), &self.expected, self.bounds, |line| {
+        let summary = crate::read(&self.layout, Cursor::new(file), &self.expected, self.limits, |line| {
             let crate::Line { kind, our_id, their_id, amount_fen, fee_fen, party, .. } = line;
             let time = line.time.map_or_else(String::new, |time| china_time(time).to_string()[8..19].to_owned());
             let unreadable = line.unreadable.map_or_else(String::new, |fault| format!("?{}", fault.column));
-            let status = line.status.word();
+            let status = line.status.name();
             lines
                 .push(format!("{kind}|{our_id}|{their_id}|{time}|{amount_fen}|{fee_fen}|{status}|{party}{unreadable}"));
         })?;
@@ -76,8 +76,8 @@ impl Reader {
         self.read(file).expect("a valid file").0
     }
 
-    fn check(&self, file: &[u8]) -> Checked {
-        crate::check(&self.layout, Cursor::new(file), &self.expected, self.bounds).expect("memory does not fail")
+    fn check(&self, file: &[u8]) -> CheckReport {
+        crate::check(&self.layout, Cursor::new(file), &self.expected, self.limits).expect("memory does not fail")
     }
 
     /// Returns `taken`, or the error with its line and column. Asserts that a check predicts the same.
@@ -85,7 +85,7 @@ impl Reader {
         let describe = |refusal| match refusal {
             None => "taken".to_owned(),
             Some(ReadError::Incomplete(fault)) => format!("incomplete {} {}", fault.line, fault.column),
-            Some(ReadError::NotThisOne(fault)) => format!("not_this_one {} {}", fault.line, fault.column),
+            Some(ReadError::Mismatch(fault)) => format!("mismatch {} {}", fault.line, fault.column),
             Some(ReadError::Io(error)) => panic!("the file is blamed on the disk: {error}"),
         };
         let outcome = describe(self.read(file).err());

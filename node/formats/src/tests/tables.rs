@@ -18,7 +18,7 @@ fn built_in_layouts_accept_only_own_golden_file_and_day() {
             assert!(reader.outcome(file).starts_with("incomplete"), "{other} read as {layout}");
         }
         reader.expected.day = reader.expected.day.next();
-        assert!(reader.outcome(file).starts_with("not_this_one"), "{layout}");
+        assert!(reader.outcome(file).starts_with("mismatch"), "{layout}");
     }
 }
 
@@ -29,8 +29,8 @@ fn unionpay_cancelled_pairs_are_dropped() {
     assert_eq!(
         lines("unionpay_com"),
         [
-            "take|000000000001|48020000-48020001-000001-1122233000|22T23:30:00|1000|6|done|",
-            "take|000000000004|48020000-48020001-000004-1123100000|23T10:00:00|3000|0|done|",
+            "debit|000000000001|48020000-48020001-000001-1122233000|22T23:30:00|1000|6|done|",
+            "debit|000000000004|48020000-48020001-000004-1123100000|23T10:00:00|3000|0|done|",
             "capture|000000000008|48020000-48020001-000008-1123110100|23T11:01:00|4000|0|done|",
             "refund|000000000009|48020000-48020001-000009-1123120000|23T12:00:00|500|3|done|",
             "void|000000000010|48020000-48020001-000010-1123130000|23T13:00:00|600|0|done|",
@@ -50,7 +50,7 @@ fn fixed_widths_count_bytes() {
     assert_eq!(
         lines("unionpay_merchant"),
         [
-            "take|000000000417|202611231542100004178|23T15:42:10|1000|6|done|",
+            "debit|000000000417|202611231542100004178|23T15:42:10|1000|6|done|",
             "refund|000000000418|202611231600000004188|23T16:00:00|500|3|done|"
         ]
     );
@@ -64,7 +64,7 @@ fn fixed_widths_count_bytes() {
 fn wechat_bill_must_match_its_totals() {
     assert_eq!(
         lines("wechat_trade"),
-        ["take|C1|4200000417|23T15:42:10|8000|48|done|", "refund|C2|5030000418|23T16:00:00|3000|18|done|"]
+        ["debit|C1|4200000417|23T15:42:10|8000|48|done|", "refund|C2|5030000418|23T16:00:00|3000|18|done|"]
     );
     outcomes(
         "wechat_trade",
@@ -85,7 +85,7 @@ fn alipay_bill_is_read_from_zip_archive() {
     assert_eq!(
         lines("alipay_trade"),
         [
-            "take|C1|2026112322001400417|23T15:42:10|8000|48|done|",
+            "debit|C1|2026112322001400417|23T15:42:10|8000|48|done|",
             "refund|C2|2026112322001400417|23T16:00:00|3000|18|done|"
         ]
     );
@@ -106,7 +106,7 @@ fn example() -> &'static str {
 fn documented_custom_layout_reads_its_file() {
     let reader = Reader { layout: Layout::parse(example()).expect("a layout"), ..Reader::of("canonical") };
     let file = b"Recharge platform\nC1|0417|20261123154210|PAY|50.00|0\nEND|1|50.00\n";
-    assert_eq!(reader.lines(file), ["take|C1|0417|23T15:42:10|5000|0|done|"]);
+    assert_eq!(reader.lines(file), ["debit|C1|0417|23T15:42:10|5000|0|done|"]);
 }
 
 #[test]

@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
 use mpss_domain::LogTime;
-use mpss_runtime::{BoxFuture, Clock, Seams, TaskHandle};
+use mpss_runtime::{BoxFuture, Clock, Env, TaskHandle};
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -27,15 +27,15 @@ use super::iso8583::{
     TimeOfDay, number,
 };
 use super::rail::BankLink;
-use super::wire::{Came, Wire};
-use crate::rail::Lost;
+use super::wire::{Incoming, Wire};
+use crate::rail::ExchangeError;
 
 /// Capacity of the queue of late responses; the oldest is dropped first.
 const LATE_MAX: usize = 1_024;
 
 /// Configuration of the connection to the bank.
 #[derive(Debug, Clone)]
-pub struct LineOptions {
+pub struct BankLinkOptions {
     /// Address of the bank, as `host:port`.
     pub address: String,
     /// Our acquiring institution.
@@ -43,9 +43,9 @@ pub struct LineOptions {
     /// Maximum number of requests in flight.
     pub in_flight_max: usize,
     /// Timeout for connecting, and separately for signing on.
-    pub connect_deadline: Duration,
+    pub connect_timeout: Duration,
     /// Idle time before an echo test is sent.
-    pub line_test: Duration,
+    pub echo_interval: Duration,
     /// Initial reconnect backoff.
     pub reconnect_min: Duration,
     /// Maximum reconnect backoff.
@@ -79,32 +79,32 @@ struct Shared {
 }
 
 /// A connection to the bank that is maintained until dropped.
-pub struct TcpBankLine {
+pub struct TcpBankLink {
     shared: Arc<Shared>,
     clock: Arc<dyn Clock>,
     task: TaskHandle,
 }
 
-impl std::fmt::Debug for TcpBankLine {
+impl std::fmt::Debug for TcpBankLink {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("TcpBankLine").field("open", &self.is_open()).finish_non_exhaustive()
+        f.debug_struct("TcpBankLink").field("open", &self.is_open()).finish_non_exhaustive()
     }
 }
 
-impl Drop for TcpBankLine {
+impl Drop for TcpBankLink {
     fn drop(&mut self) {
         self.task.abort();
     }
 }
 
-impl TcpBankLine {
+impl TcpBankLink {
     /// Spawns the task that connects and reconnects to the bank.
     #[must_use]
-    pub fn keep(options: LineOptions, wire: Arc<Wire>, seams: &Seams) -> Self {
+    pub fn spawn(options: BankLinkOptions, wire: Arc<Wire>, env: &Env) -> Self {
         let shared = Arc::new(Shared::new(options.in_flight_max));
-        let connector = Connector { shared: shared.clone(), options, wire, seams: seams.clone() };
-        let task = seams.spawner.spawn("bank connection", Box::pin(async move { connector.run().await }));
-        Self { shared, clock: seams.clock.clone(), task }
+        let connector = Connector { shared: shared.clone(), options, wire, env: env.clone() };
+        let task = env.spawner.spawn("bank connection", Box::pin(async move { connector.run().await }));
+        Self { shared, clock: env.clock.clone(), task }
     }
 
     /// Returns `true` if the connection is signed on.
@@ -133,9 +133,15 @@ impl Shared {
         }
     }
 
-    async fn send_request(&self, clock: &dyn Clock, request: Message, timeout: Duration) -> Result<Message, Lost> {
+    async fn send_request(
+        &self,
+        clock: &dyn Clock,
+        request: Message,
+        timeout: Duration,
+    ) -> Result<Message, ExchangeError> {
         let claimed = Arc::new(AtomicBool::new(false));
-        let key = key_of(&request, request.kind().answer().ok_or(Lost::NotSent)?).ok_or(Lost::NotSent)?;
+        let key = key_of(&request, request.kind().response_type().ok_or(ExchangeError::NotSent)?)
+            .ok_or(ExchangeError::NotSent)?;
         let exchange = async {
             // A message that refers to an earlier one must be delivered eventually, so it waits for reconnection. A new
             // request fails immediately while disconnected.
@@ -144,12 +150,12 @@ impl Shared {
                 let _ = self.open.subscribe().wait_for(Option::is_some).await;
             }
             // If the window stays full until the timeout, nothing is sent.
-            let _permit = self.window.acquire().await.map_err(|_| Lost::NotSent)?;
-            let Some(out) = self.open.borrow().clone() else { return Err(Lost::NotSent) };
+            let _permit = self.window.acquire().await.map_err(|_| ExchangeError::NotSent)?;
+            let Some(out) = self.open.borrow().clone() else { return Err(ExchangeError::NotSent) };
             let (sender, receiver) = oneshot::channel();
             self.waiting.lock().insert(key, sender);
             let queued = Outgoing { message: request, claimed: claimed.clone() };
-            out.send(queued).map_err(|_| Lost::NotSent)?;
+            out.send(queued).map_err(|_| ExchangeError::NotSent)?;
             receiver.await.map_err(|_| lost(&claimed))
         };
         let result = within(clock, timeout, exchange).await.unwrap_or_else(|| Err(lost(&claimed)));
@@ -161,25 +167,25 @@ impl Shared {
 }
 
 /// Runs `work` with a timeout. Returns `None` if it expires.
-async fn within<R>(clock: &dyn Clock, deadline: Duration, work: impl Future<Output = R>) -> Option<R> {
+async fn within<R>(clock: &dyn Clock, timeout: Duration, work: impl Future<Output = R>) -> Option<R> {
     tokio::select! {
         biased;
         result = work => Some(result),
-        () = clock.sleep(deadline) => None,
+        () = clock.sleep(timeout) => None,
     }
 }
 
 /// Gives a request up. If its write has not started, it never will.
-fn lost(claimed: &AtomicBool) -> Lost {
-    if claimed.swap(true, Ordering::SeqCst) { Lost::Unknown } else { Lost::NotSent }
+fn lost(claimed: &AtomicBool) -> ExchangeError {
+    if claimed.swap(true, Ordering::SeqCst) { ExchangeError::Unknown } else { ExchangeError::NotSent }
 }
 
 fn key_of(message: &Message, kind: MessageType) -> Option<Key> {
     Some((kind, message.stan().ok()??, message.transmission_time().ok()??))
 }
 
-impl BankLink for TcpBankLine {
-    fn exchange(&self, request: Message, timeout: Duration) -> BoxFuture<'_, Result<Message, Lost>> {
+impl BankLink for TcpBankLink {
+    fn exchange(&self, request: Message, timeout: Duration) -> BoxFuture<'_, Result<Message, ExchangeError>> {
         Box::pin(self.shared.send_request(&*self.clock, request, timeout))
     }
 
@@ -199,9 +205,9 @@ impl BankLink for TcpBankLine {
 /// The background task that maintains the connection.
 struct Connector {
     shared: Arc<Shared>,
-    options: LineOptions,
+    options: BankLinkOptions,
     wire: Arc<Wire>,
-    seams: Seams,
+    env: Env,
 }
 
 /// Why a connection was closed.
@@ -225,9 +231,9 @@ enum Disconnect {
 
 /// Returns `true` if the bank requires a new sign-on: it sent a sign-off or a key reset, or rejected a message as not
 /// signed on.
-fn is_signed_off(incoming: &Came) -> bool {
-    let Came::Message(message) = incoming else { return false };
-    let code = message.network_code().ok().flatten().filter(|_| message.answer().is_some());
+fn is_signed_off(incoming: &Incoming) -> bool {
+    let Incoming::Message(message) = incoming else { return false };
+    let code = message.network_code().ok().flatten().filter(|_| message.response().is_some());
     matches!(code, Some(NetworkCode::SignOff | NetworkCode::KeyReset))
         || message.response_code().ok().flatten().is_some_and(|code| code == ResponseCode::SIGN_ON_NEEDED)
 }
@@ -235,7 +241,7 @@ fn is_signed_off(incoming: &Came) -> bool {
 /// Returns the response to a request from the bank, or `None` if `message` is itself a response. Only network
 /// management, such as an echo test or a day cut, is approved: this system executes no transaction for the bank.
 fn response_to(message: &Message) -> Option<Message> {
-    let mut response = message.answer()?;
+    let mut response = message.response()?;
     if matches!(message.kind(), MessageType::NetworkRequest | MessageType::NetworkAdvice) {
         if let Ok(Some(code)) = message.network_code() {
             tracing::info!(?code, "network management message from the bank");
@@ -255,7 +261,7 @@ impl Connector {
         let mut failures = 0_u32;
         loop {
             let reason = self.run_connection(&mut failures).await;
-            metrics::gauge!("mpss_bank_line_open").set(0);
+            metrics::gauge!("mpss_bank_connected").set(0);
             self.shared.open.send_replace(None);
             // Fail the requests in flight: their responses can no longer arrive.
             self.shared.waiting.lock().clear();
@@ -265,41 +271,41 @@ impl Connector {
             failures = failures.saturating_add(1);
             let backoff =
                 self.options.reconnect_min.saturating_mul(1 << failures.min(16)).min(self.options.reconnect_max);
-            let jitter = self.seams.random.below(backoff.as_millis().max(1) as u64 / 2 + 1);
-            self.seams.clock.sleep(backoff / 2 + Duration::from_millis(jitter)).await;
+            let jitter = self.env.random.below(backoff.as_millis().max(1) as u64 / 2 + 1);
+            self.env.clock.sleep(backoff / 2 + Duration::from_millis(jitter)).await;
         }
     }
 
     async fn run_connection(&self, failures: &mut u32) -> Result<(), Disconnect> {
         let connecting = TcpStream::connect(self.options.address.as_str());
-        let (clock, deadline) = (&*self.seams.clock, self.options.connect_deadline);
-        let stream = within(clock, deadline, connecting).await.ok_or(Disconnect::Timeout)??;
+        let (clock, timeout) = (&*self.env.clock, self.options.connect_timeout);
+        let stream = within(clock, timeout, connecting).await.ok_or(Disconnect::Timeout)??;
         stream.set_nodelay(true)?;
         let (mut reader, mut writer) = stream.into_split();
         let mut received = Vec::new();
 
         // Sign on before accepting any other traffic.
         let sign_on = self.network_message(NetworkCode::SignOn);
-        let key = key_of(&sign_on, MessageType::NetworkAdviceAnswer);
-        writer.write_all(&self.wire.seal(sign_on)?).await?;
+        let key = key_of(&sign_on, MessageType::NetworkAdviceResponse);
+        writer.write_all(&self.wire.encode(sign_on)?).await?;
         let sign_on_response = async {
             loop {
                 match self.next(&mut reader, &mut received).await? {
-                    Came::Message(response) if key_of(&response, response.kind()) == key => {
+                    Incoming::Message(response) if key_of(&response, response.kind()) == key => {
                         return Ok::<_, Disconnect>(response);
                     }
                     _ => {}
                 }
             }
         };
-        let response = within(clock, deadline, sign_on_response).await.ok_or(Disconnect::Timeout)??;
+        let response = within(clock, timeout, sign_on_response).await.ok_or(Disconnect::Timeout)??;
         let code = response.response_code().ok().flatten();
         if code != Some(ResponseCode::APPROVED) {
             return Err(Disconnect::SignOn(code.map_or_else(|| "no code".into(), |code| code.to_string())));
         }
         *failures = 0;
         tracing::info!(bank = self.options.address, "signed on to the bank");
-        metrics::gauge!("mpss_bank_line_open").set(1);
+        metrics::gauge!("mpss_bank_connected").set(1);
         let (out, mut outgoing) = mpsc::unbounded_channel();
         self.shared.open.send_replace(Some(out));
 
@@ -310,8 +316,8 @@ impl Connector {
                     echo_pending = false;
                     let incoming = incoming?;
                     let is_signed_off = is_signed_off(&incoming);
-                    if let Some(reply) = self.take(incoming) {
-                        writer.write_all(&self.wire.seal(reply)?).await?;
+                    if let Some(reply) = self.dispatch(incoming) {
+                        writer.write_all(&self.wire.encode(reply)?).await?;
                     }
                     if is_signed_off {
                         return Err(Disconnect::SignedOff);
@@ -320,14 +326,14 @@ impl Connector {
                 queued = outgoing.recv() => {
                     let Some(queued) = queued else { return Ok(()) };
                     if let Some(message) = queued.claim() {
-                        writer.write_all(&self.wire.seal(message)?).await?;
+                        writer.write_all(&self.wire.encode(message)?).await?;
                     }
                 }
-                () = self.seams.clock.sleep(self.options.line_test) => {
+                () = self.env.clock.sleep(self.options.echo_interval) => {
                     if std::mem::replace(&mut echo_pending, true) {
                         return Err(Disconnect::EchoTimeout);
                     }
-                    writer.write_all(&self.wire.seal(self.network_message(NetworkCode::LineTest))?).await?;
+                    writer.write_all(&self.wire.encode(self.network_message(NetworkCode::EchoTest))?).await?;
                 }
             }
         }
@@ -338,9 +344,9 @@ impl Connector {
         &self,
         reader: &mut tokio::net::tcp::OwnedReadHalf,
         received: &mut Vec<u8>,
-    ) -> Result<Came, Disconnect> {
+    ) -> Result<Incoming, Disconnect> {
         loop {
-            if let Some((incoming, bytes)) = self.wire.take(received)? {
+            if let Some((incoming, bytes)) = self.wire.decode(received)? {
                 received.drain(..bytes);
                 return Ok(incoming);
             }
@@ -352,21 +358,21 @@ impl Connector {
     }
 
     /// Routes a response to its waiting request or the late queue. For a request from the bank, returns the reply.
-    fn take(&self, incoming: Came) -> Option<Message> {
+    fn dispatch(&self, incoming: Incoming) -> Option<Message> {
         let message = match incoming {
-            Came::Idle => return None,
-            Came::Unusable(why) => {
+            Incoming::Idle => return None,
+            Incoming::UnusableMessage(reason) => {
                 // The message cannot be matched to a request, so that request times out.
-                tracing::error!(%why, "unusable message from the bank");
+                tracing::error!(%reason, "unusable message from the bank");
                 metrics::counter!("mpss_bank_unusable_total").increment(1);
                 return None;
             }
-            Came::Message(message) => message,
+            Incoming::Message(message) => message,
         };
         if let Some(response) = response_to(&message) {
             return Some(response);
         }
-        if matches!(message.kind(), MessageType::NetworkAdviceAnswer | MessageType::NetworkAnswer) {
+        if matches!(message.kind(), MessageType::NetworkAdviceResponse | MessageType::NetworkResponse) {
             return None;
         }
         let waiter = key_of(&message, message.kind()).and_then(|key| self.shared.waiting.lock().remove(&key));
@@ -387,7 +393,7 @@ impl Connector {
 
     fn network_message(&self, code: NetworkCode) -> Message {
         let mut message = Message::new(MessageType::NetworkAdvice);
-        let [month, day, hour, minute, second] = LogTime(self.seams.clock.wall_ms()).month_to_second_in_china();
+        let [month, day, hour, minute, second] = LogTime(self.env.clock.wall_ms()).month_to_second_in_china();
         if let (Some(date), Some(time)) = (MonthDay::new(month, day), TimeOfDay::new(hour, minute, second)) {
             message.set_transmission_time(MonthDayTime { date, time });
         }
@@ -421,11 +427,11 @@ mod tests {
         for kind in MessageType::ALL {
             // A network code in a financial message must not get it approved.
             let mut message = Message::new(kind);
-            message.set_network_code(NetworkCode::LineTest);
+            message.set_network_code(NetworkCode::EchoTest);
             let is_network = kind.digits().starts_with("08");
             let expected = if is_network { ResponseCode::APPROVED } else { ResponseCode::NOT_SUPPORTED };
             let code = response_to(&message).and_then(|response| response.response_code().ok()?);
-            assert_eq!(code, kind.answer().map(|_| expected), "{kind}");
+            assert_eq!(code, kind.response_type().map(|_| expected), "{kind}");
         }
     }
 
@@ -436,11 +442,11 @@ mod tests {
         shared.open.send_replace(Some(sender));
 
         let result = shared.send_request(&clock, purchase(), TIMEOUT).await;
-        assert!(matches!(result, Err(Lost::NotSent)));
+        assert!(matches!(result, Err(ExchangeError::NotSent)));
         assert!(queue.recv().await.expect("it was queued").claim().is_none());
 
         let write = async { queue.recv().await.and_then(Outgoing::claim) };
         let (result, written) = tokio::join!(shared.send_request(&clock, purchase(), TIMEOUT), write);
-        assert!(matches!(result, Err(Lost::Unknown)) && written.is_some());
+        assert!(matches!(result, Err(ExchangeError::Unknown)) && written.is_some());
     }
 }

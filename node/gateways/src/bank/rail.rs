@@ -18,7 +18,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_domain::rails::call::{Answer, Call, CallAnswer, CallStep, Keys, Original};
+use mpss_domain::rails::call::{Call, CallKeys, CallReport, CallResult, CallStep, OriginalCall};
 use mpss_domain::rails::funding::Card;
 use mpss_domain::{BusinessDay, CallId, Money, Refusal};
 use mpss_runtime::BoxFuture;
@@ -29,7 +29,7 @@ use super::iso8583::{
     FieldError, Institution, Message, MessageType, MonthDay, MonthDayTime, OriginalData, Outcome, ProcessingCode,
     ResponseCode, ReversalReason, Stan, SwitchFailure, TimeOfDay, number,
 };
-use crate::rail::{Lost, RailGateway, RailRequest};
+use crate::rail::{ExchangeError, RailGateway, RailRequest};
 
 /// Length of field 38.
 const AUTHORIZATION_CODE_BYTES: usize = 6;
@@ -40,7 +40,7 @@ const TIMED_OUT_MAX: usize = 4_096;
 /// Transport to the bank: a TCP connection or the simulator.
 pub trait BankLink: Send + Sync + 'static {
     /// Sends a message and waits up to `timeout` for its response.
-    fn exchange(&self, request: Message, timeout: Duration) -> BoxFuture<'_, Result<Message, Lost>>;
+    fn exchange(&self, request: Message, timeout: Duration) -> BoxFuture<'_, Result<Message, ExchangeError>>;
 
     /// Waits for the next response whose request has timed out.
     fn late(&self) -> BoxFuture<'_, Message>;
@@ -88,7 +88,7 @@ struct SentCall {
     message: Message,
     call: CallId,
     step: CallStep,
-    keys: Keys,
+    keys: CallKeys,
     repeat: bool,
 }
 
@@ -105,29 +105,31 @@ impl BankRail {
         Self { link, acquirer, timed_out: Mutex::default() }
     }
 
-    async fn send_call(&self, request: &RailRequest) -> Answer {
-        let Some(card) = &request.call.card else { return Answer::NotSent };
+    async fn send_call(&self, request: &RailRequest) -> CallResult {
+        let Some(card) = &request.call.card else { return CallResult::NotSent };
         let repeat = request.is_repeat();
         let message = match self.message(&request.call, card, repeat) {
             Ok(message) => message,
             Err(error) => {
                 // For example, the card token is not a card number.
                 tracing::error!(call = %request.call.id, %error, "cannot encode a call for the bank");
-                return Answer::NotSent;
+                return CallResult::NotSent;
             }
         };
         let Call { id: call, step, keys, .. } = request.call;
         let sent_call = SentCall { message: message.clone(), call, step, keys, repeat };
-        let lost = match self.link.exchange(message, request.patience()).await {
-            Ok(response) if response.is_answer_to(&sent_call.message) => return self.interpret(&response, &sent_call),
+        let lost = match self.link.exchange(message, request.timeout()).await {
+            Ok(response) if response.is_response_to(&sent_call.message) => {
+                return self.interpret(&response, &sent_call);
+            }
             Ok(response) => {
                 // The keys match but the card or amount differs, so the outcome is unknown.
                 tracing::error!(call = %request.call.id, answer = ?response, "the bank's response does not match the request");
-                Lost::Unknown
+                ExchangeError::Unknown
             }
             Err(lost) => lost,
         };
-        if lost == Lost::Unknown {
+        if lost == ExchangeError::Unknown {
             let mut timed_out = self.timed_out.lock();
             if timed_out.len() == TIMED_OUT_MAX {
                 timed_out.pop_front();
@@ -142,14 +144,14 @@ impl BankRail {
     /// # Errors
     /// [`Refusal::RailUnavailable`] if there is no usable response, [`Refusal::CardUnusable`] if the query cannot be
     /// encoded, or the refusal for the bank's response code.
-    pub async fn balance(&self, card: &Card, keys: Keys) -> Result<CardBalance, Refusal> {
+    pub async fn balance(&self, card: &Card, keys: CallKeys) -> Result<CardBalance, Refusal> {
         let request = self.balance_query(card, keys).map_err(|error| {
             tracing::error!(%error, "cannot encode a balance query");
             Refusal::CardUnusable
         })?;
         let query = request.clone();
         let response = self.link.exchange(request, BALANCE_TIMEOUT).await.map_err(|_| Refusal::RailUnavailable)?;
-        if !response.is_answer_to(&query) {
+        if !response.is_response_to(&query) {
             tracing::error!(answer = ?response, "the bank's response does not match the request");
             return Err(Refusal::RailUnavailable);
         }
@@ -167,7 +169,7 @@ impl BankRail {
         Ok(CardBalance { available, ledger })
     }
 
-    fn balance_query(&self, card: &Card, keys: Keys) -> Result<Message, FieldError> {
+    fn balance_query(&self, card: &Card, keys: CallKeys) -> Result<Message, FieldError> {
         let mut message = self.keyed(MessageType::FinancialRequest, keys)?;
         message.set_pan(&Pan::new(&card.token).ok_or_else(|| invalid_call_field(number::PAN))?);
         message.set_processing_code(ProcessingCode::BALANCE);
@@ -189,7 +191,7 @@ impl BankRail {
         let original = call.original.as_ref();
         let original_access = original.map_or(IMMEDIATE, |original| access_of(original.step));
         let (kind, processing, access) = match call.step {
-            CallStep::Take => (MessageType::FinancialRequest, ProcessingCode::PURCHASE, IMMEDIATE),
+            CallStep::Debit => (MessageType::FinancialRequest, ProcessingCode::PURCHASE, IMMEDIATE),
             CallStep::Hold => (MessageType::AuthorizationRequest, ProcessingCode::PRE_AUTHORIZATION, PRE_AUTHORIZED),
             CallStep::Capture => (MessageType::FinancialRequest, ProcessingCode::PURCHASE, PRE_AUTHORIZED),
             CallStep::Release => (MessageType::AuthorizationRequest, ProcessingCode::VOID_OR_REFUND, PRE_AUTHORIZED),
@@ -243,7 +245,7 @@ impl BankRail {
     }
 
     /// Creates a message with only the fields that identify it.
-    fn keyed(&self, kind: MessageType, keys: Keys) -> Result<Message, FieldError> {
+    fn keyed(&self, kind: MessageType, keys: CallKeys) -> Result<Message, FieldError> {
         let (stan, at) = key_of(keys).ok_or_else(|| invalid_call_field(number::TRANSMISSION_TIME))?;
         let mut message = Message::new(kind);
         message.set_transmission_time(at);
@@ -258,8 +260,8 @@ impl BankRail {
     }
 
     /// Maps a response code to the result of a call.
-    fn interpret(&self, response: &Message, &SentCall { step, repeat, keys, .. }: &SentCall) -> Answer {
-        let Ok(Some(code)) = response.response_code() else { return Answer::NoAnswer };
+    fn interpret(&self, response: &Message, &SentCall { step, repeat, keys, .. }: &SentCall) -> CallResult {
+        let Ok(Some(code)) = response.response_code() else { return CallResult::NoResponse };
         if code.is_defective() {
             tracing::warn!(%code, "the bank approved with a defect; its records may differ");
         }
@@ -268,42 +270,44 @@ impl BankRail {
         }
         // A partial approval is treated as unknown, so that it is reversed.
         if code == ResponseCode::new(b"10").expect("two digits") {
-            return Answer::NoAnswer;
+            return CallResult::NoResponse;
         }
         let reference = response.authorization_code().unwrap_or_default().to_owned();
         match code.outcome(self.acquirer.switch_failure) {
             Outcome::Approved => match settlement_day(response, keys) {
-                Some(on) => Answer::Settled { reference, on },
-                None => Answer::Approved { reference },
+                Some(on) => CallResult::Settled { reference, on },
+                None => CallResult::Approved { reference },
             },
-            Outcome::Declined if code.is_about_us() && !step.is_asked() => {
+            Outcome::Declined if code.rejects_sender() && !step.is_authorization() => {
                 tracing::error!(%code, ?step, "the bank rejects our institution, terminal or merchant id; the call will be retried");
-                Answer::NoAnswer
+                CallResult::NoResponse
             }
             // There is nothing to reverse, or it is already reversed.
-            Outcome::Declined if step.gives_up() && matches!(&code.to_string()[..], "12" | "22" | "25") => {
-                Answer::Approved { reference: String::new() }
+            Outcome::Declined
+                if step.cancels_authorization() && matches!(&code.to_string()[..], "12" | "22" | "25") =>
+            {
+                CallResult::Approved { reference: String::new() }
             }
             // An earlier attempt voided it, but the response was lost.
             Outcome::Declined if repeat && step == CallStep::Void && &code.to_string()[..] == "22" => {
-                Answer::Approved { reference: String::new() }
+                CallResult::Approved { reference: String::new() }
             }
-            Outcome::Declined => Answer::Declined(refusal_of(code)),
-            Outcome::AskAgain if step.is_asked() => Answer::Declined(Refusal::RailUnavailable),
-            Outcome::AskAgain | Outcome::Unknown => Answer::NoAnswer,
+            Outcome::Declined => CallResult::Declined(refusal_of(code)),
+            Outcome::Retry if step.is_authorization() => CallResult::Declined(Refusal::RailUnavailable),
+            Outcome::Retry | Outcome::Unknown => CallResult::NoResponse,
         }
     }
 
-    async fn next_late(&self) -> CallAnswer {
+    async fn next_late(&self) -> CallReport {
         loop {
             let response = self.link.late().await;
             let found = {
                 let mut timed_out = self.timed_out.lock();
-                let index = timed_out.iter().position(|sent_call| response.is_answer_to(&sent_call.message));
+                let index = timed_out.iter().position(|sent_call| response.is_response_to(&sent_call.message));
                 index.and_then(|index| timed_out.remove(index))
             };
             if let Some(sent_call) = found {
-                return CallAnswer { call: sent_call.call, answer: self.interpret(&response, &sent_call) };
+                return CallReport { call: sent_call.call, result: self.interpret(&response, &sent_call) };
             }
         }
     }
@@ -338,7 +342,7 @@ const CONFIRMED: &str = "68";
 const PRE_AUTHORIZED: &str = "06";
 
 /// Returns the settlement date (field 15), with its year inferred from the call, or `None` if absent or invalid.
-fn settlement_day(response: &Message, keys: Keys) -> Option<BusinessDay> {
+fn settlement_day(response: &Message, keys: CallKeys) -> Option<BusinessDay> {
     let date = response.settlement_date().ok().flatten()?;
     keys.at.business_day().nearest(date.month(), date.day())
 }
@@ -351,7 +355,7 @@ const fn access_of(step: CallStep) -> &'static str {
 }
 
 /// Returns the message type of the original request.
-const fn kind_of(original: &Original) -> MessageType {
+const fn kind_of(original: &OriginalCall) -> MessageType {
     match original.step {
         CallStep::Hold => MessageType::AuthorizationRequest,
         _ => MessageType::FinancialRequest,
@@ -359,7 +363,7 @@ const fn kind_of(original: &Original) -> MessageType {
 }
 
 /// Returns the trace number and transmission time of a call.
-fn key_of(keys: Keys) -> Option<(Stan, MonthDayTime)> {
+fn key_of(keys: CallKeys) -> Option<(Stan, MonthDayTime)> {
     // Trace numbers wrap after 999 999; the transmission time distinguishes reuses.
     let stan = Stan::new(u32::try_from(keys.serial.saturating_sub(1) % 999_999 + 1).ok()?)?;
     let [month, day, hour, minute, second] = keys.at.month_to_second_in_china();
@@ -369,7 +373,7 @@ fn key_of(keys: Keys) -> Option<(Stan, MonthDayTime)> {
 
 fn invalid_call_field(number: u8) -> FieldError {
     use super::iso8583::Problem;
-    FieldError { number, problem: Problem::Meaning("invalid value in the call") }
+    FieldError { number, problem: Problem::InvalidValue("invalid value in the call") }
 }
 
 /// Maps a response code to the refusal reported to the subscriber.
@@ -378,21 +382,21 @@ fn refusal_of(code: ResponseCode) -> Refusal {
         "51" => Refusal::InsufficientFunds,
         "04" | "07" | "14" | "21" | "33" | "36" | "41" | "43" | "54" | "57" | "62" | "67" => Refusal::CardUnusable,
         "90" | "91" | "92" => Refusal::RailUnavailable,
-        _ => Refusal::DeclinedOutside,
+        _ => Refusal::DeclinedByProvider,
     }
 }
 
 impl RailGateway for BankRail {
-    fn send<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, Answer> {
+    fn send<'a>(&'a self, request: &'a RailRequest) -> BoxFuture<'a, CallResult> {
         Box::pin(self.send_call(request))
     }
 
-    fn ask<'a>(&'a self, _request: &'a RailRequest) -> BoxFuture<'a, Answer> {
+    fn query<'a>(&'a self, _request: &'a RailRequest) -> BoxFuture<'a, CallResult> {
         // The profile has no transaction status query.
-        Box::pin(std::future::ready(Answer::NoAnswer))
+        Box::pin(std::future::ready(CallResult::NoResponse))
     }
 
-    fn late(&self) -> BoxFuture<'_, CallAnswer> {
+    fn late(&self) -> BoxFuture<'_, CallReport> {
         Box::pin(self.next_late())
     }
 }
@@ -408,8 +412,8 @@ mod tests {
     struct DisconnectedLink;
 
     impl BankLink for DisconnectedLink {
-        fn exchange(&self, _: Message, _: Duration) -> BoxFuture<'_, Result<Message, Lost>> {
-            Box::pin(std::future::ready(Err(Lost::NotSent)))
+        fn exchange(&self, _: Message, _: Duration) -> BoxFuture<'_, Result<Message, ExchangeError>> {
+            Box::pin(std::future::ready(Err(ExchangeError::NotSent)))
         }
 
         fn late(&self) -> BoxFuture<'_, Message> {
@@ -431,19 +435,19 @@ mod tests {
         let call = CallId::issue(LogTime(1_795_399_200_000), ProvinceId::new(44).expect("44"), 1);
         let classify = |code: &[u8; 2], step| {
             let message = Message::new(MessageType::FinancialRequest);
-            let mut answer = message.answer().expect("a request has one");
-            answer.set_response_code(ResponseCode::new(code).expect("two letters"));
+            let mut response = message.response().expect("a request has one");
+            response.set_response_code(ResponseCode::new(code).expect("two letters"));
             rail.interpret(
-                &answer,
-                &SentCall { message, call, step, keys: Keys { serial: 1, at: LogTime(0) }, repeat: false },
+                &response,
+                &SentCall { message, call, step, keys: CallKeys { serial: 1, at: LogTime(0) }, repeat: false },
             )
         };
         for code in [b"77", b"A0", b"97"] {
             for step in [CallStep::Capture, CallStep::Refund, CallStep::Undo, CallStep::Void] {
-                assert_eq!(classify(code, step), Answer::NoAnswer, "{step:?}: sent again");
+                assert_eq!(classify(code, step), CallResult::NoResponse, "{step:?}: sent again");
             }
-            assert!(matches!(classify(code, CallStep::Take), Answer::Declined(_)), "nothing has moved");
+            assert!(matches!(classify(code, CallStep::Debit), CallResult::Declined(_)), "nothing has moved");
         }
-        assert!(matches!(classify(b"51", CallStep::Capture), Answer::Declined(_)));
+        assert!(matches!(classify(b"51", CallStep::Capture), CallResult::Declined(_)));
     }
 }

@@ -1,13 +1,13 @@
 //! Wire format of one bank's connection: framing, coding and MAC, the same for client and server.
 
 use super::iso8583::{
-    Coding, Counts, DecodeError, Frame, FrameError, Framing, Header, LengthPrefix, MacAlgorithm, MacKey, Message,
+    Coding, DecodeError, Frame, FrameError, Framing, Header, LengthPrefix, LengthScope, MacAlgorithm, MacKey, Message,
     SWITCH_FIELDS, UnionPayHeader, bytes_before_mac, decode, encode, selected_fields,
 };
 
 /// Input of the MAC.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum MacOver {
+pub enum MacScope {
     /// All bytes before the MAC.
     Bytes,
     /// The fields selected by the switch.
@@ -18,7 +18,7 @@ pub enum MacOver {
 pub struct Wire {
     framing: Framing,
     coding: Coding,
-    mac: Option<(MacKey, MacOver)>,
+    mac: Option<(MacKey, MacScope)>,
 }
 
 impl std::fmt::Debug for Wire {
@@ -30,13 +30,13 @@ impl std::fmt::Debug for Wire {
 
 /// Why a received message is rejected.
 #[derive(Debug, thiserror::Error)]
-pub enum Unusable {
+pub enum UnusableMessage {
     /// The framing is invalid; the connection must be closed.
     #[error(transparent)]
     Frame(#[from] FrameError),
     /// The switch rejected and returned one of our messages.
     #[error("rejected by the switch with code {0}")]
-    SentBack(String),
+    Returned(String),
     /// The message cannot be decoded.
     #[error(transparent)]
     Message(#[from] DecodeError),
@@ -47,13 +47,13 @@ pub enum Unusable {
 
 /// A received frame.
 #[derive(Debug)]
-pub enum Came {
+pub enum Incoming {
     /// A heartbeat.
     Idle,
     /// A message.
     Message(Box<Message>),
     /// A rejected message; the connection remains usable.
-    Unusable(Unusable),
+    UnusableMessage(UnusableMessage),
 }
 
 /// An error in the bank's wire format settings.
@@ -91,7 +91,7 @@ impl Wire {
             "packed" => LengthPrefix::Packed,
             _ => LengthPrefix::Ascii,
         };
-        let counts = if settings.bank_length_counts == "whole" { Counts::Whole } else { Counts::Rest };
+        let counts = if settings.bank_length_counts == "whole" { LengthScope::Whole } else { LengthScope::Rest };
         let coding = match settings.bank_coding.as_str() {
             "packed" => Coding::PACKED,
             "text" => Coding::TEXT,
@@ -105,7 +105,7 @@ impl Wire {
             "ecb_sm4" => Some(MacAlgorithm::EcbSm4),
             _ => None,
         };
-        let coverage = if settings.bank_mac_over == "fields" { MacOver::Fields } else { MacOver::Bytes };
+        let coverage = if settings.bank_mac_over == "fields" { MacScope::Fields } else { MacScope::Bytes };
         let mac = match algorithm {
             Some(algorithm) => {
                 let key = hex::decode(&settings.bank_mac_key).expect("loaded settings have a key in hex");
@@ -120,7 +120,7 @@ impl Wire {
     ///
     /// # Errors
     /// Fails if the message is too long for the framing.
-    pub fn seal(&self, mut message: Message) -> Result<Vec<u8>, FrameError> {
+    pub fn encode(&self, mut message: Message) -> Result<Vec<u8>, FrameError> {
         if let Some((key, coverage)) = &self.mac {
             let mac = key.mac(&self.mac_input(&message, *coverage));
             message.set_mac(mac);
@@ -133,17 +133,17 @@ impl Wire {
     ///
     /// # Errors
     /// Returns a [`FrameError`] if the framing is invalid; the connection must then be closed.
-    pub fn take(&self, received: &[u8]) -> Result<Option<(Came, usize)>, FrameError> {
-        let Some((frame, bytes)) = self.framing.take(received)? else { return Ok(None) };
+    pub fn decode(&self, received: &[u8]) -> Result<Option<(Incoming, usize)>, FrameError> {
+        let Some((frame, bytes)) = self.framing.parse_frame(received)? else { return Ok(None) };
         let decoded = match frame {
-            Frame::Idle => Came::Idle,
+            Frame::Idle => Incoming::Idle,
             Frame::Rejected { code, .. } => {
-                Came::Unusable(Unusable::SentBack(String::from_utf8_lossy(&code).into_owned()))
+                Incoming::UnusableMessage(UnusableMessage::Returned(String::from_utf8_lossy(&code).into_owned()))
             }
             Frame::Message { message, .. } => match decode(message, self.coding) {
-                Ok(message) if self.is_authentic(&message) => Came::Message(Box::new(message)),
-                Ok(_) => Came::Unusable(Unusable::Mac),
-                Err(error) => Came::Unusable(error.into()),
+                Ok(message) if self.is_authentic(&message) => Incoming::Message(Box::new(message)),
+                Ok(_) => Incoming::UnusableMessage(UnusableMessage::Mac),
+                Err(error) => Incoming::UnusableMessage(error.into()),
             },
         };
         Ok(Some((decoded, bytes)))
@@ -155,10 +155,10 @@ impl Wire {
         key.is_mac_of(&mac, &self.mac_input(message, *coverage))
     }
 
-    fn mac_input(&self, message: &Message, coverage: MacOver) -> Vec<u8> {
+    fn mac_input(&self, message: &Message, coverage: MacScope) -> Vec<u8> {
         match coverage {
-            MacOver::Bytes => bytes_before_mac(message, self.coding),
-            MacOver::Fields => selected_fields(message, SWITCH_FIELDS),
+            MacScope::Bytes => bytes_before_mac(message, self.coding),
+            MacScope::Fields => selected_fields(message, SWITCH_FIELDS),
         }
     }
 

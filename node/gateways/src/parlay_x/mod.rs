@@ -3,7 +3,7 @@
 
 use md5::{Digest, Md5};
 use mpss_domain::LogTime;
-use mpss_domain::sms::receipt::ReceiptFate;
+use mpss_domain::sms::receipt::ReceiptStatus;
 
 pub mod names;
 
@@ -74,20 +74,22 @@ impl DeliveryStatus {
     }
 
     /// Parses a status name. Some gateways send `Insufficient_Balance` for `AuthPriceFailed`.
-    pub fn named(word: &str) -> Option<Self> {
-        if word == "Insufficient_Balance" {
+    pub fn from_name(text: &str) -> Option<Self> {
+        if text == "Insufficient_Balance" {
             return Some(Self::AuthPriceFailed);
         }
-        Self::ALL.into_iter().find(|status| status.name() == word)
+        Self::ALL.into_iter().find(|status| status.name() == text)
     }
 
     /// Maps the status to a final or interim delivery state.
-    pub fn fate(self) -> ReceiptFate {
+    pub fn receipt_status(self) -> ReceiptStatus {
         match self {
-            Self::DeliveredToNetwork | Self::MessageWaiting => ReceiptFate::There,
-            Self::DeliveredToTerminal => ReceiptFate::Delivered,
-            Self::DeliveryImpossible | Self::AuthPriceFailed => ReceiptFate::Failed { why: self.name().to_owned() },
-            Self::DeliveryUncertain | Self::DeliveryNotificationNotSupported => ReceiptFate::Unknown,
+            Self::DeliveredToNetwork | Self::MessageWaiting => ReceiptStatus::EnRoute,
+            Self::DeliveredToTerminal => ReceiptStatus::Delivered,
+            Self::DeliveryImpossible | Self::AuthPriceFailed => {
+                ReceiptStatus::Failed { reason: self.name().to_owned() }
+            }
+            Self::DeliveryUncertain | Self::DeliveryNotificationNotSupported => ReceiptStatus::Unknown,
         }
     }
 }

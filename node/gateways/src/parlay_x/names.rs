@@ -37,7 +37,7 @@ pub enum Interface {
 
 /// The set of namespaces used by a request and its response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Names {
+pub struct Namespaces {
     /// The organisation that defines the namespaces.
     pub family: Family,
     /// Version of the interface.
@@ -52,7 +52,7 @@ impl Family {
     pub const ALL: [Self; 2] = [Self::ParlayX, Self::Ctcc];
 
     /// Returns the family's name as used in URL paths and namespaces.
-    pub const fn word(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Self::ParlayX => "parlayx",
             Self::Ctcc => "ctcc",
@@ -70,7 +70,7 @@ impl Family {
 impl Version {
     const ALL: [Self; 4] = [Self::V2_0, Self::V2_1, Self::V2_2, Self::V3_1];
 
-    const fn word(self) -> &'static str {
+    const fn name(self) -> &'static str {
         match self {
             Self::V2_0 => "v2_0",
             Self::V2_1 => "v2_1",
@@ -105,12 +105,12 @@ impl Interface {
     }
 
     /// Returns `true` for the SMS interfaces.
-    pub const fn is_of_texts(self) -> bool {
+    pub const fn is_sms(self) -> bool {
         matches!(self, Self::SendSms | Self::SmsNotification)
     }
 }
 
-impl Names {
+impl Namespaces {
     /// Returns the default namespaces of the WSDL served here.
     pub const fn served(family: Family) -> Self {
         Self { family, version: Version::V2_1 }
@@ -119,38 +119,38 @@ impl Names {
     /// Returns the namespaces served for `interface`: 2.2 for ETSI's SMS interfaces, otherwise 2.1.
     pub const fn served_of(interface: Interface, family: Family) -> Self {
         match family {
-            Family::ParlayX if interface.is_of_texts() => Self { family, version: Version::V2_2 },
+            Family::ParlayX if interface.is_sms() => Self { family, version: Version::V2_2 },
             _ => Self::served(family),
         }
     }
 
     /// Returns the namespace of the SMS types.
-    pub fn texts(self) -> String {
-        format!("{}/schema/{}/sms/{}", self.family.authority(), self.family.word(), self.version.word())
+    pub fn sms(self) -> String {
+        format!("{}/schema/{}/sms/{}", self.family.authority(), self.family.name(), self.version.name())
     }
 
     /// Returns the namespace of an interface's messages.
     pub fn local(self, interface: Interface) -> String {
-        let (authority, family) = (self.family.authority(), self.family.word());
-        format!("{authority}/schema/{family}/{}/{}/local", interface.path(), self.version.word())
+        let (authority, family) = (self.family.authority(), self.family.name());
+        format!("{authority}/schema/{family}/{}/{}/local", interface.path(), self.version.name())
     }
 
     /// Returns the namespace of the common types. All 2.x versions use that of 2.1.
     pub fn shared(self) -> String {
         let version = if self.version == Version::V3_1 { Version::V3_1 } else { Version::V2_1 };
-        format!("{}/schema/{}/common/{}", self.family.authority(), self.family.word(), version.word())
+        format!("{}/schema/{}/common/{}", self.family.authority(), self.family.name(), version.name())
     }
 
     /// Returns the namespace of the common faults.
     pub fn faults(self) -> String {
         let version = if self.version == Version::V3_1 { Version::V3_1 } else { Version::V2_0 };
-        format!("{}/wsdl/{}/common/{}/faults", self.family.authority(), self.family.word(), version.word())
+        format!("{}/wsdl/{}/common/{}/faults", self.family.authority(), self.family.name(), version.name())
     }
 
     /// Returns the namespace of a part of an interface's WSDL: `interface` or `service`.
     pub fn wsdl(self, interface: Interface, part: &str) -> String {
-        let (authority, family) = (self.family.authority(), self.family.word());
-        format!("{authority}/wsdl/{family}/{}/{}/{part}", interface.path(), self.version.word())
+        let (authority, family) = (self.family.authority(), self.family.name());
+        format!("{authority}/wsdl/{family}/{}/{}/{part}", interface.path(), self.version.name())
     }
 
     /// Identifies the family, version and interface of a message namespace.
@@ -167,24 +167,24 @@ mod tests {
 
     #[test]
     fn namespaces_match_published_ones() {
-        let parlay_x = Names::served(Family::ParlayX);
+        let parlay_x = Namespaces::served(Family::ParlayX);
         let amount = Interface::AmountCharging;
         assert_eq!(parlay_x.local(amount), "http://www.csapi.org/schema/parlayx/payment/amount_charging/v2_1/local");
         assert_eq!(parlay_x.shared(), "http://www.csapi.org/schema/parlayx/common/v2_1");
         assert_eq!(parlay_x.faults(), "http://www.csapi.org/wsdl/parlayx/common/v2_0/faults");
-        assert_eq!(Names::served(Family::Ctcc).shared(), CTCC_COMMON);
-        let texts = [Family::ParlayX, Family::Ctcc].map(|family| Names::served_of(Interface::SendSms, family));
-        assert_eq!(texts[0].local(Interface::SendSms), "http://www.csapi.org/schema/parlayx/sms/send/v2_2/local");
-        assert_eq!(texts[0].texts(), "http://www.csapi.org/schema/parlayx/sms/v2_2");
-        assert_eq!(texts[0].shared(), "http://www.csapi.org/schema/parlayx/common/v2_1");
+        assert_eq!(Namespaces::served(Family::Ctcc).shared(), CTCC_COMMON);
+        let messages = [Family::ParlayX, Family::Ctcc].map(|family| Namespaces::served_of(Interface::SendSms, family));
+        assert_eq!(messages[0].local(Interface::SendSms), "http://www.csapi.org/schema/parlayx/sms/send/v2_2/local");
+        assert_eq!(messages[0].sms(), "http://www.csapi.org/schema/parlayx/sms/v2_2");
+        assert_eq!(messages[0].shared(), "http://www.csapi.org/schema/parlayx/common/v2_1");
         assert_eq!(
-            texts[1].local(Interface::SendSms),
+            messages[1].local(Interface::SendSms),
             "http://www.chinatelecom.com.cn/schema/ctcc/sms/send/v2_1/local"
         );
-        let ctcc = Names::served(Family::Ctcc);
+        let ctcc = Namespaces::served(Family::Ctcc);
         assert_eq!(ctcc.faults(), "http://www.chinatelecom.com.cn/wsdl/ctcc/common/v2_0/faults");
         assert_eq!(ctcc.local(amount), "http://www.chinatelecom.com.cn/schema/ctcc/payment/amount_charging/v2_1/local");
-        let newer = Names { family: Family::ParlayX, version: Version::V3_1 };
+        let newer = Namespaces { family: Family::ParlayX, version: Version::V3_1 };
         assert_eq!(newer.local(amount), "http://www.csapi.org/schema/parlayx/payment/amount_charging/v3_1/local");
         assert_eq!(newer.shared(), "http://www.csapi.org/schema/parlayx/common/v3_1");
     }
@@ -195,13 +195,16 @@ mod tests {
         for family in Family::ALL {
             for version in Version::ALL {
                 for interface in Interface::ALL {
-                    let names = Names { family, version };
-                    assert_eq!(Names::of_local(&names.local(interface)), Some((names, interface)));
+                    let names = Namespaces { family, version };
+                    assert_eq!(Namespaces::of_local(&names.local(interface)), Some((names, interface)));
                     assert!(seen.insert(names.local(interface)));
                 }
             }
         }
-        assert_eq!(Names::of_local("http://www.csapi.org/schema/parlayx/payment/amount_charging/v9_9/local"), None);
-        assert_eq!(Names::of_local(""), None);
+        assert_eq!(
+            Namespaces::of_local("http://www.csapi.org/schema/parlayx/payment/amount_charging/v9_9/local"),
+            None
+        );
+        assert_eq!(Namespaces::of_local(""), None);
     }
 }

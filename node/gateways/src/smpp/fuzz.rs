@@ -3,25 +3,25 @@
 use bytes::BytesMut;
 use rusmpp::Pdu;
 
-use super::receipt::came;
-use super::wire::{bytes_of, take};
+use super::receipt::parse_event;
+use super::wire::{bytes_of, parse_frame};
 
 /// Decodes `bytes` as a stream of PDUs. Returns `true` if at least one PDU decoded.
 ///
 /// # Panics
 /// If a decoded PDU does not survive an encode and decode round trip.
 #[must_use]
-pub fn understands(bytes: &[u8]) -> bool {
+pub fn decodes(bytes: &[u8]) -> bool {
     let mut received = BytesMut::from(bytes);
     let mut decoded = false;
-    while let Ok(Some(frame)) = take(&mut received) {
+    while let Ok(Some(frame)) = parse_frame(&mut received) {
         let Some(pdu) = frame.pdu else { continue };
         decoded = true;
         if let Some(Pdu::DeliverSm(deliver)) = pdu.pdu() {
-            drop(came(deliver, "86"));
+            drop(parse_event(deliver, "86"));
         }
         let written = bytes_of(&pdu);
-        let again = take(&mut BytesMut::from(written.as_slice()));
+        let again = parse_frame(&mut BytesMut::from(written.as_slice()));
         let again = again.ok().flatten().and_then(|frame| frame.pdu);
         assert_eq!(again.map(|pdu| bytes_of(&pdu)), Some(written), "a decoded PDU round-trips");
     }

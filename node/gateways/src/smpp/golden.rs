@@ -9,9 +9,9 @@ use mpss_domain::Msisdn;
 use rusmpp::pdus::DeliverSm;
 use rusmpp::types::{COctetString, OctetString};
 
-use super::cut::{Alphabet, cut};
-use super::wire::{BadLength, Identity, bytes_of, command, take};
-use crate::message_centre::ShortMessage;
+use super::segmentation::{Alphabet, segment};
+use super::wire::{BadLength, Identity, bytes_of, command, parse_frame};
+use crate::smsc_client::ShortMessage;
 
 pub(super) fn identity() -> Identity {
     Identity {
@@ -43,7 +43,7 @@ fn requests_match_specification() {
         source: "11888".into(),
         to: Msisdn::new(18_900_000_001).unwrap(),
         coding: 8,
-        bytes: cut("余额", Alphabet::Gsm, 1).messages.remove(0),
+        bytes: segment("余额", Alphabet::Gsm, 1).messages.remove(0),
         is_part: false,
         reference: 0xbeef,
     };
@@ -76,16 +76,16 @@ fn requests_match_specification() {
 fn frames_are_delimited_by_length() {
     let one = bytes_of(&command(1, rusmpp::Pdu::EnquireLink));
     let mut received = BytesMut::from([one.as_slice(), &one[..9]].concat().as_slice());
-    assert_eq!(take(&mut received).unwrap().unwrap().sequence, 1);
-    assert_eq!((take(&mut received), received.len()), (Ok(None), 9));
-    assert_eq!(take(&mut BytesMut::from([0, 0, 0, 15].as_slice())), Err(BadLength(15)));
-    assert_eq!(take(&mut BytesMut::from([0xff; 4].as_slice())), Err(BadLength(u32::MAX)));
+    assert_eq!(parse_frame(&mut received).unwrap().unwrap().sequence, 1);
+    assert_eq!((parse_frame(&mut received), received.len()), (Ok(None), 9));
+    assert_eq!(parse_frame(&mut BytesMut::from([0, 0, 0, 15].as_slice())), Err(BadLength(15)));
+    assert_eq!(parse_frame(&mut BytesMut::from([0xff; 4].as_slice())), Err(BadLength(u32::MAX)));
     // An undecodable PDU (an empty `submit_sm`) does not affect the next one.
     let broken = [0, 0, 0, 16, 0, 0, 0, 4, 0, 0, 0, 0, 0, 0, 0, 5];
     let mut received = BytesMut::from([&broken, one.as_slice()].concat().as_slice());
-    let frame = take(&mut received).unwrap().unwrap();
+    let frame = parse_frame(&mut received).unwrap().unwrap();
     assert_eq!((frame.command, frame.sequence), (4, 5));
-    assert_eq!(take(&mut received).unwrap().unwrap().pdu.unwrap().sequence_number(), 1);
+    assert_eq!(parse_frame(&mut received).unwrap().unwrap().pdu.unwrap().sequence_number(), 1);
 }
 
 /// Encodes a PDU with extra bytes appended and its length adjusted.
@@ -105,14 +105,14 @@ fn malformed_field_does_not_lose_pdu() {
         .build();
     // An unterminated receipted_message_id, a valid user_message_reference and a truncated network_error_code.
     let parameters = [&[0, 0x1e, 0, 2, b'a', b'1'][..], &[2, 4, 0, 2, 0, 7], &[4, 0x23, 0, 2, 0, 1]].concat();
-    let frame = take(&mut followed_by(&command(3, inbound.into()), &parameters)).unwrap().unwrap();
+    let frame = parse_frame(&mut followed_by(&command(3, inbound.into()), &parameters)).unwrap().unwrap();
     let Some(Pdu::DeliverSm(read)) = frame.pdu.as_ref().and_then(rusmpp::Command::pdu) else { panic!("{frame:?}") };
     assert_eq!((read.short_message().as_ref(), read.tlvs().len()), (&b"Y123456"[..], 1), "{read:?}");
 
     let raw = |id: u32, body: &[u8]| {
         let length = u32::try_from(16 + body.len()).unwrap();
         let head = [length, id, 0, 9].map(u32::to_be_bytes).concat();
-        take(&mut BytesMut::from(&[&head, body].concat()[..])).unwrap().unwrap().pdu
+        parse_frame(&mut BytesMut::from(&[&head, body].concat()[..])).unwrap().unwrap().pdu
     };
     let bound = raw(0x8000_0009, b"a centre with quite a long name").expect("bound");
     assert!(matches!(bound.pdu(), Some(Pdu::BindTransceiverResp(_))), "{bound:?}");

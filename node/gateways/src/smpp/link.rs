@@ -16,17 +16,17 @@ use std::sync::atomic::{AtomicU8, AtomicU32, Ordering};
 use std::time::Duration;
 
 use mpss_domain::Msisdn;
-use mpss_domain::sms::receipt::ReceiptFate;
-use mpss_runtime::{BoxFuture, Clock, Seams, TaskHandle};
+use mpss_domain::sms::receipt::ReceiptStatus;
+use mpss_runtime::{BoxFuture, Clock, Env, TaskHandle};
 use parking_lot::Mutex;
 use rusmpp::{Command, CommandStatus, Pdu};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
-use super::line::Session;
-use super::receipt::fate_of_state;
+use super::receipt::status_of_state;
+use super::session::Session;
 use super::wire::{Identity, command};
-use crate::message_centre::{Cancelled, Handed, Inbound, Manner, MessageCentre, Submitted};
-use crate::rail::Lost;
+use crate::rail::ExchangeError;
+use crate::smsc_client::{CancelResult, InboundEvent, SmscClient, Submission, SubmissionFormat, SubmitResult};
 
 /// Maximum number of unacknowledged inbound PDUs. Further ones get a temporary error and are redelivered.
 const UNACKNOWLEDGED_MAX: usize = 512;
@@ -41,9 +41,9 @@ pub struct LinkOptions {
     /// Maximum number of requests in flight.
     pub window: usize,
     /// Response timeout.
-    pub answer_deadline: Duration,
+    pub response_timeout: Duration,
     /// Timeout for connecting, and separately for binding.
-    pub connect_deadline: Duration,
+    pub connect_timeout: Duration,
     /// Idle time before an `enquire_link` is sent.
     pub enquire: Duration,
     /// Initial reconnect backoff.
@@ -67,10 +67,10 @@ impl WriteState {
     }
 
     /// Abandons the PDU and returns whether it may have been sent. If writing has not started, it never will.
-    fn abandon(&self) -> Lost {
+    fn abandon(&self) -> ExchangeError {
         match self.0.compare_exchange(Self::QUEUED, Self::ABANDONED, Ordering::SeqCst, Ordering::SeqCst) {
-            Err(Self::WRITTEN) => Lost::Unknown,
-            _ => Lost::NotSent,
+            Err(Self::WRITTEN) => ExchangeError::Unknown,
+            _ => ExchangeError::NotSent,
         }
     }
 }
@@ -89,7 +89,7 @@ pub(super) struct Shared {
     pub(super) waiting: Mutex<BTreeMap<u32, oneshot::Sender<Command>>>,
     window: Semaphore,
     pub(super) out: watch::Sender<Option<Outgoing>>,
-    pub(super) open_since: watch::Sender<Option<Duration>>,
+    pub(super) connected_since: watch::Sender<Option<Duration>>,
     sequence: AtomicU32,
     pub(super) unacknowledged: Arc<Semaphore>,
 }
@@ -118,7 +118,7 @@ pub struct SmppLink {
     shared: Arc<Shared>,
     options: LinkOptions,
     clock: Arc<dyn Clock>,
-    inbound: tokio::sync::Mutex<mpsc::UnboundedReceiver<Inbound>>,
+    inbound: tokio::sync::Mutex<mpsc::UnboundedReceiver<InboundEvent>>,
     task: TaskHandle,
 }
 
@@ -131,44 +131,43 @@ impl std::fmt::Debug for SmppLink {
 impl Drop for SmppLink {
     fn drop(&mut self) {
         self.task.abort();
-        metrics::gauge!("mpss_smpp_line_open").set(0);
+        metrics::gauge!("mpss_smpp_connected").set(0);
     }
 }
 
 impl SmppLink {
     /// Spawns the task that connects and reconnects to the SMSC.
     #[must_use]
-    pub fn keep(options: LinkOptions, seams: &Seams) -> Self {
+    pub fn spawn(options: LinkOptions, env: &Env) -> Self {
         let shared = Arc::new(Shared {
             waiting: Mutex::default(),
             window: Semaphore::new(options.window),
             out: watch::Sender::new(None),
-            open_since: watch::Sender::new(None),
+            connected_since: watch::Sender::new(None),
             sequence: AtomicU32::new(0),
             unacknowledged: Arc::new(Semaphore::new(UNACKNOWLEDGED_MAX)),
         });
         let (inbound_sender, inbound) = mpsc::unbounded_channel();
-        let session =
-            Session { shared: shared.clone(), options: options.clone(), seams: seams.clone(), inbound_sender };
-        let task = seams.spawner.spawn("smpp session", Box::pin(async move { session.run().await }));
-        Self { shared, options, clock: seams.clock.clone(), inbound: tokio::sync::Mutex::new(inbound), task }
+        let session = Session { shared: shared.clone(), options: options.clone(), env: env.clone(), inbound_sender };
+        let task = env.spawner.spawn("smpp session", Box::pin(async move { session.run().await }));
+        Self { shared, options, clock: env.clock.clone(), inbound: tokio::sync::Mutex::new(inbound), task }
     }
 
-    async fn send_request(&self, pdu: Pdu) -> Result<Command, Lost> {
+    async fn send_request(&self, pdu: Pdu) -> Result<Command, ExchangeError> {
         let state = Arc::new(WriteState::default());
         let sequence = self.shared.next_sequence();
-        let timeout = self.options.answer_deadline;
+        let timeout = self.options.response_timeout;
         let until = self.clock.monotonic() + timeout / 2;
         let exchange = async {
             // If the window stays full until the timeout, nothing is sent.
-            let _permit = self.shared.window.acquire().await.map_err(|_| Lost::NotSent)?;
-            let Some(out) = self.shared.out.borrow().clone() else { return Err(Lost::NotSent) };
+            let _permit = self.shared.window.acquire().await.map_err(|_| ExchangeError::NotSent)?;
+            let Some(out) = self.shared.out.borrow().clone() else { return Err(ExchangeError::NotSent) };
             let (sender, receiver) = oneshot::channel();
             self.shared.waiting.lock().insert(sequence, sender);
             // Also cleans up if the caller is cancelled.
             let _guard = PendingGuard { shared: &self.shared, sequence };
             let queued = QueuedPdu { pdu: command(sequence, pdu), state: state.clone(), until };
-            out.send(queued).map_err(|_| Lost::NotSent)?;
+            out.send(queued).map_err(|_| ExchangeError::NotSent)?;
             receiver.await.map_err(|_| state.abandon())
         };
         within(&*self.clock, timeout, exchange).await.unwrap_or_else(|| Err(state.abandon()))
@@ -219,54 +218,56 @@ pub(super) fn status_hex(status: CommandStatus) -> String {
     format!("0x{:02x}", u32::from(status))
 }
 
-impl MessageCentre for SmppLink {
-    fn manner(&self) -> Manner {
-        Manner::Messages
+impl SmscClient for SmppLink {
+    fn format(&self) -> SubmissionFormat {
+        SubmissionFormat::Segments
     }
 
-    fn submit(&self, submission: Handed) -> BoxFuture<'_, Result<Submitted, Lost>> {
+    fn submit(&self, submission: Submission) -> BoxFuture<'_, Result<SubmitResult, ExchangeError>> {
         Box::pin(async move {
-            let Handed::Message(message) = submission else { return Ok(Submitted::Refused("not segmented".into())) };
+            let Submission::Message(message) = submission else {
+                return Ok(SubmitResult::Refused("not segmented".into()));
+            };
             let response = self.send_request(self.options.identity.submit(&message)).await?;
             let status = response.status();
             Ok(match (status, response.pdu()) {
                 (CommandStatus::EsmeRok, Some(Pdu::SubmitSmResp(accepted))) if accepted.message_id().len() > 1 => {
-                    Submitted::Taken(accepted.message_id().as_str().trim_end_matches('\0').to_owned())
+                    SubmitResult::Accepted(accepted.message_id().as_str().trim_end_matches('\0').to_owned())
                 }
                 // Accepted without a message id, so only the delivery receipt can settle it.
-                (CommandStatus::EsmeRok, _) => return Err(Lost::Unknown),
-                (status, _) if is_busy(status) => Submitted::Busy,
-                (status, _) => Submitted::Refused(status_hex(status)),
+                (CommandStatus::EsmeRok, _) => return Err(ExchangeError::Unknown),
+                (status, _) if is_busy(status) => SubmitResult::Busy,
+                (status, _) => SubmitResult::Refused(status_hex(status)),
             })
         })
     }
 
-    fn cancel(&self, source: String, to: Msisdn) -> BoxFuture<'_, Result<Cancelled, Lost>> {
+    fn cancel(&self, source: String, to: Msisdn) -> BoxFuture<'_, Result<CancelResult, ExchangeError>> {
         Box::pin(async move {
             let response = self.send_request(self.options.identity.cancel(&source, to)).await?;
             Ok(match response.status() {
-                CommandStatus::EsmeRok => Cancelled::Gone,
-                CommandStatus::EsmeRcancelfail | CommandStatus::EsmeRinvmsgid => Cancelled::Nothing,
-                status if is_busy(status) => return Err(Lost::NotSent),
-                _ => Cancelled::Unsupported,
+                CommandStatus::EsmeRok => CancelResult::Deleted,
+                CommandStatus::EsmeRcancelfail | CommandStatus::EsmeRinvmsgid => CancelResult::NotFound,
+                status if is_busy(status) => return Err(ExchangeError::NotSent),
+                _ => CancelResult::Unsupported,
             })
         })
     }
 
-    fn query(&self, source: String, message: String) -> BoxFuture<'_, Result<ReceiptFate, Lost>> {
+    fn query(&self, source: String, message: String) -> BoxFuture<'_, Result<ReceiptStatus, ExchangeError>> {
         Box::pin(async move {
             let response = self.send_request(self.options.identity.query(&source, &message)).await?;
             Ok(match (response.status(), response.pdu()) {
                 (CommandStatus::EsmeRok, Some(Pdu::QuerySmResp(found))) => {
-                    fate_of_state(u8::from(found.message_state), &format!("{:03}", found.error_code))
+                    status_of_state(u8::from(found.message_state), &format!("{:03}", found.error_code))
                 }
-                (status, _) if is_busy(status) => return Err(Lost::NotSent),
-                _ => ReceiptFate::Unknown,
+                (status, _) if is_busy(status) => return Err(ExchangeError::NotSent),
+                _ => ReceiptStatus::Unknown,
             })
         })
     }
 
-    fn next(&self) -> BoxFuture<'_, Inbound> {
+    fn next(&self) -> BoxFuture<'_, InboundEvent> {
         Box::pin(async move {
             match self.inbound.lock().await.recv().await {
                 Some(inbound) => inbound,
@@ -276,7 +277,7 @@ impl MessageCentre for SmppLink {
         })
     }
 
-    fn open_since(&self) -> watch::Receiver<Option<Duration>> {
-        self.shared.open_since.subscribe()
+    fn connected_since(&self) -> watch::Receiver<Option<Duration>> {
+        self.shared.connected_since.subscribe()
     }
 }

@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use mpss_domain::Msisdn;
-use mpss_domain::sms::receipt::ReceiptFate;
-use mpss_runtime::Seams;
-use mpss_runtime::real::{TcpTransport, TokioSpawner, seams_over};
+use mpss_domain::sms::receipt::ReceiptStatus;
+use mpss_runtime::Env;
+use mpss_runtime::real::{TcpTransport, TokioSpawner, env_over};
 use rusmpp::pdus::{BindTransceiverResp, DeliverSm, SubmitSmResp};
 use rusmpp::types::{COctetString, OctetString};
 use rusmpp::values::EsmClass;
@@ -20,9 +20,9 @@ use tokio::net::{TcpListener, TcpStream};
 
 use super::golden::identity;
 use super::link::{LinkOptions, SmppLink};
-use super::wire::{bytes_of, take};
-use crate::message_centre::{Came, Cancelled, Handed, MessageCentre, ShortMessage, Submitted};
-use crate::rail::Lost;
+use super::wire::{bytes_of, parse_frame};
+use crate::rail::ExchangeError;
+use crate::smsc_client::{CancelResult, ShortMessage, SmscClient, SmscEvent, Submission, SubmitResult};
 
 /// The SMSC's end of a connection.
 struct Smsc {
@@ -43,7 +43,7 @@ impl Smsc {
 
     async fn receive(&mut self) -> Command {
         loop {
-            if let Some(frame) = take(&mut self.received).unwrap() {
+            if let Some(frame) = parse_frame(&mut self.received).unwrap() {
                 return frame.pdu.unwrap();
             }
             assert_ne!(self.stream.read_buf(&mut self.received).await.unwrap(), 0, "the connection is closed");
@@ -65,7 +65,7 @@ impl Smsc {
     async fn until_closed(mut self) {
         let closed = async {
             while matches!(self.stream.read_buf(&mut self.received).await, Ok(read) if read > 0) {
-                while let Some(frame) = take(&mut self.received).unwrap() {
+                while let Some(frame) = parse_frame(&mut self.received).unwrap() {
                     let response = Command::new(CommandStatus::EsmeRok, frame.sequence, Pdu::EnquireLinkResp);
                     // The connection may already be closed.
                     let _ = self.stream.write_all(&bytes_of(&response)).await;
@@ -87,32 +87,32 @@ impl Smsc {
 struct Fixture {
     link: Arc<SmppLink>,
     listener: TcpListener,
-    _seams: (Seams, tempfile::TempDir),
+    _env: (Env, tempfile::TempDir),
 }
 
 async fn fixture(window: usize) -> Fixture {
     mpss_runtime::testing::advance_in_steps();
     let dir = tempfile::tempdir().unwrap();
     let transport = Arc::new(TcpTransport::bind("127.0.0.1:0").await.unwrap());
-    let seams = seams_over(dir.path(), transport, Arc::new(TokioSpawner::new())).unwrap();
+    let env = env_over(dir.path(), transport, Arc::new(TokioSpawner::new())).unwrap();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let options = LinkOptions {
         address: listener.local_addr().unwrap().to_string(),
         identity: identity(),
         window,
-        answer_deadline: Duration::from_millis(400),
-        connect_deadline: Duration::from_secs(5),
+        response_timeout: Duration::from_millis(400),
+        connect_timeout: Duration::from_secs(5),
         enquire: Duration::from_millis(500),
         reconnect_min: Duration::from_millis(5),
         reconnect_max: Duration::from_millis(20),
     };
-    Fixture { link: Arc::new(SmppLink::keep(options, &seams)), listener, _seams: (seams, dir) }
+    Fixture { link: Arc::new(SmppLink::spawn(options, &env)), listener, _env: (env, dir) }
 }
 
 impl Fixture {
     async fn open(&self) -> Smsc {
         let smsc = Smsc::accept(&self.listener).await;
-        self.link.open_since().wait_for(Option::is_some).await.unwrap();
+        self.link.connected_since().wait_for(Option::is_some).await.unwrap();
         smsc
     }
 }
@@ -121,9 +121,9 @@ fn to() -> Msisdn {
     Msisdn::new(18_900_000_001).unwrap()
 }
 
-fn message() -> Handed {
+fn message() -> Submission {
     let (source, bytes) = ("11888".into(), b"hello".to_vec());
-    Handed::Message(ShortMessage { source, to: to(), coding: 0, bytes, is_part: false, reference: 7 })
+    Submission::Message(ShortMessage { source, to: to(), coding: 0, bytes, is_part: false, reference: 7 })
 }
 
 fn accepted(id: &str) -> SubmitSmResp {
@@ -133,18 +133,18 @@ fn accepted(id: &str) -> SubmitSmResp {
 #[tokio::test(start_paused = true)]
 async fn submit_status_maps_to_accepted_busy_or_refused() {
     let fixture = fixture(8).await;
-    assert_eq!(fixture.link.submit(message()).await, Err(Lost::NotSent), "not connected yet");
+    assert_eq!(fixture.link.submit(message()).await, Err(ExchangeError::NotSent), "not connected yet");
     let mut smsc = fixture.open().await;
     for (status, expected) in [
-        (CommandStatus::EsmeRok, Ok(Submitted::Taken("m1".into()))),
-        (CommandStatus::EsmeRthrottled, Ok(Submitted::Busy)),
-        (CommandStatus::EsmeRmsgqful, Ok(Submitted::Busy)),
+        (CommandStatus::EsmeRok, Ok(SubmitResult::Accepted("m1".into()))),
+        (CommandStatus::EsmeRthrottled, Ok(SubmitResult::Busy)),
+        (CommandStatus::EsmeRmsgqful, Ok(SubmitResult::Busy)),
         // These concern our source address and service, not the message.
-        (CommandStatus::EsmeRinvsrcadr, Ok(Submitted::Busy)),
-        (CommandStatus::EsmeRinvsrcton, Ok(Submitted::Busy)),
-        (CommandStatus::EsmeRinvsertyp, Ok(Submitted::Busy)),
-        (CommandStatus::EsmeRinvsystyp, Ok(Submitted::Busy)),
-        (CommandStatus::EsmeRinvdstadr, Ok(Submitted::Refused("0x0b".into()))),
+        (CommandStatus::EsmeRinvsrcadr, Ok(SubmitResult::Busy)),
+        (CommandStatus::EsmeRinvsrcton, Ok(SubmitResult::Busy)),
+        (CommandStatus::EsmeRinvsertyp, Ok(SubmitResult::Busy)),
+        (CommandStatus::EsmeRinvsystyp, Ok(SubmitResult::Busy)),
+        (CommandStatus::EsmeRinvdstadr, Ok(SubmitResult::Refused("0x0b".into()))),
     ] {
         let link = fixture.link.clone();
         let request = tokio::spawn(async move { link.submit(message()).await });
@@ -162,13 +162,13 @@ async fn disconnect_after_write_is_unknown_and_link_reconnects() {
     let request = tokio::spawn(async move { link.submit(message()).await });
     while !matches!(smsc.receive().await.pdu(), Some(Pdu::SubmitSm(_))) {}
     drop(smsc);
-    assert_eq!(request.await.unwrap(), Err(Lost::Unknown));
+    assert_eq!(request.await.unwrap(), Err(ExchangeError::Unknown));
     let mut smsc = fixture.open().await;
     let link = fixture.link.clone();
     let request = tokio::spawn(async move { link.cancel("11888".into(), to()).await });
     let cancel = smsc.receive_matching(|pdu| matches!(pdu, Pdu::CancelSm(_))).await;
     smsc.reply(&cancel, CommandStatus::EsmeRcancelfail, Pdu::CancelSmResp).await;
-    assert_eq!(request.await.unwrap(), Ok(Cancelled::Nothing));
+    assert_eq!(request.await.unwrap(), Ok(CancelResult::NotFound));
 }
 
 #[tokio::test(start_paused = true)]
@@ -179,8 +179,8 @@ async fn request_blocked_by_full_window_is_not_sent() {
     let first = tokio::spawn(async move { first.submit(message()).await });
     while !matches!(smsc.receive().await.pdu(), Some(Pdu::SubmitSm(_))) {}
     let second = tokio::spawn(async move { second.submit(message()).await });
-    assert_eq!(first.await.unwrap(), Err(Lost::Unknown), "no response arrived");
-    assert_eq!(second.await.unwrap(), Err(Lost::NotSent), "it timed out waiting for the window");
+    assert_eq!(first.await.unwrap(), Err(ExchangeError::Unknown), "no response arrived");
+    assert_eq!(second.await.unwrap(), Err(ExchangeError::NotSent), "it timed out waiting for the window");
 }
 
 #[tokio::test(start_paused = true)]
@@ -192,9 +192,9 @@ async fn lost_session_rebinds_and_submit_is_retryable() {
         let request = tokio::spawn(async move { link.submit(message()).await });
         let submit = smsc.receive_matching(|pdu| matches!(pdu, Pdu::SubmitSm(_))).await;
         smsc.reply(&submit, status, accepted("")).await;
-        assert_eq!(request.await.unwrap(), Ok(Submitted::Busy), "it may be sent again");
+        assert_eq!(request.await.unwrap(), Ok(SubmitResult::Busy), "it may be sent again");
         smsc.until_closed().await;
-        fixture.link.open_since().wait_for(Option::is_none).await.unwrap();
+        fixture.link.connected_since().wait_for(Option::is_none).await.unwrap();
     }
     Smsc::accept(&fixture.listener).await;
 }
@@ -220,10 +220,10 @@ async fn request_with_bind_sequence_number_is_not_bind_response() {
     // After the rejected bind the client reconnects, and is open only once a bind succeeds.
     smsc.until_closed().await;
     let mut smsc = Smsc { stream: fixture.listener.accept().await.unwrap().0, received: BytesMut::new() };
-    assert!(fixture.link.open_since().borrow().is_none());
+    assert!(fixture.link.connected_since().borrow().is_none());
     let bind = smsc.receive().await;
     smsc.reply(&bind, CommandStatus::EsmeRok, BindTransceiverResp::default()).await;
-    fixture.link.open_since().wait_for(Option::is_some).await.unwrap();
+    fixture.link.connected_since().wait_for(Option::is_some).await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]
@@ -238,9 +238,9 @@ async fn receipt_is_acknowledged_only_after_it_is_recorded() {
     for done in [true, false] {
         smsc.send(&Command::new(CommandStatus::EsmeRok, 41, receipt.clone())).await;
         let inbound = fixture.link.next().await;
-        match inbound.what {
-            Came::Receipt(receipt) => {
-                assert_eq!((receipt.message.as_str(), receipt.fate), ("m1", ReceiptFate::Delivered))
+        match inbound.event {
+            SmscEvent::Receipt(receipt) => {
+                assert_eq!((receipt.message.as_str(), receipt.status), ("m1", ReceiptStatus::Delivered))
             }
             other => panic!("{other:?}"),
         }

@@ -7,11 +7,11 @@
 //! ```
 
 pub mod alphabet;
-pub mod cut;
 pub mod fuzz;
-mod line;
 pub mod link;
 pub mod receipt;
+pub mod segmentation;
+mod session;
 pub mod wire;
 
 #[cfg(test)]

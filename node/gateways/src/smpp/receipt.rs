@@ -2,14 +2,14 @@
 
 use mpss_domain::Msisdn;
 use mpss_domain::sms::MESSAGE_CHARS_MAX;
-use mpss_domain::sms::receipt::{Receipt, ReceiptFate};
+use mpss_domain::sms::receipt::{Receipt, ReceiptStatus};
 use rusmpp::pdus::DeliverSm;
 use rusmpp::tlvs::TlvValue;
 use zeroize::Zeroizing;
 
 use super::alphabet::{coding, read, without_class};
 use super::wire::message_of;
-use crate::message_centre::Came;
+use crate::smsc_client::SmscEvent;
 
 /// Message type bits of `esm_class`.
 const KIND: u8 = 0b0011_1100;
@@ -21,13 +21,13 @@ const INTERMEDIATE: u8 = 0b0010_0000;
 /// Parses a `deliver_sm`. Returns `None` if it is unusable: an unsupported type, no subscriber number, or a receipt
 /// without a message id or status.
 #[must_use]
-pub fn came(deliver: &DeliverSm, prefix: &str) -> Option<Came> {
+pub fn parse_event(deliver: &DeliverSm, prefix: &str) -> Option<SmscEvent> {
     let from = number(deliver.source_addr.as_str(), prefix);
     let message = Zeroizing::new(message_of(deliver));
     let coding = u8::from(deliver.data_coding);
     match u8::from(deliver.esm_class) & KIND {
         0 if !has_receipt_tlvs(deliver) => {
-            Some(Came::Words { from: from?, words: Zeroizing::new(read(coding, &message)) })
+            Some(SmscEvent::InboundSms { from: from?, text: Zeroizing::new(read(coding, &message)) })
         }
         0 | RECEIPT | INTERMEDIATE => {
             // Some SMSCs do not swap the original's source and destination in the receipt.
@@ -38,7 +38,7 @@ pub fn came(deliver: &DeliverSm, prefix: &str) -> Option<Came> {
             let is_ucs2 = message.len() > 1 && message.iter().step_by(2).all(|byte| *byte == 0);
             let coding = if is_ascii { coding::ASCII } else { coding };
             let text = Zeroizing::new(read(if is_ucs2 { coding::UCS2 } else { coding }, &message));
-            receipt(deliver, to, &text).map(Came::Receipt)
+            receipt(deliver, to, &text).map(SmscEvent::Receipt)
         }
         _ => None,
     }
@@ -74,12 +74,12 @@ fn receipt(deliver: &DeliverSm, to: Msisdn, text: &str) -> Option<Receipt> {
     if message.is_empty() || message.len() > MESSAGE_CHARS_MAX {
         return None;
     }
-    let fate = match (state, text_field(text, "stat:")) {
-        (Some(state), _) => fate_of_state(state, text_field(text, "err:").unwrap_or_default()),
+    let faults = match (state, text_field(text, "stat:")) {
+        (Some(state), _) => status_of_state(state, text_field(text, "err:").unwrap_or_default()),
         (None, Some(stat)) => status_of_stat(stat, text_field(text, "err:").unwrap_or_default()),
         (None, None) => return None,
     };
-    Some(Receipt { to, message, reference, fate })
+    Some(Receipt { to, message, reference, status: faults })
 }
 
 /// Returns a field of the receipt text, up to the next whitespace, comma or semicolon. Names are case-insensitive.
@@ -94,34 +94,34 @@ fn text_field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
 
 /// Maps an SMPP `message_state` to a delivery status.
 #[must_use]
-pub fn fate_of_state(state: u8, error: &str) -> ReceiptFate {
+pub fn status_of_state(state: u8, error: &str) -> ReceiptStatus {
     let label = match state {
-        0 | 1 | 6 => return ReceiptFate::There,
-        2 => return ReceiptFate::Delivered,
-        4 => return ReceiptFate::Deleted,
+        0 | 1 | 6 => return ReceiptStatus::EnRoute,
+        2 => return ReceiptStatus::Delivered,
+        4 => return ReceiptStatus::Deleted,
         3 => "EXPIRED",
         5 => "UNDELIV",
         8 => "REJECTD",
-        _ => return ReceiptFate::Unknown,
+        _ => return ReceiptStatus::Unknown,
     };
     failed(label, error)
 }
 
-fn status_of_stat(stat: &str, error: &str) -> ReceiptFate {
+fn status_of_stat(stat: &str, error: &str) -> ReceiptStatus {
     match stat.to_ascii_uppercase().as_str() {
-        "DELIVRD" | "DELIVERED" => ReceiptFate::Delivered,
-        "ACCEPTD" | "ENROUTE" | "BUFFRED" | "BUFFERED" => ReceiptFate::There,
-        "DELETED" => ReceiptFate::Deleted,
+        "DELIVRD" | "DELIVERED" => ReceiptStatus::Delivered,
+        "ACCEPTD" | "ENROUTE" | "BUFFRED" | "BUFFERED" => ReceiptStatus::EnRoute,
+        "DELETED" => ReceiptStatus::Deleted,
         label @ ("EXPIRED" | "UNDELIV" | "REJECTD") => failed(label, error),
         "UNDELIVERABLE" | "UNDELIVERED" => failed("UNDELIV", error),
         "REJECTED" => failed("REJECTD", error),
-        _ => ReceiptFate::Unknown,
+        _ => ReceiptStatus::Unknown,
     }
 }
 
-fn failed(label: &str, error: &str) -> ReceiptFate {
+fn failed(label: &str, error: &str) -> ReceiptStatus {
     let has_error_code = error.len() <= 8 && error.bytes().any(|byte| byte != b'0');
-    ReceiptFate::Failed { why: if has_error_code { format!("{label} {error}") } else { label.to_owned() } }
+    ReceiptStatus::Failed { reason: if has_error_code { format!("{label} {error}") } else { label.to_owned() } }
 }
 
 #[cfg(test)]
@@ -134,43 +134,45 @@ mod tests {
 
     use super::*;
 
-    fn deliver(from: &str, esm_class: u8, words: &str) -> DeliverSm {
+    fn deliver(from: &str, esm_class: u8, text: &str) -> DeliverSm {
         DeliverSm::builder()
             .source_addr(COctetString::from_str(from).expect("short"))
             .esm_class(EsmClass::from(esm_class))
             .data_coding(DataCoding::Ia5)
-            .short_message(OctetString::from_slice(words.as_bytes()).expect("short"))
+            .short_message(OctetString::from_slice(text.as_bytes()).expect("short"))
             .build()
     }
 
     #[test]
     fn receipts_are_distinguished_from_inbound_sms() {
         let text = "id:a1 sub:001 dlvrd:001 submit date:2611271200 done date:2611271201 stat:DELIVRD err:000 text:x";
-        for (stat, err, fate) in [
-            ("DELIVRD", "000", ReceiptFate::Delivered),
-            ("delivrd", "000", ReceiptFate::Delivered),
-            ("ACCEPTD", "000", ReceiptFate::There),
-            ("BUFFRED", "000", ReceiptFate::There),
-            ("EXPIRED", "000", ReceiptFate::Failed { why: "EXPIRED".into() }),
-            ("UNDELIV", "069", ReceiptFate::Failed { why: "UNDELIV 069".into() }),
-            ("UNKNOWN", "000", ReceiptFate::Unknown),
+        for (stat, err, faults) in [
+            ("DELIVRD", "000", ReceiptStatus::Delivered),
+            ("delivrd", "000", ReceiptStatus::Delivered),
+            ("ACCEPTD", "000", ReceiptStatus::EnRoute),
+            ("BUFFRED", "000", ReceiptStatus::EnRoute),
+            ("EXPIRED", "000", ReceiptStatus::Failed { reason: "EXPIRED".into() }),
+            ("UNDELIV", "069", ReceiptStatus::Failed { reason: "UNDELIV 069".into() }),
+            ("UNKNOWN", "000", ReceiptStatus::Unknown),
         ] {
             let text = text.replace("DELIVRD", stat).replace("err:000", &format!("err:{err}"));
-            match came(&deliver("8618900000001", 4, &text), "86") {
-                Some(Came::Receipt(receipt)) => {
+            match parse_event(&deliver("8618900000001", 4, &text), "86") {
+                Some(SmscEvent::Receipt(receipt)) => {
                     assert_eq!((receipt.message.as_str(), receipt.to.number()), ("a1", 18_900_000_001));
-                    assert_eq!(receipt.fate, fate, "{stat}");
+                    assert_eq!(receipt.status, faults, "{stat}");
                 }
                 other => panic!("{stat}: {other:?}"),
             }
         }
-        match came(&deliver("18900000001", 0, text), "") {
-            Some(Came::Words { words, .. }) => assert_eq!(words.as_str(), text, "an SMS that looks like a receipt"),
+        match parse_event(&deliver("18900000001", 0, text), "") {
+            Some(SmscEvent::InboundSms { text: inbound, .. }) => {
+                assert_eq!(inbound.as_str(), text, "an SMS that looks like a receipt")
+            }
             other => panic!("{other:?}"),
         }
-        assert!(came(&deliver("10086", 0, "YE"), "").is_none(), "from no subscriber");
-        assert!(came(&deliver("18900000001", 4, "stat:DELIVRD"), "").is_none(), "no message id");
-        assert!(came(&deliver("18900000001", 4, "id:a1 substat:DELIVRD"), "").is_none(), "no status");
+        assert!(parse_event(&deliver("10086", 0, "YE"), "").is_none(), "from no subscriber");
+        assert!(parse_event(&deliver("18900000001", 4, "stat:DELIVRD"), "").is_none(), "no message id");
+        assert!(parse_event(&deliver("18900000001", 4, "id:a1 substat:DELIVRD"), "").is_none(), "no status");
     }
 
     #[test]
@@ -199,10 +201,10 @@ mod tests {
             ("commas", deliver("8618900000001", 4, "id:a1,sub:001,Stat:Delivered,err:000")),
             ("undeclared UCS2", ucs2),
         ] {
-            match came(&deliver, "86") {
-                Some(Came::Receipt(receipt)) => {
-                    let expected = ("a1", 18_900_000_001, ReceiptFate::Delivered);
-                    assert_eq!((receipt.message.as_str(), receipt.to.number(), receipt.fate), expected, "{what}");
+            match parse_event(&deliver, "86") {
+                Some(SmscEvent::Receipt(receipt)) => {
+                    let expected = ("a1", 18_900_000_001, ReceiptStatus::Delivered);
+                    assert_eq!((receipt.message.as_str(), receipt.to.number(), receipt.status), expected, "{what}");
                 }
                 other => panic!("{what}: {other:?}"),
             }
@@ -211,13 +213,13 @@ mod tests {
 
     #[test]
     fn message_states_follow_smpp() {
-        let label = |state| match fate_of_state(state, "") {
-            ReceiptFate::Failed { why } => why,
-            fate => format!("{fate:?}"),
+        let label = |state| match status_of_state(state, "") {
+            ReceiptStatus::Failed { reason } => reason,
+            faults => format!("{faults:?}"),
         };
-        let words: Vec<_> = (0..10).map(label).collect();
+        let text: Vec<_> = (0..10).map(label).collect();
         let expected =
             ["There", "There", "Delivered", "EXPIRED", "Deleted", "UNDELIV", "There", "Unknown", "REJECTD", "Unknown"];
-        assert_eq!(words, expected);
+        assert_eq!(text, expected);
     }
 }

@@ -14,7 +14,7 @@ use rusmpp::values::{
 use rusmpp::{Command, CommandStatus, Pdu};
 use tokio_util::codec::{Decoder, Encoder};
 
-use crate::message_centre::ShortMessage;
+use crate::smsc_client::ShortMessage;
 
 /// Maximum size of a received PDU, in bytes; far above that of a 254-byte message with all its fields.
 pub const PDU_BYTES_MAX: usize = 8_192;
@@ -41,7 +41,7 @@ pub struct Frame {
 ///
 /// # Errors
 /// [`BadLength`] if the length field is out of range.
-pub fn take(received: &mut BytesMut) -> Result<Option<Frame>, BadLength> {
+pub fn parse_frame(received: &mut BytesMut) -> Result<Option<Frame>, BadLength> {
     let Some(head) = received.first_chunk::<4>() else { return Ok(None) };
     let length = u32::from_be_bytes(*head);
     let bytes = usize::try_from(length).unwrap_or(usize::MAX);
@@ -52,8 +52,8 @@ pub fn take(received: &mut BytesMut) -> Result<Option<Frame>, BadLength> {
         return Ok(None);
     }
     let mut frame = received.split_to(bytes);
-    let word = |at: usize| u32::from_be_bytes(frame[at..at + 4].try_into().expect("a header has 16 bytes"));
-    let (command, sequence) = (word(4), word(12));
+    let text = |at: usize| u32::from_be_bytes(frame[at..at + 4].try_into().expect("a header has 16 bytes"));
+    let (command, sequence) = (text(4), text(12));
     let bytes = frame.clone();
     let pdu = decoded(&mut frame).or_else(|| decoded(&mut repaired(&bytes)?));
     Ok(Some(Frame { command, sequence, pdu }))
@@ -76,11 +76,11 @@ fn repaired(frame: &[u8]) -> Option<BytesMut> {
         0x0000_0005 => {
             let (mandatory, parameters) = body.split_at_checked(deliver_sm_bytes(body)?)?;
             let readable = |with: &[u8]| decoded(&mut framed(head, &[mandatory, with].concat())).is_some();
-            let mut kept = Vec::new();
+            let mut stored = Vec::new();
             for parameter in parameters_of(parameters).filter(|parameter| readable(parameter)) {
-                kept.extend_from_slice(parameter);
+                stored.extend_from_slice(parameter);
             }
-            Some(framed(head, &[mandatory, &kept].concat()))
+            Some(framed(head, &[mandatory, &stored].concat()))
         }
         _ => None,
     }

@@ -23,7 +23,7 @@ const BYTE_ORDER_MARK: &str = "\u{feff}";
 
 /// Why an XML document is rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum NotXml {
+pub enum XmlError {
     /// The document is not UTF-8, or declares another encoding.
     #[error("only UTF-8 is supported")]
     Encoding,
@@ -38,7 +38,7 @@ pub enum NotXml {
     Instruction,
     /// The document exceeds the named limit.
     #[error("more than {0}")]
-    TooMuch(&'static str),
+    LimitExceeded(&'static str),
     /// The document is not well-formed.
     #[error("not well-formed: {0}")]
     Malformed(String),
@@ -61,7 +61,7 @@ pub struct Element {
 
 impl Element {
     /// Returns the children with this local name, in any namespace.
-    pub fn named<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a Self> {
+    pub fn children_named<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a Self> {
         self.children.iter().filter(move |child| child.name == name)
     }
 
@@ -71,7 +71,7 @@ impl Element {
     }
 
     /// Returns the trimmed text, or `None` if it is empty.
-    pub fn word(&self) -> Option<&str> {
+    pub fn trimmed_text(&self) -> Option<&str> {
         let text = self.text.trim_matches([' ', '\t', '\r', '\n']);
         (!text.is_empty()).then_some(text)
     }
@@ -86,9 +86,9 @@ impl Element {
 /// Parses a document and returns its root element.
 ///
 /// # Errors
-/// Returns [`NotXml`] if the document is malformed, exceeds a limit or uses an unsupported feature.
-pub fn read(bytes: &[u8]) -> Result<Element, NotXml> {
-    let text = std::str::from_utf8(bytes).map_err(|_| NotXml::Encoding)?;
+/// Returns [`XmlError`] if the document is malformed, exceeds a limit or uses an unsupported feature.
+pub fn read(bytes: &[u8]) -> Result<Element, XmlError> {
+    let text = std::str::from_utf8(bytes).map_err(|_| XmlError::Encoding)?;
     let text = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text);
     let mut parser = Parser { open: Vec::new(), root: None, elements: 0, started: false };
     let mut reader = NsReader::from_str(text);
@@ -98,7 +98,7 @@ pub fn read(bytes: &[u8]) -> Result<Element, NotXml> {
         let started = std::mem::replace(&mut parser.started, true);
         match event {
             Event::Decl(declared) if started => {
-                return Err(NotXml::Malformed(format!("{} again", declared_name(&declared))));
+                return Err(XmlError::Malformed(format!("{} again", declared_name(&declared))));
             }
             Event::Decl(declared) => declaration(&declared)?,
             Event::Start(start) => {
@@ -112,30 +112,30 @@ pub fn read(bytes: &[u8]) -> Result<Element, NotXml> {
             // The reader checks that the names match.
             Event::End(_) => match parser.open.pop() {
                 Some(element) => parser.close(element)?,
-                None => return Err(NotXml::Malformed("end tag without a start tag".into())),
+                None => return Err(XmlError::Malformed("end tag without a start tag".into())),
             },
             Event::Text(text) => parser.text(&text.xml10_content())?,
             Event::CData(text) => {
                 if parser.open.is_empty() {
-                    return Err(NotXml::Malformed("text outside of the document".into()));
+                    return Err(XmlError::Malformed("text outside of the document".into()));
                 }
                 parser.text(&text.xml10_content())?;
             }
             Event::GeneralRef(reference) => {
                 if parser.open.is_empty() {
-                    return Err(NotXml::Malformed("text outside of the document".into()));
+                    return Err(XmlError::Malformed("text outside of the document".into()));
                 }
                 parser.text(resolve_reference(&reference)?.encode_utf8(&mut [0; 4]))?;
             }
             Event::Comment(_) => {}
-            Event::DocType(_) => return Err(NotXml::DocumentType),
-            Event::PI(_) => return Err(NotXml::Instruction),
+            Event::DocType(_) => return Err(XmlError::DocumentType),
+            Event::PI(_) => return Err(XmlError::Instruction),
             Event::Eof => break,
         }
     }
     match parser.root {
         Some(root) if parser.open.is_empty() => Ok(root),
-        _ => Err(NotXml::Malformed("unexpected end of document".into())),
+        _ => Err(XmlError::Malformed("unexpected end of document".into())),
     }
 }
 
@@ -153,29 +153,29 @@ impl Parser {
         namespace: String,
         start: &BytesStart<'_>,
         reader: &NsReader<&[u8]>,
-    ) -> Result<Element, NotXml> {
+    ) -> Result<Element, XmlError> {
         self.elements += 1;
         if self.elements > ELEMENTS_MAX {
-            return Err(NotXml::TooMuch("2048 elements"));
+            return Err(XmlError::LimitExceeded("2048 elements"));
         }
         if self.open.len() >= DEPTH_MAX {
-            return Err(NotXml::TooMuch("16 nested elements"));
+            return Err(XmlError::LimitExceeded("16 nested elements"));
         }
         let name = local(start.name())?;
         let mut attributes = Vec::new();
         for (count, attribute) in start.attributes().enumerate() {
             if count >= ATTRIBUTES_MAX {
-                return Err(NotXml::TooMuch("24 attributes"));
+                return Err(XmlError::LimitExceeded("24 attributes"));
             }
             let attribute = attribute.map_err(malformed)?;
             if attribute.value.len() > ATTRIBUTE_BYTES_MAX {
-                return Err(NotXml::TooMuch("512 bytes of an attribute"));
+                return Err(XmlError::LimitExceeded("512 bytes of an attribute"));
             }
             if attribute.value.contains('<') {
-                return Err(NotXml::Malformed("< in an attribute".into()));
+                return Err(XmlError::Malformed("< in an attribute".into()));
             }
             // Only predefined entities are expanded, so the value cannot grow.
-            let value = attribute.normalized_value(XmlVersion::Implicit1_0).map_err(|_| NotXml::Entity)?;
+            let value = attribute.normalized_value(XmlVersion::Implicit1_0).map_err(|_| XmlError::Entity)?;
             check_characters(&value)?;
             if attribute.key.as_namespace_binding().is_some() {
                 continue;
@@ -186,50 +186,50 @@ impl Parser {
         Ok(Element { namespace, name, attributes, children: Vec::new(), text: String::new() })
     }
 
-    fn close(&mut self, element: Element) -> Result<(), NotXml> {
+    fn close(&mut self, element: Element) -> Result<(), XmlError> {
         match self.open.last_mut() {
             Some(parent) => parent.children.push(element),
             None if self.root.is_none() => self.root = Some(element),
-            None => return Err(NotXml::Malformed("a second document".into())),
+            None => return Err(XmlError::Malformed("a second document".into())),
         }
         Ok(())
     }
 
-    fn text(&mut self, text: &str) -> Result<(), NotXml> {
+    fn text(&mut self, text: &str) -> Result<(), XmlError> {
         check_characters(text)?;
         let Some(element) = self.open.last_mut() else {
             let blank = text.bytes().all(|byte| byte.is_ascii_whitespace());
-            return if blank { Ok(()) } else { Err(NotXml::Malformed("text outside of the document".into())) };
+            return if blank { Ok(()) } else { Err(XmlError::Malformed("text outside of the document".into())) };
         };
         if element.text.len() + text.len() > TEXT_BYTES_MAX {
-            return Err(NotXml::TooMuch("8192 bytes of text"));
+            return Err(XmlError::LimitExceeded("8192 bytes of text"));
         }
         element.text.push_str(text);
         Ok(())
     }
 }
 
-fn malformed(error: impl std::fmt::Display) -> NotXml {
+fn malformed(error: impl std::fmt::Display) -> XmlError {
     // The reader's message may quote untrusted input, so it is sanitised and truncated.
-    NotXml::Malformed(error.to_string().chars().filter(|c| !c.is_control()).take(120).collect())
+    XmlError::Malformed(error.to_string().chars().filter(|c| !c.is_control()).take(120).collect())
 }
 
 fn declared_name(_: &BytesDecl<'_>) -> &'static str {
     "the declaration"
 }
 
-fn declaration(declared: &BytesDecl<'_>) -> Result<(), NotXml> {
+fn declaration(declared: &BytesDecl<'_>) -> Result<(), XmlError> {
     if declared.version().map_err(malformed)? != "1.0" {
-        return Err(NotXml::Malformed("only version 1.0 is supported".into()));
+        return Err(XmlError::Malformed("only version 1.0 is supported".into()));
     }
     match declared.encoding() {
         None => Ok(()),
         Some(Ok(encoding)) if ["utf-8", "utf8", "us-ascii"].contains(&encoding.to_ascii_lowercase().as_str()) => Ok(()),
-        Some(_) => Err(NotXml::Encoding),
+        Some(_) => Err(XmlError::Encoding),
     }
 }
 
-fn namespace_of(resolved: ResolveResult<'_>) -> Result<String, NotXml> {
+fn namespace_of(resolved: ResolveResult<'_>) -> Result<String, XmlError> {
     match resolved {
         ResolveResult::Unbound => Ok(String::new()),
         ResolveResult::Bound(namespace) => Ok(namespace.as_ref().to_owned()),
@@ -237,10 +237,10 @@ fn namespace_of(resolved: ResolveResult<'_>) -> Result<String, NotXml> {
     }
 }
 
-fn local(name: QName<'_>) -> Result<String, NotXml> {
+fn local(name: QName<'_>) -> Result<String, XmlError> {
     let whole: &str = name.as_ref();
     if whole.len() > NAME_BYTES_MAX {
-        return Err(NotXml::TooMuch("128 bytes of a name"));
+        return Err(XmlError::LimitExceeded("128 bytes of a name"));
     }
     let (local, prefix) = name.decompose();
     let is_name = |text: &str| {
@@ -250,13 +250,13 @@ fn local(name: QName<'_>) -> Result<String, NotXml> {
     };
     let local: &str = local.as_ref();
     if !is_name(local) || prefix.is_some_and(|prefix| !is_name(prefix.as_ref())) {
-        return Err(NotXml::Malformed("invalid name".into()));
+        return Err(XmlError::Malformed("invalid name".into()));
     }
     Ok(local.to_owned())
 }
 
-fn resolve_reference(reference: &BytesRef<'_>) -> Result<char, NotXml> {
-    if let Some(character) = reference.resolve_char_ref().map_err(|_| NotXml::Entity)? {
+fn resolve_reference(reference: &BytesRef<'_>) -> Result<char, XmlError> {
+    if let Some(character) = reference.resolve_char_ref().map_err(|_| XmlError::Entity)? {
         return Ok(character);
     }
     match &**reference {
@@ -265,16 +265,16 @@ fn resolve_reference(reference: &BytesRef<'_>) -> Result<char, NotXml> {
         "amp" => Ok('&'),
         "apos" => Ok('\''),
         "quot" => Ok('"'),
-        _ => Err(NotXml::Entity),
+        _ => Err(XmlError::Entity),
     }
 }
 
 /// Checks that `text` has only characters allowed in XML 1.0.
-fn check_characters(text: &str) -> Result<(), NotXml> {
-    if text.chars().all(super::written::is_character) {
+fn check_characters(text: &str) -> Result<(), XmlError> {
+    if text.chars().all(super::writer::is_character) {
         Ok(())
     } else {
-        Err(NotXml::Malformed("character not allowed in XML".into()))
+        Err(XmlError::Malformed("character not allowed in XML".into()))
     }
 }
 
@@ -282,7 +282,7 @@ fn check_characters(text: &str) -> Result<(), NotXml> {
 mod tests {
     use super::*;
 
-    fn parse_error(text: &str) -> NotXml {
+    fn parse_error(text: &str) -> XmlError {
         read(text.as_bytes()).expect_err(text)
     }
 
@@ -292,53 +292,53 @@ mod tests {
                     x&amp;y<![CDATA[<&>]]>&#x4e2d;&#65; <c/><d xmlns=''> 7\n</d></a:b>\n";
         let root = read(text.as_bytes()).expect("a document");
         assert_eq!((root.namespace.as_str(), root.name.as_str()), ("urn:a", "b"));
-        assert_eq!(root.word(), Some("x&y<&>中A"));
+        assert_eq!(root.trimmed_text(), Some("x&y<&>中A"));
         assert_eq!(root.attribute("urn:a", "k"), Some("1 < 2"));
         assert_eq!(root.attribute("", "l"), Some("z"));
         assert_eq!(root.child("c").map(|c| c.namespace.as_str()), Some("urn:d"));
-        let d = root.named("d").next().expect("d");
-        assert_eq!((d.namespace.as_str(), d.word()), ("", Some("7")));
-        assert_eq!(root.child("c").expect("c").word(), None);
+        let d = root.children_named("d").next().expect("d");
+        assert_eq!((d.namespace.as_str(), d.trimmed_text()), ("", Some("7")));
+        assert_eq!(root.child("c").expect("c").trimmed_text(), None);
     }
 
     #[test]
     fn dtds_entities_instructions_and_other_encodings_are_rejected() {
         let laughs = "<!DOCTYPE l [<!ENTITY a \"ha\"><!ENTITY b \"&a;&a;&a;&a;\">]><l>&b;</l>";
-        assert_eq!(parse_error(laughs), NotXml::DocumentType);
-        assert_eq!(parse_error("<!DOCTYPE l SYSTEM \"file:///etc/passwd\"><l/>"), NotXml::DocumentType);
-        assert_eq!(parse_error("<l>&b;</l>"), NotXml::Entity);
-        assert_eq!(parse_error("<l k='&b;'/>"), NotXml::Entity);
-        assert_eq!(parse_error("<l>&#xd800;</l>"), NotXml::Entity);
-        assert_eq!(parse_error("<?php x?><l/>"), NotXml::Instruction);
-        assert_eq!(parse_error("<?xml version='1.0' encoding='GB18030'?><l/>"), NotXml::Encoding);
-        assert_eq!(read(b"<l>\xd6\xd0</l>"), Err(NotXml::Encoding));
-        assert_eq!(read(b"\xff\xfe<\0l\0/\0>\0"), Err(NotXml::Encoding));
+        assert_eq!(parse_error(laughs), XmlError::DocumentType);
+        assert_eq!(parse_error("<!DOCTYPE l SYSTEM \"file:///etc/passwd\"><l/>"), XmlError::DocumentType);
+        assert_eq!(parse_error("<l>&b;</l>"), XmlError::Entity);
+        assert_eq!(parse_error("<l k='&b;'/>"), XmlError::Entity);
+        assert_eq!(parse_error("<l>&#xd800;</l>"), XmlError::Entity);
+        assert_eq!(parse_error("<?php x?><l/>"), XmlError::Instruction);
+        assert_eq!(parse_error("<?xml version='1.0' encoding='GB18030'?><l/>"), XmlError::Encoding);
+        assert_eq!(read(b"<l>\xd6\xd0</l>"), Err(XmlError::Encoding));
+        assert_eq!(read(b"\xff\xfe<\0l\0/\0>\0"), Err(XmlError::Encoding));
     }
 
     #[test]
     fn limits_are_enforced_exactly() {
         let nested = |depth: usize| format!("{}{}", "<a>".repeat(depth), "</a>".repeat(depth));
         assert!(read(nested(DEPTH_MAX).as_bytes()).is_ok());
-        assert_eq!(parse_error(&nested(DEPTH_MAX + 1)), NotXml::TooMuch("16 nested elements"));
-        assert!(matches!(parse_error(&"<a>".repeat(100_000)), NotXml::TooMuch(_)));
+        assert_eq!(parse_error(&nested(DEPTH_MAX + 1)), XmlError::LimitExceeded("16 nested elements"));
+        assert!(matches!(parse_error(&"<a>".repeat(100_000)), XmlError::LimitExceeded(_)));
         let many = |count: usize| format!("<a>{}</a>", "<b/>".repeat(count - 1));
         assert!(read(many(ELEMENTS_MAX).as_bytes()).is_ok());
-        assert_eq!(parse_error(&many(ELEMENTS_MAX + 1)), NotXml::TooMuch("2048 elements"));
+        assert_eq!(parse_error(&many(ELEMENTS_MAX + 1)), XmlError::LimitExceeded("2048 elements"));
         let attributes = |count: usize| {
             let all: String = (0..count).map(|k| format!(" k{k}='v'")).collect();
             format!("<a{all}/>")
         };
         assert!(read(attributes(ATTRIBUTES_MAX).as_bytes()).is_ok());
-        assert_eq!(parse_error(&attributes(ATTRIBUTES_MAX + 1)), NotXml::TooMuch("24 attributes"));
+        assert_eq!(parse_error(&attributes(ATTRIBUTES_MAX + 1)), XmlError::LimitExceeded("24 attributes"));
         let value = |bytes: usize| format!("<a k='{}'/>", "v".repeat(bytes));
         assert!(read(value(ATTRIBUTE_BYTES_MAX).as_bytes()).is_ok());
-        assert_eq!(parse_error(&value(ATTRIBUTE_BYTES_MAX + 1)), NotXml::TooMuch("512 bytes of an attribute"));
+        assert_eq!(parse_error(&value(ATTRIBUTE_BYTES_MAX + 1)), XmlError::LimitExceeded("512 bytes of an attribute"));
         let text = |bytes: usize| format!("<a>{}</a>", "v".repeat(bytes));
         assert!(read(text(TEXT_BYTES_MAX).as_bytes()).is_ok());
-        assert_eq!(parse_error(&text(TEXT_BYTES_MAX + 1)), NotXml::TooMuch("8192 bytes of text"));
+        assert_eq!(parse_error(&text(TEXT_BYTES_MAX + 1)), XmlError::LimitExceeded("8192 bytes of text"));
         let name = |bytes: usize| format!("<{}/>", "n".repeat(bytes));
         assert!(read(name(NAME_BYTES_MAX).as_bytes()).is_ok());
-        assert_eq!(parse_error(&name(NAME_BYTES_MAX + 1)), NotXml::TooMuch("128 bytes of a name"));
+        assert_eq!(parse_error(&name(NAME_BYTES_MAX + 1)), XmlError::LimitExceeded("128 bytes of a name"));
     }
 
     #[test]

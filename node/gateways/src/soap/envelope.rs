@@ -1,7 +1,7 @@
 //! SOAP 1.1 envelopes: optional header blocks and a body with one element.
 
-use super::document::{Element, NotXml, read};
-use super::written::Written;
+use super::document::{Element, XmlError, read};
+use super::writer::XmlWriter;
 
 /// The namespace of SOAP 1.1.
 pub const ENVELOPE: &str = "http://schemas.xmlsoap.org/soap/envelope/";
@@ -17,10 +17,10 @@ pub struct Envelope {
 
 /// Why a SOAP message is rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum NotSoap {
+pub enum SoapError {
     /// The message is not acceptable XML.
     #[error(transparent)]
-    Xml(#[from] NotXml),
+    Xml(#[from] XmlError),
     /// The envelope is not in the SOAP 1.1 namespace.
     #[error("only SOAP 1.1 is supported")]
     Version,
@@ -33,31 +33,31 @@ impl Envelope {
     /// Parses a SOAP message.
     ///
     /// # Errors
-    /// Returns [`NotSoap`] unless `bytes` is a SOAP 1.1 envelope with exactly one body element.
-    pub fn read(bytes: &[u8]) -> Result<Self, NotSoap> {
+    /// Returns [`SoapError`] unless `bytes` is a SOAP 1.1 envelope with exactly one body element.
+    pub fn read(bytes: &[u8]) -> Result<Self, SoapError> {
         let root = read(bytes)?;
         if root.name != "Envelope" {
-            return Err(NotSoap::Shape("the root element is not an Envelope"));
+            return Err(SoapError::Shape("the root element is not an Envelope"));
         }
         if root.namespace != ENVELOPE {
-            return Err(NotSoap::Version);
+            return Err(SoapError::Version);
         }
         let mut headers = Vec::new();
         let mut body = None;
         for (index, part) in root.children.into_iter().enumerate() {
             match part.name.as_str() {
                 _ if part.namespace != ENVELOPE || body.is_some() => {
-                    return Err(NotSoap::Shape("the Envelope may contain only a Header and a Body"));
+                    return Err(SoapError::Shape("the Envelope may contain only a Header and a Body"));
                 }
                 "Header" if index == 0 => headers = part.children,
                 "Body" => body = Some(part.children),
-                _ => return Err(NotSoap::Shape("the Envelope may contain only a Header and a Body")),
+                _ => return Err(SoapError::Shape("the Envelope may contain only a Header and a Body")),
             }
         }
-        let mut body = body.ok_or(NotSoap::Shape("the Envelope has no Body"))?.into_iter();
+        let mut body = body.ok_or(SoapError::Shape("the Envelope has no Body"))?.into_iter();
         match (body.next(), body.next()) {
             (Some(body), None) => Ok(Self { headers, body }),
-            _ => Err(NotSoap::Shape("the Body must contain exactly one element")),
+            _ => Err(SoapError::Shape("the Body must contain exactly one element")),
         }
     }
 
@@ -71,8 +71,8 @@ impl Envelope {
 }
 
 /// Builds a SOAP message whose content is written by `header` and `body`.
-pub fn in_envelope(header: Option<&dyn Fn(&mut Written)>, body: impl FnOnce(&mut Written)) -> String {
-    Written::document(|root| {
+pub fn in_envelope(header: Option<&dyn Fn(&mut XmlWriter)>, body: impl FnOnce(&mut XmlWriter)) -> String {
+    XmlWriter::document(|root| {
         root.element("soapenv:Envelope", &[("xmlns:soapenv", ENVELOPE)], |envelope| {
             if let Some(header) = header {
                 envelope.element("soapenv:Header", &[], |content| header(content));
@@ -83,7 +83,7 @@ pub fn in_envelope(header: Option<&dyn Fn(&mut Written)>, body: impl FnOnce(&mut
 }
 
 /// Builds a SOAP fault message; `detail` writes any further elements.
-pub fn fault_of(code: &str, text: &str, detail: impl FnOnce(&mut Written)) -> String {
+pub fn fault_of(code: &str, text: &str, detail: impl FnOnce(&mut XmlWriter)) -> String {
     in_envelope(None, |body| {
         body.element("soapenv:Fault", &[], |fault| {
             fault.leaf("faultcode", code);
@@ -114,8 +114,8 @@ mod tests {
     #[test]
     fn wrong_version_and_wrong_shape_are_distinct_errors() {
         let newer = "<s:Envelope xmlns:s='http://www.w3.org/2003/05/soap-envelope'><s:Body><b/></s:Body></s:Envelope>";
-        assert_eq!(Envelope::read(newer.as_bytes()), Err(NotSoap::Version));
-        assert!(matches!(Envelope::read(b"<a/>"), Err(NotSoap::Shape(_))));
+        assert_eq!(Envelope::read(newer.as_bytes()), Err(SoapError::Version));
+        assert!(matches!(Envelope::read(b"<a/>"), Err(SoapError::Shape(_))));
         for content in [
             "",
             "<s:Body/>",
@@ -126,7 +126,7 @@ mod tests {
             "<Body><a/></Body>",
             "<s:Header/><s:Header/><s:Body><a/></s:Body>",
         ] {
-            assert!(matches!(Envelope::read(envelope(content).as_bytes()), Err(NotSoap::Shape(_))), "{content}");
+            assert!(matches!(Envelope::read(envelope(content).as_bytes()), Err(SoapError::Shape(_))), "{content}");
         }
     }
 }

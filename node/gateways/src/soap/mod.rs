@@ -11,8 +11,8 @@
 
 mod document;
 mod envelope;
-mod written;
+mod writer;
 
-pub use document::{Element, NotXml, read};
-pub use envelope::{ENVELOPE, Envelope, NotSoap, fault_of, in_envelope};
-pub use written::Written;
+pub use document::{Element, XmlError, read};
+pub use envelope::{ENVELOPE, Envelope, SoapError, fault_of, in_envelope};
+pub use writer::XmlWriter;

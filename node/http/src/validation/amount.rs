@@ -3,11 +3,11 @@
 use mpss_core::amount::parse_amount;
 use mpss_domain::Money;
 
-use crate::{EdgeCode, Problem};
+use crate::{ErrorCode, Problem};
 
 /// Parses an amount in yuan with [`parse_amount`]. The error names `field`.
 pub fn amount(field: &'static str, text: &str) -> Result<Money, Problem> {
-    parse_amount(text).map_err(|error| Problem::field(EdgeCode::InvalidAmount, field, error.0))
+    parse_amount(text).map_err(|error| Problem::field(ErrorCode::InvalidAmount, field, error.0))
 }
 
 #[cfg(test)]

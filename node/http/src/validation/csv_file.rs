@@ -4,7 +4,7 @@
 use csv::StringRecord;
 use encoding_rs::{Encoding, GB18030, GBK, UTF_8};
 
-use crate::{EdgeCode, Problem};
+use crate::{ErrorCode, Problem};
 
 const WINDOWS_GBK: [&str; 4] = ["cp936", "ms936", "936", "windows-936"];
 
@@ -24,7 +24,7 @@ pub struct CsvFile {
 /// validation rejects, so that only the affected row fails.
 ///
 /// # Errors
-/// [`EdgeCode::UnsupportedMediaType`] for an unsupported encoding; [`EdgeCode::InvalidText`] if the file is or may be
+/// [`ErrorCode::UnsupportedMediaType`] for an unsupported encoding; [`ErrorCode::InvalidText`] if the file is or may be
 /// GB18030 but does not declare it.
 pub fn decode(content_type: &str, bytes: &[u8]) -> Result<String, Problem> {
     let parameters = content_type.split(';').skip(1).filter_map(|parameter| parameter.trim().split_once('='));
@@ -40,9 +40,9 @@ pub fn decode(content_type: &str, bytes: &[u8]) -> Result<String, Problem> {
     // GBK is a subset of GB18030.
     let Some(encoding) = encoding.map(|known| if known == GBK { GB18030 } else { known }) else {
         let detail = "the file must be in UTF-8, or in GB18030 with that charset declared";
-        return Err(Problem::field(EdgeCode::UnsupportedMediaType, "content-type", detail));
+        return Err(Problem::field(ErrorCode::UnsupportedMediaType, "content-type", detail));
     };
-    let reject = |detail: &str| Err(Problem::field(EdgeCode::InvalidText, "body", detail.to_owned()));
+    let reject = |detail: &str| Err(Problem::field(ErrorCode::InvalidText, "body", detail.to_owned()));
     // A byte order mark is removed and overrides the charset.
     let (text, read_as, damaged) = encoding.decode(bytes);
     if damaged && read_as == UTF_8 && is_mostly_invalid(&text) && !GB18030.decode_without_bom_handling(bytes).1 {
@@ -143,9 +143,9 @@ impl CsvFile {
 /// Returns the index of each `known` column in `header`, or `None` for a missing optional column.
 ///
 /// # Errors
-/// A problem that names the column: [`EdgeCode::UnknownField`], [`EdgeCode::DuplicateField`],
-/// [`EdgeCode::MissingField`].
-pub fn places_of<const COLUMNS: usize>(
+/// A problem that names the column: [`ErrorCode::UnknownField`], [`ErrorCode::DuplicateField`],
+/// [`ErrorCode::MissingField`].
+pub fn column_indexes<const COLUMNS: usize>(
     header: &StringRecord,
     known: [&'static str; COLUMNS],
     is_required: impl Fn(usize) -> bool,
@@ -154,21 +154,21 @@ pub fn places_of<const COLUMNS: usize>(
     let mut indexes = [None; COLUMNS];
     for (index, name) in header.iter().enumerate() {
         let Some(column) = known.iter().position(|known| *known == name) else {
-            return reject(EdgeCode::UnknownField, name, format!("expected one of: {}", known.join(", ")));
+            return reject(ErrorCode::UnknownField, name, format!("expected one of: {}", known.join(", ")));
         };
         if indexes[column].replace(index).is_some() {
-            return reject(EdgeCode::DuplicateField, name, "this column occurs twice".to_owned());
+            return reject(ErrorCode::DuplicateField, name, "this column occurs twice".to_owned());
         }
     }
     match (0..COLUMNS).find(|column| indexes[*column].is_none() && is_required(*column)) {
-        Some(missing) => reject(EdgeCode::MissingField, known[missing], "this column is required".to_owned()),
+        Some(missing) => reject(ErrorCode::MissingField, known[missing], "this column is required".to_owned()),
         None => Ok(indexes),
     }
 }
 
 /// Parses and validates a row of `columns` fields. Returns `None` for an empty row.
 fn parse_row(row: &str, columns: usize) -> Option<Result<StringRecord, Problem>> {
-    let reject = |detail: String| Some(Err(Problem::field(EdgeCode::InvalidText, "line", detail)));
+    let reject = |detail: String| Some(Err(Problem::field(ErrorCode::InvalidText, "line", detail)));
     // Empty lines do not count towards the row limit, so they must be cheap to skip.
     if row.trim().is_empty() {
         return None;

@@ -9,7 +9,7 @@ use mpss_domain::{AccountKind, LogTime, Msisdn, ProvinceId};
 use mpss_secrets::password::PaymentPassword;
 use serde::{Serialize, Serializer};
 
-use crate::{EdgeCode, Problem};
+use crate::{ErrorCode, Problem};
 
 /// Maximum length of a time, in characters.
 const TIME_CHARS_MAX: usize = 40;
@@ -18,23 +18,23 @@ const TIME_MS_MAX: u64 = 253_402_300_799_999;
 
 /// Parses a subscriber number, removing the prefixes `+86`, `86` and `tel:`.
 pub fn msisdn(field: &'static str, text: &str) -> Result<Msisdn, Problem> {
-    text.parse().map_err(|IdError(what)| Problem::field(EdgeCode::InvalidMsisdn, field, what))
+    text.parse().map_err(|IdError(detail)| Problem::field(ErrorCode::InvalidMsisdn, field, detail))
 }
 
 /// Parses an id.
 pub fn id<T: FromStr<Err = IdError>>(field: &'static str, text: &str) -> Result<T, Problem> {
-    text.parse().map_err(|IdError(what)| Problem::field(EdgeCode::InvalidId, field, what))
+    text.parse().map_err(|IdError(detail)| Problem::field(ErrorCode::InvalidId, field, detail))
 }
 
 /// Parses a province code.
 pub fn province(field: &'static str, text: &str) -> Result<ProvinceId, Problem> {
-    text.parse().map_err(|IdError(what)| Problem::field(EdgeCode::InvalidChoice, field, what))
+    text.parse().map_err(|IdError(detail)| Problem::field(ErrorCode::InvalidChoice, field, detail))
 }
 
 /// Parses a payment password. The error never echoes the input.
 pub fn password(field: &'static str, text: &str) -> Result<PaymentPassword, Problem> {
     PaymentPassword::parse(text)
-        .ok_or_else(|| Problem::field(EdgeCode::InvalidPassword, field, "a payment password has six digits"))
+        .ok_or_else(|| Problem::field(ErrorCode::InvalidPassword, field, "a payment password has six digits"))
 }
 
 /// Validates a bank account number of 8 to 32 digits. The error never echoes the input.
@@ -42,14 +42,14 @@ pub fn bank_account<'a>(field: &'static str, text: &'a str) -> Result<&'a str, P
     if (8..=32).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit()) {
         Ok(text)
     } else {
-        Err(Problem::field(EdgeCode::InvalidValue, field, "an account number has 8 to 32 digits"))
+        Err(Problem::field(ErrorCode::InvalidValue, field, "an account number has 8 to 32 digits"))
     }
 }
 
 /// Parses an RFC 3339 time, truncated to milliseconds.
 pub fn time(field: &'static str, text: &str) -> Result<LogTime, Problem> {
     const DETAIL: &str = "a time is written as in RFC 3339, such as 2026-01-31T16:00:00+08:00, from 1970 on";
-    let reject = || Problem::field(EdgeCode::InvalidTime, field, DETAIL);
+    let reject = || Problem::field(ErrorCode::InvalidTime, field, DETAIL);
     // `jiff` also accepts looser formats, but the API specifies RFC 3339.
     let shape = text.len() <= TIME_CHARS_MAX
         && text.is_ascii()
@@ -63,7 +63,7 @@ pub fn time(field: &'static str, text: &str) -> Result<LogTime, Problem> {
 pub fn choice<T: Copy>(field: &'static str, text: &str, choices: &[(&'static str, T)]) -> Result<T, Problem> {
     choices.iter().find(|(name, _)| *name == text).map(|(_, value)| *value).ok_or_else(|| {
         let choices: Vec<&str> = choices.iter().map(|(name, _)| *name).collect();
-        Problem::field(EdgeCode::InvalidChoice, field, format!("one of: {}", choices.join(", ")))
+        Problem::field(ErrorCode::InvalidChoice, field, format!("one of: {}", choices.join(", ")))
     })
 }
 
@@ -93,15 +93,15 @@ pub fn within<T: PartialOrd + fmt::Display>(
         Ok(value)
     } else {
         let detail = format!("from {} to {}", range.start(), range.end());
-        Err(Problem::field(EdgeCode::OutOfRange, field, detail))
+        Err(Problem::field(ErrorCode::OutOfRange, field, detail))
     }
 }
 
 /// Serializes a value as its [`Display`](fmt::Display) string.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Shown<T>(pub T);
+pub struct AsString<T>(pub T);
 
-impl<T: fmt::Display> Serialize for Shown<T> {
+impl<T: fmt::Display> Serialize for AsString<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_str(&self.0)
     }

@@ -3,7 +3,7 @@
 pub use mpss_api_types::{Secret, Str};
 use serde::Deserialize;
 
-use crate::{EdgeCode, Problem};
+use crate::{ErrorCode, Problem};
 
 /// Parses one JSON object. Valid input takes one pass; after a failure a second pass finds the invalid field.
 pub fn parse<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, Problem> {
@@ -22,11 +22,11 @@ pub fn parse<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, Problem> {
 #[cold]
 fn not_an_object(body: &[u8]) -> Problem {
     if body.iter().all(u8::is_ascii_whitespace) {
-        return Problem::detailed(EdgeCode::MalformedJson, "the body is empty; a JSON object is expected");
+        return Problem::detailed(ErrorCode::MalformedJson, "the body is empty; a JSON object is expected");
     }
     match serde_json::from_slice::<serde::de::IgnoredAny>(body) {
-        Ok(_) => Problem::detailed(EdgeCode::WrongType, "expected a JSON object"),
-        Err(_) => EdgeCode::MalformedJson.into(),
+        Ok(_) => Problem::detailed(ErrorCode::WrongType, "expected a JSON object"),
+        Err(_) => ErrorCode::MalformedJson.into(),
     }
 }
 
@@ -34,7 +34,7 @@ fn not_an_object(body: &[u8]) -> Problem {
 fn diagnose<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Problem {
     let mut deserializer = serde_json::Deserializer::from_slice(body);
     let Err(error) = serde_path_to_error::deserialize::<_, T>(&mut deserializer) else {
-        return Problem::detailed(EdgeCode::MalformedJson, "unexpected data after the JSON object");
+        return Problem::detailed(ErrorCode::MalformedJson, "unexpected data after the JSON object");
     };
     to_problem(error.path().to_string(), &error.into_inner())
 }
@@ -43,7 +43,7 @@ fn diagnose<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Problem {
 fn to_problem(path: String, error: &serde_json::Error) -> Problem {
     if !error.is_data() {
         let position = format!("not JSON at line {}, column {}", error.line(), error.column());
-        return Problem::detailed(EdgeCode::MalformedJson, position);
+        return Problem::detailed(ErrorCode::MalformedJson, position);
     }
     // Classify the error by serde's message. Never echo the value, which may be a password.
     let message = error.to_string();
@@ -53,10 +53,10 @@ fn to_problem(path: String, error: &serde_json::Error) -> Problem {
         parent => format!("{parent}.{name}"),
     };
     if let Some(name) = between(&message, "missing field `", "`") {
-        return Problem::field(EdgeCode::MissingField, within(name), "this field is required");
+        return Problem::field(ErrorCode::MissingField, within(name), "this field is required");
     }
     if let Some(name) = between(&message, "duplicate field `", "`") {
-        return Problem::field(EdgeCode::DuplicateField, within(name), "this field is given twice");
+        return Problem::field(ErrorCode::DuplicateField, within(name), "this field is given twice");
     }
     if let Some(rest) = message.strip_prefix("unknown field `") {
         let (name, known) = rest.rsplit_once("`, expected ").unwrap_or((rest, ""));
@@ -66,16 +66,16 @@ fn to_problem(path: String, error: &serde_json::Error) -> Problem {
             None => (name.to_owned(), known.to_owned()),
         };
         let known = known.rsplit_once(" at line ").map_or(known.as_str(), |(known, _)| known);
-        return Problem::field(EdgeCode::UnknownField, within(&name), format!("expected {known}"));
+        return Problem::field(ErrorCode::UnknownField, within(&name), format!("expected {known}"));
     }
     let expected = message
         .rsplit_once(", expected ")
         .map(|(_, expected)| expected.rsplit_once(" at line ").map_or(expected, |(expected, _)| expected));
-    let detail = expected.map_or_else(|| "unexpected value".to_owned(), |what| format!("expected {what}"));
+    let detail = expected.map_or_else(|| "unexpected value".to_owned(), |reason| format!("expected {reason}"));
     if path == "." {
-        Problem::detailed(EdgeCode::WrongType, detail)
+        Problem::detailed(ErrorCode::WrongType, detail)
     } else {
-        Problem::field(EdgeCode::WrongType, path, detail)
+        Problem::field(ErrorCode::WrongType, path, detail)
     }
 }
 

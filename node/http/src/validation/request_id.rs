@@ -6,7 +6,7 @@ use mpss_domain::{Request, SpId};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 
-use crate::{EdgeCode, Problem};
+use crate::{ErrorCode, Problem};
 
 /// Request header with the idempotency key.
 pub const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
@@ -27,10 +27,10 @@ impl RequestKey {
         let mut given = headers.get_all(IDEMPOTENCY_KEY).iter();
         let Some(value) = given.next() else {
             let detail = "every write needs a unique request id in this header";
-            return Err(Problem::field(EdgeCode::MissingIdempotencyKey, HEADER_NAME, detail));
+            return Err(Problem::field(ErrorCode::MissingIdempotencyKey, HEADER_NAME, detail));
         };
         if given.next().is_some() {
-            return Err(Problem::field(EdgeCode::InvalidIdempotencyKey, HEADER_NAME, DETAIL));
+            return Err(Problem::field(ErrorCode::InvalidIdempotencyKey, HEADER_NAME, DETAIL));
         }
         Self::parse(value.as_bytes())
     }
@@ -38,7 +38,7 @@ impl RequestKey {
     /// Parses a key of 1 to 64 visible ASCII characters.
     pub fn parse(bytes: &[u8]) -> Result<Self, Problem> {
         if bytes.is_empty() || bytes.len() > KEY_CHARS_MAX || !bytes.iter().all(u8::is_ascii_graphic) {
-            return Err(Problem::field(EdgeCode::InvalidIdempotencyKey, HEADER_NAME, DETAIL));
+            return Err(Problem::field(ErrorCode::InvalidIdempotencyKey, HEADER_NAME, DETAIL));
         }
         let digest = Sha256::new().chain_update(b"mpss-request").chain_update(bytes).finalize();
         Ok(Self(u128::from_be_bytes(digest[..16].try_into().expect("SHA-256 has 32 bytes"))))

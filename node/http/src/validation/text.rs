@@ -1,14 +1,14 @@
 //! Validation of human-readable strings such as names, titles and reasons. They appear on screens, in SMS and in
 //! statements, so characters that hide, reorder or overprint text are rejected.
 
-use crate::{EdgeCode, Problem};
+use crate::{ErrorCode, Problem};
 
 /// Maximum number of combining marks on one character. Real scripts need two or three.
 const COMBINING_MARKS_MAX: usize = 4;
 
 /// Validates a string of 1 to `chars_max` characters (not bytes).
 pub fn text(field: &'static str, value: &str, chars_max: usize) -> Result<String, Problem> {
-    let reject = |detail: String| Err(Problem::field(EdgeCode::InvalidText, field, detail));
+    let reject = |detail: String| Err(Problem::field(ErrorCode::InvalidText, field, detail));
     // A character has at most four bytes, so the first test also limits the work below.
     if value.len() > chars_max * 4 || value.chars().count() > chars_max {
         return reject(format!("at most {chars_max} characters"));
@@ -21,8 +21,8 @@ pub fn text(field: &'static str, value: &str, chars_max: usize) -> Result<String
     }
     let mut marks = 0;
     for char in value.chars() {
-        if let Some(what) = forbidden_reason(char) {
-            return reject(format!("contains U+{:04X}, {what}", u32::from(char)));
+        if let Some(reason) = forbidden_reason(char) {
+            return reject(format!("contains U+{:04X}, {reason}", u32::from(char)));
         }
         marks = if is_combining(char) { marks + 1 } else { 0 };
         if marks > COMBINING_MARKS_MAX {
@@ -53,7 +53,7 @@ const URL_BYTES_MAX: usize = 1_024;
 
 /// Validates an HTTP or HTTPS URL that has a host and no user name, such as a webhook target.
 pub fn url(field: &'static str, value: &str) -> Result<String, Problem> {
-    let reject = |detail: &'static str| Err(Problem::field(EdgeCode::InvalidUrl, field, detail));
+    let reject = |detail: &'static str| Err(Problem::field(ErrorCode::InvalidUrl, field, detail));
     if value.len() > URL_BYTES_MAX || !value.bytes().all(|byte| byte.is_ascii_graphic()) {
         return reject("a URL has at most 1024 visible ASCII characters");
     }
@@ -152,8 +152,8 @@ mod tests {
 
     #[test]
     fn url_requires_http_scheme_and_host() {
-        for value in ["http://127.0.0.1:8080/notices", "https://sp.example/a?b=c", "http://[::1]:1/"] {
-            assert_eq!(url("notice_url", value).ok().as_deref(), Some(value));
+        for value in ["http://127.0.0.1:8080/webhooks", "https://sp.example/a?b=c", "http://[::1]:1/"] {
+            assert_eq!(url("webhook_url", value).ok().as_deref(), Some(value));
         }
         for value in [
             "",
@@ -168,8 +168,8 @@ mod tests {
             "http://主机/",
             &format!("http://host/{}", "a".repeat(2_000)),
         ] {
-            let problem = url("notice_url", value).expect_err(value);
-            assert_eq!((problem.code(), problem.field_name()), ("invalid_url", Some("notice_url")), "{value}");
+            let problem = url("webhook_url", value).expect_err(value);
+            assert_eq!((problem.code(), problem.field_name()), ("invalid_url", Some("webhook_url")), "{value}");
         }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use mpss_api::ApiProblem;
 use mpss_domain::accounting::balancing::{Adjustment, AdjustmentStatus};
-use mpss_domain::staff::Act;
+use mpss_domain::staff::Permission;
 use serde::Deserialize;
 use serde_json::json;
 
@@ -21,9 +21,17 @@ struct ReversalResponse {
 
 /// Summarizes the resolutions in an adjustment.
 fn title(console: &Console<'_>, row: &Adjustment) -> String {
-    let ways: BTreeSet<_> = row.decisions.iter().map(|(decision, _)| decision.way).collect();
-    let ways = ways.into_iter().map(|way| way.label(console.lang)).collect::<Vec<_>>().join(console.t("、", ", "));
-    if row.reverses.is_some() { console.t(format!("冲销：{ways}"), format!("Reversal of: {ways}")) } else { ways }
+    let resolutions: BTreeSet<_> = row.decisions.iter().map(|(decision, _)| decision.resolution).collect();
+    let resolutions = resolutions
+        .into_iter()
+        .map(|resolution| resolution.label(console.lang))
+        .collect::<Vec<_>>()
+        .join(console.t("、", ", "));
+    if row.reverses.is_some() {
+        console.t(format!("冲销：{resolutions}"), format!("Reversal of: {resolutions}"))
+    } else {
+        resolutions
+    }
 }
 
 fn maker(console: &Console<'_>, row: &Adjustment) -> Cell {
@@ -54,7 +62,7 @@ pub(super) fn table<'a>(console: &Console<'_>, rows: impl IntoIterator<Item = &'
 }
 
 pub(super) async fn list(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::AccountingRead).await?;
+    let console = Console::open(&request, Permission::AccountingRead).await?;
     let mut page = console.page(console.t("调账记录", "Adjustments"), ADJUSTMENTS);
     let mut all: Vec<_> = console.state.adjustments().collect();
     all.reverse();
@@ -65,7 +73,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    render(&Console::open(&request, Act::AccountingRead).await?, None)
+    render(&Console::open(&request, Permission::AccountingRead).await?, None)
 }
 
 fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
@@ -99,8 +107,8 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
             },
         );
         let sp = decision.sp.map_or_else(String::new, |sp| format!(" · {}", console.sp_name(sp)));
-        let way = Cell::text(format!("{}{sp}", decision.way.label(lang))).caption(&decision.note);
-        decisions.row([what, way, super::suspense::with_side(console, *item)]);
+        let resolution = Cell::text(format!("{}{sp}", decision.resolution.label(lang))).caption(&decision.note);
+        decisions.row([what, resolution, super::suspense::with_side(console, *item)]);
     }
     page.table(decisions);
 
@@ -108,7 +116,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
     console.add_approval_link(&mut page, row.approval);
     if (row.status, row.reverses) == (AdjustmentStatus::Posted, None)
         && !row.reversal.is_some_and(waits)
-        && console.request.can(Act::ReconAdjust)
+        && console.request.can(Permission::ReconAdjust)
     {
         let consequence = console.t(
             "复核通过后作反向分录，差错恢复为待处理。已出款的调账不能冲销。",
@@ -122,7 +130,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
 }
 
 pub(super) async fn reverse(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::ReconAdjust).await?;
+    let console = Console::open(&request, Permission::ReconAdjust).await?;
     match console.change(&["adjustments", request.id(), "reversal"], json!({ "note": request.form.get("note") })).await
     {
         Ok(ReversalResponse { adjustment_id }) => Ok(request.redirect(&format!("{ADJUSTMENTS}/{adjustment_id}"))),

@@ -1,13 +1,13 @@
 //! Read-only pages for agreements, fee plans, payout accounts and the accounting policy (`docs/ACCOUNTING.md` §4.1,
 //! §5.1). Changes are submitted through the API.
 
-use mpss_api::ActChange;
+use mpss_api::ApprovalChange;
 use mpss_domain::accounting::Counterparty;
-use mpss_domain::accounting::balancing::Way;
+use mpss_domain::accounting::balancing::Resolution;
 use mpss_domain::accounting::fees::{FeePlan, FeeRule, RefundFee};
 use mpss_domain::accounting::reconciliation::Class;
 use mpss_domain::accounting::terms::{Authority, Period};
-use mpss_domain::staff::Act;
+use mpss_domain::staff::Permission;
 use mpss_domain::{Money, SpId};
 use serde_json::Value;
 
@@ -68,7 +68,7 @@ const FIELDS: &[(&str, &str, &str)] = &[
 
 /// Returns the label of a field, falling back to its API name.
 pub(crate) fn name(console: &Console<'_>, field: &str) -> Cell {
-    if let Some(class) = field.strip_prefix("auto.").and_then(Class::named) {
+    if let Some(class) = field.strip_prefix("auto.").and_then(Class::from_name) {
         return Cell::text(format!("{}{}", console.t("自动处理：", "Automatic: "), class.label(console.lang)));
     }
     let known = |field: &str| {
@@ -93,9 +93,11 @@ pub(crate) fn value(console: &Console<'_>, field: &str, value: &str) -> Cell {
         _ if field.ends_with("sp_id") => {
             value.parse().ok().and_then(|sp| console.state.sp(sp)).map(|sp| sp.name.as_str())
         }
-        ("authority", _) => Authority::named(value).map(|authority| authority.label(console.lang)),
-        _ if field.ends_with("refund_fee") => RefundFee::named(value).map(|fee| refund_fee(console, fee)),
-        _ if field.starts_with("auto.") => Way::named(value).map(|way| way.label(console.lang)),
+        ("authority", _) => Authority::from_name(value).map(|authority| authority.label(console.lang)),
+        _ if field.ends_with("refund_fee") => RefundFee::from_name(value).map(|fee| refund_fee(console, fee)),
+        _ if field.starts_with("auto.") => {
+            Resolution::from_name(value).map(|resolution| resolution.label(console.lang))
+        }
         _ => None,
     };
     match value.parse() {
@@ -118,15 +120,15 @@ fn refund_fee(console: &Console<'_>, fee: RefundFee) -> &'static str {
     }
 }
 
-/// Formats one version of the payout account of `with`, with the number masked.
-pub(super) fn account(console: &Console<'_>, with: &Counterparty, version: u32) -> Option<String> {
-    let (holder, account) = console.state.payout_account(with, version)?;
+/// Formats one version of the payout account of `counterparty`, with the number masked.
+pub(super) fn account(console: &Console<'_>, counterparty: &Counterparty, version: u32) -> Option<String> {
+    let (holder, account) = console.state.payout_account(counterparty, version)?;
     Some(format!("{holder} · {} ****{}", account.bank, account.last_four))
 }
 
 /// Returns a table of the non-empty fields of `terms`.
 fn fields(console: &Console<'_>, terms: &Value) -> Table {
-    let mut all = ActChange::between([&Value::Null, terms]);
+    let mut all = ApprovalChange::between([&Value::Null, terms]);
     all.retain(|change| change.field != "counterparty");
     all.sort_by_key(|change| FIELDS.iter().take_while(|(known, ..)| *known != change.field).count());
     let mut table = Table::new([console.t("条款", "Term"), console.t("内容", "Value")]).side_by_side();
@@ -136,7 +138,7 @@ fn fields(console: &Console<'_>, terms: &Value) -> Table {
 }
 
 pub(super) async fn list(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::AccountingRead).await?;
+    let console = Console::open(&request, Permission::AccountingRead).await?;
     let mut page = console.nav_page(AGREEMENTS);
     page.hint(console.t(
         "协议、费率和收款账户通过接口提交（如 PUT /v1/agreements/bank），由他人在“待复核”中复核后生效。",
@@ -145,7 +147,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
     let sps = console.state.sps().map(|sp| Counterparty::Sp(sp.id));
     let agreed = console.state.agreements().map(|terms| terms.counterparty.clone());
     let (parties, paged) =
-        page.paginate(agreed.filter(|with| !matches!(with, Counterparty::Sp(_))).chain(sps).collect());
+        page.paginate(agreed.filter(|counterparty| !matches!(counterparty, Counterparty::Sp(_))).chain(sps).collect());
     let mut table = Table::new([
         console.t("签约方", "Counterparty"),
         console.t("生效日期", "Valid from"),
@@ -153,9 +155,11 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
         console.t("结算周期", "Settlement period"),
         console.t("复核起点金额", "Approval threshold"),
     ]);
-    for with in parties {
-        let terms =
-            console.state.agreement_on(&with, console.today()).or(console.state.agreement_versions(&with).last());
+    for counterparty in parties {
+        let terms = console
+            .state
+            .agreement_on(&counterparty, console.today())
+            .or(console.state.agreement_versions(&counterparty).last());
         let none =
             || [Cell::text(console.t("未签协议", "No agreement")), Cell::default(), Cell::default(), Cell::default()];
         let cells = terms.map_or_else(none, |terms| {
@@ -165,7 +169,8 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
                 Period::Weekly(_) => console.t(format!("按周，T+{days}"), format!("Weekly, T+{days}")),
                 Period::Monthly(_) => console.t(format!("按月，T+{days}"), format!("Monthly, T+{days}")),
             };
-            let class = if terms.counterparty == with { "" } else { console.t("通用协议", "default agreement") };
+            let class =
+                if terms.counterparty == counterparty { "" } else { console.t("通用协议", "default agreement") };
             [
                 Cell::day(terms.valid_from).caption(class),
                 Cell::text(terms.authority.label(console.lang)),
@@ -173,7 +178,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
                 Cell::money(terms.approval_from),
             ]
         });
-        table.row([console.party_at(AGREEMENTS, &with)].into_iter().chain(cells));
+        table.row([console.party_at(AGREEMENTS, &counterparty)].into_iter().chain(cells));
     }
     page.table_or(table, console.t("暂无协议。", "No agreements yet."));
     page.pagination(paged);
@@ -185,21 +190,24 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::AccountingRead).await?;
+    let console = Console::open(&request, Permission::AccountingRead).await?;
     let (state, today) = (&console.state, console.today());
-    let with = console.lookup(|state, with: Counterparty| state.check_counterparty(&with).is_ok().then_some(with))?;
+    let counterparty = console.lookup(|state, counterparty: Counterparty| {
+        state.check_counterparty(&counterparty).is_ok().then_some(counterparty)
+    })?;
     let here = format!("{AGREEMENTS}/{}", mpss_http::percent::encoded(request.id()));
-    let mut page = console.page(&format!("{} · {}", console.t("协议", "Agreements"), console.party(&with)), &here);
-    if let Some(account) = account(&console, &with, state.payout_account_version(&with)) {
+    let mut page =
+        console.page(&format!("{} · {}", console.t("协议", "Agreements"), console.party(&counterparty)), &here);
+    if let Some(account) = account(&console, &counterparty, state.payout_account_version(&counterparty)) {
         page.facts(vec![(console.t("收款账户", "Payout account"), Cell::text(account))]);
     }
-    if let Counterparty::Sp(sp) = with {
+    if let Counterparty::Sp(sp) = counterparty {
         add_fee_plans(&console, &mut page, sp);
     }
     page.heading(console.t("现行协议", "Current agreement"));
-    let now = state.agreement_on(&with, today).map(|terms| fields(&console, &terms.to_json()));
+    let now = state.agreement_on(&counterparty, today).map(|terms| fields(&console, &terms.to_json()));
     page.table_or(now.unwrap_or_default(), console.t("未签协议。", "No agreement."));
-    for terms in state.agreement_versions(&with).iter().filter(|terms| terms.valid_from > today) {
+    for terms in state.agreement_versions(&counterparty).iter().filter(|terms| terms.valid_from > today) {
         let from = terms.valid_from;
         page.section(
             &console.t(format!("自 {from} 起的协议"), format!("Agreement from {from}")),

@@ -3,9 +3,9 @@
 
 use mpss_api::ApiProblem;
 use mpss_domain::accounting::Counterparty;
-use mpss_domain::accounting::lines::Party;
+use mpss_domain::accounting::clearing::Party;
 use mpss_domain::accounting::settlement::{Settlement, SettlementStatus};
-use mpss_domain::staff::Act;
+use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, Money};
 use mpss_http::percent::encoded;
 use serde::Deserialize;
@@ -28,21 +28,21 @@ pub(super) fn debt(party: &Party) -> Money {
 }
 
 /// Returns the last day of the latest finished period, or of the current period if none has finished.
-fn settles_upto(console: &Console<'_>, with: &Counterparty) -> Option<BusinessDay> {
-    let period = console.state.terms_on(with, console.today()).settle.period;
-    let ends: Vec<_> = console.state.unsettled(with).map(|(day, _)| period.end_of(day)).collect();
+fn settles_upto(console: &Console<'_>, counterparty: &Counterparty) -> Option<BusinessDay> {
+    let period = console.state.terms_on(counterparty, console.today()).settle.period;
+    let ends: Vec<_> = console.state.unsettled(counterparty).map(|(day, _)| period.end_of(day)).collect();
     ends.iter().rfind(|end| **end < console.today()).or(ends.first()).copied()
 }
 
 /// Returns the pending settlement or a preview of the next one; `None` if nothing is unsettled.
-pub(super) fn next(console: &Console<'_>, with: &Counterparty) -> Option<Settlement> {
-    let drawn = console.state.settlements_of(with).last().filter(|row| row.status == SettlementStatus::Drawn);
-    drawn.cloned().or_else(|| console.state.settlement_preview(with, settles_upto(console, with)?))
+pub(super) fn next(console: &Console<'_>, counterparty: &Counterparty) -> Option<Settlement> {
+    let drawn = console.state.settlements_of(counterparty).last().filter(|row| row.status == SettlementStatus::Drawn);
+    drawn.cloned().or_else(|| console.state.settlement_preview(counterparty, settles_upto(console, counterparty)?))
 }
 
 /// Adds the key figures: next payment, unpaid settlements, undelivered orders, reserve and debt.
-pub(crate) fn add_figures(console: &Console<'_>, page: &mut PageBuilder<'_>, with: &Counterparty) {
-    let (next, party) = (next(console, with), console.state.party(with));
+pub(crate) fn add_figures(console: &Console<'_>, page: &mut PageBuilder<'_>, counterparty: &Counterparty) {
+    let (next, party) = (next(console, counterparty), console.state.party(counterparty));
     let (label, amount) = match &next {
         Some(next) if next.expected.is_positive() => (console.t("下期应收", "Next receivable"), next.expected),
         next => (console.t("下期结算金额", "Next payout"), next.as_ref().map_or(Money::ZERO, |next| next.payout)),
@@ -54,12 +54,13 @@ pub(crate) fn add_figures(console: &Console<'_>, page: &mut PageBuilder<'_>, wit
     let is_unpaid = |row: &&Settlement| {
         matches!(row.status, SettlementStatus::Approved | SettlementStatus::Instructed | SettlementStatus::Returned)
     };
-    let unpaid = console.state.settlements_of(with).filter(is_unpaid).map(|row| row.payout + row.expected).sum();
+    let unpaid =
+        console.state.settlements_of(counterparty).filter(is_unpaid).map(|row| row.payout + row.expected).sum();
     let mut figures = vec![
         (label, Cell::money(amount).caption(when.unwrap_or_default())),
         (console.t("已结算，待到账", "Settled, awaiting payment"), Cell::money(unpaid)),
     ];
-    if let Some(party) = party.filter(|_| matches!(with, Counterparty::Sp(_))) {
+    if let Some(party) = party.filter(|_| matches!(counterparty, Counterparty::Sp(_))) {
         let since = party.debt_since.map(|day| console.t(format!("自 {day} 起"), format!("since {day}")));
         figures.extend([
             (console.t("待交付订单", "Pending delivery"), Cell::money(party.pending)),
@@ -76,7 +77,7 @@ pub(crate) fn add_figures(console: &Console<'_>, page: &mut PageBuilder<'_>, wit
         }
     }
     page.figures(figures);
-    if console.state.payout_account_failed(with) {
+    if console.state.payout_account_failed(counterparty) {
         page.warning(console.t(
             "上一笔出款被银行退回。更换收款账户后才能再次出款。",
             "The bank returned the last payout. Payouts are on hold until the payout account is changed.",
@@ -85,7 +86,7 @@ pub(crate) fn add_figures(console: &Console<'_>, page: &mut PageBuilder<'_>, wit
 }
 
 /// Adds the unsettled days, the reserve release schedule and past settlements.
-pub(crate) fn add_lists(console: &Console<'_>, page: &mut PageBuilder<'_>, with: &Counterparty) {
+pub(crate) fn add_lists(console: &Console<'_>, page: &mut PageBuilder<'_>, counterparty: &Counterparty) {
     let mut days = Table::new([
         console.t("日期", "Date"),
         console.t("交易额", "Gross"),
@@ -93,19 +94,19 @@ pub(crate) fn add_lists(console: &Console<'_>, page: &mut PageBuilder<'_>, with:
         console.t("手续费", "Fees"),
         console.t("净额", "Net"),
     ]);
-    for (day, sums) in console.state.unsettled(with) {
-        let amounts = [sums.sales, -sums.back, -sums.fees, sums.sales - sums.back - sums.fees];
+    for (day, sums) in console.state.unsettled(counterparty) {
+        let amounts = [sums.sales, -sums.returns, -sums.fees, sums.sales - sums.returns - sums.fees];
         days.row([Cell::day(day)].into_iter().chain(amounts.map(Cell::money)));
     }
     page.section(console.t("未结算交易", "Unsettled"), days);
 
     let mut reserves = Table::new([console.t("返还日期", "Release date"), console.t("金额", "Amount")]);
-    for (day, amount) in console.state.party(with).iter().flat_map(|party| &party.reserves) {
+    for (day, amount) in console.state.party(counterparty).iter().flat_map(|party| &party.reserves) {
         reserves.row([Cell::day(*day), Cell::money(*amount)]);
     }
     page.section(console.t("风险准备金", "Reserve"), reserves);
 
-    let mut all: Vec<_> = console.state.settlements_of(with).collect();
+    let mut all: Vec<_> = console.state.settlements_of(counterparty).collect();
     all.reverse();
     let (rows, paged) = page.paginate(all);
     page.heading(console.t("结算单", "Settlements"));
@@ -114,37 +115,40 @@ pub(crate) fn add_lists(console: &Console<'_>, page: &mut PageBuilder<'_>, with:
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    render(&Console::open(&request, Act::AccountingRead).await?, None)
+    render(&Console::open(&request, Permission::AccountingRead).await?, None)
 }
 
 fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
     let state = &console.state;
-    let with = console.lookup(|state, with: Counterparty| {
-        (with.is_settled() && state.check_counterparty(&with).is_ok()).then_some(with)
+    let counterparty = console.lookup(|state, counterparty: Counterparty| {
+        (counterparty.is_settled() && state.check_counterparty(&counterparty).is_ok()).then_some(counterparty)
     })?;
-    let id = encoded(&with.to_string());
+    let id = encoded(&counterparty.to_string());
     let here = format!("{BALANCES}/{id}");
-    let mut page = console.page(&format!("{} · {}", console.t("结算", "Settlement"), console.party(&with)), &here);
-    add_figures(console, &mut page, &with);
+    let mut page =
+        console.page(&format!("{} · {}", console.t("结算", "Settlement"), console.party(&counterparty)), &here);
+    add_figures(console, &mut page, &counterparty);
     page.links(vec![
         Cell::text(console.t("协议、费率与收款账户", "Agreement, fees and payout account"))
             .link(format!("{AGREEMENTS}/{id}")),
     ]);
-    if state.agreement_on(&with, console.today()).is_none() {
+    if state.agreement_on(&counterparty, console.today()).is_none() {
         page.note(console.t("未签订协议，不能结算。", "Settlement requires an agreement with this counterparty."));
-    } else if console.request.can(Act::SettlementMake) && !settlements::has_pending_settlement(console, &with) {
-        let upto = settles_upto(console, &with).unwrap_or(console.today()).min(console.days_ago(1));
+    } else if console.request.can(Permission::SettlementCreate)
+        && !settlements::has_pending_settlement(console, &counterparty)
+    {
+        let upto = settles_upto(console, &counterparty).unwrap_or(console.today()).min(console.days_ago(1));
         let day = Field::day("upto_day", console.t("结算截止日（须已日切）", "Settle through (a past business date)"))
             .value(upto)
             .required();
         page.form(Form::post(here).field(day).button(console.t("生成结算单", "Create settlement")));
     }
-    add_lists(console, &mut page, &with);
+    add_lists(console, &mut page, &counterparty);
     Ok(page.render(problem))
 }
 
 pub(super) async fn create_settlement(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::SettlementMake).await?;
+    let console = Console::open(&request, Permission::SettlementCreate).await?;
     match console
         .change(&["settlements"], json!({ "counterparty": request.id(), "upto_day": request.form.get("upto_day") }))
         .await

@@ -3,7 +3,7 @@
 use axum::response::Response;
 use mpss_api::ApiProblem;
 use mpss_domain::accounting::cdrs::CdrFileRow;
-use mpss_domain::staff::Act;
+use mpss_domain::staff::Permission;
 use serde::de::IgnoredAny;
 
 use super::console::Console;
@@ -13,7 +13,7 @@ use crate::request::{PageRequest, PageResult};
 use crate::routes::{CDR_FILES, DIFFERENCES};
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    Ok(render(&Console::open(&request, Act::CdrRead).await?, None))
+    Ok(render(&Console::open(&request, Permission::CdrRead).await?, None))
 }
 
 fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
@@ -65,7 +65,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
     }
     page.table_or(table, console.t("暂无话单文件。", "No CDR files."));
     page.pagination(paged);
-    if open > 0 && console.request.can(Act::CdrClose) {
+    if open > 0 && console.request.can(Permission::CdrClose) {
         let consequence =
             console.t("当前文件立即截断并交付计费系统。", "Closes the current file now and delivers it to billing.");
         page.form(Form::post(CDR_FILES).confirm(console.t("截断当前文件", "Close current file"), consequence));
@@ -85,13 +85,13 @@ fn receipt(console: &Console<'_>, row: &CdrFileRow) -> Cell {
 }
 
 pub(super) async fn close(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::CdrClose).await?;
+    let console = Console::open(&request, Permission::CdrClose).await?;
     let closed = console.change(&["cdr-files", "close"], serde_json::json!({})).await;
     Ok(closed.map_or_else(|problem| render(&console, Some(&problem)), |IgnoredAny| request.redirect(CDR_FILES)))
 }
 
 pub(super) async fn file(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::CdrRead).await?;
+    let console = Console::open(&request, Permission::CdrRead).await?;
     let row = console.lookup(|state, number| state.cdr_file(number))?;
     console.download(&["cdr-files", request.id()], &[], &row.file.name()).await
 }

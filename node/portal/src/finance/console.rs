@@ -8,8 +8,8 @@ use axum::response::Response;
 use mpss_api::ApiProblem;
 use mpss_api_types::Request;
 use mpss_domain::accounting::Counterparty;
-use mpss_domain::staff::{Act, ActStatus};
-use mpss_domain::{ActId, BusinessDay, LogTime, SpId, State};
+use mpss_domain::staff::{ApprovalStatus, Permission};
+use mpss_domain::{ApprovalId, BusinessDay, LogTime, SpId, State};
 use mpss_http::percent::encoded;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -35,12 +35,12 @@ impl<'a> Console<'a> {
     /// # Errors
     ///
     /// A 401 page without a session, a 404 page without the permission, or the API's error if the state is unavailable.
-    pub(crate) async fn open(request: &'a PageRequest, permission: Act) -> Result<Self, ErrorPage> {
+    pub(crate) async fn open(request: &'a PageRequest, permission: Permission) -> Result<Self, ErrorPage> {
         let name = request.staff_name().ok_or_else(|| request.not_signed_in())?.to_owned();
         if !request.can(permission) {
             return Err(request.not_found().into());
         }
-        let state = request.or_error_page(request.portal.api.look(State::clone).await)?;
+        let state = request.or_error_page(request.portal.api.read(State::clone).await)?;
         Ok(Self { request, lang: request.lang, name, state })
     }
 
@@ -126,8 +126,9 @@ impl<'a> Console<'a> {
     }
 
     /// Adds a link to the pending approval request `id`, if there is one.
-    pub(super) fn add_approval_link(&self, page: &mut PageBuilder<'_>, id: Option<ActId>) {
-        let Some(row) = id.and_then(|id| self.state.asked_act(id)).filter(|row| row.status == ActStatus::Waiting)
+    pub(super) fn add_approval_link(&self, page: &mut PageBuilder<'_>, id: Option<ApprovalId>) {
+        let Some(row) =
+            id.and_then(|id| self.state.approval_request(id)).filter(|row| row.status == ApprovalStatus::Pending)
         else {
             return;
         };

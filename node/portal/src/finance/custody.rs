@@ -2,7 +2,7 @@
 
 use mpss_domain::BusinessDay;
 use mpss_domain::accounting::days::custody::Custody;
-use mpss_domain::staff::Act;
+use mpss_domain::staff::Permission;
 
 use super::console::Console;
 use super::labels::Labelled;
@@ -14,7 +14,7 @@ use crate::routes::CUSTODY;
 const DAYS: u32 = 30;
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::DayRead).await?;
+    let console = Console::open(&request, Permission::DayRead).await?;
     let (lang, first, mut page) = (console.lang, console.days_ago(DAYS), console.nav_page(CUSTODY));
     let days: Vec<_> =
         (first.0..console.today().0).map(BusinessDay).map(|day| (day, console.state.custody(day))).collect();

@@ -4,7 +4,7 @@ use data_encoding::HEXLOWER;
 use mpss_domain::BusinessDay;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::days::{Check, Day, DayStatus};
-use mpss_domain::staff::Act;
+use mpss_domain::staff::Permission;
 
 use super::console::Console;
 use super::labels::{self, Labelled};
@@ -44,7 +44,7 @@ fn count((first, last): (u64, u64)) -> u64 {
 }
 
 pub(super) async fn list(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::DayRead).await?;
+    let console = Console::open(&request, Permission::DayRead).await?;
     let mut page = console.nav_page(DAYS);
     page.hint(console.t(
         "每日零点日切，随后自动完成核对（K1–K9）、省际清算并签发轧账证书。",
@@ -83,7 +83,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::DayRead).await?;
+    let console = Console::open(&request, Permission::DayRead).await?;
     let day = console.lookup(|state, day| (day == state.open_day() || state.day(day).is_some()).then_some(day))?;
     let mut page =
         console.page(&format!("{} · {day}", console.t("日终轧账", "Day-end close")), &format!("{DAYS}/{day}"));
@@ -183,7 +183,7 @@ fn add_trial_balance(console: &Console<'_>, page: &mut PageBuilder<'_>, day: Bus
 }
 
 pub(super) async fn certificate(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::DayRead).await?;
+    let console = Console::open(&request, Permission::DayRead).await?;
     let name = format!("certificate-{}-{}.json", request.portal.context.province, request.id());
     console.download(&["accounting", "days", request.id(), "certificate"], &[], &name).await
 }

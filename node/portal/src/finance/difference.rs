@@ -2,10 +2,10 @@
 
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_domain::accounting::balancing::{Difference, DifferenceStatus, Side, Way};
-use mpss_domain::accounting::lines::LineKind;
+use mpss_domain::accounting::balancing::{Difference, DifferenceStatus, Resolution, Side};
+use mpss_domain::accounting::clearing::ClearingKind;
 use mpss_domain::accounting::reconciliation::Class;
-use mpss_domain::staff::Act;
+use mpss_domain::staff::Permission;
 use mpss_domain::{Money, Msisdn};
 
 use super::console::Console;
@@ -16,11 +16,11 @@ use crate::request::{ErrorPage, PageRequest, PageResult};
 use crate::routes::{DIFFERENCES, ORDERS, RUNS};
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    render(&Console::open(&request, Act::AccountingRead).await?, None)
+    render(&Console::open(&request, Permission::AccountingRead).await?, None)
 }
 
 pub(super) async fn decide(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::ReconAdjust).await?;
+    let console = Console::open(&request, Permission::ReconAdjust).await?;
     differences::adjust(&console, &[request.id()]).await.or_else(|problem| render(&console, Some(&problem)))
 }
 
@@ -33,7 +33,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Result<Respons
         (console.t("挂账", "In suspense"), suspense::with_side(console, row.item)),
         (console.t("状态", "Status"), row.status.badge(lang)),
     ]);
-    if row.status == DifferenceStatus::ToLookAt {
+    if row.status == DifferenceStatus::NeedsReview {
         page.note(console.t(
             "该差错处理后，对方更正了文件，请重新核查。",
             "The counterparty corrected its file after this difference was resolved. Please recheck it.",
@@ -41,7 +41,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Result<Respons
     }
     page.table(sides(console, row));
 
-    let order = row.order.map(|order| match console.request.can(Act::OrderLook) {
+    let order = row.order.map(|order| match console.request.can(Permission::OrderRead) {
         true => Cell::text(order).link(format!("{ORDERS}/{order}")),
         false => Cell::text(order),
     });
@@ -59,7 +59,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Result<Respons
         (console.t("商户", "Merchant"), Cell::maybe(row.sp.map(|sp| console.sp_name(sp)))),
         (
             console.t("对方文件显示", "Counterparty result"),
-            Cell::maybe((row.class == Class::InDoubt).then(|| row.verdict.label(lang))),
+            Cell::maybe((row.class == Class::InDoubt).then(|| row.doubt_outcome.label(lang))),
         ),
         (console.t("协议约定", "Agreement"), Cell::maybe(late)),
         (console.t("追讨期限", "Claim due"), Cell::maybe(row.claim_due)),
@@ -71,7 +71,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Result<Respons
         (console.t("差错编号", "Difference ID"), Cell::text(row.id)),
     ]);
 
-    if console.request.can(Act::ReconAdjust) {
+    if console.request.can(Permission::ReconAdjust) {
         add_resolution_form(console, &mut page, row, &here);
     }
     let about = |other: &&mpss_domain::accounting::balancing::Adjustment| {
@@ -99,7 +99,7 @@ pub(super) fn side_status(console: &Console<'_>, side: &Side) -> String {
 /// Compares both records field by field and highlights mismatches.
 fn sides(console: &Console<'_>, row: &Difference) -> Table {
     let fields = |side: &Side| {
-        let kind = LineKind::named(&side.kind).map_or(side.kind.as_str(), |kind| kind.label(console.lang));
+        let kind = ClearingKind::from_name(&side.kind).map_or(side.kind.as_str(), |kind| kind.label(console.lang));
         let amount = |money| if row.class == Class::BillingRejected { Cell::default() } else { Cell::money(money) };
         [
             Cell::text(kind),
@@ -148,22 +148,25 @@ fn sides(console: &Console<'_>, row: &Difference) -> Table {
 }
 
 fn add_resolution_form(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &Difference, here: &str) {
-    let mut ways = differences::possible_resolutions(console, row);
+    let mut resolutions = differences::possible_resolutions(console, row);
     // An item without a merchant may still belong to one, for example a repaid debt.
     let needs_merchant =
-        !ways.is_empty() && row.sp.is_none() && row.item != Money::ZERO && console.state.sps().next().is_some();
-    if needs_merchant && !ways.contains(&Way::SpBears) {
-        ways.push(Way::SpBears);
+        !resolutions.is_empty() && row.sp.is_none() && row.item != Money::ZERO && console.state.sps().next().is_some();
+    if needs_merchant && !resolutions.contains(&Resolution::ChargeSp) {
+        resolutions.push(Resolution::ChargeSp);
     }
-    if ways.is_empty() {
+    if resolutions.is_empty() {
         return;
     }
 
     let submitted = &console.request.form;
-    let ways =
-        ways.into_iter().map(|way| (way.name(), way.label(console.lang), consequence(way, console.lang))).collect();
-    let mut form = Form::post(here)
-        .field(Field::radio("way", console.t("处理方式", "Resolution"), ways).value(submitted.get("way")));
+    let resolutions = resolutions
+        .into_iter()
+        .map(|resolution| (resolution.name(), resolution.label(console.lang), consequence(resolution, console.lang)))
+        .collect();
+    let mut form = Form::post(here).field(
+        Field::radio("resolution", console.t("处理方式", "Resolution"), resolutions).value(submitted.get("resolution")),
+    );
     if needs_merchant {
         let sps = console.state.sps().map(|sp| (sp.id.to_string(), sp.name.clone()));
         let label = console.t("商户（计入商户账户时选择）", "Merchant (when posting to a merchant account)");

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_core::accounting::differences::{Filter, ways_of};
+use mpss_core::accounting::differences::{Filter, resolutions_of};
 use mpss_domain::Money;
-use mpss_domain::accounting::balancing::{Difference, DifferenceStatus, Side, Way};
+use mpss_domain::accounting::balancing::{Difference, DifferenceStatus, Resolution, Side};
 use mpss_domain::accounting::reconciliation::Class;
-use mpss_domain::staff::Act;
+use mpss_domain::staff::Permission;
 use mpss_http::percent::encoded;
 use serde::Deserialize;
 use serde_json::json;
@@ -31,9 +31,9 @@ struct AdjustmentResponse {
 /// API response to an uploaded file of resolutions.
 #[derive(Deserialize)]
 struct ImportResponse {
-    taken: u64,
+    accepted: u64,
     refused: u64,
-    passed_over: u64,
+    skipped: u64,
     lines: Vec<ImportedRow>,
 }
 
@@ -47,7 +47,7 @@ struct ImportedRow {
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    Ok(render(&Console::open(&request, Act::AccountingRead).await?, None))
+    Ok(render(&Console::open(&request, Permission::AccountingRead).await?, None))
 }
 
 fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
@@ -56,18 +56,18 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
     page.form(filter_form(console));
     let filter = Filter {
         run: query.get("run_id").parse().ok(),
-        class: Class::named(query.get("class")),
-        status: DifferenceStatus::named(query.get("status")),
+        class: Class::from_name(query.get("class")),
+        status: DifferenceStatus::from_name(query.get("status")),
         counterparty: query.get("counterparty").parse().ok(),
         day: query.get("day").parse().ok(),
     };
     let mut found = filter.select(&console.state);
-    found.retain(|row| query.non_empty("status").is_some() || !row.status.is_over());
+    found.retain(|row| query.non_empty("status").is_some() || !row.status.is_final());
     let (count, sum) = (found.len(), Cell::money(found.iter().map(|row| row.fen.abs()).sum()).plain_text());
     let (rows, paged) = page.paginate(found);
 
-    let may_decide = console.request.can(Act::ReconAdjust);
-    let (mut table, mut ways) = (Table::new(headings(console)), BTreeSet::new());
+    let may_decide = console.request.can(Permission::ReconAdjust);
+    let (mut table, mut resolutions) = (Table::new(headings(console)), BTreeSet::new());
     for row in rows {
         let [mut first, rest @ ..] = cells(console, row);
         first = first.link(format!("{DIFFERENCES}/{}", row.id)).caption(format!(
@@ -78,7 +78,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
         let possible = possible_resolutions(console, row);
         if may_decide && !possible.is_empty() {
             first = first.selectable(row.id);
-            ways.extend(possible);
+            resolutions.extend(possible);
         }
         table.row([first].into_iter().chain(rest));
     }
@@ -90,15 +90,19 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
             format!("Results: {count}; absolute differences total {sum}. Difference = theirs − ours."),
         ));
     }
-    if ways.is_empty() {
+    if resolutions.is_empty() {
         page.table_or(table, console.t("没有符合条件的差错。", "No matching differences."));
     } else {
-        let ways = [("", "")].into_iter().chain(ways.into_iter().map(|way| (way.name(), way.label(console.lang))));
+        let resolutions = [("", "")]
+            .into_iter()
+            .chain(resolutions.into_iter().map(|resolution| (resolution.name(), resolution.label(console.lang))));
         let submitted = &console.request.form;
         let form = Form::post(format!("{DIFFERENCES}?{filter_query}"))
             .with_table(table)
             .field(
-                Field::select("way", console.t("处理方式", "Resolution"), ways).value(submitted.get("way")).required(),
+                Field::select("resolution", console.t("处理方式", "Resolution"), resolutions)
+                    .value(submitted.get("resolution"))
+                    .required(),
             )
             .field(Field::text("note", console.t("说明", "Note")).value(submitted.get("note")).required());
         page.form(form.button(console.t("处理所选差错", "Resolve selected")));
@@ -115,9 +119,11 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
             "导出 CSV，填写 way（处理方式）和 note（说明）两列后上传。way 留空的行不作处理。",
             "Export the list, fill in the columns “way” (resolution) and “note”, and upload it. Rows with an empty “way” are skipped.",
         ));
-        let words: Vec<_> =
-            Way::ALL.iter().map(|way| format!("{} = {}", way.name(), way.label(console.lang))).collect();
-        page.hint(&words.join(" · "));
+        let labels: Vec<_> = Resolution::ALL
+            .iter()
+            .map(|resolution| format!("{} = {}", resolution.name(), resolution.label(console.lang)))
+            .collect();
+        page.hint(&labels.join(" · "));
         let file = Field::file(console.t("已填写的 CSV 文件", "Completed CSV file"));
         page.form(Form::post(format!("{DIFFERENCES}/upload")).field(file).button(console.t("上传", "Upload")));
     }
@@ -154,9 +160,9 @@ fn filter_form(console: &Console<'_>) -> Form {
 }
 
 /// Returns the resolutions that currently apply to a difference.
-pub(super) fn possible_resolutions(console: &Console<'_>, row: &Difference) -> Vec<Way> {
-    let is_open = matches!(row.status, DifferenceStatus::Open | DifferenceStatus::ToLookAt);
-    if is_open { ways_of(&console.state, row) } else { Vec::new() }
+pub(super) fn possible_resolutions(console: &Console<'_>, row: &Difference) -> Vec<Resolution> {
+    let is_open = matches!(row.status, DifferenceStatus::Open | DifferenceStatus::NeedsReview);
+    if is_open { resolutions_of(&console.state, row) } else { Vec::new() }
 }
 
 /// Returns the column headings for [`cells`].
@@ -184,7 +190,7 @@ pub(crate) fn cells(console: &Console<'_>, row: &Difference) -> [Cell; 5] {
             Cell::money(side.amount).caption(below).highlighted(row.class == Class::AmountDiffers)
         }
     };
-    let claim = row.claim_due.filter(|_| !row.status.is_over());
+    let claim = row.claim_due.filter(|_| !row.status.is_final());
     let claim = claim.map(|due| console.t(format!("追讨中，期限 {due}"), format!("claimed, due {due}")));
     [
         Cell::text(row.class.label(console.lang)),
@@ -198,8 +204,8 @@ pub(crate) fn cells(console: &Console<'_>, row: &Difference) -> [Cell; 5] {
 /// Resolves the differences `ids` as the form specifies and redirects to the adjustment.
 pub(super) async fn adjust(console: &Console<'_>, ids: &[&str]) -> Result<Response, ApiProblem> {
     let form = &console.request.form;
-    let mut body = json!({ "difference_ids": ids, "way": form.get("way"), "note": form.get("note") });
-    if let Some(sp) = form.non_empty("sp_id").filter(|_| form.get("way") == Way::SpBears.name()) {
+    let mut body = json!({ "difference_ids": ids, "resolution": form.get("resolution"), "note": form.get("note") });
+    if let Some(sp) = form.non_empty("sp_id").filter(|_| form.get("resolution") == Resolution::ChargeSp.name()) {
         body["sp_id"] = sp.into();
     }
     let AdjustmentResponse { adjustment_id } = console.change(&["adjustments"], body).await?;
@@ -207,13 +213,13 @@ pub(super) async fn adjust(console: &Console<'_>, ids: &[&str]) -> Result<Respon
 }
 
 pub(super) async fn decide(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::ReconAdjust).await?;
+    let console = Console::open(&request, Permission::ReconAdjust).await?;
     let done = async { adjust(&console, &selected_ids(&request)?).await };
     Ok(done.await.unwrap_or_else(|problem| render(&console, Some(&problem))))
 }
 
 pub(super) async fn file(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::AccountingRead).await?;
+    let console = Console::open(&request, Permission::AccountingRead).await?;
     let mut filter_query: Vec<_> =
         FILTER.iter().filter_map(|name| Some((*name, request.query.non_empty(name)?))).collect();
     filter_query.retain(|pair| *pair != ("status", "all"));
@@ -223,8 +229,8 @@ pub(super) async fn file(request: PageRequest) -> PageResult {
 
 pub(super) async fn upload_file(mut request: PageRequest) -> PageResult {
     let file = request.upload.take();
-    let console = Console::open(&request, Act::ReconAdjust).await?;
-    let ImportResponse { taken, refused, passed_over, lines } =
+    let console = Console::open(&request, Permission::ReconAdjust).await?;
+    let ImportResponse { accepted, refused, skipped, lines } =
         match upload::forward(&console, file, &["difference-files"], &[]).await {
             Ok(response) => response,
             Err(problem) => return Ok(render(&console, Some(&problem))),
@@ -232,14 +238,14 @@ pub(super) async fn upload_file(mut request: PageRequest) -> PageResult {
 
     let mut page = console.page(console.t("批量处理结果", "Bulk resolution result"), DIFFERENCES);
     page.figures(vec![
-        (console.t("已受理", "Accepted"), Cell::count(taken)),
+        (console.t("已受理", "Accepted"), Cell::count(accepted)),
         (console.t("未受理", "Rejected"), Cell::count(refused)),
-        (console.t("已跳过", "Skipped"), Cell::count(passed_over)),
+        (console.t("已跳过", "Skipped"), Cell::count(skipped)),
     ]);
     let mut table =
         Table::new([console.t("行", "Line"), console.t("差错编号", "Difference ID"), console.t("结果", "Result")]);
     for line in lines {
-        let status = line.status.as_deref().and_then(mpss_domain::accounting::balancing::AdjustmentStatus::named);
+        let status = line.status.as_deref().and_then(mpss_domain::accounting::balancing::AdjustmentStatus::from_name);
         let result = match (line.refused, line.adjustment_id.zip(status)) {
             (Some(code), _) => {
                 Cell::badge(console.t("未受理", "Rejected"), Tone::Bad).caption(page.layout.error_message(&code))

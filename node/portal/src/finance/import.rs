@@ -1,6 +1,6 @@
 //! Imports or validates an uploaded reconciliation file (`docs/ACCOUNTING.md` §3.4).
 
-use mpss_domain::staff::Act;
+use mpss_domain::staff::Permission;
 use serde::Deserialize;
 
 use super::console::Console;
@@ -27,8 +27,8 @@ struct RowError {
 
 pub(super) async fn upload(mut request: PageRequest) -> PageResult {
     let upload = request.upload.take();
-    let console = Console::open(&request, Act::AccountingRead).await?;
-    if !request.can(Act::ReconUpload) {
+    let console = Console::open(&request, Permission::AccountingRead).await?;
+    if !request.can(Permission::ReconUpload) {
         return Err(request.not_found().into());
     }
     let (path, fields) = (["reconciliations", request.form.get("counterparty"), "files"], ["day", "layout", "check"]);

@@ -1,11 +1,11 @@
 //! Labels and status colours of the accounting enums.
 
 use mpss_domain::accounting::AlarmCode;
-use mpss_domain::accounting::balancing::{AdjustmentStatus, DifferenceStatus, Verdict, Way};
-use mpss_domain::accounting::cdrs::EndReason;
+use mpss_domain::accounting::balancing::{AdjustmentStatus, DifferenceStatus, DoubtOutcome, Resolution};
+use mpss_domain::accounting::cdrs::CloseReason;
+use mpss_domain::accounting::clearing::ClearingKind;
 use mpss_domain::accounting::days::DayStatus;
-use mpss_domain::accounting::days::custody::Cover;
-use mpss_domain::accounting::lines::LineKind;
+use mpss_domain::accounting::days::custody::Coverage;
 use mpss_domain::accounting::reconciliation::{Class, RunStatus};
 use mpss_domain::accounting::settlement::SettlementStatus;
 use mpss_domain::accounting::terms::Authority;
@@ -70,22 +70,22 @@ named! {
         Open "待处理" "Open" Warn;
         Proposed "待复核" "Pending approval";
         Decided "已处理" "Resolved" Good;
-        ToLookAt "待重新核查" "Recheck" Bad;
+        NeedsReview "待重新核查" "Recheck" Bad;
         Gone "已自动平账" "Auto-cleared" Good;
     }
-    Verdict {
+    DoubtOutcome {
         Unknown "尚无对账文件" "No file received yet";
         Done "对方已处理" "Processed";
         NotDone "对方未处理" "Not processed";
         Declined "对方已拒绝" "Declined";
         Disputed "对方金额不符" "Amount mismatch";
     }
-    Way {
-        TheirWord "以对方结果为准" "Accept counterparty's result";
-        GiveBack "原路退还" "Refund to original payment method";
-        IntoWallet "退至钱包" "Refund to wallet";
+    Resolution {
+        AcceptCounterparty "以对方结果为准" "Accept counterparty's result";
+        Refund "原路退还" "Refund to original payment method";
+        CreditWallet "退至钱包" "Refund to wallet";
         Claim "追讨" "Claim from counterparty";
-        SpBears "计入商户账户" "Post to merchant account";
+        ChargeSp "计入商户账户" "Post to merchant account";
         WriteOff "核销" "Write off";
         Explain "备注后关闭" "Close with a note";
     }
@@ -110,7 +110,7 @@ named! {
         Netted "已清算" "Netted";
         Certified "已轧账" "Certified" Good;
     }
-    Cover {
+    Coverage {
         Passed "足额" "Covered" Good;
         Failed "不足" "Shortfall" Bad;
         Unknown "无对账单" "No statement";
@@ -118,17 +118,17 @@ named! {
     Authority {
         Theirs "以对方为准" "Counterparty's records";
         Ours "以我方为准" "Our records";
-        Asked "以受理省为准" "Responding province's records";
+        Responder "以受理省为准" "Responding province's records";
     }
-    EndReason {
+    CloseReason {
         DayCut "日切" "Daily cut-off";
         Size "达到大小上限" "Size limit";
         Age "达到时长上限" "Time limit";
         Records "达到条数上限" "Record limit";
-        ByHand "手工截断" "Manual";
+        Manual "手工截断" "Manual";
         Layout "格式变更" "Format change";
     }
-    LineKind {
+    ClearingKind {
         Sale "销售" "Sale";
         Reversal "冲正" "Reversal";
         Refund "退款" "Refund";
@@ -137,7 +137,7 @@ named! {
         PoolOut "奖池提款" "Prize pool withdrawal";
         ShareIn "分成收入" "Revenue share received";
         ShareOut "分成支出" "Revenue share paid";
-        Take "扣款" "Debit";
+        Debit "扣款" "Debit";
         Capture "预授权完成" "Capture";
         Void "撤销" "Void";
         Credit "入账" "Credit";
@@ -168,25 +168,27 @@ named! {
 }
 
 /// Explains the effect of a resolution.
-pub(super) fn consequence(way: Way, lang: Lang) -> &'static str {
-    let (zh, en) = match way {
-        Way::TheirWord => ("按对方文件的结果入账。", "Posts the result given in the counterparty's file."),
-        Way::GiveBack => (
+pub(super) fn consequence(resolution: Resolution, lang: Lang) -> &'static str {
+    let (zh, en) = match resolution {
+        Resolution::AcceptCounterparty => {
+            ("按对方文件的结果入账。", "Posts the result given in the counterparty's file.")
+        }
+        Resolution::Refund => (
             "通过原支付渠道退还用户，并短信通知。",
             "Refunds through the original channel and notifies the subscriber by SMS.",
         ),
-        Way::IntoWallet => {
+        Resolution::CreditWallet => {
             ("原渠道拒绝退款时使用，须复核。", "Use when the original channel declined the refund. Requires approval.")
         }
-        Way::Claim => (
+        Resolution::Claim => (
             "暂不入账，待对方在后续对账文件中补记后平账。",
             "Posts nothing. Stays open until it appears in a later file.",
         ),
-        Way::SpBears => {
+        Resolution::ChargeSp => {
             ("在商户下次结算中收付，须复核。", "Included in the merchant's next settlement. Requires approval.")
         }
-        Way::WriteOff => ("从挂账转入核销科目。", "Moves the amount from suspense to the write-off account."),
-        Way::Explain => ("不涉及资金，仅记录说明。", "Records the note without moving money."),
+        Resolution::WriteOff => ("从挂账转入核销科目。", "Moves the amount from suspense to the write-off account."),
+        Resolution::Explain => ("不涉及资金，仅记录说明。", "Records the note without moving money."),
     };
     lang.t(zh, en)
 }
@@ -211,7 +213,7 @@ pub(super) fn account(kind: &str, lang: Lang) -> &str {
         "tax_payable" => ("应交代扣税", "Tax withheld"),
         "fee_income" => ("手续费收入", "Fee income"),
         "channel_fees" => ("渠道手续费", "Channel fees"),
-        "payouts_under_way" => ("出款在途", "Payouts in transit"),
+        "payouts_in_flight" => ("出款在途", "Payouts in transit"),
         "written_off" => ("核销", "Written off"),
         other => (other, other),
     };

@@ -1,7 +1,7 @@
 //! Order page for finance staff. The order is read through the API, which audits the access.
 
 use mpss_api_types::endpoints;
-use mpss_domain::staff::Act;
+use mpss_domain::staff::Permission;
 
 use super::console::Console;
 use crate::builder::Cell;
@@ -10,8 +10,8 @@ use crate::request::{PageRequest, PageResult};
 use crate::routes::ORDERS;
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::AccountingRead).await?;
-    if !request.can(Act::OrderLook) {
+    let console = Console::open(&request, Permission::AccountingRead).await?;
+    if !request.can(Permission::OrderRead) {
         return Err(request.not_found().into());
     }
     let order = request.or_error_page(request.api().call(endpoints::order(request.id())).await)?;

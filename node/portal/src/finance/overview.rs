@@ -8,7 +8,7 @@ use mpss_domain::BusinessDay;
 use mpss_domain::accounting::balancing::DifferenceStatus;
 use mpss_domain::accounting::reconciliation::RunStatus;
 use mpss_domain::accounting::{Alarm, AlarmCode, Counterparty};
-use mpss_domain::staff::{Act, ActStatus, AskedAct, Role};
+use mpss_domain::staff::{ApprovalRequest, ApprovalStatus, Permission, Role};
 
 use super::console::Console;
 use super::labels::Labelled;
@@ -21,15 +21,16 @@ use crate::routes::{CDR_FILES, CUSTODY, DAYS, DIFFERENCES, OVERVIEW, PENDING_APP
 const GRID_DAYS: u32 = 7;
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    Ok(render(&Console::open(&request, Act::AccountingRead).await?, None))
+    Ok(render(&Console::open(&request, Permission::AccountingRead).await?, None))
 }
 
 pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> axum::response::Response {
     let (state, today) = (&console.state, console.today());
     let mut page = console.page(&console.t(format!("工作台 · {today}"), format!("Overview · {today}")), OVERVIEW);
     upload::explain(console, &mut page, problem);
-    let is_pending = |row: &&AskedAct| row.status == ActStatus::Waiting && row.approvers.contains(&Role::Finance);
-    let makers: Vec<_> = state.asked_acts().filter(is_pending).map(|row| row.maker.to_string()).collect();
+    let is_pending =
+        |row: &&ApprovalRequest| row.status == ApprovalStatus::Pending && row.approvers.contains(&Role::Finance);
+    let makers: Vec<_> = state.approval_requests().filter(is_pending).map(|row| row.maker.to_string()).collect();
     let payable = payouts::payable(state).map(|row| row.payout).sum();
     page.figures(vec![
         (
@@ -44,7 +45,7 @@ pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> axu
     add_alarms(console, &mut page);
     add_tasks(console, &mut page, &makers);
     add_grid(console, &mut page);
-    if console.request.can(Act::ReconUpload) {
+    if console.request.can(Permission::ReconUpload) {
         page.heading(console.t("上传对账文件", "Upload a reconciliation file"));
         page.form(upload::form(console));
     }
@@ -53,12 +54,12 @@ pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> axu
 
 /// Adds one row per alarm code, with its three oldest instances.
 fn add_alarms(console: &Console<'_>, page: &mut PageBuilder<'_>) {
-    let mut all = alarms::holding(&console.request.portal.context);
+    let mut all = alarms::active(&console.request.portal.context);
     all.sort_by_key(|alarm| (alarm.code, alarm.since));
     let line = |same: &[Alarm]| {
         let code = same[0].code;
         let path = match code {
-            AlarmCode::CdrReceiptMissing | AlarmCode::CdrFileDiffers if console.request.can(Act::CdrRead) => {
+            AlarmCode::CdrReceiptMissing | AlarmCode::CdrFileDiffers if console.request.can(Permission::CdrRead) => {
                 Some(CDR_FILES)
             }
             AlarmCode::SuspenseOld => Some(SUSPENSE),
@@ -101,15 +102,15 @@ fn add_tasks(console: &Console<'_>, page: &mut PageBuilder<'_>, makers: &[String
     let due = state.parties().filter(|party| settlements::is_due(console, &party.counterparty)).count();
     let lines = [
         (
-            Some(Act::ReconAdjust),
+            Some(Permission::ReconAdjust),
             console.t("复核待审事项", "Decide pending approvals"),
             PENDING_APPROVALS,
             makers.len() - own,
         ),
-        (Some(Act::ReconAdjust), console.t("处理差错", "Resolve differences"), DIFFERENCES, undecided.count()),
-        (Some(Act::SettlementMake), console.t("生成到期的结算单", "Create due settlements"), SETTLEMENTS, due),
+        (Some(Permission::ReconAdjust), console.t("处理差错", "Resolve differences"), DIFFERENCES, undecided.count()),
+        (Some(Permission::SettlementCreate), console.t("生成到期的结算单", "Create due settlements"), SETTLEMENTS, due),
         (
-            Some(Act::PayoutRelease),
+            Some(Permission::PayoutRelease),
             console.t("向银行发出出款指令", "Send payout instructions to the bank"),
             SETTLEMENTS,
             payouts::payable(state).count(),
@@ -133,7 +134,7 @@ fn add_tasks(console: &Console<'_>, page: &mut PageBuilder<'_>, makers: &[String
         list.push((Cell::text(what).link(path), Cell::badge(&count.to_string(), tone)));
     }
 
-    if console.request.can(Act::ReconAdjust) {
+    if console.request.can(Permission::ReconAdjust) {
         page.heading(console.t("我的待办", "My tasks"));
         if mine.is_empty() {
             page.empty_state(console.t("暂无待办事项。", "No pending tasks."))
@@ -192,7 +193,7 @@ fn add_grid(console: &Console<'_>, page: &mut PageBuilder<'_>) {
 
 fn cell(console: &Console<'_>, party: &Counterparty, day: BusinessDay) -> Cell {
     let Some(run) = console.state.run_of(party, day) else { return Cell::default() };
-    let open = console.state.differences_of(run.id).filter(|row| !row.status.is_over()).count();
+    let open = console.state.differences_of(run.id).filter(|row| !row.status.is_final()).count();
     let below = match (run.file().map(|file| file.lines), open) {
         (None, _) => String::new(),
         (Some(1), 0) => console.t("1 笔", "1 record").to_owned(),

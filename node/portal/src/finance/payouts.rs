@@ -2,7 +2,7 @@
 
 use data_encoding::HEXLOWER;
 use mpss_domain::accounting::settlement::{PayoutFile, PayoutFormat, Settlement, SettlementStatus};
-use mpss_domain::staff::Act;
+use mpss_domain::staff::Permission;
 use mpss_domain::{Money, State};
 use serde::Deserialize;
 use serde_json::json;
@@ -49,7 +49,8 @@ pub(super) fn add_payable(console: &Console<'_>, page: &mut PageBuilder<'_>) {
     };
     let mut rows: Vec<_> = payable(state).map(|row| (row, account(row))).collect();
     rows.sort_by_key(|(row, account)| (account.is_none(), row.due_on));
-    let can_instruct = console.request.can(Act::PayoutRelease) && rows.iter().any(|(_, account)| account.is_some());
+    let can_instruct =
+        console.request.can(Permission::PayoutRelease) && rows.iter().any(|(_, account)| account.is_some());
 
     let mut table = headings(console, console.t("付款日", "Due date"));
     for (row, account) in rows.into_iter().take(ROWS) {
@@ -100,7 +101,7 @@ pub(super) fn files<'a>(console: &Console<'_>, files: impl Iterator<Item = &'a P
 }
 
 pub(super) async fn instruct(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::PayoutRelease).await?;
+    let console = Console::open(&request, Permission::PayoutRelease).await?;
     let made = async {
         console
             .change(
@@ -116,7 +117,7 @@ pub(super) async fn instruct(request: PageRequest) -> PageResult {
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::AccountingRead).await?;
+    let console = Console::open(&request, Permission::AccountingRead).await?;
     let (state, file) = (&console.state, console.lookup(|state, id| state.payout_file(id))?);
     let here = format!("{PAYOUTS}/{}", file.id);
     let mut page = console.page(console.t("出款文件", "Payout file"), &here);
@@ -128,7 +129,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         (console.t("编号", "ID"), Cell::text(file.id)),
         ("SHA-256", Cell::maybe(file.sha256.map(|digest| HEXLOWER.encode(&digest)))),
     ]);
-    if request.can(Act::PayoutRelease) {
+    if request.can(Permission::PayoutRelease) {
         page.note(console.t(
             "请将文件提交银行，且只提交一次。文件含完整账号。",
             "Submit this file to the bank exactly once. It contains full account numbers.",
@@ -159,7 +160,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 }
 
 pub(super) async fn file(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::PayoutRelease).await?;
+    let console = Console::open(&request, Permission::PayoutRelease).await?;
     let file = console.lookup(|state, id| state.payout_file(id))?;
     let ending = if file.format == PayoutFormat::Csv { "csv" } else { "xml" };
     console.download(&["payout-files", request.id()], &[], &format!("payouts-{}.{ending}", file.id)).await

@@ -1,7 +1,7 @@
 //! CSV report downloads (`docs/ACCOUNTING.md` §7.1).
 
 use mpss_core::accounting::reports::{self, DAYS_MAX, Report};
-use mpss_domain::staff::Act;
+use mpss_domain::staff::Permission;
 
 use super::console::Console;
 use super::days;
@@ -13,7 +13,7 @@ use crate::routes::REPORTS;
 const JOURNAL: &str = "journal";
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::AccountingRead).await?;
+    let console = Console::open(&request, Permission::AccountingRead).await?;
     let mut page = console.nav_page(REPORTS);
     page.hint(&console.t(
         format!("CSV 格式，金额单位为分，每次最多 {DAYS_MAX} 天。"),
@@ -32,7 +32,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 }
 
 pub(super) async fn file(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::AccountingRead).await?;
+    let console = Console::open(&request, Permission::AccountingRead).await?;
     let name = Report::named(request.query.get("report")).ok_or_else(|| request.not_found())?.name;
     let fields = ["from", "to"].into_iter().chain((name == JOURNAL).then_some("account"));
     let query: Vec<_> = fields.filter_map(|field| Some((field, request.query.non_empty(field)?))).collect();

@@ -10,9 +10,9 @@ use mpss_api::ApiProblem;
 use mpss_api_types::Request;
 use mpss_domain::Money;
 use mpss_domain::accounting::reconciliation::{Class, Run, RunStatus};
-use mpss_domain::audit::notes::Note;
-use mpss_domain::staff::Act;
-use mpss_http::EdgeCode;
+use mpss_domain::audit::events::AuditEvent;
+use mpss_domain::staff::Permission;
+use mpss_http::ErrorCode;
 use serde::Deserialize;
 
 use super::console::Console;
@@ -47,7 +47,7 @@ pub(crate) fn status(console: &Console<'_>, run: &Run) -> Cell {
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::AccountingRead).await?;
+    let console = Console::open(&request, Permission::AccountingRead).await?;
     let (state, run) = (&console.state, console.lookup(|state, id| state.run(id))?);
     let (party, day, here) = (console.party(&run.counterparty), run.day, format!("{RUNS}/{}", run.id));
     let mut page =
@@ -131,7 +131,7 @@ fn add_results(console: &Console<'_>, page: &mut PageBuilder<'_>, run: &Run) {
     for (class, count) in counts {
         let rows: Vec<_> = console.state.differences_of(run.id).filter(|row| row.class == class).collect();
         let parked = rows.iter().map(|row| row.parked).sum();
-        let open = rows.iter().filter(|row| !row.status.is_over()).count();
+        let open = rows.iter().filter(|row| !row.status.is_final()).count();
         (parked_in_all, open_in_all) = (parked_in_all + parked, open_in_all + open);
         let list =
             (!rows.is_empty()).then(|| format!("{DIFFERENCES}?run_id={}&class={}&status=all", run.id, class.name()));
@@ -174,14 +174,14 @@ fn add_files(console: &Console<'_>, page: &mut PageBuilder<'_>, run: &Run, here:
     page.table_or(table, console.t("尚未收到对方文件。", "The counterparty's file has not been received."));
     let mut links =
         vec![Cell::text(console.t("下载我方流水（CSV）", "Download our records (CSV)")).link(format!("{here}/ours"))];
-    if run.file().is_some() && console.request.can(Act::PayoutRelease) {
+    if run.file().is_some() && console.request.can(Permission::PayoutRelease) {
         links.push(Cell::text(console.t("下载对方文件", "Download counterparty file")).link(format!("{here}/theirs")));
     }
     page.links(links);
 }
 
 pub(super) async fn ours(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::AccountingRead).await?;
+    let console = Console::open(&request, Permission::AccountingRead).await?;
     let run = console.lookup(|state, id| state.run(id))?;
     let (party, day) = (run.counterparty.to_string(), run.day.to_string());
     console.download(&["reconciliations", &party, "lines"], &[("day", &day)], &format!("ours-{party}-{day}.csv")).await
@@ -190,20 +190,27 @@ pub(super) async fn ours(request: PageRequest) -> PageResult {
 /// Streams the counterparty's current file unchanged. Bank files contain account numbers, so this requires the payout
 /// permission and is audited.
 pub(super) async fn theirs(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::PayoutRelease).await?;
+    let console = Console::open(&request, Permission::PayoutRelease).await?;
     let (run, file) = console.lookup(|state, id| state.run(id).and_then(|run| Some((run, run.file()?))))?;
-    if let Some(rights) = &request.rights {
-        let (act, about) = (Act::PayoutRelease.rule().name.to_owned(), vec![run.id.to_string()]);
-        let note = Note { act, who: rights.to_string(), about, customer: None, reason: String::new(), refused: None };
-        request.or_error_page(request.portal.api.staff().note_before(note).await.map_err(ApiProblem::from))?;
+    if let Some(principal) = &request.principal {
+        let (permission, about) = (Permission::PayoutRelease.rule().name.to_owned(), vec![run.id.to_string()]);
+        let note = AuditEvent {
+            action: permission,
+            who: principal.to_string(),
+            about,
+            customer: None,
+            reason: String::new(),
+            refused: None,
+        };
+        request.or_error_page(request.portal.api.staff().audit_before(note).await.map_err(ApiProblem::from))?;
     }
     let context = &request.portal.context;
-    let blob = context.replica.papers().open(file.sha256).await.map_err(|error| {
+    let blob = context.replica.blobs().open(file.sha256).await.map_err(|error| {
         tracing::warn!(%error, run = %run.id, "failed to read a reconciliation file");
-        request.error_page(&EdgeCode::Unavailable.into())
+        request.error_page(&ErrorCode::Unavailable.into())
     })?;
 
-    let chunks = futures::stream::try_unfold((blob, context.seams.spawner.clone()), async |(mut blob, spawner)| {
+    let chunks = futures::stream::try_unfold((blob, context.env.spawner.clone()), async |(mut blob, spawner)| {
         let read = spawner.blocking("blob", async move {
             let mut chunk = Vec::new();
             blob.by_ref().take(CHUNK_BYTES).read_to_end(&mut chunk).map(|_| (chunk, blob))

@@ -5,7 +5,7 @@ use mpss_api::ApiProblem;
 use mpss_domain::Money;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::settlement::SettlementStatus;
-use mpss_domain::staff::Act;
+use mpss_domain::staff::Permission;
 
 use super::console::Console;
 use super::{balance, payouts, statement};
@@ -31,18 +31,18 @@ pub(super) fn is_due(console: &Console<'_>, party: &Counterparty) -> bool {
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    Ok(render(&Console::open(&request, Act::AccountingRead).await?, None))
+    Ok(render(&Console::open(&request, Permission::AccountingRead).await?, None))
 }
 
 pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
     let (state, mut page) = (&console.state, console.nav_page(SETTLEMENTS));
     let mut parties: Vec<_> = state.parties().filter(|party| party.counterparty.is_settled()).collect();
-    let sum = |of: fn(&mpss_domain::accounting::lines::Party) -> Money| {
+    let sum = |of: fn(&mpss_domain::accounting::clearing::Party) -> Money| {
         Cell::money(parties.iter().map(|party| of(party)).sum())
     };
     page.figures(vec![
         (console.t("待出款", "Pending payouts"), Cell::money(payouts::payable(state).map(|row| row.payout).sum())),
-        (console.t("待收款", "Pending receipts"), sum(|party| party.awaited)),
+        (console.t("待收款", "Pending receipts"), sum(|party| party.expected)),
         (console.t("商户风险准备金", "Merchant reserves"), sum(|party| party.reserve())),
         (console.t("商户欠款", "Merchant debt"), sum(balance::debt)),
     ]);
@@ -63,21 +63,21 @@ pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Res
         console.t("状态", "Status"),
     ]);
     for party in parties {
-        let with = &party.counterparty;
-        let next = balance::next(console, with);
-        let status = match state.agreement_on(with, console.today()) {
+        let counterparty = &party.counterparty;
+        let next = balance::next(console, counterparty);
+        let status = match state.agreement_on(counterparty, console.today()) {
             None => Cell::badge(console.t("未签协议", "No agreement"), Tone::Plain),
-            Some(_) if state.payout_account_failed(with) => {
+            Some(_) if state.payout_account_failed(counterparty) => {
                 Cell::badge(console.t("账户需更换", "Account rejected by bank"), Tone::Bad)
             }
-            Some(_) if has_pending_settlement(console, with) => {
+            Some(_) if has_pending_settlement(console, counterparty) => {
                 Cell::badge(console.t("待复核", "Pending approval"), Tone::Plain)
             }
-            Some(_) if is_due(console, with) => Cell::badge(console.t("可结算", "Ready to settle"), Tone::Warn),
+            Some(_) if is_due(console, counterparty) => Cell::badge(console.t("可结算", "Ready to settle"), Tone::Warn),
             Some(_) => Cell::default(),
         };
         table.row([
-            console.party_at(BALANCES, with),
+            console.party_at(BALANCES, counterparty),
             Cell::money_if_any(next.as_ref().map_or(Money::ZERO, |next| next.payout)),
             Cell::money_if_any(next.as_ref().map_or(Money::ZERO, |next| next.expected)),
             next.map(|next| Cell::day(next.due_on)).unwrap_or_default(),

@@ -6,9 +6,9 @@ use mpss_core::accounting::statements::{Statement, StatementRow};
 use mpss_domain::Money;
 use mpss_domain::OrderId;
 use mpss_domain::accounting::Counterparty;
-use mpss_domain::accounting::lines::LineKind;
+use mpss_domain::accounting::clearing::ClearingKind;
 use mpss_domain::accounting::settlement::{Settlement, SettlementKind, SettlementStatus};
-use mpss_domain::staff::Act;
+use mpss_domain::staff::Permission;
 use serde::de::IgnoredAny;
 use serde_json::json;
 
@@ -53,7 +53,7 @@ pub(super) fn table<'a>(console: &Console<'_>, rows: impl IntoIterator<Item = &'
         let direction = if row.expected.is_positive() { console.t("应收", "receivable") } else { "" };
         table.row([
             link(console, row),
-            Cell::money(row.sums.sales - row.sums.back),
+            Cell::money(row.sums.sales - row.sums.returns),
             Cell::money(row.sums.fees),
             Cell::money(row.payout + row.expected).caption(direction),
             Cell::day(row.due_on),
@@ -118,7 +118,7 @@ fn sum(console: &Console<'_>, row: &Settlement) -> Vec<(&'static str, Cell)> {
     };
     let parts = [
         (console.t("交易额", "Gross"), row.sums.sales),
-        (console.t("退款与冲正", "Refunds and reversals"), -row.sums.back),
+        (console.t("退款与冲正", "Refunds and reversals"), -row.sums.returns),
         (console.t("手续费", "Fees"), fees),
         (console.t("上期结转与调账", "Brought forward and adjustments"), turned(row.carried_in)),
         (reserve, -row.reserve),
@@ -144,7 +144,7 @@ pub(crate) async fn add_lines(
 ) -> Result<(), ErrorPage> {
     let (statement, (settlements, orders)) = (Statement::of_settlement(&console.state, row), parent_paths(console));
     // Zero-sized items stand in for the transactions, of which there may be millions.
-    let (_, paged) = page.paginate(vec![(); usize::try_from(statement.lines()).unwrap_or(usize::MAX)]);
+    let (_, paged) = page.paginate(vec![(); usize::try_from(statement.entries()).unwrap_or(usize::MAX)]);
     let rows = statement.rows(&console.request.portal.context, ((paged.page - 1) * ROWS) as u64, ROWS).await;
 
     let mut table = Table::new([
@@ -154,28 +154,29 @@ pub(crate) async fn add_lines(
         console.t("手续费", "Fee"),
         console.t("净额", "Net"),
     ]);
-    for StatementRow { line, at, order, title, earlier, net, .. } in
+    for StatementRow { entry, at, order, title, earlier, net, .. } in
         console.request.or_error_page(rows.map_err(ApiProblem::from))?
     {
-        let kind = line.kind.label(console.lang);
+        let kind = entry.kind.label(console.lang);
         let what = Cell::text(if title.is_empty() { kind.to_owned() } else { format!("{kind} · {title}") });
         // A revenue share may come from another merchant's order.
-        let is_share = matches!(line.kind, LineKind::ShareIn | LineKind::ShareOut);
+        let is_share = matches!(entry.kind, ClearingKind::ShareIn | ClearingKind::ShareOut);
         let is_there = |id: &OrderId| match console.state.order(*id) {
             Some(order) => console.request.own_sp().is_none_or(|own| own == order.sp),
             None => console.state.may_be_cold((*id).into()) && (!is_share || console.request.own_sp().is_none()),
         };
-        let link =
-            order.filter(|id| is_there(id) && console.request.can(Act::OrderLook)).map(|id| format!("{orders}/{id}"));
-        let id = order.map(|id| id.to_string()).or(line.ours.map(|id| id.to_string())).unwrap_or(line.theirs);
+        let link = order
+            .filter(|id| is_there(id) && console.request.can(Permission::OrderRead))
+            .map(|id| format!("{orders}/{id}"));
+        let id = order.map(|id| id.to_string()).or(entry.ours.map(|id| id.to_string())).unwrap_or(entry.theirs);
         let earlier = earlier.and_then(|id| console.state.settlement(id));
         let earlier =
             earlier.map(|row| format!("{} {}", console.t("原结算周期", "originally settled in"), period(console, row)));
         table.row([
             link.into_iter().fold(what, Cell::link).caption(id),
             Cell::time(at).caption(earlier.unwrap_or_default()),
-            Cell::money(line.kind.signed(line.amount)),
-            Cell::money_if_any(-line.kind.signed(line.fee)),
+            Cell::money(entry.kind.signed(entry.amount)),
+            Cell::money_if_any(-entry.kind.signed(entry.fee)),
             net.map_or_else(
                 || Cell::count("—").caption(console.t("奖池，不计入结算", "prize pool, not paid out")),
                 Cell::money,
@@ -198,7 +199,7 @@ pub(crate) async fn download(console: &Console<'_>, row: &Settlement) -> PageRes
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    render(&Console::open(&request, Act::AccountingRead).await?, None).await
+    render(&Console::open(&request, Permission::AccountingRead).await?, None).await
 }
 
 async fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
@@ -207,7 +208,7 @@ async fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResu
     console.add_approval_link(&mut page, row.approval);
     add_lines(console, &mut page, row).await?;
 
-    if console.request.can(Act::PayoutRelease) && row.payout.is_positive() {
+    if console.request.can(Permission::PayoutRelease) && row.payout.is_positive() {
         let form = |result| Form::post(format!("{here}/payout")).hidden("result", [result]);
         if row.status == SettlementStatus::Instructed {
             let consequence = console.t(
@@ -228,7 +229,7 @@ async fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResu
 }
 
 pub(super) async fn record_payout(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::PayoutRelease).await?;
+    let console = Console::open(&request, Permission::PayoutRelease).await?;
     let result =
         console.change(&["settlements", request.id(), "payout"], json!({ "result": request.form.get("result") })).await;
     match result {
@@ -238,6 +239,6 @@ pub(super) async fn record_payout(request: PageRequest) -> PageResult {
 }
 
 pub(super) async fn file(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::AccountingRead).await?;
+    let console = Console::open(&request, Permission::AccountingRead).await?;
     download(&console, console.lookup(|state, id| state.settlement(id))?).await
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::balancing::AGE_BANDS;
-use mpss_domain::staff::Act;
+use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, Money};
 use mpss_http::percent::encoded;
 
@@ -36,7 +36,7 @@ pub(super) fn signs(console: &Console<'_>) -> &'static str {
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::AccountingRead).await?;
+    let console = Console::open(&request, Permission::AccountingRead).await?;
     let (state, today, mut page) = (&console.state, console.today(), console.nav_page(SUSPENSE));
     let items: Vec<_> = state.suspense_items().collect();
     let sum = |keeps: fn(Money) -> bool| items.iter().map(|row| row.item).filter(|item| keeps(*item)).sum::<Money>();

@@ -4,7 +4,7 @@ use mpss_api::ApiProblem;
 use mpss_api_types::Request;
 use mpss_domain::accounting::Counterparty;
 use mpss_formats::Layout;
-use mpss_http::EdgeCode;
+use mpss_http::ErrorCode;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -66,7 +66,7 @@ pub(crate) async fn forward<T: DeserializeOwned>(
     path: &[&str],
     fields: &[&str],
 ) -> Result<T, ApiProblem> {
-    let file = upload.ok_or(EdgeCode::BodyIncomplete)?.into_body();
+    let file = upload.ok_or(ErrorCode::BodyIncomplete)?.into_body();
     let present = fields.iter().filter_map(|name| Some((*name, console.request.form.non_empty(name)?)));
     let query: Vec<_> = present.collect();
     let call = Request::at("POST", path).query(&query).with_key(console.key(path)?);

@@ -24,10 +24,10 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     let (name, algorithm) = (request.t("密钥名称", "Key name"), request.t("算法", "Algorithm"));
     let mut table = Table::new([name, algorithm, request.t("状态", "Status"), request.t("操作", "Actions")]);
     for SpKeyInfo { key_id, algorithm, status, .. } in keys {
-        let revoke = matches!(status.as_str(), "good" | "waiting").then(|| {
+        let revoke = matches!(status.as_str(), "valid" | "waiting").then(|| {
             let consequence = request
                 .t("撤销后，用该密钥签名的请求立即失效。", "Requests signed with this key are rejected immediately.");
-            Form::post("/sp/keys/end")
+            Form::post("/sp/keys/revoke")
                 .hidden("key_id", [&key_id])
                 .confirm(request.t("撤销密钥", "Revoke key"), consequence)
         });
@@ -54,7 +54,7 @@ pub(super) async fn add(request: PageRequest) -> PageResult {
 }
 
 pub(super) async fn revoke(request: PageRequest) -> PageResult {
-    submit(request, &["key_id"], &["keys", "end"]).await
+    submit(request, &["key_id"], &["keys", "revoke"]).await
 }
 
 async fn submit(request: PageRequest, fields: &[&str], action: &[&str]) -> PageResult {

@@ -13,9 +13,9 @@ pub(crate) fn pages() -> Pages {
     vec![
         ("/sp", get(products::show), GET),
         ("/sp/upload", get(products::form), GET),
-        ("/sp/goods", post(products::upload), POST),
-        ("/sp/goods/{id}", get(products::show_one).post(products::change), BOTH),
-        ("/sp/goods/{id}/withdraw", post(products::withdraw), POST),
+        ("/sp/products", post(products::upload), POST),
+        ("/sp/products/{id}", get(products::show_one).post(products::change), BOTH),
+        ("/sp/products/{id}/withdraw", post(products::withdraw), POST),
         ("/sp/orders", get(orders::show), GET),
         ("/sp/orders.csv", get(orders::file), GET),
         ("/sp/orders/{id}", get(orders::show_one), GET),
@@ -25,6 +25,6 @@ pub(crate) fn pages() -> Pages {
         ("/sp/settlement/{id}", get(settlement::show_one), GET),
         ("/sp/settlement/{id}/file", get(settlement::file), GET),
         ("/sp/keys", get(keys::show).post(keys::add), BOTH),
-        ("/sp/keys/end", post(keys::revoke), POST),
+        ("/sp/keys/revoke", post(keys::revoke), POST),
     ]
 }

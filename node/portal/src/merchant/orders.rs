@@ -117,15 +117,15 @@ async fn search(request: &PageRequest, sp: SpId, at_least: usize) -> Result<(Vec
                 .filter(|order| order.sp == sp && period.contains(&id.issued_at()))
                 .map(|order| keep(state, order))
         };
-        context.replica.read_linearizable_about(id, read).await.map_err(RequestError::from)?;
+        context.replica.read_linearizable_with_cold(id, read).await.map_err(RequestError::from)?;
         return Ok((rows, None));
     }
-    let mut kept = 0;
+    let mut retained = 0;
     loop {
         let found = SpOrders::find(context, sp, period.clone()).await?;
-        found.orders().for_each(|order| kept = keep(found.state(), order));
+        found.orders().for_each(|order| retained = keep(found.state(), order));
         match found.more_before {
-            Some(before) if kept < at_least => period.end = before,
+            Some(before) if retained < at_least => period.end = before,
             more_before => return Ok((rows, more_before)),
         }
     }
@@ -185,7 +185,7 @@ pub(super) async fn file(request: PageRequest) -> PageResult {
 async fn own_order(request: &PageRequest, sp: SpId) -> Result<OrderResponse, ErrorPage> {
     let id = request.id().parse::<OrderId>().map_err(|_| request.not_found())?;
     let read = |state: &State| state.order(id).is_some_and(|order| order.sp == sp);
-    let is_own = request.portal.context.replica.read_linearizable_about(id, read).await;
+    let is_own = request.portal.context.replica.read_linearizable_with_cold(id, read).await;
     if !request.or_error_page(is_own.map_err(|error| RequestError::from(error).into()))? {
         return Err(request.not_found().into());
     }

@@ -17,7 +17,7 @@ const FIELDS: [&str; 5] = ["title", "application", "scope", "price", "delivery_d
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let (_, sp) = request.require_merchant()?;
-    let mut all = rows(&request.or_error_page(request.portal.api.look(State::clone).await)?);
+    let mut all = rows(&request.or_error_page(request.portal.api.read(State::clone).await)?);
     all.retain(|row| row.sp == sp && request.matches_search(&[&row.title, &row.product_id]));
     let mut page = PageBuilder::new(&request, request.t("我的商品", "My products"), "/sp");
     page.button(request.t("添加商品", "Add product"), "/sp/upload");
@@ -33,7 +33,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     ]);
     for row in rows {
         table.row([
-            Cell::text(&row.title).link(format!("/sp/goods/{}", row.product_id)),
+            Cell::text(&row.title).link(format!("/sp/products/{}", row.product_id)),
             Cell::text(label(request.lang, row.application)),
             Cell::text(label(request.lang, row.scope)),
             Cell::yuan(&row.price),
@@ -52,7 +52,8 @@ pub(super) async fn form(request: PageRequest) -> PageResult {
 
 /// Renders the form for `product`, or for a new one. Submitted values take precedence over stored ones.
 fn render(request: &PageRequest, product: Option<&ProductResponse>, problem: Option<&ApiProblem>) -> Response {
-    let action = product.map_or_else(|| "/sp/goods".to_owned(), |product| format!("/sp/goods/{}", product.product_id));
+    let action =
+        product.map_or_else(|| "/sp/products".to_owned(), |product| format!("/sp/products/{}", product.product_id));
     let mut page = match product {
         Some(_) => PageBuilder::new(request, request.t("修改商品", "Edit product"), &action),
         None => PageBuilder::new(request, request.t("添加商品", "Add product"), "/sp/upload"),

@@ -5,7 +5,7 @@ use mpss_api::ApiProblem;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::reconciliation::RunStatus;
 use mpss_domain::accounting::settlement::Settlement;
-use mpss_domain::staff::Act;
+use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, OrderId, SpId, State};
 
 use crate::builder::{Cell, Chart, Field, Form, PageBuilder, ROWS, Table};
@@ -20,7 +20,7 @@ const DAYS: u32 = 14;
 
 async fn open(request: &PageRequest) -> Result<(Console<'_>, SpId), ErrorPage> {
     let (_, sp) = request.require_merchant()?;
-    Ok((Console::open(request, Act::SpOwn).await?, sp))
+    Ok((Console::open(request, Permission::SpOwn).await?, sp))
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
@@ -29,7 +29,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 }
 
 fn render(console: &Console<'_>, sp: SpId, problem: Option<&ApiProblem>) -> Response {
-    let (with, mut page) = (Counterparty::Sp(sp), console.page(console.t("结算", "Settlement"), SETTLEMENT));
+    let (counterparty, mut page) = (Counterparty::Sp(sp), console.page(console.t("结算", "Settlement"), SETTLEMENT));
     upload::explain(console, &mut page, problem);
     if console.request.query.non_empty("repeated").is_some() {
         page.note(
@@ -37,7 +37,7 @@ fn render(console: &Console<'_>, sp: SpId, problem: Option<&ApiProblem>) -> Resp
                 .t("该文件已上传过，未重复处理。", "This file was already uploaded and has not been processed again."),
         );
     }
-    if console.state.runs_of(&with).any(|run| console.state.run_status(run) == RunStatus::Matching) {
+    if console.state.runs_of(&counterparty).any(|run| console.state.run_status(run) == RunStatus::Matching) {
         page.progress(
             console
                 .t("正在核对您的文件，本页会自动刷新。", "Matching your file. This page refreshes automatically.")
@@ -45,11 +45,11 @@ fn render(console: &Console<'_>, sp: SpId, problem: Option<&ApiProblem>) -> Resp
             None,
         );
     }
-    balance::add_figures(console, &mut page, &with);
-    balance::add_lists(console, &mut page, &with);
+    balance::add_figures(console, &mut page, &counterparty);
+    balance::add_lists(console, &mut page, &counterparty);
     add_sales(console.request, &mut page, &console.state, sp);
     agreements::add_fee_plans(console, &mut page, sp);
-    add_reconciliation(console, &mut page, &with);
+    add_reconciliation(console, &mut page, &counterparty);
     page.render(problem)
 }
 
@@ -62,9 +62,9 @@ fn add_sales(request: &PageRequest, page: &mut PageBuilder<'_>, state: &State, s
     page.chart(Chart::by_day(request.lang, first, &[(name, sums.collect())]));
 }
 
-fn add_reconciliation(console: &Console<'_>, page: &mut PageBuilder<'_>, with: &Counterparty) {
+fn add_reconciliation(console: &Console<'_>, page: &mut PageBuilder<'_>, counterparty: &Counterparty) {
     let mut table = Table::new(differences::headings(console));
-    for row in console.state.open_differences().filter(|row| row.counterparty == *with).take(ROWS) {
+    for row in console.state.open_differences().filter(|row| row.counterparty == *counterparty).take(ROWS) {
         let [what, rest @ ..] = differences::cells(console, row);
         let sides = row.theirs.iter().chain(&row.ours).flat_map(|side| [&side.our_id, &side.their_id]);
         let id = sides.into_iter().find(|id| !id.is_empty()).map_or("", String::as_str);
@@ -73,7 +73,7 @@ fn add_reconciliation(console: &Console<'_>, page: &mut PageBuilder<'_>, with: &
             console
                 .state
                 .order(*id)
-                .map_or(console.state.may_be_cold((*id).into()), |order| Counterparty::Sp(order.sp) == *with)
+                .map_or(console.state.may_be_cold((*id).into()), |order| Counterparty::Sp(order.sp) == *counterparty)
         };
         let what = row.order.filter(is_own).map(|id| format!("/sp/orders/{id}")).into_iter().fold(what, Cell::link);
         table.row([what.caption(format!("{} · {id}", row.day))].into_iter().chain(rest));
@@ -86,7 +86,7 @@ fn add_reconciliation(console: &Console<'_>, page: &mut PageBuilder<'_>, with: &
         console.t("金额", "Amount"),
         console.t("结果", "Result"),
     ]);
-    let runs: Vec<_> = console.state.runs_of(with).collect();
+    let runs: Vec<_> = console.state.runs_of(counterparty).collect();
     for run in runs.into_iter().rev().take(DAYS as usize) {
         let [lines, sum] = run.file().map(|file| [Cell::count(file.lines), Cell::money(file.sum)]).unwrap_or_default();
         files.row([Cell::day(run.day), lines, sum, run::status(console, run)]);
@@ -106,8 +106,8 @@ fn add_reconciliation(console: &Console<'_>, page: &mut PageBuilder<'_>, with: &
 pub(super) async fn upload_file(mut request: PageRequest) -> PageResult {
     let file = request.upload.take();
     let (console, sp) = open(&request).await?;
-    let with = Counterparty::Sp(sp).to_string();
-    Ok(match upload::forward(&console, file, &["reconciliations", &with, "files"], &["day"]).await {
+    let counterparty = Counterparty::Sp(sp).to_string();
+    Ok(match upload::forward(&console, file, &["reconciliations", &counterparty, "files"], &["day"]).await {
         Ok(UploadResponse { repeated: true, .. }) => request.redirect(&format!("{SETTLEMENT}?repeated=true")),
         Ok(_) => request.redirect(SETTLEMENT),
         Err(problem) => render(&console, sp, Some(&problem)),

@@ -1,8 +1,8 @@
 //! Queue of pending approval requests (maker-checker).
 
-use mpss_api::{ActBody, ApiProblem};
+use mpss_api::{ApiProblem, ApprovalResponse};
 use mpss_api_types::Request;
-use mpss_domain::staff::Act;
+use mpss_domain::staff::Permission;
 use mpss_domain::{AdjustmentId, SettlementId};
 use serde::de::IgnoredAny;
 use serde_json::json;
@@ -21,10 +21,10 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
     request.staff_name().ok_or_else(|| request.not_signed_in())?;
     let after = request.query.non_empty("after").map(|after| ("after", after));
-    let approvals: Vec<ActBody> =
-        request.or_error_page(request.api().call(Request::at("GET", &["acts"]).query(after.as_slice())).await)?;
-    let decided: Option<ActBody> = match request.query.non_empty("decided") {
-        Some(id) => request.or_error_page(request.api().call(Request::at("GET", &["acts", id])).await)?,
+    let approvals: Vec<ApprovalResponse> =
+        request.or_error_page(request.api().call(Request::at("GET", &["approvals"]).query(after.as_slice())).await)?;
+    let decided: Option<ApprovalResponse> = match request.query.non_empty("decided") {
+        Some(id) => request.or_error_page(request.api().call(Request::at("GET", &["approvals", id])).await)?,
         None => None,
     };
     let mut page = PageBuilder::new(request, request.t("待复核", "Pending approvals"), PENDING_APPROVALS);
@@ -42,18 +42,18 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     if approvals.is_empty() {
         page.empty_state(request.t("暂无待复核事项。", "Nothing is awaiting approval."));
     }
-    let is_of_terms = |approval: &ActBody| approval.act == Act::AgreementMake.rule().name;
+    let is_of_terms = |approval: &ApprovalResponse| approval.permission == Permission::AgreementSet.rule().name;
     let console = match approvals.iter().any(is_of_terms) {
-        true => Console::open(request, Act::AccountingRead).await.ok(),
+        true => Console::open(request, Permission::AccountingRead).await.ok(),
         false => None,
     };
     for approval in &approvals {
         let console = console.as_ref().filter(|_| is_of_terms(approval));
-        page.card(&approval.act_id, |page| add_request(request, console, page, approval));
+        page.card(&approval.approval_id, |page| add_request(request, console, page, approval));
     }
     // The form carries the ids, so that requests made after rendering are not approved.
     let routine = approvals.iter().filter(|approval| approval.refusal.is_none() && finance_page(approval).is_some());
-    let ids: Vec<_> = routine.map(|approval| &approval.act_id).collect();
+    let ids: Vec<_> = routine.map(|approval| &approval.approval_id).collect();
     if ids.len() > 1 {
         let count = ids.len();
         let label = request.t(
@@ -62,20 +62,21 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
         );
         page.form(Form::post(PENDING_APPROVALS).hidden("id", ids).approving(&label));
     }
-    if let Some(last) = approvals.get(ActBody::PAGE - 1) {
+    if let Some(last) = approvals.get(ApprovalResponse::PAGE - 1) {
         page.links(vec![
-            Cell::text(request.t("下一页", "Next")).link(format!("{PENDING_APPROVALS}?after={}", last.act_id)),
+            Cell::text(request.t("下一页", "Next")).link(format!("{PENDING_APPROVALS}?after={}", last.approval_id)),
         ]);
     }
     Ok(page.render(problem))
 }
 
-fn title<'a>(request: &PageRequest, approval: &'a ActBody) -> &'a str {
-    Act::named(&approval.act).map_or(&approval.act, |act| request.t(act.rule().zh, act.rule().en))
+fn title<'a>(request: &PageRequest, approval: &'a ApprovalResponse) -> &'a str {
+    Permission::from_name(&approval.permission)
+        .map_or(&approval.permission, |permission| request.t(permission.rule().zh, permission.rule().en))
 }
 
 /// Returns the page of the adjustment or settlement that awaits this approval.
-fn finance_page(approval: &ActBody) -> Option<String> {
+fn finance_page(approval: &ApprovalResponse) -> Option<String> {
     let id = approval.about.first()?;
     let adjustment = id.parse::<AdjustmentId>().map(|_| ADJUSTMENTS);
     let pages = adjustment.or_else(|_| id.parse::<SettlementId>().map(|_| SETTLEMENTS)).ok()?;
@@ -84,10 +85,15 @@ fn finance_page(approval: &ActBody) -> Option<String> {
 
 /// Adds one approval request: its changes, postings and SMS messages, and the decision forms. With a `console`, the
 /// changes are formatted as terms of an agreement.
-fn add_request(request: &PageRequest, console: Option<&Console<'_>>, page: &mut PageBuilder<'_>, approval: &ActBody) {
+fn add_request(
+    request: &PageRequest,
+    console: Option<&Console<'_>>,
+    page: &mut PageBuilder<'_>,
+    approval: &ApprovalResponse,
+) {
     page.heading(title(request, approval));
     let mut facts = vec![
-        (request.t("发起人", "Requested by"), Cell::text(&approval.who)),
+        (request.t("发起人", "Requested by"), Cell::text(&approval.maker)),
         (request.t("事由", "Reason"), Cell::text(&approval.reason)),
         (
             request.t("操作对象", "Subject"),
@@ -98,9 +104,9 @@ fn add_request(request: &PageRequest, console: Option<&Console<'_>>, page: &mut 
         let side = if posting.amount.starts_with('-') { request.t("贷", "Credit") } else { request.t("借", "Debit") };
         facts.push((side, Cell::yuan(posting.amount.trim_start_matches('-')).caption(&posting.account)));
     }
-    facts.extend(approval.texts.iter().map(|text| (request.t("短信", "SMS"), Cell::text(text))));
-    facts.extend(approval.lapses_at.iter().map(|at| (request.t("有效期至", "Expires"), Cell::timestamp(at))));
-    facts.push((request.t("申请编号", "Request ID"), Cell::text(&approval.act_id)));
+    facts.extend(approval.sms.iter().map(|text| (request.t("短信", "SMS"), Cell::text(text))));
+    facts.extend(approval.expires_at.iter().map(|at| (request.t("有效期至", "Expires"), Cell::timestamp(at))));
+    facts.push((request.t("申请编号", "Request ID"), Cell::text(&approval.approval_id)));
     page.facts(facts);
     if !approval.changes.is_empty() {
         let headings = [request.t("字段", "Field"), request.t("变更前", "Current"), request.t("变更后", "Proposed")];
@@ -119,7 +125,7 @@ fn add_request(request: &PageRequest, console: Option<&Console<'_>>, page: &mut 
         page.table(table);
     }
 
-    let action = format!("{PENDING_APPROVALS}/{}", approval.act_id);
+    let action = format!("{PENDING_APPROVALS}/{}", approval.approval_id);
     match &approval.refusal {
         Some(code) => page.refusal(code),
         None => page.form(Form::post(&action).approving(request.t("通过", "Approve"))),
@@ -134,7 +140,11 @@ pub(super) async fn decide(request: PageRequest) -> PageResult {
         request.or_error_page(request.idempotency_key(request.staff_name().ok_or_else(|| request.not_signed_in())?))?;
     let body =
         json!({ "approved": request.form.get("decision") == "approve", "reason": request.form.non_empty("reason") });
-    match request.api().call(Request::at("POST", &["acts", request.id(), "decision"]).with_key(key).json(body)).await {
+    match request
+        .api()
+        .call(Request::at("POST", &["approvals", request.id(), "decision"]).with_key(key).json(body))
+        .await
+    {
         Ok(IgnoredAny) => Ok(request.redirect(&format!("{PENDING_APPROVALS}?decided={}", request.id()))),
         Err(problem) => render(&request, Some(&problem)).await,
     }
@@ -146,7 +156,7 @@ pub(super) async fn approve_all(request: PageRequest) -> PageResult {
     let (body, mut first_refusal) = (json!({ "approved": true }), None);
     for id in request.or_error_page(selected_ids(&request))? {
         let key = request.or_error_page(request.idempotency_key(&format!("{name} {id}")))?;
-        let call = Request::<IgnoredAny>::at("POST", &["acts", id, "decision"]).with_key(key).json(&body);
+        let call = Request::<IgnoredAny>::at("POST", &["approvals", id, "decision"]).with_key(key).json(&body);
         let result = request.api().call(call).await;
         first_refusal = first_refusal.or(result.err());
     }

@@ -24,7 +24,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     Ok(render(
         &request,
         invited(&request, &request.query).await?,
-        &draw::<20>(&*request.portal.context.seams.random),
+        &draw::<20>(&*request.portal.context.env.random),
         None,
     ))
 }

@@ -17,14 +17,14 @@ pub(crate) fn pages() -> Pages {
         ("/operator", get(start), GET),
         ("/operator/sign-out", post(sign_in::sign_out), POST),
         (SIGN_IN, get(sign_in::show).post(sign_in::submit), BOTH),
-        ("/operator/company", get(sso::begin), GET),
-        (sso::BACK, get(sso::back), GET),
+        ("/operator/sso", get(sso::begin), GET),
+        (sso::CALLBACK, get(sso::callback), GET),
         ("/operator/enrol", get(enrol::show).post(enrol::submit), BOTH),
         (PENDING_APPROVALS, get(approvals::show).post(approvals::approve_all), BOTH),
-        ("/operator/waiting/{id}", post(approvals::decide), POST),
+        ("/operator/approvals/{id}", post(approvals::decide), POST),
     ]
 }
 
 async fn start(request: PageRequest) -> Response {
-    request.redirect(if request.rights.is_some() { request.layout("", "").first() } else { SIGN_IN })
+    request.redirect(if request.principal.is_some() { request.layout("", "").first() } else { SIGN_IN })
 }

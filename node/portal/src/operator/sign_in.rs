@@ -35,12 +35,12 @@ pub(super) fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> Res
     page.form(form.vertical().button(request.t("登录", "Sign in")));
     if !request.portal.context.settings.operator.oidc.issuer.is_empty() {
         let label = request.t("使用企业账号登录", "Sign in with your company account");
-        page.links(vec![Cell::text(label).link("/operator/company")]);
+        page.links(vec![Cell::text(label).link("/operator/sso")]);
     }
     if request.portal.context.settings.auth.is_development() {
         page.note(request.t("开发模式：以内置用户身份登录。", "Development mode: sign in as a built-in user."));
         for user in USERS {
-            if request.portal.context.replica.read(|state| state.person(built_in::name(user.name)).is_some()) {
+            if request.portal.context.replica.read(|state| state.staff_user(built_in::name(user.name)).is_some()) {
                 let label = format!("{} ({})", user.name, user.role.name());
                 page.form(Form::post(SIGN_IN).hidden("built_in", [user.name]).button(&label));
             }
@@ -53,7 +53,7 @@ pub(super) async fn submit(client: Option<Extension<Client>>, request: PageReque
     let (form, api) = (&request.form, &request.portal.api);
     if let Some(name) = form.non_empty("built_in") {
         let result = api.staff().sign_in_built_in(name, &request.address).await;
-        return enter(request, result.map_err(ApiProblem::from));
+        return start_session(request, result.map_err(ApiProblem::from));
     }
     let admitted = async {
         let name: Name =
@@ -67,10 +67,10 @@ pub(super) async fn submit(client: Option<Extension<Client>>, request: PageReque
     };
     let code = mpss_domain::without_grouping(form.get("one_time_code"));
     let result = api.staff().sign_in(name, form.get("password"), &code, &request.address, client.as_deref()).await;
-    enter(request, result.map(|reply| (name, reply)).map_err(ApiProblem::from))
+    start_session(request, result.map(|reply| (name, reply)).map_err(ApiProblem::from))
 }
 
-pub(super) fn enter(mut request: PageRequest, result: Result<(Name, Reply), ApiProblem>) -> Response {
+pub(super) fn start_session(mut request: PageRequest, result: Result<(Name, Reply), ApiProblem>) -> Response {
     match result {
         Ok((name, reply)) => {
             request.begin_session(Identity::Staff { name: name.to_string(), begun: reply.index });
@@ -81,9 +81,9 @@ pub(super) fn enter(mut request: PageRequest, result: Result<(Name, Reply), ApiP
 }
 
 pub(super) async fn sign_out(mut request: PageRequest) -> PageResult {
-    if request.rights.is_some() {
+    if request.principal.is_some() {
         let IgnoredAny = request.or_error_page(
-            request.api().call(Request::at("POST", &["staff-sessions", "end"]).with_key("sign-out")).await,
+            request.api().call(Request::at("POST", &["staff-sessions", "revoke"]).with_key("sign-out")).await,
         )?;
     }
     request.end_session();

@@ -6,13 +6,13 @@ use axum::http::header::HOST;
 use axum::response::Response;
 use mpss_api::ApiProblem;
 use mpss_gateways::oidc::{Attempt, OidcError, Provider};
-use mpss_http::EdgeCode;
+use mpss_http::ErrorCode;
 
-use super::sign_in::{enter, render};
+use super::sign_in::{render, start_session};
 use crate::request::{PageRequest, PageResult};
 use crate::session::random_id;
 
-pub(super) const BACK: &str = "/operator/company/back";
+pub(super) const CALLBACK: &str = "/operator/sso/callback";
 
 fn attempt(request: &PageRequest, headers: &HeaderMap, state: String) -> Attempt {
     let derived = |part: &str| {
@@ -20,7 +20,7 @@ fn attempt(request: &PageRequest, headers: &HeaderMap, state: String) -> Attempt
     };
     let host = headers.get(HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
     Attempt {
-        redirect_uri: format!("https://{host}{BACK}"),
+        redirect_uri: format!("https://{host}{CALLBACK}"),
         nonce: derived("nonce"),
         verifier: derived("a") + &derived("b"),
         state,
@@ -29,27 +29,27 @@ fn attempt(request: &PageRequest, headers: &HeaderMap, state: String) -> Attempt
 
 fn unavailable(error: OidcError) -> ApiProblem {
     tracing::warn!(%error, "OIDC provider unavailable");
-    EdgeCode::Unavailable.into()
+    ErrorCode::Unavailable.into()
 }
 
 async fn provider(request: &PageRequest) -> Result<Provider<'_>, ApiProblem> {
     let settings = &request.portal.context.settings.operator.oidc;
     if settings.issuer.is_empty() {
-        return Err(EdgeCode::UnknownRoute.into());
+        return Err(ErrorCode::UnknownRoute.into());
     }
     request.portal.api.admit_sign_in(None, &request.address)?;
     Provider::discover(settings).await.map_err(unavailable)
 }
 
 pub(super) async fn begin(headers: HeaderMap, request: PageRequest) -> Response {
-    let attempt = attempt(&request, &headers, random_id(&*request.portal.context.seams.random));
+    let attempt = attempt(&request, &headers, random_id(&*request.portal.context.env.random));
     match provider(&request).await.and_then(|provider| provider.page(&attempt).map_err(unavailable)) {
         Ok(url) => request.redirect(&url),
         Err(problem) => render(&request, Some(&problem)),
     }
 }
 
-pub(super) async fn back(headers: HeaderMap, request: PageRequest) -> PageResult {
+pub(super) async fn callback(headers: HeaderMap, request: PageRequest) -> PageResult {
     let attempt = attempt(&request, &headers, request.query.get("state").to_owned());
     let account = request.or_error_page(provider(&request).await)?.account(&attempt, request.query.get("code")).await;
     let account = account.inspect_err(|error| tracing::warn!(%error, "OIDC sign-in rejected")).ok();
@@ -62,5 +62,5 @@ pub(super) async fn back(headers: HeaderMap, request: PageRequest) -> PageResult
         },
         _ => problem,
     });
-    Ok(enter(request, result))
+    Ok(start_session(request, result))
 }

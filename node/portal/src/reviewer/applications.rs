@@ -19,7 +19,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     request.require_reviewer()?;
     let found = request.api().call(endpoints::sp_applications("in_review").query(&[("limit", ROWS)])).await;
     let applications = request.or_error_page(found)?.applications;
-    let mut page = PageBuilder::new(request, request.t("商户申请", "Merchant applications"), "/desk/applications");
+    let mut page = PageBuilder::new(request, request.t("商户申请", "Merchant applications"), "/review/applications");
     if applications.is_empty() {
         page.empty_state(request.t("暂无待审核的商户申请。", "No applications to review."));
     }
@@ -36,7 +36,7 @@ fn add_application(request: &PageRequest, page: &mut PageBuilder<'_>, applicatio
     page.facts(vec![
         (request.t("联系人", "Contact"), Cell::text(format!("{contact_name} {contact_phone}"))),
         (request.t("结算账户", "Settlement account"), Cell::text(account)),
-        (request.t("通知地址", "Webhook URL"), Cell::text(&application.notice_url)),
+        (request.t("通知地址", "Webhook URL"), Cell::text(&application.webhook_url)),
         (request.t("录入人", "Entered by"), Cell::text(&application.entered_by)),
         (request.t("申请时间", "Submitted at"), Cell::timestamp(&application.at)),
         (request.t("申请编号", "Application ID"), Cell::text(application_id)),
@@ -53,7 +53,7 @@ fn add_application(request: &PageRequest, page: &mut PageBuilder<'_>, applicatio
     }
     page.table(documents);
 
-    let action = format!("/desk/applications/{application_id}/review");
+    let action = format!("/review/applications/{application_id}/review");
     let grade = Field::select("risk_grade", request.t("风险等级", "Risk grade"), [("a", "A"), ("b", "B"), ("c", "C")]);
     page.form(Form::post(&action).field(grade.value("b")).approving(request.t("通过", "Approve")));
     page.form(Form::rejection(request.lang, &action));
@@ -62,7 +62,7 @@ fn add_application(request: &PageRequest, page: &mut PageBuilder<'_>, applicatio
 pub(super) async fn review(request: PageRequest) -> PageResult {
     let reviewer = request.require_reviewer()?;
     match submit(&request, &reviewer, ["sp-applications", "review"]).await {
-        Ok(()) => Ok(request.redirect("/desk/applications")),
+        Ok(()) => Ok(request.redirect("/review/applications")),
         Err(problem) => render(&request, Some(&problem)).await,
     }
 }

@@ -16,13 +16,13 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 
 async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
     request.require_reviewer()?;
-    let state = request.or_error_page(request.portal.api.look(State::clone).await)?;
+    let state = request.or_error_page(request.portal.api.read(State::clone).await)?;
     let mut on_sale = BTreeMap::<_, usize>::new();
     for product in state.products().filter(|product| product.status == ProductStatus::Published) {
         *on_sale.entry(product.terms().sp).or_default() += 1;
     }
-    let mut page = PageBuilder::new(request, request.t("商户", "Merchants"), "/desk/sps");
-    page.form(Form::search(request, "/desk/sps", request.t("商户名称或编号", "Merchant name or ID")));
+    let mut page = PageBuilder::new(request, request.t("商户", "Merchants"), "/review/sps");
+    page.form(Form::search(request, "/review/sps", request.t("商户名称或编号", "Merchant name or ID")));
 
     let found = state.sps().filter(|sp| request.matches_search(&[&sp.name, &sp.id.to_string()]));
     let (merchants, paged) = page.paginate(found.collect());
@@ -36,7 +36,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     ]);
     for sp in merchants {
         let (status, form) = if sp.suspended {
-            ("suspended", Form::post(format!("/desk/sps/{}/resume", sp.id)).button(request.t("恢复", "Reactivate")))
+            ("suspended", Form::post(format!("/review/sps/{}/resume", sp.id)).button(request.t("恢复", "Reactivate")))
         } else {
             let consequence = request.t(
                 "停用后，该商户的所有商品立即停止销售。已有订单不受影响，可随时恢复。",
@@ -44,7 +44,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
             );
             (
                 "active",
-                Form::post(format!("/desk/sps/{}/suspend", sp.id)).confirm(request.t("停用", "Suspend"), consequence),
+                Form::post(format!("/review/sps/{}/suspend", sp.id)).confirm(request.t("停用", "Suspend"), consequence),
             )
         };
         table.row([
@@ -72,7 +72,7 @@ pub(super) async fn resume(request: PageRequest) -> PageResult {
 async fn change(request: PageRequest, action: &str) -> PageResult {
     let reviewer = request.require_reviewer()?;
     match submit(&request, &reviewer, ["sps", action]).await {
-        Ok(()) => Ok(request.redirect("/desk/sps")),
+        Ok(()) => Ok(request.redirect("/review/sps")),
         Err(problem) => render(&request, Some(&problem)).await,
     }
 }

@@ -1,4 +1,4 @@
-//! Review console at `/desk`: products, merchant applications and merchants. The domain rejects a review by the
+//! Review console at `/review`: products, merchant applications and merchants. The domain rejects a review by the
 //! submitter.
 
 use axum::routing::{get, post};
@@ -16,15 +16,15 @@ mod products;
 
 pub(crate) fn pages() -> Pages {
     vec![
-        ("/desk", get(products::show), GET),
-        ("/desk/goods/{id}/review", post(products::review), POST),
-        ("/desk/goods/{id}/publish", post(products::publish), POST),
-        ("/desk/goods/{id}/withdraw", post(products::withdraw), POST),
-        ("/desk/applications", get(applications::show), GET),
-        ("/desk/applications/{id}/review", post(applications::review), POST),
-        ("/desk/sps", get(merchants::show), GET),
-        ("/desk/sps/{id}/suspend", post(merchants::suspend), POST),
-        ("/desk/sps/{id}/resume", post(merchants::resume), POST),
+        ("/review", get(products::show), GET),
+        ("/review/products/{id}/review", post(products::review), POST),
+        ("/review/products/{id}/publish", post(products::publish), POST),
+        ("/review/products/{id}/withdraw", post(products::withdraw), POST),
+        ("/review/applications", get(applications::show), GET),
+        ("/review/applications/{id}/review", post(applications::review), POST),
+        ("/review/sps", get(merchants::show), GET),
+        ("/review/sps/{id}/suspend", post(merchants::suspend), POST),
+        ("/review/sps/{id}/resume", post(merchants::resume), POST),
     ]
 }
 

@@ -24,18 +24,18 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 
 async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
     request.require_reviewer()?;
-    let mut all = rows(&request.or_error_page(request.portal.api.look(State::clone).await)?);
+    let mut all = rows(&request.or_error_page(request.portal.api.read(State::clone).await)?);
     let (list, mut page) =
-        (list_of(request), PageBuilder::new(request, request.t("商品审核", "Product review"), "/desk"));
+        (list_of(request), PageBuilder::new(request, request.t("商品审核", "Product review"), "/review"));
     let tab = |status: &'static str| Tab {
         label: label(request.lang, status),
         count: all.iter().filter(|row| row.status == status).count(),
-        link: format!("/desk?list={status}"),
+        link: format!("/review?list={status}"),
         is_current: status == list,
     };
     page.tabs(LISTS.map(tab).into());
     let search = request.t("商品、商户、编号或提交人", "Product, merchant, ID or submitter");
-    page.form(Form::search(request, "/desk", search).hidden("list", [list]));
+    page.form(Form::search(request, "/review", search).hidden("list", [list]));
 
     all.retain(|row| {
         row.status == list && request.matches_search(&[&row.title, &row.merchant, &row.product_id, &row.uploaded_by])
@@ -75,7 +75,7 @@ fn seconds(ms: u32) -> String {
 
 /// Returns the forms that apply to a product in its current status.
 fn forms(request: &PageRequest, row: &ProductRow) -> Vec<Form> {
-    let path = |action: &str| format!("/desk/goods/{}/{action}", row.product_id);
+    let path = |action: &str| format!("/review/products/{}/{action}", row.product_id);
     match row.status {
         "in_review" => vec![
             Form::post(path("review")).approving(request.t("通过", "Approve")),
@@ -105,8 +105,8 @@ pub(super) async fn withdraw(request: PageRequest) -> PageResult {
 async fn change(request: PageRequest, action: &str) -> PageResult {
     let reviewer = request.require_reviewer()?;
     match submit(&request, &reviewer, ["products", action]).await {
-        Ok(()) if list_of(&request) == LISTS[0] => Ok(request.redirect("/desk")),
-        Ok(()) => Ok(request.redirect(&format!("/desk?list={}", list_of(&request)))),
+        Ok(()) if list_of(&request) == LISTS[0] => Ok(request.redirect("/review")),
+        Ok(()) => Ok(request.redirect(&format!("/review?list={}", list_of(&request)))),
         Err(problem) => render(&request, Some(&problem)).await,
     }
 }

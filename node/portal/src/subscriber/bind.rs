@@ -49,7 +49,7 @@ pub(super) async fn submit(request: PageRequest) -> PageResult {
         request.api().call(call.with_key(request.idempotency_key(&number)?)).await
     };
     match done.await {
-        Ok(binding) => Ok(request.redirect(&format!("/bindings/{}", binding.wish_id))),
+        Ok(binding) => Ok(request.redirect(&format!("/bindings/{}", binding.binding_request_id))),
         Err(problem) => Ok(render(&request, Some(&problem))),
     }
 }
@@ -62,11 +62,12 @@ pub(super) async fn result(request: PageRequest) -> PageResult {
         Err(problem) if problem.status != 404 && problem.status != 400 => return Ok(request.error_page(&problem)),
         _ => return Ok(request.not_found()),
     };
-    let p = request.layout(request.t("绑定银行卡", "Link a bank card"), &format!("/bindings/{}", binding.wish_id));
+    let p = request
+        .layout(request.t("绑定银行卡", "Link a bank card"), &format!("/bindings/{}", binding.binding_request_id));
     let result = match binding.status.as_str() {
         "bound" => ResultBanner { icon: "ask", explanation: None, ..ResultBanner::pending(request.lang) }
             .titled(request.t("银行已确认", "Confirmed by your bank")),
-        "refused" | "lapsed" => ResultBanner::bad(
+        "refused" | "expired" => ResultBanner::bad(
             request.t("绑定未成功", "Card not linked"),
             binding.refused_because.as_deref().map(|code| p.label(code).to_owned()),
         ),

@@ -4,7 +4,7 @@ use axum::response::Response;
 use mpss_api::ApiProblem;
 use mpss_api_types::{PlaceOrderRequest, Str, endpoints};
 use mpss_http::validation::field;
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 
 use super::product::{CheckoutInput, render};
 use crate::request::PageRequest;
@@ -29,7 +29,7 @@ pub(super) async fn place(mut request: PageRequest) -> Response {
 async fn create_order(request: &PageRequest, number: &str) -> Result<(u64, String), ApiProblem> {
     let msisdn = field::msisdn("msisdn", number)?;
     let quantity = request.form.non_empty("quantity").unwrap_or("1").parse::<u32>();
-    let quantity = quantity.map_err(|_| Problem::field(EdgeCode::OutOfRange, "quantity", "a whole number"))?;
+    let quantity = quantity.map_err(|_| Problem::field(ErrorCode::OutOfRange, "quantity", "a whole number"))?;
     let (number, confirm_by_sms) = (msisdn.to_string(), request.form.get("how") == "sms");
     let optional = |name| request.form.non_empty(name).map(Str::from);
     let order = PlaceOrderRequest {

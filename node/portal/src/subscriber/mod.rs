@@ -30,8 +30,8 @@ pub(crate) fn pages() -> Pages {
         ("/sign-in", get(sign_in::show).post(sign_in::submit), BOTH),
         ("/sign-out", post(sign_in::sign_out), POST),
         ("/open", get(open::show).post(open::open), BOTH),
-        ("/goods/{id}", get(product::show), GET),
-        ("/goods/{id}/buy", post(buy::place), POST),
+        ("/products/{id}", get(product::show), GET),
+        ("/products/{id}/buy", post(buy::place), POST),
         ("/orders", get(orders::show), GET),
         ("/orders/{id}", get(order::show), GET),
         ("/orders/{id}/confirm", post(confirm::decide), POST),
@@ -41,7 +41,7 @@ pub(crate) fn pages() -> Pages {
         ("/accounts/{id}", get(statement::show), GET),
         ("/accounts/{id}/limits", post(accounts::set_limits), POST),
         ("/accounts/{id}/freeze", post(accounts::freeze), POST),
-        ("/accounts/{id}/thaw", post(accounts::unfreeze), POST),
+        ("/accounts/{id}/unfreeze", post(accounts::unfreeze), POST),
         ("/accounts/{id}/close", post(accounts::close), POST),
         ("/password", get(password::show).post(password::change), BOTH),
         ("/pay-code", get(pay_code::show).post(pay_code::issue), BOTH),
@@ -52,6 +52,6 @@ pub(crate) fn pages() -> Pages {
         ("/bind", get(bind::show).post(bind::submit), BOTH),
         ("/bind/confirm", post(bind::confirm), POST),
         ("/bindings/{id}", get(bind::result), GET),
-        ("/texts", get(sms::show), GET),
+        ("/sms", get(sms::show), GET),
     ]
 }

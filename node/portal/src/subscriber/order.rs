@@ -85,7 +85,7 @@ pub(super) async fn render(request: &PageRequest, own: OwnOrder, problem: Option
     let delivered = matches!(order.status.as_str(), "delivered" | "partly_refunded");
     let is_cards = authenticated && order.product.application == "card_sale" && delivered;
     let mut cards = Vec::new();
-    if is_cards && order.has("cards_shown") {
+    if is_cards && order.has("cards_revealed") {
         match revealed_cards(request, &order, msisdn).await {
             Ok(seen) => cards = seen,
             Err(problem) => p.error = Some(FormError::of(&problem, request.lang)),
@@ -98,7 +98,7 @@ pub(super) async fn render(request: &PageRequest, own: OwnOrder, problem: Option
             Err(problem) => p.error = Some(FormError::of(&problem, request.lang)),
         }
     }
-    let may_reveal = is_cards && cards.is_empty() && !order.has("cards_shown");
+    let may_reveal = is_cards && cards.is_empty() && !order.has("cards_revealed");
     let may_receive = authenticated && order.shipment.as_ref().is_some_and(|shipment| shipment.status == "shipped");
     let result = result_banner(&p, &order);
     request.render(status, &OrderPage { p, order, result, cards, may_reveal, tickets, needs_confirmation, may_receive })

@@ -86,7 +86,7 @@ pub(super) async fn render(
 ) -> Response {
     let guest = request.subscriber().is_none();
     let number_page = |error: Option<FormError>| {
-        let action = format!("/goods/{}", request.id());
+        let action = format!("/products/{}", request.id());
         let status = if error.is_some() { StatusCode::UNPROCESSABLE_ENTITY } else { StatusCode::OK };
         let p = Layout { error, ..request.layout(request.t("商品", "Shop"), &action) };
         request.render(status, &NumberPage { p, action, number: number.to_owned() })
@@ -137,10 +137,10 @@ pub(super) async fn render(
     let wanted = if input.account_kind.is_empty() { &default } else { &input.account_kind };
     let choice = |(kind, balance, stopped)| AccountOption { chosen: kind == *wanted, kind, balance, stopped };
     let accounts = accounts.into_iter().map(choice).collect();
-    let mut p = request.layout(&product.title, &format!("/goods/{}", product.product_id));
+    let mut p = request.layout(&product.title, &format!("/products/{}", product.product_id));
     if guest {
         p.other_language =
-            format!("/goods/{}?number={number}&lang={}", product.product_id, request.lang.other().code());
+            format!("/products/{}?number={number}&lang={}", product.product_id, request.lang.other().code());
     }
     p.error = problem.map(|problem| FormError::of(problem, request.lang));
     let (bill, status) = match bill {

@@ -4,7 +4,7 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_http::EdgeCode;
+use mpss_http::ErrorCode;
 
 use crate::layout::{FormError, Layout};
 use crate::request::PageRequest;
@@ -54,8 +54,8 @@ pub(super) async fn submit(mut request: PageRequest) -> Response {
 async fn authenticate(request: &PageRequest) -> Result<(u64, u32), ApiProblem> {
     let (portal, form) = (&request.portal, &request.form);
     // The log counts failures per number; this limits one address trying many numbers.
-    if !portal.from.begin(&request.address, portal.context.seams.clock.monotonic()) {
-        return Err(EdgeCode::TooManyRequests.into());
+    if !portal.from.begin(&request.address, portal.context.env.clock.monotonic()) {
+        return Err(ErrorCode::TooManyRequests.into());
     }
     let done = portal.api.sign_in(&form.number("msisdn"), form.get("payment_password")).await;
     // Only wrong credentials count as failures.

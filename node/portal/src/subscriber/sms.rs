@@ -19,11 +19,11 @@ struct SmsPage {
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let number = request.require_subscriber()?.to_string();
     let found = request.api().call(endpoints::sms_list(&number).query(&[("limit", "50")])).await;
-    let mut texts = request.or_error_page(found)?.texts;
-    texts.reverse();
-    let has_receipts = request.portal.context.settings.has_text_receipts();
+    let mut messages = request.or_error_page(found)?.sms;
+    messages.reverse();
+    let has_receipts = request.portal.context.settings.has_sms_receipts();
     Ok(request.render(
         StatusCode::OK,
-        &SmsPage { p: request.layout(request.t("短信记录", "SMS history"), "/texts"), texts, has_receipts },
+        &SmsPage { p: request.layout(request.t("短信记录", "SMS history"), "/sms"), texts: messages, has_receipts },
     ))
 }

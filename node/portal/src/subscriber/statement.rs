@@ -62,8 +62,8 @@ async fn with_titles(request: &PageRequest, entries: Vec<StatementEntry>) -> Vec
         let product = entry.order().and_then(|id| orders.get(id)).map(|order| &order.product);
         let kind = || crate::labels::label(request.lang, &entry.kind).to_owned();
         let title = product.map_or_else(kind, |product| product.title.to_string());
-        let with = product.map(|product| product.sp_name.to_string()).or_else(|| entry.counterparty.clone());
-        Line { title, with: with.filter(|with| !with.is_empty()), entry }
+        let counterparty = product.map(|product| product.sp_name.to_string()).or_else(|| entry.counterparty.clone());
+        Line { title, with: counterparty.filter(|counterparty| !counterparty.is_empty()), entry }
     });
     named.collect()
 }

@@ -4,20 +4,20 @@ use mpss_core::supervision::Tree;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::reconciliation::{Class, RunStatus};
 use mpss_domain::accounting::terms::{Agreement, Authority};
-use mpss_domain::staff::{ActStatus, Actor};
+use mpss_domain::staff::{Actor, ApprovalStatus};
 use mpss_domain::{BusinessDay, DifferenceId, OrderId};
 
 use super::staff::sign_in;
 use super::*;
 
-const QUEUE: &str = "/operator/waiting";
+const QUEUE: &str = "/operator/approvals";
 const MULTIPART: &str = "multipart/form-data; boundary=cut";
 
 /// Fixture: a merchant with three orders of 1.00 yesterday. Its file is authoritative, and the approval threshold is
 /// 2.00.
 struct Fixture {
     site: Site,
-    with: Counterparty,
+    counterparty: Counterparty,
     day: BusinessDay,
     orders: Vec<OrderId>,
     _actors: Tree,
@@ -26,14 +26,14 @@ struct Fixture {
 impl Fixture {
     async fn open() -> Self {
         let (site, sp) = staff::site().await;
-        let actors = site.trial.actors().await;
+        let actors = site.node.actors().await;
         // Advances to 01:00, so that no test crosses midnight.
         let to_next_day =
-            || site.trial.context.replica.read(|state| state.open_day().next().start().ms_since(state.now()));
-        site.trial.later(to_next_day() + 3_600_000).await;
-        let (with, day) = (Counterparty::Sp(sp), site.trial.context.replica.read(State::open_day));
+            || site.node.context.replica.read(|state| state.open_day().next().start().ms_since(state.now()));
+        site.node.advance_time(to_next_day() + 3_600_000).await;
+        let (counterparty, day) = (Counterparty::Sp(sp), site.node.context.replica.read(State::open_day));
 
-        let usual = Agreement::usual(with.clone(), day);
+        let usual = Agreement::default_for(counterparty.clone(), day);
         let terms = Agreement { authority: Authority::Theirs, approval_from: Money::yuan(2), ..usual };
         assert!(
             site.agree(terms)
@@ -42,29 +42,31 @@ impl Fixture {
         );
 
         let product = site.upload(sp, "tea <b>", "zhu").await;
-        site.trial.propose(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
-        site.trial.propose(Verb::PublishProduct(command::PublishProduct { product })).await;
+        site.node.propose(Command::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
+        site.node.propose(Command::PublishProduct(command::PublishProduct { product })).await;
         let (mut buyer, mut orders) = (site.signed_in(1).await, Vec::new());
         for _ in 0..3 {
             let id = buyer.buy(product).await.rsplit('/').next().unwrap().parse().unwrap();
-            site.trial
+            site.node
                 .until("it is delivered", |state| (state.order(id)?.status.name() == "delivered").then_some(()))
                 .await;
             orders.push(id);
         }
-        site.trial.later(to_next_day() + 3_600_000).await;
-        Self { site, with, day, orders, _actors: actors }
+        site.node.advance_time(to_next_day() + 3_600_000).await;
+        Self { site, counterparty, day, orders, _actors: actors }
     }
 
     fn read<R>(&self, read: impl FnOnce(&State) -> R) -> R {
-        self.site.trial.context.replica.read(read)
+        self.site.node.context.replica.read(read)
     }
 
     /// The merchant's file, with these amounts in fen for the three orders.
     fn file(&self, amounts: [u32; 3]) -> String {
         let (day, mut text) = (self.day, "line,kind,our_id,their_id,time,amount_fen,fee_fen,status,day\n".to_owned());
         let sales = self.orders.iter().zip(amounts).map(|(order, fen)| (format!("sale,{order}"), fen));
-        for (place, (what, fen)) in sales.chain([(format!("total,{}", self.with), amounts.iter().sum())]).enumerate() {
+        for (place, (what, fen)) in
+            sales.chain([(format!("total,{}", self.counterparty), amounts.iter().sum())]).enumerate()
+        {
             text += &format!("{},{what},,{day}T01:00:00+08:00,{fen},0,done,{day}\n", place + 1);
         }
         text
@@ -72,22 +74,23 @@ impl Fixture {
 
     /// Uploads a file in which the second order is 3.50 and the third 0.70. Returns the run's path and the differences.
     async fn upload_mismatched_file(&self, maker: &mut Browser<'_>) -> (String, Vec<DifferenceId>) {
-        let fields = [("counterparty", &*self.with.to_string()), ("day", &self.day.to_string())];
-        let taken = maker.upload("/finance", "/finance/upload", &fields, &self.file([100, 350, 70])).await;
-        assert!(taken.location.starts_with("/finance/runs/X"), "{}", taken.text);
-        (taken.location, self.differences().await)
+        let fields = [("counterparty", &*self.counterparty.to_string()), ("day", &self.day.to_string())];
+        let accepted = maker.upload("/finance", "/finance/upload", &fields, &self.file([100, 350, 70])).await;
+        assert!(accepted.location.starts_with("/finance/runs/X"), "{}", accepted.text);
+        (accepted.location, self.differences().await)
     }
 
     /// Waits for the day's run and returns its differences, sorted by order.
     async fn differences(&self) -> Vec<DifferenceId> {
         let found = |state: &State| {
-            let run = state.run_of(&self.with, self.day).filter(|run| state.run_status(run) == RunStatus::Differs)?;
+            let run =
+                state.run_of(&self.counterparty, self.day).filter(|run| state.run_status(run) == RunStatus::Differs)?;
             let mut rows: Vec<_> =
                 state.differences_of(run.id).filter(|row| row.class == Class::AmountDiffers).collect();
             rows.sort_by_key(|row| row.order);
             Some(rows.into_iter().map(|row| row.id).collect())
         };
-        self.site.trial.until("the file is matched", found).await
+        self.site.node.until("the file is matched", found).await
     }
 
     /// Returns the suspense balance in fen; negative for a debit.
@@ -99,9 +102,9 @@ impl Fixture {
 impl Site {
     /// Submits an agreement and approves it on the approvals page, whose HTML it returns.
     async fn agree(&self, terms: Agreement) -> String {
-        let (by, verb) = (Actor::Person("cai".parse().unwrap()), Verb::SetAgreement(terms.into()));
-        self.trial.propose(mpss_domain::Command::staff(by, verb)).await;
-        let mut checker = self.person("jin").await;
+        let (by, command) = (Actor::User("cai".parse().unwrap()), Command::SetAgreement(terms.into()));
+        self.node.propose(mpss_domain::CommandEnvelope::staff(by, command)).await;
+        let mut checker = self.staff_user("jin").await;
         let waiting = checker.get(QUEUE).await;
         let approved = checker.approve(&self.pending_requests()[0]).await;
         assert_eq!(approved.status, StatusCode::SEE_OTHER, "{}", approved.text);
@@ -110,11 +113,15 @@ impl Site {
 
     /// Returns the ids of the pending approval requests.
     fn pending_requests(&self) -> Vec<String> {
-        let state = self.trial.context.replica.view();
-        state.asked_acts().filter(|row| row.status == ActStatus::Waiting).map(|row| row.id.to_string()).collect()
+        let state = self.node.context.replica.view();
+        state
+            .approval_requests()
+            .filter(|row| row.status == ApprovalStatus::Pending)
+            .map(|row| row.id.to_string())
+            .collect()
     }
 
-    async fn person(&self, name: &str) -> Browser<'_> {
+    async fn staff_user(&self, name: &str) -> Browser<'_> {
         let mut browser = self.browser();
         assert_eq!(sign_in(&mut browser, name).await.status, StatusCode::SEE_OTHER);
         browser
@@ -153,7 +160,7 @@ impl Browser<'_> {
 #[tokio::test(start_paused = true)]
 async fn difference_shows_both_sides_and_resolution_needs_checker() {
     let fixture = Box::pin(Fixture::open()).await;
-    let (mut maker, mut checker) = (fixture.site.person("cai").await, fixture.site.person("jin").await);
+    let (mut maker, mut checker) = (fixture.site.staff_user("cai").await, fixture.site.staff_user("jin").await);
     let (run, differences) = fixture.upload_mismatched_file(&mut maker).await;
     maker.assert_contains(&run, &["Amount mismatch", "¥2.20"]).await;
     assert_eq!(maker.assert_contains(&format!("{run}/theirs"), &[]).await, fixture.file([100, 350, 70]));
@@ -163,16 +170,13 @@ async fn difference_shows_both_sides_and_resolution_needs_checker() {
     let highlighted = ["<mark class=\"sum\">¥1.00</mark>", "<mark class=\"sum\">¥3.50</mark>", "value=\"write_off\""];
     let shown = maker.assert_contains(&page, &highlighted).await;
     assert_eq!(shown.matches("<mark").count(), 2, "the amounts alone differ");
-    assert!(
-        !shown.contains("value=\"give_back\"") && !shown.contains("value=\"explain\""),
-        "only ways that are possible"
-    );
+    assert!(!shown.contains("value=\"refund\"") && !shown.contains("value=\"explain\""), "only ways that are possible");
     assert!(shown.contains(&local(1).masked()) && !shown.contains(&local(1).to_string()), "{shown}");
     maker.assert_contains(&format!("/finance/differences/orders/{}", fixture.orders[1]), &["Completed"]).await;
 
     let form = maker.get(&page).await;
     let (token, id) = (form.field("form_token"), form.field("request_id"));
-    let sent = [("form_token", &*token), ("request_id", &id), ("way", "write_off"), ("note", "a typing error")];
+    let sent = [("form_token", &*token), ("request_id", &id), ("resolution", "write_off"), ("note", "a typing error")];
     let (adjustment, again) = (maker.post(&page, &sent).await.location, maker.post(&page, &sent).await.location);
     assert_eq!((fixture.read(|state| state.adjustments().count()), &again), (1, &adjustment), "sent twice, made once");
     let request = &fixture.site.pending_requests()[0];
@@ -189,7 +193,7 @@ async fn difference_shows_both_sides_and_resolution_needs_checker() {
 
     // A reversal and a settlement are approved together.
     maker.submit(&adjustment, &format!("{adjustment}/reversal"), &[("note", "it was right")]).await;
-    let balance = format!("/finance/settlements/with/{}", encoded(&fixture.with.to_string()));
+    let balance = format!("/finance/settlements/with/{}", encoded(&fixture.counterparty.to_string()));
     maker.submit(&balance, &balance, &[("upto_day", &fixture.day.to_string())]).await;
     checker.assert_contains(QUEUE, &["Approve all 2 "]).await;
     let requests = fixture.site.pending_requests();
@@ -200,13 +204,13 @@ async fn difference_shows_both_sides_and_resolution_needs_checker() {
 #[tokio::test(start_paused = true)]
 async fn difference_csv_import_reports_each_row() {
     let fixture = Box::pin(Fixture::open()).await;
-    let mut maker = fixture.site.person("cai").await;
+    let mut maker = fixture.site.staff_user("cai").await;
     fixture.upload_mismatched_file(&mut maker).await;
     let empty = maker.assert_contains("/finance/differences.csv?class=amount_differs&status=all", &[]).await;
     let mut rows = csv::Reader::from_reader(empty.as_bytes());
     let column = rows.headers().unwrap().iter().position(|head| head == "difference_id").unwrap();
     let filled = rows.records().map(|row| format!("{},claim,by the contract\n", &row.unwrap()[column]));
-    let filled = format!("difference_id,way,note\n{}", filled.collect::<String>());
+    let filled = format!("difference_id,resolution,note\n{}", filled.collect::<String>());
 
     // Of the two items, only the debit can be claimed.
     let result = maker.upload("/finance/differences", "/finance/differences/upload", &[], &filled).await;
@@ -217,7 +221,7 @@ async fn difference_csv_import_reports_each_row() {
     );
     maker.assert_contains("/finance/suspense", &["claimed, due", "Latest: ", "¥2.20"]).await;
     maker
-        .submit("/finance/differences", "/finance/differences", &[("way", "write_off")])
+        .submit("/finance/differences", "/finance/differences", &[("resolution", "write_off")])
         .await
         .assert_error(400, "missing_field");
 }
@@ -225,10 +229,10 @@ async fn difference_csv_import_reports_each_row() {
 #[tokio::test(start_paused = true)]
 async fn upload_needs_csrf_token_and_validation_stores_nothing() {
     let fixture = Box::pin(Fixture::open()).await;
-    let (mut maker, file) = (fixture.site.person("cai").await, fixture.file([100; 3]));
-    let (with, day, token) =
-        (fixture.with.to_string(), fixture.day.to_string(), maker.get("/finance").await.field("form_token"));
-    let fields = [("counterparty", &*with), ("day", &day)];
+    let (mut maker, file) = (fixture.site.staff_user("cai").await, fixture.file([100; 3]));
+    let (counterparty, day, token) =
+        (fixture.counterparty.to_string(), fixture.day.to_string(), maker.get("/finance").await.field("form_token"));
+    let fields = [("counterparty", &*counterparty), ("day", &day)];
     for (before, after) in [(("form_token", "guessed"), ("", "")), (("", ""), ("form_token", &*token))] {
         let form = multipart(&[&[before][..], &fields, &[("request_id", "r"), ("file", &file), after]].concat());
         maker.send("POST", "/finance/upload", Some((MULTIPART, form.into()))).await.assert_error(403, "form_not_ours");
@@ -250,12 +254,12 @@ async fn upload_needs_csrf_token_and_validation_stores_nothing() {
 #[tokio::test(start_paused = true)]
 async fn merchant_sees_only_own_settlements() {
     let fixture = Box::pin(Fixture::open()).await;
-    let (mut maker, mut merchant) = (fixture.site.person("cai").await, fixture.site.person("zhu").await);
+    let (mut maker, mut merchant) = (fixture.site.staff_user("cai").await, fixture.site.staff_user("zhu").await);
     merchant.assert_contains("/sp/settlement", &["Next payout</span><b><span class=\"sum\">¥3.00"]).await;
     maker.assert_contains("/finance/settlements", &["Ready to settle"]).await;
-    let balance = format!("/finance/settlements/with/{}", encoded(&fixture.with.to_string()));
+    let balance = format!("/finance/settlements/with/{}", encoded(&fixture.counterparty.to_string()));
     let statement = maker.submit(&balance, &balance, &[("upto_day", &fixture.day.to_string())]).await.location;
-    fixture.site.person("jin").await.approve(&fixture.site.pending_requests()[0]).await;
+    fixture.site.staff_user("jin").await.approve(&fixture.site.pending_requests()[0]).await;
     maker.assert_contains("/finance/settlements", &["No usable account"]).await;
 
     let own = statement.replace("/finance/settlements", "/sp/settlement");
@@ -269,7 +273,7 @@ async fn merchant_sees_only_own_settlements() {
     fixture.differences().await;
     merchant.assert_contains("/sp/settlement", &["Differences to review", "¥0.99"]).await;
 
-    fixture.site.agree(Agreement::usual(Counterparty::agent("agent"), fixture.day)).await;
+    fixture.site.agree(Agreement::default_for(Counterparty::agent("agent"), fixture.day)).await;
     let others =
         maker.submit(&balance, "/finance/settlements/with/agent%3Aagent", &[("upto_day", &day)]).await.location;
     maker.assert_contains(&others, &["= Receivable", "¥50.00"]).await;
@@ -284,15 +288,16 @@ async fn merchant_sees_only_own_settlements() {
 #[tokio::test(start_paused = true)]
 async fn finance_pages_are_read_only_for_auditors_and_hidden_from_others() {
     let fixture = Box::pin(Fixture::open()).await;
-    let (run, differences) = fixture.upload_mismatched_file(&mut fixture.site.person("cai").await).await;
-    let (mut auditor, with) = (fixture.site.person("shen").await, encoded(&fixture.with.to_string()));
+    let (run, differences) = fixture.upload_mismatched_file(&mut fixture.site.staff_user("cai").await).await;
+    let (mut auditor, counterparty) =
+        (fixture.site.staff_user("shen").await, encoded(&fixture.counterparty.to_string()));
     let lists =
         ["", "/differences", "/suspense", "/settlements", "/days", "/cdr-files", "/custody", "/terms", "/reports"];
     let single = [
         format!("/differences/{}", differences[0]),
         format!("/days/{}", fixture.day),
-        format!("/terms/{with}"),
-        format!("/settlements/with/{with}"),
+        format!("/terms/{counterparty}"),
+        format!("/settlements/with/{counterparty}"),
     ];
     let pages = lists.map(str::to_owned).into_iter().chain(single).map(|page| format!("/finance{page}"));
     let pages: Vec<_> = pages.chain([run.clone()]).collect();
@@ -312,7 +317,7 @@ async fn finance_pages_are_read_only_for_auditors_and_hidden_from_others() {
     {
         let path = path.replace("{id}", &differences[1].to_string());
         let fields =
-            [("form_token", &*token), ("request_id", "r"), ("way", "write_off"), ("note", "mine"), ("file", "")];
+            [("form_token", &*token), ("request_id", "r"), ("resolution", "write_off"), ("note", "mine"), ("file", "")];
         let response = match path.ends_with("/upload") {
             true => auditor.send("POST", &path, Some((MULTIPART, multipart(&fields).into()))).await,
             false => auditor.post(&path, &fields).await,
@@ -321,7 +326,7 @@ async fn finance_pages_are_read_only_for_auditors_and_hidden_from_others() {
     }
     assert_eq!(fixture.suspense(), -220);
 
-    let (mut reviewer, mut merchant) = (fixture.site.person("hua").await, fixture.site.person("zhu").await);
+    let (mut reviewer, mut merchant) = (fixture.site.staff_user("hua").await, fixture.site.staff_user("zhu").await);
     for page in &pages {
         fixture.site.browser().get(page).await.assert_error(401, "not_signed_in");
         reviewer.get(page).await.assert_error(404, "not_found");

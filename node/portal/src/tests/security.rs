@@ -7,15 +7,15 @@ use super::*;
 #[tokio::test(start_paused = true)]
 async fn forged_form_is_rejected_without_effect() {
     let site = Site::open().await;
-    let product = site.trial.product(Scope::Local).await;
+    let product = site.node.product(Scope::Local).await;
     let mut browser = site.signed_in(1).await;
-    let shown = browser.get(&format!("/goods/{product}")).await;
+    let shown = browser.get(&format!("/products/{product}")).await;
     let (token, id) = (shown.field("form_token"), shown.field("request_id"));
     let mut other = site.signed_in(2).await;
     let foreign = other.get("/accounts").await.field("form_token");
-    let path = format!("/goods/{product}/buy");
-    let rest = [("request_id", id.as_str()), ("how", "password"), ("payment_password", RIGHT)];
-    let before = site.trial.commands();
+    let path = format!("/products/{product}/buy");
+    let rest = [("request_id", id.as_str()), ("how", "password"), ("payment_password", TEST_PASSWORD)];
+    let before = site.node.commands();
     for wrong in ["", &foreign, &token[1..]] {
         let form: Vec<_> = rest.into_iter().chain([("form_token", wrong)]).collect();
         browser.post(&path, &form).await.assert_error(403, "form_not_ours");
@@ -25,7 +25,7 @@ async fn forged_form_is_rejected_without_effect() {
         browser.origin = Some(origin.to_owned());
         browser.post(&path, &form).await.assert_error(403, "form_not_ours");
     }
-    assert_eq!(site.trial.commands(), before, "nothing moved");
+    assert_eq!(site.node.commands(), before, "nothing moved");
     // Old phones send no `Origin`; the CSRF token suffices.
     browser.origin = None;
     assert_eq!(browser.post(&path, &form).await.status, StatusCode::SEE_OTHER);
@@ -38,9 +38,9 @@ async fn cookies_are_host_only_and_http_only() {
         if secure {
             site.switch_to_production();
         }
-        site.trial.open(local(1), Money::yuan(1)).await;
+        site.node.open(local(1), Money::yuan(1)).await;
         let mut browser = site.browser();
-        let response = browser.sign_in(local(1), RIGHT).await;
+        let response = browser.sign_in(local(1), TEST_PASSWORD).await;
         let cookie = response.set_cookies.iter().find(|cookie| cookie.contains("subscriber=")).unwrap();
         assert!(cookie.starts_with(prefix) && cookie.contains("; Secure") == secure, "{cookie}");
         for flag in ["; HttpOnly", "; SameSite=Strict", "; Path=/"] {
@@ -61,11 +61,11 @@ async fn session_is_invalid_after_timeout_key_change_or_password_change() {
     let mut browser = site.signed_in(1).await;
     let (cookie, value) = browser.cookies.iter().find(|(name, _)| name.ends_with("subscriber")).unwrap();
     let (cookie, value) = (cookie.clone(), value.clone());
-    let (keys, settings) = (SessionKeys::new(&[0x8d; 32]), &site.trial.context.settings.portal);
+    let (keys, settings) = (SessionKeys::new(&[0x8d; 32]), &site.node.context.settings.portal);
     let session = keys.decrypt(&cookie, &value).unwrap();
     let now = session.used_ms;
     let who = || Identity::Subscriber { msisdn: local(1).number(), password: 1 };
-    for (used, begun, good) in [
+    for (used, begun, valid) in [
         (now, now, true),
         (now - settings.idle_ms + 5_000, now - settings.idle_ms + 5_000, true),
         (now - settings.idle_ms - 1, now - settings.idle_ms - 1, false),
@@ -75,7 +75,7 @@ async fn session_is_invalid_after_timeout_key_change_or_password_change() {
         old.used_ms = used;
         browser.cookies.insert(cookie.clone(), keys.encrypt(&cookie, &old, &OsRandom));
         let response = browser.get("/accounts").await;
-        assert_eq!(response.status.is_success(), good, "{used} {begun}: {}", response.text);
+        assert_eq!(response.status.is_success(), valid, "{used} {begun}: {}", response.text);
     }
     let forged = SessionKeys::new(&[0x8e; 32]).encrypt(&cookie, &session, &OsRandom);
     let moved = keys.encrypt("mpss-44-guest", &session, &OsRandom);
@@ -85,15 +85,15 @@ async fn session_is_invalid_after_timeout_key_change_or_password_change() {
     }
     browser.cookies.insert(cookie.clone(), value);
     assert_eq!(browser.get("/accounts").await.status, StatusCode::OK);
-    let account = site.trial.context.replica.read(|state| state.subscriber(local(1)).unwrap().accounts);
+    let account = site.node.context.replica.read(|state| state.subscriber(local(1)).unwrap().accounts);
     let change = mpss_core::home::ChangeAccount {
         account: account.into_iter().flatten().next().unwrap(),
-        password: mpss_test_province::password(RIGHT),
+        password: mpss_test_province::password(TEST_PASSWORD),
         new_password: Some(mpss_test_province::password("480213")),
         per_payment_limit: None,
         daily_limit: None,
     };
-    site.trial.home.change_account(site.trial.request(), change).await.unwrap();
+    site.node.home.change_account(site.node.request(), change).await.unwrap();
     browser.get("/accounts").await.assert_error(401, "not_signed_in");
 }
 
@@ -102,10 +102,10 @@ async fn user_content_is_escaped() {
     let site = Site::open().await;
     let seller = site.sp("<script>sells").await;
     let product = site.upload(seller, "<script>is sold", "alice").await;
-    site.trial.propose(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
-    site.trial.propose(Verb::PublishProduct(command::PublishProduct { product })).await;
+    site.node.propose(Command::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
+    site.node.propose(Command::PublishProduct(command::PublishProduct { product })).await;
     let mut browser = site.signed_in(1).await;
-    for path in ["/".to_owned(), format!("/goods/{product}"), "/?number=%22%3E%3Cscript%3E&lang=en".to_owned()] {
+    for path in ["/".to_owned(), format!("/products/{product}"), "/?number=%22%3E%3Cscript%3E&lang=en".to_owned()] {
         let text = browser.get(&path).await.text;
         for shown in ["&#60;script&#62;sells", "&#60;script&#62;is sold"] {
             assert!(text.contains(shown) && !text.contains("<script"), "{path}: {text}");
@@ -118,12 +118,12 @@ async fn user_content_is_escaped() {
 #[tokio::test(start_paused = true)]
 async fn pages_have_no_scripts_or_external_resources() {
     let site = Site::open().await;
-    let product = site.trial.product(Scope::Local).await;
+    let product = site.node.product(Scope::Local).await;
     let mut browser = site.signed_in(1).await;
     let order = browser.buy(product).await;
     let paths =
-        ["/", "/accounts", "/texts", "/sign-in?x", "/nowhere", "/operator/sign-in", "/desk", "/sp"].map(str::to_owned);
-    for path in paths.into_iter().chain([order, format!("/goods/{product}")]) {
+        ["/", "/accounts", "/sms", "/sign-in?x", "/nowhere", "/operator/sign-in", "/review", "/sp"].map(str::to_owned);
+    for path in paths.into_iter().chain([order, format!("/products/{product}")]) {
         for (language, tag) in [("zh-CN,zh;q=0.9", "zh-CN"), ("en-GB", "en")] {
             browser.language = language;
             let response = browser.get(&path).await;

@@ -9,7 +9,7 @@ use super::*;
 pub(super) async fn site() -> (Site, SpId) {
     let site = Site::open().await;
     let sp = site.sp("first").await;
-    built_in::add_sp_user(&site.trial.context, sp).await.unwrap();
+    built_in::add_sp_user(&site.node.context, sp).await.unwrap();
     (site, sp)
 }
 
@@ -25,13 +25,13 @@ async fn one_click_sign_in_and_its_sessions_are_invalid_in_production() {
     let mut browser = site.browser();
     assert!(browser.get("/operator/sign-in").await.text.contains(r#"name="built_in" value="hua""#));
     sign_in(&mut browser, "nobody").await.assert_error(422, "sign_in_refused");
-    assert_eq!(sign_in(&mut browser, "hua").await.location, "/desk");
+    assert_eq!(sign_in(&mut browser, "hua").await.location, "/review");
     let session = browser.cookies["mpss-44-staff"].clone();
 
     site.switch_to_production();
     let mut browser = site.browser();
     browser.cookies.extend(["mpss-44-staff", "__Host-mpss-44-staff"].map(|name| (name.to_owned(), session.clone())));
-    browser.get("/desk").await.assert_error(401, "not_signed_in");
+    browser.get("/review").await.assert_error(401, "not_signed_in");
     assert!(!browser.get("/operator/sign-in").await.text.contains("built_in"));
     sign_in(&mut browser, "hua").await.assert_error(422, "sign_in_refused");
 }
@@ -41,22 +41,22 @@ async fn reviewer_cannot_approve_own_upload() {
     let (site, sp) = site().await;
     let (own, others) = (site.upload(sp, "own", "hua").await, site.upload(sp, "others", "lucy").await);
     let mut browser = site.browser();
-    browser.get("/desk").await.assert_error(401, "not_signed_in");
-    assert_eq!(sign_in(&mut browser, "hua").await.location, "/desk");
+    browser.get("/review").await.assert_error(401, "not_signed_in");
+    assert_eq!(sign_in(&mut browser, "hua").await.location, "/review");
     let approve = [("decision", "approve")];
-    let refused = browser.submit("/desk", &format!("/desk/goods/{own}/review"), &approve).await;
+    let refused = browser.submit("/review", &format!("/review/products/{own}/review"), &approve).await;
     assert_eq!(refused.status, StatusCode::UNPROCESSABLE_ENTITY, "{}", refused.text);
     refused.assert_error(422, "decided_by_maker");
-    let done = browser.submit("/desk", &format!("/desk/goods/{others}/review"), &approve).await;
-    assert_eq!(done.location, "/desk", "{}", done.text);
-    browser.submit("/desk", &format!("/desk/goods/{others}/publish"), &[]).await;
-    let status = |id| site.trial.context.replica.read(|state| state.product(id).unwrap().status.name().to_owned());
+    let done = browser.submit("/review", &format!("/review/products/{others}/review"), &approve).await;
+    assert_eq!(done.location, "/review", "{}", done.text);
+    browser.submit("/review", &format!("/review/products/{others}/publish"), &[]).await;
+    let status = |id| site.node.context.replica.read(|state| state.product(id).unwrap().status.name().to_owned());
     assert_eq!((status(own), status(others)), ("in_review".to_owned(), "published".to_owned()));
-    browser.submit("/desk/sps", &format!("/desk/sps/{sp}/suspend"), &[]).await;
-    assert!(site.trial.context.replica.read(|state| state.sp(sp).unwrap().suspended));
+    browser.submit("/review/sps", &format!("/review/sps/{sp}/suspend"), &[]).await;
+    assert!(site.node.context.replica.read(|state| state.sp(sp).unwrap().suspended));
     // Reviewers have no merchant pages.
     browser.get("/sp").await.assert_error(404, "not_found");
-    for path in ["/desk", "/desk/applications", "/desk/sps"] {
+    for path in ["/review", "/review/applications", "/review/sps"] {
         assert_eq!(browser.get(path).await.status, StatusCode::OK, "{path}");
     }
 }
@@ -67,37 +67,37 @@ async fn merchant_sees_only_own_products_and_orders() {
     let other = site.sp("second").await;
     let (own, others) = (site.upload(sp, "own thing", "zhu").await, site.upload(other, "other thing", "lucy").await);
     for product in [own, others] {
-        site.trial.propose(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
-        site.trial.propose(Verb::PublishProduct(command::PublishProduct { product })).await;
+        site.node.propose(Command::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
+        site.node.propose(Command::PublishProduct(command::PublishProduct { product })).await;
     }
     let mut buyer = site.signed_in(1).await;
     let (first, second) = (buyer.buy(own).await, buyer.buy(others).await);
     let mut browser = site.browser();
     assert_eq!(sign_in(&mut browser, "zhu").await.location, "/sp");
-    let goods = browser.get("/sp").await.text;
-    assert!(goods.contains("own thing") && !goods.contains("other thing"), "{goods}");
+    let products = browser.get("/sp").await.text;
+    assert!(products.contains("own thing") && !products.contains("other thing"), "{products}");
     let orders = browser.get("/sp/orders").await.text;
     let id = |path: &str| path.rsplit('/').next().unwrap().to_owned();
     assert!(orders.contains(&id(&first)) && !orders.contains(&id(&second)), "{orders}");
     assert!(!orders.contains(&local(1).to_string()), "the buyer's number is masked");
     assert!(!browser.get("/sp/orders?status=refunded").await.text.contains(&id(&first)));
     assert!(!browser.get("/sp/orders?day=2020-01-01").await.text.contains(&id(&first)));
-    browser.get(&format!("/sp/goods/{others}")).await.assert_error(404, "not_found");
-    let before = site.trial.commands();
+    browser.get(&format!("/sp/products/{others}")).await.assert_error(404, "not_found");
+    let before = site.node.commands();
     let form = [("title", "mine now"), ("application", "lottery"), ("scope", "local"), ("price", "1.00")];
-    browser.submit("/sp", &format!("/sp/goods/{others}"), &form).await.assert_error(404, "not_found");
-    browser.submit("/sp", &format!("/sp/goods/{others}/withdraw"), &[]).await.assert_error(404, "not_found");
-    browser.get("/desk").await.assert_error(404, "not_found");
-    browser.submit("/sp", &format!("/desk/goods/{own}/withdraw"), &[]).await.assert_error(404, "not_found");
-    assert_eq!(site.trial.commands(), before, "nothing moved");
+    browser.submit("/sp", &format!("/sp/products/{others}"), &form).await.assert_error(404, "not_found");
+    browser.submit("/sp", &format!("/sp/products/{others}/withdraw"), &[]).await.assert_error(404, "not_found");
+    browser.get("/review").await.assert_error(404, "not_found");
+    browser.submit("/sp", &format!("/review/products/{own}/withdraw"), &[]).await.assert_error(404, "not_found");
+    assert_eq!(site.node.commands(), before, "nothing moved");
     for path in ["/sp/settlement", "/sp/keys"] {
         assert_eq!(browser.get(path).await.status, StatusCode::OK, "{path}");
     }
-    let uploaded = browser.submit("/sp/upload", "/sp/goods", &form).await;
+    let uploaded = browser.submit("/sp/upload", "/sp/products", &form).await;
     assert_eq!(uploaded.location, "/sp", "{}", uploaded.text);
     assert!(browser.get("/sp").await.text.contains("mine now"));
     let wrong = [("title", "x"), ("application", "lottery"), ("scope", "local"), ("price", "free")];
-    assert_eq!(browser.submit("/sp/upload", "/sp/goods", &wrong).await.status.as_u16(), 400);
+    assert_eq!(browser.submit("/sp/upload", "/sp/products", &wrong).await.status.as_u16(), 400);
 }
 
 #[tokio::test(start_paused = true)]
@@ -106,21 +106,21 @@ async fn review_list_supports_search_and_shows_errors_inline() {
     let (tea, _) = (site.upload(sp, "herbal tea", "lucy").await, site.upload(sp, "boat trip", "lucy").await);
     let mut browser = site.browser();
     sign_in(&mut browser, "hua").await;
-    let all = browser.get("/desk").await.text;
+    let all = browser.get("/review").await.text;
     assert!(
         all.contains("herbal tea") && all.contains("boat trip") && all.contains("first"),
         "with the merchant: {all}"
     );
-    let found = browser.get("/desk?q=TEA+first").await.text;
+    let found = browser.get("/review?q=TEA+first").await.text;
     assert!(found.contains("herbal tea") && !found.contains("boat trip"), "{found}");
-    let path = format!("/desk/goods/{tea}/review");
-    let refused = browser.submit("/desk", &path, &[("decision", "reject")]).await;
+    let path = format!("/review/products/{tea}/review");
+    let refused = browser.submit("/review", &path, &[("decision", "reject")]).await;
     assert!(refused.text.contains("herbal tea"), "the page is still there: {}", refused.text);
     refused.assert_error(400, "missing_field");
-    browser.submit("/desk", &path, &[("decision", "reject"), ("reason", "no price on the cup")]).await;
-    assert!(browser.get("/desk?list=rejected").await.text.contains("no price on the cup"));
-    browser.submit("/desk/sps", &format!("/desk/sps/{sp}/suspend"), &[]).await;
-    assert!(browser.get("/desk").await.text.contains("Merchant suspended"));
+    browser.submit("/review", &path, &[("decision", "reject"), ("reason", "no price on the cup")]).await;
+    assert!(browser.get("/review?list=rejected").await.text.contains("no price on the cup"));
+    browser.submit("/review/sps", &format!("/review/sps/{sp}/suspend"), &[]).await;
+    assert!(browser.get("/review").await.text.contains("Merchant suspended"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -131,24 +131,24 @@ async fn long_list_is_paginated() {
     }
     let mut browser = site.browser();
     sign_in(&mut browser, "hua").await;
-    let (first, second) = (browser.get("/desk?q=thing").await.text, browser.get("/desk?q=thing&page=2").await.text);
-    assert!(first.contains("/desk?q=thing&#38;page=2") && first.contains("thing 55") && !first.contains("thing 05"));
+    let (first, second) = (browser.get("/review?q=thing").await.text, browser.get("/review?q=thing&page=2").await.text);
+    assert!(first.contains("/review?q=thing&#38;page=2") && first.contains("thing 55") && !first.contains("thing 05"));
     assert!(second.contains("thing 05") && !second.contains("thing 55"), "{second}");
 }
 
 #[tokio::test(start_paused = true)]
 async fn merchant_refunds_and_exports_own_orders() {
     let (site, sp) = site().await;
-    let _actors = site.trial.actors().await;
-    let (own, others) = (site.upload(sp, "=1+1", "lucy").await, site.trial.product(Scope::Local).await);
+    let _actors = site.node.actors().await;
+    let (own, others) = (site.upload(sp, "=1+1", "lucy").await, site.node.product(Scope::Local).await);
     let review = command::ReviewProduct { product: own, rejected: None };
-    site.trial.propose(Verb::ReviewProduct(review)).await;
-    site.trial.propose(Verb::PublishProduct(command::PublishProduct { product: own })).await;
+    site.node.propose(Command::ReviewProduct(review)).await;
+    site.node.propose(Command::PublishProduct(command::PublishProduct { product: own })).await;
     let mut buyer = site.signed_in(1).await;
     let [own, others] = [buyer.buy(own).await, buyer.buy(others).await].map(|path| format!("/sp{path}"));
     let id = own.rsplit('/').next().unwrap().parse().unwrap();
     let delivered = |state: &State| (state.order(id)?.status.name() == "delivered").then_some(());
-    site.trial.until("it is delivered", delivered).await;
+    site.node.until("it is delivered", delivered).await;
     let mut browser = site.browser();
     sign_in(&mut browser, "zhu").await;
     assert!(browser.get("/sp/orders").await.text.contains(&own));
@@ -164,7 +164,7 @@ async fn merchant_refunds_and_exports_own_orders() {
     assert_eq!(lines.len(), 2, "{file}");
     assert!(lines[1].contains("'=1+1") && lines[1].contains(",0.40,"), "no formula: {file}");
 
-    site.trial.cool_down().await;
+    site.node.evict_all().await;
     let mut browser = site.browser();
     sign_in(&mut browser, "zhu").await;
     for path in ["/sp/orders".to_owned(), format!("/sp/orders?q={id}")] {
@@ -184,11 +184,13 @@ async fn merchant_adds_and_revokes_keys() {
     let key = |public| [("key_id", "2026-a"), ("algorithm", "ed25519"), ("public_key", public)];
     browser.submit("/sp/keys", "/sp/keys", &key("26b4")).await.assert_error(400, "invalid_value");
     browser.submit("/sp/keys", "/sp/keys", &key(public)).await.assert_error(202, "awaits_approval");
-    let act = site.trial.context.replica.read(|state| state.asked_acts().next().unwrap().id);
+    let permission = site.node.context.replica.read(|state| state.approval_requests().next().unwrap().id);
     let mut checker = site.browser();
     sign_in(&mut checker, "an").await;
-    checker.submit("/operator/waiting", &format!("/operator/waiting/{act}"), &[("decision", "approve")]).await;
+    checker
+        .submit("/operator/approvals", &format!("/operator/approvals/{permission}"), &[("decision", "approve")])
+        .await;
     assert!(browser.get("/sp/keys").await.text.contains("Valid"));
-    assert_eq!(browser.submit("/sp/keys", "/sp/keys/end", &[("key_id", "2026-a")]).await.location, "/sp/keys");
+    assert_eq!(browser.submit("/sp/keys", "/sp/keys/revoke", &[("key_id", "2026-a")]).await.location, "/sp/keys");
     assert!(browser.get("/sp/keys").await.text.contains("Revoked"));
 }

@@ -5,32 +5,32 @@ use super::*;
 #[tokio::test(start_paused = true)]
 async fn five_wrong_passwords_lock_the_number() {
     let site = Site::open().await;
-    site.trial.open(local(1), Money::yuan(50)).await;
+    site.node.open(local(1), Money::yuan(50)).await;
     let mut browser = site.browser();
     for _ in 0..5 {
         browser.sign_in(local(1), "000001").await.assert_error(422, "wrong_password");
     }
-    browser.sign_in(local(1), RIGHT).await.assert_error(429, "password_locked");
+    browser.sign_in(local(1), TEST_PASSWORD).await.assert_error(429, "password_locked");
     // An unregistered number gives the same error.
-    browser.sign_in(local(2), RIGHT).await.assert_error(422, "wrong_password");
+    browser.sign_in(local(2), TEST_PASSWORD).await.assert_error(422, "wrong_password");
     assert_eq!(browser.get("/accounts").await.status, StatusCode::UNAUTHORIZED);
 }
 
 #[tokio::test(start_paused = true)]
 async fn resubmitted_checkout_creates_one_order() {
     let site = Site::open().await;
-    let product = site.trial.product(Scope::Local).await;
+    let product = site.node.product(Scope::Local).await;
     let mut browser = site.signed_in(1).await;
-    let shown = browser.get(&format!("/goods/{product}")).await;
+    let shown = browser.get(&format!("/products/{product}")).await;
     let (token, id) = (shown.field("form_token"), shown.field("request_id"));
     let form = [
         ("form_token", token.as_str()),
         ("request_id", id.as_str()),
         ("quantity", "2"),
         ("how", "password"),
-        ("payment_password", RIGHT),
+        ("payment_password", TEST_PASSWORD),
     ];
-    let path = format!("/goods/{product}/buy");
+    let path = format!("/products/{product}/buy");
     let (first, second) = (browser.post(&path, &form).await, browser.post(&path, &form).await);
     assert_eq!(first.status, StatusCode::SEE_OTHER, "{}", first.text);
     assert_eq!(first.location, second.location);
@@ -55,9 +55,9 @@ async fn resubmitted_checkout_creates_one_order() {
 #[tokio::test(start_paused = true)]
 async fn checkout_error_marks_field_and_keeps_input() {
     let site = Site::open().await;
-    let product = site.trial.product(Scope::Local).await;
+    let product = site.node.product(Scope::Local).await;
     let mut browser = site.signed_in(1).await;
-    let (page, path) = (format!("/goods/{product}"), format!("/goods/{product}/buy"));
+    let (page, path) = (format!("/products/{product}"), format!("/products/{product}/buy"));
     let wrong = [("quantity", "3"), ("how", "password"), ("payment_password", "864207")];
     let response = browser.submit(&page, &path, &wrong).await;
     response.assert_error(422, "wrong_password");
@@ -67,18 +67,18 @@ async fn checkout_error_marks_field_and_keeps_input() {
         response.text
     );
     assert!(!response.text.contains("864207"), "a password is never shown again");
-    let much = [("quantity", "60"), ("how", "password"), ("payment_password", RIGHT)];
+    let much = [("quantity", "60"), ("how", "password"), ("payment_password", TEST_PASSWORD)];
     browser.submit(&page, &path, &much).await.assert_error(422, "insufficient_funds");
 }
 
 #[tokio::test(start_paused = true)]
 async fn foreign_record_returns_404() {
     let site = Site::open().await;
-    let product = site.trial.product_for(Application::Ticketing, Scope::Local).await;
+    let product = site.node.product_for(Application::Ticketing, Scope::Local).await;
     let mut owner = site.signed_in(1).await;
     let order = owner.buy(product).await;
     assert_eq!(owner.get(&order).await.status, StatusCode::OK);
-    let account = site.trial.context.replica.read(|state| state.subscriber(local(1)).unwrap().accounts);
+    let account = site.node.context.replica.read(|state| state.subscriber(local(1)).unwrap().accounts);
     let account = account.into_iter().flatten().next().unwrap();
     let statement = format!("/accounts/{account}");
     assert_eq!(owner.get(&statement).await.status, StatusCode::OK);
@@ -88,25 +88,26 @@ async fn foreign_record_returns_404() {
         site.browser().get(path).await;
     }
     assert_eq!(site.browser().get(&order).await.status, StatusCode::NOT_FOUND);
-    let before = site.trial.commands();
+    let before = site.node.commands();
     for path in [format!("{order}/cards"), format!("{order}/confirm"), format!("{statement}/freeze")] {
-        let response = other.submit("/accounts", &path, &[("payment_password", RIGHT), ("code", "123456")]).await;
+        let response =
+            other.submit("/accounts", &path, &[("payment_password", TEST_PASSWORD), ("code", "123456")]).await;
         response.assert_error(404, "not_found");
     }
-    assert_eq!(site.trial.commands(), before, "nothing moved");
+    assert_eq!(site.node.commands(), before, "nothing moved");
 }
 
 #[tokio::test(start_paused = true)]
 async fn roaming_subscriber_buys_as_guest_but_cannot_sign_in() {
     let site = Site::open().await;
-    let product = site.trial.product(Scope::Roaming).await;
+    let product = site.node.product(Scope::Roaming).await;
     let (number, mut browser) = (visitor(1).to_string(), site.browser());
-    browser.sign_in(visitor(1), RIGHT).await.assert_error(422, "not_home");
+    browser.sign_in(visitor(1), TEST_PASSWORD).await.assert_error(422, "not_home");
     let catalogue = browser.get(&format!("/?number={number}")).await;
     assert!(catalogue.text.contains(&product.to_string()) && catalogue.text.contains("Sichuan"), "{}", catalogue.text);
-    let page = format!("/goods/{product}?number={number}");
-    let form = [("msisdn", number.as_str()), ("how", "password"), ("payment_password", RIGHT)];
-    let response = browser.submit(&page, &format!("/goods/{product}/buy"), &form).await;
+    let page = format!("/products/{product}?number={number}");
+    let form = [("msisdn", number.as_str()), ("how", "password"), ("payment_password", TEST_PASSWORD)];
+    let response = browser.submit(&page, &format!("/products/{product}/buy"), &form).await;
     assert_eq!(response.status, StatusCode::SEE_OTHER, "{}", response.text);
     assert_eq!(browser.get(&response.location).await.status, StatusCode::OK);
     assert_eq!(site.browser().get(&response.location).await.status, StatusCode::NOT_FOUND, "another browser");
@@ -117,15 +118,17 @@ async fn roaming_subscriber_buys_as_guest_but_cannot_sign_in() {
 async fn account_is_frozen_and_unfrozen_with_password() {
     let site = Site::open().await;
     let mut browser = site.signed_in(1).await;
-    let account = site.trial.context.replica.read(|state| state.subscriber(local(1)).unwrap().accounts);
+    let account = site.node.context.replica.read(|state| state.subscriber(local(1)).unwrap().accounts);
     let account = account.into_iter().flatten().next().unwrap();
     let freeze = format!("/accounts/{account}/freeze");
     browser.submit("/accounts", &freeze, &[("payment_password", "000001")]).await.assert_error(422, "wrong_password");
-    let frozen = browser.submit("/accounts", &freeze, &[("payment_password", RIGHT), ("thaw_on", "2099-01-02")]).await;
+    let frozen =
+        browser.submit("/accounts", &freeze, &[("payment_password", TEST_PASSWORD), ("thaw_on", "2099-01-02")]).await;
     assert_eq!(frozen.location, "/accounts", "{}", frozen.text);
     assert!(browser.get("/accounts").await.text.contains("2099-01-02 00:00:00"));
-    let unfrozen =
-        browser.submit("/accounts", &format!("/accounts/{account}/thaw"), &[("payment_password", RIGHT)]).await;
+    let unfrozen = browser
+        .submit("/accounts", &format!("/accounts/{account}/unfreeze"), &[("payment_password", TEST_PASSWORD)])
+        .await;
     assert_eq!(unfrozen.location, "/accounts", "{}", unfrozen.text);
     assert!(browser.get("/accounts").await.text.contains("Active"));
 }
@@ -133,18 +136,18 @@ async fn account_is_frozen_and_unfrozen_with_password() {
 #[tokio::test(start_paused = true)]
 async fn frozen_account_is_disabled_at_checkout_without_fallback() {
     let site = Site::open().await;
-    let product = site.trial.product_for(Application::Ticketing, Scope::Local).await;
+    let product = site.node.product_for(Application::Ticketing, Scope::Local).await;
     let mut browser = site.signed_in(1).await;
-    let account = site.trial.context.replica.read(|state| state.subscriber(local(1)).unwrap().accounts);
+    let account = site.node.context.replica.read(|state| state.subscriber(local(1)).unwrap().accounts);
     let account = account.into_iter().flatten().next().unwrap();
-    browser.submit("/accounts", &format!("/accounts/{account}/freeze"), &[("payment_password", RIGHT)]).await;
-    let page = browser.get(&format!("/goods/{product}")).await.text;
+    browser.submit("/accounts", &format!("/accounts/{account}/freeze"), &[("payment_password", TEST_PASSWORD)]).await;
+    let page = browser.get(&format!("/products/{product}")).await.text;
     let choice = page.split("<label").find(|part| part.contains("value=\"virtual\"")).expect("the account is there");
     assert!(choice.contains("disabled") && choice.contains("Frozen"), "{choice}");
     let chosen = page.lines().any(|line| line.contains("name=\"account_kind\"") && line.contains("checked"));
     assert!(!chosen, "nothing is chosen in its place: {page}");
-    let form = [("how", "password"), ("payment_password", RIGHT), ("account_kind", "virtual")];
-    let response = browser.submit(&format!("/goods/{product}"), &format!("/goods/{product}/buy"), &form).await;
+    let form = [("how", "password"), ("payment_password", TEST_PASSWORD), ("account_kind", "virtual")];
+    let response = browser.submit(&format!("/products/{product}"), &format!("/products/{product}/buy"), &form).await;
     assert!(response.status != StatusCode::SEE_OTHER && response.text.contains("account_frozen"), "{}", response.text);
 }
 
@@ -155,8 +158,8 @@ async fn cross_site_link_and_reloaded_post_target_reach_the_page() {
     let mut guest = site.browser();
     guest.get(order).await.assert_error(404, "not_signed_in");
     guest.get("/orders/nothing").await.assert_error(404, "not_found");
-    let reloaded = guest.get("/goods/P1/buy").await;
-    assert_eq!((reloaded.status, reloaded.location.as_str()), (StatusCode::SEE_OTHER, "/goods/P1"));
+    let reloaded = guest.get("/products/P1/buy").await;
+    assert_eq!((reloaded.status, reloaded.location.as_str()), (StatusCode::SEE_OTHER, "/products/P1"));
 
     // Browsers send no cookies on cross-site navigation, so the page reloads itself to get them.
     let mut browser = site.signed_in(1).await;
@@ -170,14 +173,14 @@ async fn cross_site_link_and_reloaded_post_target_reach_the_page() {
 #[tokio::test(start_paused = true)]
 async fn product_page_prompts_guest_for_number() {
     let site = Site::open().await;
-    let product = site.trial.product(Scope::Local).await;
+    let product = site.node.product(Scope::Local).await;
     let mut browser = site.browser();
-    let prompt = browser.get(&format!("/goods/{product}")).await;
+    let prompt = browser.get(&format!("/products/{product}")).await;
     assert_eq!(prompt.status, StatusCode::OK);
     for (typed, status) in [("110", StatusCode::UNPROCESSABLE_ENTITY), (&local(1).to_string(), StatusCode::OK)] {
-        let response = browser.get(&format!("/goods/{product}?number={typed}")).await;
+        let response = browser.get(&format!("/products/{product}?number={typed}")).await;
         assert_eq!(response.status, status, "{typed}: {}", response.text);
-        let action = format!("action=\"/goods/{product}\"");
+        let action = format!("action=\"/products/{product}\"");
         assert_eq!(response.text.contains(&action), typed == "110", "a field to type one");
     }
     assert!(prompt.text.contains("name=\"number\""), "{}", prompt.text);

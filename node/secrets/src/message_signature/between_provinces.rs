@@ -16,7 +16,7 @@ const PAYMENTS: &str = "/peer/v1/payments";
 
 /// The components of a `POST` that the signature covers.
 #[derive(Debug)]
-pub struct Covered<'a> {
+pub struct CoveredComponents<'a> {
     path: &'a str,
     to: ProvinceId,
     content: [u8; 32],
@@ -24,7 +24,7 @@ pub struct Covered<'a> {
     order: Option<String>,
 }
 
-impl<'a> Covered<'a> {
+impl<'a> CoveredComponents<'a> {
     /// Returns the components of a request to province `to`, or `None` if it moves no money and needs no signature.
     #[must_use]
     pub fn of(method: &str, path: &'a str, to: ProvinceId, body: &[u8]) -> Option<Self> {
@@ -39,7 +39,7 @@ impl<'a> Covered<'a> {
 
     /// Rebuilds the components from a debit that province `to` has stored.
     #[must_use]
-    pub fn of_kept(debit: &SignedDebit, to: ProvinceId) -> Self {
+    pub fn of_stored(debit: &SignedDebit, to: ProvinceId) -> Self {
         let order = Some(format!("{} {} {} {}", debit.payment, debit.order, debit.msisdn, debit.amount.as_fen()));
         Self { path: PAYMENTS, to, content: debit.signature.content, order }
     }
@@ -87,7 +87,7 @@ impl<'a> Covered<'a> {
     pub fn verified(&self, input: &str, signature: &str, key: [u8; 32]) -> Option<PeerSignature> {
         let created_s = input.split(';').find_map(|part| part.strip_prefix("created="))?.parse().ok()?;
         let bytes = BASE64.decode(signature.split(':').nth(1)?.as_bytes()).ok()?;
-        // Uses aws-lc instead of `CheckKey` because it is faster, and this runs for every roaming purchase.
+        // Uses aws-lc instead of `VerifyKey` because it is faster, and this runs for every roaming purchase.
         let is_valid =
             UnparsedPublicKey::new(&ED25519, key).verify(self.base(created_s, key).as_bytes(), &bytes).is_ok();
         is_valid.then_some(PeerSignature { created_s, content: self.content, key, bytes })

@@ -32,7 +32,7 @@ pub enum Fault {
     UnknownKey,
     /// The key is not valid yet, or no longer valid.
     #[error("the key is not valid at this time")]
-    KeyNotGood,
+    KeyNotValid,
     /// The signature's `alg` is not the key's algorithm.
     #[error("the key has a different algorithm")]
     AlgorithmMismatch,

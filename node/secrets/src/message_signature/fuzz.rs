@@ -2,7 +2,7 @@
 
 use http::{HeaderMap, HeaderName, HeaderValue};
 
-use super::{CONTENT_DIGEST, Kind, Message, Presented, SIGNATURE, SIGNATURE_INPUT};
+use super::{CONTENT_DIGEST, Kind, Message, ParsedSignature, SIGNATURE, SIGNATURE_INPUT};
 
 /// Creation time of the seed signatures, in seconds since the Unix epoch.
 const NOW_S: u64 = 1_795_399_200;
@@ -10,7 +10,7 @@ const NOW_S: u64 = 1_795_399_200;
 /// Parses `bytes` as the values of `Signature-Input`, `Signature` and `Content-Digest`, one per line, on a `POST` with
 /// the body `{}`. Returns `true` if they are acceptable; the signature itself is not verified.
 #[must_use]
-pub fn understands(bytes: &[u8]) -> bool {
+pub fn decodes(bytes: &[u8]) -> bool {
     let mut headers = HeaderMap::new();
     headers.insert("content-type", HeaderValue::from_static("application/json"));
     headers.insert("idempotency-key", HeaderValue::from_static("k-1"));
@@ -27,5 +27,5 @@ pub fn understands(bytes: &[u8]) -> bool {
         query: None,
         headers: &headers,
     };
-    Presented::read(&message, b"{}", Kind::Change, NOW_S).is_ok()
+    ParsedSignature::read(&message, b"{}", Kind::Write, NOW_S).is_ok()
 }

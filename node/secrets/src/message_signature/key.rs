@@ -18,10 +18,10 @@ const SECRET_BYTES: std::ops::RangeInclusive<usize> = 16..=64;
 /// The bytes are not a valid key for the algorithm.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("invalid key for this algorithm")]
-pub struct NoKey;
+pub struct InvalidKey;
 
 /// A verification key.
-pub enum CheckKey {
+pub enum VerifyKey {
     /// A shared HMAC-SHA256 secret.
     HmacSha256(Zeroizing<Vec<u8>>),
     /// An Ed25519 public key.
@@ -30,13 +30,13 @@ pub enum CheckKey {
     Sm2Sm3(Box<sm2::dsa::VerifyingKey>),
 }
 
-impl CheckKey {
+impl VerifyKey {
     /// Parses a key: a secret of 16 to 64 bytes, a 32-byte Ed25519 public key, or an SM2 point, uncompressed (65 bytes)
     /// or compressed (33).
     ///
     /// # Errors
-    /// [`NoKey`] if the bytes are invalid or the algorithm is not used with RFC 9421.
-    pub fn new(algorithm: SpKeyAlgorithm, bytes: &[u8]) -> Result<Self, NoKey> {
+    /// [`InvalidKey`] if the bytes are invalid or the algorithm is not used with RFC 9421.
+    pub fn new(algorithm: SpKeyAlgorithm, bytes: &[u8]) -> Result<Self, InvalidKey> {
         match algorithm {
             SpKeyAlgorithm::HmacSha256 if SECRET_BYTES.contains(&bytes.len()) => {
                 Ok(Self::HmacSha256(Zeroizing::new(bytes.to_vec())))
@@ -44,13 +44,13 @@ impl CheckKey {
             SpKeyAlgorithm::Ed25519 => {
                 let key = bytes.try_into().ok().and_then(|bytes| VerifyingKey::from_bytes(bytes).ok());
                 // Signatures for a small-order key can be forged.
-                key.filter(|key| !key.is_weak()).map(|key| Self::Ed25519(Box::new(key))).ok_or(NoKey)
+                key.filter(|key| !key.is_weak()).map(|key| Self::Ed25519(Box::new(key))).ok_or(InvalidKey)
             }
             SpKeyAlgorithm::Sm2Sm3 => {
                 let key = sm2::dsa::VerifyingKey::from_sec1_bytes(SM2_IDENTITY, bytes);
-                key.map(|key| Self::Sm2Sm3(Box::new(key))).map_err(|_| NoKey)
+                key.map(|key| Self::Sm2Sm3(Box::new(key))).map_err(|_| InvalidKey)
             }
-            SpKeyAlgorithm::HmacSha256 | SpKeyAlgorithm::IsagMd5 => Err(NoKey),
+            SpKeyAlgorithm::HmacSha256 | SpKeyAlgorithm::IsagMd5 => Err(InvalidKey),
         }
     }
 
@@ -95,10 +95,10 @@ impl CheckKey {
     }
 }
 
-impl fmt::Debug for CheckKey {
+impl fmt::Debug for VerifyKey {
     /// Omits the key, which may be secret.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "CheckKey({})", self.algorithm().name())
+        write!(f, "VerifyKey({})", self.algorithm().name())
     }
 }
 
@@ -116,31 +116,31 @@ impl SignKey {
     /// Parses a key: a secret of 16 to 64 bytes, or a 32-byte private key.
     ///
     /// # Errors
-    /// [`NoKey`] if the bytes are invalid or the algorithm is not used with RFC 9421.
-    pub fn new(algorithm: SpKeyAlgorithm, bytes: &[u8]) -> Result<Self, NoKey> {
+    /// [`InvalidKey`] if the bytes are invalid or the algorithm is not used with RFC 9421.
+    pub fn new(algorithm: SpKeyAlgorithm, bytes: &[u8]) -> Result<Self, InvalidKey> {
         match algorithm {
             SpKeyAlgorithm::HmacSha256 if SECRET_BYTES.contains(&bytes.len()) => {
                 Ok(Self::HmacSha256(Zeroizing::new(bytes.to_vec())))
             }
             SpKeyAlgorithm::Ed25519 => {
-                let seed = bytes.try_into().map_err(|_| NoKey)?;
+                let seed = bytes.try_into().map_err(|_| InvalidKey)?;
                 Ok(Self::Ed25519(Box::new(ed25519_dalek::SigningKey::from_bytes(seed))))
             }
             SpKeyAlgorithm::Sm2Sm3 => {
                 let key = sm2::dsa::SigningKey::from_slice(SM2_IDENTITY, bytes);
-                key.map(|key| Self::Sm2Sm3(Box::new(key))).map_err(|_| NoKey)
+                key.map(|key| Self::Sm2Sm3(Box::new(key))).map_err(|_| InvalidKey)
             }
-            SpKeyAlgorithm::HmacSha256 | SpKeyAlgorithm::IsagMd5 => Err(NoKey),
+            SpKeyAlgorithm::HmacSha256 | SpKeyAlgorithm::IsagMd5 => Err(InvalidKey),
         }
     }
 
     /// Returns the matching verification key.
     #[must_use]
-    pub fn check_key(&self) -> CheckKey {
+    pub fn verify_key(&self) -> VerifyKey {
         match self {
-            Self::HmacSha256(secret) => CheckKey::HmacSha256(secret.clone()),
-            Self::Ed25519(key) => CheckKey::Ed25519(Box::new(key.verifying_key())),
-            Self::Sm2Sm3(key) => CheckKey::Sm2Sm3(Box::new(key.verifying_key().clone())),
+            Self::HmacSha256(secret) => VerifyKey::HmacSha256(secret.clone()),
+            Self::Ed25519(key) => VerifyKey::Ed25519(Box::new(key.verifying_key())),
+            Self::Sm2Sm3(key) => VerifyKey::Sm2Sm3(Box::new(key.verifying_key().clone())),
         }
     }
 
@@ -164,7 +164,7 @@ impl SignKey {
 impl fmt::Debug for SignKey {
     /// Omits the key.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "SignKey({})", self.check_key().algorithm().name())
+        write!(f, "SignKey({})", self.verify_key().algorithm().name())
     }
 }
 

@@ -2,7 +2,7 @@
 //! direct", §9).
 //!
 //! ```text
-//!  request ─▶ parse (`Presented`) ──────▶ key lookup, by the caller ─▶ verify ───────▶ replay check
+//!  request ─▶ parse (`ParsedSignature`) ──────▶ key lookup, by the caller ─▶ verify ───────▶ replay check
 //!             age, coverage, body digest  known, currently valid       constant time   nonces
 //! ```
 //!
@@ -18,7 +18,7 @@ mod fault;
 pub mod fuzz;
 mod key;
 mod nonces;
-mod presented;
+mod parsed;
 mod sign;
 
 #[cfg(test)]
@@ -27,9 +27,9 @@ mod tests;
 pub use base::Message;
 pub use content_digest::content_digest;
 pub use fault::Fault;
-pub use key::{CheckKey, NoKey, SignKey};
+pub use key::{InvalidKey, SignKey, VerifyKey};
 pub use nonces::{NonceFault, Nonces};
-pub use presented::{Kind, Presented, WINDOW_S};
+pub use parsed::{Kind, ParsedSignature, WINDOW_S};
 pub use sign::{Signature, Signer};
 
 /// Name of the header that lists the covered components and the signature parameters.

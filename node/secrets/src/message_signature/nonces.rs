@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
 
-use super::presented::WINDOW_S;
+use super::parsed::WINDOW_S;
 
 /// Why a nonce is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -48,7 +48,7 @@ impl Nonces {
     ///
     /// # Errors
     /// [`NonceFault::Used`] for a replay, [`NonceFault::Full`] if the cache is full.
-    pub fn take(&self, key_id: &str, nonce: &str, created_s: u64, now_s: u64) -> Result<(), NonceFault> {
+    pub fn consume(&self, key_id: &str, nonce: &str, created_s: u64, now_s: u64) -> Result<(), NonceFault> {
         let mut digest = Sha256::new();
         for part in [key_id, nonce] {
             digest.update((part.len() as u64).to_be_bytes());
@@ -87,7 +87,7 @@ mod tests {
     #[test]
     fn nonce_is_single_use_while_signature_is_valid() {
         let nonces = Nonces::new(1_000);
-        let take = |key, nonce, created, now| nonces.take(key, nonce, created, now);
+        let take = |key, nonce, created, now| nonces.consume(key, nonce, created, now);
         assert_eq!(take("a", "n1", 1_000, 1_000), Ok(()));
         assert_eq!(take("a", "n1", 1_000, 1_300), Err(NonceFault::Used));
         assert_eq!(take("a", "n2", 1_000, 1_000), Ok(()));
@@ -103,11 +103,11 @@ mod tests {
     #[test]
     fn full_cache_never_evicts_unexpired_nonces() {
         let nonces = Nonces::new(2);
-        assert_eq!(nonces.take("a", "n1", 1_000, 1_000), Ok(()));
-        assert_eq!(nonces.take("a", "n2", 1_100, 1_100), Ok(()));
-        assert_eq!(nonces.take("a", "n3", 1_100, 1_100), Err(NonceFault::Full));
-        assert_eq!(nonces.take("a", "n1", 1_000, 1_100), Err(NonceFault::Used));
-        assert_eq!(nonces.take("a", "n3", 1_301, 1_301), Ok(()), "the first is too old by now");
-        assert_eq!(nonces.take("a", "n2", 1_100, 1_301), Err(NonceFault::Used));
+        assert_eq!(nonces.consume("a", "n1", 1_000, 1_000), Ok(()));
+        assert_eq!(nonces.consume("a", "n2", 1_100, 1_100), Ok(()));
+        assert_eq!(nonces.consume("a", "n3", 1_100, 1_100), Err(NonceFault::Full));
+        assert_eq!(nonces.consume("a", "n1", 1_000, 1_100), Err(NonceFault::Used));
+        assert_eq!(nonces.consume("a", "n3", 1_301, 1_301), Ok(()), "the first is too old by now");
+        assert_eq!(nonces.consume("a", "n2", 1_100, 1_301), Err(NonceFault::Used));
     }
 }

@@ -54,8 +54,8 @@ fn signed(key: SignKey, covered: &[&str], at: u64) -> HeaderMap {
     all
 }
 
-fn read(headers: &HeaderMap) -> Result<Presented, Fault> {
-    Presented::read(&message(headers), BODY, Kind::Change, NOW)
+fn read(headers: &HeaderMap) -> Result<ParsedSignature, Fault> {
+    ParsedSignature::read(&message(headers), BODY, Kind::Write, NOW)
 }
 
 #[test]
@@ -81,7 +81,7 @@ fn rfc_9421_ed25519_and_hmac_vectors_verify() {
         r#"("date" "@method" "@path" "@authority" "content-type" "content-length");created=1618884473;keyid="test-key-ed25519""#,
     );
     let key = BASE64.decode(b"JrQLj5P/89iXES9+vFgrIy29clF9CC/oPPsw3c5D0bs=").unwrap();
-    let key = CheckKey::new(SpKeyAlgorithm::Ed25519, &key).unwrap();
+    let key = VerifyKey::new(SpKeyAlgorithm::Ed25519, &key).unwrap();
     let signature = BASE64
         .decode(b"wqcAqbmYJ2ji2glfAMaRy4gruYYnx2nEFN2HN6jrnDnQCK1u02Gb04v9EDgwUPiu4A0w6vuQv5lIp5WPpBKRCw==")
         .unwrap();
@@ -93,7 +93,7 @@ fn rfc_9421_ed25519_and_hmac_vectors_verify() {
     let secret = BASE64
         .decode(b"uzvJfB4u3N0Jy4T7NZ75MDVcr8zSTInedJtkgcu46YW4XByzNJjxBdtjUkdJPBtbmHhIDi6pcl8jsasjlTMtDQ==")
         .unwrap();
-    let key = CheckKey::new(SpKeyAlgorithm::HmacSha256, &secret).unwrap();
+    let key = VerifyKey::new(SpKeyAlgorithm::HmacSha256, &secret).unwrap();
     let signature = BASE64.decode(b"pxcQw6G3AjtMBQjwo8XzkZf/bws5LelbaMk5rGIGtE8=").unwrap();
     let base = message.base(&hmac).unwrap();
     assert!(key.has_signed(base.as_bytes(), &signature), "{base}");
@@ -132,7 +132,7 @@ fn derived_components_follow_rfc_9421() {
 #[test]
 fn signature_verifies_only_with_its_key() {
     for key in keys() {
-        let (name, check) = (format!("{key:?}"), key.check_key());
+        let (name, check) = (format!("{key:?}"), key.verify_key());
         assert!(!name.contains('7') || name.contains("256"), "no key is printed: {name}");
         let headers = signed(key, &COVERED, NOW);
         let presented = read(&headers).unwrap();
@@ -143,14 +143,14 @@ fn signature_verifies_only_with_its_key() {
             (SpKeyAlgorithm::Ed25519, [1; 32]),
             (SpKeyAlgorithm::Sm2Sm3, [1; 32]),
         ] {
-            let other = SignKey::new(other.0, &other.1).unwrap().check_key();
+            let other = SignKey::new(other.0, &other.1).unwrap().verify_key();
             let same_algorithm = other.algorithm() == check.algorithm();
             let fault = if same_algorithm { Fault::Wrong } else { Fault::AlgorithmMismatch };
             assert_eq!(presented.check(&other), Err(fault), "{name}");
         }
         // Public keys round-trip through their exported bytes.
         if let Some(bytes) = check.public_bytes() {
-            let again = CheckKey::new(check.algorithm(), &bytes).unwrap();
+            let again = VerifyKey::new(check.algorithm(), &bytes).unwrap();
             assert_eq!(presented.check(&again), Ok(()), "{name}");
         }
     }
@@ -159,10 +159,10 @@ fn signature_verifies_only_with_its_key() {
 #[test]
 fn tampered_request_fails_verification() {
     for key in keys() {
-        let check = key.check_key();
+        let check = key.verify_key();
         let headers = signed(key, &COVERED, NOW);
         let verify = |message: Message<'_>| {
-            Presented::read(&message, BODY, Kind::Change, NOW).and_then(|presented| presented.check(&check))
+            ParsedSignature::read(&message, BODY, Kind::Write, NOW).and_then(|presented| presented.check(&check))
         };
         let valid = message(&headers);
         assert_eq!(verify(valid), Ok(()));
@@ -184,12 +184,12 @@ fn tampered_request_fails_verification() {
         let mut changed = headers.clone();
         let digest = content_digest(b"{}");
         changed.insert("content-digest", HeaderValue::from_str(&digest).unwrap());
-        let other = Presented::read(&message(&changed), b"{}", Kind::Change, NOW).unwrap().check(&check);
+        let other = ParsedSignature::read(&message(&changed), b"{}", Kind::Write, NOW).unwrap().check(&check);
         assert_eq!(other, Err(Fault::Wrong));
         for index in 0..BODY.len() {
             let mut body = BODY.to_vec();
             body[index] ^= 1;
-            assert_eq!(Presented::read(&valid, &body, Kind::Change, NOW).unwrap_err(), Fault::DigestMismatch);
+            assert_eq!(ParsedSignature::read(&valid, &body, Kind::Write, NOW).unwrap_err(), Fault::DigestMismatch);
         }
         // The signature parameters are covered too.
         for (from, to) in
@@ -225,12 +225,15 @@ fn missing_required_component_is_named() {
     }
     let parts = ["@method", "@authority", "@path", "content-type", "content-digest", "idempotency-key"];
     let headers = signed(keys().remove(0), &parts, NOW);
-    assert!(Presented::read(&message(&headers), BODY, Kind::Change, NOW).is_ok());
+    assert!(ParsedSignature::read(&message(&headers), BODY, Kind::Write, NOW).is_ok());
     let with_query = Message { query: Some("a=1"), ..message(&headers) };
-    assert_eq!(Presented::read(&with_query, BODY, Kind::Change, NOW).unwrap_err(), Fault::Incomplete("@target-uri"));
+    assert_eq!(
+        ParsedSignature::read(&with_query, BODY, Kind::Write, NOW).unwrap_err(),
+        Fault::Incomplete("@target-uri")
+    );
     // A read-only request needs no body digest.
     let headers = signed(keys().remove(0), &["@method", "@target-uri"], NOW);
-    assert!(Presented::read(&message(&headers), b"", Kind::Question, NOW).is_ok());
+    assert!(ParsedSignature::read(&message(&headers), b"", Kind::Read, NOW).is_ok());
     let mut headers = signed(keys().remove(0), &["@method", "@target-uri", "content-type", "idempotency-key"], NOW);
     headers.remove("content-digest");
     assert_eq!(read(&headers).unwrap_err(), Fault::DigestMissing);
@@ -246,7 +249,7 @@ fn malformed_headers_give_specific_faults() {
     let with = |name: &'static str, value: &str| {
         let mut headers = valid.clone();
         headers.insert(name, HeaderValue::from_str(value).unwrap());
-        read(&headers).and_then(|presented| presented.check(&keys()[1].check_key()))
+        read(&headers).and_then(|presented| presented.check(&keys()[1].verify_key()))
     };
     assert_eq!(with("signature-input", &input), Ok(()));
     for name in ["signature-input", "signature"] {
@@ -311,8 +314,8 @@ fn invalid_key_bytes_are_rejected() {
         (SpKeyAlgorithm::Sm2Sm3, vec![0]),
         (SpKeyAlgorithm::IsagMd5, vec![1; 32]),
     ] {
-        assert_eq!(CheckKey::new(algorithm, &bytes).err(), Some(NoKey), "{algorithm:?} {bytes:?}");
+        assert_eq!(VerifyKey::new(algorithm, &bytes).err(), Some(InvalidKey), "{algorithm:?} {bytes:?}");
     }
-    assert_eq!(SignKey::new(SpKeyAlgorithm::Sm2Sm3, &[0; 32]).err(), Some(NoKey));
-    assert_eq!(SignKey::new(SpKeyAlgorithm::Ed25519, &[0; 33]).err(), Some(NoKey));
+    assert_eq!(SignKey::new(SpKeyAlgorithm::Sm2Sm3, &[0; 32]).err(), Some(InvalidKey));
+    assert_eq!(SignKey::new(SpKeyAlgorithm::Ed25519, &[0; 33]).err(), Some(InvalidKey));
 }

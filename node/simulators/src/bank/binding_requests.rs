@@ -2,9 +2,9 @@
 //! scenario.
 //!
 //! ```text
-//!  node ─▶ POST /bank/v1/notices ─▶ recorded, deduplicated by request id
+//!  node ─▶ POST /bank/v1/webhooks ─▶ recorded, deduplicated by request id
 //!                 └─ once ─▶ binds ─signed─▶ POST /v1/bank/bindings
-//!                            refuses ──────▶ POST /v1/bank/wishes/{id}/refusal
+//!                            refuses ──────▶ POST /v1/bank/binding-requests/{id}/refusal
 //!                            silent: no response; the request expires
 //! ```
 
@@ -18,14 +18,14 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post, put};
 use axum::{Json, Router};
-use mpss_gateways::bank::notices::BindingRequestNotice;
+use mpss_gateways::bank::webhooks::BindingRequestWebhook;
 use mpss_secrets::pan::Pan;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::nodes::{Heard, Nodes};
-use crate::signed::Signed;
+use crate::nodes::{NodeResponse, Nodes};
+use crate::signed::SignedRequest;
 
 /// Maximum attempts to deliver a decision, and the interval between them.
 const ATTEMPTS_MAX: u32 = 20;
@@ -34,7 +34,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 /// The bank's decision on a binding request.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum BindingRequestAnswer {
+pub enum BindingDecision {
     /// Binds the card.
     #[default]
     Binds,
@@ -49,7 +49,7 @@ pub enum BindingRequestAnswer {
 #[serde(default, deny_unknown_fields)]
 pub struct BindingRequestScenario {
     /// The decision.
-    pub answer: BindingRequestAnswer,
+    pub decision: BindingDecision,
     /// Reason given with a refusal.
     pub reason: String,
     /// Payment mode of a bound card.
@@ -57,33 +57,33 @@ pub struct BindingRequestScenario {
     /// Delay between the webhook and the decision, in ms.
     pub after_ms: u64,
     /// If `true`, webhooks are rejected with 503.
-    pub deaf: bool,
+    pub unavailable: bool,
 }
 
 impl Default for BindingRequestScenario {
     fn default() -> Self {
-        let (reason, mode) = ("not_said".into(), "real_time".into());
-        Self { answer: BindingRequestAnswer::Binds, reason, mode, after_ms: 0, deaf: false }
+        let (reason, mode) = ("unspecified".into(), "real_time".into());
+        Self { decision: BindingDecision::Binds, reason, mode, after_ms: 0, unavailable: false }
     }
 }
 
 /// The bank's record of a binding request.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
-pub struct HeardBindingRequest {
+pub struct ReceivedBindingRequest {
     /// The subscriber's number.
     pub msisdn: String,
     /// Masked card number.
     pub card: String,
     /// Number of webhooks received.
-    pub notices: u32,
+    pub webhooks: u32,
     /// The node's response to the bank's decision.
-    pub answered: Option<Heard>,
+    pub response: Option<NodeResponse>,
 }
 
 /// The bank's records of binding requests and bindings.
 #[derive(Debug, Default)]
-pub(super) struct BindingRequestBook {
-    binding_requests: BTreeMap<String, HeardBindingRequest>,
+pub(super) struct BindingRequestState {
+    binding_requests: BTreeMap<String, ReceivedBindingRequest>,
     scenario: BindingRequestScenario,
     /// Last status notified, by binding.
     bindings: BTreeMap<String, String>,
@@ -91,12 +91,12 @@ pub(super) struct BindingRequestBook {
 
 /// The bank's handler for binding requests. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct BindingRequestDesk {
-    book: Arc<Mutex<BindingRequestBook>>,
+pub struct BindingRequestSimulator {
+    book: Arc<Mutex<BindingRequestState>>,
     nodes: Arc<Nodes>,
 }
 
-impl BindingRequestDesk {
+impl BindingRequestSimulator {
     /// Creates a handler that sends its decisions to the node at `url`, signed with `key`.
     ///
     /// # Errors
@@ -107,19 +107,19 @@ impl BindingRequestDesk {
 
     /// Uses `clock` instead of the system clock to create and verify signatures.
     #[must_use]
-    pub fn following(self, clock: Arc<dyn mpss_runtime::Clock>) -> Self {
-        self.nodes.key().follow(clock);
+    pub fn with_clock(self, clock: Arc<dyn mpss_runtime::Clock>) -> Self {
+        self.nodes.key().set_clock(clock);
         self
     }
 
     /// Sets the scenario for binding requests.
-    pub fn play(&self, scenario: BindingRequestScenario) {
+    pub fn set_scenario(&self, scenario: BindingRequestScenario) {
         self.book.lock().scenario = scenario;
     }
 
     /// Returns the record of a binding request.
     #[must_use]
-    pub fn binding_request(&self, id: &str) -> Option<HeardBindingRequest> {
+    pub fn binding_request(&self, id: &str) -> Option<ReceivedBindingRequest> {
         self.book.lock().binding_requests.get(id).cloned()
     }
 
@@ -132,46 +132,47 @@ impl BindingRequestDesk {
     /// Returns the webhook endpoint and the test control endpoints.
     pub fn router(&self) -> Router {
         Router::new()
-            .route("/bank/v1/notices", post(notice))
-            .route("/simulator/bank/wishes", put(play))
-            .route("/simulator/bank/wishes/{id}", get(show))
+            .route("/bank/v1/webhooks", post(receive_webhook))
+            .route("/simulator/bank/binding-requests", put(set_scenario))
+            .route("/simulator/bank/binding-requests/{id}", get(get_status))
             .with_state(self.clone())
     }
 
     /// Records a binding request. Returns `true` if it is new.
-    fn record(&self, notice: &BindingRequestNotice, card: &Pan) -> bool {
+    fn record(&self, webhook: &BindingRequestWebhook, card: &Pan) -> bool {
         let mut book = self.book.lock();
-        let binding_request = book.binding_requests.entry(notice.wish_id.clone()).or_default();
-        (binding_request.msisdn, binding_request.card) = (notice.msisdn.clone(), card.to_string());
-        binding_request.notices += 1;
-        binding_request.notices == 1
+        let binding_request = book.binding_requests.entry(webhook.binding_request_id.clone()).or_default();
+        (binding_request.msisdn, binding_request.card) = (webhook.msisdn.clone(), card.to_string());
+        binding_request.webhooks += 1;
+        binding_request.webhooks == 1
     }
 
-    async fn send_decision(self, notice: BindingRequestNotice, scenario: BindingRequestScenario) {
+    async fn send_decision(self, webhook: BindingRequestWebhook, scenario: BindingRequestScenario) {
         if scenario.after_ms > 0 {
             tokio::time::sleep(Duration::from_millis(scenario.after_ms)).await;
         }
-        let (target, body) = match scenario.answer {
-            BindingRequestAnswer::Silent => return,
-            BindingRequestAnswer::Refuses => {
-                (format!("/v1/bank/wishes/{}/refusal", notice.wish_id), json!({"reason": scenario.reason}))
-            }
-            BindingRequestAnswer::Binds => (
+        let (target, body) = match scenario.decision {
+            BindingDecision::Silent => return,
+            BindingDecision::Refuses => (
+                format!("/v1/bank/binding-requests/{}/refusal", webhook.binding_request_id),
+                json!({"reason": scenario.reason}),
+            ),
+            BindingDecision::Binds => (
                 "/v1/bank/bindings".to_owned(),
                 json!({
-                    "msisdn": notice.msisdn, "bank": notice.bank, "card_token": token_of(&notice.card_number),
-                    "card_last_four": notice.card_number[notice.card_number.len() - 4..], "mode": scenario.mode,
-                    "holder_checked": true, "wish_id": notice.wish_id,
+                    "msisdn": webhook.msisdn, "bank": webhook.bank, "card_token": token_of(&webhook.card_number),
+                    "card_last_four": webhook.card_number[webhook.card_number.len() - 4..], "mode": scenario.mode,
+                    "holder_checked": true, "binding_request_id": webhook.binding_request_id,
                 }),
             ),
         };
         let body = serde_json::to_vec(&body).expect("a value is JSON");
-        let key = format!("answer-{}", notice.wish_id);
+        let key = format!("answer-{}", webhook.binding_request_id);
         for _ in 0..ATTEMPTS_MAX {
             let response = self.nodes.request("POST", &target, &key, &body).await;
             let retryable = response.status == 0 || response.status == 429 || response.status >= 500;
-            if let Some(binding_request) = self.book.lock().binding_requests.get_mut(&notice.wish_id) {
-                binding_request.answered = Some(response);
+            if let Some(binding_request) = self.book.lock().binding_requests.get_mut(&webhook.binding_request_id) {
+                binding_request.response = Some(response);
             }
             if !retryable {
                 return;
@@ -190,18 +191,22 @@ pub fn token_of(card_number: &str) -> String {
     format!("62{:017}", mixed % 100_000_000_000_000_000)
 }
 
-async fn notice(State(handler): State<BindingRequestDesk>, signed: Signed, body: Bytes) -> Response {
+async fn receive_webhook(
+    State(handler): State<BindingRequestSimulator>,
+    signed: SignedRequest,
+    body: Bytes,
+) -> Response {
     if !signed.is_signed_by(handler.nodes.key(), &body) {
         return StatusCode::UNAUTHORIZED.into_response();
     }
     let scenario = handler.book.lock().scenario.clone();
-    if scenario.deaf {
+    if scenario.unavailable {
         return StatusCode::SERVICE_UNAVAILABLE.into_response();
     }
-    if let Ok(notice) = serde_json::from_slice::<BindingRequestNotice>(&body) {
-        let Some(card) = Pan::new(&notice.card_number) else { return StatusCode::BAD_REQUEST.into_response() };
-        if handler.record(&notice, &card) {
-            tokio::spawn(handler.clone().send_decision(notice, scenario));
+    if let Ok(webhook) = serde_json::from_slice::<BindingRequestWebhook>(&body) {
+        let Some(card) = Pan::new(&webhook.card_number) else { return StatusCode::BAD_REQUEST.into_response() };
+        if handler.record(&webhook, &card) {
+            tokio::spawn(handler.clone().send_decision(webhook, scenario));
         }
         return StatusCode::NO_CONTENT.into_response();
     }
@@ -213,15 +218,15 @@ async fn notice(State(handler): State<BindingRequestDesk>, signed: Signed, body:
     StatusCode::NO_CONTENT.into_response()
 }
 
-async fn play(
-    State(handler): State<BindingRequestDesk>,
+async fn set_scenario(
+    State(handler): State<BindingRequestSimulator>,
     Json(scenario): Json<BindingRequestScenario>,
 ) -> Json<BindingRequestScenario> {
-    handler.play(scenario.clone());
+    handler.set_scenario(scenario.clone());
     Json(scenario)
 }
 
-async fn show(State(handler): State<BindingRequestDesk>, Path(id): Path<String>) -> Response {
+async fn get_status(State(handler): State<BindingRequestSimulator>, Path(id): Path<String>) -> Response {
     handler
         .binding_request(&id)
         .map_or_else(|| StatusCode::NOT_FOUND.into_response(), |binding_request| Json(binding_request).into_response())

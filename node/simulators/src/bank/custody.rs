@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::BankSimulator;
-use crate::books::{DayParam, ProvinceParam, Refused, invalid};
+use crate::books::{DayParam, ErrorResponse, ProvinceParam, invalid};
 
 mod instruction;
 mod statement;
@@ -134,7 +134,7 @@ pub(super) fn router() -> Router<BankSimulator> {
         .route("/simulator/custody/payouts", post(pay).layer(DefaultBodyLimit::max(INSTRUCTION_BYTES_MAX)))
         .route("/simulator/custody/closed-accounts", put(close_accounts))
         .route("/simulator/custody/credits", post(pay_in))
-        .route("/simulator/custody/statements/{day}", get(show_statement))
+        .route("/simulator/custody/statements/{day}", get(get_statement))
 }
 
 fn now(bank: &BankSimulator) -> (LogTime, BusinessDay) {
@@ -146,7 +146,7 @@ async fn pay(
     State(bank): State<BankSimulator>,
     ProvinceParam(default_province): ProvinceParam,
     file: String,
-) -> Result<Json<Value>, Refused> {
+) -> Result<Json<Value>, ErrorResponse> {
     let instruction = Instruction::read(&file).map_err(invalid)?;
     let (now, mut custody) = (now(&bank), bank.custody.lock());
     let payouts = instruction.payouts.iter().map(|payout| {
@@ -182,7 +182,7 @@ async fn pay_in(
     State(bank): State<BankSimulator>,
     ProvinceParam(province): ProvinceParam,
     Json(credit): Json<Credit>,
-) -> Result<Json<Value>, Refused> {
+) -> Result<Json<Value>, ErrorResponse> {
     if !(1..=AMOUNT_FEN_MAX).contains(&credit.amount_fen) {
         return Err(invalid(format!("amount_fen: 1 to {AMOUNT_FEN_MAX}")));
     }
@@ -199,18 +199,18 @@ struct StatementQuery {
     format: Option<String>,
 }
 
-async fn show_statement(
+async fn get_statement(
     State(bank): State<BankSimulator>,
     DayParam(day): DayParam,
     ProvinceParam(province): ProvinceParam,
     Query(query): Query<StatementQuery>,
-) -> Result<Response, Refused> {
+) -> Result<Response, ErrorResponse> {
     let custody = bank.custody.lock();
     let (media_type, written) = match query.format.as_deref().unwrap_or("camt053") {
         "camt053" => ("application/xml", custody.camt053(province, day)),
         "mt940" => ("text/plain; charset=utf-8", custody.mt940(province, day)),
         _ => return Err(invalid("format: camt053 or mt940")),
     };
-    let written = written.map_err(|why| (StatusCode::CONFLICT, why.to_string()))?;
+    let written = written.map_err(|reason| (StatusCode::CONFLICT, reason.to_string()))?;
     Ok(([(header::CONTENT_TYPE, media_type)], written).into_response())
 }

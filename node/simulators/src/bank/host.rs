@@ -80,24 +80,24 @@ pub struct BankHost {
 impl BankHost {
     /// Processes a message and returns the response, or `None` if the message is itself a response. If `refused` is
     /// set, declines with that code instead of executing.
-    pub fn answer(&mut self, request: &Message, refused: Option<ResponseCode>) -> Option<Message> {
-        let mut answer = request.answer()?;
+    pub fn respond(&mut self, request: &Message, refused: Option<ResponseCode>) -> Option<Message> {
+        let mut response = request.response()?;
         self.requests += 1;
         let Some(key) = key_of(request) else {
-            answer.set_response_code(code(b"30"));
-            return Some(answer);
+            response.set_response_code(code(b"30"));
+            return Some(response);
         };
         if request.network_code().ok().flatten().is_some() {
-            answer.set_response_code(ResponseCode::APPROVED);
-            return Some(answer);
+            response.set_response_code(ResponseCode::APPROVED);
+            return Some(response);
         }
         if let Some(known) = self.responses.get(&key) {
             self.repeated += 1;
             return Some(known.clone());
         }
         if request.transaction() == Some(Transaction::BalanceQuery) {
-            self.report_balance(request, refused, &mut answer);
-            return Some(answer);
+            self.report_balance(request, refused, &mut response);
+            return Some(response);
         }
         let is_advice = matches!(key.0, MessageType::ReversalAdvice | MessageType::FinancialAdvice);
         let result = match refused {
@@ -108,9 +108,9 @@ impl BankHost {
         match result {
             Ok(moved) => {
                 self.approved += 1;
-                answer.set_response_code(ResponseCode::APPROVED);
+                response.set_response_code(ResponseCode::APPROVED);
                 let authorization = format!("{:06}", self.approved % 1_000_000);
-                answer.set(number::AUTHORIZATION_CODE, authorization.as_bytes()).expect("six digits");
+                response.set(number::AUTHORIZATION_CODE, authorization.as_bytes()).expect("six digits");
                 let day = match moved {
                     Some((kind, amount)) => {
                         let our_id = request.retrieval_reference().unwrap_or_default().to_owned();
@@ -125,13 +125,13 @@ impl BankHost {
                     None => self.books.day(),
                 };
                 if let Some(date) = self.settlement_date(day, request) {
-                    answer.set_settlement_date(date);
+                    response.set_settlement_date(date);
                 }
             }
-            Err(code) => answer.set_response_code(code),
+            Err(code) => response.set_response_code(code),
         }
-        self.responses.insert(key, answer.clone());
-        Some(answer)
+        self.responses.insert(key, response.clone());
+        Some(response)
     }
 
     /// Returns field 15: the bank's business day or, without a clock, the date of the request.
@@ -141,7 +141,7 @@ impl BankHost {
     }
 
     /// Responds to a balance enquiry. The balance is read again for every duplicate.
-    fn report_balance(&self, request: &Message, refused: Option<ResponseCode>, answer: &mut Message) {
+    fn report_balance(&self, request: &Message, refused: Option<ResponseCode>, response: &mut Message) {
         let card = request.pan().ok().flatten();
         let state = card.as_ref().map(|pan| self.card(pan.digits()));
         let (code, state) = match (refused, state) {
@@ -150,12 +150,12 @@ impl BankHost {
             (None, Some(state)) if state.blocked => (code(b"62"), None),
             (None, Some(state)) => (ResponseCode::APPROVED, Some(state)),
         };
-        answer.set_response_code(code);
+        response.set_response_code(code);
         if let Some(state) = state {
             let amount =
                 |amount_type, amount| AdditionalAmount { account_type: *b"00", amount_type, currency: *b"156", amount };
             let amounts = [amount(*b"01", state.balance + state.held), amount(*b"02", state.balance)];
-            answer.set_additional_amounts(&amounts).expect("a balance fits twelve digits");
+            response.set_additional_amounts(&amounts).expect("a balance fits twelve digits");
         }
     }
 
@@ -181,7 +181,7 @@ impl BankHost {
             day: self.books.day(),
         };
         let mut kind = match transaction {
-            Transaction::Purchase => Some("take"),
+            Transaction::Purchase => Some("debit"),
             Transaction::Completion => Some("capture"),
             Transaction::PurchaseVoid | Transaction::CompletionVoid => Some("void"),
             Transaction::Refund => Some("refund"),
@@ -244,7 +244,7 @@ impl BankHost {
                 self.card_mut(&card).balance += amount;
             }
             Transaction::Refund => {
-                let taken = self.taken(original, &card)?;
+                let taken = self.debit_of(original, &card)?;
                 if taken.cancelled {
                     return Err(code(b"22"));
                 }
@@ -301,7 +301,7 @@ impl BankHost {
     }
 
     /// Returns a purchase or completion on this card or on one that it replaced.
-    fn taken(&mut self, key: Option<Key>, card: &str) -> Result<&mut TransactionRecord, ResponseCode> {
+    fn debit_of(&mut self, key: Option<Key>, card: &str) -> Result<&mut TransactionRecord, ResponseCode> {
         let now = self.newest(card).to_owned();
         let key = key.filter(|key| self.done.get(key).is_some_and(|done| self.newest(&done.card) == now));
         let done = key.and_then(|key| self.done.get_mut(&key)).ok_or(code(b"25"))?;
@@ -456,7 +456,7 @@ mod tests {
     fn reversal_is_approved_only_if_it_moves_the_money_back() {
         let mut bank = BankHost::default();
         let mut send = |request: &Message| {
-            let code = bank.answer(request, None).and_then(|response| response.response_code().ok()?);
+            let code = bank.respond(request, None).and_then(|response| response.response_code().ok()?);
             (code.expect("a response code"), BALANCE - bank.card(CARD).balance)
         };
         let (buy, give_back) = (ProcessingCode::PURCHASE, ProcessingCode::VOID_OR_REFUND);

@@ -13,12 +13,12 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::{BankHost, BankSimulator};
-use crate::books::{NewEntry, ProvinceParam, Refused, invalid};
-use crate::nodes::{Heard, Nodes};
+use crate::books::{ErrorResponse, NewEntry, ProvinceParam, invalid};
+use crate::nodes::{NodeResponse, Nodes};
 
 /// Test endpoint that makes the bank push top-ups. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct PushDesk {
+pub struct TopUpSimulator {
     host: Arc<Mutex<BankHost>>,
     provinces: Arc<BTreeMap<ProvinceId, Nodes>>,
     /// References already booked, so that a repeated push is booked once.
@@ -34,7 +34,7 @@ struct Push {
     bank_reference: String,
 }
 
-impl PushDesk {
+impl TopUpSimulator {
     /// Creates the endpoint for `bank`, which reaches each province at the given URLs and signs with `key`.
     ///
     /// # Errors
@@ -56,10 +56,10 @@ impl PushDesk {
 }
 
 async fn push(
-    State(pusher): State<PushDesk>,
+    State(pusher): State<TopUpSimulator>,
     ProvinceParam(province): ProvinceParam,
     Json(push): Json<Push>,
-) -> Result<Json<Heard>, Refused> {
+) -> Result<Json<NodeResponse>, ErrorResponse> {
     let nodes = pusher.provinces.get(&province).ok_or_else(|| invalid("province: this bank is not connected to it"))?;
     let amount = Money::fen(push.amount_fen);
     let body = json!({ "msisdn": push.msisdn, "amount": amount.to_string(), "bank_reference": push.bank_reference });

@@ -11,8 +11,8 @@ use axum::{Json, Router};
 use mpss_domain::Money;
 use mpss_gateways::bank::iso8583::{MESSAGE_BYTES_MAX, Message, ResponseCode};
 use mpss_gateways::bank::rail::BankLink;
-use mpss_gateways::bank::wire::{Came, Wire};
-use mpss_gateways::rail::Lost;
+use mpss_gateways::bank::wire::{Incoming, Wire};
+use mpss_gateways::rail::ExchangeError;
 use mpss_runtime::{BoxFuture, Clock};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -24,7 +24,7 @@ use tokio::sync::{Notify, mpsc, watch};
 use super::custody::{self, Custody};
 use super::host::{BankHost, CardState};
 use crate::books::{self, DayParam, ProvinceParam};
-use crate::manner::{Fate, Temper};
+use crate::faults::{FaultInjector, RequestFaults};
 
 /// A simulated bank. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -34,7 +34,7 @@ pub struct BankSimulator {
     /// Its custody accounts.
     pub custody: Arc<Mutex<Custody>>,
     /// Simulated faults and latency.
-    pub temper: Arc<Temper>,
+    pub faults: Arc<FaultInjector>,
     /// Crash counter; a change closes all existing connections.
     crashes: Arc<watch::Sender<u64>>,
     /// Late and duplicate responses for in-process callers.
@@ -48,7 +48,7 @@ impl BankSimulator {
         Self {
             host: Arc::default(),
             custody: Arc::default(),
-            temper: Arc::new(Temper::new(seed)),
+            faults: Arc::new(FaultInjector::new(seed)),
             crashes: Arc::new(watch::Sender::new(0)),
             late: Arc::default(),
         }
@@ -56,8 +56,8 @@ impl BankSimulator {
 
     /// Uses `clock` to date ledger entries.
     #[must_use]
-    pub fn following(self, clock: Arc<dyn Clock>) -> Self {
-        self.host.lock().books.follow(clock);
+    pub fn with_clock(self, clock: Arc<dyn Clock>) -> Self {
+        self.host.lock().books.set_clock(clock);
         self
     }
 
@@ -67,23 +67,23 @@ impl BankSimulator {
     }
 
     /// Processes a request and returns its response with the faults to apply, or `None` if there is no response.
-    pub fn act(&self, request: &Message) -> Option<(Message, Fate)> {
+    pub fn process(&self, request: &Message) -> Option<(Message, RequestFaults)> {
         let is_network = request.network_code().ok().flatten().is_some();
-        let fate = if is_network {
-            Fate { times: 1, ..Fate::default() }
+        let faults = if is_network {
+            RequestFaults { times: 1, ..RequestFaults::default() }
         } else {
             let card = request.pan().ok().flatten();
-            self.temper.fate_to(card.as_ref().map_or("", |card| card.digits()))
+            self.faults.draw_for(card.as_ref().map_or("", |card| card.digits()))
         };
-        if fate.lost || (is_network && self.temper.manner().dead) {
+        if faults.lost || (is_network && self.faults.profile().dead) {
             return None;
         }
-        let refused = fate
+        let refused = faults
             .refused
             .as_deref()
             .map(|code| ResponseCode::new(code.as_bytes()).unwrap_or(ResponseCode::new(b"05").expect("two digits")));
-        let response = self.host.lock().answer(request, refused)?;
-        Some((response, fate))
+        let response = self.host.lock().respond(request, refused)?;
+        Some((response, faults))
     }
 
     /// Returns the test control endpoints.
@@ -91,31 +91,31 @@ impl BankSimulator {
         let routes = Router::new()
             .route(books::PATH, get(file))
             .merge(custody::router())
-            .route("/simulator/bank", get(show))
+            .route("/simulator/bank", get(get_status))
             .route("/simulator/bank/crash", post(crash))
             .route("/simulator/bank/day-cut", post(cut_day))
-            .route("/simulator/bank/cards/{token}", put(set_card).get(show_card))
+            .route("/simulator/bank/cards/{token}", put(set_card).get(get_card))
             .route("/simulator/bank/cards/{token}/replacement", post(replace_card))
             .with_state(self.clone());
-        self.temper
+        self.faults
             .router("/simulator/bank")
-            .merge(self.temper.router_to("/simulator/bank/cards/{token}/manner"))
+            .merge(self.faults.router_for("/simulator/bank/cards/{token}/faults"))
             .merge(routes)
     }
 }
 
 /// In-process link. No time passes: a response whose delay exceeds the timeout is delivered as a late response.
 impl BankLink for BankSimulator {
-    fn exchange(&self, request: Message, timeout: Duration) -> BoxFuture<'_, Result<Message, Lost>> {
-        let result = match self.act(&request) {
-            Some((response, fate)) if !fate.answer_lost && !fate.crash => {
-                let late = fate.after_ms > timeout.as_millis() as u64;
-                let again = if late { fate.times } else { fate.times.saturating_sub(1) };
+    fn exchange(&self, request: Message, timeout: Duration) -> BoxFuture<'_, Result<Message, ExchangeError>> {
+        let result = match self.process(&request) {
+            Some((response, faults)) if !faults.response_lost && !faults.crash => {
+                let late = faults.after_ms > timeout.as_millis() as u64;
+                let again = if late { faults.times } else { faults.times.saturating_sub(1) };
                 self.late.0.lock().extend((0..again).map(|_| response.clone()));
                 self.late.1.notify_one();
-                if late { Err(Lost::Unknown) } else { Ok(response) }
+                if late { Err(ExchangeError::Unknown) } else { Ok(response) }
             }
-            _ => Err(Lost::Unknown),
+            _ => Err(ExchangeError::Unknown),
         };
         Box::pin(std::future::ready(result))
     }
@@ -178,24 +178,24 @@ async fn serve_connection(
     let (out, mut outgoing) = mpsc::unbounded_channel::<Vec<u8>>();
     let mut received = Vec::new();
     loop {
-        while let Some((incoming, bytes)) = wire.take(&received).map_err(std::io::Error::other)? {
+        while let Some((incoming, bytes)) = wire.decode(&received).map_err(std::io::Error::other)? {
             received.drain(..bytes);
-            let Came::Message(request) = incoming else { continue };
-            let Some((response, fate)) = bank.act(&request) else { continue };
-            if fate.crash {
+            let Incoming::Message(request) = incoming else { continue };
+            let Some((response, faults)) = bank.process(&request) else { continue };
+            if faults.crash {
                 bank.crash();
                 return Ok(());
             }
-            if fate.answer_lost {
+            if faults.response_lost {
                 continue;
             }
-            let frame = wire.seal(response).map_err(std::io::Error::other)?;
+            let frame = wire.encode(response).map_err(std::io::Error::other)?;
             let out = out.clone();
             tokio::spawn(async move {
-                if fate.after_ms > 0 {
-                    tokio::time::sleep(Duration::from_millis(fate.after_ms)).await;
+                if faults.after_ms > 0 {
+                    tokio::time::sleep(Duration::from_millis(faults.after_ms)).await;
                 }
-                for _ in 0..fate.times {
+                for _ in 0..faults.times {
                     // The client may have disconnected.
                     let _ = out.send(frame.clone());
                 }
@@ -216,7 +216,7 @@ async fn serve_connection(
 /// A card in the test control API.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct CardBody {
+struct CardDocument {
     balance_fen: i64,
     #[serde(default)]
     held_fen: i64,
@@ -224,7 +224,7 @@ struct CardBody {
     blocked: bool,
 }
 
-impl From<CardState> for CardBody {
+impl From<CardState> for CardDocument {
     fn from(card: CardState) -> Self {
         Self { balance_fen: card.balance.as_fen(), held_fen: card.held.as_fen(), blocked: card.blocked }
     }
@@ -238,10 +238,10 @@ async fn file(
     bank.host.lock().books.served("bank", &province.to_string(), day)
 }
 
-async fn show(State(bank): State<BankSimulator>) -> Json<serde_json::Value> {
+async fn get_status(State(bank): State<BankSimulator>) -> Json<serde_json::Value> {
     let (requests, repeated, reversed) = bank.host.lock().counts();
     Json(json!({
-        "manner": bank.temper.manner(), "requests": requests, "repeated": repeated, "reversed": reversed,
+        "faults": bank.faults.profile(), "requests": requests, "repeated": repeated, "reversed": reversed,
     }))
 }
 
@@ -259,8 +259,8 @@ async fn cut_day(State(bank): State<BankSimulator>) -> Response {
 async fn set_card(
     State(bank): State<BankSimulator>,
     Path(token): Path<String>,
-    Json(card): Json<CardBody>,
-) -> Json<CardBody> {
+    Json(card): Json<CardDocument>,
+) -> Json<CardDocument> {
     let state =
         CardState { balance: Money::fen(card.balance_fen), held: Money::fen(card.held_fen), blocked: card.blocked };
     bank.host.lock().set_card(&token, state);
@@ -278,12 +278,12 @@ async fn replace_card(
     State(bank): State<BankSimulator>,
     Path(token): Path<String>,
     Json(replacement): Json<Replacement>,
-) -> Json<CardBody> {
+) -> Json<CardDocument> {
     let mut host = bank.host.lock();
     host.replace_card(&token, &replacement.card_token);
     Json(host.card(&token).into())
 }
 
-async fn show_card(State(bank): State<BankSimulator>, Path(token): Path<String>) -> Json<CardBody> {
+async fn get_card(State(bank): State<BankSimulator>, Path(token): Path<String>) -> Json<CardDocument> {
     Json(bank.host.lock().card(&token).into())
 }

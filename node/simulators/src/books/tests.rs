@@ -8,10 +8,10 @@ use axum::body::Body;
 use axum::http::Request;
 use http_body_util::BodyExt;
 use mpss_formats::payout::{self, Account, Batch};
-use mpss_formats::{Bounds, Expected, Layout, Summary};
+use mpss_formats::{FileExpectations, FileLimits, Layout, Summary};
 use mpss_gateways::bank::iso8583::{Institution, Message, MessageType, MonthDay, MonthDayTime, OriginalData};
 use mpss_gateways::bank::iso8583::{ProcessingCode, Stan, TimeOfDay, number};
-use mpss_gateways::rail::Lost;
+use mpss_gateways::rail::ExchangeError;
 use mpss_gateways::recharge::{RechargeLink, RechargeRequest};
 use mpss_runtime::MovableClock;
 use mpss_runtime::real::TokioClock;
@@ -21,8 +21,8 @@ use tower::ServiceExt;
 
 use super::*;
 use crate::bank::BankSimulator;
+use crate::faults::{FaultProfile, ScriptedFault};
 use crate::ismp::IsmpSimulator;
-use crate::manner::{Manner, Trouble};
 use crate::recharge::RechargeSimulator;
 
 const CARD: &str = "6200000000000000001";
@@ -41,24 +41,24 @@ fn clock() -> Arc<MovableClock> {
 
 async fn send(router: &Router, method: &str, path: &str, body: impl ToString) -> (StatusCode, Vec<u8>) {
     let request = Request::builder().method(method).uri(path).header("content-type", "application/json");
-    let answer = router.clone().oneshot(request.body(Body::from(body.to_string())).expect("a request")).await;
-    let (parts, body) = answer.expect("a response").into_parts();
+    let response = router.clone().oneshot(request.body(Body::from(body.to_string())).expect("a request")).await;
+    let (parts, body) = response.expect("a response").into_parts();
     (parts.status, body.collect().await.expect("a body").to_bytes().to_vec())
 }
 
 /// Parses a file as the platform does, into `kind our_id amount status` per line.
-async fn read(router: &Router, path: &str, layout: &str, expected: Expected<'_>) -> (Vec<String>, Summary) {
+async fn read(router: &Router, path: &str, layout: &str, expected: FileExpectations<'_>) -> (Vec<String>, Summary) {
     let (status, file) = send(router, "GET", path, "").await;
     assert_eq!(status, StatusCode::OK, "{}", String::from_utf8_lossy(&file));
     let (layout, mut lines) = (Layout::built_in(layout).expect("a layout"), Vec::new());
-    let summary = mpss_formats::read(&layout, Cursor::new(file), &expected, Bounds::default(), |line| {
-        lines.push(format!("{} {} {} {}", line.kind, line.our_id, line.amount_fen, line.status.word()));
+    let summary = mpss_formats::read(&layout, Cursor::new(file), &expected, FileLimits::default(), |line| {
+        lines.push(format!("{} {} {} {}", line.kind, line.our_id, line.amount_fen, line.status.name()));
     });
     (lines, summary.expect("a whole file"))
 }
 
 async fn lines(router: &Router, counterparty: &str, day: BusinessDay, query: &str) -> Vec<String> {
-    let expected = Expected { counterparty, day, last_closing_fen: None };
+    let expected = FileExpectations { counterparty, day, last_closing_fen: None };
     read(router, &format!("/simulator/books/{day}{query}"), "canonical", expected).await.0
 }
 
@@ -77,35 +77,35 @@ fn message(kind: MessageType, serial: u32, fen: i64) -> Message {
 }
 
 /// Executes the next request without responding, and drops all later ones.
-fn done_then_silent() -> Manner {
-    Manner { next: vec![Trouble::AnswerLost], lost: 1_000_000, ..Manner::default() }
+fn done_then_silent() -> FaultProfile {
+    FaultProfile { next: vec![ScriptedFault::ResponseLost], lost: 1_000_000, ..FaultProfile::default() }
 }
 
 #[tokio::test]
 async fn bank_books_transactions_on_reported_settlement_day() {
     let clock = clock();
-    let bank = BankSimulator::new(0).following(clock.clone());
+    let bank = BankSimulator::new(0).with_clock(clock.clone());
     let (router, day) = (bank.router(), first_day());
     let settles = |serial, fen| {
-        let (answer, _) = bank.act(&message(MessageType::FinancialRequest, serial, fen)).expect("a response");
-        answer.settlement_date().expect("field 15").map(MonthDay::day)
+        let (response, _) = bank.process(&message(MessageType::FinancialRequest, serial, fen)).expect("a response");
+        response.settlement_date().expect("field 15").map(MonthDay::day)
     };
     assert_eq!([settles(1, 1_000), settles(1, 1_000)], [Some(23); 2], "a duplicate is not booked again");
 
-    bank.temper.behave_to(CARD, done_then_silent());
+    bank.faults.set_profile_for(CARD, done_then_silent());
     let purchase = message(MessageType::FinancialRequest, 2, 6_000);
     let mut reversal = message(MessageType::ReversalAdvice, 3, 6_000);
     reversal.set_original_data(&OriginalData::of(&purchase).expect("its keys"));
-    assert!(bank.act(&purchase).is_some_and(|(_, fate)| fate.answer_lost));
-    assert!(bank.act(&reversal).is_none());
+    assert!(bank.process(&purchase).is_some_and(|(_, faults)| faults.response_lost));
+    assert!(bank.process(&reversal).is_none());
     let taken = ["take 000000000001 1000 done", "take 000000000002 6000 done"];
     assert_eq!(lines(&router, "bank", day, "").await, taken, "the 0420 was not carried out");
     assert!(lines(&router, "bank", day, "?province=51").await.is_empty());
 
-    bank.temper.behave_to(CARD, Manner::default());
+    bank.faults.set_profile_for(CARD, FaultProfile::default());
     clock.advance(clock.ahead_ms() + DAY_MS);
     send(&router, "POST", "/simulator/bank/day-cut", "").await;
-    bank.act(&reversal).expect("a response");
+    bank.process(&reversal).expect("a response");
     assert_eq!(
         lines(&router, "bank", day.next(), "").await,
         ["void 000000000003 6000 done"],
@@ -123,12 +123,11 @@ fn key(serial: u8) -> String {
 
 #[tokio::test]
 async fn holds_are_not_booked_and_calls_are_filed_by_province() {
-    let router = IsmpSimulator::new(0).following(clock()).router();
-    for (serial, verb, of) in
+    let router = IsmpSimulator::new(0).with_clock(clock()).router();
+    for (serial, command, of) in
         [(1, "reserve", None), (2, "confirm", Some(1)), (3, "credit", Some(2)), (4, "credit", None)]
     {
-        let call =
-            json!({ "key": key(serial), "verb": verb, "msisdn": "18912345678", "amount_fen": 600, "of": of.map(key) });
+        let call = json!({ "key": key(serial), "operation": command, "msisdn": "18912345678", "amount_fen": 600, "of": of.map(key) });
         send(&router, "POST", "/ismp/v1/calls", call).await;
     }
     let expected =
@@ -140,17 +139,17 @@ async fn holds_are_not_booked_and_calls_are_filed_by_province() {
 #[tokio::test(start_paused = true)]
 async fn recharge_card_faults_apply_to_queries_about_its_use() {
     const PIN: &str = "730955118842907716";
-    let platform = RechargeSimulator::new(0).following(clock());
+    let platform = RechargeSimulator::new(0).with_clock(clock());
     let router = platform.router();
     send(&router, "PUT", &format!("/simulator/recharge/cards/{PIN}"), json!({ "worth_fen": 5_000 })).await;
     let call = |body: Value| RechargeRequest::Call(serde_json::from_value(body).expect("a call"));
     let outcome = async |request| platform.exchange(request, Duration::from_secs(1)).await.map(drop);
-    let set_aside = call(json!({ "key": key(1), "verb": "set_aside", "msisdn": "18912345678", "pin": PIN }));
+    let set_aside = call(json!({ "key": key(1), "operation": "set_aside", "msisdn": "18912345678", "pin": PIN }));
     assert_eq!(outcome(set_aside).await, Ok(()));
-    platform.temper.behave_to(PIN, done_then_silent());
-    let used = call(json!({ "key": key(2), "verb": "use", "msisdn": "18912345678", "of": key(1) }));
-    assert_eq!(outcome(used).await, Err(Lost::Unknown));
-    assert_eq!(outcome(RechargeRequest::Query(key(2))).await, Err(Lost::Unknown));
+    platform.faults.set_profile_for(PIN, done_then_silent());
+    let used = call(json!({ "key": key(2), "operation": "use", "msisdn": "18912345678", "of": key(1) }));
+    assert_eq!(outcome(used).await, Err(ExchangeError::Unknown));
+    assert_eq!(outcome(RechargeRequest::Query(key(2))).await, Err(ExchangeError::Unknown));
     assert_eq!(
         lines(&router, "recharge", first_day(), "?province=51").await,
         [format!("capture {} 5000 done", key(2))]
@@ -160,22 +159,23 @@ async fn recharge_card_faults_apply_to_queries_about_its_use() {
 #[tokio::test]
 async fn custody_pays_once_returns_closed_accounts_and_carries_balance() {
     let clock = clock();
-    let (router, day) = (BankSimulator::new(0).following(clock.clone()).router(), first_day());
+    let (router, day) = (BankSimulator::new(0).with_clock(clock.clone()).router(), first_day());
     send(&router, "POST", "/simulator/custody/credits", json!({ "payer": "bank", "amount_fen": 50_000 })).await;
     send(&router, "PUT", "/simulator/custody/closed-accounts", json!(["222"])).await;
     clock.advance(clock.ahead_ms() + DAY_MS);
     let account = |number| Account { name: "珠江商户", bank: "01020000", number };
     let payouts = [("111", 13_243, "4426112400000001"), ("222", 5_666, "4426112400000002")]
         .map(|(to, amount_fen, reference)| payout::Payout { to: account(to), amount_fen, reference, note: "" });
-    let batch = Batch { id: "I1", made_at: day.start(), pay_on: day.next(), from: account("999"), payouts: &payouts };
+    let batch =
+        Batch { id: "I1", created_at: day.start(), pay_on: day.next(), from: account("999"), payouts: &payouts };
     let file = String::from_utf8(payout::pain001(&batch).expect("a file")).expect("text");
-    let (status, why) = send(&router, "POST", "/simulator/custody/payouts", file.replace("132.43", "132.44")).await;
-    assert!(status == StatusCode::BAD_REQUEST && why.starts_with(b"GrpHdr/CtrlSum"));
+    let (status, reason) = send(&router, "POST", "/simulator/custody/payouts", file.replace("132.43", "132.44")).await;
+    assert!(status == StatusCode::BAD_REQUEST && reason.starts_with(b"GrpHdr/CtrlSum"));
     for _ in 0..2 {
         assert_eq!(send(&router, "POST", "/simulator/custody/payouts", &file).await.0, StatusCode::OK);
     }
     for format in ["camt053", "mt940"] {
-        let expected = Expected { counterparty: "custody", day: day.next(), last_closing_fen: Some(50_000) };
+        let expected = FileExpectations { counterparty: "custody", day: day.next(), last_closing_fen: Some(50_000) };
         let path = format!("/simulator/custody/statements/{}?format={format}", day.next());
         let (lines, summary) = read(&router, &path, format, expected).await;
         let returned = ["payout 4426112400000002 5666 done", "payout 4426112400000002 5666 failed"];

@@ -6,10 +6,12 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use mpss_domain::Msisdn;
-use mpss_domain::sms::receipt::{Receipt, ReceiptFate};
-use mpss_gateways::message_centre::{Acknowledge, Came, Cancelled, Handed, Inbound, Manner, MessageCentre, Submitted};
-use mpss_gateways::rail::Lost;
+use mpss_domain::sms::receipt::{Receipt, ReceiptStatus};
+use mpss_gateways::rail::ExchangeError;
 use mpss_gateways::smpp::alphabet;
+use mpss_gateways::smsc_client::{
+    AckHandle, CancelResult, InboundEvent, SmscClient, SmscEvent, Submission, SubmissionFormat, SubmitResult,
+};
 use mpss_runtime::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
@@ -42,9 +44,9 @@ pub struct Message {
     /// The recipient's number.
     pub to: Msisdn,
     /// The message as submitted.
-    pub submission: Handed,
+    pub submission: Submission,
     /// Delivery status.
-    pub status: ReceiptFate,
+    pub status: ReceiptStatus,
 }
 
 /// Faults and records of an [`SmscAccount`].
@@ -67,7 +69,7 @@ pub struct AccountState {
     /// Number of messages that have left the delivery queue.
     dequeued: usize,
     /// Receipts and inbound SMS that wait for a node.
-    events: VecDeque<Came>,
+    events: VecDeque<SmscEvent>,
     /// Latest segments on each handset, by recipient, concatenation reference and position.
     segments: BTreeMap<(Msisdn, u8, u8), String>,
 }
@@ -79,7 +81,7 @@ pub struct SmscAccount {
     pub state: Mutex<AccountState>,
     /// Releases a response held by [`SubmitFault::BusyAfterGate`].
     pub gate: Notify,
-    format: Manner,
+    format: SubmissionFormat,
     event_queued: Notify,
     connected_since: watch::Sender<Option<Duration>>,
     this: Weak<Self>,
@@ -88,7 +90,7 @@ pub struct SmscAccount {
 impl SmscAccount {
     /// Creates an account that accepts submissions in `format`.
     #[must_use]
-    pub fn new(format: Manner) -> Arc<Self> {
+    pub fn new(format: SubmissionFormat) -> Arc<Self> {
         Arc::new_cyclic(|this| Self {
             state: Mutex::default(),
             gate: Notify::new(),
@@ -100,33 +102,33 @@ impl SmscAccount {
     }
 
     /// Accepts a message for delivery and returns its id.
-    pub fn accept(&self, submission: Handed) -> String {
+    pub fn accept(&self, submission: Submission) -> String {
         let messages = &mut self.state.lock().messages;
-        if self.format == (Manner::Texts { known_again: true })
+        if self.format == (SubmissionFormat::WholeSms { deduplicates: true })
             && let Some(duplicate) = messages.iter().rfind(|message| message.submission == submission)
         {
             return duplicate.id.clone();
         }
         let to = match &submission {
-            Handed::Message(message) => message.to,
-            Handed::Text(text) => text.to,
+            Submission::Message(message) => message.to,
+            Submission::WholeSms(text) => text.to,
         };
         let id = format!("{:08X}", FIRST_ID + messages.len());
-        messages.push(Message { id: id.clone(), to, submission, status: ReceiptFate::There });
+        messages.push(Message { id: id.clone(), to, submission, status: ReceiptStatus::EnRoute });
         id
     }
 
     /// Deletes all undelivered messages from `source` to `to`.
-    pub fn delete(&self, source: &str, to: Msisdn) -> Cancelled {
+    pub fn delete(&self, source: &str, to: Msisdn) -> CancelResult {
         let mut state = self.state.lock();
         state.cancellations += 1;
         if state.cancel_unsupported {
-            return Cancelled::Unsupported;
+            return CancelResult::Unsupported;
         }
-        let mut result = Cancelled::Nothing;
-        for message in state.messages.iter_mut().filter(|message| message.status == ReceiptFate::There) {
-            if matches!(&message.submission, Handed::Message(short) if short.to == to && short.source == source) {
-                (message.status, result) = (ReceiptFate::Deleted, Cancelled::Gone);
+        let mut result = CancelResult::NotFound;
+        for message in state.messages.iter_mut().filter(|message| message.status == ReceiptStatus::EnRoute) {
+            if matches!(&message.submission, Submission::Message(short) if short.to == to && short.source == source) {
+                (message.status, result) = (ReceiptStatus::Deleted, CancelResult::Deleted);
             }
         }
         result
@@ -134,10 +136,10 @@ impl SmscAccount {
 
     /// Returns the delivery status of the message `id`.
     #[must_use]
-    pub fn status(&self, id: &str) -> ReceiptFate {
+    pub fn status(&self, id: &str) -> ReceiptStatus {
         let state = self.state.lock();
         let message = state.messages.iter().rfind(|message| message.id == id);
-        message.map_or(ReceiptFate::Unknown, |message| message.status.clone())
+        message.map_or(ReceiptStatus::Unknown, |message| message.status.clone())
     }
 
     /// Returns `true` if the delivery queue is empty.
@@ -154,16 +156,16 @@ impl SmscAccount {
         let AccountState { messages, dequeued, segments, events, .. } = &mut *guard;
         let message = messages.get_mut(*dequeued)?;
         *dequeued += 1;
-        if message.status != ReceiptFate::There {
+        if message.status != ReceiptStatus::EnRoute {
             return None;
         }
-        message.status = ReceiptFate::Delivered;
-        events.extend((0..receipts).map(|_| Came::Receipt(message.receipt(ReceiptFate::Delivered))));
+        message.status = ReceiptStatus::Delivered;
+        events.extend((0..receipts).map(|_| SmscEvent::Receipt(message.receipt(ReceiptStatus::Delivered))));
         self.event_queued.notify_waiters();
         let to = message.to;
         let text = match &message.submission {
-            Handed::Text(text) => text.words.clone(),
-            Handed::Message(short) if short.is_part => {
+            Submission::WholeSms(text) => text.text.clone(),
+            Submission::Message(short) if short.is_part => {
                 let &[5, 0, 3, reference, total, position, ref bytes @ ..] = &short.bytes[..] else { return None };
                 segments.insert((to, reference, position), alphabet::read(short.coding, bytes));
                 if position != total {
@@ -173,13 +175,13 @@ impl SmscAccount {
                     .map(|position| segments.get(&(to, reference, position)).cloned())
                     .collect::<Option<String>>()?
             }
-            Handed::Message(short) => alphabet::read(short.coding, &short.bytes),
+            Submission::Message(short) => alphabet::read(short.coding, &short.bytes),
         };
         Some((to, text))
     }
 
     /// Queues a receipt or an inbound SMS for the node. A receipt is redelivered until the node has recorded it.
-    pub fn push(&self, event: Came) {
+    pub fn push(&self, event: SmscEvent) {
         self.state.lock().events.push_back(event);
         self.event_queued.notify_waiters();
     }
@@ -188,8 +190,8 @@ impl SmscAccount {
 impl Message {
     /// Returns a receipt that reports `status` for this message.
     #[must_use]
-    pub fn receipt(&self, status: ReceiptFate) -> Receipt {
-        Receipt { to: self.to, message: self.id.clone(), reference: None, fate: status }
+    pub fn receipt(&self, status: ReceiptStatus) -> Receipt {
+        Receipt { to: self.to, message: self.id.clone(), reference: None, status }
     }
 }
 
@@ -211,17 +213,17 @@ impl Unacknowledged {
 impl Drop for Unacknowledged {
     fn drop(&mut self) {
         if let (Some(receipt), Some(account)) = (self.receipt.take(), self.account.upgrade()) {
-            account.push(Came::Receipt(receipt));
+            account.push(SmscEvent::Receipt(receipt));
         }
     }
 }
 
-impl MessageCentre for SmscAccount {
-    fn manner(&self) -> Manner {
+impl SmscClient for SmscAccount {
+    fn format(&self) -> SubmissionFormat {
         self.format
     }
 
-    fn submit(&self, submission: Handed) -> BoxFuture<'_, Result<Submitted, Lost>> {
+    fn submit(&self, submission: Submission) -> BoxFuture<'_, Result<SubmitResult, ExchangeError>> {
         Box::pin(async move {
             let fault = {
                 let mut state = self.state.lock();
@@ -229,47 +231,50 @@ impl MessageCentre for SmscAccount {
                 state.script.pop_front().unwrap_or(SubmitFault::None)
             };
             match fault {
-                SubmitFault::None => Ok(Submitted::Taken(self.accept(submission))),
-                SubmitFault::RequestLost => Err(Lost::Unknown),
+                SubmitFault::None => Ok(SubmitResult::Accepted(self.accept(submission))),
+                SubmitFault::RequestLost => Err(ExchangeError::Unknown),
                 SubmitFault::ResponseLost => {
                     self.accept(submission);
-                    Err(Lost::Unknown)
+                    Err(ExchangeError::Unknown)
                 }
-                SubmitFault::Busy => Ok(Submitted::Busy),
+                SubmitFault::Busy => Ok(SubmitResult::Busy),
                 SubmitFault::BusyAfterGate => {
                     self.gate.notified().await;
-                    Ok(Submitted::Busy)
+                    Ok(SubmitResult::Busy)
                 }
-                SubmitFault::Rejected => Ok(Submitted::Refused("0x0b".into())),
+                SubmitFault::Rejected => Ok(SubmitResult::Refused("0x0b".into())),
             }
         })
     }
 
-    fn cancel(&self, source: String, to: Msisdn) -> BoxFuture<'_, Result<Cancelled, Lost>> {
+    fn cancel(&self, source: String, to: Msisdn) -> BoxFuture<'_, Result<CancelResult, ExchangeError>> {
         Box::pin(async move { Ok(self.delete(&source, to)) })
     }
 
-    fn query(&self, _source: String, id: String) -> BoxFuture<'_, Result<ReceiptFate, Lost>> {
+    fn query(&self, _source: String, id: String) -> BoxFuture<'_, Result<ReceiptStatus, ExchangeError>> {
         let lost = self.state.lock().queries_lost;
-        Box::pin(std::future::ready(if lost { Err(Lost::Unknown) } else { Ok(self.status(&id)) }))
+        Box::pin(std::future::ready(if lost { Err(ExchangeError::Unknown) } else { Ok(self.status(&id)) }))
     }
 
-    fn next(&self) -> BoxFuture<'_, Inbound> {
+    fn next(&self) -> BoxFuture<'_, InboundEvent> {
         Box::pin(async move {
             loop {
                 let queued = self.event_queued.notified();
                 let event = self.state.lock().events.pop_front();
                 if let Some(what) = event {
-                    let receipt = if let Came::Receipt(receipt) = &what { Some(receipt.clone()) } else { None };
+                    let receipt = if let SmscEvent::Receipt(receipt) = &what { Some(receipt.clone()) } else { None };
                     let pending = Unacknowledged { account: self.this.clone(), receipt };
-                    return Inbound { what, acknowledge: Acknowledge::new(|recorded| pending.acknowledge(recorded)) };
+                    return InboundEvent {
+                        event: what,
+                        acknowledge: AckHandle::new(|recorded| pending.acknowledge(recorded)),
+                    };
                 }
                 queued.await;
             }
         })
     }
 
-    fn open_since(&self) -> watch::Receiver<Option<Duration>> {
+    fn connected_since(&self) -> watch::Receiver<Option<Duration>> {
         self.connected_since.subscribe()
     }
 }

@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use bytes::BytesMut;
 use mpss_domain::Msisdn;
-use mpss_gateways::message_centre::{Came, Handed, Inbound, Manner, MessageCentre, ShortMessage};
-use mpss_gateways::smpp::wire::{bytes_of, command, take};
+use mpss_gateways::smpp::wire::{bytes_of, command, parse_frame};
+use mpss_gateways::smsc_client::{InboundEvent, ShortMessage, SmscClient, SmscEvent, Submission, SubmissionFormat};
 use parking_lot::Mutex;
 use rusmpp::pdus::{BindTransceiverResp, DeliverSm, SubmitSm, SubmitSmResp};
 use rusmpp::types::{COctetString, OctetString};
@@ -17,7 +17,7 @@ use rusmpp::{Command, CommandStatus, Pdu};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-use super::{SmsSimulator, SmscAccount, Text};
+use super::{ReceivedSms, SmsSimulator, SmscAccount};
 
 /// Maximum number of receipts that a connection has not acknowledged.
 const WINDOW: usize = 32;
@@ -48,7 +48,8 @@ async fn session(mut stream: TcpStream, accounts: Accounts, sms: SmsSimulator) -
     let first = receive(&mut stream, &mut buffer).await?;
     let Some(Pdu::BindTransceiver(bind)) = first.pdu() else { return None };
     let name = bind.system_id.as_str().to_owned();
-    let account = accounts.lock().entry(name.clone()).or_insert_with(|| SmscAccount::new(Manner::Messages)).clone();
+    let account =
+        accounts.lock().entry(name.clone()).or_insert_with(|| SmscAccount::new(SubmissionFormat::Segments)).clone();
     let mut output = command(first.sequence_number(), BindTransceiverResp::default().into());
     let (mut unacknowledged, mut sequence) = (BTreeMap::new(), 0_u32);
     loop {
@@ -56,8 +57,8 @@ async fn session(mut stream: TcpStream, accounts: Accounts, sms: SmsSimulator) -
         output = loop {
             tokio::select! {
                 biased;
-                Inbound { what, acknowledge } = account.next(), if unacknowledged.len() < WINDOW => {
-                    let Came::Receipt(receipt) = what else { continue };
+                InboundEvent { event, acknowledge } = account.next(), if unacknowledged.len() < WINDOW => {
+                    let SmscEvent::Receipt(receipt) = event else { continue };
                     sequence += 1;
                     unacknowledged.insert(sequence, acknowledge);
                     break command(sequence, delivery_receipt(receipt.to, &receipt.message)?);
@@ -80,7 +81,7 @@ async fn session(mut stream: TcpStream, accounts: Accounts, sms: SmsSimulator) -
 /// Receives the next PDU. Cancel-safe: partial input stays in `buffer`.
 async fn receive(stream: &mut TcpStream, buffer: &mut BytesMut) -> Option<Command> {
     loop {
-        if let Some(frame) = take(buffer).ok()? {
+        if let Some(frame) = parse_frame(buffer).ok()? {
             return frame.pdu;
         }
         if stream.read_buf(buffer).await.ok()? == 0 {
@@ -92,10 +93,10 @@ async fn receive(stream: &mut TcpStream, buffer: &mut BytesMut) -> Option<Comman
 fn respond(request: &Command, name: &str, account: &SmscAccount, sms: &SmsSimulator) -> Option<Command> {
     let (status, response): (_, Pdu) = match request.pdu()? {
         Pdu::SubmitSm(submit) => {
-            let id = account.accept(Handed::Message(message_of(submit)?));
+            let id = account.accept(Submission::Message(message_of(submit)?));
             if let Some((to, text)) = account.deliver_next(1) {
                 let message_id = format!("{name}-{id}");
-                sms.accept(vec![Text { message_id, to: to.to_string(), text, language: String::new() }]);
+                sms.accept(vec![ReceivedSms { message_id, to: to.to_string(), text, language: String::new() }]);
             }
             let response = SubmitSmResp::builder().message_id(COctetString::from_str(&id).ok()?).build();
             (CommandStatus::EsmeRok, response.into())

@@ -26,7 +26,7 @@ async fn send(simulator: &SmsSimulator, id: &str, to: &str) -> (StatusCode, Valu
 
 async fn received(simulator: &SmsSimulator, msisdn: &str) -> (Value, usize) {
     let (_, shown) = request_json(simulator, "GET", &format!("/simulator/sms/{msisdn}"), &Value::Null).await;
-    (shown["received"].clone(), shown["texts"].as_array().map_or(0, Vec::len))
+    (shown["received"].clone(), shown["sms"].as_array().map_or(0, Vec::len))
 }
 
 #[tokio::test]
@@ -40,7 +40,7 @@ async fn sms_are_stored_by_number_and_deduplicated() {
     assert_eq!(received(&smsc, "18912345678").await, (json!(2), 2));
     assert_eq!(received(&smsc, "18900000000").await, (json!(1), 1));
     assert_eq!(received(&smsc, "18999999999").await, (json!(0), 0), "a number without SMS");
-    assert_eq!(smsc.totals(), Totals { requests: 4, texts: 3, repetitions: 1, refused: 0, words: 0 });
+    assert_eq!(smsc.totals(), Totals { requests: 4, accepted: 3, repetitions: 1, refused: 0, inbound: 0 });
 }
 
 #[tokio::test]
@@ -57,7 +57,7 @@ async fn refusing_mode_stores_nothing() {
 #[tokio::test]
 async fn retry_after_lost_response_is_deduplicated() {
     let smsc = SmsSimulator::new();
-    smsc.behave(Behaviour { mode: Mode::LosesAnswers, delay_ms: 0 });
+    smsc.behave(Behaviour { mode: Mode::LosesResponses, delay_ms: 0 });
     assert_eq!(send(&smsc, "44-1", "18912345678").await.0, StatusCode::INTERNAL_SERVER_ERROR);
     smsc.behave(Behaviour::default());
     assert_eq!(send(&smsc, "44-1", "18912345678").await.0, StatusCode::OK);
@@ -76,10 +76,10 @@ async fn slow_mode_responds_after_delay() {
 #[tokio::test]
 async fn inbox_keeps_newest_sms_and_exact_count() {
     let smsc = SmsSimulator::new();
-    for n in 0..TEXTS_PER_NUMBER_MAX + 5 {
+    for n in 0..INBOX_MAX + 5 {
         send(&smsc, &format!("44-{n}"), "18912345678").await;
     }
-    assert_eq!(received(&smsc, "18912345678").await, (json!(TEXTS_PER_NUMBER_MAX + 5), TEXTS_PER_NUMBER_MAX));
+    assert_eq!(received(&smsc, "18912345678").await, (json!(INBOX_MAX + 5), INBOX_MAX));
 }
 
 #[tokio::test]
@@ -101,22 +101,22 @@ async fn handset_shows_only_own_sms_newest_first() {
 
 #[test]
 fn handset_shows_a_concatenated_sms_only_when_it_is_complete() {
-    use mpss_gateways::message_centre::{Cancelled, Handed, Manner, ShortMessage};
-    use mpss_gateways::smpp::cut::{Alphabet, cut};
+    use mpss_gateways::smpp::segmentation::{Alphabet, segment};
+    use mpss_gateways::smsc_client::{CancelResult, ShortMessage, Submission, SubmissionFormat};
 
-    let (account, text) = (SmscAccount::new(Manner::Messages), "支付成功".repeat(20));
+    let (account, text) = (SmscAccount::new(SubmissionFormat::Segments), "支付成功".repeat(20));
     let to = mpss_domain::Msisdn::new(18_912_345_678).expect("a number");
-    let segments = cut(&text, Alphabet::Gsm, 7);
+    let segments = segment(&text, Alphabet::Gsm, 7);
     let submit = |index: usize| {
         let (source, bytes) = (format!("1188{index}"), segments.messages[index].clone());
         let coding = segments.coding;
-        account.accept(Handed::Message(ShortMessage { source, to, coding, bytes, is_part: true, reference: 0 }))
+        account.accept(Submission::Message(ShortMessage { source, to, coding, bytes, is_part: true, reference: 0 }))
     };
     submit(0);
     submit(1);
-    assert_eq!(account.delete("11880", to), Cancelled::Gone);
+    assert_eq!(account.delete("11880", to), CancelResult::Deleted);
     assert_eq!([account.deliver_next(1), account.deliver_next(1)], [None, None], "the first segment is missing");
-    assert_eq!(account.delete("11881", to), Cancelled::Nothing, "it is already delivered");
+    assert_eq!(account.delete("11881", to), CancelResult::NotFound, "it is already delivered");
     submit(0);
     submit(1);
     assert_eq!([account.deliver_next(1), account.deliver_next(1)], [None, Some((to, text))]);

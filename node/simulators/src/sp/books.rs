@@ -11,8 +11,8 @@ use mpss_formats::amount::parse_yuan;
 use mpss_runtime::BoxFuture;
 use serde::Deserialize;
 
-use super::{Notice, SpSimulator};
-use crate::books::{Books, DayParam, NewEntry, Refused, invalid};
+use super::{SpSimulator, Webhook};
+use crate::books::{Books, DayParam, ErrorResponse, NewEntry, invalid};
 
 /// Source of the SPs' numbered events.
 pub trait EventFeed: Send + Sync + 'static {
@@ -72,28 +72,28 @@ struct KnownSp {
 
 impl SpBooks {
     /// Learns the id of the SP called `name` from a webhook.
-    pub(super) fn meet(&mut self, name: &str, notice: &Notice) {
-        if !notice.sp_id.is_empty() && !self.known.contains_key(&notice.sp_id) {
-            self.known.insert(notice.sp_id.clone(), KnownSp { name: name.to_owned(), read_to: 0 });
+    pub(super) fn learn_id(&mut self, name: &str, webhook: &Webhook) {
+        if !webhook.sp_id.is_empty() && !self.known.contains_key(&webhook.sp_id) {
+            self.known.insert(webhook.sp_id.clone(), KnownSp { name: name.to_owned(), read_to: 0 });
         }
     }
 
     /// Books the delivery or reversal of a webhook's order.
-    pub(super) fn book(&mut self, name: &str, kind: &'static str, notice: &Notice) {
-        let fen = parse_yuan(&notice.amount).and_then(|fen| i64::try_from(fen).ok());
+    pub(super) fn book(&mut self, name: &str, kind: &'static str, webhook: &Webhook) {
+        let fen = parse_yuan(&webhook.amount).and_then(|fen| i64::try_from(fen).ok());
         // A webhook through the ISAG has no SP id.
-        let customer = if notice.sp_id.is_empty() { name } else { &notice.sp_id };
+        let customer = if webhook.sp_id.is_empty() { name } else { &webhook.sp_id };
         self.books.book(NewEntry {
             customer: Some(customer.to_owned()),
             kind,
-            our_id: notice.order_id.clone(),
+            our_id: webhook.order_id.clone(),
             their_id: String::new(),
             amount: Money::fen(fen.unwrap_or(0)),
         });
     }
 
     /// Resolves an SP given by id or name, or the only SP if none is given.
-    fn resolve(&self, selector: Option<&str>) -> Result<SpId, Refused> {
+    fn resolve(&self, selector: Option<&str>) -> Result<SpId, ErrorResponse> {
         if let Some(id) = selector.and_then(|selector| selector.parse().ok()) {
             return Ok(id);
         }
@@ -155,11 +155,11 @@ pub(super) async fn file(
     State(simulator): State<SpSimulator>,
     DayParam(day): DayParam,
     Query(query): Query<FileQuery>,
-) -> Result<Response, Refused> {
+) -> Result<Response, ErrorResponse> {
     let sp = simulator.book.lock().resolve(query.sp.as_deref())?;
     if let Some(name) = query.name {
         simulator.book.lock().books.rename(&name, &sp.to_string());
     }
-    simulator.read_events(sp).await.map_err(|why| (StatusCode::SERVICE_UNAVAILABLE, why))?;
+    simulator.read_events(sp).await.map_err(|reason| (StatusCode::SERVICE_UNAVAILABLE, reason))?;
     Ok(simulator.book.lock().books.served(&format!("sp:{sp}"), &sp.to_string(), day))
 }

@@ -4,20 +4,24 @@ use axum::extract::{Path, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
-use mpss_gateways::isag::{NOTICES, NOTIFY};
+use mpss_gateways::isag::{NOTIFY, WEBHOOK_NAMESPACE};
 use mpss_gateways::soap::{Element, Envelope, fault_of, in_envelope};
 
-use super::{Notice, NoticeKind, Plan, SpSimulator, answered};
+use super::{Plan, SpSimulator, Webhook, WebhookKind, respond};
 
 /// Handles a SOAP message with webhooks.
-pub(super) async fn take(State(simulator): State<SpSimulator>, Path(name): Path<String>, message: Bytes) -> Response {
-    let Some(notices) = notices_in(&message) else {
+pub(super) async fn receive(
+    State(simulator): State<SpSimulator>,
+    Path(name): Path<String>,
+    message: Bytes,
+) -> Response {
+    let Some(webhooks) = parse_webhooks(&message) else {
         let fault = fault_of("soapenv:Client", "invalid delivery notification", |_| {});
         return xml(StatusCode::INTERNAL_SERVER_ERROR, fault);
     };
-    let plan = simulator.take(&name, &notices);
-    let (count, written) = (notices.len(), if plan.garbage { garbage() } else { answer(&plan) });
-    answered(&plan, count, || xml(StatusCode::OK, written)).await
+    let plan = simulator.receive(&name, &webhooks);
+    let (count, written) = (webhooks.len(), if plan.garbage { garbage() } else { encode_response(&plan) });
+    respond(&plan, count, || xml(StatusCode::OK, written)).await
 }
 
 fn xml(status: StatusCode, text: String) -> Response {
@@ -29,38 +33,38 @@ fn garbage() -> String {
 }
 
 /// Parses the webhooks of a message. Returns `None` if any is invalid.
-fn notices_in(message: &[u8]) -> Option<Vec<Notice>> {
+fn parse_webhooks(message: &[u8]) -> Option<Vec<Webhook>> {
     let body = Envelope::read(message).ok()?.body;
-    if body.name != NOTIFY || body.namespace != NOTICES {
+    if body.name != NOTIFY || body.namespace != WEBHOOK_NAMESPACE {
         return None;
     }
-    let word = |notice: &Element, name| notice.child(name).and_then(Element::word).map(str::to_owned);
-    let read = |notice: &Element| {
-        let kind = match word(notice, "kind")?.as_str() {
-            "deliver" => NoticeKind::Deliver,
-            "cancel" => NoticeKind::Cancel,
+    let text = |webhook: &Element, name| webhook.child(name).and_then(Element::trimmed_text).map(str::to_owned);
+    let read = |webhook: &Element| {
+        let kind = match text(webhook, "kind")?.as_str() {
+            "deliver" => WebhookKind::Deliver,
+            "cancel" => WebhookKind::Cancel,
             _ => return None,
         };
-        Some(Notice {
-            notice_id: word(notice, "noticeIdentifier")?,
+        Some(Webhook {
+            webhook_id: text(webhook, "noticeIdentifier")?,
             kind,
-            order_id: word(notice, "orderIdentifier")?,
+            order_id: text(webhook, "orderIdentifier")?,
             sp_id: String::new(),
-            amount: word(notice, "amount").unwrap_or_default(),
-            product_id: word(notice, "productIdentifier").unwrap_or_default(),
-            bill_number: word(notice, "billNumber"),
+            amount: text(webhook, "amount").unwrap_or_default(),
+            product_id: text(webhook, "productIdentifier").unwrap_or_default(),
+            bill_number: text(webhook, "billNumber"),
         })
     };
-    body.named("notice").map(read).collect()
+    body.children_named("notice").map(read).collect()
 }
 
-fn answer(plan: &Plan) -> String {
+fn encode_response(plan: &Plan) -> String {
     in_envelope(None, |body| {
-        body.element(&format!("n:{NOTIFY}Response"), &[("xmlns:n", NOTICES)], |inside| {
-            for answer in &plan.answers {
+        body.element(&format!("n:{NOTIFY}Response"), &[("xmlns:n", WEBHOOK_NAMESPACE)], |inside| {
+            for response in &plan.results {
                 inside.element("n:answer", &[], |one| {
-                    one.leaf("n:orderIdentifier", &answer.order_id);
-                    one.leaf("n:result", answer.result);
+                    one.leaf("n:orderIdentifier", &response.order_id);
+                    one.leaf("n:result", response.result);
                 });
             }
         });

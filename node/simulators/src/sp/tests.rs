@@ -9,8 +9,8 @@ use crate::SILENCE_MS;
 
 const ORDER: &str = "O20261123123456789-44-00017";
 
-fn notice(id: &str, kind: &str, order: &str, product: &str) -> Value {
-    json!({ "notice_id": id, "kind": kind, "order_id": order, "product_id": product, "title": "彩票", "amount": "2.00" })
+fn webhook(id: &str, kind: &str, order: &str, product: &str) -> Value {
+    json!({ "webhook_id": id, "kind": kind, "order_id": order, "product_id": product, "title": "彩票", "amount": "2.00" })
 }
 
 async fn call(simulator: &SpSimulator, method: &str, path: &str, body: &Value) -> (StatusCode, Vec<u8>) {
@@ -25,8 +25,8 @@ async fn call(simulator: &SpSimulator, method: &str, path: &str, body: &Value) -
     (status, response.into_body().collect().await.expect("a body").to_bytes().to_vec())
 }
 
-async fn notify(simulator: &SpSimulator, notices: &[Value]) -> (StatusCode, Value) {
-    let (status, body) = call(simulator, "POST", "/sps/lotto/notices", &json!({ "notices": notices })).await;
+async fn notify(simulator: &SpSimulator, webhooks: &[Value]) -> (StatusCode, Value) {
+    let (status, body) = call(simulator, "POST", "/sps/lotto/webhooks", &json!({ "webhooks": webhooks })).await;
     (status, serde_json::from_slice(&body).unwrap_or(Value::Null))
 }
 
@@ -39,39 +39,39 @@ async fn set(simulator: &SpSimulator, behaviour: Value) {
 async fn duplicate_webhooks_deliver_once() {
     let simulator = SpSimulator::new();
     for _ in 0..3 {
-        let (status, response) = notify(&simulator, &[notice("44-7", "deliver", ORDER, "G1")]).await;
+        let (status, response) = notify(&simulator, &[webhook("44-7", "deliver", ORDER, "G1")]).await;
         assert_eq!(status, StatusCode::OK);
-        assert_eq!(response, json!({ "answers": [{ "order_id": ORDER, "result": "accepted" }] }));
+        assert_eq!(response, json!({ "results": [{ "order_id": ORDER, "result": "accepted" }] }));
     }
     let (_, body) = call(&simulator, "GET", "/simulator/sps/lotto", &Value::Null).await;
     let shown: Value = serde_json::from_slice(&body).expect("JSON");
-    assert_eq!((&shown["notices"], &shown["repetitions"], &shown["delivered"]), (&json!(3), &json!(2), &json!(1)));
+    assert_eq!((&shown["webhooks"], &shown["repetitions"], &shown["delivered"]), (&json!(3), &json!(2), &json!(1)));
     assert_eq!(
         shown["orders"][ORDER],
-        json!({ "deliver_notices": 3, "cancel_notices": 0, "delivered": 1, "cancelled": false })
+        json!({ "deliver_webhooks": 3, "cancel_webhooks": 0, "delivered": 1, "cancelled": false })
     );
 }
 
 #[tokio::test]
 async fn second_webhook_for_same_order_does_not_deliver_again() {
     let simulator = SpSimulator::new();
-    notify(&simulator, &[notice("44-7", "deliver", ORDER, "G1"), notice("44-8", "deliver", ORDER, "G1")]).await;
-    assert_eq!(simulator.order("lotto", ORDER).map(|seen| (seen.deliver_notices, seen.delivered)), Some((2, 1)));
+    notify(&simulator, &[webhook("44-7", "deliver", ORDER, "G1"), webhook("44-8", "deliver", ORDER, "G1")]).await;
+    assert_eq!(simulator.order("lotto", ORDER).map(|seen| (seen.deliver_webhooks, seen.delivered)), Some((2, 1)));
 }
 
 #[tokio::test]
 async fn soap_webhooks_behave_like_json() {
     let simulator = SpSimulator::new();
-    let notice = |id: &str, kind: &str| {
+    let webhook = |id: &str, kind: &str| {
         format!(
             "<n:notice><n:noticeIdentifier>{id}</n:noticeIdentifier><n:kind>{kind}</n:kind><n:orderIdentifier>{ORDER}\
              </n:orderIdentifier><n:productIdentifier>G1</n:productIdentifier></n:notice>"
         )
     };
-    let notify = async |notices: String| {
+    let notify = async |webhooks: String| {
         let message = format!(
             "<e:Envelope xmlns:e='http://schemas.xmlsoap.org/soap/envelope/'><e:Body><n:notifyDelivery \
-             xmlns:n='urn:mpss:isag:delivery_notification:v1'>{notices}</n:notifyDelivery></e:Body></e:Envelope>"
+             xmlns:n='urn:mpss:isag:delivery_notification:v1'>{webhooks}</n:notifyDelivery></e:Body></e:Envelope>"
         );
         let request = Request::post("/sps/lotto/isag").body(Body::from(message)).expect("a request");
         let response = simulator.router().oneshot(request).await.expect("a response");
@@ -79,17 +79,17 @@ async fn soap_webhooks_behave_like_json() {
         let bytes = response.into_body().collect().await.expect("a body").to_bytes();
         (status, String::from_utf8(bytes.to_vec()).expect("text"))
     };
-    let (status, response) = notify(notice("44-7", "deliver")).await;
+    let (status, response) = notify(webhook("44-7", "deliver")).await;
     assert_eq!(status, StatusCode::OK);
     assert!(response.contains(&format!("<n:orderIdentifier>{ORDER}</n:orderIdentifier><n:result>accepted</n:result>")));
     set(&simulator, json!({ "mode": "refuses" })).await;
-    let (_, response) = notify(notice("44-8", "deliver") + &notice("44-9", "cancel")).await;
+    let (_, response) = notify(webhook("44-8", "deliver") + &webhook("44-9", "cancel")).await;
     assert!(response.contains("refused") && response.contains("accepted"), "{response}");
     set(&simulator, json!({ "mode": "garbage" })).await;
-    assert!(notify(notice("44-10", "deliver")).await.1.contains("garbage"));
+    assert!(notify(webhook("44-10", "deliver")).await.1.contains("garbage"));
     let seen = simulator.order("lotto", ORDER).expect("the order");
-    assert_eq!((seen.deliver_notices, seen.delivered, seen.cancelled), (3, 1, true));
-    for wrong in [notice("44-11", "perhaps"), notice("", "deliver"), "<n:notice/>".to_owned()] {
+    assert_eq!((seen.deliver_webhooks, seen.delivered, seen.cancelled), (3, 1, true));
+    for wrong in [webhook("44-11", "perhaps"), webhook("", "deliver"), "<n:notice/>".to_owned()] {
         assert_eq!(notify(wrong).await.0, StatusCode::INTERNAL_SERVER_ERROR);
     }
 }
@@ -98,12 +98,12 @@ async fn soap_webhooks_behave_like_json() {
 async fn refusing_mode_refuses_delivery_but_accepts_cancellation() {
     let simulator = SpSimulator::new();
     set(&simulator, json!({ "mode": "refuses" })).await;
-    let (_, response) = notify(&simulator, &[notice("44-7", "deliver", ORDER, "G1")]).await;
-    assert_eq!(response["answers"][0]["result"], "refused");
+    let (_, response) = notify(&simulator, &[webhook("44-7", "deliver", ORDER, "G1")]).await;
+    assert_eq!(response["results"][0]["result"], "refused");
     assert_eq!(simulator.order("lotto", ORDER).map(|seen| seen.delivered), Some(0));
     // Even a refusing SP accepts a cancellation.
-    let (_, response) = notify(&simulator, &[notice("44-8", "cancel", ORDER, "G1")]).await;
-    assert_eq!(response["answers"][0]["result"], "accepted");
+    let (_, response) = notify(&simulator, &[webhook("44-8", "cancel", ORDER, "G1")]).await;
+    assert_eq!(response["results"][0]["result"], "accepted");
     assert_eq!(simulator.order("lotto", ORDER).map(|seen| seen.cancelled), Some(true));
 }
 
@@ -113,12 +113,16 @@ async fn product_mode_overrides_default() {
     set(&simulator, json!({ "mode": "accepts", "products": { "G2": "refuses", "G3": "silent" } })).await;
     let (_, response) = notify(
         &simulator,
-        &[notice("1", "deliver", "O1", "G1"), notice("2", "deliver", "O2", "G2"), notice("3", "deliver", "O3", "G3")],
+        &[
+            webhook("1", "deliver", "O1", "G1"),
+            webhook("2", "deliver", "O2", "G2"),
+            webhook("3", "deliver", "O3", "G3"),
+        ],
     )
     .await;
-    let results: Vec<_> = response["answers"]
+    let results: Vec<_> = response["results"]
         .as_array()
-        .expect("answers")
+        .expect("results")
         .iter()
         .map(|a| (a["order_id"].clone(), a["result"].clone()))
         .collect();
@@ -129,14 +133,14 @@ async fn product_mode_overrides_default() {
 async fn silent_mode_holds_request_and_delivers_nothing() {
     let simulator = SpSimulator::new();
     set(&simulator, json!({ "mode": "silent" })).await;
-    let notices = [notice("44-7", "deliver", ORDER, "G1")];
-    let early = tokio::time::timeout(Duration::from_millis(SILENCE_MS - 1), notify(&simulator, &notices)).await;
+    let webhooks = [webhook("44-7", "deliver", ORDER, "G1")];
+    let early = tokio::time::timeout(Duration::from_millis(SILENCE_MS - 1), notify(&simulator, &webhooks)).await;
     assert!(early.is_err(), "no response before the hold time ends");
-    assert_eq!(simulator.order("lotto", ORDER).map(|s| (s.deliver_notices, s.delivered)), Some((1, 0)));
+    assert_eq!(simulator.order("lotto", ORDER).map(|s| (s.deliver_webhooks, s.delivered)), Some((1, 0)));
     // After recovering, the SP executes the retried webhook.
     set(&simulator, json!({ "mode": "accepts" })).await;
-    notify(&simulator, &notices).await;
-    assert_eq!(simulator.order("lotto", ORDER).map(|s| (s.deliver_notices, s.delivered)), Some((2, 1)));
+    notify(&simulator, &webhooks).await;
+    assert_eq!(simulator.order("lotto", ORDER).map(|s| (s.deliver_webhooks, s.delivered)), Some((2, 1)));
 }
 
 #[tokio::test(start_paused = true)]
@@ -144,19 +148,19 @@ async fn slow_mode_responds_after_delay() {
     let simulator = SpSimulator::new();
     set(&simulator, json!({ "mode": "slow", "delay_ms": 300 })).await;
     let before = tokio::time::Instant::now();
-    let (_, response) = notify(&simulator, &[notice("44-7", "deliver", ORDER, "G1")]).await;
+    let (_, response) = notify(&simulator, &[webhook("44-7", "deliver", ORDER, "G1")]).await;
     assert_eq!(before.elapsed().as_millis(), 300);
-    assert_eq!(response["answers"][0]["result"], "accepted");
+    assert_eq!(response["results"][0]["result"], "accepted");
 }
 
 #[tokio::test]
 async fn duplicates_mode_repeats_results_and_adds_unknown_order() {
     let simulator = SpSimulator::new();
     set(&simulator, json!({ "mode": "duplicates" })).await;
-    let (_, response) = notify(&simulator, &[notice("44-7", "deliver", ORDER, "G1")]).await;
-    let answers = response["answers"].as_array().expect("answers");
-    assert_eq!(answers.iter().filter(|a| a["order_id"] == ORDER).count(), 2);
-    assert_eq!(answers.len(), 3);
+    let (_, response) = notify(&simulator, &[webhook("44-7", "deliver", ORDER, "G1")]).await;
+    let results = response["results"].as_array().expect("results");
+    assert_eq!(results.iter().filter(|a| a["order_id"] == ORDER).count(), 2);
+    assert_eq!(results.len(), 3);
     assert_eq!(simulator.order("lotto", ORDER).map(|seen| seen.delivered), Some(1));
 }
 
@@ -165,7 +169,7 @@ async fn garbage_mode_returns_200_with_invalid_json() {
     let simulator = SpSimulator::new();
     set(&simulator, json!({ "mode": "garbage" })).await;
     let (status, body) =
-        call(&simulator, "POST", "/sps/lotto/notices", &json!({ "notices": [notice("1", "deliver", ORDER, "G1")] }))
+        call(&simulator, "POST", "/sps/lotto/webhooks", &json!({ "webhooks": [webhook("1", "deliver", ORDER, "G1")] }))
             .await;
     assert_eq!(status, StatusCode::OK);
     assert!(serde_json::from_slice::<Value>(&body).is_err());
@@ -175,9 +179,9 @@ async fn garbage_mode_returns_200_with_invalid_json() {
 #[tokio::test]
 async fn late_webhook_does_not_deliver_cancelled_order() {
     let simulator = SpSimulator::new();
-    notify(&simulator, &[notice("2", "cancel", ORDER, "G1")]).await;
-    let (_, response) = notify(&simulator, &[notice("1", "deliver", ORDER, "G1")]).await;
-    assert_eq!(response["answers"][0]["result"], "refused");
+    notify(&simulator, &[webhook("2", "cancel", ORDER, "G1")]).await;
+    let (_, response) = notify(&simulator, &[webhook("1", "deliver", ORDER, "G1")]).await;
+    assert_eq!(response["results"][0]["result"], "refused");
     assert_eq!(simulator.order("lotto", ORDER).map(|seen| (seen.delivered, seen.cancelled)), Some((0, true)));
 }
 
@@ -193,11 +197,11 @@ async fn bill_is_due_until_paid_by_order() {
     let simulator = SpSimulator::new();
     let bill = async |number: &str| {
         let query = json!({ "bill_query": { "sp_id": "S1", "product_id": "G1", "bill_number": number } });
-        let (_, body) = call(&simulator, "POST", "/sps/lotto/notices", &query).await;
+        let (_, body) = call(&simulator, "POST", "/sps/lotto/webhooks", &query).await;
         serde_json::from_slice::<Value>(&body).expect("JSON")["bill"].clone()
     };
     let for_bill = |id: &str, kind: &str, order: &str| {
-        let mut notice = notice(id, kind, order, "G1");
+        let mut notice = webhook(id, kind, order, "G1");
         notice["bill_number"] = json!("E-2026-10-008650");
         notice
     };
@@ -208,13 +212,13 @@ async fn bill_is_due_until_paid_by_order() {
         assert_eq!(bill(nothing).await, json!({ "status": "unknown" }), "{nothing}");
     }
     let (_, response) = notify(&simulator, &[for_bill("44-1", "deliver", ORDER)]).await;
-    assert_eq!(response["answers"][0]["result"], "accepted");
+    assert_eq!(response["results"][0]["result"], "accepted");
     assert_eq!(bill("E-2026-10-008650").await, json!({ "status": "paid", "customer": "E" }));
     let other = "O20261123123456789-44-00018";
     let (_, response) =
         notify(&simulator, &[for_bill("44-2", "deliver", other), for_bill("44-1", "deliver", ORDER)]).await;
-    assert_eq!(response["answers"][0], json!({ "order_id": other, "result": "refused", "reason": "paid already" }));
-    assert_eq!(response["answers"][1]["result"], "accepted", "duplicate webhook");
+    assert_eq!(response["results"][0], json!({ "order_id": other, "result": "refused", "reason": "paid already" }));
+    assert_eq!(response["results"][1]["result"], "accepted", "duplicate webhook");
     // Only cancelling the order that paid the bill makes it due again.
     notify(&simulator, &[for_bill("44-3", "cancel", other)]).await;
     assert_eq!(bill("E-2026-10-008650").await, json!({ "status": "paid", "customer": "E" }));
@@ -225,23 +229,23 @@ async fn bill_is_due_until_paid_by_order() {
 #[tokio::test]
 async fn webhooks_need_valid_signature_once_keys_are_set() {
     use mpss_domain::sps::keys::SpKeyAlgorithm;
-    use mpss_gateways::notice_signing::NoticeSigning;
-    use mpss_gateways::sp::{HttpSpGateway, Notice, NoticeKind, SpGateway};
+    use mpss_gateways::sp::{HttpSpGateway, SpGateway, Webhook, WebhookKind};
+    use mpss_gateways::webhook_signing::WebhookSigner;
     use mpss_secrets::message_signature::{SignKey, Signer};
 
     let simulator = SpSimulator::new();
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
-    let url = format!("http://{}/sps/lotto/notices", listener.local_addr().expect("bound"));
+    let url = format!("http://{}/sps/lotto/webhooks", listener.local_addr().expect("bound"));
     let (_end, ended) = tokio::sync::watch::channel(false);
     let served = tokio::spawn(crate::serve(listener, simulator.router(), ended));
     let dir = tempfile::tempdir().expect("a directory");
     let transport = std::sync::Arc::new(mpss_runtime::real::TcpTransport::bind("127.0.0.1:0").await.expect("a port"));
     let spawner = std::sync::Arc::new(mpss_runtime::real::TokioSpawner::new());
-    let seams = mpss_runtime::real::seams_over(dir.path(), transport, spawner).expect("seams");
-    let notice = || Notice {
-        notice_id: "44-7".into(),
+    let env = mpss_runtime::real::env_over(dir.path(), transport, spawner).expect("seams");
+    let webhook = || Webhook {
+        webhook_id: "44-7".into(),
         event_number: Some(1),
-        kind: NoticeKind::Deliver,
+        kind: WebhookKind::Deliver,
         order_id: ORDER.into(),
         sp_id: "S1".into(),
         product_id: "G1".into(),
@@ -258,26 +262,26 @@ async fn webhooks_need_valid_signature_once_keys_are_set() {
     };
     let key = |algorithm, byte| SignKey::new(algorithm, &[byte; 32]).expect("a key");
     let gateway = |key: Option<SignKey>| {
-        let signer = key.map(|key| NoticeSigning::new(Signer { key_id: "mpss-1".into(), key }, seams.clone()));
+        let signer = key.map(|key| WebhookSigner::new(Signer { key_id: "mpss-1".into(), key }, env.clone()));
         HttpSpGateway::new(Duration::from_secs(20), signer).expect("a client")
     };
     for algorithm in [SpKeyAlgorithm::Ed25519, SpKeyAlgorithm::Sm2Sm3] {
-        let public = hex::encode(key(algorithm, 1).check_key().public_bytes().expect("public"));
+        let public = hex::encode(key(algorithm, 1).verify_key().public_bytes().expect("public"));
         let keys = json!({"keys": [{"key_id": "mpss-1", "algorithm": algorithm.name(), "public_key": public, "status": "signs"}]});
         let (status, _) = call(&simulator, "PUT", "/simulator/platform-keys", &keys).await;
         assert_eq!(status, StatusCode::NO_CONTENT);
         let right = gateway(Some(key(algorithm, 1)));
         // Each retry gets a new signature.
         for _ in 0..2 {
-            assert_eq!(right.notify(&url, vec![notice()]).await.expect("taken").len(), 1);
+            assert_eq!(right.notify(&url, vec![webhook()]).await.expect("taken").len(), 1);
         }
         for wrong in [None, Some(key(algorithm, 2)), Some(key(SpKeyAlgorithm::HmacSha256, 1))] {
-            let refused = gateway(wrong).notify(&url, vec![notice()]).await;
-            assert!(matches!(refused, Err(mpss_gateways::NoAnswer::Status(401))), "{refused:?}");
+            let refused = gateway(wrong).notify(&url, vec![webhook()]).await;
+            assert!(matches!(refused, Err(mpss_gateways::NoResponse::Status(401))), "{refused:?}");
         }
     }
     let (_, body) = call(&simulator, "GET", "/simulator/sps/lotto", &Value::Null).await;
     let shown: Value = serde_json::from_slice(&body).expect("JSON");
-    assert_eq!((&shown["not_signed"], &shown["notices"]), (&json!(6), &json!(4)));
+    assert_eq!((&shown["not_signed"], &shown["webhooks"]), (&json!(6), &json!(4)));
     served.abort();
 }

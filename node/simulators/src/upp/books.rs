@@ -6,12 +6,12 @@ use mpss_domain::{Money, PaymentId};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{Heard, UppBook, UppSimulator};
-use crate::books::{DayParam, NewEntry, ProvinceParam, Refused, invalid, province_of};
+use super::{NodeResponse, UppBook, UppSimulator};
+use crate::books::{DayParam, ErrorResponse, NewEntry, ProvinceParam, invalid, province_of};
 
 /// Booking state of one order.
 #[derive(Debug, Default)]
-pub(super) struct Booked {
+pub(super) struct BookedOrder {
     /// The platform's payment id, once a response or webhook has given it.
     payment: String,
     amount_fen: i64,
@@ -34,7 +34,7 @@ impl UppBook {
     }
 
     /// Books the effect that a response reports, ignoring duplicates.
-    pub(super) fn book_response(&mut self, number: &str, operation: &str, request: &Value, response: &Heard) {
+    pub(super) fn book_response(&mut self, number: &str, operation: &str, request: &Value, response: &NodeResponse) {
         let (Some(payment), Some(amount_fen)) =
             (response.body["payment_id"].as_str(), response.body["amount_fen"].as_i64())
         else {
@@ -70,7 +70,7 @@ impl UppBook {
     }
 }
 
-impl Booked {
+impl BookedOrder {
     fn entry(&self, kind: &'static str, their_id: String, amount_fen: i64) -> NewEntry {
         let customer = province_of::<PaymentId>(&self.payment);
         NewEntry { customer, kind, our_id: self.payment.clone(), their_id, amount: Money::fen(amount_fen) }
@@ -88,7 +88,7 @@ pub(super) async fn file(
     DayParam(day): DayParam,
     ProvinceParam(province): ProvinceParam,
     Query(role): Query<Role>,
-) -> Result<Response, Refused> {
+) -> Result<Response, ErrorResponse> {
     match role.counterparty.as_deref().unwrap_or("upp") {
         role @ "upp" => Ok(upp.book.lock().books.served(role, &province.to_string(), day)),
         role @ "upp_accounts" => Ok(upp.accounts.book.lock().books.served(role, &province.to_string(), day)),

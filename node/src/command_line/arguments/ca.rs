@@ -21,7 +21,7 @@ pub enum CaSubcommand {
     },
     /// Create a province's CA key and its certificate signing request (CSR)
     ///
-    /// Writes 44.key, which stays in the province, and 44.request. An existing key is reused.
+    /// Writes 44.key, which stays in the province, and 44.csr. An existing key is reused.
     Request {
         /// Province code: two digits of GB/T 2260
         #[arg(long, value_name = "CODE", value_parser = super::province)]
@@ -33,10 +33,10 @@ pub enum CaSubcommand {
     /// Sign the CSRs of provinces with the root CA
     ///
     /// Shows the province and SHA-256 of each CSR for comparison by telephone, prompts for confirmation, and writes
-    /// 44.answer next to 44.request.
+    /// 44.chain.pem next to 44.csr.
     Sign {
-        /// Files such as 44.request
-        #[arg(value_name = "REQUEST", required = true)]
+        /// Files such as 44.csr
+        #[arg(value_name = "CSR", required = true)]
         requests: Vec<PathBuf>,
         /// Validity, in days
         #[arg(long, value_name = "N", default_value_t = mpss_tls::CA_DAYS, value_parser = clap::value_parser!(u16).range(1..))]
@@ -74,7 +74,7 @@ pub enum CaSubcommand {
         config: PathBuf,
     },
     /// Write NAME.pem, a staff user's second factor, valid until the user's next invitation
-    Person(ClientArguments),
+    User(ClientArguments),
     /// Write NAME.pem, which replaces a channel's token until that token is revoked or reissued
     Channel(ClientArguments),
     /// Revoke the CAs of a province with the root CA
@@ -129,9 +129,9 @@ pub enum JoinSubcommand {
     ///
     /// Run it on one of their machines. The province and the other provinces then trust each other.
     Nation {
-        /// A file such as 44.answer
-        #[arg(value_name = "ANSWER")]
-        answer: PathBuf,
+        /// A file such as 44.chain.pem
+        #[arg(value_name = "CHAIN")]
+        chain: PathBuf,
         /// Reject the chain unless the SHA-256 of its root has this prefix
         #[arg(long, value_name = "SHA256", value_parser = fingerprint)]
         root: Option<String>,
@@ -195,7 +195,7 @@ pub struct ClientArguments {
 pub struct JoinGroupArguments {
     /// A copy of a member's configuration file
     #[arg(long, value_name = "FILE")]
-    pub like: PathBuf,
+    pub template: PathBuf,
     /// Address of this machine
     #[arg(long, value_name = "IP")]
     pub host: std::net::IpAddr,

@@ -8,7 +8,7 @@ use mpss_domain::ProvinceId;
 
 /// The node that a command connects to.
 #[derive(Debug, Args)]
-pub struct DoorArguments {
+pub struct OperatorArguments {
     /// Operator listener of a node, as https://host:port; MPSS_TOKEN holds the session or token, MPSS_CA the path of
     /// the CA certificate
     #[arg(long, value_name = "URL", env = "MPSS_URL", hide_env_values = true, global = true)]
@@ -20,7 +20,7 @@ pub struct DoorArguments {
 #[derive(Debug, Subcommand)]
 pub enum StaffSubcommand {
     /// Print the permission table: the roles that initiate and approve each operation
-    Acts {
+    Permissions {
         /// Only permissions that this role initiates or approves
         #[arg(long)]
         role: Option<String>,
@@ -44,19 +44,19 @@ pub enum StaffSubcommand {
         name: String,
     },
     /// Add, list and suspend staff users
-    Person {
+    User {
         /// The node to connect to
         #[command(flatten)]
-        door: DoorArguments,
+        operator: OperatorArguments,
         /// The action
         #[command(subcommand)]
-        action: PersonSubcommand,
+        action: UserSubcommand,
     },
     /// Create, list and revoke the tokens of scripts and channels
     Token {
         /// The node to connect to
         #[command(flatten)]
-        door: DoorArguments,
+        operator: OperatorArguments,
         /// The action
         #[command(subcommand)]
         action: TokenSubcommand,
@@ -65,7 +65,7 @@ pub enum StaffSubcommand {
     Audit {
         /// The node to connect to
         #[command(flatten)]
-        door: DoorArguments,
+        operator: OperatorArguments,
         /// The action
         #[command(subcommand)]
         action: AuditSubcommand,
@@ -91,9 +91,9 @@ pub struct GrantArguments {
     pub company_account: Option<String>,
 }
 
-/// Subcommands of `mpss person`.
+/// Subcommands of `mpss user`.
 #[derive(Debug, Subcommand)]
-pub enum PersonSubcommand {
+pub enum UserSubcommand {
     /// Add a staff user and print their invitation
     Add(GrantArguments),
     /// Replace a user's roles, phone number and single sign-on account
@@ -140,7 +140,7 @@ pub struct TokenArguments {
 #[derive(Debug, Subcommand)]
 pub enum TokenSubcommand {
     /// Create a token for a script and print it once
-    Make {
+    Create {
         /// Name and restrictions
         #[command(flatten)]
         token: TokenArguments,
@@ -155,10 +155,10 @@ pub enum TokenSubcommand {
         token: TokenArguments,
         /// Make the channel an agent with this daily limit for cash top-ups
         #[arg(long, value_name = "YUAN")]
-        daily_ceiling: Option<String>,
+        daily_limit: Option<String>,
     },
     /// Revoke a token immediately
-    End {
+    Revoke {
         /// Name of the token
         name: String,
     },

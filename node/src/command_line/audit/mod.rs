@@ -18,16 +18,20 @@ use mpss_secrets::checkpoint::{AuditKey, Head, VerifierKey};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use super::arguments::staff::{AuditSubcommand, DoorArguments};
-use super::staff::{OperatorDoor, settings_of};
+use super::arguments::staff::{AuditSubcommand, OperatorArguments};
+use super::staff::{OperatorClient, settings_of};
 use super::{Failure, Printer};
 
 mod verify;
 
-pub(super) fn run(door: &DoorArguments, action: &AuditSubcommand, printer: &mut Printer) -> Result<(), Failure> {
-    let said = match action {
+pub(super) fn run(
+    operator: &OperatorArguments,
+    action: &AuditSubcommand,
+    printer: &mut Printer,
+) -> Result<(), Failure> {
+    let output = match action {
         AuditSubcommand::Export { dir, from, to } => {
-            export(&OperatorDoor::of(door)?, dir, from.unwrap_or_default(), *to)?;
+            export(&OperatorClient::of(operator)?, dir, from.unwrap_or_default(), *to)?;
             format!("{}: {}", dir.display(), verify::verify(dir, &[]).map_err(Failure::check)?)
         }
         AuditSubcommand::Verify { dir, witness } => {
@@ -42,13 +46,13 @@ pub(super) fn run(door: &DoorArguments, action: &AuditSubcommand, printer: &mut 
             .public
             .to_string(),
         AuditSubcommand::Find { msisdn } => {
-            return each_line(&OperatorDoor::of(door)?, &format!("&msisdn={msisdn}"), u64::MAX, |line| {
+            return each_record(&OperatorClient::of(operator)?, &format!("&msisdn={msisdn}"), u64::MAX, |line| {
                 printer.line(line);
                 Ok(())
             });
         }
     };
-    printer.line(said);
+    printer.line(output);
     Ok(())
 }
 
@@ -67,21 +71,21 @@ struct Checkpoint {
     keys: Vec<String>,
 }
 
-fn get<T: DeserializeOwned>(door: &OperatorDoor, path: &str) -> Result<T, Failure> {
-    serde_json::from_value(door.get(path)?).map_err(|error| Failure::check(format!("{path}: {error}")))
+fn get<T: DeserializeOwned>(operator: &OperatorClient, path: &str) -> Result<T, Failure> {
+    serde_json::from_value(operator.get(path)?).map_err(|error| Failure::check(format!("{path}: {error}")))
 }
 
-fn each_line(
-    door: &OperatorDoor,
+fn each_record(
+    operator: &OperatorClient,
     filter: &str,
     mut last: u64,
-    mut take: impl FnMut(&str) -> Result<(), Failure>,
+    mut on_item: impl FnMut(&str) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
     let (mut after, progress) = (0, ProgressBar::no_length());
     while after < last {
-        let page: Page = get(door, &format!("/v1/audit?after={after}{filter}"))?;
+        let page: Page = get(operator, &format!("/v1/audit?after={after}{filter}"))?;
         last = last.min(page.newest);
-        page.lines.iter().take(last.saturating_sub(after) as usize).try_for_each(|line| take(line))?;
+        page.lines.iter().take(last.saturating_sub(after) as usize).try_for_each(|line| on_item(line))?;
         after = page.upto;
         progress.set_length(last);
         progress.set_position(after);
@@ -95,13 +99,13 @@ fn time_of(line: &[u8]) -> String {
 }
 
 /// Returns the first checkpoint after `to`, or else the newest.
-fn checkpoint(door: &OperatorDoor, to: Option<Timestamp>) -> Result<Checkpoint, Failure> {
+fn checkpoint(operator: &OperatorClient, to: Option<Timestamp>) -> Result<Checkpoint, Failure> {
     let mut last: Option<Checkpoint> = None;
     loop {
         let after = last.as_ref().map_or(0, |last| last.number);
-        let mut page: Vec<Checkpoint> = get(door, &format!("/v1/audit-checkpoints?after={after}"))?;
-        if let Some(place) = page.iter().position(|one| to.is_some() && one.at.parse().ok() > to) {
-            return Ok(page.swap_remove(place));
+        let mut page: Vec<Checkpoint> = get(operator, &format!("/v1/audit-checkpoints?after={after}"))?;
+        if let Some(index) = page.iter().position(|one| to.is_some() && one.at.parse().ok() > to) {
+            return Ok(page.swap_remove(index));
         }
         if page.is_empty() {
             return last
@@ -111,18 +115,18 @@ fn checkpoint(door: &OperatorDoor, to: Option<Timestamp>) -> Result<Checkpoint, 
     }
 }
 
-fn export(door: &OperatorDoor, dir: &Path, from: Timestamp, to: Option<Timestamp>) -> Result<(), Failure> {
-    let Checkpoint { note, keys, .. } = checkpoint(door, to)?;
+fn export(operator: &OperatorClient, dir: &Path, from: Timestamp, to: Option<Timestamp>) -> Result<(), Failure> {
+    let Checkpoint { note, keys, .. } = checkpoint(operator, to)?;
     let (head, _) = Head::of_note(&note).ok_or_else(|| Failure::check("the node's checkpoint is not a signed note"))?;
     let failed = |error: std::io::Error| Failure::start(format!("{}: {error}", dir.display()));
     std::fs::create_dir_all(dir).map_err(failed)?;
     let create = |name| File::create_new(dir.join(name)).map(BufWriter::new).map_err(failed);
     let (mut lines, mut proof, mut before) = (create("lines.jsonl")?, create("proof")?, Some(Tree::default()));
-    each_line(door, "", head.size, |line| {
+    each_record(operator, "", head.size, |line| {
         if let Some(tree) = before.take_if(|_| time_of(line.as_bytes()).parse().ok() >= Some(from)) {
-            let words: Vec<_> =
+            let fields: Vec<_> =
                 [tree.size().to_string()].into_iter().chain(tree.edge().iter().map(hex::encode)).collect();
-            writeln!(proof, "{}", words.join(" ")).map_err(failed)?;
+            writeln!(proof, "{}", fields.join(" ")).map_err(failed)?;
         }
         match &mut before {
             Some(tree) => tree.push(leaf(line.as_bytes())),

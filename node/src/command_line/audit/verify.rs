@@ -36,8 +36,9 @@ pub(super) fn verify(dir: &Path, trusted: &[VerifierKey]) -> Result<String, Stri
 
     let lines = File::open(dir.join("lines.jsonl")).map_err(|error| unreadable("lines.jsonl", error))?;
     let (mut count, mut ends) = (0, [Vec::new(), Vec::new()]);
-    let fault =
-        |place: usize, what: &str| Err(format!("lines.jsonl: line {} (n {}) {what}", place + 1, first + place as u64));
+    let fault = |index: usize, message: &str| {
+        Err(format!("lines.jsonl: line {} (n {}) {message}", index + 1, first + index as u64))
+    };
     for line in BufReader::new(lines).split(b'\n') {
         let line = line.map_err(|error| unreadable("lines.jsonl", error))?;
         let hash = leaf(&line);
@@ -59,18 +60,18 @@ pub(super) fn verify(dir: &Path, trusted: &[VerifierKey]) -> Result<String, Stri
     let [from, to] = ends.map(|line| super::time_of(&line).chars().take("2026-12-01".len()).collect::<String>());
     let witnesses: Vec<_> =
         trusted.iter().filter(|key| key.province != head.province).map(|key| key.province.to_string()).collect();
-    let vouched = if witnesses.is_empty() {
+    let signers = if witnesses.is_empty() {
         "but signed only by the province itself; use --witness to require a cosignature".to_owned()
     } else {
         format!("cosigned by {}", witnesses.join(", "))
     };
-    Ok(format!("{count} lines of {} (n {first} to {}), {from} to {to}, complete, {vouched}", head.province, head.size))
+    Ok(format!("{count} lines of {} (n {first} to {}), {from} to {to}, complete, {signers}", head.province, head.size))
 }
 
 fn proof(text: &str) -> Option<(Tree, Vec<Hash>)> {
     let hash = |text| Hash::from_hex(text).ok();
     let mut lines = text.lines();
-    let mut words = lines.next()?.split(' ');
-    let before = Tree::resume(words.next()?.parse().ok()?, words.map(hash).collect::<Option<_>>()?)?;
+    let mut fields = lines.next()?.split(' ');
+    let before = Tree::resume(fields.next()?.parse().ok()?, fields.map(hash).collect::<Option<_>>()?)?;
     Some((before, lines.map(hash).collect::<Option<Vec<_>>>().filter(|leaves| !leaves.is_empty())?))
 }

@@ -3,21 +3,21 @@
 use std::path::Path;
 
 use jiff::Timestamp;
-use mpss_tls::{Certificate, ClientKind, DAY, TlsError, folder};
+use mpss_tls::{Certificate, ClientKind, DAY, TlsError, directory};
 
-use super::arguments::staff::DoorArguments;
+use super::arguments::staff::OperatorArguments;
 use super::arguments::{CaSubcommand, CrlSubcommand};
 use super::exit::Failure;
 use super::group::Group;
 use super::printer::Printer;
-use super::staff::{OperatorDoor, settings_of};
+use super::staff::{OperatorClient, settings_of};
 
 pub(super) mod province;
 mod root;
 mod rotate;
 
 /// `mpss ca show` fails for a certificate that expires within this many days.
-const SOON_DAYS: i64 = 14;
+const EXPIRY_WARNING_DAYS: i64 = 14;
 
 impl From<TlsError> for Failure {
     fn from(error: TlsError) -> Self {
@@ -31,12 +31,12 @@ pub(super) fn run(subcommand: &CaSubcommand, printer: &mut Printer) -> Result<()
         CaSubcommand::Init { nation, root } => root::init(nation, root, printer),
         CaSubcommand::Request { province, dir } => province::request(*province, dir, printer),
         CaSubcommand::Sign { requests, days, yes, root } => root::sign(requests, *days, *yes, root, printer),
-        CaSubcommand::Show { file: Some(file), .. } => show(&folder::read(file, Certificate::all_in)?, 0, printer),
+        CaSubcommand::Show { file: Some(file), .. } => show(&directory::read(file, Certificate::all_in)?, 0, printer),
         // Skip the node's own certificate, which it renews ten days before expiry.
         CaSubcommand::Show { file: None, node, config } => show(&of_node(node.as_deref(), config)?, 1, printer),
         CaSubcommand::Rotate { province, config } => rotate::run(*province, config, printer),
-        CaSubcommand::Person(ask) => province::client(ClientKind::Person, ask, printer),
-        CaSubcommand::Channel(ask) => province::client(ClientKind::Channel, ask, printer),
+        CaSubcommand::User(arguments) => province::client(ClientKind::Person, arguments, printer),
+        CaSubcommand::Channel(arguments) => province::client(ClientKind::Channel, arguments, printer),
         CaSubcommand::Revoke { province, since, only, yes, root } => {
             root::revoke(*province, *since, only.as_deref(), *yes, root, printer)
         }
@@ -47,10 +47,10 @@ pub(super) fn run(subcommand: &CaSubcommand, printer: &mut Printer) -> Result<()
 fn of_node(url: Option<&str>, config: &Path) -> Result<Vec<Certificate>, Failure> {
     const PATH: &str = "/v1/cluster/keys";
     let body = if url.is_some() && std::env::var_os("MPSS_TOKEN").is_some() {
-        OperatorDoor::of(&DoorArguments { url: url.map(str::to_owned) })?.get(PATH)?
+        OperatorClient::of(&OperatorArguments { url: url.map(str::to_owned) })?.get(PATH)?
     } else {
         let settings = settings_of(config)?;
-        Group::client(&settings)?.look(url.unwrap_or(&format!("http://{}", settings.listen.public)), PATH)?
+        Group::client(&settings)?.get_once(url.unwrap_or(&format!("http://{}", settings.listen.public)), PATH)?
     };
     Certificate::all_in(body["certificates"].as_str().unwrap_or_default())
         .map_err(|_| Failure::check("the node has no tls.dir"))
@@ -58,7 +58,11 @@ fn of_node(url: Option<&str>, config: &Path) -> Result<Vec<Certificate>, Failure
 
 fn show(certificates: &[Certificate], self_renewing: usize, printer: &mut Printer) -> Result<(), Failure> {
     certificates.iter().for_each(|certificate| describe(certificate, printer));
-    match certificates.iter().skip(self_renewing).find(|certificate| certificate.not_after < now() + SOON_DAYS * DAY) {
+    match certificates
+        .iter()
+        .skip(self_renewing)
+        .find(|certificate| certificate.not_after < now() + EXPIRY_WARNING_DAYS * DAY)
+    {
         Some(ending) => Err(Failure::check(format!("{} is valid only until {}", ending.subject, last_day(ending)))),
         None => Ok(()),
     }

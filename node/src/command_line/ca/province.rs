@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use mpss_api_types::Request;
 use mpss_config::Settings;
 use mpss_domain::ProvinceId;
-use mpss_tls::folder::{Folder, read, write};
-use mpss_tls::{Answer, Certificate, ClientKind, ProvinceKey};
+use mpss_tls::directory::{TlsDir, read, write};
+use mpss_tls::{CaChain, Certificate, ClientKind, ProvinceKey};
 
 use super::{describe, now};
 use crate::command_line::arguments::ClientArguments;
@@ -18,18 +18,19 @@ const TAKES_EFFECT: &str = "A running node loads it within a minute, or on SIGHU
 
 /// Writes the CA key and its signing request to `dir`.
 pub(crate) fn request(province: ProvinceId, dir: &Path, printer: &mut Printer) -> Result<(), Failure> {
-    let folder = Folder::new(dir, province);
-    let age = if folder.key.exists() {
+    let directory = TlsDir::new(dir, province);
+    let age = if directory.key.exists() {
         "existing"
     } else {
-        write(&folder.key, &ProvinceKey::generate(province)?.to_pem())?;
+        write(&directory.key, &ProvinceKey::generate(province)?.to_pem())?;
         "new"
     };
-    let (key, request) = (folder.read_key()?, folder.key.with_extension("request"));
+    let (key, request) = (directory.read_key()?, directory.key.with_extension("csr"));
     write(&request, &key.request()?)?;
     // Callers use this trust anchor until the province joins a nation.
-    write(&folder.key.with_extension("pem"), &key.anchor(jiff::Timestamp::now().as_second())?.to_pem())?;
-    printer.line(format!("{} ({age}): the secret key of the province's CA, for all its nodes.", folder.key.display()));
+    write(&directory.key.with_extension("pem"), &key.anchor(jiff::Timestamp::now().as_second())?.to_pem())?;
+    printer
+        .line(format!("{} ({age}): the secret key of the province's CA, for all its nodes.", directory.key.display()));
     printer.line(format!("{}: for the national root to sign, if the province is to join others.", request.display()));
     printer.line(format!("  SHA-256 {}", key.fingerprint()));
     Ok(())
@@ -43,7 +44,7 @@ pub(crate) fn join(
     config: &Path,
     printer: &mut Printer,
 ) -> Result<(), Failure> {
-    let (settings, folder) = folder_of(config)?;
+    let (settings, dir) = tls_dir_of(config)?;
     let signer = read(file, Certificate::all_in)?.pop().map(|last| last.fingerprint).unwrap_or_default();
     if !signer.starts_with(root.unwrap_or_default()) {
         return Err(Failure::usage(format!("{}: its root is {signer}, which does not match --root", file.display())));
@@ -53,14 +54,14 @@ pub(crate) fn join(
         .transpose()?
         .map(|key| key.to_pem());
     let key = key.as_deref().map(String::as_str);
-    let answer = read(file, |text| folder.install(text, key, now()))?;
-    describe(&answer.ca, printer);
-    describe(&answer.root, printer);
+    let chain = read(file, |text| dir.install(text, key, now()))?;
+    describe(&chain.ca, printer);
+    describe(&chain.root, printer);
     match Group::of(&settings) {
-        Ok(group) => install_everywhere(&group, &answer, key, printer)?,
-        Err(why) => printer.line(format!(
-            "{} has the certificate chain, but {why}: run this on each machine. {TAKES_EFFECT}",
-            folder.answer.display()
+        Ok(group) => install_everywhere(&group, &chain, key, printer)?,
+        Err(reason) => printer.line(format!(
+            "{} has the certificate chain, but {reason}: run this on each machine. {TAKES_EFFECT}",
+            dir.chain.display()
         )),
     }
     Ok(())
@@ -70,36 +71,37 @@ pub(crate) fn join(
 /// the new one.
 pub(super) fn install_everywhere(
     group: &Group,
-    answer: &Answer,
+    chain: &CaChain,
     key: Option<&str>,
     printer: &mut Printer,
 ) -> Result<(), Failure> {
-    let (body, mut done) = (serde_json::json!({ "answer": answer.to_pem(), "key": key }), 0);
+    let (body, mut done) = (serde_json::json!({ "chain": chain.to_pem(), "key": key }), 0);
     for (number, url) in &group.nodes {
         match group.send(url, &Request::put("/v1/cluster/ca", &body)) {
             Ok(_) => done += 1,
-            Err(why) => printer.line(format!("✗ node {number}: {why}")),
+            Err(reason) => printer.line(format!("✗ node {number}: {reason}")),
         }
     }
-    let told = format!(
+    let message = format!(
         "{done} of {} nodes have CA {} and revocation list {} active",
         group.nodes.len(),
-        &answer.ca.fingerprint[..16],
-        answer.revoked.number
+        &chain.ca.fingerprint[..16],
+        chain.revoked.number
     );
     if done < group.nodes.len() {
-        return Err(Failure::check(format!("{told}: run this again, or `mpss join nation` on the other machines")));
+        return Err(Failure::check(format!("{message}: run this again, or `mpss join nation` on the other machines")));
     }
-    printer.line(told);
+    printer.line(message);
     Ok(())
 }
 
-/// Runs `mpss ca person` and `mpss ca channel`.
-pub(super) fn client(kind: ClientKind, ask: &ClientArguments, printer: &mut Printer) -> Result<(), Failure> {
-    let key = folder_of(&ask.config)?.1.read_key()?;
-    let issue = |request: Option<&str>| key.issue_to_client(kind, &ask.name, request, (now(), ask.days));
-    let text = ask.request.as_ref().map_or_else(|| issue(None), |file| read(file, |request| issue(Some(request))))?;
-    let path = PathBuf::from(format!("{}.pem", ask.name));
+/// Runs `mpss ca user` and `mpss ca channel`.
+pub(super) fn client(kind: ClientKind, arguments: &ClientArguments, printer: &mut Printer) -> Result<(), Failure> {
+    let key = tls_dir_of(&arguments.config)?.1.read_key()?;
+    let issue = |request: Option<&str>| key.issue_to_client(kind, &arguments.name, request, (now(), arguments.days));
+    let text =
+        arguments.request.as_ref().map_or_else(|| issue(None), |file| read(file, |request| issue(Some(request))))?;
+    let path = PathBuf::from(format!("{}.pem", arguments.name));
     if path.exists() {
         return Err(Failure::usage(format!("{} already exists", path.display())));
     }
@@ -108,17 +110,17 @@ pub(super) fn client(kind: ClientKind, ask: &ClientArguments, printer: &mut Prin
     printer.line(format!(
         "{} has the certificate{}.",
         path.display(),
-        if ask.request.is_none() { " and its secret key" } else { "" }
+        if arguments.request.is_none() { " and its secret key" } else { "" }
     ));
     Ok(())
 }
 
 /// Runs `mpss ca crl import`.
 pub(super) fn import_list(file: &Path, config: &Path, printer: &mut Printer) -> Result<(), Failure> {
-    let (_, folder) = folder_of(config)?;
-    let answer = read(file, |list| folder.import_list(list))?;
-    printer.line(format!("{} has list {}. {TAKES_EFFECT}", folder.answer.display(), answer.revoked.number));
-    if answer.revoked.names(&answer.ca) {
+    let (_, dir) = tls_dir_of(config)?;
+    let chain = read(file, |list| dir.import_list(list))?;
+    printer.line(format!("{} has list {}. {TAKES_EFFECT}", dir.chain.display(), chain.revoked.number));
+    if chain.revoked.names(&chain.ca) {
         return Err(Failure::check(
             "it revokes this province's own CA, which its nodes trust until they have a new key",
         ));
@@ -126,10 +128,10 @@ pub(super) fn import_list(file: &Path, config: &Path, printer: &mut Printer) -> 
     Ok(())
 }
 
-pub(super) fn folder_of(config: &Path) -> Result<(Settings, Folder), Failure> {
+pub(super) fn tls_dir_of(config: &Path) -> Result<(Settings, TlsDir), Failure> {
     let settings = settings_of(config)?;
     let dir =
         settings.tls.dir().ok_or_else(|| Failure::usage(format!("{}: setting tls.dir is empty", config.display())))?;
-    let folder = Folder::new(dir, settings.node.province_id());
-    Ok((settings, folder))
+    let directory = TlsDir::new(dir, settings.node.province_id());
+    Ok((settings, directory))
 }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use jiff::Timestamp;
 use mpss_domain::ProvinceId;
 use mpss_secrets::long_password::CHARS_MIN;
-use mpss_tls::folder::{read, write};
+use mpss_tls::directory::{read, write};
 use mpss_tls::{Certificate, Request, RevocationList, Root};
 use zeroize::Zeroizing;
 
@@ -50,9 +50,9 @@ pub(super) fn sign(
     let (root, mut issued) = unlock(at)?;
     for (file, request) in files.iter().zip(&requests) {
         if issued.iter().any(|ca| ca.fingerprint == request.fingerprint() && root.revoked.names(ca)) {
-            let what =
+            let message =
                 "its key was revoked; the province must create a new one with mpss ca request, in an empty directory";
-            return Err(Failure::usage(format!("{}: {what}", file.display())));
+            return Err(Failure::usage(format!("{}: {message}", file.display())));
         }
     }
     let mut signed = 0;
@@ -66,13 +66,13 @@ pub(super) fn sign(
         if !yes && !confirmed("  Has the province read you the same digits? [y/N] ", printer) {
             continue;
         }
-        let answer = root.sign(request, now(), days)?;
+        let chain = root.sign(request, now(), days)?;
         // Record the certificate before it is handed out, so that every issued one can be revoked.
-        issued.push(answer.ca.clone());
+        issued.push(chain.ca.clone());
         write(&at.dir.join(ISSUED), &issued.iter().map(Certificate::to_pem).collect::<String>())?;
-        let path = file.with_extension("answer");
-        write(&path, &answer.to_pem())?;
-        printer.line(format!("  {}, until {}", path.display(), last_day(&answer.ca)));
+        let path = file.with_extension("chain.pem");
+        write(&path, &chain.to_pem())?;
+        printer.line(format!("  {}, until {}", path.display(), last_day(&chain.ca)));
         signed += 1;
     }
     if signed < files.len() {

@@ -5,17 +5,17 @@ use std::path::Path;
 
 use mpss_config::Settings;
 use mpss_domain::ProvinceId;
-use mpss_tls::folder::{Folder, read, write};
+use mpss_tls::directory::{TlsDir, read, write};
 use mpss_tls::{Certificate, RevocationList};
 
 use super::now;
-use super::province::{folder_of, install_everywhere, request};
-use crate::command_line::check::tell_all;
+use super::province::{install_everywhere, request, tls_dir_of};
+use crate::command_line::check::send_revocation_list;
 use crate::command_line::group::Group;
 use crate::command_line::{Failure, Printer};
 
 pub(super) fn run(province: ProvinceId, config: &Path, printer: &mut Printer) -> Result<(), Failure> {
-    let (settings, folder) = folder_of(config)?;
+    let (settings, directory) = tls_dir_of(config)?;
     if province != settings.node.province_id() {
         return Err(Failure::usage(format!(
             "--province {province}: {} belongs to province {}",
@@ -23,21 +23,21 @@ pub(super) fn run(province: ProvinceId, config: &Path, printer: &mut Printer) ->
             settings.node.province
         )));
     }
-    if !folder.answer.exists() {
+    if !directory.chain.exists() {
         return Err(Failure::usage(
             "nodes with different CAs need the root to trust each other: run mpss join nation first",
         ));
     }
-    let dir = folder.key.with_file_name("next");
-    let (next, old, list) = (Folder::new(&dir, province), dir.join("old.pem"), dir.join("revoked.crl"));
+    let dir = directory.key.with_file_name("next");
+    let (next, old, list) = (TlsDir::new(&dir, province), dir.join("old.pem"), dir.join("revoked.crl"));
     if !old.exists() {
-        write(&old, &read(&folder.answer, Certificate::all_in)?[0].to_pem())?;
+        write(&old, &read(&directory.chain, Certificate::all_in)?[0].to_pem())?;
     }
-    if !next.answer.exists() {
+    if !next.chain.exists() {
         request(province, &dir, printer)?;
         printer.line(format!(
-            "Step 1 of 3. At the root: mpss ca sign {province}.request. Put the certificate chain at {}, and run this again.",
-            next.answer.display()
+            "Step 1 of 3. At the root: mpss ca sign {province}.csr. Put the certificate chain at {}, and run this again.",
+            next.chain.display()
         ));
         return Ok(());
     }
@@ -45,11 +45,11 @@ pub(super) fn run(province: ProvinceId, config: &Path, printer: &mut Printer) ->
     let (key, old) = (next.read_key()?.to_pem(), read(&old, Certificate::all_in)?.swap_remove(0));
     // Fail before writing if the province is not running. The second client uses the new key.
     Group::of(&settings)?;
-    let mut answer = read(&next.answer, |text| folder.install(text, Some(&key), now()))?;
+    let mut chain = read(&next.chain, |text| directory.install(text, Some(&key), now()))?;
     let group = Group::of(&settings)?;
-    install_everywhere(&group, &answer, Some(&key), printer)?;
+    install_everywhere(&group, &chain, Some(&key), printer)?;
     if !list.exists() {
-        show_to_provinces(&settings, &answer.revoked, "accept the new CA", printer)?;
+        send_to_provinces(&settings, &chain.revoked, "accept the new CA", printer)?;
         let since = jiff::Timestamp::from_second(now()).unwrap_or_default();
         printer.line(format!(
             "Step 2 of 3: both CAs are valid. Now issue new client certificates to the staff users and channels that have one. Then at the root:\n  mpss ca revoke {province} --since {since} --only {}",
@@ -59,33 +59,33 @@ pub(super) fn run(province: ProvinceId, config: &Path, printer: &mut Printer) ->
         return Ok(());
     }
 
-    answer.keep_newer(&read(&list, |text| RevocationList::from_pem(text, &answer.root))?);
-    if !answer.revoked.names(&old) {
+    chain.adopt_if_newer(&read(&list, |text| RevocationList::from_pem(text, &chain.root))?);
+    if !chain.revoked.names(&old) {
         return Err(Failure::usage(format!("{} does not revoke the old CA, {}", list.display(), old.fingerprint)));
     }
-    install_everywhere(&group, &answer, None, printer)?;
-    show_to_provinces(&settings, &answer.revoked, "refuse the old CA", printer)?;
+    install_everywhere(&group, &chain, None, printer)?;
+    send_to_provinces(&settings, &chain.revoked, "refuse the old CA", printer)?;
     std::fs::remove_dir_all(&dir).map_err(|error| Failure::check(format!("{}: {error}", dir.display())))?;
     printer.line(format!("Province {province} has its new CA, and the old one is refused everywhere."));
     Ok(())
 }
 
 /// Sends `list` to each node of each other province, using a certificate of the new CA.
-fn show_to_provinces(
+fn send_to_provinces(
     settings: &Settings,
     list: &RevocationList,
     effect: &str,
     printer: &mut Printer,
 ) -> Result<(), Failure> {
     let mut missing = 0;
-    for (province, answers) in tell_all(settings, &list.to_pem())? {
-        let done = answers.iter().filter(|done| **done).count();
+    for (province, responses) in send_revocation_list(settings, &list.to_pem())? {
+        let done = responses.iter().filter(|done| **done).count();
         printer.line(format!(
             "{} {province}: {done} of {} nodes {effect}",
-            if done == answers.len() { '✓' } else { '✗' },
-            answers.len()
+            if done == responses.len() { '✓' } else { '✗' },
+            responses.len()
         ));
-        missing += answers.len() - done;
+        missing += responses.len() - done;
     }
     if missing == 0 {
         Ok(())

@@ -64,24 +64,24 @@ impl Items {
         }
     }
 
-    pub(super) fn note_status(&mut self, reference: String, status: String) {
+    pub(super) fn set_status(&mut self, reference: String, status: String) {
         self.by_reference.entry(reference).or_default().status = status;
     }
 
     /// Returns the items with a posting at or after `since`.
-    pub(super) fn judged(&self) -> impl Iterator<Item = (&String, &Item)> {
+    pub(super) fn compared(&self) -> impl Iterator<Item = (&String, &Item)> {
         self.by_reference.iter().filter(|(_, item)| item.at >= self.since)
     }
 
     /// Returns the items that differed in the trial balances and still do. An item that has balanced since was in
     /// flight.
     pub(super) fn open(&self) -> impl Iterator<Item = (&String, &Item)> {
-        self.judged().filter(|(_, item)| item.in_balances != 0 && item.here + item.there != 0)
+        self.compared().filter(|(_, item)| item.in_balances != 0 && item.here + item.there != 0)
     }
 
     /// Returns the part of the difference that predates `since`, in fen.
     pub(super) fn unexplained(&self) -> i128 {
-        self.difference - self.judged().map(|(_, item)| item.in_balances).sum::<i128>()
+        self.difference - self.compared().map(|(_, item)| item.in_balances).sum::<i128>()
     }
 }
 

@@ -9,84 +9,85 @@ use mpss_domain::{OrderId, ProvinceId};
 use serde_json::Value;
 
 use super::items::Posting;
-use crate::command_line::{Books, Failure};
+use crate::command_line::{Failure, TrialBalance};
 
 /// Poll interval while a node's journal is behind its books, and the timeout without progress.
-const PAUSE: Duration = Duration::from_millis(100);
-const STILL_MAX: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A reader of one province's journal.
 pub(super) struct Journal {
-    caller: Client,
+    client: Client,
     urls: Vec<String>,
     /// The trial balance at the start of reading.
-    pub(super) books: Books,
+    pub(super) trial_balance: TrialBalance,
     from: Timestamp,
     cursor: Option<String>,
 }
 
 /// Sends a `GET` and returns the body of a successful response.
-pub(super) async fn get(caller: &Client, urls: &[String], path: &str) -> Result<Value, Failure> {
-    Ok(caller.call(urls, &Request::get(path)).await?)
+pub(super) async fn get(client: &Client, urls: &[String], path: &str) -> Result<Value, Failure> {
+    Ok(client.call(urls, &Request::get(path)).await?)
 }
 
-pub(super) fn not_understood(what: &str) -> Failure {
-    Failure::check(format!("the node's {what} cannot be read"))
+pub(super) fn unreadable_response(message: &str) -> Failure {
+    Failure::check(format!("the node's {message} cannot be read"))
 }
 
-async fn books(caller: &Client, urls: &[String]) -> Result<Books, Failure> {
-    Books::read(&get(caller, urls, "/v1/trial-balance").await?).ok_or_else(|| not_understood("trial balance"))
+async fn books(client: &Client, urls: &[String]) -> Result<TrialBalance, Failure> {
+    TrialBalance::read(&get(client, urls, "/v1/trial-balance").await?)
+        .ok_or_else(|| unreadable_response("trial balance"))
 }
 
 impl Journal {
-    pub(super) async fn open(caller: &Client, urls: Vec<String>, from: Timestamp) -> Result<Self, Failure> {
-        Ok(Self { books: books(caller, &urls).await?, caller: caller.clone(), urls, from, cursor: None })
+    pub(super) async fn open(client: &Client, urls: Vec<String>, from: Timestamp) -> Result<Self, Failure> {
+        Ok(Self { trial_balance: books(client, &urls).await?, client: client.clone(), urls, from, cursor: None })
     }
 
     /// Reads up to the current end of the journal, and passes each posting with its counterparty province to the
     /// callback.
-    pub(super) async fn read_on(
+    pub(super) async fn read_to_end(
         &mut self,
         progress: &ProgressBar,
-        mut take: impl FnMut(ProvinceId, Posting),
+        mut on_item: impl FnMut(ProvinceId, Posting),
     ) -> Result<(), Failure> {
-        let end = books(&self.caller, &self.urls).await?.index;
+        let end = books(&self.client, &self.urls).await?.index;
         let mut moved = Instant::now();
         loop {
             let cursor = self.cursor.as_ref().map(|cursor| format!("&cursor={cursor}")).unwrap_or_default();
             let path = format!("/v1/clearing-postings?from={}{cursor}", self.from);
-            let page = get(&self.caller, &self.urls, &path).await?;
-            let (next, reached) = self.read_page(&page, &mut take).ok_or_else(|| not_understood("postings"))?;
+            let page = get(&self.client, &self.urls, &path).await?;
+            let (next, reached) = self.read_page(&page, &mut on_item).ok_or_else(|| unreadable_response("postings"))?;
             progress.set_message(format!("{}: log entry {reached} of {end}", self.urls[0]));
             let has_moved = self.cursor.replace(next) != self.cursor;
             if reached >= end {
                 return Ok(());
             } else if has_moved {
                 moved = Instant::now();
-            } else if moved.elapsed() > STILL_MAX {
+            } else if moved.elapsed() > STALL_TIMEOUT {
                 return Err(Failure::check(format!("its journal is stuck at log entry {reached} of {end}")));
             } else {
-                tokio::time::sleep(PAUSE).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
         }
     }
 
     /// Returns the status of an order that this province serves, or the error code.
     pub(super) async fn status_of(&self, order: OrderId) -> Result<String, Failure> {
-        let answer = self.caller.send(&self.urls, &endpoints::order(&order.to_string())).await?;
-        Ok(if answer.is_success() { answer.text("status") } else { answer.code() }.to_owned())
+        let response = self.client.send(&self.urls, &endpoints::order(&order.to_string())).await?;
+        Ok(if response.is_success() { response.text("status") } else { response.code() }.to_owned())
     }
 
     /// Returns the next cursor and the log index reached.
-    fn read_page(&self, page: &Value, take: &mut impl FnMut(ProvinceId, Posting)) -> Option<(String, u64)> {
+    fn read_page(&self, page: &Value, on_item: &mut impl FnMut(ProvinceId, Posting)) -> Option<(String, u64)> {
         for row in page["postings"].as_array()? {
             let posting = Posting {
                 reference: row["reference"].as_str()?.to_owned(),
                 at: row["at"].as_str()?.parse().ok()?,
                 amount: fen(row["amount"].as_str()?)?,
-                is_late: row["log_index"].as_u64()? > self.books.index,
+                is_late: row["log_index"].as_u64()? > self.trial_balance.index,
             };
-            take(row["province"].as_str()?.parse().ok()?, posting);
+            on_item(row["province"].as_str()?.parse().ok()?, posting);
         }
         Some((page["next_cursor"].as_str()?.to_owned(), page["log_index"].as_u64()?))
     }

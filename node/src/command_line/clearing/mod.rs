@@ -25,7 +25,7 @@ const LOOK_BACK: SignedDuration = SignedDuration::from_hours(1);
 const IN_FLIGHT: Duration = Duration::from_secs(2);
 
 /// The comparison with each other province, or its error.
-type Compared = BTreeMap<ProvinceId, Result<(Journal, Items), Failure>>;
+type Comparisons = BTreeMap<ProvinceId, Result<(Journal, Items), Failure>>;
 
 /// Prints the comparison, and fails unless everything nets to zero.
 pub(super) fn run(arguments: &ClearingArguments, printer: &mut Printer) -> Result<(), Failure> {
@@ -41,43 +41,45 @@ pub(super) fn run(arguments: &ClearingArguments, printer: &mut Printer) -> Resul
     for (there, compared) in &others {
         match compared {
             Ok((_, items)) if items.open().next().is_none() && items.unexplained() == 0 => {
-                printer.line(format!("✓ {here} and {there}: nets to zero; items compared: {}", items.judged().count()));
+                printer
+                    .line(format!("✓ {here} and {there}: nets to zero; items compared: {}", items.compared().count()));
                 continue;
             }
             Ok((_, items)) => print_open(here, *there, items, printer),
-            Err(why) => printer.line(format!("✗ {here} and {there}: not compared: {why}")),
+            Err(reason) => printer.line(format!("✗ {here} and {there}: not compared: {reason}")),
         }
         open.push(there.to_string());
     }
     if open.is_empty() { Ok(()) } else { Err(Failure::check(format!("clearing is open with {}", open.join(", ")))) }
 }
 
-async fn compare(arguments: &ClearingArguments, progress: &ProgressBar) -> Result<(ProvinceId, Compared), Failure> {
-    let caller = super::staff_link::caller(&arguments.url, None)?;
+async fn compare(arguments: &ClearingArguments, progress: &ProgressBar) -> Result<(ProvinceId, Comparisons), Failure> {
+    let client = super::staff_link::client(&arguments.url, None)?;
     let urls = vec![arguments.url.trim_end_matches('/').to_owned()];
-    let cluster = journal::get(&caller, &urls, "/v1/cluster").await?;
-    let (here, connected) = provinces(&cluster).ok_or_else(|| journal::not_understood("list of provinces"))?;
+    let cluster = journal::get(&client, &urls, "/v1/cluster").await?;
+    let (here, connected) = provinces(&cluster).ok_or_else(|| journal::unreadable_response("list of provinces"))?;
     let since = arguments.since.unwrap_or_default();
     let from = since.checked_sub(LOOK_BACK).unwrap_or_default().max(Timestamp::UNIX_EPOCH);
 
-    let mut ours = Journal::open(&caller, urls, from).await?;
+    let mut ours = Journal::open(&client, urls, from).await?;
     let open = async |there: ProvinceId| {
         let url = arguments.other.iter().find_map(|other| other.strip_prefix(&format!("{there}=")));
         let opened = async {
             let url = url.ok_or_else(|| Failure::usage(format!("name one of its nodes with --other {there}=URL")))?;
-            Journal::open(&super::staff_link::caller(url, Some(there))?, vec![url.to_owned()], from).await
+            Journal::open(&super::staff_link::client(url, Some(there))?, vec![url.to_owned()], from).await
         };
         let opened = opened.await.map(|theirs| {
-            let difference = ours.books.claims_on(there) + theirs.books.claims_on(here);
+            let difference = ours.trial_balance.claims_on(there) + theirs.trial_balance.claims_on(here);
             (theirs, Items::new(since, difference))
         });
         (there, opened)
     };
-    let mut others: Compared = futures::future::join_all(connected.into_iter().map(open)).await.into_iter().collect();
-    read_on(here, &mut ours, &mut others, progress).await?;
+    let mut others: Comparisons =
+        futures::future::join_all(connected.into_iter().map(open)).await.into_iter().collect();
+    read_to_end(here, &mut ours, &mut others, progress).await?;
     if others.values().flatten().any(|(_, items)| items.open().next().is_some()) {
         tokio::time::sleep(IN_FLIGHT).await;
-        read_on(here, &mut ours, &mut others, progress).await?;
+        read_to_end(here, &mut ours, &mut others, progress).await?;
     }
     // One side books a reservation long before the other; only the order's status distinguishes that from a loss.
     for (theirs, items) in others.values_mut().flatten() {
@@ -86,34 +88,34 @@ async fn compare(arguments: &ClearingArguments, progress: &ProgressBar) -> Resul
             progress.set_message(format!("looking up {order}"));
             // Staff requests are not forwarded, so the lookup goes to the serving province.
             let serving = if order.province() == Some(here) { &ours } else { &*theirs };
-            items.note_status(order.to_string(), serving.status_of(order).await?);
+            items.set_status(order.to_string(), serving.status_of(order).await?);
         }
     }
     Ok((here, others))
 }
 
-async fn read_on(
+async fn read_to_end(
     here: ProvinceId,
     ours: &mut Journal,
-    others: &mut Compared,
+    others: &mut Comparisons,
     progress: &ProgressBar,
 ) -> Result<(), Failure> {
-    let take_ours = |there, posting| {
+    let add_ours = |there, posting| {
         let unknown = || Err(Failure::check(format!("the node has no setting provinces.{there}")));
         if let Ok((_, items)) = others.entry(there).or_insert_with(unknown) {
             items.add(Side::Here, posting);
         }
     };
-    ours.read_on(progress, take_ours).await?;
+    ours.read_to_end(progress, add_ours).await?;
     for other in others.values_mut() {
         let Ok((theirs, items)) = other else { continue };
-        let take_theirs = |against, posting| {
+        let add_theirs = |against, posting| {
             if against == here {
                 items.add(Side::There, posting);
             }
         };
-        if let Err(why) = theirs.read_on(progress, take_theirs).await {
-            *other = Err(why);
+        if let Err(reason) = theirs.read_to_end(progress, add_theirs).await {
+            *other = Err(reason);
         }
     }
     Ok(())
@@ -127,7 +129,7 @@ fn provinces(cluster: &Value) -> Option<(ProvinceId, Vec<ProvinceId>)> {
 }
 
 fn print_open(here: ProvinceId, there: ProvinceId, items: &Items, printer: &mut Printer) {
-    let (open, all) = (items.open().count(), items.judged().count());
+    let (open, all) = (items.open().count(), items.compared().count());
     let net = yuan(items.open().map(|(_, item)| item.here + item.there).sum::<i128>());
     printer.line(format!("✗ {here} and {there}: {open} of {all} items open, net {net} yuan"));
     let (ours, theirs) = (format!("claim of {here}"), format!("claim of {there}"));

@@ -120,7 +120,7 @@ impl ClosedDay {
             ),
         ];
         match sums.into_iter().find(|(_, sum, must)| sum != must) {
-            Some((what, sum, must)) => Err(format!("the sum of {what} is {sum}, and must be {must}")),
+            Some((message, sum, must)) => Err(format!("the sum of {message} is {sum}, and must be {must}")),
             None => Ok(()),
         }
     }
@@ -136,9 +136,9 @@ impl ClosedDay {
             return Ok(());
         };
         if self.payload.previous_sha256.as_ref() == Some(&before.sha256) {
-            let goes_on = |last: u64, first: u64| last.checked_add(1) == Some(first);
+            let advance = |last: u64, first: u64| last.checked_add(1) == Some(first);
             let (ours, theirs) = (&self.payload, &before.payload);
-            let is_gapless = goes_on(theirs.last_index, ours.first_index) && goes_on(theirs.cdrs.last, ours.cdrs.first);
+            let is_gapless = advance(theirs.last_index, ours.first_index) && advance(theirs.cdrs.last, ours.cdrs.first);
             return is_gapless
                 .then_some(())
                 .ok_or(format!("its entries or records do not follow those of {}", before.day));

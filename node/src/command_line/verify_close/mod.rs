@@ -28,9 +28,9 @@ pub(super) fn run(arguments: &VerifyCloseArguments, printer: &mut Printer) -> Re
     }
     let files = arguments.files.iter().map(|path| read(path)).collect::<Result<Vec<_>, _>>()?;
     let mut bad = Vec::new();
-    for (path, verdict) in arguments.files.iter().zip(verify(&files, &trusted)) {
-        match verdict {
-            Ok(told) => printer.line(format!("✓ {}: {told}", path.display())),
+    for (path, result) in arguments.files.iter().zip(verify(&files, &trusted)) {
+        match result {
+            Ok(message) => printer.line(format!("✓ {}: {message}", path.display())),
             Err(fault) => {
                 printer.line(format!("✗ {}: {fault}", path.display()));
                 bad.push(path.display().to_string());
@@ -43,18 +43,18 @@ pub(super) fn run(arguments: &VerifyCloseArguments, printer: &mut Printer) -> Re
 /// Returns, for each file, a summary of the valid certificate or its first fault.
 pub fn verify(files: &[Vec<u8>], trusted: &[PublicKey]) -> Vec<Result<String, String>> {
     let days: Vec<_> = files.iter().map(|bytes| ClosedDay::read(bytes, trusted)).collect();
-    let sound: Vec<_> = days.iter().flatten().collect();
-    let verdict = |day: &Result<ClosedDay, String>| {
+    let valid: Vec<_> = days.iter().flatten().collect();
+    let result = |day: &Result<ClosedDay, String>| {
         let day = day.as_ref().map_err(Clone::clone)?;
-        day.follows(&sound, sound.len() == days.len())?;
-        day.agrees_with(&sound)?;
+        day.follows(&valid, valid.len() == days.len())?;
+        day.agrees_with(&valid)?;
         let signer = |key: &PublicKey| {
             format!("{}{}", key.province, if trusted.contains(key) { "" } else { " (with its own embedded key)" })
         };
         let signers = day.keys.iter().map(signer).collect::<Vec<_>>().join(" and ");
         Ok(format!("{} of province {}, net {}, signed by {signers}", day.day, day.province, yuan(day.net_fen())))
     };
-    days.iter().map(verdict).collect()
+    days.iter().map(result).collect()
 }
 
 /// Returns the accounting keys found at any depth in one or more JSON documents.

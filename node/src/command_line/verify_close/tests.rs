@@ -59,8 +59,8 @@ fn each_fault_is_reported_for_its_file() {
         (of(44, &payload(44, 1, ("51", 1), None)), "another certificate"),
     ];
     for (file, fault) in cases {
-        let told = verify(&[of(44, &first), file], &[0, 44, 51].map(|code| key(code).public)).remove(1);
-        assert_eq!(told.is_ok(), fault.is_empty(), "{fault}: {told:?}");
-        assert!(told.clone().err().unwrap_or_default().contains(fault), "{fault}: {told:?}");
+        let message = verify(&[of(44, &first), file], &[0, 44, 51].map(|code| key(code).public)).remove(1);
+        assert_eq!(message.is_ok(), fault.is_empty(), "{fault}: {message:?}");
+        assert!(message.clone().err().unwrap_or_default().contains(fault), "{fault}: {message:?}");
     }
 }

@@ -22,8 +22,8 @@ const QUEUE_CALLS_MAX: usize = 16_384;
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(1_000);
 /// Initial and maximum backoff. It applies after a failed connect, or after two connections in a row without a
 /// response.
-const BACK_OFF_MIN: Duration = Duration::from_millis(20);
-const BACK_OFF_MAX: Duration = Duration::from_millis(1_000);
+const BACKOFF_MIN: Duration = Duration::from_millis(20);
+const BACKOFF_MAX: Duration = Duration::from_millis(1_000);
 
 /// States of a call, which determine the error if no response arrives.
 const QUEUED: u8 = 0;
@@ -35,7 +35,7 @@ struct Call {
     request: Bytes,
     deadline_ms: u32,
     state: Arc<AtomicU8>,
-    answer: oneshot::Sender<Bytes>,
+    response: oneshot::Sender<Bytes>,
 }
 
 /// The client side of the connection to one peer.
@@ -54,7 +54,7 @@ struct Link {
     queue: Option<mpsc::Sender<Call>>,
     task: Option<AbortHandle>,
     retry_at: Option<Instant>,
-    back_off: Duration,
+    backoff: Duration,
 }
 
 impl Peer {
@@ -66,7 +66,7 @@ impl Peer {
             runtime,
             next_id: AtomicU32::new(1),
             closed: AtomicBool::new(false),
-            link: Mutex::new(Link { queue: None, task: None, retry_at: None, back_off: BACK_OFF_MIN }),
+            link: Mutex::new(Link { queue: None, task: None, retry_at: None, backoff: BACKOFF_MIN }),
         })
     }
 
@@ -91,14 +91,14 @@ impl Peer {
                 format!("{} (a request of {} bytes; the most is {FRAME_BYTES_MAX})", self.address, request.len());
             return Box::pin(std::future::ready(Err(CallError::Unreachable(refusal))));
         }
-        let (answer, answered) = oneshot::channel();
+        let (response, responded) = oneshot::channel();
         let state = Arc::new(AtomicU8::new(QUEUED));
         let call = Call {
             id: self.next_id.fetch_add(1, Ordering::Relaxed),
             request,
             deadline_ms: u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX),
             state: state.clone(),
-            answer,
+            response,
         };
         if let Err(refusal) = self.enqueue(call) {
             return Box::pin(std::future::ready(Err(refusal)));
@@ -111,7 +111,7 @@ impl Peer {
         Box::pin(async move {
             let outcome = tokio::select! {
                 biased;
-                answer = answered => answer.ok(),
+                response = responded => response.ok(),
                 () = timer => None,
             };
             outcome.ok_or_else(|| {
@@ -172,9 +172,9 @@ impl Peer {
         let mut link = self.link.lock().unwrap_or_else(PoisonError::into_inner);
         // Dropping `calls` fails all queued calls as not sent.
         link.queue = None;
-        let retry_immediately = was_answered || was_open && link.back_off == BACK_OFF_MIN;
-        link.retry_at = (!retry_immediately).then(|| Instant::now() + link.back_off);
-        link.back_off = if was_answered { BACK_OFF_MIN } else { (link.back_off * 2).min(BACK_OFF_MAX) };
+        let retry_immediately = was_answered || was_open && link.backoff == BACKOFF_MIN;
+        link.retry_at = (!retry_immediately).then(|| Instant::now() + link.backoff);
+        link.backoff = if was_answered { BACKOFF_MIN } else { (link.backoff * 2).min(BACKOFF_MAX) };
     }
 }
 
@@ -189,14 +189,14 @@ async fn carry(stream: Box<dyn Stream>, calls: &mut mpsc::Receiver<Call>) -> boo
             return None;
         }
         let (kind, payload) = (Kind::Request, call.request);
-        let mut frame = Frame { kind, id: call.id, sum: 0, deadline_ms: call.deadline_ms, payload };
-        frame.sum = frame.right_sum();
+        let mut frame = Frame { kind, id: call.id, checksum: 0, deadline_ms: call.deadline_ms, payload };
+        frame.checksum = frame.expected_checksum();
         let mut waiting = waiting.lock().unwrap_or_else(PoisonError::into_inner);
         if waiting.len() >= QUEUE_CALLS_MAX {
             // Callers that gave up leave their place behind until an answer comes; none may come.
-            waiting.retain(|_, answer| !answer.is_closed());
+            waiting.retain(|_, response| !response.is_closed());
         }
-        waiting.insert(call.id, call.answer);
+        waiting.insert(call.id, call.response);
         Some(frame)
     };
     let writing = frame::write_all(writer, calls, admit);

@@ -4,7 +4,7 @@
 //! length u32 │ kind u8 │ id u32 │ sum u32 │ deadline u32 ms │ payload …      little endian; length counts the payload
 //! ```
 //!
-//! `sum` is the CRC-32C of all the rest. TCP sees what changes on the wire, but not what a network card, a proxy or
+//! `checksum` is the CRC-32C of all the rest. TCP sees what changes on the wire, but not what a network card, a proxy or
 //! the memory of either side changes before its checksum is made or after it was checked.
 
 use std::io;
@@ -42,7 +42,7 @@ pub(super) struct Frame {
     pub(super) kind: Kind,
     pub(super) id: u32,
     /// Checksum of the rest.
-    pub(super) sum: u32,
+    pub(super) checksum: u32,
     /// Timeout of the request, in ms; zero in a response.
     pub(super) deadline_ms: u32,
     pub(super) payload: Bytes,
@@ -62,7 +62,7 @@ impl Frame {
     }
 
     /// Computes the checksum that this frame should carry.
-    pub(super) fn right_sum(&self) -> u32 {
+    pub(super) fn expected_checksum(&self) -> u32 {
         let mut header = [0; HEADER_BYTES];
         self.put_header(0, &mut header.as_mut_slice());
         crc32c::crc32c_append(crc32c::crc32c(&header), &self.payload)
@@ -73,11 +73,11 @@ impl Frame {
     /// # Errors
     /// Fails if the frame is corrupt; the connection must then be closed.
     pub(super) fn check(&self) -> io::Result<()> {
-        if self.sum == self.right_sum() {
+        if self.checksum == self.expected_checksum() {
             return Ok(());
         }
         #[cfg(feature = "mutants")]
-        if crate::mutant::Mutant::ChangedMessageTaken.is_planted() {
+        if crate::mutant::Mutant::CorruptMessageAccepted.is_planted() {
             return Ok(());
         }
         let bytes = self.payload.len();
@@ -92,9 +92,9 @@ impl Frame {
 /// If `payload` is larger than [`FRAME_BYTES_MAX`].
 #[must_use]
 pub fn framed(payload: &Bytes) -> BytesMut {
-    let frame = Frame { kind: Kind::Request, id: 1, sum: 0, deadline_ms: 0, payload: payload.clone() };
+    let frame = Frame { kind: Kind::Request, id: 1, checksum: 0, deadline_ms: 0, payload: payload.clone() };
     let mut bytes = BytesMut::with_capacity(HEADER_BYTES + payload.len());
-    frame.put_header(frame.right_sum(), &mut bytes);
+    frame.put_header(frame.expected_checksum(), &mut bytes);
     bytes.put_slice(payload);
     bytes
 }
@@ -130,7 +130,7 @@ pub(super) fn take(buffer: &mut BytesMut) -> io::Result<Option<Frame>> {
         2 => Kind::Response,
         other => return Err(io::Error::new(io::ErrorKind::InvalidData, format!("{other} is not a frame kind"))),
     };
-    let (id, sum, deadline_ms) = (header.get_u32_le(), header.get_u32_le(), header.get_u32_le());
+    let (id, checksum, deadline_ms) = (header.get_u32_le(), header.get_u32_le(), header.get_u32_le());
     if buffer.len() < HEADER_BYTES + length {
         // Reserve the rest up front, so that a large frame needs few reads.
         buffer.reserve(HEADER_BYTES + length - buffer.len());
@@ -144,7 +144,7 @@ pub(super) fn take(buffer: &mut BytesMut) -> io::Result<Option<Frame>> {
     } else {
         buffer.split_to(length).freeze()
     };
-    Ok(Some(Frame { kind, id, sum, deadline_ms, payload }))
+    Ok(Some(Frame { kind, id, checksum, deadline_ms, payload }))
 }
 
 /// Reads frames from a connection.
@@ -184,7 +184,7 @@ where
         let mut next = Some(first);
         while let Some(item) = next.take() {
             if let Some(frame) = admit(item) {
-                frame.put_header(frame.sum, &mut buffer);
+                frame.put_header(frame.checksum, &mut buffer);
                 if frame.payload.len() < COPY_BYTES_MAX {
                     buffer.put_slice(&frame.payload);
                 } else {
@@ -215,13 +215,13 @@ mod tests {
 
     fn hello() -> Frame {
         let payload = Bytes::from_static(b"hello");
-        let frame = Frame { kind: Kind::Request, id: 7, sum: 0, deadline_ms: 250, payload };
-        Frame { sum: frame.right_sum(), ..frame }
+        let frame = Frame { kind: Kind::Request, id: 7, checksum: 0, deadline_ms: 250, payload };
+        Frame { checksum: frame.expected_checksum(), ..frame }
     }
 
     fn written(frame: &Frame) -> BytesMut {
         let mut whole = BytesMut::new();
-        frame.put_header(frame.sum, &mut whole);
+        frame.put_header(frame.checksum, &mut whole);
         whole.put_slice(&frame.payload);
         whole
     }

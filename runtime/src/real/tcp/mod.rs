@@ -26,7 +26,7 @@ use tokio::sync::watch;
 
 pub use frame::{FRAME_BYTES_MAX, framed, unframed};
 
-use super::handshake::{Clear, Greeter, Handshake};
+use super::handshake::{Acceptor, Handshake, Plaintext};
 use crate::transport::ServeGuard;
 use crate::{BoxFuture, CallError, Handler, Transport};
 
@@ -66,7 +66,7 @@ impl TcpTransport {
     /// # Errors
     /// Fails if the address cannot be bound.
     pub async fn bind(address: &str) -> io::Result<Self> {
-        Self::bind_with(address, Arc::new(Clear)).await
+        Self::bind_with(address, Arc::new(Plaintext)).await
     }
 
     /// Like [`Self::bind`], but runs `handshake` at the start of every connection.
@@ -147,7 +147,7 @@ impl Transport for TcpTransport {
 
     fn serve(&self, handler: Arc<dyn Handler>) -> BoxFuture<'_, io::Result<ServeGuard>> {
         Box::pin(async move {
-            let listener = Greeter::new(self.listen().await?, self.handshake.clone());
+            let listener = Acceptor::new(self.listen().await?, self.handshake.clone());
             let listening = ListenerGuard::new(&self.listening);
             let serving = self.runtime.spawn(async move {
                 // Dropped last, so that `closed` completes only after the listener is gone.

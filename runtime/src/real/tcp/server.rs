@@ -9,7 +9,7 @@ use tokio::task::JoinSet;
 
 use super::frame::{self, Frame, FrameReader, Kind};
 use crate::Handler;
-use crate::real::handshake::{Certified, Greeted, Greeter};
+use crate::real::handshake::{AcceptedConnection, Acceptor, PeerIdentity};
 
 /// Maximum number of connections.
 const CONNECTIONS_MAX: usize = 256;
@@ -19,7 +19,7 @@ const IN_FLIGHT_MAX: usize = 4_096;
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 
 /// Accepts connections until aborted. Aborting also closes all of them.
-pub(super) async fn accept(mut listener: Greeter, handler: Arc<dyn Handler>) {
+pub(super) async fn accept(mut listener: Acceptor, handler: Arc<dyn Handler>) {
     let mut connections = JoinSet::new();
     loop {
         while connections.try_join_next().is_some() {}
@@ -40,10 +40,10 @@ pub(super) async fn accept(mut listener: Greeter, handler: Arc<dyn Handler>) {
     }
 }
 
-async fn serve_connection((stream, from): Greeted, handler: Arc<dyn Handler>) -> io::Result<()> {
+async fn serve_connection((stream, from): AcceptedConnection, handler: Arc<dyn Handler>) -> io::Result<()> {
     let from = match from {
-        Some(Certified::Node(node)) => Some(node),
-        Some(Certified::Client(_)) => return Err(io::ErrorKind::PermissionDenied.into()),
+        Some(PeerIdentity::Node(node)) => Some(node),
+        Some(PeerIdentity::Client(_)) => return Err(io::ErrorKind::PermissionDenied.into()),
         None => None,
     };
     let (reader, writer) = tokio::io::split(stream);
@@ -65,8 +65,8 @@ async fn serve_connection((stream, from): Greeted, handler: Arc<dyn Handler>) ->
             while tasks.try_join_next().is_some() {}
             tasks.spawn(async move {
                 let payload = work.await;
-                let mut response = Frame { kind: Kind::Response, id: frame.id, sum: 0, deadline_ms: 0, payload };
-                response.sum = response.right_sum();
+                let mut response = Frame { kind: Kind::Response, id: frame.id, checksum: 0, deadline_ms: 0, payload };
+                response.checksum = response.expected_checksum();
                 // The connection may be gone.
                 let _ = responses.send(response).await;
                 drop(permit);

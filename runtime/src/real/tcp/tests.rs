@@ -93,7 +93,7 @@ async fn absent_peer_is_unreachable_until_it_starts() {
     let _serving = server.serve(Arc::new(Echo)).await.expect("serves");
     loop {
         match client.call(1, &address, Bytes::from_static(b"x"), LONG).await {
-            Ok(answer) => break assert_eq!(answer, "x"),
+            Ok(response) => break assert_eq!(response, "x"),
             // Calls fail during the backoff, which is finite.
             Err(CallError::Unreachable(_)) => tokio::time::sleep(Duration::from_millis(1)).await,
             Err(other) => panic!("{other}"),
@@ -129,7 +129,7 @@ async fn unresponsive_peer_times_out_as_unknown() {
     // A late response is dropped harmlessly.
     request[4] = 2;
     let response = frame::take(&mut request[..].into()).expect("a frame").expect("a whole frame");
-    request[9..13].copy_from_slice(&response.right_sum().to_le_bytes());
+    request[9..13].copy_from_slice(&response.expected_checksum().to_le_bytes());
     stream.write_all(&request).await.expect("the late answer goes out");
     let second = client.call(1, &address, Bytes::from_static(b"2"), Duration::from_millis(100));
     assert!(matches!(second.await, Err(CallError::Unknown(_))));

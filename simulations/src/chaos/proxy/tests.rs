@@ -6,7 +6,7 @@ use tokio::net::TcpListener;
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::*;
-use crate::processes::{patience, ports};
+use crate::processes::{poll, ports};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -34,7 +34,7 @@ async fn echo() -> (SocketAddr, UnboundedReceiver<Vec<u8>>) {
 
 /// Starts a proxy in front of `callee`, and returns its address and link.
 async fn start_proxy(callee: SocketAddr) -> (SocketAddr, Arc<Link>) {
-    let link = Link::new("a → b", &Seeded::new(1));
+    let link = Link::new("a → b", &SeededRng::new(1));
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let carried = link.clone();
@@ -53,9 +53,9 @@ async fn round_trip(stream: &mut TcpStream, bytes: &[u8]) -> io::Result<Vec<u8>>
     Ok(response)
 }
 
-async fn wait_for_totals(link: &Link, what: &str, enough: impl Fn(Passed) -> bool) {
-    patience::until(what, TIMEOUT, async || {
-        let passed = link.passed();
+async fn wait_for_totals(link: &Link, what: &str, enough: impl Fn(LinkTotals) -> bool) {
+    poll::until(what, TIMEOUT, async || {
+        let passed = link.totals();
         if enough(passed) { Ok(()) } else { Err(format!("{passed:?}")) }
     })
     .await;
@@ -78,7 +78,7 @@ async fn clear_link_forwards_all_data_and_end_of_stream() {
     };
     let ((), all) = tokio::join!(send, all);
     assert_eq!(all.unwrap(), bytes);
-    assert_eq!(link.passed(), Passed { connections: 1, ..Passed::default() });
+    assert_eq!(link.totals(), LinkTotals { connections: 1, ..LinkTotals::default() });
 }
 
 #[tokio::test]
@@ -88,15 +88,15 @@ async fn cut_resets_open_connections_and_refuses_new_ones() {
     let mut open = TcpStream::connect(address).await.unwrap();
     assert_eq!(round_trip(&mut open, b"before").await.unwrap(), b"before");
 
-    link.set(Weather::Cut);
+    link.set(LinkCondition::Cut);
     let broken = open.read(&mut [0]).await.map_err(|error| error.kind());
     assert_eq!(broken, Err(io::ErrorKind::ConnectionReset));
     // The kernel may accept the connection before the proxy resets it; then its first use fails.
     let refused = async { round_trip(&mut TcpStream::connect(address).await?, b"cut").await };
     assert!(refused.await.is_err());
-    assert_eq!(link.passed(), Passed { connections: 1, broken: 1, refused: 1, ..Passed::default() });
+    assert_eq!(link.totals(), LinkTotals { connections: 1, broken: 1, refused: 1, ..LinkTotals::default() });
 
-    link.set(Weather::Clear);
+    link.set(LinkCondition::Clear);
     let mut again = TcpStream::connect(address).await.unwrap();
     assert_eq!(round_trip(&mut again, b"after").await.unwrap(), b"after");
 }
@@ -106,12 +106,12 @@ async fn held_responses_arrive_after_healing() {
     let (callee, mut received) = echo().await;
     let (address, link) = start_proxy(callee).await;
     let mut stream = TcpStream::connect(address).await.unwrap();
-    link.set(Weather::Hold(Way::Back));
+    link.set(LinkCondition::Hold(Direction::Backward));
     stream.write_all(b"question").await.unwrap();
     assert_eq!(received.recv().await.unwrap(), b"question", "requests pass");
     wait_for_totals(&link, "the response is held", |passed| passed.held == 1).await;
     assert_eq!(stream.try_read(&mut [0]).map_err(|error| error.kind()), Err(io::ErrorKind::WouldBlock));
-    link.set(Weather::Clear);
+    link.set(LinkCondition::Clear);
     let mut response = [0; 8];
     stream.read_exact(&mut response).await.unwrap();
     assert_eq!(&response, b"question");
@@ -122,12 +122,12 @@ async fn link_holding_both_directions_blocks_requests() {
     let (callee, mut received) = echo().await;
     let (address, link) = start_proxy(callee).await;
     let mut stream = TcpStream::connect(address).await.unwrap();
-    link.set(Weather::Hold(Way::Both));
+    link.set(LinkCondition::Hold(Direction::Both));
     stream.write_all(b"question").await.unwrap();
     wait_for_totals(&link, "the request is held", |passed| passed.held == 1).await;
     assert!(received.try_recv().is_err());
     // A held connection can still be cut.
-    link.set(Weather::Cut);
+    link.set(LinkCondition::Cut);
     assert_eq!(stream.read(&mut [0]).await.map_err(|error| error.kind()), Err(io::ErrorKind::ConnectionReset));
     assert!(received.try_recv().is_err(), "held data is lost in a cut");
 }
@@ -139,12 +139,12 @@ async fn slow_link_delays_data_and_preserves_order() {
     let (address, link) = start_proxy(callee).await;
     let mut stream = TcpStream::connect(address).await.unwrap();
     let slowness = Slowness { delay: DELAY, jitter: Duration::from_millis(20), bytes_per_second: None };
-    link.set(Weather::Slow(slowness));
-    let begun = std::time::Instant::now();
+    link.set(LinkCondition::Slow(slowness));
+    let started = std::time::Instant::now();
     assert_eq!(round_trip(&mut stream, b"once").await.unwrap(), b"once");
     // Only the lower limit is checked; the upper one depends on the machine.
-    assert!(begun.elapsed() >= DELAY * 2, "{:?}", begun.elapsed());
-    assert!(link.passed().delayed >= 2);
+    assert!(started.elapsed() >= DELAY * 2, "{:?}", started.elapsed());
+    assert!(link.totals().delayed >= 2);
     let bytes: Vec<u8> = (0..=255).cycle().take(100_000).collect();
     let (mut reader, mut writer) = stream.split();
     let mut response = vec![0; bytes.len()];
@@ -165,12 +165,12 @@ async fn throttled_link_limits_bandwidth() {
     let (address, link) = start_proxy(callee).await;
     let mut stream = TcpStream::connect(address).await.unwrap();
     let slowness = Slowness { delay: Duration::ZERO, jitter: Duration::ZERO, bytes_per_second: Some(40_000) };
-    link.set(Weather::Slow(slowness));
-    let begun = std::time::Instant::now();
+    link.set(LinkCondition::Slow(slowness));
+    let started = std::time::Instant::now();
     assert_eq!(round_trip(&mut stream, &[7; 4_000]).await.unwrap(), [7; 4_000]);
     // The delay after the last write is not observed, and both directions run concurrently.
-    assert!(begun.elapsed() >= Duration::from_millis(80), "{:?}", begun.elapsed());
-    assert!(link.passed().throttled >= 8, "{:?}", link.passed());
+    assert!(started.elapsed() >= Duration::from_millis(80), "{:?}", started.elapsed());
+    assert!(link.totals().throttled >= 8, "{:?}", link.totals());
 }
 
 #[tokio::test]
@@ -183,7 +183,7 @@ async fn reset_breaks_only_open_connections() {
     assert_eq!(open.read(&mut [0]).await.map_err(|error| error.kind()), Err(io::ErrorKind::ConnectionReset));
     let mut again = TcpStream::connect(address).await.unwrap();
     assert_eq!(round_trip(&mut again, b"after").await.unwrap(), b"after");
-    assert_eq!(link.passed(), Passed { connections: 2, broken: 1, ..Passed::default() });
+    assert_eq!(link.totals(), LinkTotals { connections: 2, broken: 1, ..LinkTotals::default() });
 }
 
 #[tokio::test]

@@ -3,13 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use mpss_domain::accounting::balancing::{Adjustment, AdjustmentStatus, Way};
+use mpss_domain::accounting::balancing::{Adjustment, AdjustmentStatus, Resolution};
 use mpss_domain::accounting::settlement::{Settlement, SettlementStatus};
 use mpss_domain::state::journal::{JournalBody, PostingReason};
 use mpss_domain::{AdjustmentId, AnyId, LedgerAccount, Money, SettlementId};
 
 use super::{Pairing, accounted, in_entry};
-use crate::oracle::{Property, Seen};
+use crate::oracle::{Observation, Property};
 use crate::tally::Tally;
 
 pub(super) struct Adjustments {
@@ -21,7 +21,7 @@ pub(super) struct Adjustments {
 /// Postings by source: an adjustment debits its first account, a settlement credits the account of payouts in flight.
 type Postings = Pairing<(AnyId, LedgerAccount, Money)>;
 
-fn are_two(maker: &str, checker: &str) -> bool {
+fn are_different_users(maker: &str, checker: &str) -> bool {
     !checker.is_empty() && !maker.eq_ignore_ascii_case(checker)
 }
 
@@ -33,12 +33,15 @@ impl Adjustments {
     fn adjusted(&mut self, row: &Adjustment, postings: &mut Postings) -> Option<String> {
         use AdjustmentStatus::*;
         let before = self.adjustments.insert(row.id, row.status);
-        let needs_two = row.reverses.is_some()
-            || row.decisions.iter().any(|(decision, _)| matches!(decision.way, Way::SpBears | Way::IntoWallet));
+        let needs_approval = row.reverses.is_some()
+            || row
+                .decisions
+                .iter()
+                .any(|(decision, _)| matches!(decision.resolution, Resolution::ChargeSp | Resolution::CreditWallet));
         let may = match (before, row.status) {
             (None, Proposed) | (Some(Proposed), Refused) | (Some(Posted), Reversed) => true,
-            (None, Posted) => !needs_two,
-            (Some(Proposed), Posted) => are_two(&row.by, &row.decided_by),
+            (None, Posted) => !needs_approval,
+            (Some(Proposed), Posted) => are_different_users(&row.by, &row.decided_by),
             _ => false,
         };
         if !may {
@@ -46,8 +49,10 @@ impl Adjustments {
         }
         if row.status == Posted {
             self.tally.count("adjustments posted");
-            let moving =
-                row.decisions.iter().filter(|(decision, item)| decision.way != Way::Claim && *item != Money::ZERO);
+            let moving = row
+                .decisions
+                .iter()
+                .filter(|(decision, item)| decision.resolution != Resolution::Claim && *item != Money::ZERO);
             moving.for_each(|(_, item)| postings.expected((AnyId::of(row.id), LedgerAccount::Suspense, *item)));
         }
         None
@@ -58,13 +63,13 @@ impl Adjustments {
         let before = self.settlements.insert(row.id, row.status);
         match (before, row.status) {
             (None, Approved) | (Some(Returned), Instructed) => {}
-            (Some(Drawn), Approved) if are_two(&row.by, &row.decided_by) => {}
+            (Some(Drawn), Approved) if are_different_users(&row.by, &row.decided_by) => {}
             (_, Approved) => return Some(format!("a settlement that was {before:?} is {row:?}")),
             _ => return None,
         }
         self.tally.count("settlements approved");
         if row.payout.is_positive() {
-            postings.expected((AnyId::of(row.id), LedgerAccount::PayoutsUnderWay, -row.payout));
+            postings.expected((AnyId::of(row.id), LedgerAccount::PayoutsInFlight, -row.payout));
         }
         None
     }
@@ -79,13 +84,13 @@ impl Property for Adjustments {
         "accounting 4.3 and 5.5: maker and checker"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
         let Some((province, entry)) = accounted(seen) else { return Vec::new() };
-        let (mut due, mut wrong) = (Postings::new(), Vec::new());
+        let (mut due, mut violations) = (Postings::new(), Vec::new());
         for record in entry.journal {
             match &record.body {
-                JournalBody::Adjusted(row) => wrong.extend(self.adjusted(row, &mut due)),
-                JournalBody::SettledFor(row) => wrong.extend(self.settled(row, &mut due)),
+                JournalBody::Adjusted(row) => violations.extend(self.adjusted(row, &mut due)),
+                JournalBody::SettledFor(row) => violations.extend(self.settled(row, &mut due)),
                 JournalBody::Posted { reason: PostingReason::Adjustment(id), postings, .. } => {
                     let item = postings.iter().find(|(account, _)| *account == LedgerAccount::Suspense);
                     match item.or(postings.first()) {
@@ -97,13 +102,13 @@ impl Property for Adjustments {
                 JournalBody::Posted { reason: PostingReason::Settlement(id), postings, .. } => {
                     let payouts = postings
                         .iter()
-                        .filter(|(account, debit)| *account == LedgerAccount::PayoutsUnderWay && debit.is_negative());
+                        .filter(|(account, debit)| *account == LedgerAccount::PayoutsInFlight && debit.is_negative());
                     payouts.for_each(|&(account, debit)| due.found((AnyId::of(*id), account, debit)));
                 }
                 _ => {}
             }
         }
-        wrong.extend(due.unpaired("posting"));
-        in_entry(province, entry, wrong)
+        violations.extend(due.unpaired("posting"));
+        in_entry(province, entry, violations)
     }
 }

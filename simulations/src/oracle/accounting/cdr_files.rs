@@ -10,7 +10,7 @@ use mpss_domain::{BusinessDay, JournalRecord, ProvinceId};
 use crate::country::Country;
 
 /// The CDR directory on a node's disk.
-const FOLDER: &str = "cdr";
+const CDR_DIR: &str = "cdr";
 
 /// The CDRs and files of one province, according to its journal.
 #[derive(Default)]
@@ -22,7 +22,7 @@ pub(super) struct CdrFiles {
 
 /// Returns the file names that a collector sees on `machine`.
 fn names_on(country: &Country, machine: &str) -> Vec<String> {
-    country.device(machine).names(FOLDER).into_iter().filter(|name| !name.starts_with('.')).collect()
+    country.device(machine).names(CDR_DIR).into_iter().filter(|name| !name.starts_with('.')).collect()
 }
 
 /// Returns `true` if every node of a province has `files` files.
@@ -44,10 +44,10 @@ impl CdrFiles {
                 (cdr.number != due).then(|| format!("expected record number {due}, found {}", cdr.number))
             }
             JournalBody::CdrFileClosed(file) => {
-                let places = self.files.last().map_or(0, |(_, places)| places.end)..self.records.len();
-                let due = (self.files.len() as u64 + 1, places.start as u64 + 1, places.len() as u64);
-                let is_one_day = self.records[places.clone()].iter().all(|(day, _)| *day == file.day);
-                self.files.push((file.day, places));
+                let positions = self.files.last().map_or(0, |(_, positions)| positions.end)..self.records.len();
+                let due = (self.files.len() as u64 + 1, positions.start as u64 + 1, positions.len() as u64);
+                let is_one_day = self.records[positions.clone()].iter().all(|(day, _)| *day == file.day);
+                self.files.push((file.day, positions));
                 ((file.number, file.first, file.records) != due || !is_one_day).then(|| {
                     format!("expected a file of one day with number, first record and count {due:?}: {file:?}")
                 })
@@ -61,44 +61,50 @@ impl CdrFiles {
         let name =
             |(number, (day, _)): (u64, &(BusinessDay, _))| format!("CDR-{province}-{}-{number:010}.txt", digits(*day));
         let names: Vec<String> = (1..).zip(&self.files).map(name).collect();
-        let (mut wrong, mut first) = (Vec::new(), None);
+        let (mut violations, mut first) = (Vec::new(), None);
         for machine in country.names_of(province) {
             let found = names_on(country, &machine);
             if found != names {
                 let odd = names.iter().chain(&found).find(|name| found.contains(name) != names.contains(name));
-                wrong.push(format!("{machine} has {} CDR files, the journal {}: {odd:?}", found.len(), names.len()));
+                violations.push(format!(
+                    "{machine} has {} CDR files, the journal {}: {odd:?}",
+                    found.len(),
+                    names.len()
+                ));
                 continue;
             }
             let device = country.device(&machine);
             let texts: Vec<String> = names
                 .iter()
-                .map(|name| device.edit(FOLDER, name, |bytes| String::from_utf8_lossy(bytes).into_owned()))
+                .map(|name| device.edit(CDR_DIR, name, |bytes| String::from_utf8_lossy(bytes).into_owned()))
                 .collect();
             let (other, others) = first.get_or_insert_with(|| (machine.clone(), texts.clone()));
-            for (place, (name, text)) in names.iter().zip(&texts).enumerate() {
-                wrong.extend(self.read(place, text).map(|what| format!("{machine}: {name} {what}")));
-                if *text != others[place] {
-                    wrong.push(format!("{machine}: {name} differs from the file on {other}"));
+            for (position, (name, text)) in names.iter().zip(&texts).enumerate() {
+                violations.extend(self.read(position, text).map(|what| format!("{machine}: {name} {what}")));
+                if *text != others[position] {
+                    violations.push(format!("{machine}: {name} differs from the file on {other}"));
                 }
             }
         }
         country.tally().add("CDR files compared", names.len() as u64);
-        wrong
+        violations
     }
 
     /// Parses a file as billing would, and checks its billing fields, counts and sums.
-    fn read(&self, place: usize, text: &str) -> Option<String> {
-        let (day, places) = &self.files[place];
-        let (records, day) = (&self.records[places.clone()], digits(*day));
+    fn read(&self, position: usize, text: &str) -> Option<String> {
+        let (day, positions) = &self.files[position];
+        let (records, day) = (&self.records[positions.clone()], digits(*day));
         let takes = |cdr: &Cdr| {
-            matches!(cdr.kind, CdrKind::Charge | CdrKind::TransferOut | CdrKind::PayOut | CdrKind::CorrectionTaken)
+            matches!(cdr.kind, CdrKind::Charge | CdrKind::TransferOut | CdrKind::PayOut | CdrKind::CorrectionDebit)
         };
         let sum = |taken| {
             records.iter().filter(|(_, cdr)| takes(cdr) == taken).map(|(_, cdr)| cdr.amount.as_fen()).sum::<i64>()
         };
         let count = records.len();
-        let header =
-            (&[0, 4, 5, 6, 7, 8][..], format!("H {} {day} {} {} {count}", place + 1, places.start + 1, places.end));
+        let header = (
+            &[0, 4, 5, 6, 7, 8][..],
+            format!("H {} {day} {} {} {count}", position + 1, positions.start + 1, positions.end),
+        );
         let trailer = (&[0, 1, 2, 3][..], format!("T {count} {} {}", sum(true), sum(false)));
         let lines = records.iter().map(|(_, cdr)| {
             let (kind, fen) = (cdr.kind.name(), cdr.amount.as_fen());
@@ -110,7 +116,7 @@ impl CdrFiles {
         }
         [header].into_iter().chain(lines).chain([trailer]).zip(text.lines()).find_map(|((wanted, expected), line)| {
             let fields: Vec<&str> = line.split('|').collect();
-            let found: Vec<&str> = wanted.iter().filter_map(|place| fields.get(*place).copied()).collect();
+            let found: Vec<&str> = wanted.iter().filter_map(|position| fields.get(*position).copied()).collect();
             (found.join(" ") != expected).then(|| format!("contains {line}, expected {expected}"))
         })
     }

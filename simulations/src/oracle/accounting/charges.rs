@@ -13,7 +13,7 @@ use mpss_domain::{AnyId, CallId, LedgerAccount, Money, Msisdn, ProvinceId};
 use super::cdr_files::CdrFiles;
 use super::record_sums::is_of_wallet;
 use super::{Pairing, accounted, in_entry};
-use crate::oracle::{AtRest, Property, Seen};
+use crate::oracle::{FinalState, Observation, Property};
 
 #[derive(Default)]
 pub(super) struct Charges {
@@ -39,8 +39,8 @@ fn kind_of_posting(reason: &PostingReason, debit: Money) -> Option<CdrKind> {
         (PostingReason::TransferReturned(_), false) => CdrKind::TransferReturned,
         (PostingReason::TopUp(_), false) => CdrKind::TopUp,
         (PostingReason::PayOut(_), true) => CdrKind::PayOut,
-        (PostingReason::Adjustment(_), true) => CdrKind::CorrectionTaken,
-        (PostingReason::Adjustment(_), false) => CdrKind::CorrectionGiven,
+        (PostingReason::Adjustment(_), true) => CdrKind::CorrectionDebit,
+        (PostingReason::Adjustment(_), false) => CdrKind::CorrectionCredit,
         _ => return None,
     })
 }
@@ -50,12 +50,12 @@ fn kind_of_call(entry: &AppliedEntry<'_>, id: CallId) -> Option<Charge> {
     let call = entry.state.call(id)?;
     let kind = match (call.step, entry.state.purpose_of(call)) {
         (CallStep::Hold | CallStep::Release | CallStep::Undo, _) => return None,
-        (_, (_, true)) => CdrKind::CorrectionGiven,
-        (CallStep::Take | CallStep::Capture, (Subject::Payment(_), _)) => CdrKind::Charge,
-        (_, (Subject::Payment(_) | Subject::Rest(_), _)) => CdrKind::Reversal,
+        (_, (_, true)) => CdrKind::CorrectionCredit,
+        (CallStep::Debit | CallStep::Capture, (Subject::Payment(_), _)) => CdrKind::Charge,
+        (_, (Subject::Payment(_) | Subject::Remainder(_), _)) => CdrKind::Reversal,
         (_, (Subject::Refund(..), _)) => CdrKind::Refund,
         (_, (Subject::Award(_), _)) => CdrKind::Prize,
-        (_, (Subject::Recharge(_) | Subject::BankTopUp(_) | Subject::GiveBack(_) | Subject::Payout(_), _)) => {
+        (_, (Subject::Recharge(_) | Subject::BankTopUp(_) | Subject::AdjustmentRefund(_) | Subject::Payout(_), _)) => {
             return None;
         }
     };
@@ -65,7 +65,7 @@ fn kind_of_call(entry: &AppliedEntry<'_>, id: CallId) -> Option<Charge> {
 impl Charges {
     /// Matches the entry's movements of subscribers' money with its records.
     fn pair(&mut self, entry: &AppliedEntry<'_>) -> Vec<String> {
-        let (mut charges, mut wrong) = (Pairing::<Charge>::new(), Vec::new());
+        let (mut charges, mut violations) = (Pairing::<Charge>::new(), Vec::new());
         let adjusts = entry.journal.iter().any(|record| matches!(record.body, JournalBody::Adjusted(_)));
         for record in entry.journal {
             match &record.body {
@@ -77,7 +77,9 @@ impl Charges {
                         let LedgerAccount::Wallet(id) = account else { continue };
                         match kind_of_posting(reason, *debit).zip(entry.state.account(*id)) {
                             Some((kind, account)) => charges.expected((kind, account.msisdn, debit.abs(), None)),
-                            None => wrong.push(format!("no record type for {reason:?}, which moves {id} by {debit}")),
+                            None => {
+                                violations.push(format!("no record type for {reason:?}, which moves {id} by {debit}"))
+                            }
                         }
                     }
                 }
@@ -98,12 +100,12 @@ impl Charges {
                 _ => {}
             }
         }
-        wrong.extend(charges.unpaired("record"));
-        wrong
+        violations.extend(charges.unpaired("record"));
+        violations
     }
 
     fn is_first_of_its_event(&mut self, cdr: &Cdr) -> bool {
-        let is_correction = matches!(cdr.kind, CdrKind::CorrectionGiven | CdrKind::CorrectionTaken);
+        let is_correction = matches!(cdr.kind, CdrKind::CorrectionCredit | CdrKind::CorrectionDebit);
         let event = cdr.event.or(cdr.payment.map(AnyId::of)).filter(|_| !is_correction);
         event.is_none_or(|event| self.events.insert((cdr.kind, event)))
     }
@@ -118,23 +120,23 @@ impl Property for Charges {
         "accounting 1.1 to 1.5: one event, one record, and the same files on every node"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
         let Some((province, entry)) = accounted(seen) else { return Vec::new() };
         // Commands that precede the version change in the same entry have no records.
-        let mut wrong = if self.files.contains_key(&province) { self.pair(entry) } else { Vec::new() };
+        let mut violations = if self.files.contains_key(&province) { self.pair(entry) } else { Vec::new() };
         let files = self.files.entry(province).or_default();
-        wrong.extend(entry.journal.iter().filter_map(|record| files.follow(record)));
+        violations.extend(entry.journal.iter().filter_map(|record| files.follow(record)));
         for record in entry.journal {
             if let JournalBody::Charged(cdr) = &record.body
                 && !self.is_first_of_its_event(cdr)
             {
-                wrong.push(format!("duplicate record of an event: {cdr:?}"));
+                violations.push(format!("duplicate record of an event: {cdr:?}"));
             }
         }
-        in_entry(province, entry, wrong)
+        in_entry(province, entry, violations)
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
         self.files.iter().flat_map(|(province, files)| files.compare(rest.country, *province)).collect()
     }
 }

@@ -4,25 +4,25 @@
 
 use std::collections::BTreeMap;
 
-use mpss_domain::accounting::cdrs::EndReason;
+use mpss_domain::accounting::cdrs::CloseReason;
 use mpss_domain::state::journal::{JournalBody, PostingReason};
 use mpss_domain::{BusinessDay, JournalRecord, LedgerAccount, ProvinceId};
 
 use super::record_sums::debit_of;
 use super::{accounted, in_entry};
-use crate::oracle::{AtRest, Property, Seen};
+use crate::oracle::{FinalState, Observation, Property};
 use crate::tally::Tally;
 
 pub(super) struct Days {
     tally: Tally,
-    provinces: BTreeMap<ProvinceId, Diary>,
+    provinces: BTreeMap<ProvinceId, DayHistory>,
     /// Sum of all provinces' positions for each day, in fen.
     nets: BTreeMap<BusinessDay, i128>,
 }
 
 /// The business days of one province, according to its journal.
 #[derive(Default)]
-struct Diary {
+struct DayHistory {
     open: BusinessDay,
     /// The oldest day without a certificate.
     uncertified: BusinessDay,
@@ -38,7 +38,7 @@ impl Days {
     }
 }
 
-impl Diary {
+impl DayHistory {
     fn follow(&mut self, index: u64, record: &JournalRecord) -> Option<String> {
         let today = record.at.business_day();
         match &record.body {
@@ -48,7 +48,7 @@ impl Diary {
                 return ((cut.day, cut.entries.1, cut.cdrs) != due || cut.day >= today)
                     .then(|| format!("expected a cut with day, last entry and records {due:?}, on {today}: {cut:?}"));
             }
-            JournalBody::CdrFileClosed(file) if file.reason == EndReason::DayCut && file.day == self.open => {
+            JournalBody::CdrFileClosed(file) if file.reason == CloseReason::DayCut && file.day == self.open => {
                 return None;
             }
             JournalBody::DayCertified(day, _) => {
@@ -78,18 +78,18 @@ impl Property for Days {
         "accounting 2 and 6: the cut, positions and the certificate"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
         let Some((province, entry)) = accounted(seen) else { return Vec::new() };
         let today = entry.state.now().business_day();
-        let diary = self.provinces.entry(province).or_insert_with(|| Diary {
+        let diary = self.provinces.entry(province).or_insert_with(|| DayHistory {
             open: today,
             uncertified: today,
-            ..Diary::default()
+            ..DayHistory::default()
         });
-        let mut wrong: Vec<String> =
+        let mut violations: Vec<String> =
             entry.journal.iter().filter_map(|record| diary.follow(entry.index, record)).collect();
         if diary.open != today {
-            wrong.push(format!("the entry is dated {today} and leaves {} open", diary.open));
+            violations.push(format!("the entry is dated {today} and leaves {} open", diary.open));
         }
         for record in entry.journal {
             match &record.body {
@@ -108,12 +108,12 @@ impl Property for Days {
                 _ => {}
             }
         }
-        in_entry(province, entry, wrong)
+        in_entry(province, entry, violations)
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
         let nets = self.nets.iter().filter(|(_, net)| **net != 0);
-        let mut wrong: Vec<String> =
+        let mut violations: Vec<String> =
             nets.map(|(day, net)| format!("the positions of {day} sum to {net} fen")).collect();
         for (province, diary) in &self.provinces {
             if diary.uncertified != diary.open {
@@ -122,7 +122,7 @@ impl Property for Days {
                 };
                 let status =
                     rest.country.leader(*province).and_then(|leader| rest.country.read(&leader, status)).flatten();
-                wrong.push(format!("{province}: {} is cut and not certified: {status:?}", diary.uncertified));
+                violations.push(format!("{province}: {} is cut and not certified: {status:?}", diary.uncertified));
                 continue;
             }
             // The position of a late province is posted with a later day.
@@ -131,10 +131,10 @@ impl Property for Days {
                 *left.entry(*peer).or_default() += owed;
             }
             let left = left.into_iter().filter(|(_, owed)| *owed != 0);
-            wrong.extend(left.map(|(peer, owed)| {
+            violations.extend(left.map(|(peer, owed)| {
                 format!("{province}: positions leave {owed} fen of the clearing entries with {peer}")
             }));
         }
-        wrong
+        violations
     }
 }

@@ -6,13 +6,13 @@ use mpss_domain::rails::call::{Call, Phase};
 use mpss_domain::{Money, State};
 
 /// Returns the calls that were abandoned at their deadline.
-pub(in crate::oracle) fn past_their_bound(state: &State) -> impl Iterator<Item = &Call> {
+pub(in crate::oracle) fn past_deadline(state: &State) -> impl Iterator<Item = &Call> {
     // An attempt is the last if the next one would fall after the deadline.
-    let is_past = |call: &Call| state.now().plus_ms(call.rail.profile().again_ms.1) > call.bound;
+    let is_past = |call: &Call| state.now().plus_ms(call.rail.profile().backoff_ms.1) > call.deadline;
     state.calls().filter(move |call| call.phase == Phase::Abandoned && is_past(call))
 }
 
 /// Returns the total amount of the abandoned calls that match `wanted`, in fen.
 pub(in crate::oracle) fn in_doubt(state: &State, wanted: impl Fn(&Call) -> bool) -> Money {
-    past_their_bound(state).filter(|call| wanted(call)).map(|call| call.amount).sum()
+    past_deadline(state).filter(|call| wanted(call)).map(|call| call.amount).sum()
 }

@@ -6,11 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_cluster::AppliedEntry;
 use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::clearing::{ClearingKind, Detail};
 use mpss_domain::accounting::fees::{FeeRule, RefundFee};
-use mpss_domain::accounting::lines::{Detail, LineKind};
 use mpss_domain::{OrderId, SpId, State};
 
-use super::{lines_of, signed};
+use super::{entries_of, signed};
 
 const MILLION: i128 = 1_000_000;
 
@@ -52,12 +52,12 @@ fn fee_by(rule: &FeeRule, amount: i128, before: i128) -> i128 {
 impl Sale {
     fn priced(state: &State, order: OrderId, amount: i128, before: i128) -> Self {
         let free = Self { amount, left: amount, ..Self::default() };
-        let Some(goods) = state.order(order).and_then(|order| state.goods_of(order)) else { return free };
-        let begun = state.fee_plans(goods.sp).iter().filter(|plan| plan.valid_from <= state.now().business_day());
+        let Some(item) = state.order(order).and_then(|order| state.product_details_of(order)) else { return free };
+        let begun = state.fee_plans(item.sp).iter().filter(|plan| plan.valid_from <= state.now().business_day());
         let Some(plan) = begun.max_by_key(|plan| plan.valid_from) else { return free };
         let fitting = plan.rules.iter().filter(|rule| {
-            rule.product.is_none_or(|product| product == goods.product)
-                && rule.application.is_none_or(|application| application == goods.application)
+            rule.product.is_none_or(|product| product == item.product)
+                && rule.application.is_none_or(|application| application == item.application)
         });
         let rule = fitting.max_by_key(|rule| (rule.product.is_some(), rule.application.is_some()));
         Self {
@@ -75,7 +75,7 @@ impl Sale {
         let mut parts: Vec<_> = self.shares.iter().map(|(sp, ppm)| (*sp, whole * i128::from(*ppm))).collect();
         let odd_fen = whole - parts.iter().map(|(_, part)| part / MILLION).sum::<i128>();
         parts.sort_by_key(|(_, part)| Reverse(part % MILLION));
-        let due = (0..).zip(parts).map(|(place, (sp, part))| (sp, part / MILLION + i128::from(place < odd_fen)));
+        let due = (0..).zip(parts).map(|(position, (sp, part))| (sp, part / MILLION + i128::from(position < odd_fen)));
         let due: BTreeMap<_, _> = due.filter(|(sp, fen)| *sp != seller && *fen != 0).collect();
         let others = self.moved.iter().map(|(sp, fen)| (*sp, *fen)).filter(|(sp, fen)| *sp != seller && *fen != 0);
         self.charged == fee && others.eq(due) && self.moved.values().sum::<i128>() == 0
@@ -86,12 +86,12 @@ impl Fees {
     /// Processes the clearing entries of a log entry and returns the violations.
     pub(super) fn follow(&mut self, entry: &AppliedEntry<'_>) -> Vec<String> {
         let mut changed = BTreeSet::new();
-        for line in lines_of(entry) {
+        for line in entries_of(entry) {
             let (&Counterparty::Sp(sp), Detail::Order { order, .. }) = (&line.counterparty, line.detail) else {
                 continue;
             };
             let (fen, fee) = (signed(line), i128::from(line.fee.as_fen()));
-            if line.kind == LineKind::Sale {
+            if line.kind == ClearingKind::Sale {
                 let month = self.months.entry((sp, entry.state.now().business_day().month())).or_default();
                 self.sales.insert(order, Sale::priced(entry.state, order, fen, *month));
                 *month += fen;
@@ -99,17 +99,17 @@ impl Fees {
             // The order may predate the start of accounting.
             let Some(sale) = self.sales.get_mut(&order) else { continue };
             match line.kind {
-                LineKind::Sale => sale.charged = fee,
-                LineKind::ShareIn | LineKind::ShareOut => *sale.moved.entry(sp).or_default() += fen,
+                ClearingKind::Sale => sale.charged = fee,
+                ClearingKind::ShareIn | ClearingKind::ShareOut => *sale.moved.entry(sp).or_default() += fen,
                 back => {
                     (sale.left, sale.charged) = (sale.left + fen, sale.charged - fee);
-                    sale.keeps_fee &= back == LineKind::Refund;
+                    sale.keeps_fee &= back == ClearingKind::Refund;
                 }
             }
             changed.extend(entry.state.order(order).map(|order| (order.id, order.sp)));
         }
-        let wrong = changed.into_iter().filter(|(order, seller)| !self.sales[order].is_right(*seller));
-        wrong
+        let violations = changed.into_iter().filter(|(order, seller)| !self.sales[order].is_right(*seller));
+        violations
             .map(|(order, _)| format!("{order} is not priced by the plan of its day: {:?}", self.sales[&order]))
             .collect()
     }

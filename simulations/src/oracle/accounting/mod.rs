@@ -4,10 +4,10 @@
 mod adjustments;
 mod cdr_files;
 mod charges;
+mod clearing_entries;
 mod days;
 pub(super) mod doubts;
 mod fees;
-mod lines;
 mod record_sums;
 mod suspense;
 
@@ -15,12 +15,12 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use mpss_cluster::AppliedEntry;
+use mpss_domain::accounting::clearing::{ClearingEntry, ClearingKind};
 use mpss_domain::accounting::days::DayStatus;
-use mpss_domain::accounting::lines::{ClearingLine, LineKind};
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{ProvinceId, State};
 
-use super::{Property, Seen};
+use super::{Observation, Property};
 use crate::country::Country;
 use crate::tally::Tally;
 
@@ -29,7 +29,7 @@ pub(super) fn all(tally: &Tally) -> [Box<dyn Property>; 6] {
         Box::new(days::Days::new(tally.clone())),
         Box::<charges::Charges>::default(),
         Box::<record_sums::RecordSums>::default(),
-        Box::<lines::Lines>::default(),
+        Box::<clearing_entries::ClearingEntries>::default(),
         Box::<suspense::Suspense>::default(),
         Box::new(adjustments::Adjustments::new(tally.clone())),
     ]
@@ -51,15 +51,15 @@ fn states(country: &Country) -> Vec<(ProvinceId, State)> {
 }
 
 /// Returns the entry if it is applied for the first time.
-fn accounted<'a>(seen: &Seen<'a>) -> Option<(ProvinceId, &'a AppliedEntry<'a>)> {
+fn accounted<'a>(seen: &Observation<'a>) -> Option<(ProvinceId, &'a AppliedEntry<'a>)> {
     match *seen {
-        Seen::Applied { province, entry, first: true, .. } => Some((province, entry)),
+        Observation::Applied { province, entry, first: true, .. } => Some((province, entry)),
         _ => None,
     }
 }
 
 /// Returns the clearing entries of a log entry.
-fn lines_of<'a>(entry: &AppliedEntry<'a>) -> impl Iterator<Item = &'a ClearingLine> + use<'a> {
+fn entries_of<'a>(entry: &AppliedEntry<'a>) -> impl Iterator<Item = &'a ClearingEntry> + use<'a> {
     entry.journal.iter().filter_map(|record| match &record.body {
         JournalBody::Cleared(line) => Some(&**line),
         _ => None,
@@ -67,10 +67,10 @@ fn lines_of<'a>(entry: &AppliedEntry<'a>) -> impl Iterator<Item = &'a ClearingLi
 }
 
 /// Returns a clearing entry's amount in fen, negative if it opposes the usual direction of trade with its counterparty.
-fn signed(line: &ClearingLine) -> i128 {
-    use LineKind::*;
-    let is_back = matches!(line.kind, Reversal | Refund | Void | Credit | CashOut | ShareOut);
-    i128::from(line.amount.as_fen()) * if is_back { -1 } else { 1 }
+fn signed(line: &ClearingEntry) -> i128 {
+    use ClearingKind::*;
+    let complete_return = matches!(line.kind, Reversal | Refund | Void | Credit | CashOut | ShareOut);
+    i128::from(line.amount.as_fen()) * if complete_return { -1 } else { 1 }
 }
 
 /// Two multisets that must be equal.
@@ -99,6 +99,6 @@ impl<T: Ord + Debug> Pairing<T> {
 }
 
 /// Prefixes violations with their province and log index.
-fn in_entry(province: ProvinceId, entry: &AppliedEntry<'_>, wrong: Vec<String>) -> Vec<String> {
-    wrong.into_iter().map(|what| format!("entry {} of {province}: {what}", entry.index)).collect()
+fn in_entry(province: ProvinceId, entry: &AppliedEntry<'_>, violations: Vec<String>) -> Vec<String> {
+    violations.into_iter().map(|what| format!("entry {} of {province}: {what}", entry.index)).collect()
 }

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::cdrs::{Cdr, CdrKind, Source};
-use mpss_domain::accounting::lines::{ClearingLine, Detail, LineKind};
+use mpss_domain::accounting::clearing::{ClearingEntry, ClearingKind, Detail};
 use mpss_domain::ledger::TrialBalanceLine;
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{AccountKind, LedgerAccount, ProvinceId, RailName};
 
-use super::{accounted, in_entry, lines_of, signed, states};
-use crate::oracle::{AtRest, Property, Seen};
+use super::{accounted, entries_of, in_entry, signed, states};
+use crate::oracle::{FinalState, Observation, Property};
 
 #[derive(Default)]
 pub(super) struct RecordSums {
@@ -28,15 +28,22 @@ pub(super) fn is_of_wallet(cdr: &Cdr) -> bool {
 
 /// Returns the account of a clearing entry and its debit, or `None` if the entry is not trade. A province counts as one
 /// account, its `due_from`.
-pub(super) fn debit_of(line: &ClearingLine) -> Option<(LedgerAccount, i128)> {
+pub(super) fn debit_of(line: &ClearingEntry) -> Option<(LedgerAccount, i128)> {
     let fen = signed(line);
     Some(match (&line.counterparty, line.detail, line.kind) {
-        (&Counterparty::Province(peer), Detail::Province { asked, .. }, kind) => {
+        (&Counterparty::Province(peer), Detail::Province { is_responder, .. }, kind) => {
             // The responder to a payment owes; the responder to a credit is owed.
-            let owes = asked != matches!(kind, LineKind::Transfer | LineKind::Prize);
+            let owes = is_responder != matches!(kind, ClearingKind::Transfer | ClearingKind::Prize);
             (LedgerAccount::DueFrom(peer), if owes { -fen } else { fen })
         }
-        (.., LineKind::Prize | LineKind::PoolIn | LineKind::PoolOut | LineKind::ShareIn | LineKind::ShareOut) => {
+        (
+            ..,
+            ClearingKind::Prize
+            | ClearingKind::PoolIn
+            | ClearingKind::PoolOut
+            | ClearingKind::ShareIn
+            | ClearingKind::ShareOut,
+        ) => {
             return None;
         }
         (Counterparty::Sp(sp), ..) => (LedgerAccount::SpPayable(*sp), -fen),
@@ -60,27 +67,27 @@ impl Property for RecordSums {
         "accounting 1.2 and 3.1: records and clearing entries against the ledger"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
         let Some((province, entry)) = accounted(seen) else { return Vec::new() };
-        for (account, debit) in lines_of(entry).filter_map(debit_of) {
+        for (account, debit) in entries_of(entry).filter_map(debit_of) {
             *self.debits.entry((province, account)).or_default() += debit;
         }
         let Some(wallets) = self.wallets.get_mut(&province) else {
             self.wallets.insert(province, wallets_in(&entry.state.trial_balance().lines));
             return Vec::new();
         };
-        let mut wrong = Vec::new();
+        let mut violations = Vec::new();
         for record in entry.journal {
             match &record.body {
                 JournalBody::Charged(cdr) if is_of_wallet(cdr) => {
                     use CdrKind::*;
-                    let takes = matches!(cdr.kind, Charge | TransferOut | PayOut | CorrectionTaken);
+                    let takes = matches!(cdr.kind, Charge | TransferOut | PayOut | CorrectionDebit);
                     *wallets += i128::from(cdr.amount.as_fen()) * if takes { -1 } else { 1 };
                 }
                 JournalBody::DayCut(cut) => {
                     let books = entry.state.books_at(cut.day).map(|books| wallets_in(&books));
                     if books != Some(*wallets) {
-                        wrong.push(format!(
+                        violations.push(format!(
                             "wallets hold {books:?} fen at the cut of {}, but the records sum to {wallets}",
                             cut.day
                         ));
@@ -89,15 +96,15 @@ impl Property for RecordSums {
                 _ => {}
             }
         }
-        in_entry(province, entry, wrong)
+        in_entry(province, entry, violations)
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
-        let mut wrong = Vec::new();
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
+        let mut violations = Vec::new();
         for (province, state) in states(rest.country) {
             let (books, records) = (wallets_in(&state.trial_balance().lines), self.wallets.get(&province));
             if records != Some(&books) {
-                wrong.push(format!("{province}: wallets hold {books} fen, but the records sum to {records:?}"));
+                violations.push(format!("{province}: wallets hold {books} fen, but the records sum to {records:?}"));
             }
             let sps = state.sps().map(|sp| LedgerAccount::SpPayable(sp.id));
             let peers = rest.country.plan().provinces.iter().map(|peer| LedgerAccount::DueFrom(*peer));
@@ -109,12 +116,12 @@ impl Property for RecordSums {
                 };
                 let lines = self.debits.get(&(province, account)).copied().unwrap_or_default();
                 if books != lines {
-                    wrong.push(format!(
+                    violations.push(format!(
                         "{province}: trade has debited {account} with {books} fen, but the clearing entries sum to {lines}"
                     ));
                 }
             }
         }
-        wrong
+        violations
     }
 }

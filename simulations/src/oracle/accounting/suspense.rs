@@ -9,8 +9,8 @@ use mpss_domain::state::journal::{JournalBody, PostingReason};
 use mpss_domain::{DifferenceId, LedgerAccount, Money, ProvinceId};
 
 use super::{Pairing, accounted, in_entry, states};
-use crate::oracle::{AtRest, Property, Seen};
-use crate::people::Planted;
+use crate::oracle::{FinalState, Observation, Property};
+use crate::workload::InjectedError;
 
 #[derive(Default)]
 pub(super) struct Suspense {
@@ -29,8 +29,8 @@ impl Property for Suspense {
         "accounting 3.5 and 4.2: every difference with money is parked, as an item of its own"
     }
 
-    fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
-        if let Seen::Applied { province, entry, first: true, .. } = seen {
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
+        if let Observation::Applied { province, entry, first: true, .. } = seen {
             for record in entry.journal {
                 let JournalBody::Posted { reason, postings, .. } = &record.body else { continue };
                 for (_, debit) in postings.iter().filter(|(account, _)| *account == LedgerAccount::Suspense) {
@@ -42,7 +42,7 @@ impl Property for Suspense {
             }
         }
         let Some((province, entry)) = accounted(seen) else { return Vec::new() };
-        let open = entry.state.differences_after(None).filter(|row| !row.status.is_over());
+        let open = entry.state.differences_after(None).filter(|row| !row.status.is_final());
         let (items, credit) =
             (open.map(|row| row.item).sum::<Money>(), self.credits.get(&province).copied().unwrap_or_default());
         if items == credit {
@@ -51,14 +51,14 @@ impl Property for Suspense {
         in_entry(province, entry, vec![format!("{credit} was posted to suspense, and its open items are {items}")])
     }
 
-    fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
-        let mut wrong = Vec::new();
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
+        let mut violations = Vec::new();
         for (province, state) in states(rest.country) {
-            let files = rest.told.files.iter().filter(|((of, ..), _)| *of == province);
+            let files = rest.client_log.files.iter().filter(|((of, ..), _)| *of == province);
             let (mut errors, mut left_out) = (Pairing::new(), Vec::new());
             for ((_, party, day), planted) in files {
                 if state.run_of(party, *day).is_none_or(|run| run.result.is_none() || state.is_to_match(run)) {
-                    wrong.push(format!("{province}: the file of {party} of {day} is not matched"));
+                    violations.push(format!("{province}: the file of {party} of {day} is not matched"));
                 }
                 for error in planted {
                     match error.class {
@@ -70,21 +70,24 @@ impl Property for Suspense {
             for row in state.differences_after(None).filter(|row| row.run.is_some() && row.class != Class::InDoubt) {
                 let parked = self.parked.get(&row.id).copied().unwrap_or_default();
                 if parked != row.fen {
-                    wrong.push(format!("{province}: {} differs by {}, and {parked} is parked", row.id, row.fen));
+                    violations.push(format!("{province}: {} differs by {}, and {parked} is parked", row.id, row.fen));
                 }
                 // For an abandoned call, the last file may contain the debit but not yet its reversal.
                 let is_half = row.case.as_ref().is_some_and(|case| case.call.phase == Phase::Superseded);
                 let was_left_out = left_out.iter().position(|known| *known == (&row.counterparty, row.fen));
                 match was_left_out.filter(|_| row.class == Class::OursOnly) {
-                    Some(place) => drop(left_out.swap_remove(place)),
+                    Some(position) => drop(left_out.swap_remove(position)),
                     None if row.fen == Money::ZERO || is_half => {}
-                    None => {
-                        errors.found((province, &row.counterparty, row.day, Planted { class: row.class, fen: row.fen }))
-                    }
+                    None => errors.found((
+                        province,
+                        &row.counterparty,
+                        row.day,
+                        InjectedError { class: row.class, fen: row.fen },
+                    )),
                 }
             }
-            wrong.extend(errors.unpaired("difference"));
+            violations.extend(errors.unpaired("difference"));
         }
-        wrong
+        violations
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 /// Messages that a condition applies to.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum About {
+pub enum ConditionScope {
     /// All messages.
     All,
     /// Messages from or to one machine.
@@ -15,24 +15,24 @@ pub enum About {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Condition {
     /// Messages that the condition applies to.
-    pub about: About,
+    pub scope: ConditionScope,
     /// Minimum and maximum added latency, in ms.
     pub delay_ms: (u64, u64),
     /// Rate of lost messages.
     pub lost: u32,
     /// Rate of duplicated messages.
-    pub doubled: u32,
+    pub duplicated: u32,
     /// Rate of messages that may overtake earlier ones, because the connection broke and was reopened.
     pub reordered: u32,
     /// Rate of messages with a flipped bit. Applies only between replicas.
-    pub turned: u32,
+    pub corrupted: u32,
 }
 
 impl Condition {
     /// Returns a condition that has no effect on the messages.
     #[must_use]
-    pub const fn fair(about: About) -> Self {
-        Self { about, delay_ms: (0, 0), lost: 0, doubled: 0, reordered: 0, turned: 0 }
+    pub const fn fair(scope: ConditionScope) -> Self {
+        Self { scope, delay_ms: (0, 0), lost: 0, duplicated: 0, reordered: 0, corrupted: 0 }
     }
 }
 
@@ -41,9 +41,9 @@ impl Condition {
 pub(super) struct LinkConditions {
     pub(super) delay_ms: (u64, u64),
     pub(super) lost: u32,
-    pub(super) doubled: u32,
+    pub(super) duplicated: u32,
     pub(super) reordered: u32,
-    pub(super) turned: u32,
+    pub(super) corrupted: u32,
 }
 
 impl LinkConditions {
@@ -95,17 +95,17 @@ impl Conditions {
     pub(super) fn between(&self, from: &str, to: &str) -> LinkConditions {
         let mut link = LinkConditions::fair();
         for condition in self.active.values() {
-            let applies = match &condition.about {
-                About::All => true,
-                About::Machine(machine) => machine == from || machine == to,
+            let applies = match &condition.scope {
+                ConditionScope::All => true,
+                ConditionScope::Machine(machine) => machine == from || machine == to,
             };
             if applies {
                 link.delay_ms.0 += condition.delay_ms.0;
                 link.delay_ms.1 += condition.delay_ms.1;
                 link.lost = link.lost.max(condition.lost);
-                link.doubled = link.doubled.max(condition.doubled);
+                link.duplicated = link.duplicated.max(condition.duplicated);
                 link.reordered = link.reordered.max(condition.reordered);
-                link.turned = link.turned.max(condition.turned);
+                link.corrupted = link.corrupted.max(condition.corrupted);
             }
         }
         link
@@ -131,8 +131,8 @@ mod tests {
     #[test]
     fn overlapping_conditions_add_delays_and_take_highest_rate() {
         let mut conditions = Conditions::default();
-        let all = conditions.begin(Condition { lost: 5, delay_ms: (1, 4), ..Condition::fair(About::All) });
-        conditions.begin(Condition { lost: 9, ..Condition::fair(About::Machine("a".to_owned())) });
+        let all = conditions.begin(Condition { lost: 5, delay_ms: (1, 4), ..Condition::fair(ConditionScope::All) });
+        conditions.begin(Condition { lost: 9, ..Condition::fair(ConditionScope::Machine("a".to_owned())) });
         let link = conditions.between("b", "a");
         assert_eq!((link.lost, link.delay_ms), (9, (1, 5)));
         assert_eq!(conditions.between("b", "c").lost, 5);

@@ -20,7 +20,7 @@ use crate::world::SimSpawner;
 
 /// An HTTP request.
 #[derive(Debug, Clone)]
-pub struct HttpAsk {
+pub struct HttpRequest {
     /// Method, such as `GET` or `POST`.
     pub method: String,
     /// Path and query.
@@ -31,7 +31,7 @@ pub struct HttpAsk {
     pub body: Bytes,
 }
 
-impl HttpAsk {
+impl HttpRequest {
     fn request(&self) -> Request<Body> {
         let mut request = Request::builder().method(self.method.as_str()).uri(self.path.as_str());
         for (name, value) in &self.headers {
@@ -48,7 +48,7 @@ impl HttpAsk {
 
 /// An HTTP response.
 #[derive(Debug, Clone)]
-pub struct HttpReply {
+pub struct HttpResponse {
     /// Status code.
     pub status: u16,
     /// Header names and values.
@@ -57,7 +57,7 @@ pub struct HttpReply {
     pub body: Bytes,
 }
 
-impl HttpReply {
+impl HttpResponse {
     async fn read(response: Response<Body>) -> Self {
         let (parts, body) = response.into_parts();
         let body = body.collect().await.map(http_body_util::Collected::to_bytes).unwrap_or_default();
@@ -77,7 +77,7 @@ impl HttpReply {
     fn summary(&self) -> String {
         let body: serde_json::Value = serde_json::from_slice(&self.body).unwrap_or_default();
         let word =
-            ["code", "status", "fate", "answer"].iter().find_map(|name| body[*name].as_str()).unwrap_or_default();
+            ["code", "status", "status", "answer"].iter().find_map(|name| body[*name].as_str()).unwrap_or_default();
         format!("{} {word}", self.status).trim_end().to_owned()
     }
 }
@@ -87,13 +87,13 @@ impl Network {
     ///
     /// # Errors
     /// [`NoReply::NotSent`] if no connection was made; [`NoReply::Unknown`] if the request may have been processed.
-    pub async fn ask(
+    pub async fn send_http(
         &self,
         from: &str,
         address: &str,
-        request: HttpAsk,
+        request: HttpRequest,
         deadline: Duration,
-    ) -> Result<HttpReply, NoReply> {
+    ) -> Result<HttpResponse, NoReply> {
         let response = self.round_trip(from, address, request);
         match tokio::time::timeout(deadline, response).await {
             Ok(result) => result,
@@ -101,38 +101,38 @@ impl Network {
         }
     }
 
-    async fn round_trip(&self, from: &str, address: &str, request: HttpAsk) -> Result<HttpReply, NoReply> {
+    async fn round_trip(&self, from: &str, address: &str, request: HttpRequest) -> Result<HttpResponse, NoReply> {
         let clock = &self.inner.clock;
         let exchanges = &self.inner.exchanges;
-        let number = if exchanges.are_kept() {
+        let number = if exchanges.is_recording() {
             let path = request.path.split('?').next().unwrap_or_default();
             let what = format!("{} {path}", request.method);
-            let asked = Hop {
+            let requested = Hop {
                 at_ms: clock.elapsed_ms(),
                 arrived_ms: None,
                 from: from.to_owned(),
                 to: machine(address).to_owned(),
                 what,
             };
-            exchanges.asked(asked, request.key(), &[request.path.as_bytes(), &request.body])
+            exchanges.record_request(requested, request.key(), &[request.path.as_bytes(), &request.body])
         } else {
             0
         };
         let to = machine(address).to_owned();
-        self.inner.eavesdropper.over_http(from, &to, &request.path, &request.body, false);
+        self.inner.observer.on_http(from, &to, &request.path, &request.body, false);
         let transit = match self.draw_outcome(from, address) {
             Outcome::Arrives(transit) => {
                 clock.sleep(transit.after).await;
                 transit
             }
-            Outcome::Cut if self.inner.random.happens(500_000) => return Err(NoReply::NotSent),
+            Outcome::Cut if self.inner.random.chance(500_000) => return Err(NoReply::NotSent),
             Outcome::Cut | Outcome::Lost => return std::future::pending().await,
         };
         let Some((spawner, router)) = self.site(address) else { return Err(NoReply::NotSent) };
         // Data sent to a paused process waits in its machine's buffers.
         spawner.gate().open().await;
-        exchanges.arrived(number, clock.elapsed_ms());
-        if transit.doubled {
+        exchanges.record_arrival(number, clock.elapsed_ms());
+        if transit.duplicated {
             drop(self.serve(from, &spawner, router.clone(), &request));
         }
         let reply = self.serve(from, &spawner, router, &request).await.map_err(|_| NoReply::Unknown)?;
@@ -141,15 +141,15 @@ impl Network {
         if let Outcome::Arrives(Transit { after, .. }) = back {
             clock.sleep(after).await;
         }
-        if exchanges.are_kept() {
+        if exchanges.is_recording() {
             let arrived_ms = matches!(back, Outcome::Arrives(_)).then(|| clock.elapsed_ms());
             let (by, to) = (machine(address).to_owned(), from.to_owned());
             let hop = Hop { at_ms: sent_ms, arrived_ms, from: by, to, what: reply.summary() };
-            exchanges.answered(number, hop, &reply.body);
+            exchanges.record_response(number, hop, &reply.body);
         }
         match back {
             Outcome::Arrives(_) => {
-                self.inner.eavesdropper.over_http(from, &to, &request.path, &reply.body, true);
+                self.inner.observer.on_http(from, &to, &request.path, &reply.body, true);
                 Ok(reply)
             }
             Outcome::Lost | Outcome::Cut => std::future::pending().await,
@@ -165,8 +165,8 @@ impl Network {
         from: &str,
         spawner: &SimSpawner,
         router: Router,
-        http_request: &HttpAsk,
-    ) -> oneshot::Receiver<HttpReply> {
+        http_request: &HttpRequest,
+    ) -> oneshot::Receiver<HttpResponse> {
         let (sender, reply) = oneshot::channel();
         self.inner.trace.mark(2, http_request.path.as_bytes());
         self.inner.trace.mark(2, &http_request.body);
@@ -179,7 +179,7 @@ impl Network {
             "request",
             Box::pin(async move {
                 let Ok(response) = router.oneshot(request).await;
-                let reply = HttpReply::read(response).await;
+                let reply = HttpResponse::read(response).await;
                 trace.mark(3, &reply.body);
                 // The client may have timed out.
                 let _ = sender.send(reply);
@@ -199,21 +199,21 @@ struct SimLink {
 }
 
 impl NodeLink for SimLink {
-    fn ask<'a>(
+    fn send<'a>(
         &'a self,
         url: &'a str,
         call: &'a PeerCall,
         deadline: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
         let address = url.trim_start_matches("http://").trim_end_matches('/');
-        let request = HttpAsk {
+        let request = HttpRequest {
             method: call.method.clone(),
             path: call.path.clone(),
             headers: call.headers.clone(),
             body: call.body.clone(),
         };
         Box::pin(async move {
-            let reply = self.network.ask(&self.machine, address, request, deadline).await?;
+            let reply = self.network.send_http(&self.machine, address, request, deadline).await?;
             Ok(PeerReply { status: reply.status, headers: reply.headers, body: reply.body })
         })
     }

@@ -18,15 +18,15 @@ mod conditions;
 mod http;
 mod replicas;
 
-pub use conditions::{About, Condition};
-pub use http::{HttpAsk, HttpReply};
+pub use conditions::{Condition, ConditionScope};
+pub use http::{HttpRequest, HttpResponse};
 
 use conditions::{Conditions, LinkConditions};
 use replicas::{Delivery, Server};
 
 /// Totals of messages and faults.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Passed {
+pub struct NetworkStats {
     /// Messages that were neither lost nor cut.
     pub delivered: u64,
     /// Messages that were lost at random.
@@ -34,23 +34,23 @@ pub struct Passed {
     /// Messages that were dropped by a partition.
     pub cut: u64,
     /// Messages that were duplicated.
-    pub doubled: u64,
+    pub duplicated: u64,
     /// Messages that were sent on a new connection and so could overtake earlier ones.
     pub reordered: u64,
     /// Messages with a flipped bit.
-    pub turned: u64,
+    pub corrupted: u64,
     /// Messages that took longer than on a healthy network (1 ms).
     pub delayed: u64,
 }
 
 /// Observer of network traffic.
-pub trait Eavesdropper: Send + Sync + 'static {
+pub trait NetworkObserver: Send + Sync + 'static {
     /// Called when a replica sends a request to another replica.
-    fn asked(&self, from: &str, to: &str, request: &Bytes);
-    /// Called with the body when an HTTP request is sent, and again (`answered`) when its response arrives.
-    fn over_http(&self, from: &str, to: &str, path: &str, body: &Bytes, answered: bool);
+    fn on_request(&self, from: &str, to: &str, request: &Bytes);
+    /// Called with the body when an HTTP request is sent, and again (`responded`) when its response arrives.
+    fn on_http(&self, from: &str, to: &str, path: &str, body: &Bytes, responded: bool);
     /// Called just before a replica responds to a request.
-    fn answering(&self, machine: &str, request: &Bytes, answer: &Bytes);
+    fn on_response(&self, machine: &str, request: &Bytes, response: &Bytes);
 }
 
 /// A simulated connection between two replicas.
@@ -72,7 +72,7 @@ struct State {
     sites: BTreeMap<String, (SimSpawner, Router)>,
     connections: BTreeMap<(String, String), Connection>,
     conditions: Conditions,
-    passed: Passed,
+    stats: NetworkStats,
     next: u64,
 }
 
@@ -82,7 +82,7 @@ struct Inner {
     random: Arc<SeededRandom>,
     trace: Trace,
     exchanges: Exchanges,
-    eavesdropper: Arc<dyn Eavesdropper>,
+    observer: Arc<dyn NetworkObserver>,
 }
 
 /// The simulated network. Cheap to clone. Addresses are `machine:port`.
@@ -102,11 +102,11 @@ enum Outcome {
 #[derive(Clone, Copy)]
 struct Transit {
     after: Duration,
-    doubled: bool,
+    duplicated: bool,
     /// Whether the connection breaks first. The message then uses a new one and may overtake earlier messages.
     reconnect: bool,
     /// Whether one bit is flipped.
-    turned: bool,
+    corrupted: bool,
 }
 
 fn machine(address: &str) -> &str {
@@ -121,10 +121,10 @@ impl Network {
         random: Arc<SeededRandom>,
         trace: Trace,
         exchanges: Exchanges,
-        eavesdropper: Arc<dyn Eavesdropper>,
+        observer: Arc<dyn NetworkObserver>,
     ) -> Self {
         let state = Mutex::new(State::default());
-        Self { inner: Arc::new(Inner { state, clock, random, trace, exchanges, eavesdropper }) }
+        Self { inner: Arc::new(Inner { state, clock, random, trace, exchanges, observer }) }
     }
 
     /// Activates a condition and returns its id, for [`Self::end`].
@@ -150,8 +150,8 @@ impl Network {
 
     /// Returns the message totals so far.
     #[must_use]
-    pub fn passed(&self) -> Passed {
-        self.inner.state.lock().passed
+    pub fn stats(&self) -> NetworkStats {
+        self.inner.state.lock().stats
     }
 
     /// Authenticates everything that `machine` sends from now on as coming from `node`. TLS itself is not simulated.
@@ -176,12 +176,12 @@ impl Network {
     }
 
     /// Serves `router` at `address`. Requests run as tasks of `spawner`, so they end with its process.
-    pub fn open_site(&self, address: &str, spawner: SimSpawner, router: Router) {
+    pub fn listen_http(&self, address: &str, spawner: SimSpawner, router: Router) {
         self.inner.state.lock().sites.insert(address.to_owned(), (spawner, router));
     }
 
     /// Removes all servers and connections of a machine.
-    pub fn shut(&self, name: &str) {
+    pub fn close_listeners(&self, name: &str) {
         let mut state = self.inner.state.lock();
         state.sites.retain(|address, _| machine(address) != name);
         state.replicas.retain(|address, _| machine(address) != name);
@@ -207,7 +207,7 @@ impl Network {
         let mut bytes = mpss_runtime::real::tcp::framed(message);
         let bit = self.inner.random.below(bytes.len() as u64 * 8);
         bytes[usize::try_from(bit / 8).expect("a byte of a message")] ^= 1 << (bit % 8);
-        self.inner.state.lock().passed.turned += 1;
+        self.inner.state.lock().stats.corrupted += 1;
         mpss_runtime::real::tcp::unframed(bytes).ok()
     }
 
@@ -223,32 +223,32 @@ impl Network {
         let mut state = self.inner.state.lock();
         let (from, to) = (machine(from), machine(to));
         if state.conditions.is_cut(from, to) {
-            state.passed.cut += 1;
+            state.stats.cut += 1;
             return Outcome::Cut;
         }
-        let LinkConditions { delay_ms, lost, doubled, reordered, turned } = state.conditions.between(from, to);
+        let LinkConditions { delay_ms, lost, duplicated, reordered, corrupted } = state.conditions.between(from, to);
         let random = &self.inner.random;
-        if random.happens(lost) {
-            state.passed.lost += 1;
+        if random.chance(lost) {
+            state.stats.lost += 1;
             return Outcome::Lost;
         }
         let transit = Transit {
             after: Duration::from_millis(random.between(delay_ms.0, delay_ms.1)),
-            doubled: random.happens(doubled),
-            reconnect: random.happens(reordered),
-            turned: turned > 0 && random.happens(turned),
+            duplicated: random.chance(duplicated),
+            reconnect: random.chance(reordered),
+            corrupted: corrupted > 0 && random.chance(corrupted),
         };
-        state.passed.delivered += 1;
-        state.passed.doubled += u64::from(transit.doubled);
-        state.passed.reordered += u64::from(transit.reconnect);
-        state.passed.delayed += u64::from(transit.after > Duration::from_millis(1));
+        state.stats.delivered += 1;
+        state.stats.duplicated += u64::from(transit.duplicated);
+        state.stats.reordered += u64::from(transit.reconnect);
+        state.stats.delayed += u64::from(transit.after > Duration::from_millis(1));
         Outcome::Arrives(transit)
     }
 
     /// Queues a message on the connection between two replicas. Each connection preserves order.
     fn send(&self, from: &str, transit: Transit, delivery: Delivery) {
         let now = self.inner.clock.monotonic();
-        if transit.doubled {
+        if transit.duplicated {
             let later = now + transit.after + Duration::from_millis(self.inner.random.between(0, 50));
             let (network, copy) = (self.clone(), delivery.copied());
             tokio::spawn(async move {

@@ -72,12 +72,12 @@ impl Network {
         let Delivery { from, to, request, response_sender, broken } = delivery;
         // Calling the handler here, not in the spawned task, preserves the order of arrival.
         let Some(work) = handler.handle(from, request.clone()) else { return };
-        let eavesdropper = self.inner.eavesdropper.clone();
+        let eavesdropper = self.inner.observer.clone();
         spawner.spawn(
             "call",
             Box::pin(async move {
                 let response = work.await;
-                eavesdropper.answering(machine(&to), &request, &response);
+                eavesdropper.on_response(machine(&to), &request, &response);
                 if !broken.load(Ordering::Relaxed) {
                     // The caller may have timed out.
                     let _ = response_sender.send(response);
@@ -116,8 +116,8 @@ impl Transport for SimTransport {
         match network.draw_outcome(&from, &to) {
             Outcome::Arrives(_) if !is_listening => return Box::pin(async { Err(CallError::Unreachable(to)) }),
             Outcome::Arrives(transit) => {
-                network.inner.eavesdropper.asked(machine(&from), machine(&to), &request);
-                let request = if transit.turned {
+                network.inner.observer.on_request(machine(&from), machine(&to), &request);
+                let request = if transit.corrupted {
                     let Some(request) = network.flip_bit(&request) else {
                         network.break_connection(&from, &to);
                         return Box::pin(async { Err(CallError::Unknown(to)) });
@@ -135,7 +135,7 @@ impl Transport for SimTransport {
                 };
                 network.send(&from, transit, delivery);
             }
-            Outcome::Cut if network.inner.random.happens(500_000) => {
+            Outcome::Cut if network.inner.random.chance(500_000) => {
                 return Box::pin(async { Err(CallError::Unreachable(to)) });
             }
             Outcome::Cut | Outcome::Lost => silent = Some(response_sender),
@@ -148,7 +148,7 @@ impl Transport for SimTransport {
             match network.draw_outcome(&to, &from) {
                 Outcome::Arrives(transit) => {
                     network.inner.clock.sleep(transit.after).await;
-                    if !transit.turned {
+                    if !transit.corrupted {
                         return Ok(reply);
                     }
                     network.flip_bit(&reply).ok_or_else(|| {

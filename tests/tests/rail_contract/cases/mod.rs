@@ -3,7 +3,7 @@
 
 use mpss_domain::{Money, Outcome, PaymentStatus, Refusal};
 
-use crate::bench::{Bench, Check, ensure};
+use crate::fixture::{Check, Fixture, ensure};
 
 mod card_change;
 mod holding;
@@ -24,7 +24,7 @@ use rules::*;
 use undoing::*;
 
 /// One case.
-pub(crate) type Case = fn(&mut Bench) -> Check;
+pub(crate) type Case = fn(&mut Fixture) -> Check;
 
 macro_rules! cases {
     ($($name:ident),* $(,)?) => { pub(crate) const ALL: &[(&str, Case)] = &[$((stringify!($name), $name)),*]; };
@@ -53,25 +53,25 @@ cases! {
     new_card_is_debited,
 }
 
-fn is(bench: &Bench, n: u16, status: PaymentStatus) -> Check {
-    ensure(bench.status(n) == Some(status), || format!("payment {n} is {:?}, not {status:?}", bench.status(n)))
+fn is(fixture: &Fixture, n: u16, status: PaymentStatus) -> Check {
+    ensure(fixture.status(n) == Some(status), || format!("payment {n} is {:?}, not {status:?}", fixture.status(n)))
 }
 
-fn spendable(bench: &Bench, yuan: i64) -> Check {
-    let there = bench.spendable();
-    ensure(there == Money::yuan(yuan), || format!("{there} is available, not {yuan}.00"))
+fn spendable(fixture: &Fixture, yuan: i64) -> Check {
+    let actual = fixture.spendable();
+    ensure(actual == Money::yuan(yuan), || format!("{actual} is available, not {yuan}.00"))
 }
 
-fn set_aside(bench: &Bench, yuan: i64) -> Check {
-    let there = bench.set_aside();
-    ensure(there == Money::yuan(yuan), || format!("{there} is reserved, not {yuan}.00"))
+fn set_aside(fixture: &Fixture, yuan: i64) -> Check {
+    let actual = fixture.set_aside();
+    ensure(actual == Money::yuan(yuan), || format!("{actual} is reserved, not {yuan}.00"))
 }
 
 /// Makes a payment, and captures it if the rail holds funds first.
-fn paid(bench: &mut Bench, n: u16, yuan: i64) -> Check {
-    bench.pay(n, yuan);
-    bench.capture(n, None);
-    is(bench, n, PaymentStatus::Captured)
+fn paid(fixture: &mut Fixture, n: u16, yuan: i64) -> Check {
+    fixture.pay(n, yuan);
+    fixture.capture(n, None);
+    is(fixture, n, PaymentStatus::Captured)
 }
 
 fn refused(outcome: &Outcome, refusal: Refusal) -> Check {

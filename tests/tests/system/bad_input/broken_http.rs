@@ -6,18 +6,18 @@ use std::net::SocketAddr;
 use super::raw_http::Connection;
 use futures::future::join_all;
 use mpss_api_types::Request;
-use mpss_tests::seeded::Seeded;
-use mpss_tests::trade::Trade;
+use mpss_tests::harness::Harness;
+use mpss_tests::seeded::SeededRng;
 
-use super::wrong::request;
+use super::defects::request;
 
 /// Checks that malformed HTTP gets a 4xx response or a closed connection, and never hangs.
-pub(crate) async fn broken_http(trade: Trade<'_>) {
-    let country = trade.country;
-    let node = &country.nodes_of("44")[0];
+pub(crate) async fn broken_http(harness: Harness<'_>) {
+    let cluster = harness.cluster;
+    let node = &cluster.nodes_of("44")[0];
     let pid = node.process.pid();
-    let mut seeded = Seeded::from_environment();
-    let books = trade.must("44", &Request::get("/v1/trial-balance")).await.body["accounts"].clone();
+    let mut seeded = SeededRng::from_environment();
+    let trial_balance = harness.send_ok("44", &Request::get("/v1/trial-balance")).await.body["accounts"].clone();
     let order = "POST /v1/orders HTTP/1.1\r\nhost: n\r\nidempotency-key: h\r\ncontent-type: application/json\r\n";
     let many: String = (0..2_000).fold(String::new(), |mut text, number| {
         write!(text, "x-{number}: y\r\n").expect("a string");
@@ -62,19 +62,19 @@ pub(crate) async fn broken_http(trade: Trade<'_>) {
     let alone = pieces.iter().map(|(what, bytes)| async move {
         let mut connection = Connection::open(node.public).await.expect("the node accepts connections");
         connection.send(bytes).await;
-        let answer = connection.answer().await?;
-        (!(400..500).contains(&answer.status)).then(|| format!("{what}: {}", answer.status))
+        let response = connection.response().await?;
+        (!(400..500).contains(&response.status)).then(|| format!("{what}: {}", response.status))
     });
-    let complaints: Vec<_> = join_all(alone).await.into_iter().flatten().collect();
-    assert!(complaints.is_empty(), "{}", complaints.join("\n"));
+    let violations: Vec<_> = join_all(alone).await.into_iter().flatten().collect();
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
 
     // Garbage after a valid request does not affect that request.
     for (what, bytes) in &pieces {
         let mut connection = Connection::open(node.public).await.expect("the node accepts connections");
-        let good = request("GET", "/healthz", &[], b"");
-        connection.send(&[good, bytes.clone()].concat()).await;
-        let first = connection.answer().await;
-        assert_eq!(first.map(|answer| answer.status), Some(200), "{what} after a valid request");
+        let valid = request("GET", "/healthz", &[], b"");
+        connection.send(&[valid, bytes.clone()].concat()).await;
+        let first = connection.response().await;
+        assert_eq!(first.map(|response| response.status), Some(200), "{what} after a valid request");
     }
 
     // Pipelined valid and invalid requests get their responses in order.
@@ -86,13 +86,13 @@ pub(crate) async fn broken_http(trade: Trade<'_>) {
     }
     connection.send(&all).await;
     for number in 0..100 {
-        let answer = connection.answer().await.expect("a response to each");
-        assert_eq!(answer.status, if number % 2 == 0 { 200 } else { 404 }, "in order");
+        let response = connection.response().await.expect("a response to each");
+        assert_eq!(response.status, if number % 2 == 0 { 200 } else { 404 }, "in order");
     }
     slow(node.public, order).await;
-    let after = trade.must("44", &Request::get("/v1/trial-balance")).await.body["accounts"].clone();
-    assert_eq!(after, books, "the state changed");
-    assert!(node.process.runs() && node.process.pid() == pid, "the node exited");
+    let after = harness.send_ok("44", &Request::get("/v1/trial-balance")).await.body["accounts"].clone();
+    assert_eq!(after, trial_balance, "the state changed");
+    assert!(node.process.is_running() && node.process.pid() == pid, "the node exited");
     assert!(!node.process.log().contains("panicked"), "a panic:\n{}", node.process.log_tail());
 }
 
@@ -102,8 +102,8 @@ async fn slow(address: SocketAddr, order: &str) {
         let mut connection = Connection::open(address).await.expect("the node accepts connections");
         connection.send(&begin).await;
         // Panics if the node neither responds nor closes the connection.
-        if let Some(answer) = connection.answer().await {
-            assert!((400..500).contains(&answer.status), "{}", answer.status);
+        if let Some(response) = connection.response().await {
+            assert!((400..500).contains(&response.status), "{}", response.status);
         }
     };
     let dripping = (0..50).map(|number| {
@@ -118,7 +118,7 @@ async fn slow(address: SocketAddr, order: &str) {
         for _ in 0..50 {
             let mut connection = Connection::open(address).await.expect("the node accepts connections");
             connection.send(&request("GET", "/healthz", &[], b"")).await;
-            assert_eq!(connection.answer().await.expect("a response").status, 200);
+            assert_eq!(connection.response().await.expect("a response").status, 200);
         }
     };
     tokio::join!(join_all(dripping), others);

@@ -1,9 +1,9 @@
 //! Valid request templates, with the kind and a valid value of each field.
 
-use mpss_tests::trade::PASSWORD;
+use mpss_tests::harness::PASSWORD;
 use serde_json::{Value, json};
 
-use super::place::Place;
+use super::fixture::Fixture;
 
 /// Kind of a field, which determines its invalid values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,7 +25,7 @@ pub(crate) struct Field {
     pub(crate) name: &'static str,
     pub(crate) kind: Kind,
     pub(crate) required: bool,
-    pub(crate) good: Value,
+    pub(crate) valid: Value,
 }
 
 /// A valid request template.
@@ -36,9 +36,9 @@ pub(crate) struct Form {
     pub(crate) fields: Vec<Field>,
 }
 
-pub(crate) fn forms(place: &Place) -> Vec<Form> {
-    let field = |name, kind, required, good: Value| Field { name, kind, required, good };
-    let Place { account, order, product, sp, buyer, payee } = place;
+pub(crate) fn forms(data: &Fixture) -> Vec<Form> {
+    let field = |name, kind, required, valid: Value| Field { name, kind, required, valid };
+    let Fixture { account, order, product, sp, buyer, payee } = data;
     let password = || field("payment_password", Kind::Password, true, json!(PASSWORD));
     let form = |method, path: String, fields| Form { method, path, fields };
     vec![
@@ -82,7 +82,7 @@ pub(crate) fn forms(place: &Place) -> Vec<Form> {
             "/v1/sps".into(),
             vec![
                 field("name", Kind::Text, true, json!("shop")),
-                field("notice_url", Kind::Url, true, json!("http://127.0.0.1:9/x")),
+                field("webhook_url", Kind::Url, true, json!("http://127.0.0.1:9/x")),
             ],
         ),
         form(

@@ -7,9 +7,9 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 /// Maximum response size.
-const ANSWER_BYTES_MAX: usize = 1 << 20;
+const RESPONSE_BYTES_MAX: usize = 1 << 20;
 /// Response timeout; longer than the node's header and body timeouts.
-const ANSWER_DEADLINE: Duration = Duration::from_secs(40);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(40);
 
 /// A connection to one node.
 #[derive(Debug)]
@@ -20,7 +20,7 @@ pub(crate) struct Connection {
 
 /// A response on a raw connection.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct RawAnswer {
+pub(crate) struct RawResponse {
     /// HTTP status.
     pub(crate) status: u16,
     /// Headers, names in lower case.
@@ -29,7 +29,7 @@ pub(crate) struct RawAnswer {
     pub(crate) body: Vec<u8>,
 }
 
-impl RawAnswer {
+impl RawResponse {
     /// Returns the value of a header.
     pub(crate) fn header(&self, name: &str) -> Option<&str> {
         self.headers.iter().find(|(given, _)| given == name).map(|(_, value)| value.as_str())
@@ -58,14 +58,14 @@ impl Connection {
     ///
     /// # Panics
     /// Panics if the response is not HTTP or the node hangs.
-    pub(crate) async fn answer(&mut self) -> Option<RawAnswer> {
+    pub(crate) async fn response(&mut self) -> Option<RawResponse> {
         let read = async {
             loop {
-                if let Some((answer, length)) = parse(&self.pending) {
+                if let Some((reply, length)) = parse(&self.pending) {
                     self.pending.drain(..length);
-                    return Some(answer);
+                    return Some(reply);
                 }
-                assert!(self.pending.len() < ANSWER_BYTES_MAX, "the response is too long");
+                assert!(self.pending.len() < RESPONSE_BYTES_MAX, "the response is too long");
                 let mut piece = vec![0; 16_384];
                 match self.stream.read(&mut piece).await {
                     Ok(0) | Err(_) => {
@@ -77,12 +77,14 @@ impl Connection {
                 }
             }
         };
-        tokio::time::timeout(ANSWER_DEADLINE, read).await.expect("the node neither responded nor closed the connection")
+        tokio::time::timeout(RESPONSE_TIMEOUT, read)
+            .await
+            .expect("the node neither responded nor closed the connection")
     }
 }
 
 /// Parses a complete response at the start of `bytes` and returns it with its length.
-fn parse(bytes: &[u8]) -> Option<(RawAnswer, usize)> {
+fn parse(bytes: &[u8]) -> Option<(RawResponse, usize)> {
     let head_end = bytes.windows(4).position(|four| four == b"\r\n\r\n")?;
     let head = std::str::from_utf8(&bytes[..head_end]).expect("a head is text");
     let mut lines = head.split("\r\n");
@@ -96,25 +98,25 @@ fn parse(bytes: &[u8]) -> Option<(RawAnswer, usize)> {
     let from = head_end + 4;
     if named("transfer-encoding").is_some() {
         let (body, length) = unchunk(&bytes[from..])?;
-        return Some((RawAnswer { status, headers, body }, from + length));
+        return Some((RawResponse { status, headers, body }, from + length));
     }
     let length = named("content-length").map_or(0, |length| length.parse().expect("a length"));
     let body = bytes.get(from..from + length)?.to_vec();
-    Some((RawAnswer { status, headers, body }, from + length))
+    Some((RawResponse { status, headers, body }, from + length))
 }
 
 fn unchunk(bytes: &[u8]) -> Option<(Vec<u8>, usize)> {
-    let (mut body, mut place) = (Vec::new(), 0);
+    let (mut body, mut position) = (Vec::new(), 0);
     loop {
-        let line = bytes[place..].windows(2).position(|two| two == b"\r\n")?;
-        let size = std::str::from_utf8(&bytes[place..place + line]).expect("a chunk's size");
+        let line = bytes[position..].windows(2).position(|two| two == b"\r\n")?;
+        let size = std::str::from_utf8(&bytes[position..position + line]).expect("a chunk's size");
         let size = usize::from_str_radix(size.split(';').next().unwrap_or_default(), 16).expect("a chunk's size");
-        let from = place + line + 2;
+        let from = position + line + 2;
         body.extend_from_slice(bytes.get(from..from + size)?);
-        place = from + size + 2;
-        bytes.get(..place)?;
+        position = from + size + 2;
+        bytes.get(..position)?;
         if size == 0 {
-            return Some((body, place));
+            return Some((body, position));
         }
     }
 }
@@ -126,12 +128,15 @@ mod tests {
     #[test]
     fn parser_finds_response_boundaries() {
         let two = b"HTTP/1.1 400 Bad\r\nContent-Length: 2\r\nX-A: b\r\n\r\n{}HTTP/1.1 200";
-        let (answer, length) = parse(two).expect("whole");
-        assert_eq!((answer.status, answer.header("x-a"), answer.body.as_slice()), (400, Some("b"), b"{}".as_slice()));
+        let (response, length) = parse(two).expect("whole");
+        assert_eq!(
+            (response.status, response.header("x-a"), response.body.as_slice()),
+            (400, Some("b"), b"{}".as_slice())
+        );
         assert_eq!(&two[length..], b"HTTP/1.1 200");
         assert!(parse(b"HTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\nabc").is_none());
         let chunked = b"HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n";
-        let (answer, length) = parse(chunked).expect("whole");
-        assert_eq!((answer.body.as_slice(), length), (b"abc".as_slice(), chunked.len()));
+        let (response, length) = parse(chunked).expect("whole");
+        assert_eq!((response.body.as_slice(), length), (b"abc".as_slice(), chunked.len()));
     }
 }

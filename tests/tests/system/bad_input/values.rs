@@ -1,13 +1,13 @@
 //! Invalid field values, of the correct JSON type and of a wrong one.
 
-use mpss_tests::seeded::Seeded;
+use mpss_tests::seeded::SeededRng;
 use serde_json::{Value, json};
 
 use super::forms::{Field, Kind};
 
 /// Returns an invalid value of the correct JSON type, and the expected error codes.
-pub(crate) fn bad_value(kind: Kind, seeded: &mut Seeded) -> (Value, &'static [&'static str]) {
-    let text = |choices: &[&str], seeded: &mut Seeded| json!(*seeded.pick(choices));
+pub(crate) fn bad_value(kind: Kind, seeded: &mut SeededRng) -> (Value, &'static [&'static str]) {
+    let text = |choices: &[&str], seeded: &mut SeededRng| json!(*seeded.pick(choices));
     match kind {
         Kind::Msisdn => {
             let bad = [
@@ -169,7 +169,7 @@ pub(crate) fn bad_value(kind: Kind, seeded: &mut Seeded) -> (Value, &'static [&'
 }
 
 /// Returns a value of a wrong JSON type. Null is not used for optional fields, where it may mean "absent".
-pub(crate) fn wrong_type(field: &Field, seeded: &mut Seeded) -> Value {
+pub(crate) fn wrong_type(field: &Field, seeded: &mut SeededRng) -> Value {
     let deep = (0..60).fold(json!(1), |inner, _| json!([inner]));
     let mut choices = vec![json!(true), json!([]), json!({}), json!([1, "x"]), json!({"a": {"b": []}}), deep];
     choices.push(if field.kind == Kind::Number { json!("1") } else { json!(12.5) });

@@ -18,11 +18,11 @@
 
 #![allow(clippy::print_stdout, reason = "the test prints the table")]
 
+mod barrier;
 mod cell;
-mod gate;
 mod payer;
-mod play;
 mod recharge;
+mod scenario;
 mod shop;
 mod upp;
 
@@ -32,24 +32,24 @@ use std::time::Instant;
 
 use futures::StreamExt;
 use mpss_api_types::yuan;
-use mpss_tests::country::{Ledgers, NATIONAL, Node, Plan};
-use mpss_tests::fixture::{LOST_PAYMENT_TIMEOUT_MS, PAYMENT_TIMEOUT_MS, TIMEOUT, plan, with_country};
+use mpss_tests::fixture::{LOST_PAYMENT_TIMEOUT_MS, PAYMENT_TIMEOUT_MS, TIMEOUT, plan, with_cluster};
+use mpss_tests::harness::Harness;
 use mpss_tests::rail_table::{Account, CellKey, Flow, Outcome, cells_of};
-use mpss_tests::trade::Trade;
-use mpss_tests::{books, patience};
+use mpss_tests::test_cluster::{Ledgers, NATIONAL, Node, Plan};
+use mpss_tests::{poll, reconcile};
 
-use cell::{Cell, Ended};
-use gate::Gate;
-use play::Throttle;
+use barrier::StepBarrier;
+use cell::{Cell, CellResult};
+use scenario::Throttle;
 use shop::Shop;
 
 /// Two provinces and the national platform.
 const PROVINCES: [&str; 3] = ["44", "51", NATIONAL];
 /// Number of cells rechecked concurrently.
-const LOOKS_AT_ONCE: usize = 16;
+const CONCURRENT_CHECKS: usize = 16;
 
 /// Undisturbed cells whose first request is in flight at the same time.
-const REQUESTS_AT_ONCE: usize = 4;
+const CONCURRENT_REQUESTS: usize = 4;
 /// Payment timeout of the cells that must reach it, in ms: after a rail's first query and before its second.
 const SHORT_PAYMENT_TIMEOUT_MS: u64 = 20_000;
 
@@ -74,7 +74,7 @@ const SAMPLE: [CellKey; 26] = [
     (Flow::National, Account::PreFreeze, Outcome::CaptureDeclined),
     (Flow::National, Account::AtUpp, Outcome::Success),
     (Flow::Upp, Account::Virtual, Outcome::SentTwice),
-    (Flow::Upp, Account::Virtual, Outcome::CalledOffFirst),
+    (Flow::Upp, Account::Virtual, Outcome::CancelledFirst),
     (Flow::Upp, Account::Communication, Outcome::Success),
     (Flow::Upp, Account::RealTime, Outcome::Refunded),
     (Flow::Upp, Account::PreFreeze, Outcome::Reversed),
@@ -85,111 +85,111 @@ const SAMPLE: [CellKey; 26] = [
 ];
 
 /// Restarts the home provinces' nodes one by one so that new virtual accounts are opened at the UPP.
-async fn virtual_accounts_move_to_the_upp(trade: Trade<'_>) {
-    for node in ["44", "51"].iter().flat_map(|province| trade.country.nodes_of(province)) {
+async fn virtual_accounts_move_to_the_upp(harness: Harness<'_>) {
+    for node in ["44", "51"].iter().flat_map(|province| harness.cluster.nodes_of(province)) {
         node.add_setting("upp.virtual_accounts = \"upp\"");
         node.process.terminate();
-        node.process.ended(TIMEOUT).await;
+        node.process.wait_for_exit(TIMEOUT).await;
         node.process.start();
-        trade.country.ready(&node).await;
+        harness.cluster.ready(&node).await;
     }
 }
 
 /// Kills the leaders of all groups and returns them.
-async fn kill_leaders(trade: Trade<'_>) -> Vec<Arc<Node>> {
-    let leading = futures::future::join_all(PROVINCES.map(|province| trade.country.leader(province))).await;
+async fn kill_leaders(harness: Harness<'_>) -> Vec<Arc<Node>> {
+    let leading = futures::future::join_all(PROVINCES.map(|province| harness.cluster.leader(province))).await;
     for leader in &leading {
         leader.process.kill();
     }
     leading
 }
 
-async fn start_again(trade: Trade<'_>, killed: &[Arc<Node>]) {
+async fn restart(harness: Harness<'_>, killed: &[Arc<Node>]) {
     for node in killed {
         node.process.start();
     }
-    trade.country.all_ready().await;
+    harness.cluster.all_ready().await;
 }
 
 /// Runs the cells in which no leader is killed.
-async fn play_undisturbed<'c>(trade: Trade<'_>, shop: &Shop, cells: &'c [Cell]) -> Vec<(&'c Cell, Ended)> {
-    let throttle = Throttle::new(REQUESTS_AT_ONCE);
+async fn run_without_kills<'c>(harness: Harness<'_>, shop: &Shop, cells: &'c [Cell]) -> Vec<(&'c Cell, CellResult)> {
+    let throttle = Throttle::new(CONCURRENT_REQUESTS);
     let run = async |cells: Vec<&'c Cell>| {
-        let running = cells.into_iter().map(async |cell| (cell, play::alone(trade, shop, cell, &throttle).await));
+        let running = cells.into_iter().map(async |cell| (cell, scenario::alone(harness, shop, cell, &throttle).await));
         futures::future::join_all(running).await
     };
     let (timing_out, others): (Vec<_>, Vec<_>) =
         cells.iter().filter(|cell| !cell.outcome.kills()).partition(|cell| cell.needs_payment_timeout());
     let mut ended = run(others).await;
     if !timing_out.is_empty() {
-        set_payment_timeouts(trade, SHORT_PAYMENT_TIMEOUT_MS).await;
+        set_payment_timeouts(harness, SHORT_PAYMENT_TIMEOUT_MS).await;
         ended.extend(run(timing_out).await);
-        set_payment_timeouts(trade, PAYMENT_TIMEOUT_MS).await;
+        set_payment_timeouts(harness, PAYMENT_TIMEOUT_MS).await;
     }
     ended
 }
 
-async fn set_payment_timeouts(trade: Trade<'_>, timeout_ms: u64) {
+async fn set_payment_timeouts(harness: Harness<'_>, timeout_ms: u64) {
     for province in PROVINCES {
-        trade.set_payment_timeout(province, timeout_ms).await;
+        harness.set_payment_timeout(province, timeout_ms).await;
     }
 }
 
 /// Kills the leaders while purchases are in flight: after the first response, when the second half of the cells starts.
-async fn play_killed_at_once<'c>(trade: Trade<'_>, shop: &Shop, cells: &'c [Cell]) -> Vec<(&'c Cell, Ended)> {
+async fn run_killed_at_once<'c>(harness: Harness<'_>, shop: &Shop, cells: &'c [Cell]) -> Vec<(&'c Cell, CellResult)> {
     let cells: Vec<_> = cells.iter().filter(|cell| cell.outcome == Outcome::KilledAtOnce).collect();
-    set_payment_timeouts(trade, LOST_PAYMENT_TIMEOUT_MS).await;
+    set_payment_timeouts(harness, LOST_PAYMENT_TIMEOUT_MS).await;
     let throttle = Throttle::new(cells.len());
     let first_response = async || {
         throttle.has_response.subscribe().wait_for(|has_response| *has_response).await.expect("the sender exists");
     };
-    let played = cells.iter().enumerate().map(async |(place, cell)| {
-        if place >= cells.len().div_ceil(2) {
+    let results = cells.iter().enumerate().map(async |(position, cell)| {
+        if position >= cells.len().div_ceil(2) {
             first_response().await;
         }
-        (*cell, play::alone(trade, shop, cell, &throttle).await)
+        (*cell, scenario::alone(harness, shop, cell, &throttle).await)
     });
     let killing = async {
         first_response().await;
-        kill_leaders(trade).await
+        kill_leaders(harness).await
     };
-    let (ended, killed) = tokio::join!(futures::future::join_all(played), killing);
-    start_again(trade, &killed).await;
-    set_payment_timeouts(trade, PAYMENT_TIMEOUT_MS).await;
+    let (ended, killed) = tokio::join!(futures::future::join_all(results), killing);
+    restart(harness, &killed).await;
+    set_payment_timeouts(harness, PAYMENT_TIMEOUT_MS).await;
     ended
 }
 
 /// Kills the leaders while every cell is at its step. New leaders finish the work, and the killed nodes are restarted
 /// afterwards.
-async fn play_killed_at_steps<'c>(trade: Trade<'_>, shop: &Shop, cells: &'c [Cell]) -> Vec<(&'c Cell, Ended)> {
+async fn run_killed_at_steps<'c>(harness: Harness<'_>, shop: &Shop, cells: &'c [Cell]) -> Vec<(&'c Cell, CellResult)> {
     let at_steps: Vec<_> =
         cells.iter().filter(|cell| cell.outcome.kills() && cell.outcome != Outcome::KilledAtOnce).collect();
-    let gate = Gate::new(&at_steps);
-    let played = at_steps.iter().map(async |cell| (*cell, play::at_step(trade, shop, cell, &gate).await));
+    let barrier = StepBarrier::new(&at_steps);
+    let results = at_steps.iter().map(async |cell| (*cell, scenario::at_step(harness, shop, cell, &barrier).await));
     let killing = async {
-        let standing = gate.all_stand().await;
+        let standing = barrier.wait_for_all().await;
         println!("{standing} of {} cells are at their steps when the leaders are killed", at_steps.len());
-        let killed = kill_leaders(trade).await;
-        shop.waiting_sps_accept(trade).await;
+        let killed = kill_leaders(harness).await;
+        shop.waiting_sps_accept(harness).await;
         killed
     };
-    let (ended, killed) = tokio::join!(futures::future::join_all(played), killing);
+    let (ended, killed) = tokio::join!(futures::future::join_all(results), killing);
     for (province, old) in PROVINCES.iter().zip(&killed) {
-        let leader = trade.country.leader(province).await;
+        let leader = harness.cluster.leader(province).await;
         assert_ne!(leader.number, old.number, "{province} is led by one that was killed");
     }
-    start_again(trade, &killed).await;
+    restart(harness, &killed).await;
     ended
 }
 
 /// Waits until the outbox of every replica is empty.
-async fn outboxes_are_empty(trade: Trade<'_>) {
+async fn outboxes_are_empty(harness: Harness<'_>) {
     let http = reqwest::Client::builder().no_proxy().build().expect("an HTTP client without TLS");
-    for node in trade.country.nodes() {
-        patience::until(&format!("nothing waits at {}", node.name()), TIMEOUT, async || {
-            let answer =
+    for node in harness.cluster.nodes() {
+        poll::until(&format!("nothing waits at {}", node.name()), TIMEOUT, async || {
+            let response =
                 http.get(format!("http://{}/metrics", node.metrics)).send().await.map_err(|error| error.to_string())?;
-            let text = answer.text().await.map_err(|error| error.to_string())?;
+            let text = response.text().await.map_err(|error| error.to_string())?;
             let rows: Vec<_> = text.lines().filter(|line| line.starts_with("mpss_outbox_rows{")).collect();
             let waiting: Vec<_> = rows.iter().filter(|line| !line.ends_with(" 0")).collect();
             if !rows.is_empty() && waiting.is_empty() { Ok(()) } else { Err(format!("{waiting:?}")) }
@@ -199,13 +199,13 @@ async fn outboxes_are_empty(trade: Trade<'_>) {
 }
 
 /// Compares the provinces' ledgers with what the external systems have debited.
-async fn rails_differ(trade: Trade<'_>, played: &[(&Cell, Ended)]) -> Result<(), String> {
-    let ledgers = Ledgers::read(trade.country).await;
-    let mut wrong = ledgers.violations();
-    for (province, books) in &ledgers.books {
+async fn rails_differ(harness: Harness<'_>, results: &[(&Cell, CellResult)]) -> Result<(), String> {
+    let ledgers = Ledgers::read(harness.cluster).await;
+    let mut violations = ledgers.violations();
+    for (province, trial_balance) in &ledgers.trial_balances {
         let province = &*province.to_string();
         let mut expected: BTreeMap<String, i64> = BTreeMap::new();
-        for (cell, ended) in played.iter().filter(|(cell, _)| cell.flow != Flow::Recharge) {
+        for (cell, ended) in results.iter().filter(|(cell, _)| cell.flow != Flow::Recharge) {
             let (cost, is_home) = (ended.cost(), cell.flow.home() == province);
             if let Some(rail) = cell.account.rail().filter(|_| is_home) {
                 let suspense = cell.case().suspense;
@@ -218,84 +218,87 @@ async fn rails_differ(trade: Trade<'_>, played: &[(&Cell, Ended)]) -> Result<(),
             }
         }
         // Count by credited account, since subscribers of two provinces may have raced for one card.
-        let recharged = trade.record.recharged_in(province);
+        let recharged = harness.record.recharged_in(province);
         *expected.entry("rail_clearing:recharge".into()).or_default() -= recharged;
-        let names = books.lines.keys().map(String::as_str);
+        let names = trial_balance.accounts.keys().map(String::as_str);
         let about_peers = |name: &&str| name.starts_with("rail_") || matches!(*name, "suspense" | "due_to:upp");
-        let outside = names.filter(about_peers).map(str::to_owned);
-        for name in outside.chain(expected.keys().cloned()).collect::<std::collections::BTreeSet<_>>() {
-            let is = -books.balance(|other| other == name);
-            let must = expected.get(&name).copied().unwrap_or(0);
-            if is != i128::from(must) {
-                wrong.push(format!("{province}: {name} is {is} fen and the peers say {}", yuan(must)));
+        let external = names.filter(about_peers).map(str::to_owned);
+        for name in external.chain(expected.keys().cloned()).collect::<std::collections::BTreeSet<_>>() {
+            let is = -trial_balance.balance(|other| other == name);
+            let required = expected.get(&name).copied().unwrap_or(0);
+            if is != i128::from(required) {
+                violations.push(format!("{province}: {name} is {is} fen and the peers say {}", yuan(required)));
             }
         }
     }
-    if wrong.is_empty() { Ok(()) } else { Err(wrong.join("\n")) }
+    if violations.is_empty() { Ok(()) } else { Err(violations.join("\n")) }
 }
 
-fn print(played: &[(&Cell, Ended)]) {
+fn print(results: &[(&Cell, CellResult)]) {
     println!("flow | account | outcome | ends as | took");
-    for (cell, ended) in played {
-        let (mark, told) = match &ended.result {
+    for (cell, ended) in results {
+        let (mark, text) = match &ended.result {
             Ok(status) => ("✓", status.clone()),
-            Err(why) => ("✗", why.clone()),
+            Err(reason) => ("✗", reason.clone()),
         };
-        println!("{mark} {cell} | {told} | {:.1} s", ended.took.as_secs_f64());
+        println!("{mark} {cell} | {text} | {:.1} s", ended.took.as_secs_f64());
     }
-    let right = played.iter().filter(|(_, ended)| ended.result.is_ok()).count();
-    println!("{right} of {} cells as expected", played.len());
+    let right = results.iter().filter(|(_, ended)| ended.result.is_ok()).count();
+    println!("{right} of {} cells as expected", results.len());
     println!("stored-value accounts make no external calls; unreachable.rs covers an unresponsive home province");
 }
 
 /// Runs the given cells in one cluster, then reconciles the ledgers with the external systems.
 fn run_cells(keys: &[CellKey]) {
-    with_country(Plan { has_rails: true, ..plan(&["44", "51"], 3).replicas(NATIONAL, 3) }, async |trade| {
-        let begun = Instant::now();
-        let shop = Shop::open(trade).await;
-        let cells = Cell::open_all(trade, keys, async || virtual_accounts_move_to_the_upp(trade).await).await;
-        println!("{} cells are set after {:?}", cells.len(), begun.elapsed());
+    with_cluster(Plan { has_rails: true, ..plan(&["44", "51"], 3).replicas(NATIONAL, 3) }, async |harness| {
+        let started = Instant::now();
+        let shop = Shop::open(harness).await;
+        let cells = Cell::open_all(harness, keys, async || virtual_accounts_move_to_the_upp(harness).await).await;
+        println!("{} cells are set after {:?}", cells.len(), started.elapsed());
 
-        let mut played = play_undisturbed(trade, &shop, &cells).await;
-        println!("the undisturbed have ended after {:?}", begun.elapsed());
-        played.extend(play_killed_at_once(trade, &shop, &cells).await);
-        println!("purchases that were in flight have ended after {:?}", begun.elapsed());
-        played.extend(play_killed_at_steps(trade, &shop, &cells).await);
-        println!("those at their steps have ended after {:?}", begun.elapsed());
+        let mut results = run_without_kills(harness, &shop, &cells).await;
+        println!("the undisturbed have ended after {:?}", started.elapsed());
+        results.extend(run_killed_at_once(harness, &shop, &cells).await);
+        println!("purchases that were in flight have ended after {:?}", started.elapsed());
+        results.extend(run_killed_at_steps(harness, &shop, &cells).await);
+        println!("those at their steps have ended after {:?}", started.elapsed());
 
         // A failed cell may leave work open, which the steps below would wait for.
-        if played.iter().any(|(_, ended)| ended.result.is_err()) {
-            print(&played);
+        if results.iter().any(|(_, ended)| ended.result.is_err()) {
+            print(&results);
             panic!("some cells did not end as expected");
         }
-        shop.all_sps_accept(trade).await;
-        outboxes_are_empty(trade).await;
-        let looks = played.iter_mut().map(async |(cell, ended)| play::look_again(trade, cell, ended).await);
-        futures::stream::iter(looks).buffer_unordered(LOOKS_AT_ONCE).collect::<Vec<_>>().await;
-        played.sort_by_key(|(cell, _)| (cell.flow, cell.outcome, cell.account));
-        print(&played);
-        let cells_wrong = played.iter().filter(|(_, ended)| ended.result.is_err()).count();
+        shop.all_sps_accept(harness).await;
+        outboxes_are_empty(harness).await;
+        let checks = results.iter_mut().map(async |(cell, ended)| scenario::check_again(harness, cell, ended).await);
+        futures::stream::iter(checks).buffer_unordered(CONCURRENT_CHECKS).collect::<Vec<_>>().await;
+        results.sort_by_key(|(cell, _)| (cell.flow, cell.outcome, cell.account));
+        print(&results);
+        let cells_wrong = results.iter().filter(|(_, ended)| ended.result.is_err()).count();
         assert_eq!(cells_wrong, 0, "cells with unexpected results");
-        assert_eq!(played.len(), cells.len());
+        assert_eq!(results.len(), cells.len());
 
-        for (cell, ended) in &played {
-            cell.note(trade, ended).await;
+        for (cell, ended) in &results {
+            cell.record(harness, ended).await;
         }
-        println!("{:?}", books::check(trade).await);
-        patience::until("ledgers and external systems agree", TIMEOUT, async || rails_differ(trade, &played).await)
+        println!("{:?}", reconcile::check(harness).await);
+        poll::until("ledgers and external systems agree", TIMEOUT, async || rails_differ(harness, &results).await)
             .await;
-        for (peer, asked) in trade.country.outside().most_asked(trade.client).await {
+        for (peer, requests) in harness.cluster.external().max_queries(harness.client).await {
             let has_lost_response = cells.iter().any(|cell| {
-                cell.outcome == Outcome::AnswerLost && (cell.flow == Flow::Recharge) == (peer == "recharge")
+                cell.outcome == Outcome::ResponseLost && (cell.flow == Flow::Recharge) == (peer == "recharge")
             });
-            assert!((u64::from(has_lost_response)..=3).contains(&asked), "{peer}: {asked} queries about one call");
+            assert!(
+                (u64::from(has_lost_response)..=3).contains(&requests),
+                "{peer}: {requests} queries about one call"
+            );
         }
         assert_eq!(
-            trade.country.outside().upp_refused(trade.client).await,
+            harness.cluster.external().upp_rejected_webhooks(harness.client).await,
             0,
             "the UPP received contradictory webhooks"
         );
-        println!("ledgers, clearing and rails agree after {:?}", begun.elapsed());
+        println!("ledgers, clearing and rails agree after {:?}", started.elapsed());
     });
 }
 

@@ -9,12 +9,12 @@ use crate::base::ids::{AccountId, AwardId, IssuedId, Msisdn, OrderId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
-use crate::fulfilment::lottery::awards::{Award, Prize, PrizeStatus, PrizeWaits};
+use crate::fulfilment::lottery::awards::{Award, Prize, PrizeStatus, PrizeWaitReason};
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
 use crate::rails::call::{Call, CallStep, Phase, Subject};
 use crate::rails::payment_calls;
-use crate::sms::templates::SmsText;
+use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
@@ -41,7 +41,7 @@ pub struct CreditAward {
     /// The prize in fen, after tax.
     pub amount: Money,
     /// The kind of account to credit.
-    pub wanted: AccountKind,
+    pub requested_kind: AccountKind,
     /// Epoch of the number plan that the bet was routed by.
     pub epoch: u64,
 }
@@ -53,7 +53,7 @@ impl CreditAward {
             order: award.order,
             msisdn: award.msisdn,
             amount: award.net(),
-            wanted: award.wanted,
+            requested_kind: award.requested_kind,
             epoch: award.epoch,
         }
     }
@@ -62,7 +62,7 @@ impl CreditAward {
 impl State {
     /// Returns why a prize is waiting, or `None` if it is not waiting or could be paid now.
     #[must_use]
-    pub fn prize_waits(&self, id: AwardId) -> Option<PrizeWaits> {
+    pub fn prize_wait_reason(&self, id: AwardId) -> Option<PrizeWaitReason> {
         let prize = self.prize(id).filter(|prize| prize.status == PrizeStatus::Waiting)?;
         match select_destination(self, prize) {
             Destination::Wait(waits) => Some(waits),
@@ -76,7 +76,7 @@ enum Destination {
     /// Credit this account.
     To(AccountId),
     /// No account can be credited yet.
-    Wait(PrizeWaits),
+    Wait(PrizeWaitReason),
 }
 
 /// Accepts an award from another province. The first decision, including any refusal, is stored under the award's id
@@ -99,7 +99,7 @@ pub(crate) fn credit_award(state: &mut State, command: &CreditAward) -> Result<O
             _ => Ok(Outcome::Award(command.award)),
         };
     }
-    if state.can_be_forgotten(command.award.issued_at()) {
+    if state.may_be_pruned(command.award.issued_at()) {
         return Err(Refusal::RequestTooOld);
     }
     let result = command.amount.check_request().and_then(|()| accept_prize(state, command));
@@ -117,7 +117,7 @@ fn new_prize(state: &State, command: &CreditAward) -> Prize {
         order: command.order,
         msisdn: command.msisdn,
         amount: command.amount,
-        wanted: command.wanted,
+        requested_kind: command.requested_kind,
         status: PrizeStatus::Waiting,
         declined: [false; 3],
         at: state.now,
@@ -150,10 +150,13 @@ pub(crate) fn accept_prize(state: &mut State, command: &CreditAward) -> Result<(
         && state.subscriber(command.msisdn).is_some()
     {
         let (order, amount) = (command.order, command.amount);
-        let is_full = state.prize_waits(command.award) == Some(PrizeWaits::ForRoom);
-        let text =
-            if is_full { SmsText::AwardTooLarge { order, amount } } else { SmsText::AwardWaits { order, amount } };
-        sms::tell::tell(state, command.msisdn, text);
+        let is_full = state.prize_wait_reason(command.award) == Some(PrizeWaitReason::ForBalanceLimit);
+        let text = if is_full {
+            SmsContent::AwardTooLarge { order, amount }
+        } else {
+            SmsContent::AwardWaiting { order, amount }
+        };
+        sms::notify::notify(state, command.msisdn, text);
     }
     Ok(())
 }
@@ -165,14 +168,14 @@ fn pay_prize(state: &mut State, id: AwardId) {
     match select_destination(state, &prize) {
         Destination::Wait(waits) => {
             // Each attempt calls the providers again; avoid calling one that has declined every minute.
-            let at_cap = waits == PrizeWaits::ForRoom && !prize.declined.contains(&true);
+            let at_cap = waits == PrizeWaitReason::ForBalanceLimit && !prize.declined.contains(&true);
             let again = state.now.plus_ms(if at_cap { RETRY_AT_CAP_MS } else { RETRY_MS });
             schedule_retry(state, id, again);
         }
         Destination::To(account) => {
             schedule_retry(state, id, LogTime(0));
             state.lottery.awards.waiting.remove(&(prize.msisdn, id));
-            match state.link(account).map(|link| link.means.rail()) {
+            match state.link(account).map(|link| link.source.rail()) {
                 None => pay_into_wallet(state, &prize, account),
                 Some(rail) => {
                     change_prize(state, id, |prize| prize.status = PrizeStatus::Paying(account));
@@ -196,25 +199,31 @@ fn select_destination(state: &State, prize: &Prize) -> Destination {
     let accepting_account = |kind: AccountKind| {
         let account = of_kind(kind)?;
         // An external provider enforces its own cap.
-        let fits = state.link(account.id).is_some() || movement::fits_under_ceiling(state, account.id, prize.amount);
+        let fits = state.link(account.id).is_some() || movement::fits_balance_limit(state, account.id, prize.amount);
         (account.status == AccountStatus::Active && fits).then_some(account.id)
     };
-    if let Some(account) = accepting_account(prize.wanted) {
+    if let Some(account) = accepting_account(prize.requested_kind) {
         return Destination::To(account);
     }
-    match of_kind(prize.wanted) {
-        Some(account) if account.status != AccountStatus::Active => return Destination::Wait(PrizeWaits::ForAccount),
-        Some(_) => return Destination::Wait(PrizeWaits::ForRoom),
+    match of_kind(prize.requested_kind) {
+        Some(account) if account.status != AccountStatus::Active => {
+            return Destination::Wait(PrizeWaitReason::ForAccount);
+        }
+        Some(_) => return Destination::Wait(PrizeWaitReason::ForBalanceLimit),
         None => {}
     }
     let mut kinds: Vec<AccountKind> = state.award_policy().fallback.clone();
-    kinds.retain(|kind| *kind != prize.wanted);
+    kinds.retain(|kind| *kind != prize.requested_kind);
     if let Some(account) = kinds.iter().copied().find_map(accepting_account) {
         return Destination::To(account);
     }
-    kinds.push(prize.wanted);
+    kinds.push(prize.requested_kind);
     let is_full = |kind: AccountKind| of_kind(kind).is_some_and(|account| account.status == AccountStatus::Active);
-    Destination::Wait(if kinds.into_iter().any(is_full) { PrizeWaits::ForRoom } else { PrizeWaits::ForAccount })
+    Destination::Wait(if kinds.into_iter().any(is_full) {
+        PrizeWaitReason::ForBalanceLimit
+    } else {
+        PrizeWaitReason::ForAccount
+    })
 }
 
 fn pay_into_wallet(state: &mut State, prize: &Prize, account: AccountId) {
@@ -232,13 +241,13 @@ fn pay_into_wallet(state: &mut State, prize: &Prize, account: AccountId) {
     );
     change_prize(state, prize.id, |prize| prize.status = PrizeStatus::Paid(account));
     accounting::prize_in_wallet(state, prize.id, prize.msisdn, prize.amount);
-    sms::tell::tell(state, prize.msisdn, SmsText::Awarded { order: prize.order, amount: prize.amount, balance });
+    sms::notify::notify(state, prize.msisdn, SmsContent::Awarded { order: prize.order, amount: prize.amount, balance });
 }
 
 /// Posts a prize that the bank, ISMP or UPP has credited.
 pub(crate) fn prize_credited(state: &mut State, id: AwardId, call: &Call) {
     let (returning, clearing) = (LedgerAccount::RailReturning(call.rail), LedgerAccount::RailClearing(call.rail));
-    payment_calls::post_line(
+    payment_calls::post_with_statement(
         state,
         call.account,
         PostingReason::Award(id),
@@ -257,7 +266,7 @@ pub(crate) fn prize_is_paid(state: &mut State, id: AwardId, call: &Call) {
     change_prize(state, id, |prize| prize.status = PrizeStatus::Paid(call.account));
     accounting::call_charged(state, call);
     let kind = state.account(call.account).expect("an account is never removed").kind;
-    sms::tell::tell(state, call.msisdn, SmsText::AwardedOutside { order, amount: call.amount, kind });
+    sms::notify::notify(state, call.msisdn, SmsContent::AwardedExternal { order, amount: call.amount, kind });
 }
 
 /// Marks a prize as in doubt because the result of its credit is unknown.
@@ -268,7 +277,7 @@ pub(crate) fn prize_is_in_doubt(state: &mut State, id: AwardId, call: &Call) {
 }
 
 /// Returns an uncredited prize to waiting and tries to pay it. The caller has posted it to `awards_waiting`.
-pub(crate) fn prize_waits_again(state: &mut State, id: AwardId) {
+pub(crate) fn requeue_prize(state: &mut State, id: AwardId) {
     change_prize(state, id, |prize| prize.status = PrizeStatus::Waiting);
     let msisdn = state.prize(id).expect("just found").msisdn;
     state.lottery.awards.waiting.insert((msisdn, id), ());
@@ -290,7 +299,7 @@ pub(crate) fn prize_not_credited(state: &mut State, id: AwardId, call: &Call) {
     let kind = state.account(account).expect("an account is never removed").kind;
     state.lottery.awards.prizes.get_mut(&id).expect("a prize is retained until it is paid").declined[kind as usize] =
         true;
-    prize_waits_again(state, id);
+    requeue_prize(state, id);
 }
 
 /// Schedules a subscriber's waiting prizes for the next tick, after an account has become available. Deferring them

@@ -20,15 +20,15 @@
 //! | credit queued for a provider | `awards_waiting` | `rail_returning` | home |
 //! | credit approved | `rail_returning` | `rail_clearing` | home |
 
-pub(crate) mod ask;
 pub(crate) mod credit;
 pub(crate) mod policy;
 pub(crate) mod queries;
+pub(crate) mod request;
 
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::AccountKind;
-use crate::base::ids::{AccountId, ActId, AwardId, CallId, EffectId, Msisdn, OrderId, ProvinceId, SpId};
+use crate::base::ids::{AccountId, ApprovalId, AwardId, CallId, EffectId, Msisdn, OrderId, ProvinceId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::table::Table;
@@ -120,7 +120,7 @@ impl AwardStatus {
 
     /// Returns `true` unless the prize was returned to the pool.
     #[must_use]
-    pub const fn stands(self) -> bool {
+    pub const fn is_in_effect(self) -> bool {
         matches!(self, Self::AwaitingApproval | Self::Crediting | Self::Accepted)
     }
 }
@@ -149,15 +149,15 @@ pub struct Award {
     /// Tax withheld, in fen.
     pub tax: Money,
     /// The requested kind of account.
-    pub wanted: AccountKind,
+    pub requested_kind: AccountKind,
     /// Current status.
     pub status: AwardStatus,
     /// The user who requested the award, for the record.
-    pub asked_by: String,
+    pub requested_by: String,
     /// The checker who approved or rejected it; empty if there is none.
     pub decided_by: String,
     /// The approval request; `None` if no checker is needed.
-    pub approval: Option<ActId>,
+    pub approval: Option<ApprovalId>,
     /// Log time of the request.
     pub at: LogTime,
     /// Index of the log entry that accepted the request.
@@ -167,7 +167,7 @@ pub struct Award {
     /// Log time and log index at which it became final; `None` while it is open.
     pub final_at: Option<(LogTime, u64)>,
     /// The effect that sends the award to the home province; 0 if none.
-    pub waits_for: EffectId,
+    pub pending_effect: EffectId,
 }
 
 impl Award {
@@ -219,20 +219,20 @@ impl PrizeStatus {
 
 /// The condition that a waiting prize is waiting for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum PrizeWaits {
+pub enum PrizeWaitReason {
     /// An account must be opened or unfrozen.
     ForAccount,
     /// The prize must fit under the balance cap: the winner must spend or reach a higher real-name tier.
-    ForRoom,
+    ForBalanceLimit,
 }
 
-impl PrizeWaits {
+impl PrizeWaitReason {
     /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::ForAccount => "account",
-            Self::ForRoom => "balance_ceiling",
+            Self::ForBalanceLimit => "balance_limit",
         }
     }
 }
@@ -249,7 +249,7 @@ pub struct Prize {
     /// The prize in fen, after tax.
     pub amount: Money,
     /// The requested kind of account.
-    pub wanted: AccountKind,
+    pub requested_kind: AccountKind,
     /// Current status.
     pub status: PrizeStatus,
     /// For each [`AccountKind`], whether its provider declined the credit in the current round of attempts.

@@ -2,7 +2,7 @@
 
 use crate::base::refusal::Refusal;
 use crate::fulfilment::lottery::awards::AwardPolicy;
-use crate::staff::Act;
+use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -22,6 +22,6 @@ pub(crate) fn set_award_policy(state: &mut State, policy: &AwardPolicy) -> Resul
 
 impl StaffCommand for AwardPolicy {
     fn case(&self, state: &State) -> Case {
-        Case::new(Act::PolicySet, "award-policy").before(state.award_policy()).after(self)
+        Case::new(Permission::PolicySet, "award-policy").before(state.award_policy()).after(self)
     }
 }

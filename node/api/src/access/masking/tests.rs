@@ -13,18 +13,18 @@ const PERSONAL: &str = "msisdn phone mobile address recipient contact holder pay
 /// Fields that look like personal data and that staff receive without automatic masking, as (part of the operation id, field).
 const REVIEWED: &[(&str, &str)] = &[
     // The caller has sent this number in the request.
-    ("ask_award", "msisdn"),
+    ("request_award", "msisdn"),
     ("port_number", "msisdn"),
     ("record_tier", "msisdn"),
     // The handler masks it.
-    ("list_people", "msisdn"),
+    ("list_users", "msisdn"),
     // Reviewers must be able to call an applicant. Each read is audited.
     ("_sp_application", "contact_name"),
     ("_sp_application", "contact_phone"),
     // Not personal data.
-    ("show_subscriber", "customer_code"),
+    ("get_subscriber", "customer_code"),
     ("_agreement", "payer"),
-    ("show_cluster", "raft_address"),
+    ("get_cluster", "raft_address"),
     ("change_members", "raft_address"),
 ];
 
@@ -37,7 +37,7 @@ fn exposed_fields(document: &Value, schema: &Value, is_masked: bool) -> BTreeSet
         }
         for (name, field) in schema["properties"].as_object().into_iter().flatten() {
             let is_phone_number = mask(&mut field["example"].clone()) > 0;
-            let is_personal = name.split('_').any(|word| PERSONAL.split(' ').any(|known| word.starts_with(known)))
+            let is_personal = name.split('_').any(|choice| PERSONAL.split(' ').any(|known| choice.starts_with(known)))
                 && !["_masked", "_id", "_home"].iter().any(|suffix| name.ends_with(suffix));
             let is_exposed = if is_phone_number { !is_masked } else { is_personal };
             if is_exposed {
@@ -54,7 +54,9 @@ fn exposed_fields(document: &Value, schema: &Value, is_masked: bool) -> BTreeSet
 fn staff_responses(document: &Value) -> Vec<(&'static Operation, &str, &Value)> {
     let mut found = Vec::new();
     for (path, operations) in &ROUTES.operations {
-        for operation in operations.iter().filter(|op| op.acts.iter().any(|act| !act.rule().begins.is_empty())) {
+        for operation in
+            operations.iter().filter(|op| op.permissions.iter().any(|permission| !permission.rule().makers.is_empty()))
+        {
             let responses = document["paths"][path][operation.method.to_lowercase()]["responses"].as_object().unwrap();
             for (_, response) in responses.iter().filter(|(status, _)| status.starts_with('2')) {
                 let contents = response["content"].as_object().into_iter().flatten();

@@ -2,9 +2,9 @@
 
 use axum::extract::State;
 use mpss_core::caller::CallerRequest;
-use mpss_domain::accounting::balancing::{Adjustment, AdjustmentStatus, DECISIONS_MAX, Decision, Way};
+use mpss_domain::accounting::balancing::{Adjustment, AdjustmentStatus, DECISIONS_MAX, Decision, Resolution};
 use mpss_domain::command::{Adjust, ReverseAdjustment};
-use mpss_domain::{AdjustmentId, Outcome, Refusal, Reply, Verb};
+use mpss_domain::{AdjustmentId, Command, Outcome, Refusal, Reply};
 use mpss_http::validation::{field, text};
 use mpss_http::{Problem, response};
 use serde::{Deserialize, Serialize};
@@ -12,13 +12,13 @@ use utoipa::ToSchema;
 
 use crate::access::{Route, route};
 use crate::accounting::rows;
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::errors::unexpected;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        route!(make, ReconAdjust).unmasked(),
+        route!(create, ReconAdjust).unmasked(),
         route!(list, AccountingRead).unmasked(),
         route!(show, AccountingRead).forward_by_id::<AdjustmentId>().unmasked(),
         route!(reverse, ReconAdjust).forward_by_id::<AdjustmentId>().unmasked(),
@@ -29,13 +29,13 @@ pub(super) fn routes() -> Vec<Route> {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Adjust)]
-struct AdjustAsk {
+struct AdjustRequest {
     /// Ids of the differences.
     #[schema(min_items = 1, max_items = 500, example = json!(["D20260101120000000-44-00001"]))]
     difference_ids: Vec<String>,
-    /// `their_word`, `give_back`, `into_wallet`, `claim`, `sp_bears`, `write_off` or `explain`.
+    /// `accept_counterparty`, `refund`, `credit_wallet`, `claim`, `charge_sp`, `write_off` or `explain`.
     #[schema(example = "write_off")]
-    way: String,
+    resolution: String,
     /// Reason, kept for audit.
     #[schema(max_length = 200, example = "confirmed with the bank")]
     note: Option<String>,
@@ -46,7 +46,7 @@ struct AdjustAsk {
 
 /// Status of an adjustment after a request.
 #[derive(Debug, Serialize, ToSchema)]
-pub(super) struct AdjustmentMoved {
+pub(super) struct AdjustmentSummary {
     /// Id of the adjustment.
     #[schema(example = "J20260101120000000-44-00001")]
     pub(super) adjustment_id: String,
@@ -55,24 +55,24 @@ pub(super) struct AdjustmentMoved {
     pub(super) status: &'static str,
     /// Sum of the absolute amounts of its items, in fen.
     fen: i64,
-    /// The approval request, if a checker is needed. It is decided at `POST /v1/acts/{id}/decision`.
+    /// The approval request, if a checker is needed. It is decided at `POST /v1/approvals/{id}/decision`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "M20260101120000000-44-00001")]
-    act_id: Option<String>,
+    approval_id: Option<String>,
 }
 
-impl AdjustmentMoved {
+impl AdjustmentSummary {
     fn of(row: &Adjustment, status: AdjustmentStatus) -> Self {
         Self {
             adjustment_id: row.id.to_string(),
             status: status.name(),
             fen: row.fen().as_fen(),
-            act_id: row.approval.map(|id| id.to_string()),
+            approval_id: row.approval.map(|id| id.to_string()),
         }
     }
 
     /// Returns the status at creation, so that a repeated request gets the first response.
-    pub(super) fn when_made(row: &Adjustment) -> Self {
+    pub(super) fn at_creation(row: &Adjustment) -> Self {
         Self::of(row, if row.approval.is_some() { AdjustmentStatus::Proposed } else { AdjustmentStatus::Posted })
     }
 }
@@ -80,9 +80,9 @@ impl AdjustmentMoved {
 /// An adjustment.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Adjustment)]
-struct AdjustmentBody<'a> {
+struct AdjustmentResponse<'a> {
     #[serde(flatten)]
-    moved: AdjustmentMoved,
+    summary: AdjustmentSummary,
     /// The differences that it resolves.
     decisions: Vec<AdjustmentDecision<'a>>,
     /// Staff user who made it; empty if the agreement resolved it automatically.
@@ -106,23 +106,23 @@ struct AdjustmentDecision<'a> {
     difference_id: String,
     /// The resolution.
     #[schema(example = "write_off")]
-    way: &'static str,
+    resolution: &'static str,
     /// The reason; may be empty.
     note: &'a str,
     /// The suspense item at the time of the decision, in fen; positive for a credit.
     item_fen: i64,
 }
 
-impl<'a> AdjustmentBody<'a> {
+impl<'a> AdjustmentResponse<'a> {
     fn of(row: &'a Adjustment) -> Self {
         let decisions = row.decisions.iter().map(|(decision, item)| AdjustmentDecision {
             difference_id: decision.difference.to_string(),
-            way: decision.way.name(),
+            resolution: decision.resolution.name(),
             note: &decision.note,
             item_fen: item.as_fen(),
         });
         Self {
-            moved: AdjustmentMoved::of(row, row.status),
+            summary: AdjustmentSummary::of(row, row.status),
             decisions: decisions.collect(),
             by: &row.by,
             decided_by: &row.decided_by,
@@ -139,47 +139,50 @@ pub(super) fn note(note: Option<&str>) -> Result<String, Problem> {
         .map_or(Ok(String::new()), |note| text::text("note", note, text::REASON_CHARS_MAX))
 }
 
-/// Proposes `verb` and returns the resulting adjustment.
-pub(super) async fn adjusted(
+/// Proposes `command` and returns the resulting adjustment.
+pub(super) async fn propose_adjustment(
     api: &ApiState,
     request: CallerRequest,
-    verb: Verb,
+    command: Command,
 ) -> Result<(Adjustment, Reply), Problem> {
-    let reply = api.propose(request, verb).await?;
+    let reply = api.propose(request, command).await?;
     let Outcome::Adjustment(id) = reply.outcome else { return Err(unexpected(&reply)) };
     let row = rows::after(api, &reply).await?.adjustment(id).cloned().ok_or_else(|| unexpected(&reply))?;
     Ok((row, reply))
 }
 
-fn made((row, reply): (Adjustment, Reply)) -> axum::response::Response {
-    response::created(&AdjustmentMoved::when_made(&row), &reply, &format!("/v1/adjustments/{}", row.id))
+fn created_response((row, reply): (Adjustment, Reply)) -> axum::response::Response {
+    response::created(&AdjustmentSummary::at_creation(&row), &reply, &format!("/v1/adjustments/{}", row.id))
 }
 
 /// Resolve differences.
 ///
 /// Resolves all or none. Approval is needed at or above the agreement's `approval_from_fen`, and always for
-/// `into_wallet` and `sp_bears`.
+/// `credit_wallet` and `charge_sp`.
 #[utoipa::path(
-    post, path = "/v1/adjustments", tag = "accounting", operation_id = "make_adjustment", request_body = AdjustAsk,
-    responses((status = 201, description = "Posted, or proposed", body = AdjustmentMoved)),
+    post, path = "/v1/adjustments", tag = "accounting", operation_id = "create_adjustment", request_body = AdjustRequest,
+    responses((status = 201, description = "Posted, or proposed", body = AdjustmentSummary)),
 )]
-async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (key, ask) = (call.key()?, call.json::<AdjustAsk>()?);
-    field::within("difference_ids", ask.difference_ids.len(), 1..=DECISIONS_MAX)?;
-    let (way, note) = (rows::word("way", &ask.way, Way::ALL, Way::name)?, note(ask.note.as_deref())?);
-    let sp = ask.sp_id.as_deref().map(|id| field::id("sp_id", id)).transpose()?;
+async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (key, request) = (call.key()?, call.json::<AdjustRequest>()?);
+    field::within("difference_ids", request.difference_ids.len(), 1..=DECISIONS_MAX)?;
+    let (resolution, note) = (
+        rows::by_name("resolution", &request.resolution, Resolution::ALL, Resolution::name)?,
+        note(request.note.as_deref())?,
+    );
+    let sp = request.sp_id.as_deref().map(|id| field::id("sp_id", id)).transpose()?;
     let decision =
-        |id: &String| Ok(Decision { difference: field::id("difference_ids", id)?, way, note: note.clone(), sp });
-    let decisions = ask.difference_ids.iter().map(decision).collect::<Result<_, Problem>>()?;
-    let verb = Verb::Adjust(Adjust { decisions });
-    adjusted(&api, call.request(key, &ask), verb).await.map(made)
+        |id: &String| Ok(Decision { difference: field::id("difference_ids", id)?, resolution, note: note.clone(), sp });
+    let decisions = request.difference_ids.iter().map(decision).collect::<Result<_, Problem>>()?;
+    let command = Command::Adjust(Adjust { decisions });
+    propose_adjustment(&api, call.request(key, &request), command).await.map(created_response)
 }
 
 /// A page of adjustments.
 #[derive(Debug, Serialize, ToSchema)]
 struct AdjustmentPage<'a> {
     /// Adjustments, oldest first.
-    adjustments: Vec<AdjustmentBody<'a>>,
+    adjustments: Vec<AdjustmentResponse<'a>>,
     /// Cursor of the next page; absent on the last one.
     #[serde(skip_serializing_if = "Option::is_none")]
     next_cursor: Option<String>,
@@ -195,38 +198,38 @@ struct AdjustmentPage<'a> {
     ),
     responses((status = 200, description = "A page", body = AdjustmentPage<'_>)),
 )]
-async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["status", "cursor", "limit"])?;
-    let status = rows::chosen(&query, "status", |name, word| {
-        rows::word(name, word, AdjustmentStatus::ALL, AdjustmentStatus::name)
+    let status = rows::optional(&query, "status", |name, value| {
+        rows::by_name(name, value, AdjustmentStatus::ALL, AdjustmentStatus::name)
     })?;
     let state = rows::newest(&api).await?;
     let wanted = state.adjustments().filter(|row| status.is_none_or(|status| row.status == status));
     let (page, next_cursor) = rows::page(&query, wanted, |row| row.id)?;
     Ok(response::found(&AdjustmentPage {
-        adjustments: page.into_iter().map(AdjustmentBody::of).collect(),
+        adjustments: page.into_iter().map(AdjustmentResponse::of).collect(),
         next_cursor,
     }))
 }
 
 /// Get an adjustment.
 #[utoipa::path(
-    get, path = "/v1/adjustments/{id}", tag = "accounting", operation_id = "show_adjustment",
+    get, path = "/v1/adjustments/{id}", tag = "accounting", operation_id = "get_adjustment",
     params(("id" = String, Path, description = "The adjustment", example = "J20260101120000000-44-00001")),
-    responses((status = 200, description = "The adjustment, with its maker and checker", body = AdjustmentBody<'_>)),
+    responses((status = 200, description = "The adjustment, with its maker and checker", body = AdjustmentResponse<'_>)),
 )]
-async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (id, _): (AdjustmentId, _) = (call.id()?, call.query(&[])?);
     let state = rows::newest(&api).await?;
     let row = state.adjustment(id).ok_or_else(|| Problem::not_found(Refusal::AdjustmentNotFound))?;
-    Ok(response::found(&AdjustmentBody::of(row)))
+    Ok(response::found(&AdjustmentResponse::of(row)))
 }
 
 /// A request to reverse an adjustment.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = ReverseAdjustment)]
-struct ReversalAsk {
+struct ReverseAdjustmentRequest {
     /// Reason, kept for audit.
     #[schema(max_length = 200, example = "the bank has found it")]
     note: Option<String>,
@@ -238,11 +241,15 @@ struct ReversalAsk {
 #[utoipa::path(
     post, path = "/v1/adjustments/{id}/reversal", tag = "accounting", operation_id = "reverse_adjustment",
     params(("id" = String, Path, description = "The adjustment", example = "J20260101120000000-44-00001")),
-    request_body = ReversalAsk, responses((status = 201, description = "The new adjustment", body = AdjustmentMoved)),
+    request_body = ReverseAdjustmentRequest, responses((status = 201, description = "The new adjustment", body = AdjustmentSummary)),
 )]
-async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (key, adjustment, ask): (_, AdjustmentId, ReversalAsk) = (call.key()?, call.id()?, call.json()?);
-    let note = note(ask.note.as_deref())?;
-    let verb = Verb::ReverseAdjustment(ReverseAdjustment { adjustment, note });
-    adjusted(&api, call.request(key, &ask), verb).await.map(made).map_err(Problem::of_path)
+async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (key, adjustment, request): (_, AdjustmentId, ReverseAdjustmentRequest) =
+        (call.key()?, call.id()?, call.json()?);
+    let note = note(request.note.as_deref())?;
+    let command = Command::ReverseAdjustment(ReverseAdjustment { adjustment, note });
+    propose_adjustment(&api, call.request(key, &request), command)
+        .await
+        .map(created_response)
+        .map_err(Problem::for_path_resource)
 }

@@ -6,20 +6,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
-use mpss_domain::accounting::balancing::{DECISIONS_MAX, Decision, Way};
+use mpss_domain::accounting::balancing::{DECISIONS_MAX, Decision, Resolution};
 use mpss_domain::command::Adjust;
-use mpss_domain::{Refusal, State as ProvinceState, Verb};
+use mpss_domain::{Command, Refusal, State as ProvinceState};
 use mpss_http::validation::csv_file::{self, CsvFile};
 use mpss_http::validation::field;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 use utoipa::ToSchema;
 
-use super::adjustments::{self, AdjustmentMoved};
+use super::adjustments::{self, AdjustmentSummary};
 use crate::access::{Route, route};
 use crate::accounting::rows;
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -33,13 +33,13 @@ const LINES_MAX: usize = 20_000;
 #[derive(Debug, Default, Serialize, ToSchema)]
 struct DifferenceFileResult {
     /// Number of lines that are in an adjustment.
-    taken: usize,
+    accepted: usize,
     /// Number of refused lines.
     refused: usize,
     /// Number of lines without a resolution. They have no result.
-    passed_over: usize,
+    skipped: usize,
     /// One adjustment for every 500 lines with a resolution, unless all of them were refused.
-    adjustments: Vec<AdjustmentMoved>,
+    adjustments: Vec<AdjustmentSummary>,
     /// Result of each line with a resolution, in file order.
     lines: Vec<DifferenceLine>,
 }
@@ -61,7 +61,7 @@ struct DifferenceLine {
     status: &'static str,
     /// Error code, if the line was refused.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "way_not_possible")]
+    #[schema(example = "resolution_not_allowed")]
     refused: Option<&'static str>,
     /// The invalid column and the reason.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -74,50 +74,49 @@ type Line = (u64, Result<Decision, Problem>);
 /// Returns the lines with a resolution, and the number of other lines. Unknown columns are ignored, because the file is
 /// usually an edited export of the differences.
 fn read(content_type: &str, bytes: &[u8]) -> Result<(Vec<Line>, usize), Problem> {
-    let nothing = || Problem::field(EdgeCode::InvalidText, "body", "the first line must name the columns");
+    let nothing = || Problem::field(ErrorCode::InvalidText, "body", "the first line must name the columns");
     let CsvFile { header, rows } =
         CsvFile::read(&csv_file::decode(content_type, bytes)?, LINES_MAX).ok_or_else(nothing)?;
     if rows.len() > LINES_MAX {
-        return Err(Problem::field(EdgeCode::InvalidText, "body", format!("at most {LINES_MAX} lines")));
+        return Err(Problem::field(ErrorCode::InvalidText, "body", format!("at most {LINES_MAX} lines")));
     }
-    let names = ["difference_id", "way", "note", "sp_id"];
-    let places = names.map(|name| header.iter().position(|column| column == name));
-    if let Some(missing) = places[..2].iter().position(Option::is_none) {
-        return Err(Problem::field(EdgeCode::MissingField, names[missing], "this column is required"));
+    let names = ["difference_id", "resolution", "note", "sp_id"];
+    let columns = names.map(|name| header.iter().position(|column| column == name));
+    if let Some(missing) = columns[..2].iter().position(Option::is_none) {
+        return Err(Problem::field(ErrorCode::MissingField, names[missing], "this column is required"));
     }
     let all = rows.len();
-    let understood = |row: csv::StringRecord| {
-        let [id, way, note, sp] =
-            places.map(|place| place.map_or("", |place| row[place].strip_prefix('\'').unwrap_or(&row[place])));
-        if way.is_empty() {
+    let parse = |row: csv::StringRecord| {
+        let [id, resolution, note, sp] = columns
+            .map(|position| position.map_or("", |position| row[position].strip_prefix('\'').unwrap_or(&row[position])));
+        if resolution.is_empty() {
             return Ok(None);
         }
         Ok(Some(Decision {
             difference: field::id("difference_id", id)?,
-            way: rows::word("way", way, Way::ALL, Way::name)?,
+            resolution: rows::by_name("resolution", resolution, Resolution::ALL, Resolution::name)?,
             note: adjustments::note(Some(note))?,
             sp: (!sp.is_empty()).then(|| field::id("sp_id", sp)).transpose()?,
         }))
     };
-    let lines: Vec<_> =
-        rows.into_iter().filter_map(|(at, row)| Some((at, row.and_then(understood).transpose()?))).collect();
-    let passed_over = all - lines.len();
-    Ok((lines, passed_over))
+    let lines: Vec<_> = rows.into_iter().filter_map(|(at, row)| Some((at, row.and_then(parse).transpose()?))).collect();
+    let skipped = all - lines.len();
+    Ok((lines, skipped))
 }
 
 /// Returns the valid decisions in `lines`, at most one for each difference.
-fn possible(state: &ProvinceState, lines: &[Line]) -> Vec<Decision> {
-    let mut seen = BTreeSet::new();
+fn valid_decisions(state: &ProvinceState, lines: &[Line]) -> Vec<Decision> {
+    let mut observed = BTreeSet::new();
     let decisions = lines.iter().filter_map(|(_, decision)| decision.as_ref().ok());
     decisions
-        .filter(|decision| state.check_adjusting(decision).is_ok() && seen.insert(decision.difference))
+        .filter(|decision| state.check_resolution(decision).is_ok() && observed.insert(decision.difference))
         .cloned()
         .collect()
 }
 
 /// Resolve differences from a file.
 ///
-/// CSV with the columns `difference_id` and `way`, and optionally `note` and `sp_id`. Other columns and lines without a
+/// CSV with the columns `difference_id` and `resolution`, and optionally `note` and `sp_id`. Other columns and lines without a
 /// resolution are skipped. At most 20 000 lines and 8 MiB. After a 503 or 504, send it again with the same idempotency
 /// key.
 #[utoipa::path(
@@ -125,59 +124,60 @@ fn possible(state: &ProvinceState, lines: &[Line]) -> Vec<Decision> {
     request_body(content = String, content_type = "text/csv"),
     responses((status = 200, description = "A result for each line", body = DifferenceFileResult)),
 )]
-async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn send(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, _) = (call.key()?, call.query(&[])?);
     call.media_type("text/csv")?;
     let content_type = call.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let (content_type, bytes) = (content_type.to_owned(), call.body.clone());
     let reading = move || (read(&content_type, &bytes), hex::encode(Sha256::digest(&bytes)));
     let (lines, sha256) = api.context.on_thread("difference file", reading).await?;
-    let (lines, passed_over) = lines?;
-    let (mut result, mut last) = (DifferenceFileResult { passed_over, ..DifferenceFileResult::default() }, None);
+    let (lines, skipped) = lines?;
+    let (mut result, mut last) = (DifferenceFileResult { skipped, ..DifferenceFileResult::default() }, None);
     for (part, lines) in (0..).zip(lines.chunks(DECISIONS_MAX)) {
         let state = rows::newest(&api).await?;
         // Propose even an empty list: an earlier attempt may have made these decisions, and then its reply is replayed.
-        let decisions = possible(&state, lines);
-        let verb = Verb::Adjust(Adjust { decisions });
-        let made = match adjustments::adjusted(&api, call.request(key.of_line(part), &sha256), verb).await {
-            Ok((row, reply)) => {
-                last = Some(reply);
-                Ok(row)
-            }
-            Err(problem) if problem.status() == 422 && problem.code() != Refusal::DuplicateRequest.code() => {
-                Err(problem)
-            }
-            Err(problem) => return Err(problem),
-        };
-        let moved = made.as_ref().ok().map(AdjustmentMoved::when_made);
-        let decided = made.iter().flat_map(|row| &row.decisions);
+        let decisions = valid_decisions(&state, lines);
+        let command = Command::Adjust(Adjust { decisions });
+        let created =
+            match adjustments::propose_adjustment(&api, call.request(key.of_line(part), &sha256), command).await {
+                Ok((row, reply)) => {
+                    last = Some(reply);
+                    Ok(row)
+                }
+                Err(problem) if problem.status() == 422 && problem.code() != Refusal::DuplicateRequest.code() => {
+                    Err(problem)
+                }
+                Err(problem) => return Err(problem),
+            };
+        let summary = created.as_ref().ok().map(AdjustmentSummary::at_creation);
+        let decided = created.iter().flat_map(|row| &row.decisions);
         let mut decided: BTreeMap<_, _> = decided.map(|(decision, _)| (decision.difference, decision)).collect();
         for (line, decision) in lines {
             let difference_id = decision.as_ref().ok().map(|decision| decision.difference.to_string());
-            let taken = decision.clone().and_then(|decision| match &moved {
-                Some(moved) if decided.get(&decision.difference) == Some(&&decision) => {
+            let accepted = decision.clone().and_then(|decision| match &summary {
+                Some(summary) if decided.get(&decision.difference) == Some(&&decision) => {
                     decided.remove(&decision.difference);
-                    Ok(moved)
+                    Ok(summary)
                 }
                 _ => {
-                    state.check_adjusting(&decision)?;
-                    Err(made.as_ref().err().cloned().unwrap_or_else(|| Refusal::DifferenceOver.into()))
+                    state.check_resolution(&decision)?;
+                    Err(created.as_ref().err().cloned().unwrap_or_else(|| Refusal::DifferenceInvalidStatus.into()))
                 }
             });
-            result.lines.push(DifferenceLine { line: *line, difference_id, ..DifferenceLine::of(taken) });
+            result.lines.push(DifferenceLine { line: *line, difference_id, ..DifferenceLine::of(accepted) });
         }
-        result.adjustments.extend(moved);
+        result.adjustments.extend(summary);
     }
     result.refused = result.lines.iter().filter(|line| line.refused.is_some()).count();
-    result.taken = result.lines.len() - result.refused;
+    result.accepted = result.lines.len() - result.refused;
     Ok(last.map_or_else(|| response::found(&result), |reply| response::changed(StatusCode::OK, &result, &reply)))
 }
 
 impl DifferenceLine {
-    fn of(taken: Result<&AdjustmentMoved, Problem>) -> Self {
-        match taken {
-            Ok(moved) => {
-                Self { adjustment_id: Some(moved.adjustment_id.clone()), status: moved.status, ..Self::default() }
+    fn of(accepted: Result<&AdjustmentSummary, Problem>) -> Self {
+        match accepted {
+            Ok(summary) => {
+                Self { adjustment_id: Some(summary.adjustment_id.clone()), status: summary.status, ..Self::default() }
             }
             Err(problem) => {
                 let detail =

@@ -1,8 +1,8 @@
 //! Reconciliation differences, with both sides' entries (accounting 3.5).
 
 use axum::extract::State;
-use mpss_core::accounting::differences::{Filter, ways_of};
-use mpss_domain::accounting::balancing::{Difference, DifferenceStatus, Side, Way};
+use mpss_core::accounting::differences::{Filter, resolutions_of};
+use mpss_domain::accounting::balancing::{Difference, DifferenceStatus, Resolution, Side};
 use mpss_domain::accounting::reconciliation::Class;
 use mpss_domain::{DifferenceId, Msisdn, Refusal, State as ProvinceState};
 use mpss_http::validation::field;
@@ -12,7 +12,7 @@ use utoipa::ToSchema;
 
 use crate::access::{Route, route};
 use crate::accounting::{download, rows};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -25,7 +25,7 @@ pub(super) fn routes() -> Vec<Route> {
 /// A difference between our books and a counterparty's (差错).
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Difference)]
-struct DifferenceBody<'a> {
+struct DifferenceResponse<'a> {
     /// Id of the difference.
     #[schema(example = "D20260101120000000-44-00001")]
     difference_id: String,
@@ -40,13 +40,13 @@ struct DifferenceBody<'a> {
     /// Its class, such as `theirs_only` (长款), `ours_only` (短款), `amount_differs` or `in_doubt`.
     #[schema(example = "theirs_only")]
     class: &'static str,
-    /// `open`, `proposed`, `decided`, `to_look_at` or `gone`.
+    /// `open`, `proposed`, `decided`, `needs_review` or `gone`.
     #[schema(example = "open")]
     status: &'static str,
     /// Our entry; null if we have none.
-    ours: Option<SideBody<'a>>,
+    ours: Option<DifferenceSide<'a>>,
     /// The counterparty's entry; null if it has none.
-    theirs: Option<SideBody<'a>>,
+    theirs: Option<DifferenceSide<'a>>,
     /// The counterparty's amount less ours, in fen.
     fen: i64,
     /// Amount currently in suspense, in fen; positive for a credit.
@@ -58,7 +58,7 @@ struct DifferenceBody<'a> {
     age_days: u32,
     /// Outcome of a call in doubt: `unknown`, `done`, `not_done`, `declined` or `disputed`.
     #[schema(example = "unknown")]
-    verdict: &'static str,
+    doubt_outcome: &'static str,
     /// The order concerned; its timeline is at /v1/orders/{id}.
     order_id: Option<String>,
     /// The subscriber concerned.
@@ -72,13 +72,13 @@ struct DifferenceBody<'a> {
     #[schema(format = Date)]
     claim_due: Option<String>,
     /// The resolutions that are currently allowed.
-    possible_ways: Vec<&'static str>,
+    possible_resolutions: Vec<&'static str>,
 }
 
 /// One side's entry.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = DifferenceSide)]
-struct SideBody<'a> {
+struct DifferenceSide<'a> {
     /// Position among our entries, or line number in their file; 0 if there is none.
     line: u64,
     /// Kind, as written.
@@ -101,7 +101,7 @@ struct SideBody<'a> {
     note: &'a str,
 }
 
-impl<'a> SideBody<'a> {
+impl<'a> DifferenceSide<'a> {
     fn of(side: &'a Side) -> Self {
         Self {
             line: side.line,
@@ -118,7 +118,7 @@ impl<'a> SideBody<'a> {
     }
 }
 
-impl<'a> DifferenceBody<'a> {
+impl<'a> DifferenceResponse<'a> {
     fn of(state: &ProvinceState, row: &'a Difference) -> Self {
         Self {
             difference_id: row.id.to_string(),
@@ -127,19 +127,19 @@ impl<'a> DifferenceBody<'a> {
             run_id: row.run.map(|id| id.to_string()),
             class: row.class.name(),
             status: row.status.name(),
-            ours: row.ours.as_deref().map(SideBody::of),
-            theirs: row.theirs.as_deref().map(SideBody::of),
+            ours: row.ours.as_deref().map(DifferenceSide::of),
+            theirs: row.theirs.as_deref().map(DifferenceSide::of),
             fen: row.fen.as_fen(),
             item_fen: row.item.as_fen(),
             since: row.since.to_string(),
             age_days: row.age_days(state.open_day()),
-            verdict: row.verdict.name(),
+            doubt_outcome: row.doubt_outcome.name(),
             order_id: row.order.map(|id| id.to_string()),
             msisdn_masked: row.msisdn.map(Msisdn::masked),
             sp_id: row.sp.map(|id| id.to_string()),
             adjustment_id: row.adjustment.map(|id| id.to_string()),
             claim_due: row.claim_due.map(|day| day.to_string()),
-            possible_ways: ways_of(state, row).into_iter().map(Way::name).collect(),
+            possible_resolutions: resolutions_of(state, row).into_iter().map(Resolution::name).collect(),
         }
     }
 }
@@ -148,7 +148,7 @@ impl<'a> DifferenceBody<'a> {
 #[derive(Debug, Serialize, ToSchema)]
 struct DifferencePage<'a> {
     /// Differences, oldest first.
-    differences: Vec<DifferenceBody<'a>>,
+    differences: Vec<DifferenceResponse<'a>>,
     /// Number of differences on all pages.
     total: usize,
     /// Cursor of the next page; absent on the last one.
@@ -158,13 +158,13 @@ struct DifferencePage<'a> {
 
 /// List differences.
 ///
-/// The CSV is not paged and has the empty columns `way` and `note`. Fill them in and send it to `/v1/difference-files`.
+/// The CSV is not paged and has the empty columns `resolution` and `note`. Fill them in and send it to `/v1/difference-files`.
 #[utoipa::path(
     get, path = "/v1/differences", tag = "accounting", operation_id = "list_differences",
     params(
         ("run_id" = Option<String>, Query, description = "Filter by run", example = "X20260101120000000-44-00001"),
         ("class" = Option<String>, Query, example = "theirs_only", description = "Filter by class: `unreadable`, `repeated_line`, `unknown_order`, `undone_here`, `late_acceptance`, `theirs_only`, `status_differs`, `amount_differs`, `fee_differs`, `wrong_day`, `matched`, `waiting`, `ours_only`, `in_doubt` or `billing_rejected`; `matched` is a difference within the tolerance"),
-        ("status" = Option<String>, Query, description = "Filter by status: `open`, `proposed`, `decided`, `to_look_at` or `gone`", example = "open"),
+        ("status" = Option<String>, Query, description = "Filter by status: `open`, `proposed`, `decided`, `needs_review` or `gone`", example = "open"),
         ("counterparty" = Option<String>, Query, description = "Filter by counterparty", example = "bank"),
         ("day" = Option<String>, Query, format = Date, description = "Filter by day", example = "2026-11-23"),
         ("format" = Option<String>, Query, description = "`json` or `csv`; defaults to the Accept header", example = "json"),
@@ -173,40 +173,40 @@ struct DifferencePage<'a> {
     ),
     responses((status = 200, description = "A page, or the file", content((DifferencePage<'_> = "application/json"), (String = "text/csv")))),
 )]
-async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["run_id", "class", "status", "counterparty", "day", "format", "cursor", "limit"])?;
-    let status = |name, word: &str| rows::word(name, word, DifferenceStatus::ALL, DifferenceStatus::name);
+    let status = |name, value: &str| rows::by_name(name, value, DifferenceStatus::ALL, DifferenceStatus::name);
     let filter = Filter {
-        run: rows::chosen(&query, "run_id", field::id)?,
-        class: rows::chosen(&query, "class", |name, word| rows::word(name, word, Class::ALL, Class::name))?,
-        status: rows::chosen(&query, "status", status)?,
-        counterparty: rows::chosen(&query, "counterparty", field::id)?,
-        day: rows::chosen(&query, "day", rows::day)?,
+        run: rows::optional(&query, "run_id", field::id)?,
+        class: rows::optional(&query, "class", |name, value| rows::by_name(name, value, Class::ALL, Class::name))?,
+        status: rows::optional(&query, "status", status)?,
+        counterparty: rows::optional(&query, "counterparty", field::id)?,
+        day: rows::optional(&query, "day", rows::day)?,
     };
     let is_csv =
-        rows::chosen(&query, "format", |name, word| field::choice(name, word, &[("json", false), ("csv", true)]))?;
+        rows::optional(&query, "format", |name, value| field::choice(name, value, &[("json", false), ("csv", true)]))?;
     let state = rows::newest(&api).await?;
     if filter.run.is_some_and(|run| state.run(run).is_none()) {
-        return Err(Problem::refused(Refusal::RunNotFound).blaming("run_id"));
+        return Err(Problem::refused(Refusal::RunNotFound).with_field("run_id"));
     }
     let all = filter.select(&state);
     let (page, next_cursor) = rows::page(&query, all.iter(), |row| row.id)?;
     if is_csv.unwrap_or_else(|| download::accepts_only(&call, "text/csv")) {
         return download::csv("differences", filter.csv(state.clone())).await;
     }
-    let differences = page.into_iter().map(|row| DifferenceBody::of(&state, row)).collect();
+    let differences = page.into_iter().map(|row| DifferenceResponse::of(&state, row)).collect();
     Ok(response::found(&DifferencePage { differences, total: all.len(), next_cursor }))
 }
 
 /// Get a difference.
 #[utoipa::path(
-    get, path = "/v1/differences/{id}", tag = "accounting", operation_id = "show_difference",
+    get, path = "/v1/differences/{id}", tag = "accounting", operation_id = "get_difference",
     params(("id" = String, Path, description = "The difference", example = "D20260101120000000-44-00001")),
-    responses((status = 200, description = "The difference", body = DifferenceBody<'_>)),
+    responses((status = 200, description = "The difference", body = DifferenceResponse<'_>)),
 )]
-async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (id, _): (DifferenceId, _) = (call.id()?, call.query(&[])?);
     let state = rows::newest(&api).await?;
     let row = state.difference(id).ok_or_else(|| Problem::not_found(Refusal::DifferenceNotFound))?;
-    Ok(response::found(&DifferenceBody::of(&state, row)))
+    Ok(response::found(&DifferenceResponse::of(&state, row)))
 }

@@ -9,7 +9,7 @@ use utoipa::ToSchema;
 
 use crate::access::{Route, route};
 use crate::accounting::rows;
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -70,14 +70,14 @@ struct SuspenseBand {
 
 /// Get the items in suspense.
 #[utoipa::path(
-    get, path = "/v1/suspense", tag = "accounting", operation_id = "show_suspense",
+    get, path = "/v1/suspense", tag = "accounting", operation_id = "get_suspense",
     params(
         ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page", example = "D20260101120000000-44-00001"),
         ("limit" = Option<u32>, Query, description = "Page size, 1 to 5000; default 1000"),
     ),
     responses((status = 200, description = "The account of this node's province", body = Suspense)),
 )]
-async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["cursor", "limit"])?;
     let state = rows::newest(&api).await?;
     let (page, next_cursor) = rows::page(&query, state.suspense_items(), |row| row.id)?;
@@ -89,8 +89,8 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
         age_days: row.age_days(state.open_day()),
         kind: row.class.name(),
     };
-    let bands = ageing(&state).into_iter().map(|((with, band), aged)| SuspenseBand {
-        counterparty: with.to_string(),
+    let bands = ageing(&state).into_iter().map(|((counterparty, band), aged)| SuspenseBand {
+        counterparty: counterparty.to_string(),
         band: BANDS[band],
         items: aged.items,
         debit_fen: aged.debit.as_fen(),

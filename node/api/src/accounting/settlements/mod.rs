@@ -5,7 +5,7 @@ use mpss_core::caller::CallerRequest;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::settlement::{Settlement, SettlementStatus};
 use mpss_domain::command::Settle;
-use mpss_domain::{Outcome, Refusal, Reply, SettlementId, State as ProvinceState, Verb};
+use mpss_domain::{Command, Outcome, Refusal, Reply, SettlementId, State as ProvinceState};
 use mpss_http::query::Query;
 use mpss_http::validation::field;
 use mpss_http::{Problem, response};
@@ -14,7 +14,7 @@ use utoipa::{IntoParams, ToSchema};
 
 use super::rows;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::errors::unexpected;
 
@@ -24,7 +24,7 @@ mod statements;
 
 pub(super) fn routes() -> Vec<Route> {
     let own = vec![
-        route!(make, SettlementMake).unmasked(),
+        route!(create, SettlementCreate).unmasked(),
         route!(list, AccountingRead).unmasked(),
         route!(show, AccountingRead | SpOwn).forward_by_id::<SettlementId>().unmasked(),
     ];
@@ -34,7 +34,7 @@ pub(super) fn routes() -> Vec<Route> {
 /// A settlement. For an SP: sales − back − fees + carried in − reserve = payout + carried.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Settlement)]
-struct SettlementBody {
+struct SettlementResponse {
     /// Id of the settlement.
     #[schema(example = "N20260101120000000-44-00001")]
     settlement_id: String,
@@ -95,16 +95,16 @@ struct SettlementBody {
     /// Staff user who approved or rejected it; empty if there is none. Hidden from SPs.
     #[serde(skip_serializing_if = "Option::is_none")]
     decided_by: Option<String>,
-    /// The approval request, if a checker is needed. It is decided at `POST /v1/acts/{id}/decision`.
+    /// The approval request, if a checker is needed. It is decided at `POST /v1/approvals/{id}/decision`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "M20260101120000000-44-00001")]
-    act_id: Option<String>,
+    approval_id: Option<String>,
 }
 
-impl SettlementBody {
+impl SettlementResponse {
     /// Describes `row` as the caller of `call` may see it.
     fn of(call: &ApiRequest, row: &Settlement) -> Self {
-        let is_sp = call.sp().is_ok() || call.caller.rights().is_some_and(|rights| rights.sp.is_some());
+        let is_sp = call.sp().is_ok() || call.caller.principal().is_some_and(|rights| rights.sp.is_some());
         Self {
             settlement_id: row.id.to_string(),
             counterparty: row.counterparty.to_string(),
@@ -113,7 +113,7 @@ impl SettlementBody {
             upto_day: row.upto_day.to_string(),
             status: row.status.name(),
             sales_fen: row.sums.sales.as_fen(),
-            back_fen: row.sums.back.as_fen(),
+            back_fen: row.sums.returns.as_fen(),
             fees_fen: row.sums.fees.as_fen(),
             carried_in_fen: row.carried_in.as_fen(),
             reserve_fen: row.reserve.as_fen(),
@@ -126,7 +126,7 @@ impl SettlementBody {
             payout_reference: row.payout_reference.map(|reference| format!("{reference:016}")),
             by: (!is_sp).then(|| row.by.clone()),
             decided_by: (!is_sp).then(|| row.decided_by.clone()),
-            act_id: row.approval.filter(|_| !is_sp).map(|id| id.to_string()),
+            approval_id: row.approval.filter(|_| !is_sp).map(|id| id.to_string()),
         }
     }
 
@@ -136,9 +136,13 @@ impl SettlementBody {
     }
 }
 
-/// Proposes `verb` and returns the resulting settlement.
-async fn settled(api: &ApiState, request: CallerRequest, verb: Verb) -> Result<(Settlement, Reply), Problem> {
-    let reply = api.propose(request, verb).await?;
+/// Proposes `command` and returns the resulting settlement.
+async fn propose_settlement(
+    api: &ApiState,
+    request: CallerRequest,
+    command: Command,
+) -> Result<(Settlement, Reply), Problem> {
+    let reply = api.propose(request, command).await?;
     let Outcome::Settlement(id) = reply.outcome else { return Err(unexpected(&reply)) };
     let row = rows::after(api, &reply).await?.settlement(id).cloned().ok_or_else(|| unexpected(&reply))?;
     Ok((row, reply))
@@ -152,7 +156,7 @@ fn found(state: &ProvinceState, id: SettlementId) -> Result<&Settlement, Problem
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Settle)]
-struct SettleAsk {
+struct SettleRequest {
     /// The counterparty, such as sp:ID, agent:NAME, bank, ismp, recharge, upp or upp_accounts.
     #[schema(example = "sp:S20260101120000000-44-00001")]
     counterparty: String,
@@ -165,19 +169,19 @@ struct SettleAsk {
 ///
 /// Approval is needed at or above the agreement's `approval_from_fen`.
 #[utoipa::path(
-    post, path = "/v1/settlements", tag = "accounting", operation_id = "make_settlement", request_body = SettleAsk,
-    responses((status = 201, description = "Drawn, or approved", body = SettlementBody)),
+    post, path = "/v1/settlements", tag = "accounting", operation_id = "create_settlement", request_body = SettleRequest,
+    responses((status = 201, description = "Drawn, or approved", body = SettlementResponse)),
 )]
-async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (key, ask) = (call.key()?, call.json::<SettleAsk>()?);
-    let verb = Verb::Settle(Settle {
-        counterparty: field::id("counterparty", &ask.counterparty)?,
-        upto_day: rows::day("upto_day", &ask.upto_day)?,
+async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (key, request) = (call.key()?, call.json::<SettleRequest>()?);
+    let command = Command::Settle(Settle {
+        counterparty: field::id("counterparty", &request.counterparty)?,
+        upto_day: rows::day("upto_day", &request.upto_day)?,
     });
-    let (mut row, reply) = settled(&api, call.request(key, &ask), verb).await?;
+    let (mut row, reply) = propose_settlement(&api, call.request(key, &request), command).await?;
     row.decided_by.clear();
     let status = if row.approval.is_some() { SettlementStatus::Drawn } else { SettlementStatus::Approved };
-    let body = SettlementBody::of(&call, &row).before_payout(status);
+    let body = SettlementResponse::of(&call, &row).before_payout(status);
     Ok(response::created(&body, &reply, &format!("/v1/settlements/{}", row.id)))
 }
 
@@ -185,7 +189,7 @@ async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 #[derive(Debug, Serialize, ToSchema)]
 struct SettlementPage {
     /// Settlements, oldest first.
-    settlements: Vec<SettlementBody>,
+    settlements: Vec<SettlementResponse>,
     /// Cursor of the next page; absent on the last one.
     #[serde(skip_serializing_if = "Option::is_none")]
     next_cursor: Option<String>,
@@ -195,7 +199,7 @@ struct SettlementPage {
 #[derive(IntoParams)]
 #[into_params(parameter_in = Query)]
 #[expect(dead_code, reason = "describes what `page` reads")]
-struct Listing {
+struct ListParameters {
     /// Filter by status: `drawn`, `approved`, `instructed`, `paid`, `returned` or `rejected`
     #[param(example = "approved")]
     status: Option<String>,
@@ -206,39 +210,39 @@ struct Listing {
     limit: Option<u32>,
 }
 
-async fn page(api: &ApiState, call: &ApiRequest, query: &Query, with: Option<Counterparty>) -> Answer {
-    let status = rows::chosen(query, "status", |name, word| {
-        rows::word(name, word, SettlementStatus::ALL, SettlementStatus::name)
+async fn page(api: &ApiState, call: &ApiRequest, query: &Query, counterparty: Option<Counterparty>) -> HandlerResult {
+    let status = rows::optional(query, "status", |name, value| {
+        rows::by_name(name, value, SettlementStatus::ALL, SettlementStatus::name)
     })?;
     let state = rows::newest(api).await?;
-    let all: Box<dyn Iterator<Item = &Settlement>> = match &with {
-        Some(with) => Box::new(state.settlements_of(with)),
+    let all: Box<dyn Iterator<Item = &Settlement>> = match &counterparty {
+        Some(counterparty) => Box::new(state.settlements_of(counterparty)),
         None => Box::new(state.settlements()),
     };
     let wanted = all.filter(|row| status.is_none_or(|status| row.status == status));
     let (page, next_cursor) = rows::page(query, wanted, |row| row.id)?;
-    let settlements = page.into_iter().map(|row| SettlementBody::of(call, row)).collect();
+    let settlements = page.into_iter().map(|row| SettlementResponse::of(call, row)).collect();
     Ok(response::found(&SettlementPage { settlements, next_cursor }))
 }
 
 /// List settlements.
 #[utoipa::path(
     get, path = "/v1/settlements", tag = "accounting", operation_id = "list_settlements",
-    params(("counterparty" = Option<String>, Query, description = "Filter by counterparty", example = "bank"), Listing),
+    params(("counterparty" = Option<String>, Query, description = "Filter by counterparty", example = "bank"), ListParameters),
     responses((status = 200, description = "A page", body = SettlementPage)),
 )]
-async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["counterparty", "status", "cursor", "limit"])?;
-    page(&api, &call, &query, rows::chosen(&query, "counterparty", field::id)?).await
+    page(&api, &call, &query, rows::optional(&query, "counterparty", field::id)?).await
 }
 
 /// Get a settlement.
 #[utoipa::path(
-    get, path = "/v1/settlements/{id}", tag = "accounting", operation_id = "show_settlement",
+    get, path = "/v1/settlements/{id}", tag = "accounting", operation_id = "get_settlement",
     params(("id" = String, Path, description = "The settlement", example = "N20260101120000000-44-00001")),
-    responses((status = 200, description = "The settlement", body = SettlementBody)),
+    responses((status = 200, description = "The settlement", body = SettlementResponse)),
 )]
-async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (id, _): (SettlementId, _) = (call.id()?, call.query(&[])?);
-    Ok(response::found(&SettlementBody::of(&call, found(&rows::newest(&api).await?, id)?)))
+    Ok(response::found(&SettlementResponse::of(&call, found(&rows::newest(&api).await?, id)?)))
 }

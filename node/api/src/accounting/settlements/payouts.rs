@@ -6,17 +6,17 @@ use axum::http::{HeaderName, HeaderValue, StatusCode};
 use mpss_core::accounting::payout_files;
 use mpss_domain::accounting::settlement::{PAYOUTS_MAX, PayoutFormat, SettlementStatus};
 use mpss_domain::command::{InstructPayouts, RecordPayout};
-use mpss_domain::{Outcome, PayoutFileId, Refusal, Reply, SettlementId, State as ProvinceState, Verb};
+use mpss_domain::{Command, Outcome, PayoutFileId, Refusal, Reply, SettlementId, State as ProvinceState};
 use mpss_http::validation::field;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use utoipa::ToSchema;
 
-use super::SettlementBody;
+use super::SettlementResponse;
 use crate::access::{Route, route};
 use crate::accounting::{download, rows};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::errors::unexpected;
 
@@ -41,7 +41,7 @@ const FORMATS: [(&str, PayoutFormat); 3] = [
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = InstructPayouts)]
-struct InstructAsk {
+struct InstructPayoutsRequest {
     /// Approved settlements, or returned ones whose account has been changed. Those with nothing to pay are skipped.
     #[schema(min_items = 1, max_items = 1000, example = json!(["N20260101120000000-44-00001"]))]
     settlement_ids: Vec<String>,
@@ -53,7 +53,7 @@ struct InstructAsk {
 /// A payout file, without its account numbers.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = PayoutFile)]
-struct FileBody<'a> {
+struct PayoutFileResponse<'a> {
     /// Id of the file.
     #[schema(example = "I20260101120000000-44-00001")]
     payout_file_id: String,
@@ -84,30 +84,30 @@ struct PayoutLine {
     amount_fen: i64,
 }
 
-/// Returns the file, or its description if the caller accepts only JSON. `made` is the reply if this request created
+/// Returns the file, or its description if the caller accepts only JSON. `created` is the reply if this request created
 /// it.
-async fn answer_with(
+async fn file_response(
     api: &ApiState,
     call: &ApiRequest,
     state: &ProvinceState,
     id: PayoutFileId,
-    made: Option<&Reply>,
-) -> Answer {
+    created: Option<&Reply>,
+) -> HandlerResult {
     let file = state.payout_file(id).ok_or_else(|| Problem::not_found(Refusal::SettlementNotFound))?;
-    let bytes = payout_files::render(&api.context, state, id).await.map_err(|error| match made {
+    let bytes = payout_files::render(&api.context, state, id).await.map_err(|error| match created {
         // A 503 would mean that the request had no effect.
         Some(_) => Problem::detailed(
-            EdgeCode::OutcomeUnknown,
+            ErrorCode::OutcomeUnknown,
             format!("{id} is instructed, but could not be rendered: {error}"),
         ),
-        None => Problem::from(error).of_path(),
+        None => Problem::from(error).for_path_resource(),
     })?;
     let payouts = file.payouts.iter().filter_map(|reference| state.payout(*reference)).map(|payout| PayoutLine {
         settlement_id: payout.settlement.to_string(),
         payout_reference: format!("{:016}", payout.reference),
         amount_fen: payout.amount.as_fen(),
     });
-    let body = FileBody {
+    let body = PayoutFileResponse {
         payout_file_id: id.to_string(),
         format: file.format.name(),
         sha256: hex::encode(Sha256::digest(&bytes)),
@@ -115,7 +115,7 @@ async fn answer_with(
         by: &file.by,
         at: file.at.to_string(),
     };
-    let mut response = match made {
+    let mut response = match created {
         Some(reply) => response::created(&body, reply, &format!("/v1/payout-files/{id}")),
         None => response::found(&body),
     };
@@ -138,45 +138,49 @@ async fn answer_with(
 /// Returns the file for the bank, with its id in `Location` and `Mpss-Payout-File-Id`, or its description if only JSON
 /// is accepted. The settlements then count as sent.
 #[utoipa::path(
-    post, path = "/v1/payout-files", tag = "accounting", operation_id = "instruct_payouts", request_body = InstructAsk,
-    responses((status = 201, description = "Instructed", content((FileBody<'_> = "application/json"), (String = "application/xml"), (String = "text/csv")))),
+    post, path = "/v1/payout-files", tag = "accounting", operation_id = "instruct_payouts", request_body = InstructPayoutsRequest,
+    responses((status = 201, description = "Instructed", content((PayoutFileResponse<'_> = "application/json"), (String = "application/xml"), (String = "text/csv")))),
 )]
-async fn instruct(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (key, ask) = (call.key()?, call.json::<InstructAsk>()?);
-    field::within("settlement_ids", ask.settlement_ids.len(), 1..=PAYOUTS_MAX)?;
-    let verb = Verb::InstructPayouts(InstructPayouts {
-        settlements: ask.settlement_ids.iter().map(|id| field::id("settlement_ids", id)).collect::<Result<_, _>>()?,
-        format: ask
+async fn instruct(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (key, request) = (call.key()?, call.json::<InstructPayoutsRequest>()?);
+    field::within("settlement_ids", request.settlement_ids.len(), 1..=PAYOUTS_MAX)?;
+    let command = Command::InstructPayouts(InstructPayouts {
+        settlements: request
+            .settlement_ids
+            .iter()
+            .map(|id| field::id("settlement_ids", id))
+            .collect::<Result<_, _>>()?,
+        format: request
             .format
             .as_deref()
-            .map_or(Ok(PayoutFormat::Pain001), |word| field::choice("format", word, &FORMATS))?,
+            .map_or(Ok(PayoutFormat::Pain001), |name| field::choice("format", name, &FORMATS))?,
     });
     // A node that cannot write the file must not mark anything as sent.
-    api.pin_safe()?;
-    let reply = api.propose(call.request(key, &ask), verb).await?;
+    api.card_cipher()?;
+    let reply = api.propose(call.request(key, &request), command).await?;
     let Outcome::PayoutFile(id) = reply.outcome else { return Err(unexpected(&reply)) };
-    answer_with(&api, &call, &rows::after(&api, &reply).await?, id, Some(&reply)).await
+    file_response(&api, &call, &rows::after(&api, &reply).await?, id, Some(&reply)).await
 }
 
 /// Get a payout file.
 ///
 /// Every node returns the same bytes, or a description if only JSON is accepted.
 #[utoipa::path(
-    get, path = "/v1/payout-files/{id}", tag = "accounting", operation_id = "show_payout_file",
+    get, path = "/v1/payout-files/{id}", tag = "accounting", operation_id = "get_payout_file",
     params(("id" = String, Path, description = "The payout file", example = "I20260101120000000-44-00001")),
-    responses((status = 200, description = "The file", content((FileBody<'_> = "application/json"), (String = "application/xml"), (String = "text/csv")))),
+    responses((status = 200, description = "The file", content((PayoutFileResponse<'_> = "application/json"), (String = "application/xml"), (String = "text/csv")))),
 )]
-async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     // Never forwarded: account numbers must not travel between provinces.
     let (id, _) = (call.id()?, call.query(&[])?);
-    answer_with(&api, &call, &rows::newest(&api).await?, id, None).await
+    file_response(&api, &call, &rows::newest(&api).await?, id, None).await
 }
 
 /// The bank's result of a payout.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = RecordPayout)]
-struct ResultAsk {
+struct PayoutResultRequest {
     /// `paid` or `returned`.
     #[schema(example = "paid")]
     result: String,
@@ -188,17 +192,19 @@ struct ResultAsk {
 #[utoipa::path(
     post, path = "/v1/settlements/{id}/payout", tag = "accounting", operation_id = "record_payout",
     params(("id" = String, Path, description = "The settlement", example = "N20260101120000000-44-00001")),
-    request_body = ResultAsk, responses((status = 200, description = "Recorded", body = SettlementBody)),
+    request_body = PayoutResultRequest, responses((status = 200, description = "Recorded", body = SettlementResponse)),
 )]
-async fn record(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (key, settlement, ask): (_, SettlementId, ResultAsk) = (call.key()?, call.id()?, call.json()?);
+async fn record(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (key, settlement, request): (_, SettlementId, PayoutResultRequest) = (call.key()?, call.id()?, call.json()?);
     let results = [SettlementStatus::Paid, SettlementStatus::Returned];
-    let status = rows::word("result", &ask.result, &results, SettlementStatus::name)?;
-    let verb = Verb::RecordPayout(RecordPayout { settlement, paid: status == SettlementStatus::Paid });
-    let (row, reply) = super::settled(&api, call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
+    let status = rows::by_name("result", &request.result, &results, SettlementStatus::name)?;
+    let command = Command::RecordPayout(RecordPayout { settlement, paid: status == SettlementStatus::Paid });
+    let (row, reply) = super::propose_settlement(&api, call.request(key, &request), command)
+        .await
+        .map_err(Problem::for_path_resource)?;
     Ok(response::changed(
         StatusCode::OK,
-        &SettlementBody { status: status.name(), ..SettlementBody::of(&call, &row) },
+        &SettlementResponse { status: status.name(), ..SettlementResponse::of(&call, &row) },
         &reply,
     ))
 }

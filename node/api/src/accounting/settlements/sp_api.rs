@@ -3,10 +3,10 @@
 use axum::extract::State;
 use mpss_domain::accounting::Counterparty;
 
-use super::{Listing, SettlementPage, statements};
+use super::{ListParameters, SettlementPage, statements};
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -17,23 +17,23 @@ pub(super) fn routes() -> Vec<Route> {
 ///
 /// Signed.
 #[utoipa::path(
-    get, path = "/v1/sp/settlements", tag = "sp", operation_id = "sp_list_settlements", params(Listing),
+    get, path = "/v1/sp/settlements", tag = "sp", operation_id = "sp_list_settlements", params(ListParameters),
     responses((status = 200, description = "A page", body = SettlementPage)),
 )]
-async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let with = Counterparty::Sp(call.sp()?);
-    super::page(&api, &call, &call.query(&["status", "cursor", "limit"])?, Some(with)).await
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let counterparty = Counterparty::Sp(call.sp()?);
+    super::page(&api, &call, &call.query(&["status", "cursor", "limit"])?, Some(counterparty)).await
 }
 
 /// Get the statement of a settlement of the SP.
 ///
 /// Signed. The column `net_fen` sums to the payout, which is the last line.
 #[utoipa::path(
-    get, path = "/v1/sp/settlements/{id}/statement", tag = "sp", operation_id = "sp_show_settlement_statement",
+    get, path = "/v1/sp/settlements/{id}/statement", tag = "sp", operation_id = "sp_get_settlement_statement",
     params(("id" = String, Path, description = "The settlement", example = "N20260101120000000-44-00001")),
     responses((status = 200, description = "The statement", body = String, content_type = "text/csv")),
 )]
-async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (sp, _) = (call.sp()?, call.query(&[])?);
     statements::of_settlement(&api, call.id()?, Some(sp)).await
 }
@@ -42,11 +42,11 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 ///
 /// Signed. Refused with `day_open` until the day is cut.
 #[utoipa::path(
-    get, path = "/v1/sp/statements/{day}", tag = "sp", operation_id = "sp_show_day_statement",
+    get, path = "/v1/sp/statements/{day}", tag = "sp", operation_id = "sp_get_day_statement",
     params(("day" = String, Path, format = Date, description = "The accounting day, China time", example = "2026-11-23")),
     responses((status = 200, description = "The statement", body = String, content_type = "text/csv")),
 )]
-async fn show_day(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn show_day(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (sp, _) = (call.sp()?, call.query(&[])?);
     statements::of_day(&api, &call, sp).await
 }

@@ -8,7 +8,7 @@ use mpss_http::Problem;
 
 use crate::access::{Route, route};
 use crate::accounting::{download, rows};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -19,7 +19,7 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 /// Returns the statement of settlement `id`. An SP as `reader` gets only its own.
-pub(super) async fn of_settlement(api: &ApiState, id: SettlementId, reader: Option<SpId>) -> Answer {
+pub(super) async fn of_settlement(api: &ApiState, id: SettlementId, reader: Option<SpId>) -> HandlerResult {
     let state = rows::newest(api).await?;
     let row = super::found(&state, id)?;
     if reader.is_some_and(|sp| row.counterparty != Counterparty::Sp(sp)) {
@@ -29,15 +29,15 @@ pub(super) async fn of_settlement(api: &ApiState, id: SettlementId, reader: Opti
 }
 
 /// An SP's statement of the day that the path names.
-pub(super) async fn of_day(api: &ApiState, call: &ApiRequest, sp: SpId) -> Answer {
-    let (day, with) = (rows::day("day", call.param("day"))?, Counterparty::Sp(sp));
+pub(super) async fn of_day(api: &ApiState, call: &ApiRequest, sp: SpId) -> HandlerResult {
+    let (day, counterparty) = (rows::day("day", call.param("day"))?, Counterparty::Sp(sp));
     let state = rows::newest(api).await?;
-    state.check_counterparty(&with).map_err(Problem::not_found)?;
+    state.check_counterparty(&counterparty).map_err(Problem::not_found)?;
     // A partial statement would be mistaken for a complete one.
     if day >= state.open_day() {
         return Err(Refusal::DayOpen.into());
     }
-    let statement = Statement::of_day(&api.context, &state, &with, day).await?;
+    let statement = Statement::of_day(&api.context, &state, &counterparty, day).await?;
     download::csv(&format!("statement-{sp}-{day}"), statement.csv(&api.context)).await
 }
 
@@ -45,25 +45,25 @@ pub(super) async fn of_day(api: &ApiState, call: &ApiRequest, sp: SpId) -> Answe
 ///
 /// Lists every entry, then the reserve and carried amounts, then `total`. The column `net_fen` sums to the payout.
 #[utoipa::path(
-    get, path = "/v1/settlements/{id}/statement", tag = "accounting", operation_id = "show_settlement_statement",
+    get, path = "/v1/settlements/{id}/statement", tag = "accounting", operation_id = "get_settlement_statement",
     params(("id" = String, Path, description = "The settlement", example = "N20260101120000000-44-00001")),
     responses((status = 200, description = "The statement", body = String, content_type = "text/csv")),
 )]
-async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (id, _): (SettlementId, _) = (call.id()?, call.query(&[])?);
     of_settlement(&api, id, None).await
 }
 
 /// Get an SP's statement of a day.
 #[utoipa::path(
-    get, path = "/v1/sps/{id}/statements/{day}", tag = "accounting", operation_id = "show_day_statement",
+    get, path = "/v1/sps/{id}/statements/{day}", tag = "accounting", operation_id = "get_day_statement",
     params(
         ("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001"),
         ("day" = String, Path, format = Date, description = "An accounting day that is cut", example = "2026-11-23"),
     ),
     responses((status = 200, description = "The statement", body = String, content_type = "text/csv")),
 )]
-async fn show_day(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn show_day(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (sp, _): (SpId, _) = (call.id()?, call.query(&[])?);
     of_day(&api, &call, sp).await
 }

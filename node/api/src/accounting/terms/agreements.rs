@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use axum::extract::State;
 use mpss_domain::accounting::Counterparty;
-use mpss_domain::accounting::balancing::Way;
+use mpss_domain::accounting::balancing::Resolution;
 use mpss_domain::accounting::reconciliation::Class;
 use mpss_domain::accounting::terms::{Agreement, Authority, Period, SettleTerms};
-use mpss_domain::{BusinessDay, Money, Refusal, State as ProvinceState, Verb};
-use mpss_http::approval::ActTaken;
+use mpss_domain::{BusinessDay, Command, Money, Refusal, State as ProvinceState};
+use mpss_http::approval::OperationResult;
 use mpss_http::validation::{field, text};
 use mpss_http::{Problem, response};
 use serde::{Deserialize, Serialize};
@@ -19,14 +19,14 @@ use super::values::{self, Rate};
 use super::{Terms, layouts};
 use crate::access::{Route, route};
 use crate::accounting::rows;
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(list, AccountingRead).unmasked(),
         route!(show, AccountingRead).forward_by_counterparty().unmasked(),
-        route!(set, AgreementMake).forward_by_counterparty().unmasked(),
+        route!(set, AgreementSet).forward_by_counterparty().unmasked(),
     ]
 }
 
@@ -36,14 +36,14 @@ const LONG_AGO: BusinessDay = BusinessDay(18_262);
 /// The counterparty that a path names.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Path)]
-pub(super) struct With {
+pub(super) struct CounterpartyPath {
     /// The counterparty, such as bank, ismp, recharge, upp, upp_accounts, custody, sp:ID, agent:NAME or province:CODE;
     /// sp:* and agent:* apply to all that have no agreement of their own
     #[param(value_type = String, example = "bank")]
     pub(super) counterparty: Counterparty,
 }
 
-impl With {
+impl CounterpartyPath {
     pub(super) fn of(call: &ApiRequest) -> Result<Self, Problem> {
         Ok(Self { counterparty: field::id("counterparty", call.param("counterparty"))? })
     }
@@ -53,7 +53,7 @@ impl With {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Agreement, example = json!({"authority": "theirs", "their_cut": "23:00", "settle": {"delay_days": 1}}))]
-struct AgreementWire {
+struct AgreementJson {
     /// The counterparty; must match the path.
     counterparty: Option<String>,
     /// Version, which must increase with each change. Defaults to the next.
@@ -62,7 +62,7 @@ struct AgreementWire {
     /// First day to which it applies. Defaults to today; a first version applies to all days by default.
     #[schema(format = Date)]
     valid_from: Option<String>,
-    /// The side whose books prevail: `theirs`, `ours` or `asked`.
+    /// The side whose books prevail: `theirs`, `ours` or `responder`.
     #[schema(example = "theirs")]
     authority: Option<String>,
     /// Layout of their files.
@@ -72,7 +72,7 @@ struct AgreementWire {
     #[schema(pattern = "^([01][0-9]|2[0-3]):[0-5][0-9]$", example = "23:00")]
     their_cut: Option<String>,
     /// Time on the next day at which their file is due; null if they send none.
-    #[serde(default, deserialize_with = "values::given", skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "values::present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, pattern = "^([01][0-9]|2[0-3]):[0-5][0-9]$", example = "10:00")]
     file_due: Option<Option<String>>,
     /// Number of later files in which an entry of ours may still appear, 0 to 7.
@@ -98,14 +98,14 @@ struct AgreementWire {
     /// Their name as a payer in the custody statement; empty matches by amount alone.
     payer: Option<String>,
     /// Settlement terms.
-    settle: Option<SettleWire>,
+    settle: Option<SettlementTermsJson>,
 }
 
 /// Settlement terms of a counterparty.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SettlementTerms)]
-struct SettleWire {
+struct SettlementTermsJson {
     /// `daily`, `weekly` or `monthly`.
     #[schema(example = "daily")]
     period: Option<String>,
@@ -127,22 +127,22 @@ struct SettleWire {
     debt_days: Option<u16>,
 }
 
-impl AgreementWire {
-    fn understand(&self, state: &ProvinceState, with: Counterparty) -> Result<Agreement, Problem> {
-        values::as_in_path("counterparty", self.counterparty.as_deref(), &with)?;
-        let last = state.agreement_versions(&with).last().map(|last| last.version);
-        let mut new = Agreement::usual(with, if last.is_some() { state.open_day() } else { LONG_AGO });
+impl AgreementJson {
+    fn validate(&self, state: &ProvinceState, counterparty: Counterparty) -> Result<Agreement, Problem> {
+        values::as_in_path("counterparty", self.counterparty.as_deref(), &counterparty)?;
+        let last = state.agreement_versions(&counterparty).last().map(|last| last.version);
+        let mut new = Agreement::default_for(counterparty, if last.is_some() { state.open_day() } else { LONG_AGO });
         let version = self.version.unwrap_or(last.unwrap_or(0) + 1);
         new.version = field::within("version", version, 0..=field::NUMBER_MAX)?;
         if let Some(day) = &self.valid_from {
             new.valid_from = rows::day("valid_from", day)?;
         }
-        if let Some(word) = &self.authority {
-            new.authority = rows::word("authority", word, Authority::ALL, Authority::name)?;
+        if let Some(value) = &self.authority {
+            new.authority = rows::by_name("authority", value, Authority::ALL, Authority::name)?;
         }
         if let Some(name) = &self.layout {
             let known = name.parse().ok().filter(|name| layouts::newest(state, *name).is_some());
-            new.layout = known.ok_or_else(|| Problem::refused(Refusal::LayoutUnknown).blaming("layout"))?;
+            new.layout = known.ok_or_else(|| Problem::refused(Refusal::LayoutUnknown).with_field("layout"))?;
         }
         if let Some(time) = &self.their_cut {
             new.their_cut = values::minute("their_cut", time)?;
@@ -152,9 +152,9 @@ impl AgreementWire {
         }
         if let Some(auto) = &self.auto {
             new.auto.clear();
-            for (class, way) in auto {
-                let class = rows::word("auto", class, Class::ALL, Class::name)?;
-                new.auto.push((class, rows::word("auto", way, Way::ALL, Way::name)?));
+            for (class, resolution) in auto {
+                let class = rows::by_name("auto", class, Class::ALL, Class::name)?;
+                new.auto.push((class, rows::by_name("auto", resolution, Resolution::ALL, Resolution::name)?));
             }
         }
         if let Some(payer) = self.payer.as_deref().filter(|payer| !payer.is_empty()) {
@@ -170,30 +170,30 @@ impl AgreementWire {
             write_off_auto: self.write_off_auto_fen.map_or(new.write_off_auto, Money::fen),
             suspense_days: self.suspense_days.unwrap_or(new.suspense_days),
             pays_late_acceptance: self.pays_late_acceptance.unwrap_or(new.pays_late_acceptance),
-            settle: self.settle.as_ref().map_or(Ok(new.settle), |settle| settle.understand(new.settle))?,
+            settle: self.settle.as_ref().map_or(Ok(new.settle), |settle| settle.validate(new.settle))?,
             ..new
         };
-        values::sound(new.unsound_field()).map(|()| new)
+        values::check_valid(new.invalid_field()).map(|()| new)
     }
 }
 
-impl SettleWire {
-    fn understand(&self, usual: SettleTerms) -> Result<SettleTerms, Problem> {
-        values::sound(self.day.filter(|day| *day > 31).map(|_| "settle.period"))?;
+impl SettlementTermsJson {
+    fn validate(&self, defaults: SettleTerms) -> Result<SettleTerms, Problem> {
+        values::check_valid(self.day.filter(|day| *day > 31).map(|_| "settle.period"))?;
         let periods = [
             ("daily", Period::Daily),
             ("weekly", Period::Weekly(self.day.unwrap_or(7))),
             ("monthly", Period::Monthly(self.day.unwrap_or(31))),
         ];
-        let period = self.period.as_deref().map(|word| field::choice("settle.period", word, &periods));
+        let period = self.period.as_deref().map(|name| field::choice("settle.period", name, &periods));
         let reserve = self.reserve_ppm.as_ref().map(|rate| rate.ppm("settle.reserve_ppm"));
         Ok(SettleTerms {
-            period: period.unwrap_or(Ok(usual.period))?,
-            delay_days: self.delay_days.unwrap_or(usual.delay_days),
-            reserve_ppm: reserve.unwrap_or(Ok(usual.reserve_ppm))?,
-            reserve_days: self.reserve_days.unwrap_or(usual.reserve_days),
-            payout_min: self.payout_min_fen.map_or(usual.payout_min, Money::fen),
-            debt_days: self.debt_days.unwrap_or(usual.debt_days),
+            period: period.unwrap_or(Ok(defaults.period))?,
+            delay_days: self.delay_days.unwrap_or(defaults.delay_days),
+            reserve_ppm: reserve.unwrap_or(Ok(defaults.reserve_ppm))?,
+            reserve_days: self.reserve_days.unwrap_or(defaults.reserve_days),
+            payout_min: self.payout_min_fen.map_or(defaults.payout_min, Money::fen),
+            debt_days: self.debt_days.unwrap_or(defaults.debt_days),
         })
     }
 }
@@ -202,7 +202,7 @@ impl SettleWire {
 #[derive(Debug, Serialize, ToSchema)]
 struct Agreements {
     /// The newest version of each.
-    #[schema(value_type = Vec<AgreementWire>)]
+    #[schema(value_type = Vec<AgreementJson>)]
     agreements: Vec<Value>,
 }
 
@@ -211,7 +211,7 @@ struct Agreements {
     get, path = "/v1/agreements", tag = "accounting", operation_id = "list_agreements",
     responses((status = 200, description = "The agreements of this node's province", body = Agreements)),
 )]
-async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let agreements = rows::newest(&api).await?.agreements().map(Agreement::to_json).collect();
     Ok(response::found(&Agreements { agreements }))
@@ -219,26 +219,26 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 
 /// Get an agreement.
 #[utoipa::path(
-    get, path = "/v1/agreements/{counterparty}", tag = "accounting", operation_id = "show_agreement", params(With),
-    responses((status = 200, description = "The counterparty's newest approved agreement", body = AgreementWire)),
+    get, path = "/v1/agreements/{counterparty}", tag = "accounting", operation_id = "get_agreement", params(CounterpartyPath),
+    responses((status = 200, description = "The counterparty's newest approved agreement", body = AgreementJson)),
 )]
-async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let with = With::of(&call)?.counterparty;
-    let look = |state: &ProvinceState| {
-        state.agreement_versions(&with).last().map(Agreement::to_json).ok_or(Refusal::NoAgreement)
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let counterparty = CounterpartyPath::of(&call)?.counterparty;
+    let read = |state: &ProvinceState| {
+        state.agreement_versions(&counterparty).last().map(Agreement::to_json).ok_or(Refusal::NoAgreement)
     };
-    Terms::Agreement(with.clone()).show(&api, &call, look).await
+    Terms::Agreement(counterparty.clone()).show(&api, &call, read).await
 }
 
 /// Propose a new version of an agreement.
 #[utoipa::path(
-    put, path = "/v1/agreements/{counterparty}", tag = "accounting", operation_id = "set_agreement", params(With),
-    request_body = AgreementWire,
-    responses((status = 200, description = "Approved; the response to a repeated request", body = ActTaken)),
+    put, path = "/v1/agreements/{counterparty}", tag = "accounting", operation_id = "set_agreement", params(CounterpartyPath),
+    request_body = AgreementJson,
+    responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]
-async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (with, wire) = (With::of(&call)?.counterparty, call.json::<AgreementWire>()?);
-    let terms = Terms::Agreement(with.clone());
-    let make = |state: &ProvinceState| Ok(Verb::SetAgreement(Box::new(wire.understand(state, with)?)));
-    terms.change(&api, &call, &wire, make).await
+async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (counterparty, request) = (CounterpartyPath::of(&call)?.counterparty, call.json::<AgreementJson>()?);
+    let terms = Terms::Agreement(counterparty.clone());
+    let make = |state: &ProvinceState| Ok(Command::SetAgreement(Box::new(request.validate(state, counterparty)?)));
+    terms.change(&api, &call, &request, make).await
 }

@@ -3,9 +3,9 @@
 use axum::extract::State;
 use mpss_domain::accounting::fees::{FeePlan, FeeRule, RefundFee, Tier};
 use mpss_domain::products::Application;
-use mpss_domain::{Money, SpId, State as ProvinceState, Verb};
+use mpss_domain::{Command, Money, SpId, State as ProvinceState};
 use mpss_http::Problem;
-use mpss_http::approval::ActTaken;
+use mpss_http::approval::OperationResult;
 use mpss_http::validation::field;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
@@ -15,13 +15,13 @@ use super::Terms;
 use super::values::{self, Rate};
 use crate::access::{Route, route};
 use crate::accounting::rows;
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(show, AccountingRead | SpOwn).forward_by_id::<SpId>().unmasked(),
-        route!(set, AgreementMake).forward_by_id::<SpId>().unmasked(),
+        route!(set, AgreementSet).forward_by_id::<SpId>().unmasked(),
     ]
 }
 
@@ -29,7 +29,7 @@ pub(super) fn routes() -> Vec<Route> {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = FeePlan, example = json!({"rules": [{"ppm": 6000, "min_fen": 1}]}))]
-struct FeePlanWire {
+struct FeePlanJson {
     /// Id of the SP; must match the path.
     #[schema(example = "S20260101120000000-44-00001")]
     sp_id: Option<String>,
@@ -42,13 +42,13 @@ struct FeePlanWire {
     /// Fee rules. The most specific match applies: product, then application, then general. Without a match there is no
     /// fee.
     #[serde(default)]
-    rules: Vec<RuleWire>,
+    rules: Vec<FeeRuleJson>,
     /// Shares of the amount after fees: up to eight SPs, whose parts sum to one million.
     #[serde(default)]
-    shares: Vec<ShareWire>,
+    shares: Vec<ShareJson>,
     /// In responses only: the plan that applies today, or null.
     #[schema(value_type = Option<Object>)]
-    in_force: Option<Map<String, Value>>,
+    active: Option<Map<String, Value>>,
     /// In responses only: the plan that begins next, or null.
     #[schema(value_type = Option<Object>)]
     next: Option<Map<String, Value>>,
@@ -58,7 +58,7 @@ struct FeePlanWire {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = FeeRule)]
-struct RuleWire {
+struct FeeRuleJson {
     /// The product to which it applies.
     #[schema(example = "G20260101120000000-44-00001")]
     product_id: Option<String>,
@@ -70,7 +70,7 @@ struct RuleWire {
     ppm: Option<Rate>,
     /// Rates by the SP's delivered sales in the calendar month, ascending.
     #[serde(default)]
-    tiers: Vec<TierWire>,
+    tiers: Vec<FeeTierJson>,
     /// Fixed fee for each order, in fen.
     fixed_fen: Option<i64>,
     /// Minimum fee for an order, in fen.
@@ -86,7 +86,7 @@ struct RuleWire {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = FeeTier)]
-struct TierWire {
+struct FeeTierJson {
     /// Upper limit of the tier, in fen; absent for the last tier.
     upto_fen: Option<i64>,
     /// Its rate.
@@ -97,7 +97,7 @@ struct TierWire {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = RevenueShare)]
-struct ShareWire {
+struct ShareJson {
     /// The SP.
     #[schema(example = "S20260101120000000-44-00001")]
     sp_id: String,
@@ -105,30 +105,31 @@ struct ShareWire {
     ppm: Rate,
 }
 
-fn refund_fee(name: &'static str, word: Option<&str>) -> Result<Option<RefundFee>, Problem> {
-    word.map(|word| rows::word(name, word, RefundFee::ALL, RefundFee::name)).transpose()
+fn refund_fee(name: &'static str, value: Option<&str>) -> Result<Option<RefundFee>, Problem> {
+    value.map(|value| rows::by_name(name, value, RefundFee::ALL, RefundFee::name)).transpose()
 }
 
-impl FeePlanWire {
-    fn understand(&self, state: &ProvinceState, sp: SpId) -> Result<FeePlan, Problem> {
+impl FeePlanJson {
+    fn validate(&self, state: &ProvinceState, sp: SpId) -> Result<FeePlan, Problem> {
         values::as_in_path("sp_id", self.sp_id.as_deref(), &sp)?;
-        let share = |share: &ShareWire| Ok((field::id("shares.sp_id", &share.sp_id)?, share.ppm.ppm("shares.ppm")?));
+        let share = |share: &ShareJson| Ok((field::id("shares.sp_id", &share.sp_id)?, share.ppm.ppm("shares.ppm")?));
         let tomorrow = state.open_day().next();
         Ok(FeePlan {
             sp,
             valid_from: self.valid_from.as_deref().map_or(Ok(tomorrow), |day| rows::day("valid_from", day))?,
             refund_fee: refund_fee("refund_fee", self.refund_fee.as_deref())?.unwrap_or(RefundFee::Returned),
-            rules: self.rules.iter().map(RuleWire::understand).collect::<Result<_, _>>()?,
+            rules: self.rules.iter().map(FeeRuleJson::validate).collect::<Result<_, _>>()?,
             shares: self.shares.iter().map(share).collect::<Result<_, Problem>>()?,
         })
     }
 }
 
-impl RuleWire {
-    fn understand(&self) -> Result<FeeRule, Problem> {
-        let tier =
-            |tier: &TierWire| Ok(Tier { upto: tier.upto_fen.map(Money::fen), ppm: tier.ppm.ppm("rules.tiers.ppm")? });
-        let application = |word| rows::word("rules.application", word, &Application::ALL, Application::name);
+impl FeeRuleJson {
+    fn validate(&self) -> Result<FeeRule, Problem> {
+        let tier = |tier: &FeeTierJson| {
+            Ok(Tier { upto: tier.upto_fen.map(Money::fen), ppm: tier.ppm.ppm("rules.tiers.ppm")? })
+        };
+        let application = |name| rows::by_name("rules.application", name, &Application::ALL, Application::name);
         Ok(FeeRule {
             product: self.product_id.as_deref().map(|id| field::id("rules.product_id", id)).transpose()?,
             application: self.application.as_deref().map(application).transpose()?,
@@ -146,32 +147,32 @@ impl RuleWire {
 ///
 /// Returns the last approved plan, which has no rules if there is none, with today's plan and the next one.
 #[utoipa::path(
-    get, path = "/v1/sps/{id}/fee-plan", tag = "accounting", operation_id = "show_fee_plan",
+    get, path = "/v1/sps/{id}/fee-plan", tag = "accounting", operation_id = "get_fee_plan",
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
-    responses((status = 200, description = "The plan", body = FeePlanWire)),
+    responses((status = 200, description = "The plan", body = FeePlanJson)),
 )]
-async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let sp = call.id()?;
-    let look = |state: &ProvinceState| {
+    let read = |state: &ProvinceState| {
         let (plans, today) = (state.fee_plans(sp), state.open_day());
         let next = plans.iter().map(|plan| plan.valid_from).filter(|day| *day > today).min();
         let on = |day| state.fee_plan_on(sp, day).map(FeePlan::to_json);
         let none = || json!({ "sp_id": sp.to_string(), "rules": [], "shares": [] });
         let mut body = plans.last().map_or_else(none, FeePlan::to_json);
-        (body["in_force"], body["next"]) = (on(today).into(), next.and_then(on).into());
+        (body["active"], body["next"]) = (on(today).into(), next.and_then(on).into());
         Ok(body)
     };
-    Terms::FeePlan(sp).show(&api, &call, look).await
+    Terms::FeePlan(sp).show(&api, &call, read).await
 }
 
 /// Propose a fee plan.
 #[utoipa::path(
-    put, path = "/v1/sps/{id}/fee-plan", tag = "accounting", operation_id = "set_fee_plan", request_body = FeePlanWire,
+    put, path = "/v1/sps/{id}/fee-plan", tag = "accounting", operation_id = "set_fee_plan", request_body = FeePlanJson,
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
-    responses((status = 200, description = "Approved; the response to a repeated request", body = ActTaken)),
+    responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]
-async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (sp, wire) = (call.id()?, call.json::<FeePlanWire>()?);
-    let make = |state: &ProvinceState| Ok(Verb::SetFeePlan(Box::new(wire.understand(state, sp)?)));
-    Terms::FeePlan(sp).change(&api, &call, &wire, make).await
+async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (sp, request) = (call.id()?, call.json::<FeePlanJson>()?);
+    let make = |state: &ProvinceState| Ok(Command::SetFeePlan(Box::new(request.validate(state, sp)?)));
+    Terms::FeePlan(sp).change(&api, &call, &request, make).await
 }

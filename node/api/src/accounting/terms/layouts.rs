@@ -3,29 +3,29 @@
 use axum::extract::State;
 use mpss_domain::accounting::terms::LAYOUT_BYTES_MAX;
 use mpss_domain::command::SetLayout;
-use mpss_domain::{LayoutName, Refusal, State as ProvinceState, Verb};
+use mpss_domain::{Command, LayoutName, Refusal, State as ProvinceState};
 use mpss_formats::Layout;
-use mpss_http::approval::ActTaken;
+use mpss_http::approval::OperationResult;
 use mpss_http::validation::field;
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
 
 use super::{Terms, values};
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(show, AccountingRead).unmasked(), route!(set, AgreementMake).unmasked()]
+    vec![route!(show, AccountingRead).unmasked(), route!(set, AgreementSet).unmasked()]
 }
 
 /// The format of a counterparty's files.
 #[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Layout, example = json!({"text": "# The keys of config/layouts/canonical.toml"}))]
-struct LayoutWire {
+struct LayoutJson {
     /// Name of the layout; must match the path.
     name: Option<String>,
     /// In responses only: the number of changes; 0 for an unchanged built-in layout.
@@ -43,24 +43,24 @@ pub(super) fn newest(state: &ProvinceState, name: LayoutName) -> Option<&str> {
 fn name(call: &ApiRequest) -> Result<LayoutName, Problem> {
     let name = call.param("name");
     if !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte)) {
-        return Err(Problem::field(EdgeCode::InvalidId, "name", "1 to 32 letters, digits, '-', '_' or '.'"));
+        return Err(Problem::field(ErrorCode::InvalidId, "name", "1 to 32 letters, digits, '-', '_' or '.'"));
     }
     field::id("name", name)
 }
 
 /// Get a layout.
 #[utoipa::path(
-    get, path = "/v1/layouts/{name}", tag = "accounting", operation_id = "show_layout",
+    get, path = "/v1/layouts/{name}", tag = "accounting", operation_id = "get_layout",
     params(("name" = String, Path, description = "The layout", pattern = "^[A-Za-z0-9_.-]{1,32}$", example = "canonical")),
-    responses((status = 200, description = "Its newest approved version", body = LayoutWire)),
+    responses((status = 200, description = "Its newest approved version", body = LayoutJson)),
 )]
-async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let name = name(&call)?;
-    let look = |state: &ProvinceState| {
+    let read = |state: &ProvinceState| {
         let text = newest(state, name).ok_or(Refusal::LayoutUnknown)?;
         Ok(json!({ "name": name.to_string(), "text": text, "version": state.layout_versions(name).len() }))
     };
-    Terms::Layout.show(&api, &call, look).await
+    Terms::Layout.show(&api, &call, read).await
 }
 
 /// Propose a layout, or its next version.
@@ -71,26 +71,26 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     params(
         ("name" = String, Path, description = "The layout", pattern = "^[A-Za-z0-9_.-]{1,32}$", example = "our_bank"),
     ),
-    request_body(content((LayoutWire = "application/json"), (String = "text/plain"))),
-    responses((status = 200, description = "Approved; the response to a repeated request", body = ActTaken)),
+    request_body(content((LayoutJson = "application/json"), (String = "text/plain"))),
+    responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]
-async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (name, _) = (name(&call)?, call.query(&[])?);
-    let wire = if call.media_type("application/json").is_ok() {
+    let request = if call.media_type("application/json").is_ok() {
         call.json()?
     } else {
         let text =
-            std::str::from_utf8(&call.body).map_err(|_| Problem::field(EdgeCode::InvalidText, "body", "not UTF-8"))?;
-        LayoutWire { text: text.trim_start_matches('\u{feff}').to_owned(), ..LayoutWire::default() }
+            std::str::from_utf8(&call.body).map_err(|_| Problem::field(ErrorCode::InvalidText, "body", "not UTF-8"))?;
+        LayoutJson { text: text.trim_start_matches('\u{feff}').to_owned(), ..LayoutJson::default() }
     };
-    values::as_in_path("name", wire.name.as_deref(), &name)?;
+    values::as_in_path("name", request.name.as_deref(), &name)?;
     let make = |_: &ProvinceState| {
-        let unsound = |why: String| Problem::refused(Refusal::TermsUnsound).blaming("text").because(why);
-        if wire.text.len() > LAYOUT_BYTES_MAX {
-            return Err(unsound(format!("at most {LAYOUT_BYTES_MAX} bytes")));
+        let invalid = |reason: String| Problem::refused(Refusal::TermsInvalid).with_field("text").with_detail(reason);
+        if request.text.len() > LAYOUT_BYTES_MAX {
+            return Err(invalid(format!("at most {LAYOUT_BYTES_MAX} bytes")));
         }
-        Layout::parse(&wire.text).map_err(|error| unsound(error.to_string()))?;
-        Ok(Verb::SetLayout(Box::new(SetLayout { name, text: wire.text.clone() })))
+        Layout::parse(&request.text).map_err(|error| invalid(error.to_string()))?;
+        Ok(Command::SetLayout(Box::new(SetLayout { name, text: request.text.clone() })))
     };
-    Terms::Layout.change(&api, &call, &wire, make).await
+    Terms::Layout.change(&api, &call, &request, make).await
 }

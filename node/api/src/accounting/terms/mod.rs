@@ -2,14 +2,14 @@
 //! (accounting 7.3).
 
 use mpss_domain::accounting::Counterparty;
-use mpss_domain::{Refusal, SpId, State, Verb};
+use mpss_domain::{Command, Refusal, SpId, State};
 use mpss_http::{Problem, response};
 use serde::Serialize;
 use serde_json::Value;
 
 use super::rows;
 use crate::access::Route;
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 mod agreements;
@@ -50,32 +50,32 @@ impl Terms {
     async fn state(&self, api: &ApiState) -> Result<State, Problem> {
         let state = rows::newest(api).await?;
         if self.sp().is_some_and(|sp| state.sp(sp).is_none()) {
-            return Err(Problem::refused(Refusal::SpNotFound).of_path());
+            return Err(Problem::refused(Refusal::SpNotFound).for_path_resource());
         }
         Ok(state)
     }
 
-    /// Responds with the result of `look`. A refusal becomes a 404.
+    /// Responds with the result of `read`. A refusal becomes a 404.
     async fn show(
         self,
         api: &ApiState,
         call: &ApiRequest,
-        look: impl FnOnce(&State) -> Result<Value, Refusal>,
-    ) -> Answer {
+        read: impl FnOnce(&State) -> Result<Value, Refusal>,
+    ) -> HandlerResult {
         call.query(&[])?;
-        Ok(response::found(&look(&self.state(api).await?).map_err(Problem::not_found)?))
+        Ok(response::found(&read(&self.state(api).await?).map_err(Problem::not_found)?))
     }
 
-    /// Submits the command that `make` builds for approval. `ask` is the parsed request.
+    /// Submits the command that `make` builds for approval. `request` is the parsed request.
     async fn change(
         self,
         api: &ApiState,
         call: &ApiRequest,
-        ask: &(impl Serialize + Sync),
-        make: impl FnOnce(&State) -> Result<Verb, Problem>,
-    ) -> Answer {
+        request: &(impl Serialize + Sync),
+        make: impl FnOnce(&State) -> Result<Command, Problem>,
+    ) -> HandlerResult {
         let key = call.key()?;
-        let verb = make(&self.state(api).await?)?;
-        crate::staff::act(api, call.request(key, ask), verb, None).await
+        let command = make(&self.state(api).await?)?;
+        crate::staff::submit(api, call.request(key, request), command, None).await
     }
 }

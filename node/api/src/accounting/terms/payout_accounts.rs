@@ -6,27 +6,27 @@ use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::settlement::PayoutAccount;
 use mpss_domain::command::SetPayoutAccount;
 use mpss_domain::sps::admission::SettlementAccount;
-use mpss_domain::{Refusal, SpId, State as ProvinceState, Verb};
-use mpss_http::approval::ActTaken;
+use mpss_domain::{Command, Refusal, SpId, State as ProvinceState};
+use mpss_http::approval::OperationResult;
 use mpss_http::validation::json::Secret;
 use mpss_http::validation::{field, text};
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use utoipa::ToSchema;
 
 use super::Terms;
-use super::agreements::With;
+use super::agreements::CounterpartyPath;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(show_of_sp, AccountingRead | SpOwn).forward_by_id::<SpId>().unmasked(),
-        route!(set_of_sp, AgreementMake).forward_by_id::<SpId>().unmasked(),
+        route!(set_of_sp, AgreementSet).forward_by_id::<SpId>().unmasked(),
         route!(show, AccountingRead).forward_by_counterparty().unmasked(),
-        route!(set, AgreementMake).forward_by_counterparty().unmasked(),
+        route!(set, AgreementSet).forward_by_counterparty().unmasked(),
     ]
 }
 
@@ -34,7 +34,7 @@ pub(super) fn routes() -> Vec<Route> {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SetPayoutAccount, example = json!({"name": "南粤彩票", "bank": "工商银行", "number": "440100012345"}))]
-struct AccountAsk<'a> {
+struct PayoutAccountRequest<'a> {
     /// Account holder. Defaults to the previous holder, or else the name of the SP or agent.
     #[schema(max_length = 64, example = "南粤彩票")]
     name: Option<String>,
@@ -50,7 +50,7 @@ struct AccountAsk<'a> {
 /// The account that a counterparty is paid into.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = PayoutAccount)]
-struct AccountBody<'a> {
+struct PayoutAccountResponse<'a> {
     /// The counterparty.
     #[schema(example = "sp:S20260101120000000-44-00001")]
     counterparty: String,
@@ -61,43 +61,43 @@ struct AccountBody<'a> {
     /// The last four digits of its number.
     #[schema(example = "2345")]
     last_four: &'a str,
-    /// `in_force`, or `returned` once a payout to it was returned.
-    #[schema(example = "in_force")]
+    /// `active`, or `returned` once a payout to it was returned.
+    #[schema(example = "active")]
     status: &'static str,
 }
 
-fn shown(with: &Counterparty, name: &str, account: &SettlementAccount) -> Value {
+fn account_json(counterparty: &Counterparty, name: &str, account: &SettlementAccount) -> Value {
     let SettlementAccount { bank, last_four, .. } = account;
-    json!(AccountBody { counterparty: with.to_string(), name, bank, last_four, status: "in_force" })
+    json!(PayoutAccountResponse { counterparty: counterparty.to_string(), name, bank, last_four, status: "active" })
 }
 
-fn newest<'a>(state: &'a ProvinceState, with: &Counterparty) -> Option<(&'a str, &'a SettlementAccount)> {
-    state.payout_account(with, state.payout_account_version(with))
+fn newest<'a>(state: &'a ProvinceState, counterparty: &Counterparty) -> Option<(&'a str, &'a SettlementAccount)> {
+    state.payout_account(counterparty, state.payout_account_version(counterparty))
 }
 
-async fn show_of(api: &ApiState, call: &ApiRequest, with: Counterparty) -> Answer {
-    let look = |state: &ProvinceState| {
-        let (name, account) = newest(state, &with).ok_or(Refusal::SettlementAccountMissing)?;
-        let mut body = shown(&with, name, account);
-        if state.payout_account_failed(&with) {
+async fn show_of(api: &ApiState, call: &ApiRequest, counterparty: Counterparty) -> HandlerResult {
+    let read = |state: &ProvinceState| {
+        let (name, account) = newest(state, &counterparty).ok_or(Refusal::SettlementAccountMissing)?;
+        let mut body = account_json(&counterparty, name, account);
+        if state.payout_account_failed(&counterparty) {
             body["status"] = "returned".into();
         }
         Ok(body)
     };
-    Terms::PayoutAccount(with.clone()).show(api, call, look).await
+    Terms::PayoutAccount(counterparty.clone()).show(api, call, read).await
 }
 
-async fn set_of(api: &ApiState, call: &ApiRequest, with: Counterparty) -> Answer {
-    let ask: AccountAsk<'_> = call.json()?;
-    let name = ask.name.as_deref().map(|name| text::text("name", name, text::NAME_CHARS_MAX)).transpose()?;
-    let bank = text::text("bank", &ask.bank, text::NAME_CHARS_MAX)?;
-    let number = field::bank_account("number", ask.number.reveal())?;
-    let safe = api.pin_safe()?;
+async fn set_of(api: &ApiState, call: &ApiRequest, counterparty: Counterparty) -> HandlerResult {
+    let request: PayoutAccountRequest<'_> = call.json()?;
+    let name = request.name.as_deref().map(|name| text::text("name", name, text::NAME_CHARS_MAX)).transpose()?;
+    let bank = text::text("bank", &request.bank, text::NAME_CHARS_MAX)?;
+    let number = field::bank_account("number", request.number.reveal())?;
+    let vault = api.card_cipher()?;
     // The keyed digest stands in for the account number, so that a repeated request is recognized.
-    let content = (&ask, safe.digest([with.to_string().as_str(), number]));
-    let terms = Terms::PayoutAccount(with.clone());
+    let content = (&request, vault.digest([counterparty.to_string().as_str(), number]));
+    let terms = Terms::PayoutAccount(counterparty.clone());
     let make = |state: &ProvinceState| {
-        let known = newest(state, &with).map(|(name, _)| name).or_else(|| match &with {
+        let known = newest(state, &counterparty).map(|(name, _)| name).or_else(|| match &counterparty {
             Counterparty::Sp(sp) => state.sp(*sp).map(|sp| sp.name.as_str()),
             Counterparty::Agent(name) => Some(name.as_str()),
             _ => None,
@@ -105,26 +105,26 @@ async fn set_of(api: &ApiState, call: &ApiRequest, with: Counterparty) -> Answer
         let holder = name
             .as_deref()
             .or(known)
-            .ok_or_else(|| Problem::field(EdgeCode::MissingField, "name", "the account holder is required"))?;
+            .ok_or_else(|| Problem::field(ErrorCode::MissingField, "name", "the account holder is required"))?;
         let holder = text::text("name", holder, text::NAME_CHARS_MAX)?;
         let account = SettlementAccount {
             bank,
             last_four: number[number.len() - 4..].to_owned(),
-            number: safe.seal_bank_account(&holder, number, &*api.context.seams.random),
+            number: vault.encrypt_bank_account(&holder, number, &*api.context.env.random),
         };
-        let new = SetPayoutAccount { counterparty: with, account: PayoutAccount { holder, account } };
-        Ok(Verb::SetPayoutAccount(Box::new(new)))
+        let new = SetPayoutAccount { counterparty, account: PayoutAccount { holder, account } };
+        Ok(Command::SetPayoutAccount(Box::new(new)))
     };
     terms.change(api, call, &content, make).await
 }
 
 /// Get the account that an SP is paid into.
 #[utoipa::path(
-    get, path = "/v1/sps/{id}/payout-account", tag = "accounting", operation_id = "show_sp_payout_account",
+    get, path = "/v1/sps/{id}/payout-account", tag = "accounting", operation_id = "get_sp_payout_account",
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
-    responses((status = 200, description = "The last approved account, or else the one in the application", body = AccountBody<'_>)),
+    responses((status = 200, description = "The last approved account, or else the one in the application", body = PayoutAccountResponse<'_>)),
 )]
-async fn show_of_sp(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn show_of_sp(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     show_of(&api, &call, Counterparty::Sp(call.id()?)).await
 }
 
@@ -132,28 +132,28 @@ async fn show_of_sp(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 #[utoipa::path(
     put, path = "/v1/sps/{id}/payout-account", tag = "accounting", operation_id = "set_sp_payout_account",
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
-    request_body = AccountAsk<'_>,
-    responses((status = 200, description = "Approved; the response to a repeated request", body = ActTaken)),
+    request_body = PayoutAccountRequest<'_>,
+    responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]
-async fn set_of_sp(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn set_of_sp(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     set_of(&api, &call, Counterparty::Sp(call.id()?)).await
 }
 
 /// Get the account that a counterparty is paid into.
 #[utoipa::path(
-    get, path = "/v1/agreements/{counterparty}/payout-account", tag = "accounting", operation_id = "show_payout_account",
-    params(With), responses((status = 200, description = "The last approved account", body = AccountBody<'_>)),
+    get, path = "/v1/agreements/{counterparty}/payout-account", tag = "accounting", operation_id = "get_payout_account",
+    params(CounterpartyPath), responses((status = 200, description = "The last approved account", body = PayoutAccountResponse<'_>)),
 )]
-async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    show_of(&api, &call, With::of(&call)?.counterparty).await
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    show_of(&api, &call, CounterpartyPath::of(&call)?.counterparty).await
 }
 
 /// Propose another account for a counterparty.
 #[utoipa::path(
     put, path = "/v1/agreements/{counterparty}/payout-account", tag = "accounting", operation_id = "set_payout_account",
-    params(With), request_body = AccountAsk<'_>,
-    responses((status = 200, description = "Approved; the response to a repeated request", body = ActTaken)),
+    params(CounterpartyPath), request_body = PayoutAccountRequest<'_>,
+    responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]
-async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    set_of(&api, &call, With::of(&call)?.counterparty).await
+async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    set_of(&api, &call, CounterpartyPath::of(&call)?.counterparty).await
 }

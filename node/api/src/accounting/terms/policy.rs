@@ -2,9 +2,9 @@
 
 use axum::extract::State;
 use mpss_domain::accounting::terms::{AccountingPolicy, CustodyAccount};
-use mpss_domain::{BusinessDay, Money, State as ProvinceState, Verb};
+use mpss_domain::{BusinessDay, Command, Money, State as ProvinceState};
 use mpss_http::Problem;
-use mpss_http::approval::ActTaken;
+use mpss_http::approval::OperationResult;
 use mpss_http::validation::{field, text};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -12,11 +12,11 @@ use utoipa::ToSchema;
 use super::{Terms, values};
 use crate::access::{Route, route};
 use crate::accounting::rows;
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(show, AccountingRead).unmasked(), route!(set, AgreementMake).unmasked()]
+    vec![route!(show, AccountingRead).unmasked(), route!(set, AgreementSet).unmasked()]
 }
 
 /// Maximum length of an account number in ISO 20022.
@@ -28,7 +28,7 @@ const YEAR_MS: u64 = 366 * 86_400_000;
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = AccountingPolicy, example = json!({"records_max": 500, "holidays": ["2027-01-01"]}))]
-struct PolicyWire {
+struct PolicyJson {
     /// Version, which increases with each change. If it is omitted or the current one, the next is used; an older one
     /// is refused.
     version: Option<u64>,
@@ -40,7 +40,7 @@ struct PolicyWire {
     open_ms_max: Option<u64>,
     /// Time without a record after which an empty file is created, in ms; 1000 to 31622400000. With null, only a day
     /// without records gets one.
-    #[serde(default, deserialize_with = "values::given", skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "values::present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     empty_every_open_ms: Option<Option<u64>>,
     /// Dates from Monday to Friday on which banks do not work.
@@ -48,21 +48,21 @@ struct PolicyWire {
     /// Saturdays and Sundays on which banks work (调休).
     working_days: Option<Vec<String>>,
     /// Unsettled net debt to other provinces above which an alarm is raised; null for none.
-    #[serde(default, deserialize_with = "values::given", skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "values::present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<i64>)]
     net_debit_cap_fen: Option<Option<i64>>,
     /// Time on the next day after which the national platform nets without the provinces that have not reported.
     #[schema(pattern = "^([01][0-9]|2[0-3]):[0-5][0-9]$", example = "06:00")]
     positions_due: Option<String>,
     /// The account that payouts are made from.
-    custody_account: Option<CustodyWire>,
+    custody_account: Option<CustodyAccountJson>,
 }
 
 /// The custody account, as named in payout files.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = CustodyAccount)]
-struct CustodyWire {
+struct CustodyAccountJson {
     /// Account holder.
     name: String,
     /// Name of the bank.
@@ -71,15 +71,15 @@ struct CustodyWire {
     number: String,
 }
 
-impl PolicyWire {
-    fn understand(&self, old: &AccountingPolicy) -> Result<AccountingPolicy, Problem> {
+impl PolicyJson {
+    fn validate(&self, old: &AccountingPolicy) -> Result<AccountingPolicy, Problem> {
         let days = |name, new: &Option<Vec<String>>, old: &[BusinessDay]| match new {
             Some(days) => days.iter().map(|day| rows::day(name, day)).collect::<Result<Vec<_>, _>>(),
             None => Ok(old.to_vec()),
         };
         let version = self.version.filter(|version| *version != old.version).unwrap_or(old.version + 1);
         let positions_due = self.positions_due.as_deref().map(|time| values::minute("positions_due", time));
-        let custody_account = self.custody_account.as_ref().map(CustodyWire::understand);
+        let custody_account = self.custody_account.as_ref().map(CustodyAccountJson::validate);
         let empty_every = self.empty_every_open_ms.unwrap_or(old.empty_every_open_ms);
         let new = AccountingPolicy {
             version: field::within("version", version, 0..=field::NUMBER_MAX)?,
@@ -95,12 +95,12 @@ impl PolicyWire {
             positions_due: positions_due.unwrap_or(Ok(old.positions_due))?,
             custody_account: custody_account.unwrap_or_else(|| Ok(old.custody_account.clone()))?,
         };
-        values::sound(new.unsound_field()).map(|()| new)
+        values::check_valid(new.invalid_field()).map(|()| new)
     }
 }
 
-impl CustodyWire {
-    fn understand(&self) -> Result<CustodyAccount, Problem> {
+impl CustodyAccountJson {
+    fn validate(&self) -> Result<CustodyAccount, Problem> {
         let part = |name, value: &str, chars_max| {
             if value.is_empty() { Ok(String::new()) } else { text::text(name, value, chars_max) }
         };
@@ -114,21 +114,22 @@ impl CustodyWire {
 
 /// Get the accounting policy.
 #[utoipa::path(
-    get, path = "/v1/accounting-policy", tag = "accounting", operation_id = "show_accounting_policy",
-    responses((status = 200, description = "The active policy of this node's province", body = PolicyWire)),
+    get, path = "/v1/accounting-policy", tag = "accounting", operation_id = "get_accounting_policy",
+    responses((status = 200, description = "The active policy of this node's province", body = PolicyJson)),
 )]
-async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     Terms::Policy.show(&api, &call, |state| Ok(state.accounting_policy().to_json())).await
 }
 
 /// Propose a change of the accounting policy.
 #[utoipa::path(
     put, path = "/v1/accounting-policy", tag = "accounting", operation_id = "set_accounting_policy",
-    request_body = PolicyWire, responses((status = 200, description = "Approved; the response to a repeated request", body = ActTaken)),
+    request_body = PolicyJson, responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
 )]
-async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let wire: PolicyWire = call.json()?;
-    let make =
-        |state: &ProvinceState| Ok(Verb::SetAccountingPolicy(Box::new(wire.understand(state.accounting_policy())?)));
-    Terms::Policy.change(&api, &call, &wire, make).await
+async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let request: PolicyJson = call.json()?;
+    let make = |state: &ProvinceState| {
+        Ok(Command::SetAccountingPolicy(Box::new(request.validate(state.accounting_policy())?)))
+    };
+    Terms::Policy.change(&api, &call, &request, make).await
 }

@@ -1,7 +1,7 @@
 //! Field types and validation shared by several kinds of terms.
 
 use mpss_domain::Refusal;
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 use rust_decimal::Decimal;
 use rust_decimal::prelude::ToPrimitive as _;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -32,7 +32,7 @@ impl Rate {
                 .and_then(|ppm| ppm.to_i64()),
         };
         let what = "parts per million, or per cent with at most four places, such as \"0.60 %\"";
-        let ppm = ppm.ok_or_else(|| Problem::field(EdgeCode::InvalidValue, name, what))?;
+        let ppm = ppm.ok_or_else(|| Problem::field(ErrorCode::InvalidValue, name, what))?;
         Ok(u32::try_from(ppm).unwrap_or(u32::MAX))
     }
 }
@@ -43,25 +43,25 @@ pub(super) fn minute(name: &'static str, text: &str) -> Result<u16, Problem> {
         part.parse::<u16>().ok().filter(|number| part.len() == 2 && !part.starts_with('+') && *number < end)
     };
     let minute = text.split_once(':').and_then(|(hours, minutes)| Some(part(hours, 24)? * 60 + part(minutes, 60)?));
-    minute.ok_or_else(|| Problem::field(EdgeCode::InvalidTime, name, "a time of day from 00:00 to 23:59"))
+    minute.ok_or_else(|| Problem::field(ErrorCode::InvalidTime, name, "a time of day from 00:00 to 23:59"))
 }
 
 /// Deserializes a field so that `null` differs from an omitted field.
-pub(super) fn given<'de, D: Deserializer<'de>, T: Deserialize<'de>>(field: D) -> Result<Option<T>, D::Error> {
+pub(super) fn present<'de, D: Deserializer<'de>, T: Deserialize<'de>>(field: D) -> Result<Option<T>, D::Error> {
     T::deserialize(field).map(Some)
 }
 
 /// A field that repeats the path must agree with it.
 pub(super) fn as_in_path(name: &'static str, given: Option<&str>, in_path: &impl ToString) -> Result<(), Problem> {
     if given.is_some_and(|given| given != in_path.to_string()) {
-        return Err(Problem::field(EdgeCode::ConflictingFields, name, "must match the path"));
+        return Err(Problem::field(ErrorCode::ConflictingFields, name, "must match the path"));
     }
     Ok(())
 }
 
 /// Refuses the terms if there is an invalid field.
-pub(super) fn sound(unsound_field: Option<&'static str>) -> Result<(), Problem> {
-    unsound_field.map_or(Ok(()), |name| Err(Problem::refused(Refusal::TermsUnsound).blaming(name)))
+pub(super) fn check_valid(invalid_field: Option<&'static str>) -> Result<(), Problem> {
+    invalid_field.map_or(Ok(()), |name| Err(Problem::refused(Refusal::TermsInvalid).with_field(name)))
 }
 
 #[cfg(test)]

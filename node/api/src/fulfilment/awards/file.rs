@@ -9,30 +9,30 @@ use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_domain::command;
 use mpss_domain::fulfilment::lottery::awards::AwardStatus;
-use mpss_domain::{AwardId, Outcome, Refusal, SpId, Verb};
+use mpss_domain::{AwardId, Command, Outcome, Refusal, SpId};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::csv_file::{self, CsvFile};
-use mpss_http::validation::field::{self, Shown};
+use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::text;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::key_of;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(send, AwardAsk).forward_by_id::<SpId>().unmasked()]
+    vec![route!(send, AwardRequest).forward_by_id::<SpId>().unmasked()]
 }
 
 /// The number of lines processed concurrently, so that they share log entries.
-const LINES_AT_ONCE: usize = 256;
+const CONCURRENT_LINES: usize = 256;
 /// The maximum number of lines in a file.
 const LINES_MAX: usize = 5_000;
 /// The timeout for one line, after which it is reported as retryable.
-const LINE_PATIENCE: Duration = Duration::from_secs(5);
+const LINE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Columns of the header line, in any order.
 const COLUMNS: [&str; 5] = ["reference", "order_id", "msisdn", "prize", "account_kind"];
@@ -43,7 +43,7 @@ type FileLine = [String; COLUMNS.len()];
 /// Result of one line of an award file.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = AwardLine)]
-pub(crate) struct LineBody {
+pub(crate) struct AwardLineResult {
     /// The line in the file, counting from 1; the header is line 1.
     #[schema(example = 2)]
     line: u64,
@@ -53,7 +53,7 @@ pub(crate) struct LineBody {
     /// The award, if it was accepted now or earlier.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "W20260101120000000-44-00001")]
-    award_id: Option<Shown<AwardId>>,
+    award_id: Option<AsString<AwardId>>,
     /// Status of the award.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "accepted")]
@@ -67,25 +67,25 @@ pub(crate) struct LineBody {
     detail: Option<String>,
     /// True if the same line may succeed when retried.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    come_again: bool,
+    retryable: bool,
 }
 
-impl LineBody {
+impl AwardLineResult {
     const fn new(line: u64, reference: Option<String>) -> Self {
-        Self { line, reference, award_id: None, status: None, refused: None, detail: None, come_again: false }
+        Self { line, reference, award_id: None, status: None, refused: None, detail: None, retryable: false }
     }
 }
 
 /// Result of an award file.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = AwardFileResult)]
-pub(crate) struct FileBody {
+pub(crate) struct AwardFileResponse {
     /// Number of accepted lines.
-    taken: usize,
+    accepted: usize,
     /// Number of refused lines.
     refused: usize,
     /// One result per line, in file order.
-    lines: Vec<LineBody>,
+    lines: Vec<AwardLineResult>,
 }
 
 /// Upload a batch file of awards.
@@ -98,9 +98,9 @@ pub(crate) struct FileBody {
         ("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001"),
     ),
     request_body(content = String, content_type = "text/csv"),
-    responses((status = 200, description = "A result for each line", body = FileBody)),
+    responses((status = 200, description = "A result for each line", body = AwardFileResponse)),
 )]
-pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     // Lines are deduplicated individually, so the key is only validated.
     call.key()?;
     let sp: SpId = call.id()?;
@@ -109,81 +109,90 @@ pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let known =
         api.context.replica.read_linearizable(|state| state.sp(sp).is_some()).await.map_err(RequestError::from)?;
     if !known {
-        return Err(Problem::refused(Refusal::SpNotFound).of_path());
+        return Err(Problem::refused(Refusal::SpNotFound).for_path_resource());
     }
     let content_type = call.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    let nothing = || Problem::field(EdgeCode::InvalidText, "body", "the first line must name the columns");
+    let empty_file = || Problem::field(ErrorCode::InvalidText, "body", "the first line must name the columns");
     let CsvFile { header, rows } =
-        CsvFile::read(&csv_file::decode(content_type, &call.body)?, LINES_MAX).ok_or_else(nothing)?;
-    let places = csv_file::places_of(&header, COLUMNS, |_| true)?.map(|place| place.expect("each is required"));
+        CsvFile::read(&csv_file::decode(content_type, &call.body)?, LINES_MAX).ok_or_else(empty_file)?;
+    let positions =
+        csv_file::column_indexes(&header, COLUMNS, |_| true)?.map(|position| position.expect("each is required"));
     if rows.len() > LINES_MAX {
-        return Err(Problem::field(EdgeCode::InvalidText, "body", format!("at most {LINES_MAX} lines")));
+        return Err(Problem::field(ErrorCode::InvalidText, "body", format!("at most {LINES_MAX} lines")));
     }
-    let lines = rows.into_iter().map(|(at, row)| (at, row.map(|row| places.map(|place| row[place].to_owned()))));
+    let lines =
+        rows.into_iter().map(|(at, row)| (at, row.map(|row| positions.map(|position| row[position].to_owned()))));
     // Each line is deduplicated by its reference.
     let request = CallerRequest::without_id(call.caller.clone());
-    let done = futures::stream::iter(lines.into_iter().map(|(at, line)| api.take_line(request.clone(), sp, at, line)))
-        .buffered(LINES_AT_ONCE)
-        .collect::<Vec<_>>()
-        .await;
-    let taken = done.iter().filter(|line| line.award_id.is_some()).count();
-    Ok(response::found(&FileBody { taken, refused: done.len() - taken, lines: done }))
+    let done =
+        futures::stream::iter(lines.into_iter().map(|(at, line)| api.import_line(request.clone(), sp, at, line)))
+            .buffered(CONCURRENT_LINES)
+            .collect::<Vec<_>>()
+            .await;
+    let accepted = done.iter().filter(|line| line.award_id.is_some()).count();
+    Ok(response::found(&AwardFileResponse { accepted, refused: done.len() - accepted, lines: done }))
 }
 
 impl ApiState {
-    async fn take_line(&self, request: CallerRequest, sp: SpId, at: u64, line: Result<FileLine, Problem>) -> LineBody {
+    async fn import_line(
+        &self,
+        request: CallerRequest,
+        sp: SpId,
+        at: u64,
+        line: Result<FileLine, Problem>,
+    ) -> AwardLineResult {
         let line = match line {
             Ok(line) => line,
             Err(problem) => {
                 let (refused, detail) = (Some(problem.code()), problem.detail_text().map(str::to_owned));
-                return LineBody { refused, detail, ..LineBody::new(at, None) };
+                return AwardLineResult { refused, detail, ..AwardLineResult::new(at, None) };
             }
         };
-        let mut body = LineBody::new(at, Some(line[0].clone()));
-        let verb = match understood(sp, &line) {
-            Ok(verb) => verb,
+        let mut body = AwardLineResult::new(at, Some(line[0].clone()));
+        let command = match parse_line(sp, &line) {
+            Ok(command) => command,
             Err(problem) => {
                 body.refused = Some(problem.code());
                 body.detail = problem.field_name().map(str::to_owned);
                 return body;
             }
         };
-        let proposed = self.context.propose(&request, verb);
+        let proposed = self.context.propose(&request, command);
         let reply = tokio::select! {
             biased;
             reply = proposed => reply.and_then(accepted),
-            () = self.context.seams.clock.sleep(LINE_PATIENCE) => Err(RequestError::Unknown),
+            () = self.context.env.clock.sleep(LINE_TIMEOUT) => Err(RequestError::Unknown),
         };
         match reply {
             Ok(reply) => {
                 let Outcome::Award(id) = reply.outcome else { return body };
-                let look = |state: &mpss_domain::State| state.award(id).map(|award| award.status_as_of(reply.index));
-                body.award_id = Some(Shown(id));
+                let read = |state: &mpss_domain::State| state.award(id).map(|award| award.status_as_of(reply.index));
+                body.award_id = Some(AsString(id));
                 body.status =
-                    self.context.replica.read_at(reply.index, look).await.ok().flatten().map(AwardStatus::name);
+                    self.context.replica.read_at(reply.index, read).await.ok().flatten().map(AwardStatus::name);
             }
             Err(RequestError::Refused { refusal, .. }) => {
                 body.refused = Some(refusal.code());
-                body.come_again = refusal.retryable();
+                body.retryable = refusal.retryable();
             }
-            Err(not_done) => {
-                body.refused = Some(Problem::from(not_done).code());
-                body.come_again = true;
+            Err(error) => {
+                body.refused = Some(Problem::from(error).code());
+                body.retryable = true;
             }
         }
         body
     }
 }
 
-fn understood(sp: SpId, [reference, order, msisdn, prize, kind]: &FileLine) -> Result<Verb, Problem> {
+fn parse_line(sp: SpId, [reference, order, msisdn, prize, kind]: &FileLine) -> Result<Command, Problem> {
     let reference = text::code("reference", reference)?;
-    Ok(Verb::AskAward(command::AskAward {
+    Ok(Command::RequestAward(command::RequestAward {
         sp,
         key: key_of(sp, &reference),
         reference,
         order: field::id("order_id", order)?,
         msisdn: field::msisdn("msisdn", msisdn)?,
         prize: amount("prize", prize)?,
-        wanted: field::account_kind("account_kind", kind)?,
+        requested_kind: field::account_kind("account_kind", kind)?,
     }))
 }

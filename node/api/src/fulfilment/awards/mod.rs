@@ -8,18 +8,18 @@ use mpss_core::amount::Yuan;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::fulfilment::lottery::awards::{Award, AwardStatus};
-use mpss_domain::{AwardId, LogTime, Msisdn, OrderId, Outcome, ProvinceId, Refusal, SpId, Verb, command};
+use mpss_domain::{AwardId, Command, LogTime, Msisdn, OrderId, Outcome, ProvinceId, Refusal, SpId, command};
 use mpss_http::validation::amount::amount;
-use mpss_http::validation::field::{self, Shown};
+use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::json::Str;
 use mpss_http::validation::text;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::sp_digest::sp_digest;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::errors::unexpected;
 
@@ -29,14 +29,14 @@ pub(crate) mod pool;
 pub(crate) mod prizes;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(ask, AwardAsk).unmasked(), route!(show, AwardLook).forward_by_id::<AwardId>()]
+    vec![route!(create, AwardRequest).unmasked(), route!(show, AwardRead).forward_by_id::<AwardId>()]
 }
 
 /// A request to award a prize.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = CreateAward)]
-pub(crate) struct AwardAsk<'a> {
+pub(crate) struct CreateAwardRequest<'a> {
     /// The SP that awards the prize.
     #[serde(borrow)]
     #[schema(value_type = String, example = "S20260101120000000-44-00001")]
@@ -66,27 +66,27 @@ pub(crate) struct AwardAsk<'a> {
 /// An award.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Award)]
-pub(crate) struct AwardBody {
+pub(crate) struct AwardResponse {
     /// The award's id, which names the province that serves the SP.
     #[schema(value_type = String, example = "W20260101120000000-44-00001")]
-    award_id: Shown<AwardId>,
+    award_id: AsString<AwardId>,
     /// `awaiting_approval`, `crediting`, `accepted`, `rejected` or `returned`.
     #[schema(example = "accepted")]
     status: &'static str,
     /// The SP that awards the prize.
     #[schema(value_type = String, example = "S20260101120000000-44-00001")]
-    sp_id: Shown<SpId>,
+    sp_id: AsString<SpId>,
     /// The SP's reference for the award.
     reference: String,
     /// The order of the bet.
     #[schema(value_type = String, example = "O20260101120000000-44-00001")]
-    order_id: Shown<OrderId>,
+    order_id: AsString<OrderId>,
     /// The winner's number.
     #[schema(value_type = String, example = "18912345678")]
-    msisdn: Shown<Msisdn>,
+    msisdn: AsString<Msisdn>,
     /// The winner's home province, which pays it out.
     #[schema(value_type = String, example = "51")]
-    home: Shown<ProvinceId>,
+    home: AsString<ProvinceId>,
     /// The prize before tax, in yuan.
     #[schema(value_type = String, example = "20000.00")]
     prize: Yuan,
@@ -100,38 +100,38 @@ pub(crate) struct AwardBody {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "unknown_number")]
     returned_because: Option<&'static str>,
-    /// The approval request, if a checker is needed. It is decided at `POST /v1/acts/{id}/decision`.
+    /// The approval request, if a checker is needed. It is decided at `POST /v1/approvals/{id}/decision`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "M20260101120000000-44-00001")]
-    act_id: Option<String>,
+    approval_id: Option<String>,
     /// Time of the request.
     #[schema(value_type = String, format = DateTime)]
-    at: Shown<LogTime>,
+    at: AsString<LogTime>,
     /// The log index at which this was read.
     log_index: u64,
 }
 
-impl AwardBody {
+impl AwardResponse {
     /// Returns `award` as it was after log entry `index`.
     pub(crate) fn as_of(award: &Award, index: u64) -> Self {
         let status = award.status_as_of(index);
         Self {
-            award_id: Shown(award.id),
+            award_id: AsString(award.id),
             status: status.name(),
-            sp_id: Shown(award.sp),
+            sp_id: AsString(award.sp),
             reference: award.reference.clone(),
-            order_id: Shown(award.order),
-            msisdn: Shown(award.msisdn),
-            home: Shown(award.home),
+            order_id: AsString(award.order),
+            msisdn: AsString(award.msisdn),
+            home: AsString(award.home),
             prize: Yuan(award.prize),
             tax: Yuan(award.tax),
-            account_kind: award.wanted.name(),
+            account_kind: award.requested_kind.name(),
             returned_because: match status {
                 AwardStatus::Returned(refusal) => Some(refusal.code()),
                 _ => None,
             },
-            act_id: award.approval.map(|id| id.to_string()),
-            at: Shown(award.at),
+            approval_id: award.approval.map(|id| id.to_string()),
+            at: AsString(award.at),
             log_index: index,
         }
     }
@@ -146,44 +146,44 @@ pub(crate) fn key_of(sp: SpId, reference: &str) -> u128 {
 ///
 /// The prize pool is debited. An award at or above the policy's threshold needs a second user's approval.
 #[utoipa::path(
-    post, path = "/v1/awards", tag = "awards", operation_id = "ask_award",
-    request_body = AwardAsk<'_>,
-    responses((status = 201, description = "Accepted; the winner's home province pays it out", body = AwardBody)),
+    post, path = "/v1/awards", tag = "awards", operation_id = "request_award",
+    request_body = CreateAwardRequest<'_>,
+    responses((status = 201, description = "Accepted; the winner's home province pays it out", body = AwardResponse)),
 )]
-pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let ask: AwardAsk<'_> = call.json()?;
-    let sp: SpId = field::id("sp_id", ask.sp_id.as_str())?;
-    let reference = text::code("reference", ask.reference.as_str())?;
-    let verb = Verb::AskAward(command::AskAward {
+    let input: CreateAwardRequest<'_> = call.json()?;
+    let sp: SpId = field::id("sp_id", input.sp_id.as_str())?;
+    let reference = text::code("reference", input.reference.as_str())?;
+    let command = Command::RequestAward(command::RequestAward {
         sp,
         key: key_of(sp, &reference),
         reference,
-        order: field::id("order_id", ask.order_id.as_str())?,
-        msisdn: field::msisdn("msisdn", ask.msisdn.as_str())?,
-        prize: amount("prize", ask.prize.as_str())?,
-        wanted: field::account_kind("account_kind", ask.account_kind.as_str())?,
+        order: field::id("order_id", input.order_id.as_str())?,
+        msisdn: field::msisdn("msisdn", input.msisdn.as_str())?,
+        prize: amount("prize", input.prize.as_str())?,
+        requested_kind: field::account_kind("account_kind", input.account_kind.as_str())?,
     });
     api.check_province(sp.province())?;
-    let reply = api.propose(call.request(key, &ask), verb).await?;
+    let reply = api.propose(call.request(key, &input), command).await?;
     let Outcome::Award(id) = reply.outcome else { return Err(unexpected(&reply)) };
-    let look = |state: &mpss_domain::State| state.award(id).map(|award| AwardBody::as_of(award, reply.index));
-    let body = api.context.replica.read_at(reply.index, look).await;
+    let read = |state: &mpss_domain::State| state.award(id).map(|award| AwardResponse::as_of(award, reply.index));
+    let body = api.context.replica.read_at(reply.index, read).await;
     // The award is accepted. If this replica cannot read it in time, the caller must retry.
-    let body = body.map_err(|_| Problem::edge(EdgeCode::OutcomeUnknown))?.ok_or_else(|| unexpected(&reply))?;
+    let body = body.map_err(|_| Problem::new(ErrorCode::OutcomeUnknown))?.ok_or_else(|| unexpected(&reply))?;
     Ok(response::created(&body, &reply, &format!("/v1/awards/{id}")))
 }
 
 /// Get an award.
 #[utoipa::path(
-    get, path = "/v1/awards/{id}", tag = "awards", operation_id = "show_award",
+    get, path = "/v1/awards/{id}", tag = "awards", operation_id = "get_award",
     params(("id" = String, Path, description = "The award", example = "W20260101120000000-44-00001")),
-    responses((status = 200, description = "The award", body = AwardBody)),
+    responses((status = 200, description = "The award", body = AwardResponse)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let id: AwardId = call.id()?;
-    let look = |state: &mpss_domain::State| state.award(id).map(|award| AwardBody::as_of(award, state.index()));
-    let body = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
-    Ok(response::found(&body.ok_or_else(|| Problem::refused(Refusal::AwardNotFound).of_path())?))
+    let read = |state: &mpss_domain::State| state.award(id).map(|award| AwardResponse::as_of(award, state.index()));
+    let body = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
+    Ok(response::found(&body.ok_or_else(|| Problem::refused(Refusal::AwardNotFound).for_path_resource())?))
 }

@@ -4,16 +4,16 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use mpss_core::request_error::RequestError;
 use mpss_domain::fulfilment::lottery::awards::AwardPolicy;
-use mpss_domain::{AccountKind, Money, Verb};
+use mpss_domain::{AccountKind, Command, Money};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
 use mpss_http::validation::json::Str;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -24,7 +24,7 @@ pub(crate) fn routes() -> Vec<Route> {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = AwardPolicy)]
-pub(crate) struct AwardPolicyWire<'a> {
+pub(crate) struct AwardPolicyDocument<'a> {
     /// The policy version. Must increase with each change; the built-in default is 0.
     version: u64,
     /// The largest tax-free prize, in yuan. A larger prize is taxed in full.
@@ -48,19 +48,19 @@ pub(crate) struct AwardPolicyWire<'a> {
 ///
 /// Returns the active policy of this province.
 #[utoipa::path(
-    get, path = "/v1/award-policy", tag = "awards", operation_id = "show_award_policy",
-    responses((status = 200, description = "The policy", body = AwardPolicyWire<'_>)),
+    get, path = "/v1/award-policy", tag = "awards", operation_id = "get_award_policy",
+    responses((status = 200, description = "The policy", body = AwardPolicyDocument<'_>)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
-    let look = |state: &mpss_domain::State| state.award_policy().clone();
-    let policy = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
-    Ok(response::found(&AwardPolicyWire {
+    let read = |state: &mpss_domain::State| state.award_policy().clone();
+    let policy = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
+    Ok(response::found(&AwardPolicyDocument {
         version: policy.version,
-        tax_free_up_to: Str::shown(&policy.tax_free_up_to),
+        tax_free_up_to: Str::from_display(&policy.tax_free_up_to),
         tax_ppm: policy.tax_ppm,
-        approval_from: Str::shown(&policy.approval_from),
-        fallback: policy.fallback.iter().map(|kind| Str::shown(&kind.name())).collect(),
+        approval_from: Str::from_display(&policy.approval_from),
+        fallback: policy.fallback.iter().map(|kind| Str::from_display(&kind.name())).collect(),
     }))
 }
 
@@ -79,32 +79,32 @@ pub(crate) struct AwardPolicySet {
 /// Applies to this province. Send the complete policy, with a version higher than the active one.
 #[utoipa::path(
     put, path = "/v1/award-policy", tag = "awards", operation_id = "set_award_policy",
-    request_body = AwardPolicyWire<'_>,
+    request_body = AwardPolicyDocument<'_>,
     responses((status = 200, description = "The new version is active", body = AwardPolicySet)),
 )]
-pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let wire: AwardPolicyWire<'_> = call.json()?;
+    let input: AwardPolicyDocument<'_> = call.json()?;
     let mut fallback = Vec::<AccountKind>::new();
-    for kind in &wire.fallback {
+    for kind in &input.fallback {
         let kind = field::account_kind("fallback", kind.as_str())?;
         if fallback.contains(&kind) {
-            return Err(Problem::field(EdgeCode::InvalidPolicy, "fallback", "an account kind appears twice"));
+            return Err(Problem::field(ErrorCode::InvalidPolicy, "fallback", "an account kind appears twice"));
         }
         fallback.push(kind);
     }
-    let approval_from: Money = amount("approval_from", wire.approval_from.as_str())?;
+    let approval_from: Money = amount("approval_from", input.approval_from.as_str())?;
     if !approval_from.is_positive() {
-        return Err(Problem::field(EdgeCode::InvalidPolicy, "approval_from", "must be greater than zero"));
+        return Err(Problem::field(ErrorCode::InvalidPolicy, "approval_from", "must be greater than zero"));
     }
     let policy = AwardPolicy {
-        version: field::within("version", wire.version, 1..=field::NUMBER_MAX)?,
-        tax_free_up_to: amount("tax_free_up_to", wire.tax_free_up_to.as_str())?,
-        tax_ppm: field::within("tax_ppm", wire.tax_ppm, 0..=500_000)?,
+        version: field::within("version", input.version, 1..=field::NUMBER_MAX)?,
+        tax_free_up_to: amount("tax_free_up_to", input.tax_free_up_to.as_str())?,
+        tax_ppm: field::within("tax_ppm", input.tax_ppm, 0..=500_000)?,
         approval_from,
         fallback,
     };
     let version = policy.version;
-    let reply = api.propose(call.request(key, &wire), Verb::SetAwardPolicy(Box::new(policy))).await?;
+    let reply = api.propose(call.request(key, &input), Command::SetAwardPolicy(Box::new(policy))).await?;
     Ok(response::changed(StatusCode::OK, &AwardPolicySet { version, log_index: reply.index }, &reply))
 }

@@ -4,28 +4,28 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use mpss_core::amount::Yuan;
 use mpss_core::request_error::RequestError;
-use mpss_domain::{Outcome, Refusal, SpId, Verb, command};
+use mpss_domain::{Command, Outcome, Refusal, SpId, command};
 use mpss_http::validation::amount::amount;
-use mpss_http::validation::field::{self, Shown};
+use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::json::Str;
 use mpss_http::{Problem, response};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::errors::unexpected;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(show, AwardLook).forward_by_id::<SpId>(), route!(move_money, PoolIn | PoolOut).forward_by_id::<SpId>()]
+    vec![route!(show, AwardRead).forward_by_id::<SpId>(), route!(move_money, PoolIn | PoolOut).forward_by_id::<SpId>()]
 }
 
 /// A deposit into a prize pool, or a withdrawal.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = MovePool)]
-pub(crate) struct MovePoolAsk<'a> {
+pub(crate) struct MovePoolRequest<'a> {
     /// Amount in yuan.
     #[serde(borrow)]
     #[schema(value_type = String, example = "50000.00")]
@@ -39,10 +39,10 @@ pub(crate) struct MovePoolAsk<'a> {
 /// A prize pool.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = PrizePool)]
-pub(crate) struct PoolBody {
+pub(crate) struct PoolResponse {
     /// The SP that owns the pool.
     #[schema(value_type = String, example = "S20260101120000000-44-00001")]
-    sp_id: Shown<SpId>,
+    sp_id: AsString<SpId>,
     /// Balance of the prize pool, in yuan.
     #[schema(value_type = String, example = "50000.00")]
     balance: Yuan,
@@ -54,37 +54,37 @@ pub(crate) struct PoolBody {
 #[utoipa::path(
     post, path = "/v1/sps/{id}/prize-pool", tag = "awards", operation_id = "move_prize_pool",
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
-    request_body = MovePoolAsk<'_>,
-    responses((status = 200, description = "The new balance", body = PoolBody)),
+    request_body = MovePoolRequest<'_>,
+    responses((status = 200, description = "The new balance", body = PoolResponse)),
 )]
-pub(crate) async fn move_money(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn move_money(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, sp): (_, SpId) = (call.key()?, call.id()?);
-    let ask: MovePoolAsk<'_> = call.json()?;
-    let amount = amount("amount", ask.amount.as_str())?;
-    let out = field::choice("direction", ask.direction.as_str(), &[("in", false), ("out", true)])?;
-    let verb = Verb::FundPool(command::FundPool { sp, amount, out });
-    let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
+    let input: MovePoolRequest<'_> = call.json()?;
+    let amount = amount("amount", input.amount.as_str())?;
+    let out = field::choice("direction", input.direction.as_str(), &[("in", false), ("out", true)])?;
+    let command = Command::FundPool(command::FundPool { sp, amount, out });
+    let reply = api.propose(call.request(key, &input), command).await.map_err(Problem::for_path_resource)?;
     let Outcome::Pool { balance, .. } = reply.outcome else { return Err(unexpected(&reply)) };
-    let body = PoolBody { sp_id: Shown(sp), balance: Yuan(balance), log_index: reply.index };
+    let body = PoolResponse { sp_id: AsString(sp), balance: Yuan(balance), log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }
 
 /// Get the balance of an SP's prize pool.
 #[utoipa::path(
-    get, path = "/v1/sps/{id}/prize-pool", tag = "awards", operation_id = "show_prize_pool",
+    get, path = "/v1/sps/{id}/prize-pool", tag = "awards", operation_id = "get_prize_pool",
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
-    responses((status = 200, description = "The pool", body = PoolBody)),
+    responses((status = 200, description = "The pool", body = PoolResponse)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let sp: SpId = call.id()?;
-    let look = |state: &mpss_domain::State| {
-        state.sp(sp).map(|_| PoolBody {
-            sp_id: Shown(sp),
+    let read = |state: &mpss_domain::State| {
+        state.sp(sp).map(|_| PoolResponse {
+            sp_id: AsString(sp),
             balance: Yuan(state.prize_pool(sp)),
             log_index: state.index(),
         })
     };
-    let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
-    Ok(response::found(&found.ok_or_else(|| Problem::refused(Refusal::SpNotFound).of_path())?))
+    let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
+    Ok(response::found(&found.ok_or_else(|| Problem::refused(Refusal::SpNotFound).for_path_resource())?))
 }

@@ -2,7 +2,7 @@
 
 use csv::StringRecord;
 use mpss_http::Problem;
-use mpss_http::validation::csv_file::places_of;
+use mpss_http::validation::csv_file::column_indexes;
 
 /// The maximum number of lines in a file, excluding the header.
 pub(super) const LINES_MAX: usize = 10_000;
@@ -47,7 +47,7 @@ impl Column {
 #[derive(Debug)]
 pub(super) struct Header {
     /// Index of each column, in the order of [`Column::ALL`].
-    places: [Option<usize>; 7],
+    positions: [Option<usize>; 7],
 }
 
 impl Header {
@@ -61,13 +61,13 @@ impl Header {
             Column::SpId => !sp_is_given,
             _ => true,
         };
-        let places = places_of(names, Column::ALL.map(Column::name), is_required)?;
-        Ok(Self { places })
+        let positions = column_indexes(names, Column::ALL.map(Column::name), is_required)?;
+        Ok(Self { positions })
     }
 
     /// Returns a field of a line, or `None` if it is empty or the column is absent.
     pub(super) fn field<'a>(&self, row: &'a StringRecord, column: Column) -> Option<&'a str> {
-        self.places[column as usize].and_then(|place| row.get(place)).filter(|text| !text.is_empty())
+        self.positions[column as usize].and_then(|position| row.get(position)).filter(|text| !text.is_empty())
     }
 }
 

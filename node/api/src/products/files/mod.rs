@@ -27,12 +27,12 @@ use mpss_core::caller::{Caller, CallerRequest};
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::{UploadProduct, UploadTarget};
-use mpss_domain::{GoodsReference, Outcome, ProductId, Refusal, SpId, Verb};
-use mpss_http::in_flight::Place;
+use mpss_domain::{Command, Outcome, ProductId, ProductReference, Refusal, SpId};
+use mpss_http::in_flight::InFlightSlot;
 use mpss_http::validation::csv_file::{self, CsvFile};
-use mpss_http::validation::field::{self, Shown};
+use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::request_id::RequestKey;
-use mpss_http::{EdgeCode, Problem};
+use mpss_http::{ErrorCode, Problem};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -40,7 +40,7 @@ mod columns;
 
 use super::validate_terms;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use columns::{Column, Header, LINES_MAX};
 
@@ -51,16 +51,16 @@ pub(crate) fn routes() -> Vec<Route> {
 /// The path that enters the request id of each line, whichever endpoint received the file.
 const PATH: &str = "/v1/product-files";
 /// The number of lines processed concurrently, so that they share log entries.
-const LINES_AT_ONCE: usize = 256;
+const CONCURRENT_LINES: usize = 256;
 /// The timeout for one line, after which it is reported as retryable.
-const LINE_PATIENCE: Duration = Duration::from_secs(5);
+const LINE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The media type of newline-delimited JSON.
 const JSON_LINES: HeaderValue = HeaderValue::from_static("application/x-ndjson");
 
 /// Result of one line of a product file.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ProductLine)]
-pub(crate) struct LineBody {
+pub(crate) struct ProductLineResult {
     /// The line in the file, counting from 1; the header is line 1.
     #[schema(example = 2)]
     line: u64,
@@ -70,7 +70,7 @@ pub(crate) struct LineBody {
     /// The product, if it was accepted now or earlier. It still needs a review.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "G20260101120000000-44-00001")]
-    product_id: Option<Shown<ProductId>>,
+    product_id: Option<AsString<ProductId>>,
     /// The error code, if the line was refused. It is the same as for a single upload.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "invalid_amount")]
@@ -84,37 +84,37 @@ pub(crate) struct LineBody {
     detail: Option<String>,
     /// True if the same line may succeed when retried.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    come_again: bool,
+    retryable: bool,
 }
 
 /// The totals, sent as the last line of the response.
 #[derive(Debug, Default, Clone, Copy, Serialize, ToSchema)]
 #[schema(as = ProductFileCounts)]
-pub(crate) struct CountsBody {
+pub(crate) struct ProductFileTotals {
     /// Number of accepted lines.
-    taken: usize,
+    accepted: usize,
     /// Number of refused lines.
     refused: usize,
     /// Number of refused lines that may succeed when the file is uploaded again.
-    come_again: usize,
+    retryable: usize,
 }
 
 /// One line of the response.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(untagged)]
 #[schema(as = ProductFileResultLine)]
-pub(crate) enum AnswerLine {
+pub(crate) enum ResponseLine {
     /// Result of one line, in the order of the file.
-    Line(LineBody),
+    Line(ProductLineResult),
     /// The totals.
-    Counts(CountsBody),
+    Counts(ProductFileTotals),
 }
 
 /// A parsed line: its command, or the validation error.
 struct Line {
     number: u64,
     reference: Option<String>,
-    ask: Result<UploadProduct, Problem>,
+    command: Result<UploadProduct, Problem>,
 }
 
 /// Upload a batch file of products.
@@ -130,57 +130,57 @@ struct Line {
     request_body(content = String, content_type = "text/csv"),
     responses((
         status = 200, description = "A result for each line, and the counts",
-        content_type = "application/x-ndjson", body = AnswerLine,
+        content_type = "application/x-ndjson", body = ResponseLine,
     )),
 )]
-pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
     let query = call.query(&["sp_id"])?;
     let sp: Option<SpId> = query.get("sp_id").map(|sp| field::id("sp_id", sp)).transpose()?;
     call.media_type("text/csv")?;
     api.check_province(sp.and_then(IssuedId::province))?;
-    let whose = match call.caller.rights().and_then(|rights| rights.sp) {
+    let owner = match call.caller.principal().and_then(|principal| principal.sp) {
         Some(own) if sp.is_some_and(|named| named != own) => return Err(mpss_domain::Refusal::SpNotFound.into()),
-        Some(own) => Whose::Only(own),
-        None => sp.map_or(Whose::AsEachLineSays, Whose::Usually),
+        Some(own) => FileOwner::Only(own),
+        None => sp.map_or(FileOwner::PerLine, FileOwner::Default),
     };
-    take(api, &call, key, whose).await
+    import(api, &call, key, owner).await
 }
 
 /// Owner of the products in a file.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Whose {
+pub(crate) enum FileOwner {
     /// Each line names its SP.
-    AsEachLineSays,
+    PerLine,
     /// The SP of lines that name none.
-    Usually(SpId),
+    Default(SpId),
     /// The only permitted SP. A line that names another is refused as if that SP did not exist.
     Only(SpId),
 }
 
-impl Whose {
-    const fn beside(self) -> Option<SpId> {
+impl FileOwner {
+    const fn default_sp(self) -> Option<SpId> {
         match self {
-            Self::AsEachLineSays => None,
-            Self::Usually(sp) | Self::Only(sp) => Some(sp),
+            Self::PerLine => None,
+            Self::Default(sp) | Self::Only(sp) => Some(sp),
         }
     }
 }
 
 /// Imports a file from an authenticated caller.
-pub(crate) async fn take(api: ApiState, call: &ApiRequest, key: RequestKey, whose: Whose) -> Answer {
+pub(crate) async fn import(api: ApiState, call: &ApiRequest, key: RequestKey, owner: FileOwner) -> HandlerResult {
     let content_type = call.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    let mut lines = read(&csv_file::decode(content_type, &call.body)?, whose.beside())?;
-    if let Whose::Only(own) = whose {
+    let mut lines = read(&csv_file::decode(content_type, &call.body)?, owner.default_sp())?;
+    if let FileOwner::Only(own) = owner {
         for line in &mut lines {
-            if line.ask.as_ref().is_ok_and(|ask| ask.terms.sp != own) {
-                line.ask = Err(Problem::refused(Refusal::SpNotFound).blaming("sp_id"));
+            if line.command.as_ref().is_ok_and(|input| input.terms.sp != own) {
+                line.command = Err(Problem::refused(Refusal::SpNotFound).with_field("sp_id"));
             }
         }
     }
     // The streaming response counts as a request in flight.
-    let place = api.in_flight.enter().ok_or_else(|| Problem::edge(EdgeCode::Busy))?;
-    let mut response = Response::new(told(api, place, call.caller.clone(), key, lines));
+    let position = api.in_flight.try_acquire().ok_or_else(|| Problem::new(ErrorCode::Busy))?;
+    let mut response = Response::new(response_body(api, position, call.caller.clone(), key, lines));
     *response.status_mut() = StatusCode::OK;
     response.headers_mut().insert(CONTENT_TYPE, JSON_LINES);
     Ok(response)
@@ -188,22 +188,22 @@ pub(crate) async fn take(api: ApiState, call: &ApiRequest, key: RequestKey, whos
 
 /// Parses all lines of a file.
 fn read(text: &str, sp: Option<SpId>) -> Result<Vec<Line>, Problem> {
-    let nothing = || Problem::field(EdgeCode::InvalidText, "body", "the first line must name the columns");
-    let CsvFile { header, rows } = CsvFile::read(text, LINES_MAX).ok_or_else(nothing)?;
+    let empty_file = || Problem::field(ErrorCode::InvalidText, "body", "the first line must name the columns");
+    let CsvFile { header, rows } = CsvFile::read(text, LINES_MAX).ok_or_else(empty_file)?;
     let header = Header::read(&header, sp.is_some())?;
     let mut lines = Vec::new();
-    let mut first = BTreeMap::<(SpId, GoodsReference), u64>::new();
+    let mut first = BTreeMap::<(SpId, ProductReference), u64>::new();
     for (number, row) in rows {
         if lines.len() == LINES_MAX {
-            return Err(Problem::detailed(EdgeCode::BodyTooLarge, format!("at most {LINES_MAX} lines")));
+            return Err(Problem::detailed(ErrorCode::BodyTooLarge, format!("at most {LINES_MAX} lines")));
         }
-        let mut line = understood(number, &header, row, sp);
-        if let Ok(UploadProduct { target: UploadTarget::Referenced(reference), terms, .. }) = &line.ask {
+        let mut line = parse_line(number, &header, row, sp);
+        if let Ok(UploadProduct { target: UploadTarget::Referenced(reference), terms, .. }) = &line.command {
             // If a reference appears twice, the first line wins.
             let before = *first.entry((terms.sp, *reference)).or_insert(number);
             if before != number {
-                let problem = Problem::refused(Refusal::GoodsReferenceUsed).blaming("reference");
-                line.ask = Err(problem.because(format!("already used in line {before}")));
+                let problem = Problem::refused(Refusal::ProductReferenceUsed).with_field("reference");
+                line.command = Err(problem.with_detail(format!("already used in line {before}")));
             }
         }
         lines.push(line);
@@ -211,27 +211,27 @@ fn read(text: &str, sp: Option<SpId>) -> Result<Vec<Line>, Problem> {
     Ok(lines)
 }
 
-fn understood(number: u64, header: &Header, row: Result<StringRecord, Problem>, sp: Option<SpId>) -> Line {
+fn parse_line(number: u64, header: &Header, row: Result<StringRecord, Problem>, sp: Option<SpId>) -> Line {
     let row = match row {
         Ok(row) => row,
-        Err(problem) => return Line { number, reference: None, ask: Err(problem) },
+        Err(problem) => return Line { number, reference: None, command: Err(problem) },
     };
     let reference = header.field(&row, Column::Reference).map(str::to_owned);
     let required = |column: Column| {
-        let missing = || Problem::field(EdgeCode::MissingField, column.name(), "this field is required");
+        let missing = || Problem::field(ErrorCode::MissingField, column.name(), "this field is required");
         header.field(&row, column).ok_or_else(missing)
     };
-    let ask = || {
+    let input = || {
         let reference = field::id("reference", required(Column::Reference)?)?;
         // The line's SP takes precedence over the request's.
-        let beside = sp.map(|sp| sp.to_string());
-        let sp = header.field(&row, Column::SpId).or(beside.as_deref());
+        let default_sp = sp.map(|sp| sp.to_string());
+        let sp = header.field(&row, Column::SpId).or(default_sp.as_deref());
         let deadline = header.field(&row, Column::DeliveryDeadlineMs).map(|ms| {
-            let wrong =
-                || Problem::field(EdgeCode::WrongType, "delivery_deadline_ms", "an integer number of milliseconds");
-            ms.parse::<u32>().map_err(|_| wrong())
+            let invalid =
+                || Problem::field(ErrorCode::WrongType, "delivery_deadline_ms", "an integer number of milliseconds");
+            ms.parse::<u32>().map_err(|_| invalid())
         });
-        let ask = ProductRequest {
+        let input = ProductRequest {
             sp_id: sp.map_or_else(|| required(Column::SpId), Ok)?.into(),
             title: required(Column::Title)?.into(),
             application: required(Column::Application)?.into(),
@@ -239,99 +239,99 @@ fn understood(number: u64, header: &Header, row: Result<StringRecord, Problem>, 
             price: required(Column::Price)?.into(),
             delivery_deadline_ms: deadline.transpose()?,
         };
-        let terms = validate_terms(&ask)?;
+        let terms = validate_terms(&input)?;
         Ok(UploadProduct { target: UploadTarget::Referenced(reference), terms })
     };
-    let ask = ask();
-    Line { number, reference, ask }
+    let input = input();
+    Line { number, reference, command: input }
 }
 
 /// Returns the response body, which imports the lines as it is streamed.
-fn told(api: ApiState, place: Place, caller: Caller, key: RequestKey, lines: Vec<Line>) -> Body {
+fn response_body(api: ApiState, position: InFlightSlot, caller: Caller, key: RequestKey, lines: Vec<Line>) -> Body {
     let done = futures::stream::iter(lines)
-        .map(move |line| take_line(api.clone(), caller.clone(), key, line))
-        .buffered(LINES_AT_ONCE);
+        .map(move |line| import_line(api.clone(), caller.clone(), key, line))
+        .buffered(CONCURRENT_LINES);
     let lines = done.map(Some).chain(futures::stream::iter([None]));
-    let told = lines.scan((CountsBody::default(), place), |(counts, _place), line| {
+    let body = lines.scan((ProductFileTotals::default(), position), |(counts, _slot), line| {
         let line = match line {
             Some(line) => {
-                counts.taken += usize::from(line.product_id.is_some());
+                counts.accepted += usize::from(line.product_id.is_some());
                 counts.refused += usize::from(line.product_id.is_none());
-                counts.come_again += usize::from(line.come_again);
-                AnswerLine::Line(line)
+                counts.retryable += usize::from(line.retryable);
+                ResponseLine::Line(line)
             }
-            None => AnswerLine::Counts(*counts),
+            None => ResponseLine::Counts(*counts),
         };
         let mut bytes = serde_json::to_vec(&line).expect("the response serializes");
         bytes.push(b'\n');
         std::future::ready(Some(Ok::<_, std::convert::Infallible>(Bytes::from(bytes))))
     });
-    Body::from_stream(told)
+    Body::from_stream(body)
 }
 
-async fn take_line(api: ApiState, caller: Caller, key: RequestKey, line: Line) -> LineBody {
-    let Line { number, reference, ask } = line;
-    let mut body = LineBody {
+async fn import_line(api: ApiState, caller: Caller, key: RequestKey, line: Line) -> ProductLineResult {
+    let Line { number, reference, command } = line;
+    let mut body = ProductLineResult {
         line: number,
         reference,
         product_id: None,
         refused: None,
         field: None,
         detail: None,
-        come_again: false,
+        retryable: false,
     };
-    let refuse = |mut body: LineBody, problem: &Problem| {
+    let refuse = |mut body: ProductLineResult, problem: &Problem| {
         body.refused = Some(problem.code());
         body.field = problem.field_name().map(str::to_owned);
         body.detail = problem.detail_text().map(str::to_owned);
         body
     };
-    let ask = match ask {
-        Ok(ask) => ask,
+    let command = match command {
+        Ok(command) => command,
         Err(problem) => return refuse(body, &problem),
     };
     // A reference is immutable, so a line that this replica already knows needs no log entry.
-    match api.context.replica.read(|state| state.uploaded_before(&ask)) {
+    match api.context.replica.read(|state| state.uploaded_before(&command)) {
         Ok(None) => {}
         Ok(Some(known)) => {
-            body.product_id = Some(Shown(known));
+            body.product_id = Some(AsString(known));
             return body;
         }
-        Err(refusal) => return refuse(body, &blamed(refusal)),
+        Err(refusal) => return refuse(body, &problem_with_column(refusal)),
     }
-    let request = CallerRequest::new(caller, key.of_line(number).with_content("POST", PATH, &ask));
-    let proposed = api.context.propose(&request, Verb::UploadProduct(ask));
+    let request = CallerRequest::new(caller, key.of_line(number).with_content("POST", PATH, &command));
+    let proposed = api.context.propose(&request, Command::UploadProduct(command));
     let reply = tokio::select! {
         biased;
         reply = proposed => reply.and_then(accepted),
-        () = api.context.seams.clock.sleep(LINE_PATIENCE) => Err(RequestError::Unknown),
+        () = api.context.env.clock.sleep(LINE_TIMEOUT) => Err(RequestError::Unknown),
     };
     match reply {
         Ok(reply) => {
             if let Outcome::Product(id) = reply.outcome {
-                body.product_id = Some(Shown(id));
+                body.product_id = Some(AsString(id));
             }
             body
         }
         Err(RequestError::Refused { refusal, .. }) => {
-            body.come_again = refusal.is_transient();
-            refuse(body, &blamed(refusal))
+            body.retryable = refusal.is_transient();
+            refuse(body, &problem_with_column(refusal))
         }
-        Err(not_done) => {
-            body.come_again = true;
-            refuse(body, &Problem::from(not_done))
+        Err(error) => {
+            body.retryable = true;
+            refuse(body, &Problem::from(error))
         }
     }
 }
 
 /// Converts a refusal to a problem that names the column.
-fn blamed(refusal: Refusal) -> Problem {
+fn problem_with_column(refusal: Refusal) -> Problem {
     let problem = Problem::refused(refusal);
     match refusal {
-        Refusal::SpNotFound | Refusal::SpSuspended => problem.blaming("sp_id"),
-        Refusal::WrongPlaceForScope => problem.blaming("scope"),
-        Refusal::AmountOutOfRange | Refusal::PriceAboveGrade => problem.blaming("price"),
-        Refusal::GoodsReferenceUsed => problem.blaming("reference"),
+        Refusal::SpNotFound | Refusal::SpSuspended => problem.with_field("sp_id"),
+        Refusal::WrongPlatformForScope => problem.with_field("scope"),
+        Refusal::AmountOutOfRange | Refusal::PriceAboveGrade => problem.with_field("price"),
+        Refusal::ProductReferenceUsed => problem.with_field("reference"),
         _ => problem,
     }
 }

@@ -5,26 +5,26 @@ use axum::http::StatusCode;
 use mpss_api_types::{SpDocument, Text};
 use mpss_core::request_error::RequestError;
 use mpss_domain::sps::admission::{Document, DocumentKind};
-use mpss_domain::{BusinessDay, SpApplicationId, SpId, Verb, command};
-use mpss_http::validation::field::{self, Shown};
+use mpss_domain::{BusinessDay, Command, SpApplicationId, SpId, command};
+use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::text;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
         route!(renew, SpDocument).forward_by_id::<SpApplicationId>().unmasked(),
-        route!(due, ApplicationLook).unmasked(),
+        route!(due, ApplicationRead).unmasked(),
     ]
 }
 
 /// Default look-ahead, in days.
-const DAYS_USUAL: usize = 30;
+const DAYS_DEFAULT: usize = 30;
 /// Largest look-ahead for documents that expire, in days.
 const DAYS_MAX: usize = 3_650;
 /// The maximum number of documents in a response.
@@ -44,8 +44,8 @@ pub(super) fn validate_document(document: &SpDocument) -> Result<Document, Probl
     let kinds = DocumentKind::ALL.map(|kind| (kind.name(), kind));
     let sha256 = document.sha256.as_ref().map(|text| -> Result<[u8; 32], Problem> {
         let mut digest = [0; 32];
-        let what = || Problem::field(EdgeCode::InvalidValue, "documents.sha256", "64 hex digits");
-        hex::decode_to_slice(text.as_str(), &mut digest).map_err(|_| what())?;
+        let detail = || Problem::field(ErrorCode::InvalidValue, "documents.sha256", "64 hex digits");
+        hex::decode_to_slice(text.as_str(), &mut digest).map_err(|_| detail())?;
         Ok(digest)
     });
     let day = document.valid_until.as_str().parse::<BusinessDay>();
@@ -54,7 +54,7 @@ pub(super) fn validate_document(document: &SpDocument) -> Result<Document, Probl
         number: text::code("documents.number", document.number.as_str())?,
         file: text::text("documents.file", document.file.as_str(), text::TITLE_CHARS_MAX)?,
         sha256: sha256.transpose()?,
-        valid_until: day.map_err(|error| Problem::field(EdgeCode::InvalidTime, "documents.valid_until", error.0))?,
+        valid_until: day.map_err(|error| Problem::field(ErrorCode::InvalidTime, "documents.valid_until", error.0))?,
     })
 }
 
@@ -62,7 +62,7 @@ pub(super) fn validate_document(document: &SpDocument) -> Result<Document, Probl
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = RenewSpDocument)]
-pub(crate) struct RenewAsk {
+pub(crate) struct RenewDocumentRequest {
     /// The document.
     document: SpDocument,
 }
@@ -70,10 +70,10 @@ pub(crate) struct RenewAsk {
 /// The result of renewing a document.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = SpDocumentRenewed)]
-pub(crate) struct RenewedBody {
+pub(crate) struct RenewDocumentResponse {
     /// Id of the application.
     #[schema(value_type = String, example = "L20260101120000000-44-00001")]
-    application_id: Shown<SpApplicationId>,
+    application_id: AsString<SpApplicationId>,
     /// Kind of the document that was renewed.
     #[schema(example = "business_licence")]
     kind: &'static str,
@@ -87,36 +87,36 @@ pub(crate) struct RenewedBody {
 #[utoipa::path(
     post, path = "/v1/sp-applications/{id}/documents", tag = "catalogue", operation_id = "renew_sp_document",
     params(("id" = String, Path, description = "The application", example = "L20260101120000000-44-00001")),
-    request_body = RenewAsk,
-    responses((status = 200, description = "The document is stored", body = RenewedBody)),
+    request_body = RenewDocumentRequest,
+    responses((status = 200, description = "The document is stored", body = RenewDocumentResponse)),
 )]
-pub(crate) async fn renew(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn renew(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, application): (_, SpApplicationId) = (call.key()?, call.id()?);
-    let ask: RenewAsk = call.json()?;
-    let document = Box::new(validate_document(&ask.document)?);
+    let input: RenewDocumentRequest = call.json()?;
+    let document = Box::new(validate_document(&input.document)?);
     let kind = document.kind.name();
-    let verb = Verb::RenewDocument(command::RenewDocument { application, document });
-    let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
-    let body = RenewedBody { application_id: Shown(application), kind, log_index: reply.index };
+    let command = Command::RenewDocument(command::RenewDocument { application, document });
+    let reply = api.propose(call.request(key, &input), command).await.map_err(Problem::for_path_resource)?;
+    let body = RenewDocumentResponse { application_id: AsString(application), kind, log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }
 
 /// A document that has expired or expires soon.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = DueSpDocument)]
-pub(crate) struct DueBody {
+pub(crate) struct DueDocument {
     /// The SP.
     #[schema(value_type = String, example = "S20260101120000000-44-00001")]
-    sp_id: Shown<SpId>,
+    sp_id: AsString<SpId>,
     /// The SP's name.
     name: String,
     /// The SP's application.
     #[schema(value_type = String, example = "L20260101120000000-44-00001")]
-    application_id: Shown<SpApplicationId>,
+    application_id: AsString<SpApplicationId>,
     /// The document.
     document: SpDocument,
     /// True if the document has expired.
-    over: bool,
+    expired: bool,
 }
 
 /// Documents that expire soon.
@@ -124,7 +124,7 @@ pub(crate) struct DueBody {
 #[schema(as = DueSpDocuments)]
 pub(crate) struct DueList {
     /// At most 1000 documents, earliest expiry first.
-    documents: Vec<DueBody>,
+    documents: Vec<DueDocument>,
     /// The log index at which this was read.
     log_index: u64,
 }
@@ -137,22 +137,22 @@ pub(crate) struct DueList {
     params(("due_within_days" = Option<u32>, Query, description = "Days ahead, 1 to 3650; default 30")),
     responses((status = 200, description = "Documents that expire soon", body = DueList)),
 )]
-pub(crate) async fn due(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn due(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["due_within_days"])?;
-    let days = query.limit("due_within_days", DAYS_USUAL, DAYS_MAX)?;
-    let today = api.wall().business_day();
+    let days = query.limit("due_within_days", DAYS_DEFAULT, DAYS_MAX)?;
+    let today = api.wall_time().business_day();
     let upto = BusinessDay(today.0 + u32::try_from(days).unwrap_or(u32::MAX - today.0));
-    let look = |state: &mpss_domain::State| {
+    let read = |state: &mpss_domain::State| {
         let mut due: Vec<_> = state.documents_due(upto).collect();
         due.sort_by_key(|due| (due.document.valid_until, due.sp));
-        let documents = due.into_iter().take(LISTED_MAX).map(|due| DueBody {
-            sp_id: Shown(due.sp),
+        let documents = due.into_iter().take(LISTED_MAX).map(|due| DueDocument {
+            sp_id: AsString(due.sp),
             name: due.application.name.clone(),
-            application_id: Shown(due.application.id),
+            application_id: AsString(due.application.id),
             document: sp_document(due.document),
-            over: due.document.valid_until < today,
+            expired: due.document.valid_until < today,
         });
         DueList { documents: documents.collect(), log_index: state.index() }
     };
-    Ok(response::found(&api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?))
+    Ok(response::found(&api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?))
 }

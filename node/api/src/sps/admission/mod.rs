@@ -4,12 +4,12 @@
 use axum::extract::State;
 use mpss_api_types::{ApplicationListResponse, ApplicationResponse, SpDocument};
 use mpss_core::request_error::RequestError;
+use mpss_domain::base::encrypted::EncryptedBankAccount;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::base::sealed::SealedBankAccount;
-use mpss_domain::sps::admission::ask::AskAdmission;
+use mpss_domain::sps::admission::review::RequestAdmission;
 use mpss_domain::sps::admission::{AdmissionStatus, Contact, SettlementAccount, SpApplication};
-use mpss_domain::{Outcome, ProvinceId, Refusal, SpApplicationId, SpId, Verb};
-use mpss_http::validation::field::{self, Shown};
+use mpss_domain::{Command, Outcome, ProvinceId, Refusal, SpApplicationId, SpId};
+use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::json::{Secret, Str};
 use mpss_http::validation::text;
 use mpss_http::{Problem, response};
@@ -18,7 +18,7 @@ use utoipa::ToSchema;
 
 use self::documents::{sp_document, validate_document};
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::errors::unexpected;
 
@@ -28,30 +28,30 @@ pub(crate) mod review;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        route!(ask, SpEnter),
-        route!(list, ApplicationLook).unmasked(),
-        route!(show, ApplicationLook).forward_by_id::<SpApplicationId>().unmasked(),
+        route!(submit, SpEnter),
+        route!(list, ApplicationRead).unmasked(),
+        route!(show, ApplicationRead).forward_by_id::<SpApplicationId>().unmasked(),
     ]
 }
 
 /// The maximum page size.
 const PAGE_MAX: usize = 500;
 /// The default page size.
-const PAGE_USUAL: usize = 100;
+const PAGE_DEFAULT: usize = 100;
 
 /// An application to admit an SP.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SubmitSpApplication)]
-pub(crate) struct AdmissionAsk<'a> {
+pub(crate) struct ApplicationRequest<'a> {
     /// The SP's name.
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 64, example = "Pearl River Lottery")]
     name: Str<'a>,
     /// The URL that delivery webhooks are posted to.
     #[serde(borrow)]
-    #[schema(value_type = String, format = "uri", example = "http://sp.example/notices")]
-    notice_url: Str<'a>,
+    #[schema(value_type = String, format = "uri", example = "http://sp.example/webhooks")]
+    webhook_url: Str<'a>,
     /// Name of the contact person.
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 64, example = "李雷")]
@@ -89,7 +89,7 @@ fn application_response(row: &SpApplication, log_index: u64) -> ApplicationRespo
         rejected_because,
         reviewed_by,
         name: row.name.clone(),
-        notice_url: row.notice_url.clone(),
+        webhook_url: row.webhook_url.clone(),
         contact_name: row.contact.name.clone(),
         contact_phone: row.contact.phone.clone(),
         documents: row.documents.iter().map(sp_document).collect(),
@@ -105,17 +105,17 @@ fn application_response(row: &SpApplication, log_index: u64) -> ApplicationRespo
 /// The result of submitting or reviewing an application.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = SpApplicationStatusChange)]
-pub(crate) struct ApplicationMoved {
+pub(crate) struct ApplicationStatusChange {
     /// Id of the application.
     #[schema(value_type = String, example = "L20260101120000000-44-00001")]
-    application_id: Shown<SpApplicationId>,
+    application_id: AsString<SpApplicationId>,
     /// The new status.
     #[schema(example = "admitted")]
     status: &'static str,
     /// The SP, when it is admitted.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "S20260101120000000-44-00001")]
-    sp_id: Option<Shown<SpId>>,
+    sp_id: Option<AsString<SpId>>,
     /// Position in the province's log.
     log_index: u64,
 }
@@ -124,50 +124,50 @@ pub(crate) struct ApplicationMoved {
 ///
 /// Applies to this province. Another user must approve the application.
 #[utoipa::path(
-    post, path = "/v1/sp-applications", tag = "catalogue", operation_id = "ask_sp_admission",
-    request_body = AdmissionAsk<'_>,
-    responses((status = 201, description = "In review", body = ApplicationMoved)),
+    post, path = "/v1/sp-applications", tag = "catalogue", operation_id = "request_sp_admission",
+    request_body = ApplicationRequest<'_>,
+    responses((status = 201, description = "In review", body = ApplicationStatusChange)),
 )]
-pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn submit(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let ask: AdmissionAsk<'_> = call.json()?;
-    let name = text::text("name", ask.name.as_str(), text::NAME_CHARS_MAX)?;
-    let notice_url = text::url("notice_url", ask.notice_url.as_str())?;
+    let input: ApplicationRequest<'_> = call.json()?;
+    let name = text::text("name", input.name.as_str(), text::NAME_CHARS_MAX)?;
+    let webhook_url = text::url("webhook_url", input.webhook_url.as_str())?;
     let contact = Contact {
-        name: text::text("contact_name", ask.contact_name.as_str(), text::NAME_CHARS_MAX)?,
-        phone: text::code("contact_phone", ask.contact_phone.as_str())?,
+        name: text::text("contact_name", input.contact_name.as_str(), text::NAME_CHARS_MAX)?,
+        phone: text::code("contact_phone", input.contact_phone.as_str())?,
     };
-    let documents = ask.documents.iter().map(validate_document).collect::<Result<Vec<_>, _>>()?;
-    let bank = text::text("settlement_bank", ask.settlement_bank.as_str(), text::NAME_CHARS_MAX)?;
-    let account = field::bank_account("settlement_account", ask.settlement_account.reveal())?;
-    let safe = api.pin_safe()?;
-    let number: SealedBankAccount = safe.seal_bank_account(&name, account, &*api.context.seams.random);
+    let documents = input.documents.iter().map(validate_document).collect::<Result<Vec<_>, _>>()?;
+    let bank = text::text("settlement_bank", input.settlement_bank.as_str(), text::NAME_CHARS_MAX)?;
+    let account = field::bank_account("settlement_account", input.settlement_account.reveal())?;
+    let cipher = api.card_cipher()?;
+    let number: EncryptedBankAccount = cipher.encrypt_bank_account(&name, account, &*api.context.env.random);
     // The request id covers a keyed digest, because the account number must not be stored in plaintext.
-    let content = safe.digest([name.as_str(), account]);
+    let content = cipher.digest([name.as_str(), account]);
     let last_four = account[account.len() - 4..].to_owned();
     let account = SettlementAccount { bank, last_four, number };
-    let asked = AskAdmission { name, notice_url, contact, documents, account };
-    let request = call.request(key, &(&ask, content));
-    let reply = api.propose(request, Verb::AskAdmission(Box::new(asked))).await?;
+    let requested = RequestAdmission { name, webhook_url, contact, documents, account };
+    let request = call.request(key, &(&input, content));
+    let reply = api.propose(request, Command::RequestAdmission(Box::new(requested))).await?;
     let Outcome::SpApplication(id) = reply.outcome else { return Err(unexpected(&reply)) };
     let status = AdmissionStatus::InReview.name();
-    let body = ApplicationMoved { application_id: Shown(id), status, sp_id: None, log_index: reply.index };
+    let body = ApplicationStatusChange { application_id: AsString(id), status, sp_id: None, log_index: reply.index };
     Ok(response::created(&body, &reply, &format!("/v1/sp-applications/{id}")))
 }
 
 /// Get an SP application.
 #[utoipa::path(
-    get, path = "/v1/sp-applications/{id}", tag = "catalogue", operation_id = "show_sp_application",
+    get, path = "/v1/sp-applications/{id}", tag = "catalogue", operation_id = "get_sp_application",
     params(("id" = String, Path, description = "The application", example = "L20260101120000000-44-00001")),
     responses((status = 200, description = "The application", body = ApplicationResponse)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let id: SpApplicationId = call.id()?;
-    let look =
+    let read =
         |state: &mpss_domain::State| state.sp_application(id).map(|row| application_response(row, state.index()));
-    let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
-    Ok(response::found(&found.ok_or_else(|| Problem::refused(Refusal::SpApplicationNotFound).of_path())?))
+    let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
+    Ok(response::found(&found.ok_or_else(|| Problem::refused(Refusal::SpApplicationNotFound).for_path_resource())?))
 }
 
 /// List SP applications.
@@ -182,9 +182,9 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     ),
     responses((status = 200, description = "A page", body = ApplicationListResponse)),
 )]
-pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["status", "cursor", "limit"])?;
-    let limit = query.limit("limit", PAGE_USUAL, PAGE_MAX)?;
+    let limit = query.limit("limit", PAGE_DEFAULT, PAGE_MAX)?;
     let after: Option<SpApplicationId> = query.get("cursor").map(|text| field::id("cursor", text)).transpose()?;
     let statuses = ["in_review", "rejected", "admitted"].map(|name| (name, name));
     let status = query.get("status").map(|text| field::choice("status", text, &statuses)).transpose()?;

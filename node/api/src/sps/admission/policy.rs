@@ -3,7 +3,7 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use mpss_core::request_error::RequestError;
-use mpss_domain::Verb;
+use mpss_domain::Command;
 use mpss_domain::sps::admission::AdmissionPolicy;
 use mpss_http::response;
 use mpss_http::validation::amount::amount;
@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -24,7 +24,7 @@ pub(crate) fn routes() -> Vec<Route> {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SpAdmissionPolicy)]
-pub(crate) struct AdmissionPolicyWire<'a> {
+pub(crate) struct AdmissionPolicyDocument<'a> {
     /// The policy version. Must increase with each change; the built-in default is 0.
     version: u64,
     /// The maximum price for SPs of grade `a`, in yuan. Unlimited if absent.
@@ -45,16 +45,16 @@ pub(crate) struct AdmissionPolicyWire<'a> {
 ///
 /// Returns the active policy of this province.
 #[utoipa::path(
-    get, path = "/v1/sp-admission-policy", tag = "catalogue", operation_id = "show_sp_admission_policy",
-    responses((status = 200, description = "The policy", body = AdmissionPolicyWire<'_>)),
+    get, path = "/v1/sp-admission-policy", tag = "catalogue", operation_id = "get_sp_admission_policy",
+    responses((status = 200, description = "The policy", body = AdmissionPolicyDocument<'_>)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
-    let look = |state: &mpss_domain::State| state.admission_policy().clone();
-    let policy = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
-    let [a, b, c] = policy.price_max.map(|max| max.map(|max| Str::shown(&max)));
+    let read = |state: &mpss_domain::State| state.admission_policy().clone();
+    let policy = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
+    let [a, b, c] = policy.price_max.map(|max| max.map(|max| Str::from_display(&max)));
     let version = policy.version;
-    Ok(response::found(&AdmissionPolicyWire { version, price_max_a: a, price_max_b: b, price_max_c: c }))
+    Ok(response::found(&AdmissionPolicyDocument { version, price_max_a: a, price_max_b: b, price_max_c: c }))
 }
 
 /// The result of replacing the SP admission policy.
@@ -72,23 +72,23 @@ pub(crate) struct AdmissionPolicySet {
 /// Applies to this province. Send the complete policy. Products that are on sale remain on sale.
 #[utoipa::path(
     put, path = "/v1/sp-admission-policy", tag = "catalogue", operation_id = "set_sp_admission_policy",
-    request_body = AdmissionPolicyWire<'_>,
+    request_body = AdmissionPolicyDocument<'_>,
     responses((status = 200, description = "The new version is active", body = AdmissionPolicySet)),
 )]
-pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
-    let wire: AdmissionPolicyWire<'_> = call.json()?;
+    let input: AdmissionPolicyDocument<'_> = call.json()?;
     let price =
         |name: &'static str, text: &Option<Str<'_>>| text.as_ref().map(|text| amount(name, text.as_str())).transpose();
     let policy = AdmissionPolicy {
-        version: field::within("version", wire.version, 1..=field::NUMBER_MAX)?,
+        version: field::within("version", input.version, 1..=field::NUMBER_MAX)?,
         price_max: [
-            price("price_max_a", &wire.price_max_a)?,
-            price("price_max_b", &wire.price_max_b)?,
-            price("price_max_c", &wire.price_max_c)?,
+            price("price_max_a", &input.price_max_a)?,
+            price("price_max_b", &input.price_max_b)?,
+            price("price_max_c", &input.price_max_c)?,
         ],
     };
     let version = policy.version;
-    let reply = api.propose(call.request(key, &wire), Verb::SetAdmissionPolicy(Box::new(policy))).await?;
+    let reply = api.propose(call.request(key, &input), Command::SetAdmissionPolicy(Box::new(policy))).await?;
     Ok(response::changed(StatusCode::OK, &AdmissionPolicySet { version, log_index: reply.index }, &reply))
 }

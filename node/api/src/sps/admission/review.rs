@@ -3,18 +3,18 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use mpss_domain::sps::admission::RiskGrade;
-use mpss_domain::sps::admission::ask::Verdict;
-use mpss_domain::{Outcome, SpApplicationId, Verb, command};
-use mpss_http::validation::field::{self, Shown};
+use mpss_domain::sps::admission::review::AdmissionDecision;
+use mpss_domain::{Command, Outcome, SpApplicationId, command};
+use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::json::Str;
 use mpss_http::validation::text;
-use mpss_http::{EdgeCode, Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::ApplicationMoved;
+use super::ApplicationStatusChange;
 use crate::access::{Route, route};
-use crate::api_request::{Answer, ApiRequest};
+use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::errors::unexpected;
 
@@ -30,7 +30,7 @@ const GRADES: [(&str, RiskGrade); 3] =
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = ReviewSpApplication, example = json!({ "decision": "approve", "risk_grade": "b" }))]
-pub(crate) struct ReviewAsk<'a> {
+pub(crate) struct ReviewApplicationRequest<'a> {
     /// `approve` or `reject`.
     #[serde(borrow)]
     #[schema(value_type = String, example = "approve")]
@@ -49,29 +49,29 @@ pub(crate) struct ReviewAsk<'a> {
 #[utoipa::path(
     post, path = "/v1/sp-applications/{id}/review", tag = "catalogue", operation_id = "review_sp_application",
     params(("id" = String, Path, description = "The application", example = "L20260101120000000-44-00001")),
-    request_body = ReviewAsk<'_>,
-    responses((status = 200, description = "Admitted or rejected", body = ApplicationMoved)),
+    request_body = ReviewApplicationRequest<'_>,
+    responses((status = 200, description = "Admitted or rejected", body = ApplicationStatusChange)),
 )]
-pub(crate) async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+pub(crate) async fn decide(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, application): (_, SpApplicationId) = (call.key()?, call.id()?);
-    let ask: ReviewAsk<'_> = call.json()?;
-    let approve = field::choice("decision", ask.decision.as_str(), &[("approve", true), ("reject", false)])?;
+    let input: ReviewApplicationRequest<'_> = call.json()?;
+    let approve = field::choice("decision", input.decision.as_str(), &[("approve", true), ("reject", false)])?;
     let grade =
-        ask.risk_grade.as_ref().map(|grade| field::choice("risk_grade", grade.as_str(), &GRADES)).transpose()?;
-    let reason = ask.reason.as_ref().map(|reason| text::text("reason", reason.as_str(), text::REASON_CHARS_MAX));
-    let verdict = match (approve, grade, reason.transpose()?) {
-        (true, Some(grade), _) => Verdict::Admit(grade),
-        (true, None, _) => return Err(Problem::field(EdgeCode::MissingField, "risk_grade", "required to approve")),
-        (false, _, Some(reason)) => Verdict::Reject(reason),
-        (false, _, None) => return Err(Problem::field(EdgeCode::MissingField, "reason", "required to reject")),
+        input.risk_grade.as_ref().map(|grade| field::choice("risk_grade", grade.as_str(), &GRADES)).transpose()?;
+    let reason = input.reason.as_ref().map(|reason| text::text("reason", reason.as_str(), text::REASON_CHARS_MAX));
+    let decision = match (approve, grade, reason.transpose()?) {
+        (true, Some(grade), _) => AdmissionDecision::Admit(grade),
+        (true, None, _) => return Err(Problem::field(ErrorCode::MissingField, "risk_grade", "required to approve")),
+        (false, _, Some(reason)) => AdmissionDecision::Reject(reason),
+        (false, _, None) => return Err(Problem::field(ErrorCode::MissingField, "reason", "required to reject")),
     };
-    let verb = Verb::DecideAdmission(command::DecideAdmission { application, verdict });
-    let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
+    let command = Command::DecideAdmission(command::DecideAdmission { application, decision });
+    let reply = api.propose(call.request(key, &input), command).await.map_err(Problem::for_path_resource)?;
     let (status, sp_id) = match reply.outcome {
-        Outcome::Sp(sp) => ("admitted", Some(Shown(sp))),
+        Outcome::Sp(sp) => ("admitted", Some(AsString(sp))),
         Outcome::SpApplication(_) => ("rejected", None),
         _ => return Err(unexpected(&reply)),
     };
-    let body = ApplicationMoved { application_id: Shown(application), status, sp_id, log_index: reply.index };
+    let body = ApplicationStatusChange { application_id: AsString(application), status, sp_id, log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }

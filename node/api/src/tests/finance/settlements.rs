@@ -1,14 +1,14 @@
 //! Accounting 9.11: the example of 5.3, its statements, and a returned payout.
 
 use mpss_domain::sps::keys::SpKeyAlgorithm;
-use mpss_domain::{Verb, command};
+use mpss_domain::{Command, command};
 use sha2::{Digest, Sha256};
 
 use super::*;
 
 const FIRST_ACCOUNT: &str = "440100019876";
 
-impl Shop {
+impl TestApi {
     /// A delivered order of a new product at this price.
     pub(super) async fn sell(&self, sp: &str, price: &str) -> String {
         let product =
@@ -17,8 +17,8 @@ impl Shop {
         self.send(&format!("/v1/products/{product}/review"), json!({"decision": "approve"})).await.is(200);
         self.send(&format!("/v1/products/{product}/publish"), json!({})).await.is(200);
         let order = self.send("/v1/orders", purchase(1, &product)).await.is(201).text("order_id");
-        let answers = vec![(order.parse().unwrap(), true)];
-        self.trial.propose(Verb::RecordDeliveries(command::RecordDeliveries { answers })).await;
+        let responses = vec![(order.parse().unwrap(), true)];
+        self.node.propose(Command::RecordDeliveries(command::RecordDeliveries { responses })).await;
         order
     }
 
@@ -29,9 +29,9 @@ impl Shop {
     /// Ends the day and settles it. Returns the settlement and its statement, which must sum to the payout.
     async fn settle(&self, sp: &str) -> (Value, Vec<BTreeMap<String, String>>) {
         let upto_day = self.next_day().await.to_string();
-        let told =
+        let response =
             self.send("/v1/settlements", json!({"counterparty": format!("sp:{sp}"), "upto_day": upto_day})).await;
-        let (row, path) = (told.clone().is(201).a("Settlement"), told.header("location").unwrap());
+        let (row, path) = (response.clone().is(201).of_schema("Settlement"), response.header("location").unwrap());
         let statement = self.get(&format!("{path}/statement")).await.rows();
         let mut nets: Vec<i64> = column(&statement, "net_fen").iter().map(|net| net.parse().unwrap()).collect();
         assert_eq!([nets.pop(), Some(nets.iter().sum())], [row["payout_fen"].as_i64(); 2]);
@@ -46,26 +46,26 @@ fn figures(row: &Value) -> [i64; 6] {
 
 #[tokio::test(start_paused = true)]
 async fn three_periods_add_up_and_returned_payout_waits_for_new_account() {
-    let shop = Shop::open_desk().await;
+    let api = TestApi::open_for_finance().await;
     let (partner, other) =
-        (shop.partner(SpKeyAlgorithm::HmacSha256, 1).await, shop.partner(SpKeyAlgorithm::HmacSha256, 2).await);
+        (api.partner(SpKeyAlgorithm::HmacSha256, 1).await, api.partner(SpKeyAlgorithm::HmacSha256, 2).await);
     let sp = partner.sp.as_str();
-    shop.account(1, 500).await;
-    shop.agree("/v1/agreements/sp:*", json!({"approval_from_fen": 10_000, "settle": {"reserve_ppm": 50_000}})).await;
+    api.account(1, 500).await;
+    api.agree("/v1/agreements/sp:*", json!({"approval_from_fen": 10_000, "settle": {"reserve_ppm": 50_000}})).await;
     let plan = format!("/v1/sps/{sp}/fee-plan");
-    let today = shop.state().open_day().to_string();
-    shop.ask(change("PUT", &plan, json!({"valid_from": today}))).await.problem(422, "plan_in_past");
-    shop.agree(&plan, json!({"rules": [{"ppm": "0.60 %", "min_fen": 1}]})).await;
-    let shown = shop.get(&plan).await.json();
-    assert_eq!([&shown["in_force"], &shown["next"]["rules"]], [&json!(null), &json!([{"ppm": 6_000, "min_fen": 1}])]);
-    let day = shop.next_day().await.next();
+    let today = api.state().open_day().to_string();
+    api.execute(change("PUT", &plan, json!({"valid_from": today}))).await.problem(422, "plan_in_past");
+    api.agree(&plan, json!({"rules": [{"ppm": "0.60 %", "min_fen": 1}]})).await;
+    let shown = api.get(&plan).await.json();
+    assert_eq!([&shown["active"], &shown["next"]["rules"]], [&json!(null), &json!([{"ppm": 6_000, "min_fen": 1}])]);
+    let day = api.next_day().await.next();
 
-    let orders = [shop.sell(sp, "100.00").await, shop.sell(sp, "50.00").await, shop.sell(sp, "0.30").await];
-    shop.refund(&orders[0], "10.00").await;
-    shop.send(&format!("/v1/sps/{sp}/prize-pool"), json!({"amount": "7.00", "direction": "in"})).await;
-    let of_day = Asking::get(format!("/v1/sp/statements/{day}"));
-    shop.as_sp(&partner, of_day.clone()).await.problem(422, "day_open");
-    let (first, statement) = shop.settle(sp).await;
+    let orders = [api.sell(sp, "100.00").await, api.sell(sp, "50.00").await, api.sell(sp, "0.30").await];
+    api.refund(&orders[0], "10.00").await;
+    api.send(&format!("/v1/sps/{sp}/prize-pool"), json!({"amount": "7.00", "direction": "in"})).await;
+    let of_day = TestRequest::get(format!("/v1/sp/statements/{day}"));
+    api.as_sp(&partner, of_day.clone()).await.problem(422, "day_open");
+    let (first, statement) = api.settle(sp).await;
     assert_eq!((figures(&first), &first["status"]), ([15_030, 1_000, 85, 702, 0, 13_243], &json!("drawn")));
     assert_eq!(column(&statement, "kind"), ["sale", "sale", "sale", "refund", "pool_in", "reserve", "total"]);
     assert_eq!(
@@ -73,84 +73,84 @@ async fn three_periods_add_up_and_returned_payout_waits_for_new_account() {
         ["'=票", &orders[0], "no"]
     );
     let id = first["settlement_id"].as_str().unwrap();
-    shop.decide(&first, true, MAKER).await.problem(422, "decided_by_maker");
-    shop.decide(&first, true, CHECKER).await.is(200);
+    api.decide(&first, true, MAKER).await.problem(422, "decided_by_maker");
+    api.decide(&first, true, CHECKER).await.is(200);
 
-    shop.refund(&orders[0], "90.00").await;
-    shop.refund(&orders[1], "50.00").await;
-    let (second, refunds) = shop.settle(sp).await;
+    api.refund(&orders[0], "90.00").await;
+    api.refund(&orders[1], "50.00").await;
+    let (second, refunds) = api.settle(sp).await;
     assert_eq!((figures(&second), &second["debt_fen"]), ([0, 14_000, -84, -702, -13_214, 0], &json!(13_214)));
     assert_eq!(column(&refunds, "earlier_settlement_id")[..2], [id; 2]);
-    shop.sell(sp, "200.00").await;
-    assert_eq!(figures(&shop.settle(sp).await.0), [20_000, 0, 120, 1_000, 0, 5_666]);
+    api.sell(sp, "200.00").await;
+    assert_eq!(figures(&api.settle(sp).await.0), [20_000, 0, 120, 1_000, 0, 5_666]);
 
     // An SP can read only its own.
     assert_eq!(
-        column(&shop.as_sp(&partner, of_day).await.rows(), "net_fen"),
+        column(&api.as_sp(&partner, of_day).await.rows(), "net_fen"),
         ["9940", "4970", "29", "-994", "0", "13945"]
     );
-    let own = Asking::get(format!("/v1/sp/settlements/{id}/statement"));
-    assert_eq!(shop.as_sp(&partner, own.clone()).await.rows(), statement);
-    shop.as_sp(&other, own).await.problem(404, "settlement_not_found");
+    let own = TestRequest::get(format!("/v1/sp/settlements/{id}/statement"));
+    assert_eq!(api.as_sp(&partner, own.clone()).await.rows(), statement);
+    api.as_sp(&other, own).await.problem(404, "settlement_not_found");
     for (who, count) in [(&partner, 3), (&other, 0)] {
-        let page = shop.as_sp(who, Asking::get("/v1/sp/settlements")).await.a("SettlementPage");
+        let page = api.as_sp(who, TestRequest::get("/v1/sp/settlements")).await.of_schema("SettlementPage");
         assert_eq!(
             (page["settlements"].as_array().unwrap().len(), &page["settlements"][0]["by"]),
             (count, &json!(null))
         );
     }
 
-    pay_twice(&shop, sp, id).await;
-    reports_agree(&shop, day).await;
-    let disk = what_is_left_of(shop).await;
+    pay_twice(&api, sp, id).await;
+    reports_agree(&api, day).await;
+    let disk = disk_contents(api).await;
     assert!(!disk.windows(FIRST_ACCOUNT.len()).any(|bytes| bytes == FIRST_ACCOUNT.as_bytes()));
 }
 
-async fn pay_twice(shop: &Shop, sp: &str, id: &str) {
+async fn pay_twice(api: &TestApi, sp: &str, id: &str) {
     let instruct = |format| change("POST", "/v1/payout-files", json!({"settlement_ids": [id], "format": format}));
     let (account, result) = (format!("/v1/sps/{sp}/payout-account"), format!("/v1/settlements/{id}/payout"));
-    shop.ask(instruct("csv")).await.problem(422, "settlement_account_missing");
-    shop.agree(&account, json!({"bank": "工商银行", "number": FIRST_ACCOUNT})).await;
-    assert_eq!(shop.get(&account).await.a("PayoutAccount")["last_four"], "9876");
+    api.execute(instruct("csv")).await.problem(422, "settlement_account_missing");
+    api.agree(&account, json!({"bank": "工商银行", "number": FIRST_ACCOUNT})).await;
+    assert_eq!(api.get(&account).await.of_schema("PayoutAccount")["last_four"], "9876");
 
     for format in ["pain.001", "csv"] {
-        shop.ask(instruct(format)).await.problem(422, "custody_account_missing");
+        api.execute(instruct(format)).await.problem(422, "custody_account_missing");
     }
-    assert_eq!(shop.get(&format!("/v1/settlements/{id}")).await.text("status"), "approved");
+    assert_eq!(api.get(&format!("/v1/settlements/{id}")).await.text("status"), "approved");
     let custody = json!({"name": "移动支付平台", "bank": "工商银行", "number": "3602000001"});
-    shop.agree("/v1/accounting-policy", json!({"custody_account": custody})).await;
+    api.agree("/v1/accounting-policy", json!({"custody_account": custody})).await;
 
-    let file = shop.ask(instruct("pain.001")).await.is(201);
-    let reference = shop.get(&format!("/v1/settlements/{id}")).await.text("payout_reference");
+    let file = api.execute(instruct("pain.001")).await.is(201);
+    let reference = api.get(&format!("/v1/settlements/{id}")).await.text("payout_reference");
     let xml = std::str::from_utf8(&file.bytes).unwrap();
     for part in [FIRST_ACCOUNT, ">132.43<", ">3602000001<", &reference] {
         assert!(xml.contains(part), "{part}: {xml}");
     }
-    let logged = shop.state().payout_file(file.header("mpss-payout-file-id").unwrap().parse().unwrap()).unwrap().sha256;
+    let logged = api.state().payout_file(file.header("mpss-payout-file-id").unwrap().parse().unwrap()).unwrap().sha256;
     assert_eq!(logged, Some(Sha256::digest(&file.bytes).into()));
 
-    shop.send(&result, json!({"result": "returned"})).await.is(200);
-    assert_eq!(shop.get(&account).await.text("status"), "returned");
-    shop.ask(instruct("csv")).await.problem(422, "settlement_account_missing");
-    shop.agree(&account, json!({"bank": "建设银行", "number": "0044010001"})).await;
-    let again = shop.ask(instruct("csv").header("accept", "application/json")).await.is(201).a("PayoutFile");
-    let rows = shop.get(&format!("/v1/payout-files/{}", again["payout_file_id"].as_str().unwrap())).await.rows();
+    api.send(&result, json!({"result": "returned"})).await.is(200);
+    assert_eq!(api.get(&account).await.text("status"), "returned");
+    api.execute(instruct("csv")).await.problem(422, "settlement_account_missing");
+    api.agree(&account, json!({"bank": "建设银行", "number": "0044010001"})).await;
+    let again = api.execute(instruct("csv").header("accept", "application/json")).await.is(201).of_schema("PayoutFile");
+    let rows = api.get(&format!("/v1/payout-files/{}", again["payout_file_id"].as_str().unwrap())).await.rows();
     assert_eq!([&rows[0]["account"], &rows[0]["amount_fen"]], ["'0044010001", "13243"]);
-    assert_eq!(shop.send(&result, json!({"result": "paid"})).await.is(200).text("status"), "paid");
-    assert_eq!(shop.get(file.header("location").unwrap()).await.bytes, file.bytes, "it names the account of its time");
+    assert_eq!(api.send(&result, json!({"result": "paid"})).await.is(200).text("status"), "paid");
+    assert_eq!(api.get(file.header("location").unwrap()).await.bytes, file.bytes, "it names the account of its time");
 }
 
-async fn reports_agree(shop: &Shop, day: BusinessDay) {
-    let report = async |name: &str| shop.get(&format!("/v1/reports/{name}?from={day}")).await.rows();
+async fn reports_agree(api: &TestApi, day: BusinessDay) {
+    let report = async |name: &str| api.get(&format!("/v1/reports/{name}?from={day}")).await.rows();
     let sum = |rows: &[_], name| column(rows, name).iter().map(|fen| fen.parse::<i64>().unwrap()).sum::<i64>();
     let (fees, turnover) = (report("fees").await, report("turnover").await);
     assert_eq!(["sales_fen", "back_fen", "fees_fen"].map(|name| sum(&fees, name)), [35_030, 15_000, 121]);
     assert_eq!(["charges", "charged_fen", "back_fen"].map(|name| sum(&turnover, name)), [4, 35_030, 15_000]);
-    assert_eq!(sum(&shop.get(&format!("/v1/reports/fees?to={day}")).await.rows(), "fees_fen"), 85, "of that day alone");
+    assert_eq!(sum(&api.get(&format!("/v1/reports/fees?to={day}")).await.rows(), "fees_fen"), 85, "of that day alone");
     assert_eq!(column(&report("refund-time").await, "time_limit"), ["kept"; 3]);
     assert_eq!(column(&report("settlement-time").await, "payout_fen"), ["13243", "5666"]);
     let books = report("trial-balance").await;
     assert_eq!(sum(&books, "balance_fen"), 0);
     assert_eq!(books.iter().rfind(|row| row["account"] == "fee_income").unwrap()["balance_fen"], "-121");
-    shop.get("/v1/reports/fees?from=2020-01-01").await.problem(400, "out_of_range");
+    api.get("/v1/reports/fees?from=2020-01-01").await.problem(400, "out_of_range");
 }

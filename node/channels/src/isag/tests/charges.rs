@@ -10,7 +10,7 @@ async fn charge_is_proposed_for_the_authenticated_sp() {
     let (response, proposals) =
         proposals(fixture.charges("R1", &format!("<amount>2.0</amount>{}", fixture.code()))).await;
     assert_eq!(response.status, 200);
-    let sp = fixture.trial.context.replica.read(|state| state.product(fixture.product).unwrap().terms().sp);
+    let sp = fixture.node.context.replica.read(|state| state.product(fixture.product).unwrap().terms().sp);
     assert_eq!(proposals, [format!("SP {sp}, by digest: PlaceOrder")]);
 }
 
@@ -20,13 +20,13 @@ async fn response_uses_the_namespaces_of_the_request() {
     let mut reference = 0;
     for family in Family::ALL {
         for version in [Version::V2_0, Version::V2_1, Version::V3_1] {
-            let names = Names { family, version };
+            let names = Namespaces { family, version };
             reference += 1;
             let parts = parts(&format!("R{reference}"), &format!("<amount>2.0</amount>{}", fixture.code()));
             let message = message(names, Interface::AmountCharging, "chargeAmount", &fixture.header(), &parts);
             let response = fixture.send("AmountCharging", message).await;
             let success = response.success("chargeAmount", &names.local(Interface::AmountCharging));
-            assert!(success.children.is_empty() && success.word().is_none());
+            assert!(success.children.is_empty() && success.trimmed_text().is_none());
             let started = fixture.subscriber.started.lock().last().cloned().unwrap().1;
             assert_eq!(
                 (started.msisdn, started.product, started.quantity, started.reserve),
@@ -61,7 +61,7 @@ async fn same_reference_code_gets_the_same_response() {
     }
     // Reference codes are per SP, so another SP may use the same one.
     let message = message(
-        Names::served(Family::ParlayX),
+        Namespaces::served(Family::ParlayX),
         Interface::AmountCharging,
         "chargeAmount",
         &fixture.header_of("35100124", ""),
@@ -92,16 +92,16 @@ async fn price_change_does_not_affect_a_repeated_charge() {
     let fixture = Fixture::open().await;
     let charge = format!("<amount>2</amount>{}", fixture.code());
     fixture.charges("R1", &charge).await.success("chargeAmount", &parlay_x());
-    let terms = fixture.trial.context.replica.read(|state| state.product(fixture.product).unwrap().terms().clone());
+    let terms = fixture.node.context.replica.read(|state| state.product(fixture.product).unwrap().terms().clone());
     let terms = mpss_domain::products::Terms { price: Money::yuan(7), ..terms };
-    let upload = mpss_domain::Verb::UploadProduct(command::UploadProduct {
+    let upload = mpss_domain::Command::UploadProduct(command::UploadProduct {
         target: command::UploadTarget::Existing(fixture.product),
         terms,
     });
-    fixture.trial.propose(upload).await;
+    fixture.node.propose(upload).await;
     let product = fixture.product;
-    fixture.trial.propose(mpss_domain::Verb::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
-    fixture.trial.propose(mpss_domain::Verb::PublishProduct(command::PublishProduct { product })).await;
+    fixture.node.propose(mpss_domain::Command::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
+    fixture.node.propose(mpss_domain::Command::PublishProduct(command::PublishProduct { product })).await;
     fixture.charges("R1", &charge).await.success("chargeAmount", &parlay_x());
     assert_eq!(fixture.charges("R2", &charge).await.fault_line(), "SVC0007");
     assert_eq!(fixture.balance(), Money::yuan(48));
@@ -116,7 +116,7 @@ async fn every_refusal_has_its_code() {
         (Refusal::DailyLimitExceeded, "POL0001 daily_limit_exceeded"),
         (Refusal::AccountFrozen, "POL1010 account_frozen"),
         (Refusal::AccountNotFound, "POL1009 account_not_found"),
-        (Refusal::DeclinedOutside, "SVC0270"),
+        (Refusal::DeclinedByProvider, "SVC0270"),
         (Refusal::Unresolved, "SVC0270"),
         (Refusal::UnknownNumber, "SVC0004 endUserIdentifier"),
         (Refusal::RailUnavailable, "SVC1000"),
@@ -154,7 +154,7 @@ async fn charge_needs_a_product_and_a_matching_amount() {
     assert!(fixture.subscriber.started.lock().is_empty(), "no purchase was started");
     // The header's payer must be the end user; the product may be named in the header.
     let sent = async |more: &str, charge: &str| {
-        let names = Names::served(Family::ParlayX);
+        let names = Namespaces::served(Family::ParlayX);
         let header = fixture.header_of(NUMBER, more);
         let message = message(names, Interface::AmountCharging, "chargeAmount", &header, &parts("R2", charge));
         fixture.send("AmountCharging", message).await
@@ -169,11 +169,11 @@ async fn charge_needs_a_product_and_a_matching_amount() {
 #[tokio::test(start_paused = true)]
 async fn unauthenticated_or_replayed_charge_is_rejected() {
     let fixture = Fixture::open().await;
-    let names = Names::served(Family::ParlayX);
+    let names = Namespaces::served(Family::ParlayX);
     let whole =
         |header: &str| message(names, Interface::AmountCharging, "chargeAmount", header, &parts("R1", &fixture.code()));
     let valid = fixture.header();
-    let old = stamp(fixture.trial.context.seams.clock.wall_ms() - 6 * 60_000);
+    let old = stamp(fixture.node.context.env.clock.wall_ms() - 6 * 60_000);
     let old = format!(
         "<spId>{NUMBER}</spId><spPassword>{}</spPassword><timeStamp>{old}</timeStamp>",
         sp_password(NUMBER, SECRET, &old)
@@ -197,5 +197,5 @@ async fn unauthenticated_or_replayed_charge_is_rejected() {
 }
 
 fn parlay_x() -> String {
-    Names::served(Family::ParlayX).local(Interface::AmountCharging)
+    Namespaces::served(Family::ParlayX).local(Interface::AmountCharging)
 }

@@ -11,8 +11,8 @@ impl Fixture {
             let all: Vec<u32> = state.confirmations_of(local(1)).map(|row| row.code).collect();
             (all.len() == open).then(|| *all.last().unwrap())
         };
-        let code = self.trial.until("confirmation requested", pending_code).await;
-        let reply = self.trial.home.confirm(self.trial.request(), local(1), code, agreed).await.unwrap();
+        let code = self.node.until("confirmation requested", pending_code).await;
+        let reply = self.node.home.confirm(self.node.request(), local(1), code, agreed).await.unwrap();
         let Outcome::ConfirmationReply(confirmation) = reply.outcome else { panic!("{reply:?}") };
         confirmation.order
     }
@@ -23,16 +23,16 @@ async fn charge_waits_for_the_subscribers_confirmation() {
     let fixture = Fixture::open_served(|_| {}).await;
     let charge = format!("<amount>2</amount>{}", fixture.code());
     let (response, order) = futures::join!(fixture.charges("R1", &charge), fixture.confirm(1, true));
-    response.success("chargeAmount", &Names::served(Family::ParlayX).local(Interface::AmountCharging));
+    response.success("chargeAmount", &Namespaces::served(Family::ParlayX).local(Interface::AmountCharging));
     assert_eq!(fixture.balance(), Money::yuan(48));
-    assert_eq!(fixture.trial.order(order).quantity, 2);
+    assert_eq!(fixture.node.order(order).quantity, 2);
     let (response, _) = futures::join!(fixture.charges("R2", &charge), fixture.confirm(1, false));
     assert_eq!(response.fault_line(), "SVC0270");
     assert_eq!(fixture.charges("R2", &charge).await.fault_line(), "SVC0270", "the refusal is final");
     assert_eq!(fixture.balance(), Money::yuan(48));
     // A later reversal does not change the response to a repeated request.
     let reason = mpss_domain::orders::ReversalReason::Requested;
-    fixture.trial.serving.reverse_order(fixture.trial.request(), order, reason, "a test".into()).await.unwrap();
+    fixture.node.serving.reverse_order(fixture.node.request(), order, reason, "a test".into()).await.unwrap();
     assert_eq!(fixture.balance(), Money::yuan(50));
     assert_eq!(fixture.charges("R1", &charge).await.status, 200);
     assert_eq!(fixture.balance(), Money::yuan(50));
@@ -40,13 +40,13 @@ async fn charge_waits_for_the_subscribers_confirmation() {
 
 #[tokio::test(start_paused = true)]
 async fn unconfirmed_charge_is_unknown_until_confirmed() {
-    let fixture = Fixture::open_served(|settings| settings.isag.patience_ms = 100).await;
+    let fixture = Fixture::open_served(|settings| settings.isag.confirm_timeout_ms = 100).await;
     assert!(fixture.charges("R1", &fixture.code()).await.fault_line().starts_with("SVC0001 outcome_unknown"));
     fixture.confirm(1, true).await;
     fixture
         .charges("R1", &fixture.code())
         .await
-        .success("chargeAmount", &Names::served(Family::ParlayX).local(Interface::AmountCharging));
+        .success("chargeAmount", &Namespaces::served(Family::ParlayX).local(Interface::AmountCharging));
     assert_eq!(fixture.balance(), Money::yuan(49), "paid once");
 }
 
@@ -54,7 +54,7 @@ async fn unconfirmed_charge_is_unknown_until_confirmed() {
 async fn reservation_is_partly_captured_or_released() {
     const INTERFACE: Interface = Interface::ReserveAmountCharging;
     let fixture = Fixture::open_served(|_| {}).await;
-    let names = Names::served(Family::ParlayX).local(INTERFACE);
+    let names = Namespaces::served(Family::ParlayX).local(INTERFACE);
     let user = format!("<endUserIdentifier>{}</endUserIdentifier>", local(1));
     let parts = format!("{user}<charge><amount>3</amount>{}</charge>", fixture.code());
     let mut reserved = Vec::new();
@@ -62,7 +62,7 @@ async fn reservation_is_partly_captured_or_released() {
         let (response, order) =
             futures::join!(fixture.call(INTERFACE, "reserveAmount", &parts), fixture.confirm(1, true));
         let success = response.success("reserveAmount", &names);
-        assert_eq!(success.child("result").unwrap().word(), Some(order.to_string().as_str()));
+        assert_eq!(success.child("result").unwrap().trimmed_text(), Some(order.to_string().as_str()));
         reserved.push(order);
     }
     assert_eq!(fixture.balance(), Money::yuan(44), "set aside");
@@ -76,7 +76,7 @@ async fn reservation_is_partly_captured_or_released() {
         fixture.call(INTERFACE, "releaseReservation", &id(reserved[1])).await.success("releaseReservation", &names);
         assert_eq!(fixture.balance(), Money::yuan(49));
     }
-    assert_eq!(fixture.trial.order(reserved[1]).status, OrderStatus::Reversed);
+    assert_eq!(fixture.node.order(reserved[1]).status, OrderStatus::Reversed);
     let more = format!("{}<charge><amount>2</amount></charge><referenceCode>C2</referenceCode>", id(reserved[0]));
     assert_eq!(
         fixture.call(INTERFACE, "chargeReservation", &more).await.fault_line(),

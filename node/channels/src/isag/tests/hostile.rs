@@ -8,8 +8,8 @@ fn envelope(body: &str) -> String {
 
 #[tokio::test(start_paused = true)]
 async fn hostile_messages_are_rejected_without_effect() {
-    let fixture = Fixture::open_with(|settings| settings.isag_texts.url = "http://127.0.0.1:1/".into()).await;
-    let before = fixture.trial.commands();
+    let fixture = Fixture::open_with(|settings| settings.isag_sms.url = "http://127.0.0.1:1/".into()).await;
+    let before = fixture.node.commands();
     let laughs: String =
         (1..10).map(|k| format!("<!ENTITY l{k} \"{}\">", format!("&l{};", k - 1).repeat(10))).collect();
     let messages: Vec<(Vec<u8>, &str)> = vec![
@@ -36,7 +36,7 @@ async fn hostile_messages_are_rejected_without_effect() {
         }
     }
     let known =
-        message(Names::served(Family::ParlayX), Interface::AmountCharging, "chargeAmount", &fixture.header(), "");
+        message(Namespaces::served(Family::ParlayX), Interface::AmountCharging, "chargeAmount", &fixture.header(), "");
     for (media, code) in [
         ("text/xml; charset=gb18030", "soapenv:Client"),
         ("text/xml; charset=utf-16", "soapenv:Client"),
@@ -48,7 +48,7 @@ async fn hostile_messages_are_rejected_without_effect() {
         let response = fixture.send_request(request.body(Body::from(known.clone())).unwrap()).await;
         assert_eq!(response.fault().0, code, "{media}");
     }
-    assert_eq!(fixture.trial.commands(), before, "nothing moved");
+    assert_eq!(fixture.node.commands(), before, "nothing moved");
     assert!(fixture.subscriber.started.lock().is_empty());
     assert_eq!(fixture.in_flight.count(), 0);
 }
@@ -58,9 +58,9 @@ async fn corrupt_messages_never_panic() {
     let fixture = Fixture::open().await;
     let parts = parts("R1", "<amount>1</amount>");
     let whole =
-        message(Names::served(Family::Ctcc), Interface::AmountCharging, "chargeAmount", &fixture.header(), &parts);
-    assert!(super::super::fuzz::understands(whole.as_bytes()));
-    let random = fixture.trial.context.seams.random.fork("damage");
+        message(Namespaces::served(Family::Ctcc), Interface::AmountCharging, "chargeAmount", &fixture.header(), &parts);
+    assert!(super::super::fuzz::accepts(whole.as_bytes()));
+    let random = fixture.node.context.env.random.fork("damage");
     let mut draws = [0_u8; 4_000];
     random.fill(&mut draws);
     let mut rejected = 0;
@@ -72,7 +72,7 @@ async fn corrupt_messages_never_panic() {
             1 => bytes.truncate(offset),
             _ => bytes.insert(offset, draw[2]),
         }
-        rejected += u32::from(!super::super::fuzz::understands(&bytes));
+        rejected += u32::from(!super::super::fuzz::accepts(&bytes));
     }
     assert!(rejected > 300, "{rejected}");
 }

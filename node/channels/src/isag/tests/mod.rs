@@ -12,16 +12,16 @@ use http_body_util::BodyExt;
 use mpss_config::Settings;
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
-use mpss_core::serving::{AskCharge, Serving};
+use mpss_core::serving::{ChargeRequest, Serving};
 use mpss_domain::{AccountId, LogTime, Money, OrderId, ProductId, Refusal, Reply, Request as RequestId, Scope, SpId};
 use mpss_gateways::isag_sps::{IsagSp, IsagSps};
-use mpss_gateways::parlay_x::names::{Family, Interface, Names, Version};
+use mpss_gateways::parlay_x::names::{Family, Interface, Namespaces, Version};
 use mpss_gateways::parlay_x::sp_password;
 use mpss_gateways::soap::{ENVELOPE, Element, Envelope};
 use mpss_http::in_flight::InFlight;
 use mpss_runtime::BoxFuture;
 use mpss_test_province::proposals::proposals;
-use mpss_test_province::{RIGHT, Trial, guangdong, local, purchase};
+use mpss_test_province::{TEST_PASSWORD, TestNode, guangdong, local, purchase};
 use parking_lot::Mutex;
 use tower::ServiceExt;
 use zeroize::Zeroizing;
@@ -43,7 +43,7 @@ const SECRET: &str = "secret";
 
 /// The ISAG router of a one-replica province with one SP and one product.
 struct Fixture {
-    trial: Trial,
+    node: TestNode,
     router: Router,
     in_flight: InFlight,
     subscriber: Arc<FakePurchases>,
@@ -57,7 +57,7 @@ struct FakePurchases {
     serving: Serving,
     behavior: Mutex<Behavior>,
     /// The charges that were started, with their request ids.
-    started: Mutex<Vec<(RequestId, AskCharge)>>,
+    started: Mutex<Vec<(RequestId, ChargeRequest)>>,
     /// Reservations captured or released.
     ended: Mutex<Vec<(RequestId, OrderId, Option<u32>)>>,
     /// The result of every capture and release.
@@ -77,13 +77,13 @@ enum Behavior {
 }
 
 impl Purchases for FakePurchases {
-    fn begin(&self, request: CallerRequest, charge: AskCharge) -> BoxFuture<'_, Result<Reply, RequestError>> {
+    fn begin(&self, request: CallerRequest, charge: ChargeRequest) -> BoxFuture<'_, Result<Reply, RequestError>> {
         self.started.lock().push((id_of(&request), charge.clone()));
         Box::pin(async move {
             if let Behavior::StartFails(error) = self.behavior.lock().clone() {
                 return Err(error);
             }
-            let mut order = purchase(charge.msisdn, charge.product, RIGHT);
+            let mut order = purchase(charge.msisdn, charge.product, TEST_PASSWORD);
             order.quantity = charge.quantity;
             self.serving.place_order(request, order).await
         })
@@ -149,7 +149,7 @@ impl IsagSps for TwoSps {
             _ => return None,
         };
         let secrets = vec![Zeroizing::new(SECRET.to_owned())];
-        Some(IsagSp { number: number.to_owned(), sp, secrets, notice_url: String::new() })
+        Some(IsagSp { number: number.to_owned(), sp, secrets, webhook_url: String::new() })
     }
 
     fn of(&self, _: SpId) -> Option<IsagSp> {
@@ -187,13 +187,16 @@ impl SoapResponse {
         assert_eq!(self.status, 500, "{}", self.text);
         let body = self.body();
         assert_eq!((body.name.as_str(), body.namespace.as_str()), ("Fault", ENVELOPE), "{}", self.text);
-        let code = body.child("faultcode").unwrap().word().unwrap().to_owned();
+        let code = body.child("faultcode").unwrap().trimmed_text().unwrap().to_owned();
         let Some(detail) = body.child("detail") else { return (code, Vec::new()) };
         let [exception] = detail.children.as_slice() else { panic!("{}", self.text) };
         assert_eq!(exception.name, if code.starts_with("POL") { "PolicyException" } else { "ServiceException" });
-        assert_eq!(exception.child("messageId").unwrap().word(), Some(code.as_str()));
+        assert_eq!(exception.child("messageId").unwrap().trimmed_text(), Some(code.as_str()));
         assert!(exception.children.iter().all(|part| part.namespace.is_empty()), "{}", self.text);
-        let variables = exception.named("variables").map(|value| value.word().unwrap_or_default().to_owned()).collect();
+        let variables = exception
+            .children_named("variables")
+            .map(|value| value.trimmed_text().unwrap_or_default().to_owned())
+            .collect();
         (code, variables)
     }
 
@@ -213,33 +216,33 @@ impl Fixture {
     /// Uses the production router, which really requests the subscriber's confirmation.
     async fn open_served(change: impl FnOnce(&mut Settings)) -> Self {
         let mut fixture = Self::open_with(|_| {}).await;
-        let mut context = fixture.trial.context.clone();
+        let mut context = fixture.node.context.clone();
         let mut settings = (*context.settings).clone();
         change(&mut settings);
         context.settings = Arc::new(settings);
-        let sp = fixture.trial.context.replica.read(|state| state.product(fixture.product).unwrap().terms().sp);
-        (fixture.router, fixture.in_flight) = router(context, fixture.trial.serving.clone(), Arc::new(TwoSps(sp)));
+        let sp = fixture.node.context.replica.read(|state| state.product(fixture.product).unwrap().terms().sp);
+        (fixture.router, fixture.in_flight) = router(context, fixture.node.serving.clone(), Arc::new(TwoSps(sp)));
         fixture
     }
 
     async fn open_with(change: impl FnOnce(&mut Settings)) -> Self {
-        let trial = Trial::start().await;
-        let account = trial.open(local(1), Money::yuan(50)).await;
-        let product = trial.product(Scope::Local).await;
-        let sp = trial.context.replica.read(|state| state.product(product).unwrap().terms().sp);
-        let mut context = trial.context.clone();
+        let node = TestNode::start().await;
+        let account = node.open(local(1), Money::yuan(50)).await;
+        let product = node.product(Scope::Local).await;
+        let sp = node.context.replica.read(|state| state.product(product).unwrap().terms().sp);
+        let mut context = node.context.clone();
         let mut settings = (*context.settings).clone();
         change(&mut settings);
         context.settings = Arc::new(settings);
         let subscriber = Arc::new(FakePurchases {
-            serving: trial.serving.clone(),
+            serving: node.serving.clone(),
             behavior: Mutex::new(Behavior::Yes),
             started: Mutex::default(),
             ended: Mutex::default(),
             ends: Mutex::new(Ok(())),
         });
-        let (router, in_flight) = router_with(context, trial.serving.clone(), Arc::new(TwoSps(sp)), subscriber.clone());
-        Self { trial, router, in_flight, subscriber, account, product, next: Mutex::new(0) }
+        let (router, in_flight) = router_with(context, node.serving.clone(), Arc::new(TwoSps(sp)), subscriber.clone());
+        Self { node, router, in_flight, subscriber, account, product, next: Mutex::new(0) }
     }
 
     /// Returns a valid header that has not been used before.
@@ -251,7 +254,7 @@ impl Fixture {
         let mut next = self.next.lock();
         *next += 1;
         // The transaction id makes each header unique.
-        let stamp = stamp(self.trial.context.seams.clock.wall_ms());
+        let stamp = stamp(self.node.context.env.clock.wall_ms());
         let transaction = if more.contains("transactionId") {
             String::new()
         } else {
@@ -282,7 +285,7 @@ impl Fixture {
 
     /// Calls an operation in the default namespaces.
     async fn call(&self, interface: Interface, operation: &str, parts: &str) -> SoapResponse {
-        let message = message(Names::served(Family::ParlayX), interface, operation, &self.header(), parts);
+        let message = message(Namespaces::served(Family::ParlayX), interface, operation, &self.header(), parts);
         self.send(interface.name(), message).await
     }
 
@@ -297,7 +300,7 @@ impl Fixture {
 
     fn balance(&self) -> Money {
         let find = |state: &mpss_domain::State| state.account(self.account).unwrap().available;
-        self.trial.context.replica.read(find)
+        self.node.context.replica.read(find)
     }
 }
 
@@ -308,7 +311,7 @@ fn parts(reference: &str, charge: &str) -> String {
     )
 }
 
-fn message(names: Names, interface: Interface, operation: &str, header: &str, parts: &str) -> String {
+fn message(names: Namespaces, interface: Interface, operation: &str, header: &str, parts: &str) -> String {
     format!(
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?><e:Envelope xmlns:e='{ENVELOPE}' xmlns:l='{}'>\
          <e:Header>{header}</e:Header><e:Body><l:{operation}>{parts}</l:{operation}></e:Body></e:Envelope>",

@@ -14,11 +14,11 @@ impl Fixture {
         let charge = format!("<amount>{yuan}</amount>{}", self.code());
         assert_eq!(self.charges(reference, &charge).await.status, 200);
         let started = self.subscriber.started.lock().last().unwrap().0;
-        let order = self.trial.context.replica.read(|state| state.order_of_request(started.key)).unwrap();
+        let order = self.node.context.replica.read(|state| state.order_of_request(started.key)).unwrap();
         let delivered = |state: &mpss_domain::State| {
             state.order(order).filter(|order| order.status == OrderStatus::Delivered).map(drop)
         };
-        self.trial.until("delivered", delivered).await;
+        self.node.until("delivered", delivered).await;
         order
     }
 }
@@ -26,12 +26,12 @@ impl Fixture {
 #[tokio::test(start_paused = true)]
 async fn evicted_charge_is_repeated_and_refunded_by_reference_code() {
     let fixture = Fixture::open().await;
-    let actors = fixture.trial.actors().await;
-    fixture.trial.cool_down().await;
+    let actors = fixture.node.actors().await;
+    fixture.node.evict_all().await;
     fixture.charged("R1", 5).await;
-    fixture.trial.cool_down().await;
+    fixture.node.evict_all().await;
     assert_eq!(fixture.charges("R1", &format!("<amount>5</amount>{}", fixture.code())).await.status, 200);
-    fixture.trial.cool_down().await;
+    fixture.node.evict_all().await;
     assert_eq!(fixture.refunds("F1", "<amount>2</amount><code>R1</code>").await.status, 200);
     assert_eq!(fixture.balance(), Money::yuan(47));
     actors.stop().await;
@@ -40,10 +40,10 @@ async fn evicted_charge_is_repeated_and_refunded_by_reference_code() {
 #[tokio::test(start_paused = true)]
 async fn refund_finds_the_charge_by_reference_code_or_order_id() {
     let fixture = Fixture::open().await;
-    let actors = fixture.trial.actors().await;
+    let actors = fixture.node.actors().await;
     let order = fixture.charged("R1", 5).await;
     assert_eq!(fixture.balance(), Money::yuan(45));
-    let names = Names::served(Family::ParlayX).local(Interface::AmountCharging);
+    let names = Namespaces::served(Family::ParlayX).local(Interface::AmountCharging);
     for _ in 0..2 {
         fixture.refunds("F1", "<amount>2</amount><code>R1</code>").await.success("refundAmount", &names);
         assert_eq!(fixture.balance(), Money::yuan(47), "once");
@@ -68,7 +68,7 @@ async fn refund_finds_the_charge_by_reference_code_or_order_id() {
 #[tokio::test(start_paused = true)]
 async fn refund_requires_the_same_sp_and_subscriber() {
     let fixture = Fixture::open().await;
-    let actors = fixture.trial.actors().await;
+    let actors = fixture.node.actors().await;
     let order = fixture.charged("R1", 5).await;
     for (charge, line) in [
         ("", "SVC0007"),
@@ -85,7 +85,7 @@ async fn refund_requires_the_same_sp_and_subscriber() {
     assert_eq!(response.fault_line(), "SVC0002 endUserIdentifier");
     for code in ["R1".to_owned(), order.to_string()] {
         let other_sp = message(
-            Names::served(Family::ParlayX),
+            Namespaces::served(Family::ParlayX),
             Interface::AmountCharging,
             "refundAmount",
             &fixture.header_of("35100124", ""),

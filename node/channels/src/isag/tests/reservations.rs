@@ -5,7 +5,7 @@ use super::*;
 const INTERFACE: Interface = Interface::ReserveAmountCharging;
 
 fn names() -> String {
-    Names::served(Family::ParlayX).local(INTERFACE)
+    Namespaces::served(Family::ParlayX).local(INTERFACE)
 }
 
 impl Fixture {
@@ -15,8 +15,11 @@ impl Fixture {
         let user = format!("<endUserIdentifier>{}</endUserIdentifier>", local(1));
         let parts = format!("{user}<charge><amount>3</amount>{}</charge>", self.code());
         let header = self.header_of(NUMBER, &more);
-        self.send(INTERFACE.name(), message(Names::served(Family::Ctcc), INTERFACE, "reserveAmount", &header, &parts))
-            .await
+        self.send(
+            INTERFACE.name(),
+            message(Namespaces::served(Family::Ctcc), INTERFACE, "reserveAmount", &header, &parts),
+        )
+        .await
     }
 }
 
@@ -24,13 +27,14 @@ impl Fixture {
 async fn reservation_is_an_order_that_is_captured_or_released() {
     let fixture = Fixture::open().await;
     let response = fixture.reserves("T1").await;
-    let success = response.success("reserveAmount", &Names::served(Family::Ctcc).local(INTERFACE));
-    let id: OrderId = success.child("result").unwrap().word().unwrap().parse().unwrap();
+    let success = response.success("reserveAmount", &Namespaces::served(Family::Ctcc).local(INTERFACE));
+    let id: OrderId = success.child("result").unwrap().trimmed_text().unwrap().parse().unwrap();
     assert!(fixture.subscriber.started.lock()[0].1.reserve);
     assert_eq!(fixture.subscriber.started.lock()[0].1.quantity, 3);
     // Another transaction id creates another reservation.
-    let other = fixture.reserves("T2").await.success("reserveAmount", &Names::served(Family::Ctcc).local(INTERFACE));
-    assert_ne!(other.child("result").unwrap().word(), Some(id.to_string().as_str()));
+    let other =
+        fixture.reserves("T2").await.success("reserveAmount", &Namespaces::served(Family::Ctcc).local(INTERFACE));
+    assert_ne!(other.child("result").unwrap().trimmed_text(), Some(id.to_string().as_str()));
 
     let part = |amount: &str| {
         format!(
@@ -68,10 +72,10 @@ async fn reservation_is_an_order_that_is_captured_or_released() {
 #[tokio::test(start_paused = true)]
 async fn reservation_is_released_only_once_and_by_its_sp() {
     let fixture = Fixture::open().await;
-    let id = fixture.reserves("T1").await.body().child("result").unwrap().word().unwrap().to_owned();
+    let id = fixture.reserves("T1").await.body().child("result").unwrap().trimmed_text().unwrap().to_owned();
     let released = format!("<reservationIdentifier>{id}</reservationIdentifier>");
     let other_sp = message(
-        Names::served(Family::ParlayX),
+        Namespaces::served(Family::ParlayX),
         INTERFACE,
         "releaseReservation",
         &fixture.header_of("35100124", ""),
@@ -104,7 +108,10 @@ async fn reservation_needs_a_transaction_id_or_time_stamp() {
     let parts = format!("{user}<charge>{}</charge>", fixture.code());
     let sent = async |header: &str| {
         fixture
-            .send(INTERFACE.name(), message(Names::served(Family::ParlayX), INTERFACE, "reserveAmount", header, &parts))
+            .send(
+                INTERFACE.name(),
+                message(Namespaces::served(Family::ParlayX), INTERFACE, "reserveAmount", header, &parts),
+            )
             .await
     };
     let number = format!("<spId>{NUMBER}</spId>");
@@ -114,12 +121,12 @@ async fn reservation_needs_a_transaction_id_or_time_stamp() {
     // Within one second, the same content is the same reservation and other content is a new one.
     sent(&stamped).await.success("reserveAmount", &names());
     let more = format!("{user}<charge><amount>4.00</amount>{}</charge>", fixture.code());
-    let other = message(Names::served(Family::ParlayX), INTERFACE, "reserveAmount", &stamped, &more);
+    let other = message(Namespaces::served(Family::ParlayX), INTERFACE, "reserveAmount", &stamped, &more);
     fixture.send(INTERFACE.name(), other).await.success("reserveAmount", &names());
     // A transaction id cannot be reused with other content.
     let named = format!("{number}<transactionId>T9</transactionId>");
     sent(&named).await.success("reserveAmount", &names());
-    let other = message(Names::served(Family::ParlayX), INTERFACE, "reserveAmount", &named, &more);
+    let other = message(Namespaces::served(Family::ParlayX), INTERFACE, "reserveAmount", &named, &more);
     assert_eq!(fixture.send(INTERFACE.name(), other).await.fault_line(), "SVC0002 transactionId");
     let ids: Vec<_> = fixture.subscriber.started.lock().iter().map(|(request, _)| request.key).collect();
     assert_eq!(ids.len(), 3, "one purchase each");

@@ -1,9 +1,9 @@
 //! Tests of `sendSms` and `getSmsDeliveryStatus`.
 
 use mpss_domain::command;
-use mpss_domain::sms::receipt::{Receipt, ReceiptFate};
-use mpss_domain::sms::{PartNews, TextNews};
-use mpss_domain::{Effect, EffectId, Msisdn, State, Verb};
+use mpss_domain::sms::receipt::{Receipt, ReceiptStatus};
+use mpss_domain::sms::{PartUpdate, SmsUpdate};
+use mpss_domain::{Command, Effect, EffectId, Msisdn, State};
 use mpss_test_province::visitor;
 
 use super::*;
@@ -12,7 +12,7 @@ use super::*;
 fn waiting(state: &State) -> Vec<(EffectId, Msisdn, String)> {
     let rows = state.effects_from(EffectId(0));
     rows.filter_map(|row| match &row.effect {
-        Effect::Sms { to, language, text } => Some((row.id, *to, text.render(*language))),
+        Effect::Sms { to, language, content: text } => Some((row.id, *to, text.render(*language))),
         _ => None,
     })
     .filter(|(_, _, content)| content.contains("商"))
@@ -24,8 +24,8 @@ fn parts(to: &[&str], content: &str) -> String {
     format!("{addresses}<l:senderName>tel:10659</l:senderName><l:message>{content}</l:message>")
 }
 
-fn names(family: Family) -> Names {
-    Names::served_of(Interface::SendSms, family)
+fn names(family: Family) -> Namespaces {
+    Namespaces::served_of(Interface::SendSms, family)
 }
 
 impl Fixture {
@@ -41,26 +41,29 @@ impl Fixture {
         let more = format!("<transactionId>{transaction}</transactionId><linkId>{link}</linkId>");
         let response = self.call_sms("sendSms", &more, &parts(to, content)).await;
         let success = response.success("sendSms", &names(Family::ParlayX).local(Interface::SendSms));
-        success.child("result").unwrap().word().unwrap().to_owned()
+        success.child("result").unwrap().trimmed_text().unwrap().to_owned()
     }
 
     async fn statuses(&self, identifier: &str) -> Vec<String> {
         let part = format!("<l:requestIdentifier>{identifier}</l:requestIdentifier>");
         let response = self.call_sms("getSmsDeliveryStatus", "", &part).await;
         let success = response.success("getSmsDeliveryStatus", &names(Family::ParlayX).local(Interface::SendSms));
-        let word = |of: &Element, name| of.child(name).unwrap().word().unwrap().to_owned();
-        success.named("result").map(|one| format!("{} {}", word(one, "address"), word(one, "deliveryStatus"))).collect()
+        let word = |of: &Element, name| of.child(name).unwrap().trimmed_text().unwrap().to_owned();
+        success
+            .children_named("result")
+            .map(|one| format!("{} {}", word(one, "address"), word(one, "deliveryStatus")))
+            .collect()
     }
 
     fn waiting(&self) -> Vec<(EffectId, Msisdn, String)> {
-        self.trial.context.replica.read(waiting)
+        self.node.context.replica.read(waiting)
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn sms_is_sent_once_per_number_with_the_sp_name() {
     let fixture = Fixture::open().await;
-    let name = fixture.trial.context.replica.read(|state| {
+    let name = fixture.node.context.replica.read(|state| {
         let sp = state.product(fixture.product).unwrap().terms().sp;
         state.sp(sp).unwrap().name.clone()
     });
@@ -116,21 +119,26 @@ async fn delivery_status_is_visible_only_to_the_sending_sp() {
     let expected = |first: &str, second: &str| vec![format!("tel:{one} {first}"), format!("tel:{two} {second}")];
     assert_eq!(fixture.statuses(&identifier).await, expected("MessageWaiting", "MessageWaiting"));
     let [first, second] = fixture.waiting().iter().map(|(id, ..)| *id).collect::<Vec<_>>()[..] else { panic!("two") };
-    let news_of = |text, news| TextNews { text, part: 0, news };
-    let taken = PartNews::Taken { message: "m1".into() };
-    let news = vec![news_of(first, PartNews::Asks { parts: 1 }), news_of(first, taken)];
-    fixture.trial.propose(Verb::RecordTexts(command::RecordTexts { news, receipts: Vec::new() })).await;
+    let news_of = |sms, update| SmsUpdate { sms, part: 0, update };
+    let taken = PartUpdate::Accepted { message: "m1".into() };
+    let update = vec![news_of(first, PartUpdate::Submitting { parts: 1 }), news_of(first, taken)];
+    fixture
+        .node
+        .propose(Command::RecordSmsResults(command::RecordSmsResults { updates: update, receipts: Vec::new() }))
+        .await;
     assert_eq!(fixture.statuses(&identifier).await, expected("DeliveredToNetwork", "MessageWaiting"));
-    let fate = ReceiptFate::Delivered;
-    let receipts = vec![Receipt { to: local(1), message: "m1".into(), reference: None, fate }];
-    let news =
-        vec![news_of(second, PartNews::Asks { parts: 1 }), news_of(second, PartNews::Refused { why: "069".into() })];
-    fixture.trial.propose(Verb::RecordTexts(command::RecordTexts { news, receipts })).await;
+    let status = ReceiptStatus::Delivered;
+    let receipts = vec![Receipt { to: local(1), message: "m1".into(), reference: None, status }];
+    let update = vec![
+        news_of(second, PartUpdate::Submitting { parts: 1 }),
+        news_of(second, PartUpdate::Refused { reason: "069".into() }),
+    ];
+    fixture.node.propose(Command::RecordSmsResults(command::RecordSmsResults { updates: update, receipts })).await;
     assert_eq!(fixture.statuses(&identifier).await, expected("DeliveredToTerminal", "DeliveryImpossible"));
     // Without delivery receipts, acceptance by the SMSC is the final status.
     let identifier = fixture.sends("T-2", &[&one], "商").await;
     let last = fixture.waiting().last().unwrap().0;
-    fixture.trial.propose(Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![last] })).await;
+    fixture.node.propose(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![last] })).await;
     assert_eq!(fixture.statuses(&identifier).await, [format!("tel:{one} DeliveredToNetwork")]);
     // Another SP's request and an unknown request get the same fault.
     let part = |identifier: &str| format!("<l:requestIdentifier>{identifier}</l:requestIdentifier>");
@@ -175,15 +183,15 @@ async fn invalid_request_sends_no_sms() {
     let header = fixture.header_of("35100124", "");
     let unknown_sp = message(names(Family::Ctcc), Interface::SendSms, "sendSms", &header, &parts(&[&here], "商"));
     assert_eq!(fixture.send("SendSms", unknown_sp).await.fault_line(), "POL0001 sp_not_found");
-    let sp = fixture.trial.context.replica.read(|state| state.product(fixture.product).unwrap().terms().sp);
-    fixture.trial.propose(Verb::SetSpSuspended(command::SetSpSuspended { sp, suspended: true })).await;
+    let sp = fixture.node.context.replica.read(|state| state.product(fixture.product).unwrap().terms().sp);
+    fixture.node.propose(Command::SetSpSuspended(command::SetSpSuspended { sp, suspended: true })).await;
     assert_eq!(fixture.call_sms("sendSms", "", &parts(&[&here], "商")).await.fault_line(), "POL1010 sp_suspended");
     assert_eq!(fixture.waiting(), []);
 }
 
 #[tokio::test(start_paused = true)]
 async fn sms_requests_are_rate_limited_per_sp() {
-    let fixture = Fixture::open_with(|settings| settings.isag.text_requests_per_second = 1).await;
+    let fixture = Fixture::open_with(|settings| settings.isag.sms_requests_per_second = 1).await;
     let here = local(1).to_string();
     let mut responses = Vec::new();
     for _ in 0..8 {

@@ -25,7 +25,7 @@ async fn wsdl_uses_the_host_header() {
     }
     for host in ["a\"b", "a/b", "<x>", ""] {
         let response = get(&fixture, "AmountCharging?wsdl", host).await;
-        let listens = fixture.trial.context.settings.listen.public.to_string();
+        let listens = fixture.node.context.settings.listen.public.to_string();
         assert!(response.text.contains(&format!("location=\"http://{listens}/isag")), "{host}: {}", response.text);
     }
     for path in ["AmountCharging", "AmountCharging?xsd", "Other?wsdl", "AmountCharging?wsdl=../x"] {

@@ -1,9 +1,9 @@
 //! Tests of delivery receipts and inbound SMS from the ISAG.
 
 use md5::{Digest as _, Md5};
-use mpss_domain::sms::{PartNews, SmsStatus, TextNews};
-use mpss_domain::{Effect, EffectId, Msisdn, State, Verb, command};
-use mpss_gateways::message_centre::name_of;
+use mpss_domain::sms::{PartUpdate, SmsStatus, SmsUpdate};
+use mpss_domain::{Command, Effect, EffectId, Msisdn, State, command};
+use mpss_gateways::smsc_client::message_name;
 
 use super::*;
 
@@ -13,9 +13,9 @@ const PLATFORM_SECRET: &str = "between-us";
 
 async fn open_with_isag_sms() -> Fixture {
     Fixture::open_with(|settings| {
-        settings.isag_texts.url = "http://127.0.0.1:1/SendSms".into();
-        settings.isag_texts.sp_number = PLATFORM_NUMBER.into();
-        settings.isag_texts.secret = PLATFORM_SECRET.into();
+        settings.isag_sms.url = "http://127.0.0.1:1/SendSms".into();
+        settings.isag_sms.sp_number = PLATFORM_NUMBER.into();
+        settings.isag_sms.secret = PLATFORM_SECRET.into();
     })
     .await
 }
@@ -46,7 +46,7 @@ fn inbound(from: &str, inbound: &str) -> String {
 
 impl Fixture {
     async fn notify(&self, operation: &str, header: &str, parts: &str) -> SoapResponse {
-        let names = Names::served_of(Interface::SmsNotification, Family::Ctcc);
+        let names = Namespaces::served_of(Interface::SmsNotification, Family::Ctcc);
         let message = message(names, Interface::SmsNotification, operation, header, parts);
         self.send("SmsNotification", message).await
     }
@@ -64,27 +64,29 @@ impl Fixture {
 
     /// Returns the oldest unsubmitted SMS to the first subscriber, with its correlator.
     fn next_sms(&self) -> (EffectId, String) {
-        self.trial.context.replica.read(|state| {
+        self.node.context.replica.read(|state| {
             let next = state.effects_from(EffectId(0)).find(|row| {
                 let is_to_subscriber = matches!(row.effect, Effect::Sms { to, .. } if to == local(1));
-                is_to_subscriber && state.text(row.id).is_none()
+                is_to_subscriber && state.sms_record(row.id).is_none()
             });
             let row = next.unwrap();
-            (row.id, name_of(guangdong(), row.at, row.id))
+            (row.id, message_name(guangdong(), row.at, row.id))
         })
     }
 
-    async fn record(&self, text: EffectId, news: PartNews) {
-        let news = vec![TextNews { text, part: 0, news }];
-        self.trial.propose(Verb::RecordTexts(command::RecordTexts { news, receipts: Vec::new() })).await;
+    async fn record(&self, sms: EffectId, update: PartUpdate) {
+        let update = vec![SmsUpdate { sms, part: 0, update }];
+        self.node
+            .propose(Command::RecordSmsResults(command::RecordSmsResults { updates: update, receipts: Vec::new() }))
+            .await;
     }
 
     fn fate(&self, text: EffectId) -> SmsStatus {
-        self.trial.context.replica.read(|state| state.text(text).unwrap().fate)
+        self.node.context.replica.read(|state| state.sms_record(text).unwrap().status)
     }
 
     fn count(&self) -> usize {
-        self.trial.context.replica.read(|state| {
+        self.node.context.replica.read(|state| {
             let is_to_subscriber = |effect: &Effect| matches!(effect, Effect::Sms { to, .. } if *to == local(1));
             state.effects_from(EffectId(0)).filter(|row| is_to_subscriber(&row.effect)).count()
         })
@@ -94,11 +96,11 @@ impl Fixture {
 #[tokio::test(start_paused = true)]
 async fn receipt_is_matched_by_correlator() {
     let fixture = open_with_isag_sms().await;
-    let local_name = Names::served_of(Interface::SmsNotification, Family::Ctcc).local(Interface::SmsNotification);
+    let local_name = Namespaces::served_of(Interface::SmsNotification, Family::Ctcc).local(Interface::SmsNotification);
     // The response to the submission is recorded, with the ISAG's own id.
     let (submitted, name) = fixture.next_sms();
-    fixture.record(submitted, PartNews::Asks { parts: 1 }).await;
-    fixture.record(submitted, PartNews::Taken { message: "request-77".into() }).await;
+    fixture.record(submitted, PartUpdate::Submitting { parts: 1 }).await;
+    fixture.record(submitted, PartUpdate::Accepted { message: "request-77".into() }).await;
     fixture.receipt(&name, "DeliveredToNetwork").await.success("notifySmsDeliveryReceipt", &local_name);
     assert_eq!(fixture.fate(submitted), SmsStatus::Sent);
     fixture.receipt(&name, "DeliveredToTerminal").await.success("notifySmsDeliveryReceipt", &local_name);
@@ -109,31 +111,31 @@ async fn receipt_is_matched_by_correlator() {
     assert_eq!(fixture.fate(submitted), SmsStatus::Delivered);
     // The response to the submission was lost.
     let (lost, name) = fixture.next_sms();
-    fixture.record(lost, PartNews::Asks { parts: 1 }).await;
+    fixture.record(lost, PartUpdate::Submitting { parts: 1 }).await;
     fixture.receipt(&name, "DeliveryImpossible").await.success("notifySmsDeliveryReceipt", &local_name);
     assert_eq!(fixture.fate(lost), SmsStatus::Failed);
-    let why = fixture.trial.context.replica.read(|state| state.text(lost).unwrap().why.clone());
-    assert_eq!(why.as_deref(), Some("DeliveryImpossible"));
+    let reason = fixture.node.context.replica.read(|state| state.sms_record(lost).unwrap().reason.clone());
+    assert_eq!(reason.as_deref(), Some("DeliveryImpossible"));
     // A late receipt corrects an abandoned SMS, and is not applied to the SMS in flight.
-    fixture.trial.home.top_up_cash(fixture.trial.request(), fixture.account, Money::yuan(1)).await.unwrap();
+    fixture.node.home.top_up_cash(fixture.node.request(), fixture.account, Money::yuan(1)).await.unwrap();
     let (abandoned, late) = fixture.next_sms();
-    fixture.record(abandoned, PartNews::Asks { parts: 1 }).await;
-    fixture.record(abandoned, PartNews::Unknown).await;
-    fixture.trial.home.top_up_cash(fixture.trial.request(), fixture.account, Money::yuan(2)).await.unwrap();
+    fixture.record(abandoned, PartUpdate::Submitting { parts: 1 }).await;
+    fixture.record(abandoned, PartUpdate::Unknown).await;
+    fixture.node.home.top_up_cash(fixture.node.request(), fixture.account, Money::yuan(2)).await.unwrap();
     let (now, _) = fixture.next_sms();
-    fixture.record(now, PartNews::Asks { parts: 1 }).await;
+    fixture.record(now, PartUpdate::Submitting { parts: 1 }).await;
     fixture.receipt(&late, "DeliveredToTerminal").await.success("notifySmsDeliveryReceipt", &local_name);
     assert_eq!((fixture.fate(abandoned), fixture.fate(now)), (SmsStatus::Delivered, SmsStatus::Sending));
-    let totals = fixture.trial.context.replica.read(State::text_totals);
+    let totals = fixture.node.context.replica.read(State::sms_totals);
     assert_eq!((totals.of(SmsStatus::Delivered), totals.of(SmsStatus::Failed), totals.unmatched), (2, 1, 0));
-    assert_eq!(fixture.trial.context.replica.read(State::check_all), Ok(()));
+    assert_eq!(fixture.node.context.replica.read(State::check_all), Ok(()));
 }
 
 #[tokio::test(start_paused = true)]
 async fn unknown_or_invalid_receipt_is_rejected_without_effect() {
     let fixture = open_with_isag_sms().await;
     let (submitted, name) = fixture.next_sms();
-    fixture.record(submitted, PartNews::Asks { parts: 1 }).await;
+    fixture.record(submitted, PartUpdate::Submitting { parts: 1 }).await;
     let other_time = name.replacen("44-", "44-1", 1);
     let elsewhere = name.replacen("44-", "51-", 1);
     for unknown in ["m1", "44-0-0", &other_time, &elsewhere, &format!("{name}0")] {
@@ -157,13 +159,13 @@ async fn unknown_or_invalid_receipt_is_rejected_without_effect() {
     assert!(response.fault_line().starts_with("SVC0003 deliveryStatus DeliveredToNetwork,"), "{}", response.text);
     assert_eq!(fixture.notify("notifyMms", &header, "").await.fault().0, "soapenv:Client");
     assert_eq!(fixture.fate(submitted), SmsStatus::Sending);
-    assert_eq!(fixture.trial.context.replica.read(State::text_totals).unmatched, 0);
+    assert_eq!(fixture.node.context.replica.read(State::sms_totals).unmatched, 0);
 }
 
 #[tokio::test(start_paused = true)]
 async fn inbound_sms_is_applied_once_per_transaction_id() {
     let fixture = open_with_isag_sms().await;
-    let local_name = Names::served_of(Interface::SmsNotification, Family::Ctcc).local(Interface::SmsNotification);
+    let local_name = Namespaces::served_of(Interface::SmsNotification, Family::Ctcc).local(Interface::SmsNotification);
     let before = fixture.count();
     fixture.inbound("W-1", "YE").await.success("notifySmsReception", &local_name);
     assert_eq!(fixture.count(), before + 1, "it was answered");
@@ -199,7 +201,7 @@ async fn notification_requires_isag_authentication_and_configuration() {
     let elsewhere = Fixture::open().await;
     assert_eq!(elsewhere.notify("notifySmsReception", &valid, &parts).await.status, 404);
     let open = Fixture::open_with(|settings| {
-        settings.isag_texts.url = "http://127.0.0.1:1/SendSms".into();
+        settings.isag_sms.url = "http://127.0.0.1:1/SendSms".into();
         settings.isag.header_check = "none".into();
     });
     let (open, from): (_, Msisdn) = (open.await, local(1));

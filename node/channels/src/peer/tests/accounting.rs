@@ -1,6 +1,6 @@
 //! Tests of accounting headers and of the day-end close endpoints.
 
-use mpss_core::accounting::close::ASKING_HEADER;
+use mpss_core::accounting::close::REQUESTER_HEADER;
 use mpss_core::accounting::journal;
 
 use super::*;
@@ -18,18 +18,19 @@ impl TestPeer {
 #[tokio::test(start_paused = true)]
 async fn home_records_products_and_days_and_shows_each_province_its_own_entries() {
     let peer = TestPeer::open().await;
-    let day = peer.trial.context.replica.read(mpss_domain::State::open_day);
+    let day = peer.node.context.replica.read(mpss_domain::State::open_day);
     let (sp, payments) = (peer.id('S'), [peer.payment(100), peer.payment(200)]);
-    let goods = format!("{sp};{};2;lottery;app", peer.id('G'));
-    let pay =
-        async |payment, goods| peer.send_as(51, ("POST", PAYMENTS), (notes::GOODS_HEADER, goods), payment).await.1;
-    assert_eq!(pay(&payments[0], &goods).await["clearing_day"], day.to_string());
+    let product_header = format!("{sp};{};2;lottery;app", peer.id('G'));
+    let pay = async |payment, product_header| {
+        peer.send_as(51, ("POST", PAYMENTS), (notes::PRODUCT_HEADER, product_header), payment).await.1
+    };
+    assert_eq!(pay(&payments[0], &product_header).await["clearing_day"], day.to_string());
     assert_eq!(pay(&payments[1], "no;goods").await["result"]["kind"], "done");
-    let last = peer.trial.context.replica.read(mpss_domain::State::last_cdr);
-    let sellers = journal::read(&peer.trial.context, move |history| {
+    let last = peer.node.context.replica.read(mpss_domain::State::last_cdr);
+    let sellers = journal::read(&peer.node.context, move |history| {
         let mut sellers = Vec::new();
-        journal::each_cdr(history, last - 1..=last, |_, cdr| {
-            sellers.push(cdr.goods.map(|goods| goods.sp.to_string()))
+        journal::for_each_cdr(history, last - 1..=last, |_, cdr| {
+            sellers.push(cdr.product_details.map(|product_header| product_header.sp.to_string()))
         })?;
         Ok(sellers)
     });
@@ -37,11 +38,11 @@ async fn home_records_products_and_days_and_shows_each_province_its_own_entries(
 
     let clearing = format!("/peer/v1/clearing/{day}");
     let get = async |province, claimed, path| {
-        peer.send_as(province, ("GET", path), (ASKING_HEADER, claimed), &Value::Null).await
+        peer.send_as(province, ("GET", path), (REQUESTER_HEADER, claimed), &Value::Null).await
     };
     assert_eq!(get(51, "51", &clearing).await.1["code"], "day_open");
-    peer.trial.later(86_400_000).await;
-    assert_eq!(pay(&payments[0], &goods).await["clearing_day"], day.to_string(), "repeated after midnight");
+    peer.node.advance_time(86_400_000).await;
+    assert_eq!(pay(&payments[0], &product_header).await["clearing_day"], day.to_string(), "repeated after midnight");
     let id = payments[0]["payment_id"].as_str().unwrap();
     let refund = json!({ "refund_id": peer.id('R'), "amount_fen": 30, "serving": "51" });
     let (_, refunded) = peer.post(&format!("{PAYMENTS}/{id}/refunds"), &refund).await;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mpss_domain::Verb;
+use mpss_domain::Command;
 use mpss_domain::command::RecordCdrFiles;
 use mpss_gateways::cdr_push::CdrPush;
 use ractor::ActorProcessingErr;
@@ -18,7 +18,7 @@ const BATCH_MAX: usize = 16;
 const PUSH_TIMEOUT: Duration = Duration::from_secs(60);
 const PUSH_BACKOFF: Backoff = Backoff { min: Duration::from_millis(200), max: Duration::from_secs(30) };
 
-pub(in crate::accounting) async fn record_on(context: Context, term: LeadershipTerm) {
+pub(in crate::accounting) async fn run_recorder(context: Context, term: LeadershipTerm) {
     let (mut changes, mut recorded) = (Changes::of(&context), 0);
     loop {
         let (numbers, last) = context.replica.read(|state| {
@@ -30,7 +30,7 @@ pub(in crate::accounting) async fn record_on(context: Context, term: LeadershipT
             changes.next().await;
         } else if let Err(error) = record(&context, &term, numbers).await {
             tracing::info!(%error, "cannot record CDR file digests; retrying");
-            context.seams.clock.sleep(RETRY).await;
+            context.env.clock.sleep(RETRY).await;
         }
     }
 }
@@ -44,18 +44,18 @@ async fn record(context: &Context, term: &LeadershipTerm, numbers: Vec<u64>) -> 
 }
 
 async fn commit(term: &LeadershipTerm, command: RecordCdrFiles) -> Result<(), ActorProcessingErr> {
-    let reply = crate::request_error::accepted(term.record(Verb::RecordCdrFiles(command)).await?)?;
+    let reply = crate::request_error::accepted(term.record(Command::RecordCdrFiles(command)).await?)?;
     Ok(term.after(&reply, |_| ()).await?)
 }
 
-pub(in crate::accounting) async fn push_on(context: Context, term: LeadershipTerm) {
+pub(in crate::accounting) async fn run_pusher(context: Context, term: LeadershipTerm) {
     let settings = &context.settings.accounting;
     let key = settings.cdr_push_key_bytes().map(|key| key.to_vec()).unwrap_or_default();
     let billing = match CdrPush::new(&settings.cdr_push_url, key, PUSH_TIMEOUT) {
         Ok(billing) => billing,
         Err(error) => return tracing::error!(%error, "cannot create an HTTP client"),
     };
-    let (mut changes, random, mut failures) = (Changes::of(&context), context.seams.random.fork("CDR push"), 0);
+    let (mut changes, random, mut failures) = (Changes::of(&context), context.env.random.fork("CDR push"), 0);
     loop {
         let (pushed, last) = context.replica.read(|state| (state.last_cdr_file_pushed(), state.last_cdr_file()));
         if pushed >= last {
@@ -63,7 +63,7 @@ pub(in crate::accounting) async fn push_on(context: Context, term: LeadershipTer
         } else if let Err(error) = push(&context, &term, &billing, pushed + 1).await {
             failures += 1;
             tracing::warn!(%error, file = pushed + 1, failures, "billing did not accept a CDR file");
-            context.seams.clock.sleep(PUSH_BACKOFF.pause(failures, &*random)).await;
+            context.env.clock.sleep(PUSH_BACKOFF.delay(failures, &*random)).await;
         } else {
             failures = 0;
         }
@@ -77,6 +77,6 @@ async fn push(
     number: u64,
 ) -> Result<(), ActorProcessingErr> {
     let super::RenderedFile { file, bytes, .. } = super::rendered_in_background(context, number).await?;
-    billing.put(&file.name(), bytes.into(), context.seams.clock.real_ms()).await?;
+    billing.put(&file.name(), bytes.into(), context.env.clock.real_ms()).await?;
     commit(term, RecordCdrFiles { rendered: Vec::new(), pushed: number }).await
 }

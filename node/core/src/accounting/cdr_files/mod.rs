@@ -2,20 +2,20 @@
 //! journal on demand.
 
 use bytes::Bytes;
-use mpss_cluster::History;
+use mpss_cluster::JournalStore;
 use mpss_domain::accounting::CDR_FILES;
 use mpss_domain::accounting::cdrs::render::{RenderError, Renderer};
-use mpss_domain::accounting::cdrs::{CdrFile, Rendered};
+use mpss_domain::accounting::cdrs::{CdrFile, RenderedDigest};
 use mpss_domain::{Refusal, State};
 
 use super::journal::{self, JournalError};
 use crate::context::Context;
 use crate::request_error::RequestError;
 
-pub(super) mod folder;
+pub(super) mod file_io;
 pub(super) mod leader;
 pub mod receipt;
-pub(super) mod shelf;
+pub(super) mod writer;
 
 /// A closed CDR file with its rendered contents.
 #[derive(Debug, Clone)]
@@ -25,7 +25,7 @@ pub struct RenderedFile {
     /// The complete contents.
     pub bytes: Bytes,
     /// Digest and size of `bytes`.
-    pub digest: Rendered,
+    pub digest: RenderedDigest,
 }
 
 /// Renders the closed file `number`, regardless of its age.
@@ -39,22 +39,22 @@ pub async fn rendered(context: &Context, number: u64) -> Result<RenderedFile, Re
         return Err(RequestError::refused(Refusal::CdrFileNotFound));
     }
     // `try_lock`: a request must not wait for low-priority work.
-    let cached = context.desk.rendered().try_lock().ok().and_then(|last| last.clone());
+    let cached = context.accounting.rendered().try_lock().ok().and_then(|last| last.clone());
     match cached.filter(|cached| cached.file.number == number) {
         Some(cached) => Ok(cached),
-        None => journal::read(context, move |history| bytes_of(history, number)).await,
+        None => journal::read(context, move |journal| bytes_of(journal, number)).await,
     }
 }
 
 /// Like [`rendered`], but at low CPU priority, for workers: at peak load files are delayed, not purchases.
 async fn rendered_in_background(context: &Context, number: u64) -> Result<RenderedFile, RequestError> {
-    let mut last = context.desk.rendered().lock().await;
+    let mut last = context.accounting.rendered().lock().await;
     if let Some(cached) = last.as_ref().filter(|cached| cached.file.number == number) {
         return Ok(cached.clone());
     }
     journal::wait_for(context, CDR_FILES, number).await?;
-    let history = context.replica.history().clone();
-    let file = context.seams.spawner.long_work("CDR files", move || bytes_of(&history, number)).await;
+    let journal = context.replica.journal_store().clone();
+    let file = context.env.spawner.long_work("CDR files", move || bytes_of(&journal, number)).await;
     let file = file.ok_or_else(|| RequestError::Unavailable("the node is shutting down".to_owned()))??;
     Ok(last.insert(file).clone())
 }
@@ -63,18 +63,18 @@ async fn rendered_in_background(context: &Context, number: u64) -> Result<Render
 ///
 /// # Errors
 /// Same as [`rendered`].
-pub async fn digest(context: &Context, number: u64) -> Result<Rendered, RequestError> {
+pub async fn digest(context: &Context, number: u64) -> Result<RenderedDigest, RequestError> {
     match context.replica.read(|state| state.cdr_file(number)?.rendered) {
         Some(recorded) => Ok(recorded),
         None => Ok(rendered(context, number).await?.digest),
     }
 }
 
-fn bytes_of(history: &History, number: u64) -> Result<RenderedFile, JournalError> {
+fn bytes_of(journal: &JournalStore, number: u64) -> Result<RenderedFile, JournalError> {
     let unreadable = |error: RenderError| JournalError::Unreadable(error.to_string());
-    let file = journal::cdr_file(history, number)?;
+    let file = journal::cdr_file(journal, number)?;
     let mut renderer = Renderer::new(file).map_err(unreadable)?;
-    journal::each_cdr(history, file.first..=file.last(), |at, cdr| renderer.record(at, &cdr))?;
+    journal::for_each_cdr(journal, file.first..=file.last(), |at, cdr| renderer.record(at, &cdr))?;
     let (bytes, digest) = renderer.finish().map_err(unreadable)?;
     Ok(RenderedFile { file, bytes: bytes.into(), digest })
 }

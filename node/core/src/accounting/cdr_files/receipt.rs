@@ -1,11 +1,11 @@
 //! CDR receipts from billing (回执, accounting 1.6), received over HTTP or through the inbox.
 
 use mpss_domain::command::{RecordCdrFiles, RecordCdrReceipt};
-use mpss_domain::{Refusal, Reply, Verb};
+use mpss_domain::{Command, Refusal, Reply};
 use mpss_formats::Fault;
 use mpss_formats::receipt::{Receipt, Rejected};
 
-use crate::accounting::take::TakeError;
+use crate::accounting::import::ImportError;
 use crate::caller::{Caller, CallerRequest};
 use crate::context::Context;
 use crate::request_error::{RequestError, accepted};
@@ -28,8 +28,8 @@ pub async fn record(
     request: &CallerRequest,
     file: Option<u64>,
     bytes: &[u8],
-) -> Result<(Reply, Receipt), TakeError> {
-    let (parsed, mismatch_at) = (Receipt::parse(bytes), |fault| TakeError::At(Refusal::ReceiptMismatch, fault));
+) -> Result<(Reply, Receipt), ImportError> {
+    let (parsed, mismatch_at) = (Receipt::parse(bytes), |fault| ImportError::At(Refusal::ReceiptMismatch, fault));
     let number = match (file, &parsed) {
         (Some(number), _) => number,
         (None, parsed) => parsed.as_ref().map_err(|fault| mismatch_at(fault.clone()))?.file_number,
@@ -58,12 +58,12 @@ pub async fn record(
     if recorded.is_none() {
         // The receipt arrived before the leader recorded the digest. The node proposes the digest as itself, not as the
         // caller.
-        let digest = Verb::RecordCdrFiles(RecordCdrFiles { rendered: vec![(number, rendered)], pushed: 0 });
-        context.propose(&CallerRequest::without_id(Caller::ANYBODY), digest).await?;
+        let digest = Command::RecordCdrFiles(RecordCdrFiles { rendered: vec![(number, rendered)], pushed: 0 });
+        context.propose(&CallerRequest::without_id(Caller::ANONYMOUS), digest).await?;
     }
     let rejected = shortened(&receipt.rejected);
     let command = RecordCdrReceipt { file: number, sha256: receipt.sha256, accepted: receipt.accepted, rejected };
-    Ok((accepted(context.propose(request, Verb::RecordCdrReceipt(Box::new(command))).await?)?, receipt))
+    Ok((accepted(context.propose(request, Command::RecordCdrReceipt(Box::new(command))).await?)?, receipt))
 }
 
 /// Returns each rejected CDR number with its code and message, truncated so that all fit into one command.

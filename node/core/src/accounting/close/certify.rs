@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use mpss_domain::accounting::days::DayStatus;
 use mpss_domain::accounting::days::close::CertifyDay;
-use mpss_domain::{ProvinceId, Refusal, State, Verb};
+use mpss_domain::{Command, ProvinceId, Refusal, State};
 use mpss_routing::PeerCall;
 use mpss_secrets::certificate::{AccountingKey, Certificate, JwsSignature};
 use serde_json::{Value, json};
@@ -21,13 +21,13 @@ pub const BYTES_MAX: usize = 1 << 20;
 
 /// The stage that advances a day from `netted` to `certified`.
 #[derive(Default)]
-pub(super) struct Certifying {
+pub(super) struct CertifyStage {
     has_warned: bool,
 }
 
-impl Stage for Certifying {
+impl Stage for CertifyStage {
     const NAME: &'static str = "certify";
-    const PAUSE_MAX: Duration = Duration::from_secs(5);
+    const BACKOFF_MAX: Duration = Duration::from_secs(5);
 
     async fn step(&mut self, closer: &Closer) -> Result<StepOutcome, StageError> {
         let state = closer.read(State::clone);
@@ -40,7 +40,7 @@ impl Stage for Certifying {
             return Ok(StepOutcome::Idle);
         };
         let payload = closer.context.on_thread("certificate", move || state.certificate_payload(day)).await?;
-        let payload = payload.ok_or(StageError::For("the day has no report to certify"))?;
+        let payload = payload.ok_or(StageError::Waiting("the day has no report to certify"))?;
         let mut certificate = Certificate::new(payload.as_bytes(), &key);
         if !closer.context.province.is_national() && !closer.is_alone() {
             let mut call = PeerCall {
@@ -51,11 +51,11 @@ impl Stage for Certifying {
             call.headers.push(("content-type".to_owned(), "application/json".to_owned()));
             certificate.signatures.push(closer.send(ProvinceId::NATIONAL, call).await?);
             if !certificate.verify().is_ok_and(|signed| signed.keys[1].province.is_national()) {
-                return Err(StageError::NotUnderstood(ProvinceId::NATIONAL));
+                return Err(StageError::InvalidResponse(ProvinceId::NATIONAL));
             }
         }
         let command = CertifyDay { day, sha256: Sha256::digest(&payload).into(), jws: certificate.to_json() };
-        let outcome = closer.record(Verb::CertifyDay(Box::new(command))).await?;
+        let outcome = closer.record(Command::CertifyDay(Box::new(command))).await?;
         tracing::info!(%day, "the day is certified");
         Ok(outcome)
     }

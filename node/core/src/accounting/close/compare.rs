@@ -10,14 +10,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::clearing::{ClearingKind, Tally};
 use mpss_domain::accounting::days::DayStatus;
-use mpss_domain::accounting::days::repair::{REPAIRS_MAX, RepairClearing, Unpaired};
-use mpss_domain::accounting::lines::{LineKind, Tally};
+use mpss_domain::accounting::days::repair::{REPAIRS_MAX, RepairClearing, UnpairedEvent};
 use mpss_domain::accounting::reconciliation::Class;
-use mpss_domain::{BusinessDay, PaymentId, ProvinceId, State, Verb};
-use mpss_routing::wire::PaymentFate;
+use mpss_domain::{BusinessDay, Command, PaymentId, ProvinceId, State};
+use mpss_routing::wire::RemotePaymentStatus;
 
-use super::digests::{self, BUCKETS, BucketLines, Buckets, DayDigests, Event, KNOWN_HEADER, LINES_MAX, Role};
+use super::digests::{self, BUCKETS, BucketEntries, Buckets, DayDigests, Event, KNOWN_HEADER, LINES_MAX, Role};
 use super::{Closer, Stage, StageError, StepOutcome};
 
 /// Maximum requests for entries in one comparison. Remaining buckets are left to the comparison after the repair.
@@ -25,7 +25,7 @@ const DRILLS_MAX: usize = 2;
 
 /// The stage that compares and repairs.
 #[derive(Default)]
-pub(super) struct Comparing {
+pub(super) struct CompareStage {
     peers: BTreeMap<ProvinceId, Peer>,
 }
 
@@ -38,9 +38,9 @@ struct Peer {
     open_days: BTreeSet<BusinessDay>,
 }
 
-impl Stage for Comparing {
+impl Stage for CompareStage {
     const NAME: &'static str = "compare";
-    const PAUSE_MAX: Duration = Duration::from_secs(15);
+    const BACKOFF_MAX: Duration = Duration::from_secs(15);
 
     async fn step(&mut self, closer: &Closer) -> Result<StepOutcome, StageError> {
         let connected = closer.context.peer_urls().into_keys();
@@ -58,9 +58,9 @@ impl Peer {
             match Box::pin(self.compare(closer, (peer, day), ours)).await {
                 Ok(()) => drop(self.done.insert(day, ours)),
                 Err(unreachable @ StageError::Peer(_)) => return Err(unreachable),
-                Err(why) => {
+                Err(reason) => {
                     waiting.insert(day);
-                    result = Err(why);
+                    result = Err(reason);
                 }
             }
         }
@@ -80,7 +80,7 @@ impl Peer {
         let open: BTreeSet<_> =
             state.days().filter(|row| is_open(row.cut.day, row.status)).map(|row| row.cut.day).collect();
         self.done.retain(|day, _| open.contains(day));
-        let mut tallies = open.difference(skipped).map(|day| (*day, asking_tally(state, (peer, *day))));
+        let mut tallies = open.difference(skipped).map(|day| (*day, outbound_tally(state, (peer, *day))));
         tallies.find(|(day, ours)| self.done.get(day) != Some(ours))
     }
 
@@ -102,17 +102,17 @@ impl Peer {
         }
         let Some((unpaired, questions)) = drill(closer, &state, pair, &theirs).await? else { return Ok(()) };
         let (in_flight, settled): (Vec<_>, Vec<_>) =
-            unpaired.into_iter().partition(|event| state.is_being_driven(event.id));
+            unpaired.into_iter().partition(|event| state.awaits_response(event.id));
         if !settled.is_empty() {
             tracing::error!(alarm = "clearing_differs", %peer, %day, ids = settled.len(), questions, "two provinces disagree");
             repair(closer, pair, ours, &settled).await?;
         }
-        if in_flight.is_empty() { Ok(()) } else { Err(StageError::For("events of the day are in flight")) }
+        if in_flight.is_empty() { Ok(()) } else { Err(StageError::Waiting("events of the day are in flight")) }
     }
 }
 
-fn asking_tally(state: &State, (peer, day): (ProvinceId, BusinessDay)) -> Tally {
-    state.pair_day(peer, day).map_or_else(Tally::default, |sums| sums.asking)
+fn outbound_tally(state: &State, (peer, day): (ProvinceId, BusinessDay)) -> Tally {
+    state.pair_day(peer, day).map_or_else(Tally::default, |sums| sums.outbound)
 }
 
 /// Returns the one-sided events and the total number of requests. Returns `None` if our entries no longer match
@@ -122,14 +122,14 @@ async fn drill(
     state: &State,
     pair: (ProvinceId, BusinessDay),
     theirs: &DayDigests,
-) -> Result<Option<(Vec<Unpaired>, usize)>, StageError> {
+) -> Result<Option<(Vec<UnpairedEvent>, usize)>, StageError> {
     let (peer, day) = pair;
     if theirs.buckets.len() != BUCKETS {
-        return Err(StageError::NotUnderstood(peer));
+        return Err(StageError::InvalidResponse(peer));
     }
     let mut ours = Buckets::new();
-    each_of_ours(closer, state, pair, |event| ours.add(event)).await?;
-    if ours.total != asking_tally(state, pair) {
+    for_each_own_entry(closer, state, pair, |event| ours.add(event)).await?;
+    if ours.total != outbound_tally(state, pair) {
         return Ok(None);
     }
     let differing = (0..=u8::MAX).zip(ours.each.into_iter().zip(&theirs.buckets));
@@ -140,11 +140,11 @@ async fn drill(
     let mut balance = BTreeMap::<Event, i64>::new();
     for page in &pages {
         let list = page.iter().map(u8::to_string).collect::<Vec<_>>().join(",");
-        let response: BucketLines =
+        let response: BucketEntries =
             closer.send(peer, closer.peer_request(format!("/peer/v1/clearing/{day}/buckets/{list}"))).await?;
         for line in &response.lines {
             let event = Event::parse(line).filter(|event| event.id.province() == Some(closer.context.province));
-            *balance.entry(event.ok_or(StageError::NotUnderstood(peer))?).or_default() += 1;
+            *balance.entry(event.ok_or(StageError::InvalidResponse(peer))?).or_default() += 1;
         }
     }
     let read: BTreeSet<u8> = pages.iter().flatten().copied().collect();
@@ -153,10 +153,10 @@ async fn drill(
             *balance.entry(event).or_default() -= 1;
         }
     };
-    each_of_ours(closer, state, pair, count_ours).await?;
+    for_each_own_entry(closer, state, pair, count_ours).await?;
     let unpaired = balance.into_iter().filter(|(_, more)| *more != 0);
     let unpaired =
-        unpaired.map(|(Event { kind, id, amount }, more)| Unpaired { kind, id, amount, is_theirs: more > 0 });
+        unpaired.map(|(Event { kind, id, amount }, more)| UnpairedEvent { kind, id, amount, is_theirs: more > 0 });
     Ok(Some((unpaired.collect(), 1 + pages.len())))
 }
 
@@ -176,7 +176,7 @@ fn pages(buckets: impl Iterator<Item = (u8, u64)>) -> Vec<Vec<u8>> {
 }
 
 /// Visits our entries, except those reversed by a repair: they stay in the journal and must not be reversed twice.
-async fn each_of_ours(
+async fn for_each_own_entry(
     closer: &Closer,
     state: &State,
     (peer, day): (ProvinceId, BusinessDay),
@@ -196,7 +196,7 @@ async fn each_of_ours(
         Some(times) if *times > 0 => *times -= 1,
         _ => each(event),
     };
-    Ok(digests::each_event(&closer.context, (peer, day), Role::Asking, unless_reversed).await?)
+    Ok(digests::for_each_event(&closer.context, (peer, day), Role::Requester, unless_reversed).await?)
 }
 
 /// Logs every unpaired event, and proposes repairs for as many as fit into one command.
@@ -204,12 +204,12 @@ async fn repair(
     closer: &Closer,
     (peer, day): (ProvinceId, BusinessDay),
     compared: Tally,
-    unpaired: &[Unpaired],
+    unpaired: &[UnpairedEvent],
 ) -> Result<(), StageError> {
     let mut events = Vec::new();
     for event in unpaired {
-        let whose = if event.is_theirs { Class::TheirsOnly } else { Class::OursOnly }.name();
-        tracing::error!(%peer, %day, id = %event.id, kind = event.kind.name(), amount = %event.amount, whose, "a clearing entry exists in only one province");
+        let payee = if event.is_theirs { Class::TheirsOnly } else { Class::OursOnly }.name();
+        tracing::error!(%peer, %day, id = %event.id, kind = event.kind.name(), amount = %event.amount, payee, "a clearing entry exists in only one province");
         // An event of 0 fen moves no money, and the domain rejects it.
         if events.len() < REPAIRS_MAX
             && event.amount.is_positive()
@@ -219,7 +219,7 @@ async fn repair(
         }
     }
     if !events.is_empty() {
-        closer.record(Verb::RepairClearing(Box::new(RepairClearing { peer, day, compared, events }))).await?;
+        closer.record(Command::RepairClearing(Box::new(RepairClearing { peer, day, compared, events }))).await?;
     }
     Ok(())
 }
@@ -229,13 +229,14 @@ async fn repair(
 async fn has_happened(
     closer: &Closer,
     peer: ProvinceId,
-    event: &Unpaired,
-    all: &[Unpaired],
+    event: &UnpairedEvent,
+    all: &[UnpairedEvent],
 ) -> Result<bool, StageError> {
-    let is_alone = event.kind == LineKind::Purchase && !all.iter().any(|other| other.is_theirs && other.id == event.id);
+    let is_alone =
+        event.kind == ClearingKind::Purchase && !all.iter().any(|other| other.is_theirs && other.id == event.id);
     let Some(payment) = event.id.as_id::<PaymentId>().filter(|_| is_alone) else { return Ok(false) };
-    let (fate, _) = closer.context.dispatch.fate(peer, payment).await?;
-    Ok(matches!(fate, PaymentFate::Captured | PaymentFate::Held))
+    let (status, _) = closer.context.dispatch.payment_status(peer, payment).await?;
+    Ok(matches!(status, RemotePaymentStatus::Captured | RemotePaymentStatus::Held))
 }
 
 #[cfg(test)]

@@ -4,12 +4,12 @@
 use std::collections::BTreeSet;
 
 use mpss_domain::accounting::Counterparty;
-use mpss_domain::accounting::lines::{Detail, LineKind, Tally, line_digest};
+use mpss_domain::accounting::clearing::{ClearingKind, Detail, Tally, clearing_digest};
 use mpss_domain::base::ids::AnyId;
 use mpss_domain::{BusinessDay, Money, ProvinceId, Refusal, State};
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::journal::Lines;
+use crate::accounting::journal::EntryReader;
 use crate::context::Context;
 use crate::request_error::RequestError;
 
@@ -52,7 +52,7 @@ pub struct DayDigests {
 
 /// The response to `GET /peer/v1/clearing/{day}/buckets/{n}`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct BucketLines {
+pub struct BucketEntries {
     /// The entries, each in the form that is hashed: `kind|id|amount_fen`.
     pub lines: Vec<String>,
 }
@@ -60,17 +60,17 @@ pub struct BucketLines {
 /// The fields of a clearing entry that its digest covers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Event {
-    pub(super) kind: LineKind,
+    pub(super) kind: ClearingKind,
     pub(super) id: AnyId,
     pub(super) amount: Money,
 }
 
 impl Event {
-    /// Parses an element of [`BucketLines::lines`].
+    /// Parses an element of [`BucketEntries::lines`].
     pub(super) fn parse(text: &str) -> Option<Self> {
-        use LineKind::{Prize, Purchase, Refund, Reversal, Transfer};
+        use ClearingKind::{Prize, Purchase, Refund, Reversal, Transfer};
         let mut fields = text.splitn(3, '|');
-        let kind = LineKind::named(fields.next()?)?;
+        let kind = ClearingKind::from_name(fields.next()?)?;
         let (id, fen) = (fields.next()?.parse().ok()?, fields.next()?.parse().ok()?);
         let is_valid = matches!(kind, Purchase | Reversal | Refund | Transfer | Prize)
             && (0..=Money::REQUEST_MAX.as_fen()).contains(&fen);
@@ -78,7 +78,7 @@ impl Event {
     }
 
     pub(super) fn tally(self) -> Tally {
-        Tally { count: 1, sum: self.amount, digest: line_digest(self.kind, Some(self.id), self.amount) }
+        Tally { count: 1, sum: self.amount, digest: clearing_digest(self.kind, Some(self.id), self.amount) }
     }
 
     pub(super) fn bucket(self) -> u8 {
@@ -113,22 +113,22 @@ impl Buckets {
 /// This province's role in an event: responder or requester.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Role {
-    Asked,
-    Asking,
+    Responder,
+    Requester,
 }
 
 /// Calls `each` for the journal's entries of `day` with `peer` in which this province had `role`.
-pub(super) async fn each_event(
+pub(super) async fn for_each_event(
     context: &Context,
     (peer, day): (ProvinceId, BusinessDay),
     role: Role,
     mut each: impl FnMut(Event) + Send,
 ) -> Result<(), RequestError> {
-    let mut lines = Lines::of_days(context, &Counterparty::Province(peer), day..=day).await?;
+    let mut lines = EntryReader::of_days(context, &Counterparty::Province(peer), day..=day).await?;
     while let Some(part) = lines.next_part().await? {
         for (_, line) in part {
-            if let (Detail::Province { asked, .. }, Some(id)) = (line.detail, line.ours)
-                && asked == (role == Role::Asked)
+            if let (Detail::Province { is_responder, .. }, Some(id)) = (line.detail, line.ours)
+                && is_responder == (role == Role::Responder)
             {
                 each(Event { kind: line.kind, id, amount: line.amount });
             }
@@ -142,30 +142,30 @@ pub(super) fn is_by_sums(state: &State, peer: ProvinceId) -> bool {
     state.pair_days().any(|(of, _, sums)| of == peer && sums.by_sums)
 }
 
-/// Returns the digests of the entries of `day` that province `asking` requested. `known` is that province's own digest.
+/// Returns the digests of the entries of `day` that province `requester` requested. `known` is that province's own digest.
 ///
 /// # Errors
 /// [`Refusal::DayOpen`] until the day is cut here; [`RequestError::Unavailable`] while the journal lacks an entry.
 pub async fn of_day(
     context: &Context,
-    asking: ProvinceId,
+    requester: ProvinceId,
     day: BusinessDay,
     known: Option<&str>,
 ) -> Result<DayDigests, RequestError> {
     let state = after_cut(context, day).await?;
     let earlier =
-        state.pair_days().filter(|(of, earlier, sums)| *of == asking && *earlier < day && sums.asked.count > 0);
+        state.pair_days().filter(|(of, earlier, sums)| *of == requester && *earlier < day && sums.inbound.count > 0);
     let mut digests = DayDigests {
-        total: state.pair_day(asking, day).map_or_else(Tally::default, |sums| sums.asked).into(),
+        total: state.pair_day(requester, day).map_or_else(Tally::default, |sums| sums.inbound).into(),
         buckets: Vec::new(),
         // A day that predates this province's clearing entries says nothing about the peer's.
-        by_sums: is_by_sums(&state, asking) || state.day(day).is_none(),
+        by_sums: is_by_sums(&state, requester) || state.day(day).is_none(),
         open_days: earlier.map(|(_, earlier, _)| earlier.to_string()).collect(),
     };
     if known != Some(&digests.total.digest) {
         // The sums of a posted day are pruned from the state, but the journal still has its entries.
         let mut buckets = Buckets::new();
-        each_event(context, (asking, day), Role::Asked, |event| buckets.add(event)).await?;
+        for_each_event(context, (requester, day), Role::Responder, |event| buckets.add(event)).await?;
         (digests.total, digests.buckets) = (buckets.total.into(), buckets.each.into_iter().map(Into::into).collect());
     }
     Ok(digests)
@@ -177,10 +177,10 @@ pub async fn of_day(
 /// Same as [`of_day`]; [`RequestError::Malformed`] if the entries do not fit into one response.
 pub async fn of_buckets(
     context: &Context,
-    asking: ProvinceId,
+    requester: ProvinceId,
     day: BusinessDay,
     buckets: &BTreeSet<u8>,
-) -> Result<BucketLines, RequestError> {
+) -> Result<BucketEntries, RequestError> {
     after_cut(context, day).await?;
     let mut lines = Vec::new();
     let collect_entry = |event: Event| {
@@ -188,12 +188,12 @@ pub async fn of_buckets(
             lines.push(event.to_string());
         }
     };
-    each_event(context, (asking, day), Role::Asked, collect_entry).await?;
+    for_each_event(context, (requester, day), Role::Responder, collect_entry).await?;
     if lines.len() as u64 > LINES_MAX {
         let what = format!("these buckets have more than {LINES_MAX} entries; request fewer buckets");
         return Err(RequestError::Malformed { code: "out_of_range", field: "n", what });
     }
-    Ok(BucketLines { lines })
+    Ok(BucketEntries { lines })
 }
 
 /// Returns a state in which the responding side's entries of `day` are final.

@@ -19,36 +19,36 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use mpss_domain::accounting::days::DayStatus;
-use mpss_domain::{Outcome, ProvinceId, Refusal, State, Verb};
+use mpss_domain::{Command, Outcome, ProvinceId, Refusal, State};
 use mpss_routing::{PeerCall, PeerError};
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
 use crate::actors::backoff::Backoff;
-use crate::actors::leadership::{LeadershipTerm, NotRecorded};
+use crate::actors::leadership::{LeadershipTerm, RecordError};
 use crate::context::Context;
 use crate::request_error::RequestError;
 
 /// Header that names the requesting province. Under mutual TLS it must match the client certificate.
-pub const ASKING_HEADER: &str = "mpss-asking";
+pub const REQUESTER_HEADER: &str = "mpss-asking";
 
 /// Interval at which the days' statuses are polled. An idle closer does nothing else.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Initial backoff of a stage that must retry.
-const PAUSE_MIN: Duration = Duration::from_millis(50);
+const BACKOFF_MIN: Duration = Duration::from_millis(50);
 /// Number of consecutive failed attempts after which a warning is logged.
 const QUIET_ATTEMPTS: u32 = 10;
 
 /// Closes days for as long as this replica is the leader.
 pub(crate) async fn close_days(context: Context, term: LeadershipTerm) {
-    let closer = Closer { context, term, bell: watch::Sender::new(()) };
+    let closer = Closer { context, term, notify: watch::Sender::new(()) };
     futures::join!(
-        closer.watch_the_days(),
-        closer.drive(check::Checking::default()),
-        closer.drive(compare::Comparing::default()),
-        closer.drive(netting::Netting::default()),
-        closer.drive(netting::Posting),
-        closer.drive(certify::Certifying::default()),
+        closer.watch_days(),
+        closer.drive(check::CheckStage::default()),
+        closer.drive(compare::CompareStage::default()),
+        closer.drive(netting::NetStage::default()),
+        closer.drive(netting::PostStage),
+        closer.drive(certify::CertifyStage::default()),
     );
 }
 
@@ -57,7 +57,7 @@ trait Stage: Send {
     /// The stage's name in log messages.
     const NAME: &'static str;
     /// Maximum backoff between two attempts.
-    const PAUSE_MAX: Duration;
+    const BACKOFF_MAX: Duration;
 
     /// Performs the next unit of work.
     fn step(&mut self, closer: &Closer) -> impl Future<Output = Result<StepOutcome, StageError>> + Send;
@@ -67,7 +67,7 @@ trait Stage: Send {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum StepOutcome {
     /// The state has changed; this stage or another may have more to do.
-    On,
+    Progressed,
     /// There is no work until a day is cut or another stage advances one.
     Idle,
 }
@@ -76,17 +76,17 @@ enum StepOutcome {
 #[derive(Debug, thiserror::Error)]
 enum StageError {
     #[error("{0}")]
-    For(&'static str),
+    Waiting(&'static str),
     #[error(transparent)]
     Peer(#[from] PeerError),
     #[error("province {0} responded with status {1}")]
-    Answered(ProvinceId, u16),
+    Status(ProvinceId, u16),
     #[error("invalid response from province {0}")]
-    NotUnderstood(ProvinceId),
+    InvalidResponse(ProvinceId),
     #[error("refused: {}", .0.code())]
     Refused(Refusal),
     #[error(transparent)]
-    Record(#[from] NotRecorded),
+    Record(#[from] RecordError),
     #[error(transparent)]
     Journal(#[from] RequestError),
 }
@@ -96,13 +96,13 @@ struct Closer {
     context: Context,
     term: LeadershipTerm,
     /// Notified when a day's status changes.
-    bell: watch::Sender<()>,
+    notify: watch::Sender<()>,
 }
 
 impl Closer {
     /// Wakes the stages on changes that none of them reported: a day cut, or a command that an earlier leader proposed
     /// or whose reply was lost.
-    async fn watch_the_days(&self) {
+    async fn watch_days(&self) {
         let progress = |state: &State| {
             let unfinished = state.days().filter(|row| row.status < DayStatus::Certified);
             (state.open_day(), unfinished.map(|row| row.status).collect::<Vec<_>>(), state.next_to_net())
@@ -112,37 +112,37 @@ impl Closer {
             let now = Some(self.read(progress));
             if known != now {
                 known = now;
-                self.bell.send_replace(());
+                self.notify.send_replace(());
             }
-            self.context.seams.clock.sleep(POLL_INTERVAL).await;
+            self.context.env.clock.sleep(POLL_INTERVAL).await;
         }
     }
 
     async fn drive<S: Stage>(&self, mut stage: S) {
-        let (mut bell, mut attempts) = (self.bell.subscribe(), 0);
-        let backoff = Backoff { min: PAUSE_MIN, max: S::PAUSE_MAX };
+        let (mut notify, mut attempts) = (self.notify.subscribe(), 0);
+        let backoff = Backoff { min: BACKOFF_MIN, max: S::BACKOFF_MAX };
         loop {
-            bell.mark_unchanged();
+            notify.mark_unchanged();
             match Box::pin(stage.step(self)).await {
-                Ok(StepOutcome::On) => {
-                    self.bell.send_replace(());
+                Ok(StepOutcome::Progressed) => {
+                    self.notify.send_replace(());
                     attempts = 0;
                 }
                 Ok(StepOutcome::Idle) => {
                     // Cannot fail: `self` owns the sender.
-                    let _ = bell.changed().await;
+                    let _ = notify.changed().await;
                     attempts = 0;
                 }
-                Err(why) => {
+                Err(reason) => {
                     attempts += 1;
                     if attempts == QUIET_ATTEMPTS {
-                        tracing::warn!(stage = S::NAME, %why, "the day-end close is blocked");
+                        tracing::warn!(stage = S::NAME, %reason, "the day-end close is blocked");
                     }
-                    let pause = self.context.seams.clock.sleep(backoff.pause(attempts, &*self.context.seams.random));
+                    let delay = self.context.env.clock.sleep(backoff.delay(attempts, &*self.context.env.random));
                     tokio::select! {
                         biased;
-                        _ = bell.changed() => attempts = 0,
-                        () = pause => {}
+                        _ = notify.changed() => attempts = 0,
+                        () = delay => {}
                     }
                 }
             }
@@ -154,27 +154,27 @@ impl Closer {
     }
 
     /// Proposes a command and waits until this replica has applied it.
-    async fn record(&self, command: Verb) -> Result<StepOutcome, StageError> {
+    async fn record(&self, command: Command) -> Result<StepOutcome, StageError> {
         let reply = self.term.record(command).await?;
         if let Outcome::Refused(refusal) = reply.outcome {
             return Err(StageError::Refused(refusal));
         }
-        Ok(self.term.after(&reply, |_| StepOutcome::On).await?)
+        Ok(self.term.after(&reply, |_| StepOutcome::Progressed).await?)
     }
 
     /// Builds a `GET` request to another province's peer API.
     fn peer_request(&self, path: String) -> PeerCall {
-        let headers = vec![(ASKING_HEADER.to_owned(), self.context.province.to_string())];
+        let headers = vec![(REQUESTER_HEADER.to_owned(), self.context.province.to_string())];
         PeerCall { method: "GET".to_owned(), path, headers, body: Bytes::new() }
     }
 
     async fn send<T: DeserializeOwned>(&self, province: ProvinceId, call: PeerCall) -> Result<T, StageError> {
-        let timeout = Duration::from_millis(self.context.settings.door.request_deadline_ms);
+        let timeout = Duration::from_millis(self.context.settings.http.request_timeout_ms);
         let reply = self.context.dispatch.call_once(province, call, timeout).await?;
         if reply.status != 200 {
-            return Err(StageError::Answered(province, reply.status));
+            return Err(StageError::Status(province, reply.status));
         }
-        serde_json::from_slice(&reply.body).map_err(|_| StageError::NotUnderstood(province))
+        serde_json::from_slice(&reply.body).map_err(|_| StageError::InvalidResponse(province))
     }
 
     /// Returns `true` if this province has no national platform, as in a sandbox.

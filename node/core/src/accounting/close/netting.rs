@@ -7,7 +7,7 @@ use std::time::Duration;
 use mpss_domain::accounting::days::close::PostPositions;
 use mpss_domain::accounting::days::netting::PositionReport;
 use mpss_domain::accounting::days::{self, DayStatus};
-use mpss_domain::{BusinessDay, Money, ProvinceId, State, Verb};
+use mpss_domain::{BusinessDay, Command, Money, ProvinceId, State};
 use serde::{Deserialize, Serialize};
 
 use super::{Closer, Stage, StageError, StepOutcome};
@@ -21,14 +21,14 @@ const FIGURE_MAX: u64 = 100_000_000_000_000;
 
 /// The response to `GET /peer/v1/position-reports/{day}`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Reported {
+pub struct ProvinceReport {
     /// The province's unposted sums.
     pub report: PositionReport,
     /// `true` once the province has cut the day, even if a check fails.
     pub is_cut: bool,
 }
 
-impl Reported {
+impl ProvinceReport {
     /// Returns this province's report for `day`.
     #[must_use]
     pub fn of(state: &State, day: BusinessDay) -> Self {
@@ -40,8 +40,8 @@ impl Reported {
         self.report.province == province
             && pairs.len() <= ROWS_MAX
             && pairs.iter().all(|(.., sums)| {
-                [sums.due_to, sums.due_from, sums.asked.sum, sums.asking.sum].into_iter().all(is_within_limit)
-                    && sums.asked.count.max(sums.asking.count) <= FIGURE_MAX
+                [sums.due_to, sums.due_from, sums.inbound.sum, sums.outbound.sum].into_iter().all(is_within_limit)
+                    && sums.inbound.count.max(sums.outbound.count) <= FIGURE_MAX
             })
     }
 }
@@ -52,17 +52,17 @@ fn is_within_limit(amount: Money) -> bool {
 
 /// The netting stage, which runs only on the national platform.
 #[derive(Default)]
-pub(super) struct Netting {
+pub(super) struct NetStage {
     /// For each day, the monotonic time since which it has been waiting for a province.
     waiting_since: BTreeMap<BusinessDay, Duration>,
 }
 
-impl Stage for Netting {
+impl Stage for NetStage {
     const NAME: &'static str = "net";
-    const PAUSE_MAX: Duration = Duration::from_secs(3);
+    const BACKOFF_MAX: Duration = Duration::from_secs(3);
 
     async fn step(&mut self, closer: &Closer) -> Result<StepOutcome, StageError> {
-        let (context, clock) = (&closer.context, &closer.context.seams.clock);
+        let (context, clock) = (&closer.context, &closer.context.env.clock);
         let next = context.province.is_national().then(|| closer.read(State::next_to_net)).flatten();
         let Some(day) = next else { return Ok(StepOutcome::Idle) };
         self.waiting_since = self.waiting_since.split_off(&day);
@@ -73,14 +73,14 @@ impl Stage for Netting {
 
         let mut provinces: Vec<_> = context.peer_urls().into_keys().collect();
         let requests = provinces.iter().map(|&province| async move {
-            let response =
-                closer.send::<Reported>(province, closer.peer_request(format!("/peer/v1/position-reports/{day}")));
+            let response = closer
+                .send::<ProvinceReport>(province, closer.peer_request(format!("/peer/v1/position-reports/{day}")));
             response.await.ok().filter(|response| response.is_valid(province))
         });
         let mut reports: Vec<_> = futures::future::join_all(requests).await.into_iter().flatten().collect();
         let state = closer.read(State::clone);
         provinces.insert(0, context.province);
-        reports.push(Reported::of(&state, day));
+        reports.push(ProvinceReport::of(&state, day));
 
         let netting = net(&state, day, &provinces, reports);
         let due = day.next().start().plus_ms(u64::from(state.accounting_policy().positions_due) * 60_000);
@@ -90,34 +90,34 @@ impl Stage for Netting {
         } else if has_waited && clock.wall_ms() >= due.0 {
             tracing::warn!(%day, absent = ?netting.absent, differing = ?netting.differing, "the day is netted without some provinces");
         } else {
-            return Err(StageError::For("a province has not reported a checked day, or a pair differs"));
+            return Err(StageError::Waiting("a province has not reported a checked day, or a pair differs"));
         }
-        closer.record(Verb::RecordNetting(Box::new(netting))).await
+        closer.record(Command::RecordNetting(Box::new(netting))).await
     }
 }
 
 /// Nets `day`. A province whose check fails is not netted, but its sums are still compared, so that a province that
 /// disagrees with it signs nothing.
-fn net(state: &State, day: BusinessDay, provinces: &[ProvinceId], reports: Vec<Reported>) -> days::Netting {
+fn net(state: &State, day: BusinessDay, provinces: &[ProvinceId], reports: Vec<ProvinceReport>) -> days::Netting {
     let cut = reports.iter().map(|response| PositionReport { is_ready: response.is_cut, ..response.report.clone() });
     let differing = state.net(day, provinces, &cut.collect::<Vec<_>>()).differing;
-    let is_held = |province: ProvinceId| differing.iter().any(|pair| [pair.0, pair.1].contains(&province));
+    let is_paused = |province: ProvinceId| differing.iter().any(|pair| [pair.0, pair.1].contains(&province));
     let agreeing: Vec<_> = reports
         .into_iter()
-        .filter(|response| response.is_cut && !is_held(response.report.province))
+        .filter(|response| response.is_cut && !is_paused(response.report.province))
         .map(|response| response.report)
         .collect();
     let mut netting = state.net(day, provinces, &agreeing);
-    netting.absent.retain(|province| !is_held(*province));
+    netting.absent.retain(|province| !is_paused(*province));
     days::Netting { differing, ..netting }
 }
 
 /// The stage that advances a day from `checked` to `netted`.
-pub(super) struct Posting;
+pub(super) struct PostStage;
 
-impl Stage for Posting {
+impl Stage for PostStage {
     const NAME: &'static str = "post";
-    const PAUSE_MAX: Duration = Duration::from_secs(3);
+    const BACKOFF_MAX: Duration = Duration::from_secs(3);
 
     async fn step(&mut self, closer: &Closer) -> Result<StepOutcome, StageError> {
         let next = closer.read(|state| state.first_day_before(DayStatus::Netted).map(|row| (row.cut.day, row.status)));
@@ -127,7 +127,7 @@ impl Stage for Posting {
             closer.read(|state| state.positions_for(here, day))
         } else if closer.is_alone() {
             if closer.read(|state| state.pair_days().any(|(_, of, _)| of <= day)) {
-                return Err(StageError::For(
+                return Err(StageError::Waiting(
                     "the day has clearing entries with other provinces, but no national platform is connected",
                 ));
             }
@@ -135,14 +135,14 @@ impl Stage for Posting {
         } else {
             closer.send(ProvinceId::NATIONAL, closer.peer_request(format!("/peer/v1/positions/{day}"))).await?
         };
-        let command = positions.ok_or(StageError::For("the national platform has not netted this province yet"))?;
+        let command = positions.ok_or(StageError::Waiting("the national platform has not netted this province yet"))?;
         let is_valid = command.day == day
             && command.peers.len().max(command.positions.len()) <= usize::from(u8::MAX)
             && command.peers.iter().all(|peer| ProvinceId::new(peer.code()).is_some())
             && command.positions.iter().all(|pair| is_within_limit(pair.one_owes) && is_within_limit(pair.other_owes));
         if !is_valid {
-            return Err(StageError::NotUnderstood(ProvinceId::NATIONAL));
+            return Err(StageError::InvalidResponse(ProvinceId::NATIONAL));
         }
-        closer.record(Verb::PostPositions(Box::new(command))).await
+        closer.record(Command::PostPositions(Box::new(command))).await
     }
 }

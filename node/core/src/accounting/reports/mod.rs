@@ -4,16 +4,16 @@
 use std::collections::BTreeMap;
 
 use futures::StreamExt as _;
-use mpss_cluster::history::{History, HistoryError};
+use mpss_cluster::journal::JournalStore;
 use mpss_domain::{BusinessDay, JournalRecord, RecordPosition, State};
 
+use super::csv_writer::{CsvWriter, Download, Field, trusted};
 use super::journal::{self, JournalError};
-use super::sheet::{Download, Field, Sheet, own};
 use crate::context::Context;
 use crate::request_error::RequestError;
 
-mod of_records;
-mod of_rows;
+mod from_journal;
+mod from_state;
 
 /// Maximum number of days in one report: a quarter.
 pub const DAYS_MAX: u32 = 92;
@@ -46,16 +46,16 @@ pub struct Report {
 }
 
 /// A record's grouping key, and its contribution to the three sums of that group.
-type Share = (Vec<Field>, [i64; 3]);
+type Contribution = (Vec<Field>, [i64; 3]);
 
 #[derive(Debug, Clone, Copy)]
 enum Source {
     /// Computed from rows of the state.
-    Rows(fn(&State, &Scope, &mut Sheet)),
+    Rows(fn(&State, &Scope, &mut CsvWriter)),
     /// Lists individual journal records.
-    Listed(fn(&JournalRecord, &Scope, &mut Sheet)),
+    Listed(fn(&JournalRecord, &Scope, &mut CsvWriter)),
     /// Aggregates journal records.
-    Summed(fn(&JournalRecord, &State) -> Option<Share>),
+    Summed(fn(&JournalRecord, &State) -> Option<Contribution>),
 }
 
 const fn report(
@@ -71,15 +71,15 @@ const fn report(
 /// All available reports.
 #[rustfmt::skip]
 pub static REPORTS: &[Report] = &[
-    report("trial-balance", "试算平衡表", "Trial balance", Source::Rows(of_rows::trial_balance), "day account debit_fen credit_fen balance_fen"),
-    report("journal", "科目明细账", "Journal of an account", Source::Listed(of_records::postings), "time day log_index account reason reference debit_fen credit_fen"),
-    report("fees", "手续费收入", "Fees by SP and product", Source::Summed(of_records::fees), "sp_id sp_name product_id title sales_fen back_fen fees_fen"),
-    report("channel-costs", "通道成本", "Channel costs", Source::Rows(of_rows::channel_costs), "day counterparty run_id lines sum_fen fees_fen"),
-    report("turnover", "交易额统计", "Turnover", Source::Summed(of_records::turnover), "application channel home serving account_kind charges charged_fen back_fen"),
-    report("settlement-time", "结算时限", "Settlement timeliness", Source::Rows(of_rows::settlement_time), "settlement_id counterparty upto_day status payout_fen expected_fen due_on paid_on time_limit"),
-    report("refund-time", "退款时限", "Refund timeliness", Source::Listed(of_records::refund_time), "refund_id order_id source amount_fen asked_at done_at seconds time_limit"),
-    report("ageing", "挂账账龄", "Ageing of suspense", Source::Rows(of_rows::ageing), "counterparty age_days items debit_fen credit_fen"),
-    report("tax-withheld", "代扣税款", "Tax withheld", Source::Listed(of_records::tax_withheld), "time day award_id tax_fen"),
+    report("trial-balance", "试算平衡表", "Trial balance", Source::Rows(from_state::trial_balance), "day account debit_fen credit_fen balance_fen"),
+    report("journal", "科目明细账", "Journal of an account", Source::Listed(from_journal::postings), "time day log_index account reason reference debit_fen credit_fen"),
+    report("fees", "手续费收入", "Fees by SP and product", Source::Summed(from_journal::fees), "sp_id sp_name product_id title sales_fen back_fen fees_fen"),
+    report("channel-costs", "通道成本", "Channel costs", Source::Rows(from_state::channel_costs), "day counterparty run_id lines sum_fen fees_fen"),
+    report("turnover", "交易额统计", "Turnover", Source::Summed(from_journal::turnover), "application channel home serving account_kind charges charged_fen back_fen"),
+    report("settlement-time", "结算时限", "Settlement timeliness", Source::Rows(from_state::settlement_time), "settlement_id counterparty upto_day status payout_fen expected_fen due_on paid_on time_limit"),
+    report("refund-time", "退款时限", "Refund timeliness", Source::Listed(from_journal::refund_time), "refund_id order_id source amount_fen requested_at done_at seconds time_limit"),
+    report("ageing", "挂账账龄", "Ageing of suspense", Source::Rows(from_state::ageing), "counterparty age_days items debit_fen credit_fen"),
+    report("tax-withheld", "代扣税款", "Tax withheld", Source::Listed(from_journal::tax_withheld), "time day award_id tax_fen"),
 ];
 
 impl Report {
@@ -103,39 +103,45 @@ impl Report {
         let (index, days) = (state.index(), scope.from.0..=scope.to.0);
         let next = match self.source {
             Source::Rows(_) => None,
-            _ => journal::read(context, move |history| first_record(history, index, days.clone())).await?,
+            _ => journal::read(context, move |journal| first_record(journal, index, days.clone())).await?,
         };
-        let scan =
-            Scan { source: self.source, state, scope, next, sheet: Sheet::new(self.columns), sums: BTreeMap::new() };
+        let scan = Scan {
+            source: self.source,
+            state,
+            scope,
+            next,
+            writer: CsvWriter::new(self.columns),
+            sums: BTreeMap::new(),
+        };
         let context = context.clone();
         let parts = futures::stream::try_unfold(Some(scan), move |scan| {
-            let (spawner, history) = (context.seams.spawner.clone(), context.replica.history().clone());
+            let (spawner, journal) = (context.env.spawner.clone(), context.replica.journal_store().clone());
             async move {
                 let Some(mut scan) = scan else { return Ok(None) };
-                let slice = spawner.long_work("report", move || scan.slice(&history).map(|has_more| (scan, has_more)));
+                let slice = spawner.long_work("report", move || scan.slice(&journal).map(|has_more| (scan, has_more)));
                 let stops = || RequestError::Unavailable("the node is shutting down".to_owned());
                 let (mut scan, has_more) = slice.await.ok_or_else(stops)??;
-                Ok(Some((scan.sheet.take(), has_more.then_some(scan))))
+                Ok(Some((scan.writer.take(), has_more.then_some(scan))))
             }
         });
         Ok(parts.boxed())
     }
 }
 
-fn unreadable(error: HistoryError) -> JournalError {
+fn unreadable(error: mpss_cluster::journal::JournalError) -> JournalError {
     JournalError::Unreadable(error.to_string())
 }
 
 /// Returns the first record of `days`. Fails unless the journal is complete up to `index`: a gap could hide any day.
 fn first_record(
-    history: &History,
+    journal: &JournalStore,
     index: u64,
     days: impl Iterator<Item = u32>,
 ) -> Result<Option<RecordPosition>, JournalError> {
-    if history.cursor() < index || !history.gaps().is_empty() {
-        return Err(JournalError::NotYet(index));
+    if journal.cursor() < index || !journal.gaps().is_empty() {
+        return Err(JournalError::Behind(index));
     }
-    days.map(BusinessDay).find_map(|day| history.first_of_day(day).transpose()).transpose().map_err(unreadable)
+    days.map(BusinessDay).find_map(|day| journal.first_of_day(day).transpose()).transpose().map_err(unreadable)
 }
 
 /// A report being generated.
@@ -145,15 +151,15 @@ struct Scan {
     scope: Scope,
     /// `None` when no record is left to read.
     next: Option<RecordPosition>,
-    sheet: Sheet,
+    writer: CsvWriter,
     sums: BTreeMap<Vec<Field>, [i128; 3]>,
 }
 
 impl Scan {
     /// Processes one slice. Returns `false` after the last. Blocks.
-    fn slice(&mut self, history: &History) -> Result<bool, JournalError> {
+    fn slice(&mut self, journal: &JournalStore) -> Result<bool, JournalError> {
         if let Some(from) = self.next {
-            let page = history.page(from, SLICE).map_err(unreadable)?;
+            let page = journal.page(from, SLICE).map_err(unreadable)?;
             self.next = Some(page.next).filter(|next| next.index() <= self.state.index());
             for record in &page.records {
                 if record.at.business_day() > self.scope.to || record.position.index() > self.state.index() {
@@ -162,14 +168,14 @@ impl Scan {
                 }
                 self.add_record(record);
             }
-            return if self.next == Some(from) { Err(JournalError::NotYet(from.index())) } else { Ok(true) };
+            return if self.next == Some(from) { Err(JournalError::Behind(from.index())) } else { Ok(true) };
         }
         if let Source::Rows(write) = self.source {
-            write(&self.state, &self.scope, &mut self.sheet);
+            write(&self.state, &self.scope, &mut self.writer);
         }
         for (mut fields, sums) in std::mem::take(&mut self.sums) {
-            fields.extend(sums.map(own));
-            self.sheet.row(&fields);
+            fields.extend(sums.map(trusted));
+            self.writer.row(&fields);
         }
         Ok(false)
     }
@@ -177,7 +183,7 @@ impl Scan {
     fn add_record(&mut self, record: &JournalRecord) {
         match self.source {
             Source::Rows(_) => {}
-            Source::Listed(write) => write(record, &self.scope, &mut self.sheet),
+            Source::Listed(write) => write(record, &self.scope, &mut self.writer),
             Source::Summed(share) => {
                 let Some((fields, parts)) = share(record, &self.state) else { return };
                 for (sum, part) in self.sums.entry(fields).or_default().iter_mut().zip(parts) {

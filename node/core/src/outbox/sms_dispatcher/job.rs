@@ -4,16 +4,16 @@
 use std::ops::Bound;
 use std::time::Duration;
 
-use mpss_domain::sms::{PartNews, PartStatus, SmsStatus, TextNews, reference_of};
+use mpss_domain::sms::{PartStatus, PartUpdate, SmsStatus, SmsUpdate, reference_of};
 use mpss_domain::{Effect, EffectId, EffectRow, Msisdn, ProvinceId, State};
-use mpss_gateways::message_centre::{Handed, Manner, ShortMessage, Submitted, WholeText, name_of};
-use mpss_gateways::rail::Lost;
-use mpss_gateways::smpp::cut::{Alphabet, Cut, cut};
+use mpss_gateways::rail::ExchangeError;
+use mpss_gateways::smpp::segmentation::{Alphabet, Segments, segment};
+use mpss_gateways::smsc_client::{ShortMessage, Submission, SubmissionFormat, SubmitResult, WholeSms, message_name};
 use ractor::ActorRef;
 
-use super::{Desk, DeskMessage, JOBS_MAX};
+use super::{DispatcherMessage, DispatcherState, JOBS_MAX};
 use crate::actors::keyed_queues::ROWS_PER_READ_MAX;
-use crate::actors::tasks::{Report, Task};
+use crate::actors::tasks::{CompletionGuard, Task};
 
 /// Maximum number of recipients examined in one pass.
 const SCAN_MAX: usize = 4_096;
@@ -22,22 +22,22 @@ const SCAN_MAX: usize = 4_096;
 #[derive(Debug)]
 pub(super) enum Phase {
     /// Waiting until the SMSC is connected and not busy.
-    Held,
+    Waiting,
     /// The part is being logged as sent.
-    Asking,
+    Marking,
     /// Submitted to the SMSC and awaiting its response.
     Submitting {
         #[expect(dead_code, reason = "the task ends with its job")]
         task: Task,
         /// `true` for a resubmission after an attempt with an unknown outcome.
-        again: bool,
+        is_retry: bool,
     },
     /// The SMSC did not respond.
-    Doubtful(Doubt),
+    InDoubt(Doubt),
     /// The message is being cancelled.
     Cancelling(#[expect(dead_code, reason = "the task ends with its job")] Task, Doubt),
     /// The SMSC's response is being recorded.
-    Settling,
+    Recording,
 }
 
 /// State of a submission whose response was lost.
@@ -46,23 +46,23 @@ pub(super) struct Doubt {
     /// Start of the wait for its delivery receipt.
     pub(super) since: Duration,
     /// The SMSC has reported that it has no such message.
-    pub(super) is_nowhere: bool,
+    pub(super) is_unknown_to_smsc: bool,
     /// The SMSC does not support cancellation.
     pub(super) unsupported: bool,
 }
 
 impl Doubt {
     pub(super) const fn new(since: Duration) -> Self {
-        Self { since, is_nowhere: false, unsupported: false }
+        Self { since, is_unknown_to_smsc: false, unsupported: false }
     }
 }
 
 /// An SMS being sent.
 #[derive(Debug)]
 pub(super) struct Job {
-    pub(super) text: EffectId,
+    pub(super) sms: EffectId,
     pub(super) part: u8,
-    pub(super) pieces: Pieces,
+    pub(super) parts: MessageParts,
     pub(super) phase: Phase,
     /// `true` if the response for any of its parts was lost at least once.
     pub(super) was_in_doubt: bool,
@@ -70,34 +70,36 @@ pub(super) struct Job {
 
 impl Job {
     pub(super) fn doubt(&mut self, doubt: Doubt) {
-        self.phase = Phase::Doubtful(doubt);
+        self.phase = Phase::InDoubt(doubt);
         self.was_in_doubt = true;
     }
 }
 
 /// An SMS in the form that the SMSC accepts.
 #[derive(Debug)]
-pub(super) enum Pieces {
+pub(super) enum MessageParts {
     /// Split into short messages.
-    Cut(Cut),
+    Split(Segments),
     /// Unsplit.
-    Whole(WholeText),
+    Whole(WholeSms),
 }
 
-impl Pieces {
-    fn of(row: &EffectRow, manner: Manner, alphabet: Alphabet, province: ProvinceId) -> Option<Self> {
-        let Effect::Sms { to, language, text } = &row.effect else { return None };
-        let words = text.render(*language);
-        Some(match manner {
-            Manner::Messages => Self::Cut(cut(&words, alphabet, row.id.0.to_le_bytes()[0])),
-            Manner::Texts { .. } => Self::Whole(WholeText { to: *to, words, name: name_of(province, row.at, row.id) }),
+impl MessageParts {
+    fn of(row: &EffectRow, features: SubmissionFormat, alphabet: Alphabet, province: ProvinceId) -> Option<Self> {
+        let Effect::Sms { to, language, content } = &row.effect else { return None };
+        let commands = content.render(*language);
+        Some(match features {
+            SubmissionFormat::Segments => Self::Split(segment(&commands, alphabet, row.id.0.to_le_bytes()[0])),
+            SubmissionFormat::WholeSms { .. } => {
+                Self::Whole(WholeSms { to: *to, text: commands, name: message_name(province, row.at, row.id) })
+            }
         })
     }
 
     /// Returns the number of submissions that the SMS needs.
     fn count(&self) -> u8 {
         match self {
-            Self::Cut(cut) => u8::try_from(cut.messages.len()).expect("bounded"),
+            Self::Split(cut) => u8::try_from(cut.messages.len()).expect("bounded"),
             Self::Whole(_) => 1,
         }
     }
@@ -110,28 +112,28 @@ enum JobStatus {
     /// This part is the next to send.
     Next(u8),
     /// This part is logged as sent.
-    Asked(u8),
+    Marked(u8),
 }
 
 fn job_status(state: &State, id: EffectId) -> JobStatus {
     if state.effect(id).is_none() {
         return JobStatus::Finished;
     }
-    let Some(text) = state.text(id) else { return JobStatus::Next(0) };
-    if text.fate != SmsStatus::Sending {
+    let Some(text) = state.sms_record(id) else { return JobStatus::Next(0) };
+    if text.status != SmsStatus::Sending {
         return JobStatus::Finished;
     }
     let at = |is: fn(&PartStatus) -> bool| {
         let index = text.parts.iter().position(|part| is(&part.status));
         index.map(|index| u8::try_from(index).expect("bounded"))
     };
-    at(|part| matches!(part, PartStatus::Asked(_)))
-        .map(JobStatus::Asked)
+    at(|part| matches!(part, PartStatus::Submitted(_)))
+        .map(JobStatus::Marked)
         .or_else(|| at(|part| *part == PartStatus::Waiting).map(JobStatus::Next))
         .unwrap_or(JobStatus::Finished)
 }
 
-impl Desk {
+impl DispatcherState {
     /// Returns the sender number of a part.
     pub(super) fn source_of(&self, text: EffectId, part: u8) -> String {
         let smpp = &self.context.settings.smpp;
@@ -156,7 +158,7 @@ impl Desk {
         }) {}
         let window = self.context.settings.smpp.window;
         let active =
-            self.jobs.values().filter(|job| !matches!(job.phase, Phase::Doubtful(_) | Phase::Cancelling(..))).count();
+            self.jobs.values().filter(|job| !matches!(job.phase, Phase::InDoubt(_) | Phase::Cancelling(..))).count();
         let mut capacity =
             window.saturating_mul(2).saturating_sub(active).min(JOBS_MAX.saturating_sub(self.jobs.len()));
         for _ in 0..SCAN_MAX {
@@ -191,32 +193,33 @@ impl Desk {
                     );
                 });
             }
-            let Some(id) = self.queues.hand_out(to, 1).pop() else {
+            let Some(id) = self.queues.take_batch(to, 1).pop() else {
                 if self.queues.behind(to).is_none() {
-                    self.queues.forget(to);
+                    self.queues.remove_if_empty(to);
                     return false;
                 }
                 continue;
             };
             let found = self.context.replica.read(|state| state.effect(id).cloned());
-            let pieces = found.and_then(|row| Pieces::of(&row, self.manner, self.alphabet, self.context.province));
-            let Some(pieces) = pieces else {
+            let parts =
+                found.and_then(|row| MessageParts::of(&row, self.features, self.alphabet, self.context.province));
+            let Some(parts) = parts else {
                 self.queues.done(to, [id]);
                 continue;
             };
-            self.jobs.insert(to, Job { text: id, part: 0, pieces, phase: Phase::Held, was_in_doubt: false });
+            self.jobs.insert(to, Job { sms: id, part: 0, parts, phase: Phase::Waiting, was_in_doubt: false });
             return true;
         }
     }
 
     /// Resumes held jobs, and submits the parts that have been logged as sent.
-    pub(super) fn resume(&mut self, myself: &ActorRef<DeskMessage>) {
-        let held = self.jobs.iter().filter(|(_, job)| matches!(job.phase, Phase::Held)).map(|(to, _)| *to);
+    pub(super) fn resume(&mut self, myself: &ActorRef<DispatcherMessage>) {
+        let held = self.jobs.iter().filter(|(_, job)| matches!(job.phase, Phase::Waiting)).map(|(to, _)| *to);
         for to in held.collect::<Vec<_>>() {
             self.mark_next_part(to);
         }
-        let asked = self.jobs.iter().filter(|(_, job)| matches!(job.phase, Phase::Asking)).map(|(to, _)| *to);
-        for to in asked.collect::<Vec<_>>() {
+        let requested = self.jobs.iter().filter(|(_, job)| matches!(job.phase, Phase::Marking)).map(|(to, _)| *to);
+        for to in requested.collect::<Vec<_>>() {
             self.submit_if_marked(to, myself);
         }
     }
@@ -225,131 +228,141 @@ impl Desk {
     fn mark_next_part(&mut self, to: Msisdn) {
         let now = self.now();
         let Some(job) = self.jobs.get_mut(&to) else { return };
-        match self.context.replica.read(|state| job_status(state, job.text)) {
+        match self.context.replica.read(|state| job_status(state, job.sms)) {
             JobStatus::Finished => self.finish(to),
             // A previous leader logged it as sent. Whether it was submitted is unknown.
-            JobStatus::Asked(part) => {
+            JobStatus::Marked(part) => {
                 job.part = part;
                 job.doubt(Doubt::new(now));
             }
             JobStatus::Next(part) => {
                 job.part = part;
-                job.phase = Phase::Asking;
-                let parts = job.pieces.count();
-                self.news.push(TextNews { text: job.text, part, news: PartNews::Asks { parts } });
+                job.phase = Phase::Marking;
+                let parts = job.parts.count();
+                self.updates.push(SmsUpdate { sms: job.sms, part, update: PartUpdate::Submitting { parts } });
             }
         }
     }
 
     /// Synchronizes a job with the state after a log write.
-    pub(super) fn look(&mut self, to: Msisdn) {
+    pub(super) fn sync_job(&mut self, to: Msisdn) {
         let Some(job) = self.jobs.get_mut(&to) else { return };
         // Wait until the job's queued updates are recorded.
-        if self.news.iter().any(|news| news.text == job.text) {
+        if self.updates.iter().any(|updates| updates.sms == job.sms) {
             return;
         }
-        let status = self.context.replica.read(|state| job_status(state, job.text));
+        let status = self.context.replica.read(|state| job_status(state, job.sms));
         match (&job.phase, status) {
-            (Phase::Held, _) => {}
+            (Phase::Waiting, _) => {}
             (_, JobStatus::Finished) => self.finish(to),
             // Unchanged until a receipt arrives, which may precede or replace the response.
             (
-                Phase::Asking | Phase::Submitting { .. } | Phase::Doubtful(_) | Phase::Cancelling(..),
-                JobStatus::Asked(part),
+                Phase::Marking | Phase::Submitting { .. } | Phase::InDoubt(_) | Phase::Cancelling(..),
+                JobStatus::Marked(part),
             ) if part == job.part => {}
-            _ => job.phase = Phase::Held,
+            _ => job.phase = Phase::Waiting,
         }
     }
 
     /// Submits a part once its log record is written.
-    fn submit_if_marked(&mut self, to: Msisdn, myself: &ActorRef<DeskMessage>) {
+    fn submit_if_marked(&mut self, to: Msisdn, myself: &ActorRef<DispatcherMessage>) {
         let Some(job) = self.jobs.get(&to) else { return };
-        if !self.is_being_recorded(job.text) {
+        if !self.is_being_recorded(job.sms) {
             self.submit(to, false, myself);
         }
     }
 
-    /// Submits a part that is logged as sent. `again` is `true` if an earlier response was lost.
-    pub(super) fn submit(&mut self, to: Msisdn, again: bool, myself: &ActorRef<DeskMessage>) {
+    /// Submits a part that is logged as sent. `is_retry` is `true` if an earlier response was lost.
+    pub(super) fn submit(&mut self, to: Msisdn, is_retry: bool, myself: &ActorRef<DispatcherMessage>) {
         let Some(job) = self.jobs.get(&to) else { return };
-        let (text, part) = (job.text, job.part);
-        let (asked, tries) =
-            self.context.replica.read(|state| (state.asked_part(to), state.text(text).map_or(0, |text| text.tries)));
-        if asked != Some((text, part)) || !self.leadership.holds() {
+        let (text, part) = (job.sms, job.part);
+        let (requested, attempts) = self
+            .context
+            .replica
+            .read(|state| (state.submitted_part(to), state.sms_record(text).map_or(0, |text| text.attempts)));
+        if requested != Some((text, part)) || !self.leadership.is_current() {
             return;
         }
-        let handed = match &job.pieces {
-            Pieces::Whole(whole) => Handed::Text(whole.clone()),
-            Pieces::Cut(cut) => Handed::Message(ShortMessage {
+        let handed = match &job.parts {
+            MessageParts::Whole(whole) => Submission::WholeSms(whole.clone()),
+            MessageParts::Split(cut) => Submission::Message(ShortMessage {
                 source: self.source_of(text, part),
                 to,
                 coding: cut.coding,
                 bytes: cut.messages.get(usize::from(part)).cloned().unwrap_or_default(),
-                is_part: cut.is_in_parts(),
-                reference: reference_of(text, part, tries),
+                is_part: cut.is_concatenated(),
+                reference: reference_of(text, part, attempts),
             }),
         };
-        let report = Report::new(myself.clone(), DeskMessage::Submitted(to, text, part, Err(Lost::Unknown)));
-        let centre = self.centre.clone();
+        let report = CompletionGuard::new(
+            myself.clone(),
+            DispatcherMessage::Submitted(to, text, part, Err(ExchangeError::Unknown)),
+        );
+        let smsc = self.smsc.clone();
         let work = async move {
-            let result = centre.submit(handed).await;
-            report.say(DeskMessage::Submitted(to, text, part, result));
+            let result = smsc.submit(handed).await;
+            report.send(DispatcherMessage::Submitted(to, text, part, result));
         };
-        let task = Task::start(&self.context.seams, "SMS submission", Box::pin(work));
+        let task = Task::start(&self.context.env, "SMS submission", Box::pin(work));
         if let Some(job) = self.jobs.get_mut(&to) {
-            job.phase = Phase::Submitting { task, again };
+            job.phase = Phase::Submitting { task, is_retry };
         }
     }
 
     /// Returns `true` if an update of this SMS is being written to the log, so that its status is not yet known.
     fn is_being_recorded(&self, text: EffectId) -> bool {
-        self.recording.is_some() && self.in_record.0.iter().any(|news| news.text == text)
+        self.recording.is_some() && self.in_record.0.iter().any(|updates| updates.sms == text)
     }
 
     /// Handles the result of a submission.
-    pub(super) fn submitted(&mut self, to: Msisdn, (text, part): (EffectId, u8), result: Result<Submitted, Lost>) {
+    pub(super) fn submitted(
+        &mut self,
+        to: Msisdn,
+        (sms, part): (EffectId, u8),
+        result: Result<SubmitResult, ExchangeError>,
+    ) {
         let now = self.now();
         let label = match &result {
-            Ok(Submitted::Taken(_)) => "accepted",
-            Ok(Submitted::Busy) => "busy",
-            Ok(Submitted::Refused(_)) => "refused",
-            Err(Lost::NotSent) => "not_sent",
-            Err(Lost::Unknown) => "no_answer",
+            Ok(SubmitResult::Accepted(_)) => "accepted",
+            Ok(SubmitResult::Busy) => "busy",
+            Ok(SubmitResult::Refused(_)) => "refused",
+            Err(ExchangeError::NotSent) => "not_sent",
+            Err(ExchangeError::Unknown) => "no_response",
         };
         metrics::counter!("mpss_sms_total", "result" => label).increment(1);
-        let Some(job) = self.jobs.get_mut(&to).filter(|job| (job.text, job.part) == (text, part)) else { return };
-        let Phase::Submitting { again, .. } = job.phase else { return };
+        let Some(job) = self.jobs.get_mut(&to).filter(|job| (job.sms, job.part) == (sms, part)) else { return };
+        let Phase::Submitting { is_retry, .. } = job.phase else { return };
         // A rejected resubmission says nothing about the earlier attempt.
-        let is_open = again && !matches!(result, Ok(Submitted::Taken(_)));
-        if is_open || matches!(result, Err(Lost::Unknown)) {
-            tracing::info!(?to, again, result = label, "the status of an SMS is unknown");
+        let is_open = is_retry && !matches!(result, Ok(SubmitResult::Accepted(_)));
+        if is_open || matches!(result, Err(ExchangeError::Unknown)) {
+            tracing::info!(?to, is_retry, result = label, "the status of an SMS is unknown");
             job.doubt(Doubt::new(now));
-            self.look(to);
+            self.sync_job(to);
             return;
         }
-        job.phase = Phase::Settling;
-        let news = match result {
-            Ok(Submitted::Taken(message)) => {
+        job.phase = Phase::Recording;
+        let updates = match result {
+            Ok(SubmitResult::Accepted(message)) => {
                 self.busy = 0;
-                PartNews::Taken { message }
+                PartUpdate::Accepted { message }
             }
-            Ok(Submitted::Refused(why)) => PartNews::Refused { why },
-            Ok(Submitted::Busy) | Err(_) => {
+            Ok(SubmitResult::Refused(reason)) => PartUpdate::Refused { reason },
+            Ok(SubmitResult::Busy) | Err(_) => {
                 // Concurrent failures count as one for the backoff.
                 if now >= self.paused_until {
                     self.busy = self.busy.saturating_add(1);
-                    self.paused_until = now + self.backoff.pause(self.busy, &*self.context.seams.random);
+                    self.paused_until = now + self.backoff.delay(self.busy, &*self.context.env.random);
                 }
-                PartNews::NotTaken
+                PartUpdate::NotAccepted
             }
         };
-        self.news.push(TextNews { text, part, news });
+        self.updates.push(SmsUpdate { sms, part, update: updates });
     }
 
     /// Completes a job, so that the recipient's next SMS can be sent.
     pub(super) fn finish(&mut self, to: Msisdn) {
         if let Some(job) = self.jobs.remove(&to) {
-            self.queues.done(to, [job.text]);
+            self.queues.done(to, [job.sms]);
             self.ready.insert(to);
         }
     }

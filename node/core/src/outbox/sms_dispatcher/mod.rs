@@ -16,28 +16,28 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_domain::command;
-use mpss_domain::sms::TextNews;
+use mpss_domain::sms::SmsUpdate;
 use mpss_domain::sms::receipt::Receipt;
-use mpss_domain::{EffectId, Msisdn, Verb};
-use mpss_gateways::message_centre::{
-    Acknowledge, Came, Cancelled, Inbound, Manner, MessageCentre, OpenCentre, Submitted,
+use mpss_domain::{Command, EffectId, Msisdn};
+use mpss_gateways::rail::ExchangeError;
+use mpss_gateways::smpp::segmentation::Alphabet;
+use mpss_gateways::smsc_client::{
+    AckHandle, CancelResult, InboundEvent, SmscClient, SmscConnector, SmscEvent, SubmissionFormat, SubmitResult,
 };
-use mpss_gateways::rail::Lost;
-use mpss_gateways::smpp::cut::Alphabet;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
 use crate::actors::backoff::Backoff;
 use crate::actors::keyed_queues::KeyedQueues;
 use crate::actors::leadership::LeadershipTerm;
-use crate::actors::tasks::{Alarm, Report, Task};
+use crate::actors::tasks::{CompletionGuard, Task, Timer};
 use crate::actors::wakeup::Wakeup;
-use crate::caller::{Caller, CallerRequest, Proof, Who};
+use crate::caller::{AuthMethod, Caller, CallerIdentity, CallerRequest};
 use crate::context::Context;
-use crate::sms::Words;
+use crate::sms::SmsCommands;
 
+mod in_doubt;
 mod job;
 mod overdue;
-mod unanswered;
 
 use job::{Job, Phase};
 
@@ -54,45 +54,45 @@ const INBOUND_MAX: usize = 128;
 pub(crate) struct SmsDispatcher;
 
 /// Message to the SMS dispatcher.
-pub(crate) enum DeskMessage {
+pub(crate) enum DispatcherMessage {
     /// There may be new rows.
     Wakeup,
     /// The timer has fired.
-    Alarm,
+    Timer,
     /// The connection was established at this time, or is down (`None`).
-    Line(Option<Duration>),
+    Connection(Option<Duration>),
     /// Result of writing to the log.
     Recorded(bool),
     /// The SMSC's response to a submission.
-    Submitted(Msisdn, EffectId, u8, Result<Submitted, Lost>),
+    Submitted(Msisdn, EffectId, u8, Result<SubmitResult, ExchangeError>),
     /// The SMSC's response to a cancellation.
-    Cancelled(Msisdn, EffectId, u8, Result<Cancelled, Lost>),
+    Cancelled(Msisdn, EffectId, u8, Result<CancelResult, ExchangeError>),
     /// Results of status queries for messages without a receipt.
     Queried(Vec<Receipt>),
     /// The SMSC has delivered a receipt or an inbound SMS.
-    Came(Inbound),
+    Received(InboundEvent),
     /// An inbound SMS has been processed.
-    WordsDone(u64),
+    InboundDone(u64),
 }
 
 /// State of the SMS dispatcher.
-pub(crate) struct Desk {
+pub(crate) struct DispatcherState {
     context: Context,
     leadership: LeadershipTerm,
-    centre: Arc<dyn MessageCentre>,
-    words: Arc<Words>,
+    smsc: Arc<dyn SmscClient>,
+    commands: Arc<SmsCommands>,
     wakeup: Wakeup,
-    alarm: Alarm,
+    timer: Timer,
     queues: KeyedQueues<Msisdn>,
     /// Recipients that may have a pending message.
     ready: BTreeSet<Msisdn>,
     /// The recipient that was served last.
     turn: Msisdn,
     jobs: BTreeMap<Msisdn, Job>,
-    news: Vec<TextNews>,
-    receipts: Vec<(Receipt, Option<Acknowledge>)>,
+    updates: Vec<SmsUpdate>,
+    receipts: Vec<(Receipt, Option<AckHandle>)>,
     /// Status updates and receipts being written to the log.
-    in_record: (Vec<TextNews>, Vec<(Receipt, Option<Acknowledge>)>),
+    in_record: (Vec<SmsUpdate>, Vec<(Receipt, Option<AckHandle>)>),
     recording: Option<Task>,
     /// End of the backoff after a failed log write.
     record_from: Duration,
@@ -107,42 +107,42 @@ pub(crate) struct Desk {
     querying: Option<Task>,
     query_from: Duration,
     alphabet: Alphabet,
-    manner: Manner,
+    features: SubmissionFormat,
     _listening: [Task; 2],
 }
 
 impl Actor for SmsDispatcher {
-    type Msg = DeskMessage;
-    type State = Desk;
-    type Arguments = (Context, OpenCentre, LeadershipTerm);
+    type Msg = DispatcherMessage;
+    type State = DispatcherState;
+    type Arguments = (Context, SmscConnector, LeadershipTerm);
 
     async fn pre_start(
         &self,
-        myself: ActorRef<DeskMessage>,
+        myself: ActorRef<DispatcherMessage>,
         (context, open, leadership): Self::Arguments,
-    ) -> Result<Desk, ActorProcessingErr> {
-        let centre = open(&context.seams);
+    ) -> Result<DispatcherState, ActorProcessingErr> {
+        let smsc = open(&context.env);
         let wakeup =
-            Wakeup::subscribe(&context.seams, context.replica.effects(), myself.clone(), || DeskMessage::Wakeup);
-        let listening = listen(&context, &centre, &myself);
+            Wakeup::subscribe(&context.env, context.replica.effects(), myself.clone(), || DispatcherMessage::Wakeup);
+        let listening = listen(&context, &smsc, &myself);
         let outbox = &context.settings.outbox;
         let backoff = Backoff {
-            min: Duration::from_millis(outbox.pause_min_ms),
-            max: Duration::from_millis(outbox.pause_max_ms),
+            min: Duration::from_millis(outbox.backoff_min_ms),
+            max: Duration::from_millis(outbox.backoff_max_ms),
         };
         let alphabet = if context.settings.smpp.alphabet == "ucs2" { Alphabet::Ucs2 } else { Alphabet::Gsm };
-        Ok(Desk {
-            words: Arc::new(Words::new(context.clone())),
-            manner: centre.manner(),
+        Ok(DispatcherState {
+            commands: Arc::new(SmsCommands::new(context.clone())),
+            features: smsc.format(),
             leadership,
-            centre,
+            smsc,
             wakeup,
-            alarm: Alarm::default(),
+            timer: Timer::default(),
             queues: KeyedQueues::new(),
             ready: BTreeSet::new(),
             turn: Msisdn::new(10_000_000_000).expect("the lowest number"),
             jobs: BTreeMap::new(),
-            news: Vec::new(),
+            updates: Vec::new(),
             receipts: Vec::new(),
             in_record: (Vec::new(), Vec::new()),
             recording: None,
@@ -164,23 +164,23 @@ impl Actor for SmsDispatcher {
 
     async fn handle(
         &self,
-        myself: ActorRef<DeskMessage>,
-        message: DeskMessage,
-        dispatcher: &mut Desk,
+        myself: ActorRef<DispatcherMessage>,
+        message: DispatcherMessage,
+        dispatcher: &mut DispatcherState,
     ) -> Result<(), ActorProcessingErr> {
         match message {
-            DeskMessage::Wakeup => dispatcher.wakeup.answered(),
-            DeskMessage::Alarm => dispatcher.alarm.rang(),
-            DeskMessage::Line(since) => dispatcher.open_since = since,
-            DeskMessage::Recorded(recorded) => dispatcher.recorded(recorded),
-            DeskMessage::Submitted(to, text, part, result) => dispatcher.submitted(to, (text, part), result),
-            DeskMessage::Cancelled(to, text, part, result) => dispatcher.cancelled(to, (text, part), result),
-            DeskMessage::Queried(found) => {
+            DispatcherMessage::Wakeup => dispatcher.wakeup.acknowledge(),
+            DispatcherMessage::Timer => dispatcher.timer.clear(),
+            DispatcherMessage::Connection(since) => dispatcher.open_since = since,
+            DispatcherMessage::Recorded(recorded) => dispatcher.recorded(recorded),
+            DispatcherMessage::Submitted(to, text, part, result) => dispatcher.submitted(to, (text, part), result),
+            DispatcherMessage::Cancelled(to, text, part, result) => dispatcher.cancelled(to, (text, part), result),
+            DispatcherMessage::Queried(found) => {
                 dispatcher.querying = None;
                 dispatcher.receipts.extend(found.into_iter().map(|receipt| (receipt, None)));
             }
-            DeskMessage::Came(inbound) => dispatcher.on_inbound(inbound, &myself),
-            DeskMessage::WordsDone(number) => drop(dispatcher.inbound_tasks.remove(&number)),
+            DispatcherMessage::Received(inbound) => dispatcher.on_inbound(inbound, &myself),
+            DispatcherMessage::InboundDone(number) => drop(dispatcher.inbound_tasks.remove(&number)),
         }
         dispatcher.pump(&myself);
         Ok(())
@@ -188,77 +188,78 @@ impl Actor for SmsDispatcher {
 }
 
 /// Spawns tasks that forward inbound traffic and connection status changes to the actor.
-fn listen(context: &Context, centre: &Arc<dyn MessageCentre>, myself: &ActorRef<DeskMessage>) -> [Task; 2] {
-    let (inbound, to) = (centre.clone(), myself.clone());
-    let inbound = async move { while to.send_message(DeskMessage::Came(inbound.next().await)).is_ok() {} };
-    let (mut open, to) = (centre.open_since(), myself.clone());
+fn listen(context: &Context, smsc: &Arc<dyn SmscClient>, myself: &ActorRef<DispatcherMessage>) -> [Task; 2] {
+    let (inbound, to) = (smsc.clone(), myself.clone());
+    let inbound = async move { while to.send_message(DispatcherMessage::Received(inbound.next().await)).is_ok() {} };
+    let (mut open, to) = (smsc.connected_since(), myself.clone());
     let connection = async move {
         loop {
             let since = *open.borrow_and_update();
-            if to.send_message(DeskMessage::Line(since)).is_err() || open.changed().await.is_err() {
+            if to.send_message(DispatcherMessage::Connection(since)).is_err() || open.changed().await.is_err() {
                 return;
             }
         }
     };
-    let start = |name, work| Task::start(&context.seams, name, work);
+    let start = |name, work| Task::start(&context.env, name, work);
     [start("smpp inbound", Box::pin(inbound)), start("smpp connection watcher", Box::pin(connection))]
 }
 
-impl Desk {
+impl DispatcherState {
     fn now(&self) -> Duration {
-        self.context.seams.clock.monotonic()
+        self.context.env.clock.monotonic()
     }
 
     /// Performs all work that is currently possible.
-    fn pump(&mut self, myself: &ActorRef<DeskMessage>) {
+    fn pump(&mut self, myself: &ActorRef<DispatcherMessage>) {
         let now = self.now();
         if self.open_since.is_some() {
             if now >= self.paused_until {
                 self.resume(myself);
                 self.begin();
             } else {
-                self.alarm.set(&self.context.seams, self.paused_until, myself, DeskMessage::Alarm);
+                self.timer.set(&self.context.env, self.paused_until, myself, DispatcherMessage::Timer);
             }
-            self.ask_about_doubts(myself);
-            self.ask_about_overdue(myself);
+            self.query_in_doubt(myself);
+            self.query_overdue(myself);
         }
         self.record(myself);
     }
 
     /// Writes pending updates and receipts to the log, one batch at a time.
-    fn record(&mut self, myself: &ActorRef<DeskMessage>) {
-        if self.recording.is_some() || (self.news.is_empty() && self.receipts.is_empty()) {
+    fn record(&mut self, myself: &ActorRef<DispatcherMessage>) {
+        if self.recording.is_some() || (self.updates.is_empty() && self.receipts.is_empty()) {
             return;
         }
         if self.now() < self.record_from {
-            self.alarm.set(&self.context.seams, self.record_from, myself, DeskMessage::Alarm);
+            self.timer.set(&self.context.env, self.record_from, myself, DispatcherMessage::Timer);
             return;
         }
-        let news: Vec<_> = self.news.drain(..self.news.len().min(RECORD_MAX)).collect();
+        let updates: Vec<_> = self.updates.drain(..self.updates.len().min(RECORD_MAX)).collect();
         let receipts = self.receipts_to_record();
-        if news.is_empty() && receipts.is_empty() {
+        if updates.is_empty() && receipts.is_empty() {
             return;
         }
         let to_record = receipts.iter().map(|(receipt, _)| receipt.clone()).collect();
-        let record = Verb::RecordTexts(command::RecordTexts { news: news.clone(), receipts: to_record });
-        self.in_record = (news, receipts);
-        let report = Report::new(myself.clone(), DeskMessage::Recorded(false));
+        let record =
+            Command::RecordSmsResults(command::RecordSmsResults { updates: updates.clone(), receipts: to_record });
+        self.in_record = (updates, receipts);
+        let report = CompletionGuard::new(myself.clone(), DispatcherMessage::Recorded(false));
         let leadership = self.leadership.clone();
         let work = async move {
             let recorded = leadership.record(record).await.map(drop);
             if let Err(error) = &recorded {
                 tracing::warn!(%error, "cannot record SMS statuses; retrying");
             }
-            report.say(DeskMessage::Recorded(recorded.is_ok()));
+            report.send(DispatcherMessage::Recorded(recorded.is_ok()));
         };
-        self.recording = Some(Task::start(&self.context.seams, "SMS status recording", Box::pin(work)));
+        self.recording = Some(Task::start(&self.context.env, "SMS status recording", Box::pin(work)));
     }
 
     /// Removes and returns the receipts that can be recorded, each with the message id from the SMSC's response.
     ///
     /// The state attributes a receipt with an unknown id to the part whose response was lost. Such a receipt is held
     /// back while that response may still arrive, because the response is authoritative and may be a rejection.
-    fn receipts_to_record(&mut self) -> Vec<(Receipt, Option<Acknowledge>)> {
+    fn receipts_to_record(&mut self) -> Vec<(Receipt, Option<AckHandle>)> {
         let (mut to_record, mut later) = (Vec::new(), Vec::new());
         let mut waiting = std::mem::take(&mut self.receipts).into_iter();
         while to_record.len() < RECORD_MAX
@@ -281,20 +282,20 @@ impl Desk {
     /// response, a receipt may be the only information that ever arrives.
     fn is_response_pending(&self, to: Msisdn) -> bool {
         self.jobs.get(&to).is_some_and(|job| {
-            !job.was_in_doubt && matches!(job.phase, Phase::Asking | Phase::Submitting { .. } | Phase::Settling)
+            !job.was_in_doubt && matches!(job.phase, Phase::Marking | Phase::Submitting { .. } | Phase::Recording)
         })
     }
 
     /// Handles the result of a log write: processes the recorded items, or queues them for a retry.
     fn recorded(&mut self, recorded: bool) {
         self.recording = None;
-        let (mut news, mut receipts) = std::mem::take(&mut self.in_record);
+        let (mut updates, mut receipts) = std::mem::take(&mut self.in_record);
         if !recorded {
             self.record_failures = self.record_failures.saturating_add(1);
-            self.record_from = self.now() + self.backoff.pause(self.record_failures, &*self.context.seams.random);
-            news.append(&mut self.news);
+            self.record_from = self.now() + self.backoff.delay(self.record_failures, &*self.context.env.random);
+            updates.append(&mut self.updates);
             receipts.append(&mut self.receipts);
-            (self.news, self.receipts) = (news, receipts);
+            (self.updates, self.receipts) = (updates, receipts);
             return;
         }
         self.record_failures = 0;
@@ -306,31 +307,31 @@ impl Desk {
         }
         let numbers: Vec<Msisdn> = self.jobs.keys().copied().collect();
         for to in numbers {
-            self.look(to);
+            self.sync_job(to);
         }
     }
 
     /// Handles a receipt or an inbound SMS.
-    fn on_inbound(&mut self, Inbound { what, acknowledge }: Inbound, myself: &ActorRef<DeskMessage>) {
-        match what {
-            Came::Receipt(receipt) => self.receipts.push((receipt, Some(acknowledge))),
-            Came::Words { .. } if self.inbound_tasks.len() >= INBOUND_MAX => acknowledge.later(),
-            Came::Words { from, words } => {
+    fn on_inbound(&mut self, InboundEvent { event, acknowledge }: InboundEvent, myself: &ActorRef<DispatcherMessage>) {
+        match event {
+            SmscEvent::Receipt(receipt) => self.receipts.push((receipt, Some(acknowledge))),
+            SmscEvent::InboundSms { .. } if self.inbound_tasks.len() >= INBOUND_MAX => acknowledge.later(),
+            SmscEvent::InboundSms { from, text } => {
                 self.last_inbound_id += 1;
                 let number = self.last_inbound_id;
-                let report = Report::new(myself.clone(), DeskMessage::WordsDone(number));
+                let report = CompletionGuard::new(myself.clone(), DispatcherMessage::InboundDone(number));
                 // This node authenticated itself when it connected. The SMSC has presented no credential.
-                let by_smpp = CallerRequest::without_id(Caller::new(Who::SmsCentre, Proof::Nothing));
-                let processor = self.words.clone();
+                let by_smpp = CallerRequest::without_id(Caller::new(CallerIdentity::Smsc, AuthMethod::Unauthenticated));
+                let processor = self.commands.clone();
                 let work = async move {
-                    if processor.hear(by_smpp, from, &words).await.is_ok() {
+                    if processor.receive(by_smpp, from, &text).await.is_ok() {
                         acknowledge.done();
                     } else {
                         acknowledge.later();
                     }
-                    report.say(DeskMessage::WordsDone(number));
+                    report.send(DispatcherMessage::InboundDone(number));
                 };
-                let task = Task::start(&self.context.seams, "inbound SMS", Box::pin(work));
+                let task = Task::start(&self.context.env, "inbound SMS", Box::pin(work));
                 self.inbound_tasks.insert(number, task);
             }
         }

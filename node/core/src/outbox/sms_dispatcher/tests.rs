@@ -6,14 +6,14 @@ use std::sync::Arc;
 
 use mpss_domain::command;
 use mpss_domain::sms::SmsStatus;
-use mpss_domain::sms::receipt::{Receipt, ReceiptFate};
-use mpss_domain::{Effect, EffectId, Money, State, Verb};
-use mpss_gateways::message_centre::{Came, Handed, Manner, named};
+use mpss_domain::sms::receipt::{Receipt, ReceiptStatus};
+use mpss_domain::{Command, Effect, EffectId, Money, State};
+use mpss_gateways::smsc_client::{SmscEvent, Submission, SubmissionFormat, parse_message_name};
 use mpss_simulators::sms::{Message, SmscAccount, SubmitFault};
 use zeroize::Zeroizing;
 
 use crate::supervision::Tree;
-use crate::test_province::{Trial, eventually, local};
+use crate::test_province::{TestNode, eventually, local};
 
 fn waiting(state: &State) -> usize {
     state.effects_from(EffectId(0)).filter(|row| matches!(row.effect, Effect::Sms { .. })).count()
@@ -21,22 +21,22 @@ fn waiting(state: &State) -> usize {
 
 /// A province with queued messages, and an SMSC.
 struct Fixture {
-    node: Trial,
+    node: TestNode,
     smsc: Arc<SmscAccount>,
 }
 
 impl Fixture {
     /// Opens one account, which queues one SMS, for each of `numbers` subscribers.
     async fn with(numbers: u64, next: &[SubmitFault]) -> Self {
-        Self::with_smsc(Manner::Messages, numbers, next).await
+        Self::with_smsc(SubmissionFormat::Segments, numbers, next).await
     }
 
-    async fn with_smsc(manner: Manner, numbers: u64, next: &[SubmitFault]) -> Self {
-        let node = Trial::start().await;
+    async fn with_smsc(features: SubmissionFormat, numbers: u64, next: &[SubmitFault]) -> Self {
+        let node = TestNode::start().await;
         for last in 1..=numbers {
             node.open(local(last), Money::ZERO).await;
         }
-        let smsc = SmscAccount::new(manner);
+        let smsc = SmscAccount::new(features);
         smsc.state.lock().script.extend(next);
         // A status query must not make up for a receipt that the dispatcher mishandles.
         smsc.state.lock().queries_lost = true;
@@ -56,8 +56,8 @@ impl Fixture {
     }
 
     /// Sends a receipt for the accepted message at `index`.
-    fn receipt(&self, index: usize, status: ReceiptFate) {
-        self.smsc.push(Came::Receipt(self.messages()[index].receipt(status)));
+    fn receipt(&self, index: usize, status: ReceiptStatus) {
+        self.smsc.push(SmscEvent::Receipt(self.messages()[index].receipt(status)));
     }
 
     /// Sets the time to wait for a receipt, and a give-up time that the tests never reach.
@@ -72,10 +72,11 @@ impl Fixture {
         self.node.actors_with(Arc::new(move |_| smsc.clone())).await
     }
 
-    async fn wait_for_status(&self, last: u64, fate: SmsStatus) {
-        let query =
-            move |state: &State| state.texts_of(local(last)).last().filter(|text| text.fate == fate).map(|_| ());
-        self.node.until(fate.name(), query).await;
+    async fn wait_for_status(&self, last: u64, status: SmsStatus) {
+        let query = move |state: &State| {
+            state.sms_records_of(local(last)).last().filter(|text| text.status == status).map(|_| ())
+        };
+        self.node.until(status.name(), query).await;
     }
 
     fn check_invariants(&self) {
@@ -91,14 +92,14 @@ async fn sms_is_submitted_accepted_and_delivered() {
         fixture.wait_for_status(last, SmsStatus::Sent).await;
     }
     assert_eq!((fixture.accepted(), fixture.node.context.replica.read(waiting)), (3, 0));
-    fixture.receipt(0, ReceiptFate::Delivered);
-    fixture.receipt(1, ReceiptFate::Failed { why: "UNDELIV".into() });
+    fixture.receipt(0, ReceiptStatus::Delivered);
+    fixture.receipt(1, ReceiptStatus::Failed { reason: "UNDELIV".into() });
     let first = fixture.messages()[0].to;
     fixture.wait_for_status(first.number() - 18_900_000_000, SmsStatus::Delivered).await;
     // Receipts, including duplicates, are acknowledged once they are recorded.
-    fixture.receipt(0, ReceiptFate::Delivered);
+    fixture.receipt(0, ReceiptStatus::Delivered);
     eventually("all are acknowledged", || fixture.smsc.state.lock().acknowledgements == [true; 3]).await;
-    let totals = fixture.node.context.replica.read(State::text_totals);
+    let totals = fixture.node.context.replica.read(State::sms_totals);
     assert_eq!((totals.of(SmsStatus::Delivered), totals.of(SmsStatus::Failed), totals.of(SmsStatus::Sent)), (1, 1, 1));
     fixture.check_invariants();
 }
@@ -109,7 +110,7 @@ async fn lost_response_is_resolved_by_the_receipt_without_resending() {
     fixture.set_receipt_wait(300_000);
     let _actors = fixture.actors().await;
     eventually("the SMSC has the message", || fixture.accepted() == 1).await;
-    fixture.receipt(0, ReceiptFate::Delivered);
+    fixture.receipt(0, ReceiptStatus::Delivered);
     fixture.wait_for_status(1, SmsStatus::Delivered).await;
     assert_eq!((fixture.accepted(), fixture.smsc.state.lock().cancellations), (1, 0));
     fixture.check_invariants();
@@ -132,10 +133,10 @@ async fn cancelled_sms_is_resent() {
     let _actors = fixture.actors().await;
     fixture.wait_for_status(1, SmsStatus::Sent).await;
     let statuses: Vec<_> = fixture.messages().into_iter().map(|message| message.status).collect();
-    assert_eq!(statuses, [ReceiptFate::Deleted, ReceiptFate::There]);
+    assert_eq!(statuses, [ReceiptStatus::Deleted, ReceiptStatus::EnRoute]);
     // The cancellation of the first message does not affect the second.
-    fixture.receipt(0, ReceiptFate::Deleted);
-    fixture.receipt(1, ReceiptFate::Delivered);
+    fixture.receipt(0, ReceiptStatus::Deleted);
+    fixture.receipt(1, ReceiptStatus::Delivered);
     fixture.wait_for_status(1, SmsStatus::Delivered).await;
     fixture.check_invariants();
 }
@@ -158,7 +159,7 @@ async fn new_leader_resolves_an_in_doubt_sms() {
     eventually("the SMSC has the message", || fixture.accepted() == 1).await;
     actors.stop().await;
     let _successors = fixture.actors().await;
-    fixture.receipt(0, ReceiptFate::Delivered);
+    fixture.receipt(0, ReceiptStatus::Delivered);
     fixture.wait_for_status(1, SmsStatus::Delivered).await;
     assert_eq!(fixture.accepted(), 1, "the successor did not send it again");
     fixture.check_invariants();
@@ -190,7 +191,7 @@ async fn sms_to_one_recipient_are_sent_in_order() {
         fixture.node.home.top_up_cash(request, account, Money::yuan(1)).await.unwrap();
     }
     let _actors = fixture.actors().await;
-    let all = |state: &State| (state.texts_of(local(1)).count() == 6 && waiting(state) == 0).then_some(());
+    let all = |state: &State| (state.sms_records_of(local(1)).count() == 6 && waiting(state) == 0).then_some(());
     fixture.node.until("all six are accepted", all).await;
     assert_eq!(fixture.accepted(), 6);
     let (_, first) = fixture.smsc.deliver_next(0).unwrap();
@@ -214,14 +215,14 @@ async fn overdue_receipt_triggers_a_status_query() {
 async fn inbound_sms_is_acknowledged_after_processing() {
     let fixture = Fixture::with(0, &[]).await;
     let _actors = fixture.actors().await;
-    fixture.smsc.push(Came::Words { from: local(7), words: Zeroizing::new("KT 739164".into()) });
+    fixture.smsc.push(SmscEvent::InboundSms { from: local(7), text: Zeroizing::new("KT 739164".into()) });
     eventually("it is acknowledged", || fixture.smsc.state.lock().acknowledgements == [true]).await;
     assert!(fixture.node.context.replica.read(|state| state.subscriber(local(7)).is_some()));
     fixture.wait_for_status(7, SmsStatus::Sent).await;
 }
 
 /// An SMSC that accepts unsplit messages and deduplicates them by name.
-const BY_NAME: Manner = Manner::Texts { known_again: true };
+const BY_NAME: SubmissionFormat = SubmissionFormat::WholeSms { deduplicates: true };
 
 #[tokio::test(start_paused = true)]
 async fn unsplit_sms_has_a_name_that_identifies_it() {
@@ -231,11 +232,11 @@ async fn unsplit_sms_has_a_name_that_identifies_it() {
         fixture.wait_for_status(last, SmsStatus::Sent).await;
     }
     for message in fixture.messages() {
-        let Handed::Text(text) = &message.submission else { panic!("{message:?}") };
-        assert!(text.words.starts_with("【移动支付】") && text.words.contains("已开通"), "{}", text.words);
-        let (province, decided, id) = named(&text.name).unwrap();
+        let Submission::WholeSms(text) = &message.submission else { panic!("{message:?}") };
+        assert!(text.text.starts_with("【移动支付】") && text.text.contains("已开通"), "{}", text.text);
+        let (province, decided, id) = parse_message_name(&text.name).unwrap();
         assert_eq!(province, fixture.node.context.province);
-        let seen = fixture.node.context.replica.read(move |state| state.text(id).cloned()).unwrap();
+        let seen = fixture.node.context.replica.read(move |state| state.sms_record(id).cloned()).unwrap();
         assert_eq!((seen.to, seen.at, seen.parts.len()), (text.to, decided, 1));
     }
     fixture.check_invariants();
@@ -251,7 +252,7 @@ async fn lost_response_is_retried_under_the_same_name_until_accepted() {
     fixture.wait_for_status(1, SmsStatus::Sent).await;
     assert_eq!((fixture.accepted(), fixture.submissions()), (1, 5));
     assert_eq!(fixture.smsc.state.lock().cancellations, 0, "nothing is cancelled");
-    fixture.receipt(0, ReceiptFate::Delivered);
+    fixture.receipt(0, ReceiptStatus::Delivered);
     fixture.wait_for_status(1, SmsStatus::Delivered).await;
     fixture.check_invariants();
 }
@@ -271,12 +272,16 @@ async fn new_leader_resubmits_under_the_same_name() {
 
 #[tokio::test(start_paused = true)]
 async fn without_deduplication_a_lost_response_waits_for_the_receipt() {
-    let fixture = Fixture::with_smsc(Manner::Texts { known_again: false }, 1, &[SubmitFault::ResponseLost]).await;
+    let fixture =
+        Fixture::with_smsc(SubmissionFormat::WholeSms { deduplicates: false }, 1, &[SubmitFault::ResponseLost]).await;
     let _actors = fixture.actors().await;
     eventually("the SMSC has the message", || fixture.accepted() == 1).await;
     // The receipt arrives through another channel, as with the ISAG, without the dispatcher being notified.
-    let receipt = Receipt { to: local(1), message: "r1".into(), reference: None, fate: ReceiptFate::Delivered };
-    fixture.node.propose(Verb::RecordTexts(command::RecordTexts { news: Vec::new(), receipts: vec![receipt] })).await;
+    let receipt = Receipt { to: local(1), message: "r1".into(), reference: None, status: ReceiptStatus::Delivered };
+    fixture
+        .node
+        .propose(Command::RecordSmsResults(command::RecordSmsResults { updates: Vec::new(), receipts: vec![receipt] }))
+        .await;
     fixture.wait_for_status(1, SmsStatus::Delivered).await;
     let stored = mpss_domain::AccountSelector::Kind(mpss_domain::AccountKind::StoredValue);
     let account = fixture.node.context.replica.read(|state| state.select_account(local(1), stored).unwrap().id);
@@ -303,9 +308,10 @@ async fn unknown_receipt_does_not_complete_an_sms_awaiting_its_response() {
     eventually("the second SMS is submitted", || fixture.submissions() == 2).await;
 
     // The unknown receipt could be the second message's. The known one after it proves that both were examined.
-    let unknown = Receipt { to: local(1), message: "unknown".into(), reference: None, fate: ReceiptFate::Delivered };
-    fixture.smsc.push(Came::Receipt(unknown));
-    fixture.receipt(0, ReceiptFate::Delivered);
+    let unknown =
+        Receipt { to: local(1), message: "unknown".into(), reference: None, status: ReceiptStatus::Delivered };
+    fixture.smsc.push(SmscEvent::Receipt(unknown));
+    fixture.receipt(0, ReceiptStatus::Delivered);
     eventually("the known one is acknowledged", || fixture.smsc.state.lock().acknowledgements == [true]).await;
     fixture.wait_for_status(1, SmsStatus::Sending).await;
 
@@ -313,7 +319,7 @@ async fn unknown_receipt_does_not_complete_an_sms_awaiting_its_response() {
     fixture.smsc.gate.notify_one();
     fixture.wait_for_status(1, SmsStatus::Sent).await;
     eventually("both are acknowledged", || fixture.smsc.state.lock().acknowledgements == [true; 2]).await;
-    assert_eq!((fixture.accepted(), fixture.node.context.replica.read(|state| state.text_totals().unmatched)), (2, 1));
+    assert_eq!((fixture.accepted(), fixture.node.context.replica.read(|state| state.sms_totals().unmatched)), (2, 1));
     fixture.check_invariants();
 }
 
@@ -330,13 +336,13 @@ async fn receipt_matches_decimal_and_hexadecimal_message_ids() {
     for round in 1..=2 {
         for (accepted, write) in accepted.iter().zip(write) {
             let message = write(u32::from_str_radix(&accepted.id, 16).unwrap());
-            fixture.smsc.push(Came::Receipt(Receipt { message, ..accepted.receipt(ReceiptFate::Delivered) }));
+            fixture.smsc.push(SmscEvent::Receipt(Receipt { message, ..accepted.receipt(ReceiptStatus::Delivered) }));
         }
         eventually("all are acknowledged", || fixture.smsc.state.lock().acknowledgements.len() == 3 * round).await;
         for last in 1..=3 {
             fixture.wait_for_status(last, SmsStatus::Delivered).await;
         }
     }
-    assert_eq!(fixture.node.context.replica.read(|state| state.text_totals().unmatched), 0);
+    assert_eq!(fixture.node.context.replica.read(|state| state.sms_totals().unmatched), 0);
     fixture.check_invariants();
 }

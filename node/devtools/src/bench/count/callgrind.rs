@@ -20,9 +20,9 @@ impl Callgrind {
     ///
     /// # Errors
     /// Fails if valgrind is not installed.
-    pub(super) fn new(folder: &Path) -> Result<Self, Failure> {
-        ask(Command::new("valgrind").arg("--version"))?;
-        Ok(Self(folder.join("callgrind.out")))
+    pub(super) fn new(dir: &Path) -> Result<Self, Failure> {
+        control(Command::new("valgrind").arg("--version"))?;
+        Ok(Self(dir.join("callgrind.out")))
     }
 
     /// Returns the command prefix that runs a binary under callgrind.
@@ -33,7 +33,7 @@ impl Callgrind {
 
     /// Stops counting in `process`. The profile remains in `callgrind.out.1` for `callgrind_annotate`.
     pub(super) fn end(&self, process: u32) -> Result<Profile, Failure> {
-        ask(Command::new("vgdb").arg(format!("--pid={process}")).arg("dump"))?;
+        control(Command::new("vgdb").arg(format!("--pid={process}")).arg("dump"))?;
         let path = self.0.with_extension("out.1");
         let text = std::fs::read(&path).map_err(|error| Failure::check(format!("{}: {error}", path.display())))?;
         let profile = Profile::parse(&String::from_utf8_lossy(&text));
@@ -46,14 +46,14 @@ impl Callgrind {
 
 /// Starts counting in `process`.
 pub(super) fn begin(process: u32) -> Result<(), Failure> {
-    ask(Command::new("vgdb").arg(format!("--pid={process}")).args(["instrumentation", "on"]))
+    control(Command::new("vgdb").arg(format!("--pid={process}")).args(["instrumentation", "on"]))
 }
 
-fn ask(command: &mut Command) -> Result<(), Failure> {
+fn control(command: &mut Command) -> Result<(), Failure> {
     let name = command.get_program().display().to_string();
     match command.stdin(Stdio::null()).output() {
-        Ok(told) if told.status.success() => Ok(()),
-        Ok(told) => Err(Failure::check(format!("{name}: {}", String::from_utf8_lossy(&told.stderr).trim()))),
+        Ok(response) if response.status.success() => Ok(()),
+        Ok(response) => Err(Failure::check(format!("{name}: {}", String::from_utf8_lossy(&response.stderr).trim()))),
         Err(error) => Err(Failure::start(format!("--count needs valgrind: {name}: {error}"))),
     }
 }

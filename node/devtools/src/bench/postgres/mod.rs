@@ -28,12 +28,12 @@ pub(super) struct Postgres {
     pub(super) latency: Latency,
 }
 
-/// Runs the measurement in `folder`.
+/// Runs the measurement in `dir`.
 ///
 /// # Errors
 /// The reason why it could not run, such as that PostgreSQL is not installed.
-pub(super) fn measure(arguments: &BenchArguments, folder: &Path) -> Result<Postgres, String> {
-    let mut cluster = Cluster::new(folder)?;
+pub(super) fn measure(arguments: &BenchArguments, dir: &Path) -> Result<Postgres, String> {
+    let mut cluster = Cluster::new(dir)?;
     let (accounts, sps) = (format!("accounts={}", arguments.accounts), format!("sps={}", arguments.sps));
     cluster.run("initdb", &["-D", "primary", "--auth=trust", "--no-sync", "-E", "UTF8"])?;
     cluster.start("primary", cluster.port, arguments.connections)?;
@@ -58,7 +58,7 @@ pub(super) fn measure(arguments: &BenchArguments, folder: &Path) -> Result<Postg
         .run("pgbench", &[&load[..], &["-T", &arguments.seconds.to_string(), "-l", "--log-prefix=latency"]].concat())?;
 
     let mut latency = new_histogram();
-    for entry in std::fs::read_dir(folder).map_err(|error| error.to_string())?.flatten() {
+    for entry in std::fs::read_dir(dir).map_err(|error| error.to_string())?.flatten() {
         if entry.file_name().to_string_lossy().starts_with("latency") {
             let lines = std::fs::read_to_string(entry.path()).map_err(|error| error.to_string())?;
             // The columns are client, transaction and latency in µs. A failed transaction has a word instead of a
@@ -75,24 +75,24 @@ pub(super) fn measure(arguments: &BenchArguments, folder: &Path) -> Result<Postg
 
 /// PostgreSQL servers in one directory. They stop on drop.
 struct Cluster {
-    programs: PathBuf,
-    folder: PathBuf,
+    bin_dir: PathBuf,
+    dir: PathBuf,
     /// The primary's port.
     port: u16,
     started: Vec<&'static str>,
 }
 
 impl Cluster {
-    fn new(folder: &Path) -> Result<Self, String> {
-        let programs = programs().ok_or("PostgreSQL or pgbench is not installed")?;
-        let failed = |error: std::io::Error| format!("{}: {error}", folder.display());
-        std::fs::create_dir_all(folder).map_err(failed)?;
-        std::fs::write(folder.join("ledger.sql"), LEDGER).map_err(failed)?;
-        std::fs::write(folder.join("purchase.sql"), PURCHASE).map_err(failed)?;
+    fn new(dir: &Path) -> Result<Self, String> {
+        let programs = bin_dir().ok_or("PostgreSQL or pgbench is not installed")?;
+        let failed = |error: std::io::Error| format!("{}: {error}", dir.display());
+        std::fs::create_dir_all(dir).map_err(failed)?;
+        std::fs::write(dir.join("ledger.sql"), LEDGER).map_err(failed)?;
+        std::fs::write(dir.join("purchase.sql"), PURCHASE).map_err(failed)?;
         if is_root() {
-            std::os::unix::fs::chown(folder, Some(NOBODY), Some(NOBODY)).map_err(failed)?;
+            std::os::unix::fs::chown(dir, Some(NOBODY), Some(NOBODY)).map_err(failed)?;
         }
-        Ok(Self { programs, folder: folder.to_owned(), port: free_port()?, started: Vec::new() })
+        Ok(Self { bin_dir: programs, dir: dir.to_owned(), port: free_port()?, started: Vec::new() })
     }
 
     fn start(&mut self, name: &'static str, port: u16, clients: u32) -> Result<(), String> {
@@ -102,9 +102,9 @@ impl Cluster {
     }
 
     /// Runs a PostgreSQL binary to completion and returns its output.
-    fn run(&self, program: &str, arguments: &[&str]) -> Result<String, String> {
-        let mut command = Command::new(self.programs.join(program));
-        command.args(arguments).current_dir(&self.folder).stdin(Stdio::null()).env_clear();
+    fn run(&self, binary: &str, arguments: &[&str]) -> Result<String, String> {
+        let mut command = Command::new(self.bin_dir.join(binary));
+        command.args(arguments).current_dir(&self.dir).stdin(Stdio::null()).env_clear();
         command.envs([
             ("PGHOST", "127.0.0.1"),
             ("PGPORT", &self.port.to_string()),
@@ -114,9 +114,13 @@ impl Cluster {
         if is_root() {
             command.uid(NOBODY).gid(NOBODY);
         }
-        let told = command.output().map_err(|error| format!("{program}: {error}"))?;
+        let response = command.output().map_err(|error| format!("{binary}: {error}"))?;
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim().to_owned();
-        if told.status.success() { Ok(text(&told.stdout)) } else { Err(format!("{program}: {}", text(&told.stderr))) }
+        if response.status.success() {
+            Ok(text(&response.stdout))
+        } else {
+            Err(format!("{binary}: {}", text(&response.stderr)))
+        }
     }
 }
 
@@ -130,15 +134,15 @@ impl Drop for Cluster {
 }
 
 /// Returns the directory with all required binaries: one on `PATH`, or Debian's.
-fn programs() -> Option<PathBuf> {
+fn bin_dir() -> Option<PathBuf> {
     let debian = std::fs::read_dir("/usr/lib/postgresql")
         .into_iter()
         .flatten()
         .flatten()
         .map(|version| version.path().join("bin"));
     let path = std::env::var_os("PATH").unwrap_or_default();
-    let has_all = |folder: &PathBuf| {
-        ["initdb", "pg_ctl", "pg_basebackup", "psql", "pgbench"].iter().all(|name| folder.join(name).exists())
+    let has_all = |dir: &PathBuf| {
+        ["initdb", "pg_ctl", "pg_basebackup", "psql", "pgbench"].iter().all(|name| dir.join(name).exists())
     };
     std::env::split_paths(&path).find(has_all).or_else(|| debian.filter(has_all).max())
 }

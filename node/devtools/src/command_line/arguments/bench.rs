@@ -75,7 +75,7 @@ pub(crate) struct BenchArguments {
 
     /// With --count: fail when a count exceeds its limit in this file
     #[arg(long, value_name = "FILE", requires = "count")]
-    pub bounds: Option<PathBuf>,
+    pub limits: Option<PathBuf>,
 
     /// Put the replicas' data here instead of a temporary directory; must be on the disk to be measured
     #[arg(long, value_name = "DIR")]

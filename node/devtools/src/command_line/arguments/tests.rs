@@ -22,8 +22,8 @@ fn every_subcommand_parses() {
         "mpss serve --print-defaults",
         "mpss bench --connections 8 --seconds 1 --target spread --json out.json",
         "mpss status --url http://127.0.0.1:1 --url http://127.0.0.1:2 --json --watch",
-        "mpss sandbox --listen 127.0.0.1:0 --notice-url http://127.0.0.1:1/n --seed 3 --ready-file r",
-        "mpss sp-conformance --sandbox http://127.0.0.1:1 --only a,b --json j --html h --patience-s 5",
+        "mpss sandbox --listen 127.0.0.1:0 --webhook-url http://127.0.0.1:1/n --seed 3 --ready-file r",
+        "mpss sp-conformance --sandbox http://127.0.0.1:1 --only a,b --json j --html h --timeout-s 5",
         "mpss simulate sp --listen 127.0.0.1:0",
         "mpss simulate sms",
         "mpss simulate ismp --seed 7",
@@ -49,7 +49,7 @@ fn usage_error_exits_2_and_names_the_flag() {
         ("mpss simulate sp --listen nowhere", "--listen"),
         ("mpss simulate upp --config node.toml", "--node"),
         ("mpss sp-conformance", "--sandbox"),
-        ("mpss sp-conformance --sandbox u --patience-s 0", "--patience-s"),
+        ("mpss sp-conformance --sandbox u --timeout-s 0", "--timeout-s"),
         ("mpss pay", "pay"),
     ] {
         let error = parse(line).expect_err(line);
@@ -74,8 +74,8 @@ fn help_has_units_examples_and_exit_codes() {
                 Some("seconds") => "second",
                 _ => continue,
             };
-            let told = argument.get_help().map(ToString::to_string).unwrap_or_default();
-            assert!(told.contains(unit), "{name} --{id} names its unit");
+            let response = argument.get_help().map(ToString::to_string).unwrap_or_default();
+            assert!(response.contains(unit), "{name} --{id} names its unit");
         }
     }
 }
@@ -86,18 +86,18 @@ fn help_matches_the_golden_file() {
     let mut text = String::new();
     let mut command = command().term_width(100);
     command.build();
-    let mut told = |command: &mut clap::Command| {
+    let mut response = |command: &mut clap::Command| {
         let name = command.get_bin_name().unwrap_or("mpss").to_owned();
         text.push_str(&format!("$ {name} --help\n{}\n\n", command.render_long_help()));
     };
-    told(&mut command.clone());
+    response(&mut command.clone());
     let mut listed: Vec<_> =
         command.get_subcommands_mut().filter(|sub| sub.get_name() != "help" && !sub.is_hide_set()).collect();
     listed.sort_by_key(|sub| sub.get_display_order());
     for sub in listed {
-        told(&mut sub.clone());
+        response(&mut sub.clone());
         for inner in sub.get_subcommands_mut().filter(|inner| inner.get_name() != "help") {
-            told(&mut inner.clone());
+            response(&mut inner.clone());
         }
     }
     let text: Vec<&str> = text.lines().map(str::trim_end).collect();

@@ -10,38 +10,38 @@ use futures::stream::{FuturesUnordered, StreamExt};
 use mpss_api_types::{Client, OrderResponse, Request, Response};
 use tokio::sync::watch;
 
-use super::shelf::{Shelf, province};
+use super::demo_products::{DemoProducts, province};
 use crate::command_line::Failure;
-use crate::demo::cast::Person;
-use crate::demo::nation::{LOOK_MAX, LOOK_PAUSE};
-use crate::demo::stage::{Bought, Purchase, Stage};
+use crate::demo::cluster::{POLL_INTERVAL, POLL_TIMEOUT};
+use crate::demo::runner::{DayRunner, PlacedOrder, Purchase};
+use crate::demo::subscribers::DemoSubscriber;
 
 /// Number of purchases per buyer.
 const ROUNDS: usize = 15;
 /// Number of acknowledged purchases before the leader is killed.
 const BEFORE_THE_KILL: usize = 40;
 /// Interval between two purchases of a buyer.
-const PACE: Duration = Duration::from_millis(60);
+const INTERVAL: Duration = Duration::from_millis(60);
 /// Timeout for the killed replica to catch up.
-const CATCH_UP_MAX: Duration = Duration::from_secs(30);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(30);
 /// Number of orders read concurrently.
-const LOOKS_AT_ONCE: usize = 8;
+const CONCURRENT_READS: usize = 8;
 
-pub(super) async fn leader_killed(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Failure> {
-    stage.scene("主节点崩溃", "Failover: the leader of Guangdong is killed in the middle of purchases");
+pub(super) async fn leader_killed(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Result<(), Failure> {
+    runner.section("主节点崩溃", "Failover: the leader of Guangdong is killed in the middle of purchases");
     let guangdong = province(44);
-    let crowd = stage.cast.crowd.clone();
-    let leader = stage.nation.leader(guangdong).await?;
+    let crowd = runner.subscribers.crowd.clone();
+    let leader = runner.cluster.leader(guangdong).await?;
     let acknowledged = Arc::new(AtomicUsize::new(0));
     let (reached, mut reach) = watch::channel(false);
     let stream: Vec<_> = crowd
         .iter()
-        .map(|person| {
+        .map(|subscriber| {
             let buyer = Buyer {
-                caller: stage.caller.clone(),
-                person: person.clone(),
-                doors: stage.doors(guangdong),
-                request: Purchase::of(&shelf.lottery, 1).request(person.msisdn),
+                caller: runner.caller.clone(),
+                subscriber: subscriber.clone(),
+                urls: runner.urls(guangdong),
+                request: Purchase::of(&products.lottery, 1).request(subscriber.msisdn),
                 acknowledged: acknowledged.clone(),
                 reached: reached.clone(),
             };
@@ -53,37 +53,37 @@ pub(super) async fn leader_killed(stage: &mut Stage<'_>, shelf: &Shelf) -> Resul
     leader.kill();
     let killed = Instant::now();
     let so_far = acknowledged.load(Ordering::Relaxed);
-    stage.good(
+    runner.report_success(
         "广东",
         &format!("leader {} killed after {so_far} acknowledged purchases", leader.name()),
         None,
         Duration::ZERO,
     );
-    let successor = stage.nation.leader(guangdong).await?;
+    let successor = runner.cluster.leader(guangdong).await?;
     let elected = killed.elapsed();
-    stage.good("广东", &format!("{} leads now", successor.name()), None, elected);
+    runner.report_success("广东", &format!("{} leads now", successor.name()), None, elected);
 
-    let mut answers = Vec::new();
+    let mut responses = Vec::new();
     for buyer in stream {
         match buyer.await {
-            Ok(Ok(bought)) => answers.extend(bought),
-            Ok(Err(failure)) => stage.bad("广东", failure.what),
-            Err(panic) => stage.bad("广东", format!("a buyer panicked: {panic}")),
+            Ok(Ok(bought)) => responses.extend(bought),
+            Ok(Err(failure)) => runner.report_failure("广东", failure.message),
+            Err(panic) => runner.report_failure("广东", format!("a buyer panicked: {panic}")),
         }
     }
-    told_of_the_stream(stage, &answers);
+    report_purchases(runner, &responses);
     let restarted = Instant::now();
-    stage.nation.restart(&leader).await?;
-    caught_up(stage, &leader.url(), &successor.url()).await?;
-    stage.good("广东", &format!("{} restarted and caught up", leader.name()), None, restarted.elapsed());
-    all_there_none_twice(stage, shelf, &answers).await
+    runner.cluster.restart(&leader).await?;
+    caught_up(runner, &leader.url(), &successor.url()).await?;
+    runner.report_success("广东", &format!("{} restarted and caught up", leader.name()), None, restarted.elapsed());
+    check_exactly_once(runner, products, &responses).await
 }
 
 /// One of the concurrent buyers.
 struct Buyer {
     caller: Client,
-    person: Person,
-    doors: Vec<String>,
+    subscriber: DemoSubscriber,
+    urls: Vec<String>,
     request: Request<OrderResponse>,
     acknowledged: Arc<AtomicUsize>,
     reached: watch::Sender<bool>,
@@ -91,108 +91,108 @@ struct Buyer {
 
 impl Buyer {
     /// Makes `ROUNDS` purchases. Each has its own idempotency key, which its retries reuse.
-    async fn buys(mut self) -> Result<Vec<(Person, Response)>, Failure> {
+    async fn buys(mut self) -> Result<Vec<(DemoSubscriber, Response)>, Failure> {
         let mut bought = Vec::new();
         for round in 0..ROUNDS {
             // Each purchase starts at another node.
-            let doors = self.doors.len();
-            self.doors.rotate_left(round % doors);
-            let answer = self.caller.send(&self.doors, &self.request).await?;
-            bought.push((self.person.clone(), answer));
+            let urls = self.urls.len();
+            self.urls.rotate_left(round % urls);
+            let response = self.caller.send(&self.urls, &self.request).await?;
+            bought.push((self.subscriber.clone(), response));
             if self.acknowledged.fetch_add(1, Ordering::Relaxed) + 1 >= BEFORE_THE_KILL {
                 self.reached.send_replace(true);
             }
-            tokio::time::sleep(PACE).await;
+            tokio::time::sleep(INTERVAL).await;
         }
         Ok(bought)
     }
 }
 
-fn told_of_the_stream(stage: &mut Stage<'_>, answers: &[(Person, Response)]) {
-    let buyers: BTreeSet<_> = answers.iter().map(|(person, _)| person.msisdn).collect();
-    let refused: Vec<_> = answers.iter().filter(|(_, answer)| !answer.is_success()).collect();
-    for (person, answer) in &refused {
-        stage.bad(&Stage::who(person), format!("buys 体彩大乐透: {answer}"));
+fn report_purchases(runner: &mut DayRunner<'_>, responses: &[(DemoSubscriber, Response)]) {
+    let buyers: BTreeSet<_> = responses.iter().map(|(subscriber, _)| subscriber.msisdn).collect();
+    let refused: Vec<_> = responses.iter().filter(|(_, response)| !response.is_success()).collect();
+    for (subscriber, response) in &refused {
+        runner.report_failure(&DayRunner::who(subscriber), format!("buys 体彩大乐透: {response}"));
     }
-    let longest = answers.iter().map(|(_, answer)| answer.elapsed).max().unwrap_or_default();
-    let retried = answers.iter().filter(|(_, answer)| answer.attempts > 1).count();
+    let longest = responses.iter().map(|(_, response)| response.elapsed).max().unwrap_or_default();
+    let retried = responses.iter().filter(|(_, response)| response.attempts > 1).count();
     let what = format!(
         "{} purchases of {} buyers acknowledged, {retried} retried; longest wait",
-        answers.len() - refused.len(),
+        responses.len() - refused.len(),
         buyers.len()
     );
     if refused.is_empty() {
-        stage.good("广东", &what, None, longest);
+        runner.report_success("广东", &what, None, longest);
     }
 }
 
 /// Waits until the restarted replica has applied as much as its leader.
-async fn caught_up(stage: &mut Stage<'_>, restarted: &str, leader: &str) -> Result<(), Failure> {
-    let give_up = Instant::now() + CATCH_UP_MAX;
+async fn caught_up(runner: &mut DayRunner<'_>, restarted: &str, leader: &str) -> Result<(), Failure> {
+    let abandon = Instant::now() + CATCH_UP_TIMEOUT;
     loop {
-        let position = async |url: &str| stage.caller.probe(url, "/v1/trial-balance", LOOK_MAX).await;
+        let position = async |url: &str| runner.caller.probe(url, "/v1/trial-balance", POLL_TIMEOUT).await;
         let (target, own) = (position(leader).await, position(restarted).await);
-        let index = |answer: &Response| answer.body["log_index"].as_u64();
+        let index = |response: &Response| response.body["log_index"].as_u64();
         if let (Ok(target), Ok(own)) = (&target, &own)
             && index(own) >= index(target)
             && index(own).is_some()
         {
             return Ok(());
         }
-        if Instant::now() > give_up {
+        if Instant::now() > abandon {
             let what = format!("the restarted replica did not catch up: {own:?}");
             return Err(Failure::check(what));
         }
-        tokio::time::sleep(LOOK_PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
-async fn all_there_none_twice(
-    stage: &mut Stage<'_>,
-    shelf: &Shelf,
-    answers: &[(Person, Response)],
+async fn check_exactly_once(
+    runner: &mut DayRunner<'_>,
+    products: &DemoProducts,
+    responses: &[(DemoSubscriber, Response)],
 ) -> Result<(), Failure> {
-    let begun = Instant::now();
-    let place = shelf.lottery.place;
+    let started = Instant::now();
+    let province = products.lottery.province;
     let mut ids = BTreeSet::new();
-    for (person, answer) in answers.iter().filter(|(_, answer)| answer.is_success()) {
-        let id = answer.text("order_id").to_owned();
-        stage.moved(person.msisdn, -shelf.lottery.price, 1);
+    for (subscriber, response) in responses.iter().filter(|(_, response)| response.is_success()) {
+        let id = response.text("order_id").to_owned();
+        runner.moved(subscriber.msisdn, -products.lottery.price, 1);
         if !ids.insert(id.clone()) {
-            stage.bad(&Stage::who(person), format!("order {id} was returned for two requests"));
+            runner.report_failure(&DayRunner::who(subscriber), format!("order {id} was returned for two requests"));
         }
     }
-    let orders: Vec<_> = ids.into_iter().map(|id| Bought { id, place }).collect();
-    let (simulator, sp) = (stage.nation.sp_url(), stage.of_day("lotto"));
+    let orders: Vec<_> = ids.into_iter().map(|id| PlacedOrder { id, province }).collect();
+    let (simulator, sp) = (runner.cluster.sp_url(), runner.of_day("lotto"));
     let mut missing = Vec::new();
-    let (watching, simulator, sp) = (&*stage, &simulator, &sp);
-    for some in orders.chunks(LOOKS_AT_ONCE) {
+    let (watching, simulator, sp) = (&*runner, &simulator, &sp);
+    for some in orders.chunks(CONCURRENT_READS) {
         let mut looks: FuturesUnordered<_> = some
             .iter()
             .map(|order| async move {
                 let settled = watching.settled(order).await?;
                 let path = format!("/simulator/sps/{sp}/orders/{}", order.id);
-                let seen = watching.caller.get(std::slice::from_ref(simulator), &path).await?;
-                Ok::<_, Failure>((order, settled, seen))
+                let exchanges = watching.caller.get(std::slice::from_ref(simulator), &path).await?;
+                Ok::<_, Failure>((order, settled, exchanges))
             })
             .collect();
         while let Some(looked) = looks.next().await {
-            let (order, settled, seen) = looked?;
+            let (order, settled, exchanges) = looked?;
             if settled.text("status") != "delivered" {
                 missing.push(format!("order {} was acknowledged and is {settled}", order.id));
-            } else if seen.body["delivered"] != 1 {
-                missing.push(format!("order {} must be delivered once: {seen}", order.id));
+            } else if exchanges.body["delivered"] != 1 {
+                missing.push(format!("order {} must be delivered once: {exchanges}", order.id));
             }
         }
     }
     let count = orders.len();
-    stage.orders.extend(orders);
+    runner.orders.extend(orders);
     for what in &missing {
-        stage.bad("广东", what.clone());
+        runner.report_failure("广东", what.clone());
     }
     if missing.is_empty() {
         let what = format!("all {count} acknowledged purchases are there, each delivered once");
-        stage.good("广东", &what, None, begun.elapsed());
+        runner.report_success("广东", &what, None, started.elapsed());
     }
     Ok(())
 }

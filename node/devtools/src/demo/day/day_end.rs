@@ -9,94 +9,99 @@ use mpss_domain::{BusinessDay, ProvinceId};
 use serde_json::{Value, json};
 
 use crate::command_line::{Failure, verify_close};
-use crate::demo::nation::{LOOK_PAUSE, provinces};
-use crate::demo::stage::Stage;
+use crate::demo::cluster::{POLL_INTERVAL, provinces};
+use crate::demo::runner::DayRunner;
 
 /// Timeout of the whole close.
-const CLOSE_MAX: Duration = Duration::from_secs(60);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(60);
 /// A close with disagreements counts as finished when nothing has changed for this long.
 const STILL: Duration = Duration::from_secs(2);
 
 /// Advances the clock past midnight, so this must be the last scenario of the day.
-pub(crate) async fn play(stage: &mut Stage<'_>) -> Result<(), Failure> {
-    let national = stage.doors(ProvinceId::NATIONAL);
-    let days = stage.caller.get(&national, "/v1/accounting/days").await?;
+pub(crate) async fn run(runner: &mut DayRunner<'_>) -> Result<(), Failure> {
+    let national = runner.urls(ProvinceId::NATIONAL);
+    let days = runner.caller.get(&national, "/v1/accounting/days").await?;
     let Some(day) = days.body["days"][0]["day"].as_str().and_then(|day| day.parse::<BusinessDay>().ok()) else {
         return Ok(());
     };
-    stage.scene("日终", "Day-end close: checked, netted, certified");
-    let (begun, at) = (Instant::now(), json!({ "at": format!("{}T00:10:00+08:00", day.next()) }));
+    runner.section("日终", "Day-end close: checked, netted, certified");
+    let (started, at) = (Instant::now(), json!({ "at": format!("{}T00:10:00+08:00", day.next()) }));
     let moved =
-        stage.caller.put(std::slice::from_ref(&stage.nation.simulators()["clock"]), "/simulator/clock", &at).await?;
-    let Some(moved) = stage.must("时钟", "moves past midnight", moved) else { return Ok(()) };
-    stage.good("时钟", &format!("moves past midnight: {day} is cut"), None, moved.elapsed);
+        runner.caller.put(std::slice::from_ref(&runner.cluster.simulators()["clock"]), "/simulator/clock", &at).await?;
+    let Some(moved) = runner.expect_success("时钟", "moves past midnight", moved) else { return Ok(()) };
+    runner.report_success("时钟", &format!("moves past midnight: {day} is cut"), None, moved.elapsed);
 
-    let days = closed(stage, day).await?;
-    if days.values().any(|told| told["status"] != "certified") {
-        days.iter().for_each(|(province, told)| tell_open(stage, *province, told));
+    let days = closed(runner, day).await?;
+    if days.values().any(|response| response["status"] != "certified") {
+        days.iter().for_each(|(province, response)| print_open(runner, *province, response));
         return Ok(());
     }
-    let took = begun.elapsed();
-    let positions = stage.caller.get(&national, &format!("/v1/positions/{day}")).await?;
+    let took = started.elapsed();
+    let positions = runner.caller.get(&national, &format!("/v1/positions/{day}")).await?;
     let (mut certificates, mut keys, mut sum) = (Vec::new(), Vec::new(), 0);
     for province in provinces() {
-        let doors = stage.doors(province);
-        let certificate = stage.caller.get(&doors, &format!("/v1/accounting/days/{day}/certificate")).await?;
+        let urls = runner.urls(province);
+        let certificate = runner.caller.get(&urls, &format!("/v1/accounting/days/{day}/certificate")).await?;
         certificates.push(certificate.body.to_string().into_bytes());
-        keys.extend(verify_close::keys_in(stage.caller.get(&doors, "/v1/keys").await?.body.to_string().as_bytes()));
+        keys.extend(verify_close::keys_in(runner.caller.get(&urls, "/v1/keys").await?.body.to_string().as_bytes()));
         let net = each(&positions.body["nets"]).find(|net| net["province"] == province.to_string().as_str());
         let net = net.and_then(|net| net["net_fen"].as_i64()).map(i128::from);
         sum += net.unwrap_or_default();
         match net {
-            Some(_) => stage.good(&name(province), "K1 to K9 hold, net position posted, certified", net, took),
-            None => stage.bad(&name(province), "is not netted"),
+            Some(_) => {
+                runner.report_success(&name(province), "K1 to K9 hold, net position posted, certified", net, took)
+            }
+            None => runner.report_failure(&name(province), "is not netted"),
         }
     }
-    let begun = Instant::now();
+    let started = Instant::now();
     match verify_close::verify(&certificates, &keys).into_iter().find_map(Result::err) {
         None if sum == 0 => {
             let what = format!("verifies {} certificates; net sum {}", certificates.len(), yuan(sum));
-            stage.good("审计", &what, None, begun.elapsed());
+            runner.report_success("审计", &what, None, started.elapsed());
         }
-        None => stage.bad("审计", format!("the net positions sum to {}", yuan(sum))),
-        Some(fault) => stage.bad("审计", format!("a certificate is not verified: {fault}")),
+        None => runner.report_failure("审计", format!("the net positions sum to {}", yuan(sum))),
+        Some(fault) => runner.report_failure("审计", format!("a certificate is not verified: {fault}")),
     }
     Ok(())
 }
 
 /// Returns the accounting day of each province, once all are certified or the close has stalled.
-async fn closed(stage: &Stage<'_>, day: BusinessDay) -> Result<BTreeMap<ProvinceId, Value>, Failure> {
-    let (begun, mut changed, mut before) = (Instant::now(), Instant::now(), BTreeMap::new());
+async fn closed(runner: &DayRunner<'_>, day: BusinessDay) -> Result<BTreeMap<ProvinceId, Value>, Failure> {
+    let (started, mut changed, mut before) = (Instant::now(), Instant::now(), BTreeMap::new());
     loop {
         let mut days = BTreeMap::new();
         for province in provinces() {
-            let told = stage.caller.get(&stage.doors(province), &format!("/v1/accounting/days/{day}")).await?;
-            days.insert(province, told.body);
+            let response = runner.caller.get(&runner.urls(province), &format!("/v1/accounting/days/{day}")).await?;
+            days.insert(province, response.body);
         }
         if days != before {
             changed = Instant::now();
         }
-        let disagrees = days.values().any(|told| each(&told["disagreements"]).next().is_some());
-        let is_certified = days.values().all(|told| told["status"] == "certified");
-        if is_certified || disagrees && changed.elapsed() > STILL || begun.elapsed() > CLOSE_MAX {
+        let disagrees = days.values().any(|response| each(&response["disagreements"]).next().is_some());
+        let is_certified = days.values().all(|response| response["status"] == "certified");
+        if is_certified || disagrees && changed.elapsed() > STILL || started.elapsed() > CLOSE_TIMEOUT {
             return Ok(days);
         }
         before = days;
-        tokio::time::sleep(LOOK_PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
 /// Reports why a province has no certificate, with every id that the close names.
-fn tell_open(stage: &mut Stage<'_>, province: ProvinceId, told: &Value) {
+fn print_open(runner: &mut DayRunner<'_>, province: ProvinceId, response: &Value) {
     let (who, text) = (name(province), |value: &Value| value.as_str().unwrap_or_default().to_owned());
-    for check in each(&told["checks"]).filter(|check| check["ok"] == false) {
-        stage.bad(&who, format!("{} fails: {}", text(&check["id"]), text(&check["detail"])));
+    for check in each(&response["checks"]).filter(|check| check["ok"] == false) {
+        runner.report_failure(&who, format!("{} fails: {}", text(&check["id"]), text(&check["detail"])));
     }
-    for one in each(&told["disagreements"]) {
-        stage.bad(&who, format!("clearing with {} differs: {}", text(&one["province"]), text(&one["detail"])));
+    for one in each(&response["disagreements"]) {
+        runner.report_failure(
+            &who,
+            format!("clearing with {} differs: {}", text(&one["province"]), text(&one["detail"])),
+        );
     }
-    if told["status"] != "certified" {
-        stage.bad(&who, format!("the day stays {}; nothing is signed", text(&told["status"])));
+    if response["status"] != "certified" {
+        runner.report_failure(&who, format!("the day stays {}; nothing is signed", text(&response["status"])));
     }
 }
 

@@ -1,45 +1,45 @@
 //! The scripted day, with one file per kind of scenario. Scenarios and steps always run in the same order.
 
-use super::stage::Stage;
+use super::runner::DayRunner;
 use crate::command_line::Failure;
 
 mod accounts;
 mod applications;
-mod asked;
 mod awards;
+mod catalogue;
 mod crash;
 pub(super) mod day_end;
-mod goods;
-mod outside;
+mod demo_products;
+mod external_accounts;
 mod purchases;
 mod refusals;
 mod returns;
-mod shelf;
+mod sp_charges;
 mod upp;
 
 /// Runs all scenarios. The runner records unexpected results; an error ends the day, because later steps depend on the
 /// failed one.
-pub(crate) async fn play(stage: &mut Stage<'_>) -> Result<(), Failure> {
-    let Some(shelf) = goods::set_up(stage).await? else {
+pub(crate) async fn run(runner: &mut DayRunner<'_>) -> Result<(), Failure> {
+    let Some(products) = catalogue::set_up(runner).await? else {
         return Err(Failure::check("the products could not be published, so nothing can be bought"));
     };
-    accounts::open(stage).await?;
-    purchases::local(stage, &shelf).await?;
-    let lounge = purchases::roaming(stage, &shelf).await?;
-    let card = purchases::national(stage, &shelf).await?;
-    purchases::transfer(stage).await?;
-    outside::phone_bill(stage, &shelf).await?;
-    outside::bank(stage, &shelf).await?;
-    upp::orders(stage).await?;
-    applications::bill(stage, &shelf).await?;
-    applications::cards(stage, &shelf).await?;
-    applications::gate(stage, &shelf).await?;
-    applications::tickets(stage, &shelf).await?;
-    asked::charges(stage, &shelf).await?;
-    awards::play(stage, &shelf).await?;
-    refusals::play(stage, &shelf).await?;
-    returns::not_delivered(stage, &shelf).await?;
-    returns::partial_refund(stage, lounge).await?;
-    returns::frozen_account(stage, &shelf, card).await?;
-    crash::leader_killed(stage, &shelf).await
+    accounts::open(runner).await?;
+    purchases::local(runner, &products).await?;
+    let lounge = purchases::roaming(runner, &products).await?;
+    let card = purchases::national(runner, &products).await?;
+    purchases::transfer(runner).await?;
+    external_accounts::phone_bill(runner, &products).await?;
+    external_accounts::bank(runner, &products).await?;
+    upp::orders(runner).await?;
+    applications::bill(runner, &products).await?;
+    applications::cards(runner, &products).await?;
+    applications::gate(runner, &products).await?;
+    applications::tickets(runner, &products).await?;
+    sp_charges::charges(runner, &products).await?;
+    awards::run(runner, &products).await?;
+    refusals::run(runner, &products).await?;
+    returns::not_delivered(runner, &products).await?;
+    returns::partial_refund(runner, lounge).await?;
+    returns::frozen_account(runner, &products, card).await?;
+    crash::leader_killed(runner, &products).await
 }

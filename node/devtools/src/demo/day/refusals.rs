@@ -2,79 +2,84 @@
 
 use mpss_api_types::endpoints;
 
-use super::shelf::{Shelf, province};
+use super::demo_products::{DemoProducts, province};
 use crate::command_line::Failure;
-use crate::demo::cast::{Person, WRONG_PASSWORD};
-use crate::demo::stage::{Purchase, Stage};
+use crate::demo::runner::{DayRunner, Purchase};
+use crate::demo::subscribers::{DemoSubscriber, WRONG_PASSWORD};
 
 /// Number of wrong passwords per day that locks the password.
 const FAILURES_MAX: usize = 5;
 
-pub(super) async fn play(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Failure> {
-    stage.scene("交易拒绝", "Refusals: each for its reason, and no money moves");
-    let cast = stage.cast.clone();
-    let lottery = |quantity| Purchase::of(&shelf.lottery, quantity);
-    stage.may_not_buy(&cast.poor, lottery(2), "insufficient_funds").await?;
-    stage.may_not_buy(&cast.thrifty, lottery(6), "per_payment_limit_exceeded").await?;
-    stage.buys(&cast.thrifty, lottery(5)).await?;
-    stage.may_not_buy(&cast.thrifty, lottery(3), "daily_limit_exceeded").await?;
-    wrong_passwords(stage, shelf).await?;
-    for (name, msisdn, code) in [("某人", cast.unknown, "unknown_number"), ("某人", cast.foreign, "foreign_operator")]
+pub(super) async fn run(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Result<(), Failure> {
+    runner.section("交易拒绝", "Refusals: each for its reason, and no money moves");
+    let subscribers = runner.subscribers.clone();
+    let lottery = |quantity| Purchase::of(&products.lottery, quantity);
+    runner.may_not_buy(&subscribers.poor, lottery(2), "insufficient_funds").await?;
+    runner.may_not_buy(&subscribers.thrifty, lottery(6), "per_payment_limit_exceeded").await?;
+    runner.buys(&subscribers.thrifty, lottery(5)).await?;
+    runner.may_not_buy(&subscribers.thrifty, lottery(3), "daily_limit_exceeded").await?;
+    wrong_passwords(runner, products).await?;
+    for (name, msisdn, code) in
+        [("某人", subscribers.unknown, "unknown_number"), ("某人", subscribers.foreign, "foreign_operator")]
     {
-        let nobody = Person { name, msisdn, home: province(44) };
-        let answer = stage.tries(msisdn, lottery(1)).await?;
-        stage.refused(&format!("{name}      {}", nobody.msisdn), "tries 体彩大乐透", code, &answer);
+        let nobody = DemoSubscriber { name, msisdn, home: province(44) };
+        let response = runner.tries(msisdn, lottery(1)).await?;
+        runner.refused(&format!("{name}      {}", nobody.msisdn), "tries 体彩大乐透", code, &response);
     }
-    suspended_sp(stage, shelf).await?;
-    same_request_twice(stage, shelf).await
+    suspended_sp(runner, products).await?;
+    same_request_twice(runner, products).await
 }
 
-async fn wrong_passwords(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Failure> {
-    let forgetful = stage.cast.forgetful.clone();
-    let purchase = Purchase::of(&shelf.lottery, 1);
-    let who = Stage::who(&forgetful);
+async fn wrong_passwords(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Result<(), Failure> {
+    let forgetful = runner.subscribers.forgetful.clone();
+    let purchase = Purchase::of(&products.lottery, 1);
+    let who = DayRunner::who(&forgetful);
     for time in 1..=FAILURES_MAX {
-        let answer = stage.tries(forgetful.msisdn, purchase.password(WRONG_PASSWORD)).await?;
+        let response = runner.tries(forgetful.msisdn, purchase.password(WRONG_PASSWORD)).await?;
         let what = format!("tries 体彩大乐透, wrong password {time} of {FAILURES_MAX}");
-        stage.refused(&who, &what, "wrong_password", &answer);
+        runner.refused(&who, &what, "wrong_password", &response);
     }
     // The fifth failure locks the password, which is reported by SMS.
-    stage.moved(forgetful.msisdn, 0, 1);
-    let answer = stage.tries(forgetful.msisdn, purchase).await?;
-    stage.refused(&who, "tries 体彩大乐透, right password", "password_locked", &answer);
+    runner.moved(forgetful.msisdn, 0, 1);
+    let response = runner.tries(forgetful.msisdn, purchase).await?;
+    runner.refused(&who, "tries 体彩大乐透, right password", "password_locked", &response);
     Ok(())
 }
 
-async fn suspended_sp(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Failure> {
-    let doors = stage.doors(shelf.closed_shop.place);
-    let answer = stage.caller.send(&doors, &endpoints::suspend_sp(&shelf.closed_shop.sp)).await?;
-    let Some(answer) = stage.must("停业商店", "is suspended", answer) else { return Ok(()) };
-    stage.good("停业商店", "is suspended by the operator", None, answer.elapsed);
-    let local = stage.cast.local.clone();
-    stage.may_not_buy(&local, Purchase::of(&shelf.closed_shop, 1), "sp_suspended").await
+async fn suspended_sp(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Result<(), Failure> {
+    let urls = runner.urls(products.closed_shop.province);
+    let response = runner.caller.send(&urls, &endpoints::suspend_sp(&products.closed_shop.sp)).await?;
+    let Some(response) = runner.expect_success("停业商店", "is suspended", response) else { return Ok(()) };
+    runner.report_success("停业商店", "is suspended by the operator", None, response.elapsed);
+    let local = runner.subscribers.local.clone();
+    runner.may_not_buy(&local, Purchase::of(&products.closed_shop, 1), "sp_suspended").await
 }
 
 /// A repeated idempotency key replays the response for the same content and is refused for other content.
-async fn same_request_twice(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Failure> {
-    let local = stage.cast.local.clone();
-    let (who, doors, key) = (Stage::who(&local), stage.doors(shelf.lottery.place), stage.caller.key());
-    let one = Purchase::of(&shelf.lottery, 1);
+async fn same_request_twice(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Result<(), Failure> {
+    let local = runner.subscribers.local.clone();
+    let (who, urls, key) = (DayRunner::who(&local), runner.urls(products.lottery.province), runner.caller.key());
+    let one = Purchase::of(&products.lottery, 1);
     let request = one.request(local.msisdn).with_key(&key);
-    let first = stage.caller.send(&doors, &request).await?;
-    let Some(first) = stage.must(&who, "buys 体彩大乐透", first) else { return Ok(()) };
-    let order = crate::demo::stage::Bought { id: first.text("order_id").to_owned(), place: shelf.lottery.place };
-    stage.orders.push(order.clone());
-    stage.moved(local.msisdn, -one.cost(), 1);
-    stage.settled(&order).await?;
-    let again = stage.caller.send(&doors, &request).await?;
+    let first = runner.caller.send(&urls, &request).await?;
+    let Some(first) = runner.expect_success(&who, "buys 体彩大乐透", first) else { return Ok(()) };
+    let order =
+        crate::demo::runner::PlacedOrder { id: first.text("order_id").to_owned(), province: products.lottery.province };
+    runner.orders.push(order.clone());
+    runner.moved(local.msisdn, -one.cost(), 1);
+    runner.settled(&order).await?;
+    let again = runner.caller.send(&urls, &request).await?;
     if again.is_success() && again.replayed && again.text("order_id") == order.id {
         let what = "buys 体彩大乐透, sends the same request again: the same order, paid once";
-        stage.good(&who, what, Some(-one.cost()), first.elapsed + again.elapsed);
+        runner.report_success(&who, what, Some(-one.cost()), first.elapsed + again.elapsed);
     } else {
-        stage.bad(&who, format!("the same request again must answer {} as replayed, and is {again}", order.id));
+        runner.report_failure(
+            &who,
+            format!("the same request again must answer {} as replayed, and is {again}", order.id),
+        );
     }
-    let other = Purchase::of(&shelf.lottery, 3).request(local.msisdn).with_key(key);
-    let answer = stage.caller.send(&doors, &other).await?;
-    stage.refused(&who, "uses that request id for ×3", "duplicate_request", &answer);
+    let other = Purchase::of(&products.lottery, 3).request(local.msisdn).with_key(key);
+    let response = runner.caller.send(&urls, &other).await?;
+    runner.refused(&who, "uses that request id for ×3", "duplicate_request", &response);
     Ok(())
 }

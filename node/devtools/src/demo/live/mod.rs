@@ -18,16 +18,16 @@ use mpss_domain::ProvinceId;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch as signal};
 
-use super::cast::Cast;
-use super::nation::Nation;
+use super::cluster::DemoCluster;
+use super::subscribers::Subscribers;
 use crate::command_line::stop_signal::StopSignal;
 use crate::command_line::{Failure, Printer};
 use crate::launcher::Node;
 
-mod life;
 mod page;
 mod shop;
 mod watch;
+mod workload;
 
 /// Number of purchases shown.
 const DEALS_SHOWN: usize = 10;
@@ -42,7 +42,7 @@ pub(super) struct View {
     /// Ledger violations; empty while the ledgers balance.
     wrong: Vec<String>,
     /// Newest first.
-    deals: VecDeque<life::Deal>,
+    deals: VecDeque<workload::Deal>,
     /// Turnover in fen, by selling province and debited province.
     flows: BTreeMap<(ProvinceId, ProvinceId), i128>,
     /// The latest failover.
@@ -50,7 +50,7 @@ pub(super) struct View {
 }
 
 impl View {
-    fn add(&mut self, deal: life::Deal) {
+    fn add(&mut self, deal: workload::Deal) {
         if deal.refused.is_none() {
             *self.flows.entry((deal.place, deal.home)).or_default() += deal.fen;
         }
@@ -71,43 +71,43 @@ pub(super) type Shared = Arc<Mutex<View>>;
 
 /// Runs the live demo until a stop signal arrives.
 pub(super) async fn stay(
-    nation: Nation,
-    cast: &Cast,
+    cluster: DemoCluster,
+    subscribers: &Subscribers,
     printer: &mut Printer,
     stop: &mut StopSignal,
 ) -> Result<(), Failure> {
     let caller = development::client(format!("live-{}", std::process::id()));
-    let goods = shop::open(&nation, &caller).await?;
+    let products = shop::open(&cluster, &caller).await?;
     let view = Shared::default();
     let (ended, ending) = signal::channel(false);
-    let (kills, mut asked) = mpsc::channel(1);
+    let (kills, mut requests) = mpsc::channel(1);
 
     let listener = TcpListener::bind((std::net::Ipv4Addr::LOCALHOST, 0));
     let listener = listener.map_err(|error| Failure::start(format!("the demo's page: {error}")))?;
     let address = listener.local_addr().map_err(|error| Failure::start(format!("the demo's page: {error}")))?;
-    let site = page::Site::new(nation.cluster.clone(), cast, view.clone(), kills)?;
+    let site = page::Site::new(cluster.cluster.clone(), subscribers, view.clone(), kills)?;
     let work = [
         tokio::spawn(async move { drop(mpss_simulators::serve(listener, site.router(), ending).await) }),
-        tokio::spawn(life::go_on(nation.cluster.clone(), cast.clone(), goods, caller, view.clone())),
-        tokio::spawn(watch::look_on(nation.cluster.clone(), view.clone())),
+        tokio::spawn(workload::run(cluster.cluster.clone(), subscribers.clone(), products, caller, view.clone())),
+        tokio::spawn(watch::run(cluster.cluster.clone(), view.clone())),
     ];
     printer.heading(format!("Open http://{address}/"));
     printer.line("  Be a subscriber, a merchant, the reviewer or the operator; watch the cluster; kill a leader.");
-    printer.line(format!("  Data and logs are in {}. Ctrl-C ends it.", nation.dir().display()));
+    printer.line(format!("  Data and logs are in {}. Ctrl-C ends it.", cluster.dir().display()));
 
-    let result = keep(&nation, &view, &mut asked, stop).await;
+    let result = keep(&cluster, &view, &mut requests, stop).await;
     printer.line("\nstopping");
     let _ = ended.send(true);
     work.iter().for_each(tokio::task::JoinHandle::abort);
-    nation.stop();
+    cluster.stop();
     result
 }
 
 /// Kills the leader of Guangdong whenever the page requests it, until a stop signal or a fatal error.
 async fn keep(
-    nation: &Nation,
+    cluster: &DemoCluster,
     view: &Shared,
-    asked: &mut mpsc::Receiver<()>,
+    requests: &mut mpsc::Receiver<()>,
     stop: &mut StopSignal,
 ) -> Result<(), Failure> {
     let mut away: Option<(Arc<Node>, Instant)> = None;
@@ -115,14 +115,14 @@ async fn keep(
         let back_at = away.as_ref().map_or_else(Instant::now, |(_, since)| *since + AWAY);
         tokio::select! {
             biased;
-            why = nation.wait_fatal() => return Err(Failure::stopped(why)),
+            reason = cluster.wait_fatal() => return Err(Failure::stopped(reason)),
             _ = stop.wait() => return Ok(()),
-            Some(()) = asked.recv(), if away.is_none() => {
-                let leader = nation.leader(super::guangdong()).await?;
+            Some(()) = requests.recv(), if away.is_none() => {
+                let leader = cluster.leader(super::guangdong()).await?;
                 leader.kill();
                 let killed = Instant::now();
                 view.lock().news = Some(News { killed: leader.name().to_owned(), successor: None, back: false });
-                let successor = nation.leader(super::guangdong()).await?;
+                let successor = cluster.leader(super::guangdong()).await?;
                 if let Some(news) = &mut view.lock().news {
                     news.successor = Some((successor.name().to_owned(), killed.elapsed()));
                 }
@@ -130,7 +130,7 @@ async fn keep(
             }
             () = tokio::time::sleep_until(back_at.into()), if away.is_some() => {
                 if let Some((node, _)) = away.take() {
-                    nation.restart(&node).await?;
+                    cluster.restart(&node).await?;
                     if let Some(news) = &mut view.lock().news {
                         news.back = true;
                     }

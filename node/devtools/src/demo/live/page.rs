@@ -16,10 +16,10 @@ use mpss_domain::ProvinceId;
 use mpss_http::percent::encoded;
 use tokio::sync::mpsc;
 
-use super::super::cast::{Cast, PASSWORD};
-use super::super::nation::{SP_PROVINCE, portals, provinces};
-use super::{News, Shared, life, watch};
-use crate::command_line::{Failure, told};
+use super::super::cluster::{SP_PROVINCE, portals, provinces};
+use super::super::subscribers::{PASSWORD, Subscribers};
+use super::{News, Shared, watch, workload};
+use crate::command_line::{Failure, error_chain};
 use crate::launcher::Cluster;
 
 /// The page's server.
@@ -66,16 +66,16 @@ struct Row {
 }
 
 /// A sign-in that failed.
-struct Unable {
+struct PageError {
     /// Whether a portal rejected the credentials.
     refused: bool,
     /// The reason, in English.
     why: String,
 }
 
-impl From<String> for Unable {
-    fn from(why: String) -> Self {
-        Self { refused: false, why }
+impl From<String> for PageError {
+    fn from(reason: String) -> Self {
+        Self { refused: false, why: reason }
     }
 }
 
@@ -89,7 +89,7 @@ impl Start {
 impl Site {
     pub(super) fn new(
         cluster: Arc<Cluster>,
-        cast: &Cast,
+        cast: &Subscribers,
         view: Shared,
         kills: mpsc::Sender<()>,
     ) -> Result<Self, Failure> {
@@ -100,8 +100,8 @@ impl Site {
             .timeout(std::time::Duration::from_secs(10))
             .build()
             .map_err(|error| Failure::start(format!("no HTTP client: {error}")))?;
-        let people = std::iter::once(&cast.local).chain(&cast.crowd);
-        let subscribers = people.map(|person| (person.name, person.msisdn.to_string())).collect();
+        let users = std::iter::once(&cast.local).chain(&cast.crowd);
+        let subscribers = users.map(|subscriber| (subscriber.name, subscriber.msisdn.to_string())).collect();
         Ok(Self { cluster, subscribers, subscriber: Arc::default(), view, kills, http })
     }
 
@@ -116,7 +116,7 @@ impl Site {
     fn page(&self, zh: bool) -> Start {
         let name = |province: ProvinceId| (if zh { province.name_zh() } else { province.name_en() }).to_owned();
         let view = self.view.lock();
-        let row = |deal: &life::Deal| Row {
+        let row = |deal: &workload::Deal| Row {
             who: format!("{} ({})", deal.who, name(deal.home)),
             what: deal.title,
             sold: name(deal.place),
@@ -152,18 +152,18 @@ impl Site {
     /// Signs in the first subscriber whose payment password still works. A user of the demo may have changed or locked
     /// it.
     async fn signs_in_subscriber(&self) -> Result<Response, String> {
-        let mut why = String::new();
+        let mut reason = String::new();
         for (place, (_, msisdn)) in self.subscribers.iter().enumerate().skip(self.subscriber.load(Relaxed)) {
             match self.signs_in(portals, "/sign-in", &[("msisdn", msisdn), ("payment_password", PASSWORD)]).await {
                 Ok(response) => {
                     self.subscriber.store(place, Relaxed);
                     return Ok(response);
                 }
-                Err(Unable { refused: true, why: error }) => why = error,
+                Err(PageError { refused: true, why: error }) => reason = error,
                 Err(unable) => return Err(unable.why),
             }
         }
-        Err(why)
+        Err(reason)
     }
 
     /// Signs in at a portal of Guangdong as a browser would: loads the form, then submits it.
@@ -172,35 +172,35 @@ impl Site {
         urls: fn(&Cluster, ProvinceId) -> Vec<String>,
         path: &str,
         fields: &[(&str, &str)],
-    ) -> Result<Response, Unable> {
+    ) -> Result<Response, PageError> {
         let place = ProvinceId::new(SP_PROVINCE).expect("a province of the demo");
-        let mut why = Unable::from("there is no portal".to_owned());
+        let mut reason = PageError::from("there is no portal".to_owned());
         for portal in urls(&self.cluster, place) {
             match self.signs_in_at(&portal, path, fields).await {
                 Ok(response) => return Ok(response),
-                Err(unable) => why = unable,
+                Err(unable) => reason = unable,
             }
         }
-        Err(why)
+        Err(reason)
     }
 
-    async fn signs_in_at(&self, portal: &str, path: &str, fields: &[(&str, &str)]) -> Result<Response, Unable> {
-        let told = |error: reqwest::Error| told(&error);
+    async fn signs_in_at(&self, portal: &str, path: &str, fields: &[(&str, &str)]) -> Result<Response, PageError> {
+        let reported = |error: reqwest::Error| error_chain(&error);
         let url = format!("{portal}{path}");
-        let page = self.http.get(&url).send().await.map_err(told)?;
+        let page = self.http.get(&url).send().await.map_err(reported)?;
         let mut cookies: Vec<HeaderValue> = page.headers().get_all(SET_COOKIE).iter().cloned().collect();
         let named = cookies.iter().filter_map(|cookie| cookie.to_str().ok()?.split(';').next());
         let jar = named.collect::<Vec<_>>().join("; ");
-        let text = page.text().await.map_err(told)?;
+        let text = page.text().await.map_err(reported)?;
         let token = text.split("name=\"form_token\" value=\"").nth(1).and_then(|rest| rest.split('"').next());
         let token = token.ok_or_else(|| "the portal has no sign-in form".to_owned())?;
         let all = fields.iter().copied().chain([("form_token", token)]);
         let body: Vec<_> = all.map(|(name, value)| format!("{name}={}", encoded(value))).collect();
         let form = self.http.post(&url).header(COOKIE, jar).header(CONTENT_TYPE, "application/x-www-form-urlencoded");
-        let answer = form.body(body.join("&")).send().await.map_err(told)?;
-        let Some(next) = answer.headers().get(LOCATION).and_then(|next| next.to_str().ok()) else {
-            let status = answer.status();
-            return Err(Unable {
+        let reply = form.body(body.join("&")).send().await.map_err(reported)?;
+        let Some(next) = reply.headers().get(LOCATION).and_then(|next| next.to_str().ok()) else {
+            let status = reply.status();
+            return Err(PageError {
                 refused: status.is_client_error(),
                 why: format!("the portal responds with {status}"),
             });
@@ -208,7 +208,7 @@ impl Site {
         let mut response = StatusCode::SEE_OTHER.into_response();
         let next = HeaderValue::from_str(&format!("{portal}{next}")).map_err(|error| error.to_string())?;
         response.headers_mut().insert(LOCATION, next);
-        cookies.extend(answer.headers().get_all(SET_COOKIE).iter().cloned());
+        cookies.extend(reply.headers().get_all(SET_COOKIE).iter().cloned());
         for cookie in cookies {
             response.headers_mut().append(SET_COOKIE, cookie);
         }
@@ -238,7 +238,7 @@ async fn be(State(site): State<Site>, Path(who): Path<String>) -> Response {
             signed_in.map_err(|unable| unable.why)
         }
     };
-    done.unwrap_or_else(|why| (StatusCode::BAD_GATEWAY, why).into_response())
+    done.unwrap_or_else(|reason| (StatusCode::BAD_GATEWAY, reason).into_response())
 }
 
 async fn kill(State(site): State<Site>) -> Response {

@@ -4,7 +4,7 @@
 use mpss_api_types::{Client, ProductRequest, yuan};
 use mpss_domain::ProvinceId;
 
-use super::super::nation::{Nation, SP_PROVINCE};
+use super::super::cluster::{DemoCluster, SP_PROVINCE};
 use crate::command_line::Failure;
 use crate::products::put_on_sale;
 
@@ -22,10 +22,10 @@ pub(super) struct Ware {
 }
 
 /// Publishes the merchant's products.
-pub(super) async fn open(nation: &Nation, caller: &Client) -> Result<Vec<Ware>, Failure> {
+pub(super) async fn open(cluster: &DemoCluster, caller: &Client) -> Result<Vec<Ware>, Failure> {
     let place = ProvinceId::new(SP_PROVINCE).expect("a province of the demo");
-    let Some(sp) = nation.portal_sp() else { return Ok(Vec::new()) };
-    let doors = nation.urls(place);
+    let Some(sp) = cluster.portal_sp() else { return Ok(Vec::new()) };
+    let urls = cluster.urls(place);
     let mut wares = Vec::new();
     for (title, application, scope, price) in [
         ("珠江夜游", "ticketing", "local", 980_i128),
@@ -33,7 +33,7 @@ pub(super) async fn open(nation: &Nation, caller: &Client) -> Result<Vec<Ware>, 
         ("凉茶", "pay_per_use", "local", 350),
         ("白云山缆车", "ticketing", "roaming", 1_200),
     ] {
-        let id = put_on_sale(caller, &doors, &ProductRequest::new(sp, title, application, scope, yuan(price))).await?;
+        let id = put_on_sale(caller, &urls, &ProductRequest::new(sp, title, application, scope, yuan(price))).await?;
         wares.push(Ware { id, title, place, price, for_visitors: scope == "roaming" });
     }
     Ok(wares)

@@ -7,7 +7,7 @@ use super::Shared;
 use crate::launcher::{Cluster, Ledgers};
 
 /// Polling interval.
-const PAUSE: Duration = Duration::from_millis(1_000);
+const POLL_INTERVAL: Duration = Duration::from_millis(1_000);
 /// Number of consecutive polls that must find a clearing difference before it is shown, because money moves between the
 /// reads.
 const LOOKS: u32 = 5;
@@ -22,26 +22,26 @@ pub(super) struct Group {
 }
 
 /// Polls forever.
-pub(super) async fn look_on(cluster: Arc<Cluster>, view: Shared) {
+pub(super) async fn run(cluster: Arc<Cluster>, view: Shared) {
     let mut differs = 0;
     loop {
         let ledgers = Ledgers::read(&cluster).await;
         for province in cluster.province_ids() {
             let mut group = Group::default();
             for node in cluster.nodes_of(province) {
-                group.nodes.push((node.name().to_owned(), node.url(), node.runs()));
+                group.nodes.push((node.name().to_owned(), node.url(), node.is_running()));
                 if cluster.is_leader(&node).await {
                     group.leader = Some(node.name().to_owned());
                 }
             }
             view.lock().groups.insert(province, group);
         }
-        let mut wrong = ledgers.permanent_violations();
+        let mut violations = ledgers.permanent_violations();
         differs = if ledgers.clearing.is_empty() { 0 } else { differs + 1 };
         if differs >= LOOKS {
-            wrong.extend(ledgers.clearing);
+            violations.extend(ledgers.clearing);
         }
-        view.lock().wrong = wrong;
-        tokio::time::sleep(PAUSE).await;
+        view.lock().wrong = violations;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }

@@ -84,7 +84,7 @@ struct Reader<'a> {
 impl<'a> Reader<'a> {
     fn take(&mut self, count: usize) -> Result<&'a [u8], Problem> {
         let missing = count.saturating_sub(self.remaining.len());
-        let (taken, remaining) = self.remaining.split_at_checked(count).ok_or(Problem::Cut { missing })?;
+        let (taken, remaining) = self.remaining.split_at_checked(count).ok_or(Problem::Truncated { missing })?;
         self.remaining = remaining;
         Ok(taken)
     }

@@ -242,13 +242,13 @@ pub enum Problem {
     },
     /// The message ends inside the field.
     #[error("truncated: {missing} bytes missing")]
-    Cut {
+    Truncated {
         /// Number of bytes missing.
         missing: usize,
     },
     /// The field is well-formed but its value is invalid.
     #[error("{0}")]
-    Meaning(&'static str),
+    InvalidValue(&'static str),
 }
 
 /// Displays as ` (name)` in error messages.

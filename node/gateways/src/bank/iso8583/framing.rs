@@ -24,7 +24,7 @@ pub enum LengthPrefix {
 
 /// Bytes that the length prefix counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Counts {
+pub enum LengthScope {
     /// The bytes after the prefix.
     Rest,
     /// The whole frame, including the prefix.
@@ -48,7 +48,7 @@ pub struct Framing {
     /// Encoding of the length prefix.
     pub prefix: LengthPrefix,
     /// Bytes that the length counts.
-    pub counts: Counts,
+    pub counts: LengthScope,
     /// Header between the length and the message.
     pub header: Header,
 }
@@ -176,7 +176,7 @@ impl Framing {
     ///
     /// # Errors
     /// Returns a [`FrameError`] if the framing is invalid; the connection must then be closed.
-    pub fn take<'a>(&self, received: &'a [u8]) -> Result<Option<(Frame<'a>, usize)>, FrameError> {
+    pub fn parse_frame<'a>(&self, received: &'a [u8]) -> Result<Option<(Frame<'a>, usize)>, FrameError> {
         let Some((prefix, rest)) = received.split_at_checked(self.prefix.bytes()) else { return Ok(None) };
         let length = self.prefix.read(prefix).ok_or(FrameError::LengthDigits)?;
         if length == 0 {
@@ -206,8 +206,8 @@ impl Framing {
     /// Returns the number of prefix bytes included in the length.
     const fn counted_prefix_bytes(&self) -> usize {
         match self.counts {
-            Counts::Rest => 0,
-            Counts::Whole => self.prefix.bytes(),
+            LengthScope::Rest => 0,
+            LengthScope::Whole => self.prefix.bytes(),
         }
     }
 }
@@ -218,19 +218,19 @@ mod tests {
 
     const TPDU: [u8; 5] = [0x60, 0x00, 0x03, 0x00, 0x00];
 
-    fn framing(prefix: LengthPrefix, counts: Counts, header: Header) -> Framing {
+    fn framing(prefix: LengthPrefix, counts: LengthScope, header: Header) -> Framing {
         Framing { prefix, counts, header }
     }
 
     fn unionpay() -> Framing {
         let header = UnionPayHeader::new("00010000", "48020000").expect("valid");
-        framing(LengthPrefix::Ascii, Counts::Rest, Header::UnionPay(header))
+        framing(LengthPrefix::Ascii, LengthScope::Rest, Header::UnionPay(header))
     }
 
     #[test]
     fn each_framing_produces_expected_bytes() {
-        use Counts::{Rest, Whole};
         use LengthPrefix::{Ascii, Binary, Packed};
+        use LengthScope::{Rest, Whole};
         let message = [b'm'; 300];
         let tpdu = || Header::Fixed(TPDU.to_vec());
         for (prefix, counts, header, expected) in [
@@ -253,8 +253,8 @@ mod tests {
 
     #[test]
     fn take_consumes_exactly_one_complete_frame() {
-        use Counts::{Rest, Whole};
         use LengthPrefix::{Ascii, Binary, Packed};
+        use LengthScope::{Rest, Whole};
         for framing in [
             framing(Binary, Rest, Header::None),
             framing(Binary, Whole, Header::Fixed(TPDU.to_vec())),
@@ -264,12 +264,12 @@ mod tests {
         ] {
             let frame = framing.frame(b"message").expect("short enough");
             for cut in 0..frame.len() {
-                assert_eq!(framing.take(&frame[..cut]), Ok(None), "{framing:?} cut at {cut}");
+                assert_eq!(framing.parse_frame(&frame[..cut]), Ok(None), "{framing:?} cut at {cut}");
             }
             let stream = [&framing.idle()[..], &frame, &frame].concat();
-            let (first, used) = framing.take(&stream).expect("good").expect("whole");
+            let (first, used) = framing.parse_frame(&stream).expect("good").expect("whole");
             assert_eq!((first, used), (Frame::Idle, framing.prefix.bytes()));
-            let (second, taken) = framing.take(&stream[used..]).expect("good").expect("whole");
+            let (second, taken) = framing.parse_frame(&stream[used..]).expect("good").expect("whole");
             assert!(matches!(second, Frame::Message { message: b"message", .. }), "{second:?}");
             assert_eq!(taken, frame.len());
         }
@@ -277,8 +277,8 @@ mod tests {
 
     #[test]
     fn invalid_length_fails_before_body_arrives() {
-        use Counts::{Rest, Whole};
         use LengthPrefix::{Ascii, Binary, Packed};
+        use LengthScope::{Rest, Whole};
         let tpdu = || Header::Fixed(TPDU.to_vec());
         for (prefix, counts, header, received, expected) in [
             (Binary, Rest, Header::None, &[0x20, 0x01][..], FrameError::TooLong { length: 8193 }),
@@ -290,13 +290,13 @@ mod tests {
             (Ascii, Rest, Header::None, b"+123", FrameError::LengthDigits),
             (Ascii, Rest, Header::None, b"9999", FrameError::TooLong { length: 9999 }),
         ] {
-            assert_eq!(framing(prefix, counts, header).take(received), Err(expected));
+            assert_eq!(framing(prefix, counts, header).parse_frame(received), Err(expected));
         }
     }
 
     #[test]
     fn message_exceeding_prefix_range_is_rejected() {
-        let framing = framing(LengthPrefix::Ascii, Counts::Whole, Header::Fixed(vec![0; 2000]));
+        let framing = framing(LengthPrefix::Ascii, LengthScope::Whole, Header::Fixed(vec![0; 2000]));
         assert_eq!(framing.frame(&[0; 7996]), Err(FrameError::TooLong { length: 7996 }));
         assert!(framing.frame(&[0; 7995]).is_ok());
     }
@@ -307,9 +307,9 @@ mod tests {
         let mut frame = framing.frame(b"message").expect("short enough");
         let reject = 4 + 41;
         frame[reject..reject + 5].copy_from_slice(b"00035");
-        let (parsed, _) = framing.take(&frame).expect("good").expect("whole");
+        let (parsed, _) = framing.parse_frame(&frame).expect("good").expect("whole");
         assert_eq!(parsed, Frame::Rejected { code: *b"00035", message: b"message" });
         frame[4] = 0x2d;
-        assert!(matches!(framing.take(&frame), Err(FrameError::Header(_))));
+        assert!(matches!(framing.parse_frame(&frame), Err(FrameError::Header(_))));
     }
 }

@@ -1,8 +1,8 @@
 //! Fuzzing entry point for the ISO 8583 decoders.
 
 use super::{
-    Coding, Counts, Frame, Framing, Header, LengthPrefix, MacAlgorithm, MacKey, Message, SWITCH_FIELDS, UnionPayHeader,
-    bytes_before_mac, decode, encode, number, selected_fields,
+    Coding, Frame, Framing, Header, LengthPrefix, LengthScope, MacAlgorithm, MacKey, Message, SWITCH_FIELDS,
+    UnionPayHeader, bytes_before_mac, decode, encode, number, selected_fields,
 };
 
 /// Decodes `bytes` as a message in every coding and as a stream in several framings. Returns `true` if any message
@@ -11,13 +11,13 @@ use super::{
 /// # Panics
 /// If a decoded message does not re-encode byte for byte, or its `Debug` output reveals a card number.
 #[must_use]
-pub fn understands(bytes: &[u8]) -> bool {
+pub fn decodes(bytes: &[u8]) -> bool {
     let mut decoded = false;
     for coding in Coding::ALL {
         decoded |= message(bytes, coding);
         for framing in framings() {
             let mut remaining = bytes;
-            while let Ok(Some((frame, used))) = framing.take(remaining) {
+            while let Ok(Some((frame, used))) = framing.parse_frame(remaining) {
                 remaining = &remaining[used..];
                 if let Frame::Message { message: framed, .. } | Frame::Rejected { message: framed, .. } = frame {
                     decoded |= message(framed, coding);
@@ -33,16 +33,16 @@ fn framings() -> [Framing; 4] {
     let header = UnionPayHeader::new("00010000", "48020000").expect("digits");
     let framing = |prefix, counts, header| Framing { prefix, counts, header };
     [
-        framing(LengthPrefix::Binary, Counts::Rest, Header::Fixed(vec![0x60, 0, 3, 0, 0])),
-        framing(LengthPrefix::Packed, Counts::Rest, Header::None),
-        framing(LengthPrefix::Ascii, Counts::Whole, Header::None),
-        framing(LengthPrefix::Ascii, Counts::Rest, Header::UnionPay(header)),
+        framing(LengthPrefix::Binary, LengthScope::Rest, Header::Fixed(vec![0x60, 0, 3, 0, 0])),
+        framing(LengthPrefix::Packed, LengthScope::Rest, Header::None),
+        framing(LengthPrefix::Ascii, LengthScope::Whole, Header::None),
+        framing(LengthPrefix::Ascii, LengthScope::Rest, Header::UnionPay(header)),
     ]
 }
 
 fn check_frame(framing: &Framing, message: &[u8]) {
     let frame = framing.frame(message).expect("a decoded message fits a frame");
-    let again = framing.take(&frame).expect("ours").expect("whole");
+    let again = framing.parse_frame(&frame).expect("ours").expect("whole");
     assert!(matches!(again.0, Frame::Message { message: again, .. } if again == message), "a frame round-trips");
 }
 
@@ -84,9 +84,9 @@ fn check_getters(message: &Message) {
     if let Ok(Some(code)) = message.response_code() {
         let _ = (code.outcome(super::SwitchFailure::Unknown), code.meaning());
     }
-    if let Some(answer) = message.answer() {
+    if let Some(response) = message.response() {
         let keyed = message.get(number::STAN).is_some() && message.get(number::TRANSMISSION_TIME).is_some();
-        assert_eq!(answer.is_answer_to(message), keyed, "a response matches its request");
+        assert_eq!(response.is_response_to(message), keyed, "a response matches its request");
     }
     let _ = (message.stan(), message.transmission_time(), message.local_time(), message.local_date(), message.expiry());
     let _ =

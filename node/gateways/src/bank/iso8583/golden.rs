@@ -103,13 +103,13 @@ fn repeated(message: &Message) -> Message {
 }
 
 fn approval(request: &Message, authorization: Option<&str>) -> Message {
-    let mut answer = request.answer().expect("a request");
-    answer.set_response_code(ResponseCode::APPROVED);
+    let mut response = request.response().expect("a request");
+    response.set_response_code(ResponseCode::APPROVED);
     if let Some(code) = authorization {
-        answer.set(number::AUTHORIZATION_CODE, code).expect("fits");
-        answer.set_settlement_date(at(0, 0).date);
+        response.set(number::AUTHORIZATION_CODE, code).expect("fits");
+        response.set_settlement_date(at(0, 0).date);
     }
-    answer
+    response
 }
 
 /// Returns one message of each type, in the order of [`MessageType::ALL`].

@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_is_not_shown() {
+    fn debug_output_hides_key() {
         let key = MacKey::new(MacAlgorithm::X9_9, b"\x01\x23\x45\x67\x89\xab\xcd\xef").expect("a key");
         assert_eq!(format!("{key:?}"), "MacKey { algorithm: X9_9, .. }");
     }

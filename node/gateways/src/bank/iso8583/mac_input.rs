@@ -50,11 +50,11 @@ pub fn selected_fields(message: &Message, selected: &[u8]) -> Vec<u8> {
             Some(Length::ThreeDigits(_)) => text.push_str(&format!("{:03}", value.len())),
             Some(Length::Fixed(_)) | None => {}
         }
-        let kept = value.iter().filter(|byte| byte.is_ascii_alphanumeric() || b" ,.".contains(byte));
-        text.extend(kept.map(|byte| char::from(byte.to_ascii_uppercase())));
+        let stored = value.iter().filter(|byte| byte.is_ascii_alphanumeric() || b" ,.".contains(byte));
+        text.extend(stored.map(|byte| char::from(byte.to_ascii_uppercase())));
     }
-    let words: Vec<&str> = text.split(' ').filter(|word| !word.is_empty()).collect();
-    words.join(" ").into_bytes()
+    let inbound: Vec<&str> = text.split(' ').filter(|word| !word.is_empty()).collect();
+    inbound.join(" ").into_bytes()
 }
 
 #[cfg(test)]

@@ -93,7 +93,7 @@ impl Message {
         read: impl FnOnce(&[u8]) -> Option<T>,
     ) -> Result<Option<T>, FieldError> {
         let Some(value) = self.get(number) else { return Ok(None) };
-        read(value).map(Some).ok_or(FieldError { number, problem: Problem::Meaning(otherwise) })
+        read(value).map(Some).ok_or(FieldError { number, problem: Problem::InvalidValue(otherwise) })
     }
 
     /// Returns a field as a string, or `None` if it is absent or not UTF-8 (such as GBK text).
@@ -104,7 +104,7 @@ impl Message {
     /// Builds a response that echoes the fields identifying the transaction, as the switch does. Returns `None` if this
     /// message is itself a response. The caller sets the response code.
     #[must_use]
-    pub fn answer(&self) -> Option<Self> {
+    pub fn response(&self) -> Option<Self> {
         const ECHOED: [u8; 18] = [
             number::PAN,
             number::PROCESSING_CODE,
@@ -125,9 +125,9 @@ impl Message {
             number::NETWORK_CODE,
             number::RECEIVER,
         ];
-        let mut answer = Self::new(self.kind.answer()?);
-        answer.fields.extend(ECHOED.iter().filter_map(|number| Some((*number, self.fields.get(number)?.clone()))));
-        Some(answer)
+        let mut reply = Self::new(self.kind.response_type()?);
+        reply.fields.extend(ECHOED.iter().filter_map(|number| Some((*number, self.fields.get(number)?.clone()))));
+        Some(reply)
     }
 
     /// Returns the transaction type, if the profile defines it.
@@ -145,10 +145,10 @@ impl Message {
     /// Returns `true` if this is a response to `request`: it has the matching MTI, the same trace number and
     /// transmission time and, where it echoes them, the same institutions, card, amount and currency.
     #[must_use]
-    pub fn is_answer_to(&self, request: &Self) -> bool {
+    pub fn is_response_to(&self, request: &Self) -> bool {
         let repeats = |number: u8| self.get(number).is_none_or(|value| request.get(number) == Some(value));
         let same = |number: u8| self.get(number).is_some() && self.get(number) == request.get(number);
-        request.kind.answer() == Some(self.kind)
+        request.kind.response_type() == Some(self.kind)
             && same(number::STAN)
             && same(number::TRANSMISSION_TIME)
             && repeats(number::ACQUIRER)
@@ -199,7 +199,7 @@ impl Message {
     pub fn set_amount(&mut self, amount: Money) -> Result<(), FieldError> {
         const FEN_MAX: i64 = 999_999_999_999;
         if !(0..=FEN_MAX).contains(&amount.as_fen()) {
-            let problem = Problem::Meaning("an amount is 0 to 999999999999 fen");
+            let problem = Problem::InvalidValue("an amount is 0 to 999999999999 fen");
             return Err(FieldError { number: number::AMOUNT, problem });
         }
         self.put(number::AMOUNT, format_args!("{:012}", amount.as_fen()));
@@ -418,7 +418,7 @@ impl Message {
     /// Fails if there are more than six, or an amount has more than 12 digits.
     pub fn set_additional_amounts(&mut self, amounts: &[AdditionalAmount]) -> Result<(), FieldError> {
         let formatted: Option<Vec<String>> = amounts.iter().map(AdditionalAmount::format_field).collect();
-        let problem = Problem::Meaning("a balance has at most twelve digits");
+        let problem = Problem::InvalidValue("a balance has at most twelve digits");
         let formatted = formatted.ok_or(FieldError { number: number::ADDITIONAL_AMOUNTS, problem })?;
         self.set(number::ADDITIONAL_AMOUNTS, formatted.concat())
     }

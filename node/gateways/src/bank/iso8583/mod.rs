@@ -48,14 +48,14 @@ pub use codes::{
 pub use decode::{DecodeError, decode};
 pub use encode::{Binary, Coding, Digits, encode};
 pub use fields::{Content, Exposure, FIELDS, Field, FieldError, Length, Problem, field, number};
-pub use framing::{Counts, Frame, FrameError, Framing, Header, LengthPrefix};
+pub use framing::{Frame, FrameError, Framing, Header, LengthPrefix, LengthScope};
 pub use institution::Institution;
 pub use mac::{KeyError, Mac, MacAlgorithm, MacKey};
 pub use mac_input::{SWITCH_FIELDS, bytes_before_mac, selected_fields};
 pub use message::Message;
 pub use moment::{MonthDay, MonthDayTime, TimeOfDay, YearMonth};
 pub use original::OriginalData;
-pub use pin_block::{Pin, PinFormat, PinKey, sealed_pin_block};
+pub use pin_block::{Pin, PinFormat, PinKey, encrypted_pin_block};
 pub use stan::Stan;
 pub use unionpay_header::UnionPayHeader;
 

@@ -77,7 +77,7 @@ impl std::fmt::Debug for PinKey {
 
 /// Returns the encrypted PIN block for field 52.
 #[must_use]
-pub fn sealed_pin_block(pin: &Pin, pan: &Pan, format: PinFormat, key: &PinKey) -> [u8; 8] {
+pub fn encrypted_pin_block(pin: &Pin, pan: &Pan, format: PinFormat, key: &PinKey) -> [u8; 8] {
     let plaintext = plaintext_block(pin, pan, format);
     let mut block: Block<TdesEde2> = (*plaintext).into();
     TdesEde2::new_from_slice(&*key.0).expect("sixteen bytes").encrypt_block(&mut block);
@@ -145,7 +145,7 @@ mod tests {
     #[test]
     fn encrypted_block_matches_openssl() {
         let key = PinKey::new(&hex::decode("0123456789abcdeffedcba9876543210").expect("hex")).expect("a key");
-        let block = sealed_pin_block(&pin("123456"), &pan("6212345678901232"), PinFormat::Iso0, &key);
+        let block = encrypted_pin_block(&pin("123456"), &pan("6212345678901232"), PinFormat::Iso0, &key);
         assert_eq!(hex::encode(block), "b91d020c871dffc1");
     }
 

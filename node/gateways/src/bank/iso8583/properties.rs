@@ -79,8 +79,8 @@ proptest! {
 
     #[test]
     fn decoders_never_panic(bytes in prop::collection::vec(any::<u8>(), 0..400), damaged in damaged()) {
-        let _ = fuzz::understands(&bytes);
-        let _ = fuzz::understands(&damaged);
+        let _ = fuzz::decodes(&bytes);
+        let _ = fuzz::decodes(&damaged);
     }
 }
 
@@ -88,8 +88,8 @@ proptest! {
 fn fuzz_entry_point_accepts_golden_messages() {
     for message in golden::all() {
         for coding in Coding::ALL {
-            assert!(fuzz::understands(&encode(&message, coding)), "{}", message.kind());
+            assert!(fuzz::decodes(&encode(&message, coding)), "{}", message.kind());
         }
     }
-    assert!(!fuzz::understands(b"") && !fuzz::understands(b"0200"));
+    assert!(!fuzz::decodes(b"") && !fuzz::decodes(b"0200"));
 }

@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_layout_is_frozen() {
+    fn header_layout_is_frozen() {
         let header = UnionPayHeader::new("00010000", "48020000").expect("valid");
         let bytes = header.put(300);
         assert_eq!(&bytes[..28], b"\x2e\x02034600010000   48020000   ");

@@ -80,6 +80,6 @@ fn text<'a>(from: Node<'a, '_>, path: &str) -> Result<&'a str, String> {
 
 /// Parses yuan with at most two decimal places into fen.
 fn fen(yuan: &str) -> Option<i64> {
-    let (whole, places) = yuan.split_once('.').unwrap_or((yuan, ""));
-    (places.len() <= 2).then(|| format!("{whole}{places:0<2}").parse().ok())?
+    let (whole, positions) = yuan.split_once('.').unwrap_or((yuan, ""));
+    (positions.len() <= 2).then(|| format!("{whole}{positions:0<2}").parse().ok())?
 }

@@ -1,7 +1,7 @@
 //! The daily statement of a custody account, as `camt.053` and as MT940 (accounting 5.7).
 
 use mpss_domain::{BusinessDay, ProvinceId};
-use mpss_formats::Unwritable;
+use mpss_formats::WriteError;
 use mpss_formats::statement::{self, CamtVersion, Entry, Statement};
 
 use super::{Custody, Movement};
@@ -11,7 +11,7 @@ impl Custody {
     ///
     /// # Errors
     /// Fails if a value does not fit its field.
-    pub fn camt053(&self, province: ProvinceId, day: BusinessDay) -> Result<Vec<u8>, Unwritable> {
+    pub fn camt053(&self, province: ProvinceId, day: BusinessDay) -> Result<Vec<u8>, WriteError> {
         self.with_statement(province, day, |statement| statement::camt053(statement, CamtVersion::V02))
     }
 
@@ -19,7 +19,7 @@ impl Custody {
     ///
     /// # Errors
     /// Fails if a value does not fit its field.
-    pub fn mt940(&self, province: ProvinceId, day: BusinessDay) -> Result<Vec<u8>, Unwritable> {
+    pub fn mt940(&self, province: ProvinceId, day: BusinessDay) -> Result<Vec<u8>, WriteError> {
         self.with_statement(province, day, statement::mt940)
     }
 
@@ -45,7 +45,7 @@ impl Custody {
             id: &format!("S{province}-{day}"),
             account: &format!("99{province}000000000001"),
             day,
-            made_at: day.next().start(),
+            created_at: day.next().start(),
             opening_fen: self.opening(province, day).as_fen(),
             entries: &entries.collect::<Vec<_>>(),
         })

@@ -4,11 +4,11 @@
 
 use std::sync::Arc;
 
-use mpss_domain::accounting::noted::{ClearingDays, Note};
+use mpss_domain::accounting::notes::{ClearingDays, Note};
 use mpss_domain::base::ids::{AnyId, IssuedId};
 use mpss_domain::{Money, Scope, command};
-use mpss_routing::peer::PeerDoor;
-use mpss_routing::wire::{self, PeerAnswer, PeerResult};
+use mpss_routing::peer::PeerApi;
+use mpss_routing::wire::{self, PeerResponse, PeerResult};
 use mpss_routing::{Dispatch, DispatchOptions, PeerCall, PeerError, PeerReply, PeerTransport};
 use mpss_runtime::BoxFuture;
 use parking_lot::Mutex;
@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 use super::*;
 use crate::actors::leadership::LeadershipTerm;
 use crate::context::Context;
-use crate::test_province::{Trial, guangdong, sichuan};
+use crate::test_province::{TestNode, guangdong, sichuan};
 
 /// The responding province.
 #[derive(Default)]
@@ -31,7 +31,7 @@ impl PeerTransport for FakePeer {
     fn call(
         &self,
         _: ProvinceId,
-        _: PeerDoor,
+        _: PeerApi,
         call: PeerCall,
         _: Duration,
     ) -> BoxFuture<'_, Result<PeerReply, PeerError>> {
@@ -39,11 +39,11 @@ impl PeerTransport for FakePeer {
         *self.requests.lock() += usize::from(call.path.contains("/clearing/"));
         let body = if let Some(id) = call.path.strip_prefix("/peer/v1/payments/") {
             let is_captured = self.captured.lock().contains(&id.parse().unwrap());
-            let fate = if is_captured { PaymentFate::Captured } else { PaymentFate::Unknown };
-            wire::encode(&PeerAnswer { result: PeerResult::fate(fate, None), log_index: 1 })
+            let status = if is_captured { RemotePaymentStatus::Captured } else { RemotePaymentStatus::Unknown };
+            wire::encode(&PeerResponse { result: PeerResult::status(status, None), log_index: 1 })
         } else if let Some((_, list)) = call.path.split_once("/buckets/") {
             let wanted = lines.iter().filter(|line| list.split(',').any(|bucket| bucket == line.bucket().to_string()));
-            wire::encode(&BucketLines { lines: wanted.map(Event::to_string).collect() })
+            wire::encode(&BucketEntries { lines: wanted.map(Event::to_string).collect() })
         } else {
             let mut all = Buckets::new();
             lines.into_iter().for_each(|line| all.add(line));
@@ -54,40 +54,40 @@ impl PeerTransport for FakePeer {
     }
 }
 
-fn closer(node: &Trial, peer: Arc<FakePeer>) -> Closer {
+fn closer(node: &TestNode, peer: Arc<FakePeer>) -> Closer {
     let (context, long) = (&node.context, Duration::from_secs(60));
     let options = DispatchOptions {
         here: guangdong(),
-        try_deadline: long,
-        payment_deadline: long,
-        pause_min: long,
-        pause_max: long,
+        attempt_timeout: long,
+        payment_timeout: long,
+        backoff_min: long,
+        backoff_max: long,
         circuit_failures: 1,
         circuit_open: long,
     };
-    let dispatch = Dispatch::new(peer, context.seams.clock.clone(), context.seams.random.clone(), options);
+    let dispatch = Dispatch::new(peer, context.env.clock.clone(), context.env.random.clone(), options);
     let status = context.replica.watch().borrow().clone();
     let term = LeadershipTerm::of(&context.replica, &status).unwrap();
-    Closer { context: Context { dispatch, ..context.clone() }, term, bell: tokio::sync::watch::Sender::new(()) }
+    Closer { context: Context { dispatch, ..context.clone() }, term, notify: tokio::sync::watch::Sender::new(()) }
 }
 
 #[tokio::test(start_paused = true)]
 async fn one_sided_entries_are_repaired_once_within_three_requests() {
-    let node = Trial::start().await;
+    let node = TestNode::start().await;
     let day = node.context.replica.read(mpss_domain::State::open_day);
     let (product, mut ours) = (node.product(Scope::Roaming).await, Vec::new());
     for _ in 0..3 {
         let order = node.order(node.paying_order(product).await);
-        let verb = Verb::RecordPayment(command::RecordPayment { order: order.id, result: Ok(()) });
+        let command = Command::RecordPayment(command::RecordPayment { order: order.id, result: Ok(()) });
         let note = Note::Days(ClearingDays { purchase: Some(day), event: None });
         let origin = mpss_domain::Origin::Province { note: Some(Box::new(note)), evidence: None };
-        node.context.replica.propose(mpss_domain::Command { request: None, origin, verb }).await.unwrap();
-        ours.push(Event { kind: LineKind::Purchase, id: AnyId::of(order.payment), amount: order.amount });
+        node.context.replica.propose(mpss_domain::CommandEnvelope { request: None, origin, command }).await.unwrap();
+        ours.push(Event { kind: ClearingKind::Purchase, id: AnyId::of(order.payment), amount: order.amount });
     }
-    node.later(86_400_000).await;
+    node.advance_time(86_400_000).await;
     let theirs = |serial| {
         let id = AnyId::of(PaymentId::issue(day.start(), guangdong(), serial));
-        Event { kind: LineKind::Purchase, id, amount: Money::fen(700) }
+        Event { kind: ClearingKind::Purchase, id, amount: Money::fen(700) }
     };
     let peer = Arc::new(FakePeer::default());
     let closer = closer(&node, peer.clone());

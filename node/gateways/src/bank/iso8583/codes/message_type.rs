@@ -8,50 +8,50 @@ pub enum MessageType {
     /// 0100: pre-authorisation, its void, entrust relations, account verification.
     AuthorizationRequest,
     /// 0110: response to 0100.
-    AuthorizationAnswer,
+    AuthorizationResponse,
     /// 0200: purchase, void, completion, payout, balance.
     FinancialRequest,
     /// 0210: response to 0200.
-    FinancialAnswer,
+    FinancialResponse,
     /// 0220: refund, completion and settlement advice, payout confirmation. An advice reports a completed transaction.
     FinancialAdvice,
     /// 0221: repeat of 0220.
     FinancialAdviceRepeat,
     /// 0230: response to 0220 or 0221.
-    FinancialAdviceAnswer,
+    FinancialAdviceResponse,
     /// 0420: reversal advice, repeated until a response arrives.
     ReversalAdvice,
     /// 0421: repeat of 0420, for peers that distinguish repeats.
     ReversalAdviceRepeat,
     /// 0430: response to 0420 or 0421.
-    ReversalAdviceAnswer,
+    ReversalAdviceResponse,
     /// 0800: key reset request.
     NetworkRequest,
     /// 0810: response to 0800.
-    NetworkAnswer,
+    NetworkResponse,
     /// 0820: sign-on, sign-off, echo test, day cut.
     NetworkAdvice,
     /// 0830: response to 0820.
-    NetworkAdviceAnswer,
+    NetworkAdviceResponse,
 }
 
 impl MessageType {
     /// All message types, in ascending order.
     pub const ALL: [Self; 14] = [
         Self::AuthorizationRequest,
-        Self::AuthorizationAnswer,
+        Self::AuthorizationResponse,
         Self::FinancialRequest,
-        Self::FinancialAnswer,
+        Self::FinancialResponse,
         Self::FinancialAdvice,
         Self::FinancialAdviceRepeat,
-        Self::FinancialAdviceAnswer,
+        Self::FinancialAdviceResponse,
         Self::ReversalAdvice,
         Self::ReversalAdviceRepeat,
-        Self::ReversalAdviceAnswer,
+        Self::ReversalAdviceResponse,
         Self::NetworkRequest,
-        Self::NetworkAnswer,
+        Self::NetworkResponse,
         Self::NetworkAdvice,
-        Self::NetworkAdviceAnswer,
+        Self::NetworkAdviceResponse,
     ];
 
     /// Returns the four-digit MTI.
@@ -59,19 +59,19 @@ impl MessageType {
     pub const fn digits(self) -> &'static str {
         match self {
             Self::AuthorizationRequest => "0100",
-            Self::AuthorizationAnswer => "0110",
+            Self::AuthorizationResponse => "0110",
             Self::FinancialRequest => "0200",
-            Self::FinancialAnswer => "0210",
+            Self::FinancialResponse => "0210",
             Self::FinancialAdvice => "0220",
             Self::FinancialAdviceRepeat => "0221",
-            Self::FinancialAdviceAnswer => "0230",
+            Self::FinancialAdviceResponse => "0230",
             Self::ReversalAdvice => "0420",
             Self::ReversalAdviceRepeat => "0421",
-            Self::ReversalAdviceAnswer => "0430",
+            Self::ReversalAdviceResponse => "0430",
             Self::NetworkRequest => "0800",
-            Self::NetworkAnswer => "0810",
+            Self::NetworkResponse => "0810",
             Self::NetworkAdvice => "0820",
-            Self::NetworkAdviceAnswer => "0830",
+            Self::NetworkAdviceResponse => "0830",
         }
     }
 
@@ -83,14 +83,14 @@ impl MessageType {
 
     /// Returns the type of the response, or `None` if this is a response type.
     #[must_use]
-    pub const fn answer(self) -> Option<Self> {
+    pub const fn response_type(self) -> Option<Self> {
         Some(match self {
-            Self::AuthorizationRequest => Self::AuthorizationAnswer,
-            Self::FinancialRequest => Self::FinancialAnswer,
-            Self::FinancialAdvice | Self::FinancialAdviceRepeat => Self::FinancialAdviceAnswer,
-            Self::ReversalAdvice | Self::ReversalAdviceRepeat => Self::ReversalAdviceAnswer,
-            Self::NetworkRequest => Self::NetworkAnswer,
-            Self::NetworkAdvice => Self::NetworkAdviceAnswer,
+            Self::AuthorizationRequest => Self::AuthorizationResponse,
+            Self::FinancialRequest => Self::FinancialResponse,
+            Self::FinancialAdvice | Self::FinancialAdviceRepeat => Self::FinancialAdviceResponse,
+            Self::ReversalAdvice | Self::ReversalAdviceRepeat => Self::ReversalAdviceResponse,
+            Self::NetworkRequest => Self::NetworkResponse,
+            Self::NetworkAdvice => Self::NetworkAdviceResponse,
             _ => return None,
         })
     }
@@ -128,11 +128,11 @@ mod tests {
         for kind in MessageType::ALL {
             assert_eq!(MessageType::from_digits(kind.digits().as_bytes()), Some(kind));
             let third = |kind: MessageType| kind.digits().as_bytes()[2] - b'0';
-            match kind.answer() {
-                Some(answer) => {
-                    assert_eq!(third(answer), third(kind) + 1, "{kind}");
-                    assert_eq!(answer.digits()[..2], kind.digits()[..2], "{kind}");
-                    assert_eq!(kind.repeat().answer(), Some(answer));
+            match kind.response_type() {
+                Some(response) => {
+                    assert_eq!(third(response), third(kind) + 1, "{kind}");
+                    assert_eq!(response.digits()[..2], kind.digits()[..2], "{kind}");
+                    assert_eq!(kind.repeat().response_type(), Some(response));
                 }
                 None => assert_eq!(third(kind) % 2, 1, "{kind}"),
             }

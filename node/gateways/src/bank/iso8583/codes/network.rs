@@ -16,13 +16,13 @@ pub enum NetworkCode {
     /// 202: end of the day cut.
     DayCutEnd,
     /// 301: echo test.
-    LineTest,
+    EchoTest,
 }
 
 impl NetworkCode {
     /// All network management codes.
     pub const ALL: [Self; 6] =
-        [Self::SignOn, Self::SignOff, Self::KeyReset, Self::DayCutStart, Self::DayCutEnd, Self::LineTest];
+        [Self::SignOn, Self::SignOff, Self::KeyReset, Self::DayCutStart, Self::DayCutEnd, Self::EchoTest];
 
     /// Returns the three-digit code.
     #[must_use]
@@ -33,7 +33,7 @@ impl NetworkCode {
             Self::KeyReset => "101",
             Self::DayCutStart => "201",
             Self::DayCutEnd => "202",
-            Self::LineTest => "301",
+            Self::EchoTest => "301",
         }
     }
 

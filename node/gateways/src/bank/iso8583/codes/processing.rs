@@ -132,7 +132,7 @@ impl Transaction {
     /// Returns `true` if the transaction is reversed when no response arrives. Queries move no funds, and advices are
     /// repeated until acknowledged, so neither is reversed.
     #[must_use]
-    pub const fn is_reversed_when_unanswered(self) -> bool {
+    pub const fn is_reversed_on_timeout(self) -> bool {
         matches!(
             self,
             Self::Purchase

@@ -17,7 +17,7 @@ pub enum Outcome {
     /// malformed response and a wrong MAC have the same outcome.
     Unknown,
     /// No funds moved; a new request may succeed later.
-    AskAgain,
+    Retry,
 }
 
 /// Meaning of response code 96, which varies by bank. Use [`SwitchFailure::Unknown`] unless the bank's specification
@@ -31,7 +31,7 @@ pub enum SwitchFailure {
     NotExecuted,
 }
 
-use Outcome::{Approved, AskAgain, Declined, Unknown};
+use Outcome::{Approved, Declined, Retry, Unknown};
 
 /// Code, outcome and description, sorted by code. Most are from UnionPay's 2014 list; those marked † appear only in
 /// older lists, and their outcome is *inferred* from the description. A duplicate (94) is unknown because the original
@@ -54,7 +54,7 @@ const CODES: &[([u8; 2], Outcome, &str)] = &[
     (*b"15", Declined, "no such issuer"),
     (*b"16", Approved, "approved, update track 3"),
     (*b"17", Declined, "cancelled by the customer"), // †
-    (*b"19", AskAgain, "re-enter transaction"),      // †
+    (*b"19", Retry, "re-enter transaction"),         // †
     (*b"20", Unknown, "invalid response"),           // †
     (*b"21", Declined, "card not initialised or dormant"),
     (*b"22", Declined, "relation to the original is suspicious"),
@@ -95,9 +95,9 @@ const CODES: &[([u8; 2], Outcome, &str)] = &[
     (*b"75", Declined, "PIN entered too often"),
     (*b"77", Declined, "sign-on needed"),           // †
     (*b"79", Declined, "terminal's batch differs"), // †
-    (*b"90", AskAgain, "day-cut in progress"),
-    (*b"91", AskAgain, "issuer inoperative"),
-    (*b"92", AskAgain, "no route to the institution"),
+    (*b"90", Retry, "day-cut in progress"),
+    (*b"91", Retry, "issuer inoperative"),
+    (*b"92", Retry, "no route to the institution"),
     (*b"93", Declined, "against the law"), // †
     (*b"94", Unknown, "duplicate"),
     (*b"95", Unknown, "reconciliation error"), // †
@@ -152,7 +152,7 @@ impl ResponseCode {
     #[must_use]
     pub fn outcome(self, switch_failure: SwitchFailure) -> Outcome {
         if self.0 == *b"96" && switch_failure == SwitchFailure::NotExecuted {
-            return AskAgain;
+            return Retry;
         }
         self.row().map_or(Unknown, |row| row.1)
     }
@@ -166,7 +166,7 @@ impl ResponseCode {
     /// Returns `true` if the code rejects the sender rather than the transaction: not signed on, or unknown keys,
     /// terminal or merchant. The bank has not evaluated the transaction, so a mandatory step must be sent again.
     #[must_use]
-    pub fn is_about_us(self) -> bool {
+    pub fn rejects_sender(self) -> bool {
         self == Self::SIGN_ON_NEEDED || matches!(&self.0, b"03" | b"97" | b"A0" | b"A7" | b"C1")
     }
 
@@ -208,7 +208,7 @@ mod tests {
             CODES.iter().filter(|row| row.1 == wanted).map(|row| ResponseCode(row.0).to_string()).collect()
         };
         assert_eq!(of(Approved), ["00", "10", "11", "16", "A2", "A4", "A5", "A6", "Y1", "Y3"]);
-        assert_eq!(of(AskAgain), ["19", "90", "91", "92"]);
+        assert_eq!(of(Retry), ["19", "90", "91", "92"]);
         assert_eq!(of(Unknown), ["06", "09", "20", "68", "94", "95", "96", "98"]);
     }
 
@@ -226,7 +226,7 @@ mod tests {
     fn code_96_is_retryable_only_if_configured() {
         let failing = ResponseCode::new(b"96").expect("valid");
         assert_eq!(failing.outcome(SwitchFailure::default()), Unknown);
-        assert_eq!(failing.outcome(SwitchFailure::NotExecuted), AskAgain);
+        assert_eq!(failing.outcome(SwitchFailure::NotExecuted), Retry);
         let silent = ResponseCode::new(b"98").expect("valid");
         assert_eq!(silent.outcome(SwitchFailure::NotExecuted), Unknown);
     }

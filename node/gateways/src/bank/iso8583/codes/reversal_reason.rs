@@ -12,13 +12,13 @@ pub enum ReversalReason {
     /// 4005: incorrect amount.
     AmountIncorrect,
     /// 4006: the response arrived too late.
-    AnswerTooLate,
+    ResponseTooLate,
     /// 4007: the device cannot complete the transaction.
     DeviceUnable,
     /// 4013: the response cannot be delivered to the terminal.
     CannotDeliverToTerminal,
     /// 4020: invalid response.
-    AnswerInvalid,
+    ResponseInvalid,
     /// 4021: response timeout.
     TimedOut,
     /// 4351: full reversal by the terminal.
@@ -26,19 +26,19 @@ pub enum ReversalReason {
     /// 4352: partial reversal by the terminal.
     TerminalPartial,
     /// 4353: the switch's response reached the acquirer too late.
-    AcquirerAnswerTooLate,
+    AcquirerResponseTooLate,
     /// 4354: the acquirer timed out waiting for the switch.
     AcquirerTimedOut,
     /// 4355: the switch's response has a wrong MAC.
-    AcquirerAnswerMac,
+    AcquirerResponseMac,
     /// 4356: the acquirer cannot send a command to the terminal.
     CannotCommandTerminal,
     /// 4360: the issuer's response reached the switch too late.
-    SwitchAnswerTooLate,
+    SwitchResponseTooLate,
     /// 4361: the switch timed out waiting for the issuer.
     SwitchTimedOut,
     /// 4362: the issuer's response has a wrong MAC.
-    SwitchAnswerMac,
+    SwitchResponseMac,
     /// 4363: the switch cannot forward the response to the acquirer.
     CannotForwardToAcquirer,
     /// 4364: the switch cannot forward the request to the credited party.
@@ -53,20 +53,20 @@ impl ReversalReason {
         Self::FormatError,
         Self::Partial,
         Self::AmountIncorrect,
-        Self::AnswerTooLate,
+        Self::ResponseTooLate,
         Self::DeviceUnable,
         Self::CannotDeliverToTerminal,
-        Self::AnswerInvalid,
+        Self::ResponseInvalid,
         Self::TimedOut,
         Self::TerminalFull,
         Self::TerminalPartial,
-        Self::AcquirerAnswerTooLate,
+        Self::AcquirerResponseTooLate,
         Self::AcquirerTimedOut,
-        Self::AcquirerAnswerMac,
+        Self::AcquirerResponseMac,
         Self::CannotCommandTerminal,
-        Self::SwitchAnswerTooLate,
+        Self::SwitchResponseTooLate,
         Self::SwitchTimedOut,
-        Self::SwitchAnswerMac,
+        Self::SwitchResponseMac,
         Self::CannotForwardToAcquirer,
         Self::CannotForwardToCredited,
         Self::CreditedRefused,
@@ -79,20 +79,20 @@ impl ReversalReason {
             Self::FormatError => "4003",
             Self::Partial => "4004",
             Self::AmountIncorrect => "4005",
-            Self::AnswerTooLate => "4006",
+            Self::ResponseTooLate => "4006",
             Self::DeviceUnable => "4007",
             Self::CannotDeliverToTerminal => "4013",
-            Self::AnswerInvalid => "4020",
+            Self::ResponseInvalid => "4020",
             Self::TimedOut => "4021",
             Self::TerminalFull => "4351",
             Self::TerminalPartial => "4352",
-            Self::AcquirerAnswerTooLate => "4353",
+            Self::AcquirerResponseTooLate => "4353",
             Self::AcquirerTimedOut => "4354",
-            Self::AcquirerAnswerMac => "4355",
+            Self::AcquirerResponseMac => "4355",
             Self::CannotCommandTerminal => "4356",
-            Self::SwitchAnswerTooLate => "4360",
+            Self::SwitchResponseTooLate => "4360",
             Self::SwitchTimedOut => "4361",
-            Self::SwitchAnswerMac => "4362",
+            Self::SwitchResponseMac => "4362",
             Self::CannotForwardToAcquirer => "4363",
             Self::CannotForwardToCredited => "4364",
             Self::CreditedRefused => "4366",

@@ -67,41 +67,41 @@ fn invalid_field_value_fails_only_its_getter() {
 #[test]
 fn response_matches_only_its_request() {
     let request = purchase();
-    let mut answer = request.answer().expect("a request");
-    answer.set_response_code(ResponseCode::APPROVED);
-    assert_eq!(answer.kind(), MessageType::FinancialAnswer);
-    assert!(answer.is_answer_to(&request));
-    assert!(!request.is_answer_to(&answer) && !request.is_answer_to(&request));
-    assert!(answer.answer().is_none());
+    let mut response = request.response().expect("a request");
+    response.set_response_code(ResponseCode::APPROVED);
+    assert_eq!(response.kind(), MessageType::FinancialResponse);
+    assert!(response.is_response_to(&request));
+    assert!(!request.is_response_to(&response) && !request.is_response_to(&request));
+    assert!(response.response().is_none());
 
     let mut other = request.clone();
     other.set_stan(request.stan().expect("valid").expect("there").next());
-    assert!(!answer.is_answer_to(&other));
+    assert!(!response.is_response_to(&other));
     let mut other = request.clone();
     other.set_acquirer(&Institution::new("01020000").expect("valid"));
-    assert!(!answer.is_answer_to(&other));
+    assert!(!response.is_response_to(&other));
     let mut other = request.clone();
     other.set(number::TRANSMISSION_TIME, "0722101501").expect("fits");
-    assert!(!answer.is_answer_to(&other));
+    assert!(!response.is_response_to(&other));
     for (number, value) in
         [(number::PAN, "6212345678901240"), (number::AMOUNT, "000000001001"), (number::CURRENCY, "840")]
     {
-        let mut other = answer.clone();
+        let mut other = response.clone();
         other.set(number, value).expect("fits");
-        assert!(!other.is_answer_to(&request), "field {number}");
+        assert!(!other.is_response_to(&request), "field {number}");
         other.remove(number);
-        assert!(other.is_answer_to(&request), "field {number}");
+        assert!(other.is_response_to(&request), "field {number}");
     }
-    let mut bare = answer.clone();
+    let mut bare = response.clone();
     bare.remove(number::ACQUIRER);
-    assert!(bare.is_answer_to(&request));
+    assert!(bare.is_response_to(&request));
     bare.remove(number::STAN);
-    assert!(!bare.is_answer_to(&request));
+    assert!(!bare.is_response_to(&request));
 }
 
 #[test]
 fn balances_are_parsed() {
-    let mut message = Message::new(MessageType::FinancialAnswer);
+    let mut message = Message::new(MessageType::FinancialResponse);
     assert_eq!(message.additional_amounts(), Ok(vec![]));
     message.set(54, "1001156C0000000123451002156D000000000099").expect("text");
     let amounts = message.additional_amounts().expect("two balances");

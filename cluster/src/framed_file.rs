@@ -1,0 +1,87 @@
+//! Small checksummed files with atomic replacement: write a temporary file, sync, rename, and sync the directory.
+//!
+//! ```text
+//! crc32c u32 │ length u32 │ version u8 + value
+//! ```
+
+use std::io;
+use std::sync::Arc;
+
+use mpss_runtime::Disk;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use crate::codec;
+use crate::errors::StartError;
+
+const HEADER_BYTES: usize = 8;
+/// Maximum file size, in bytes.
+const VALUE_BYTES_MAX: u64 = 1 << 20;
+
+/// Encodes `value`, prefixed with its checksum and length.
+pub(crate) fn frame<T: Serialize>(value: &T) -> Vec<u8> {
+    frame_bytes(&codec::encode(value))
+}
+
+/// Prefixes `body`, a version byte and an encoded value, with its checksum and length.
+pub(crate) fn frame_bytes(body: &[u8]) -> Vec<u8> {
+    let length = u32::try_from(body.len()).expect("small values only").to_le_bytes();
+    let mut bytes = Vec::with_capacity(HEADER_BYTES + body.len());
+    bytes.extend_from_slice(&crc32c::crc32c_append(crc32c::crc32c(&length), body).to_le_bytes());
+    bytes.extend_from_slice(&length);
+    bytes.extend_from_slice(body);
+    bytes
+}
+
+/// Verifies and decodes the value at the start of `bytes`. The error describes the corruption.
+pub(crate) fn unframe<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
+    codec::decode(unframe_bytes(bytes)?).map_err(|error| error.to_string())
+}
+
+/// Verifies the frame at the start of `bytes` and returns its body. The error describes the corruption.
+pub(crate) fn unframe_bytes(bytes: &[u8]) -> Result<&[u8], String> {
+    if bytes.len() < HEADER_BYTES {
+        return Err("cut off".to_owned());
+    }
+    let stored = u32::from_le_bytes(bytes[..4].try_into().expect("four bytes"));
+    let length = u32::from_le_bytes(bytes[4..8].try_into().expect("four bytes")) as usize;
+    let body = bytes.get(HEADER_BYTES..HEADER_BYTES + length).ok_or("cut off")?;
+    if stored != crc32c::crc32c(&bytes[4..HEADER_BYTES + length]) {
+        return Err("the checksum does not match".to_owned());
+    }
+    Ok(body)
+}
+
+/// Returns the size of the frame at the start of `bytes`.
+pub(crate) fn framed_bytes(bytes: &[u8]) -> Result<usize, String> {
+    Ok(HEADER_BYTES + unframe_bytes(bytes)?.len())
+}
+
+/// Atomically and durably replaces the file `name`.
+pub(crate) async fn write<T: Serialize>(disk: &Arc<dyn Disk>, name: &str, value: &T) -> io::Result<()> {
+    let temp_name = format!("{name}.new");
+    let bytes = frame(value);
+    let file = disk.open(&temp_name).await?;
+    file.write_at(0, &bytes).await?;
+    file.set_len(bytes.len() as u64).await?;
+    file.sync().await?;
+    disk.rename(&temp_name, name).await?;
+    disk.sync_dir().await
+}
+
+/// Reads the file `name`, or returns `None` if it does not exist.
+pub(crate) async fn read<T: DeserializeOwned>(disk: &Arc<dyn Disk>, name: &str) -> Result<Option<T>, StartError> {
+    let io = |source| StartError::Io { what: format!("reading {name}"), source };
+    if !disk.list().await.map_err(io)?.iter().any(|present| present == name) {
+        return Ok(None);
+    }
+    let file = disk.open(name).await.map_err(io)?;
+    let length = file.len().await.map_err(io)?;
+    let damaged = |what: String| StartError::Damaged { file: name.to_owned(), offset: 0, what };
+    if length > VALUE_BYTES_MAX {
+        return Err(damaged(format!("{length} bytes are too many")));
+    }
+    let mut bytes = vec![0; usize::try_from(length).expect("bounded above")];
+    file.read_at(0, &mut bytes).await.map_err(io)?;
+    unframe(&bytes).map(Some).map_err(damaged)
+}

@@ -1,0 +1,75 @@
+//! HTTP limits of the public API and the inter-province API: connections, timeouts, sizes.
+
+use std::time::Duration;
+
+use serde::Deserialize;
+
+use crate::check::number;
+use crate::key::{Key, Kind};
+
+pub(crate) const KEYS: &[Key] = &[
+    number("http.connections_max", 1, 1_000_000, "connections"),
+    number("http.address_connections_max", 1, 1_000_000, "connections"),
+    Key { path: "http.channel_certificate", kind: Kind::OneOf(&["off", "optional", "required"]) },
+    number("http.handshakes_max", 1, 65_536, "handshakes"),
+    number("http.requests_in_flight_max", 1, 1_000_000, "requests"),
+    number("http.body_bytes_max", 1_024, 16_777_216, "bytes"),
+    number("http.header_timeout_ms", 10, 60_000, "ms"),
+    number("http.request_timeout_ms", 100, 600_000, "ms"),
+    number("http.subscriber_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
+    number("http.address_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
+    number("http.channel_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
+    number("http.user_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
+    number("http.token_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
+    number("http.province_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
+];
+
+/// Limits of the HTTP listeners.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct HttpSettings {
+    /// Maximum number of connections per listener.
+    pub connections_max: usize,
+    /// Maximum number of unauthenticated connections per IP address that stay open beyond the header timeout.
+    pub address_connections_max: usize,
+    /// Client certificates of channels (`mpss ca channel`).
+    pub channel_certificate: crate::ClientCertificate,
+    /// Maximum number of concurrent TLS handshakes per listener; a new one evicts the oldest. The header timeout
+    /// applies to each.
+    pub handshakes_max: usize,
+    /// Maximum number of concurrent requests; further requests get 503 immediately.
+    pub requests_in_flight_max: usize,
+    /// Maximum size of a request body, in bytes.
+    pub body_bytes_max: usize,
+    /// Timeout for receiving the request headers, in ms.
+    pub header_timeout_ms: u64,
+    /// Timeout for handling a request, in ms.
+    pub request_timeout_ms: u64,
+    /// Rate limit per subscriber, in requests per second; 0 for no limit.
+    pub subscriber_requests_per_second: u32,
+    /// Rate limit per unauthenticated IP address, in requests per second; 0 for no limit.
+    pub address_requests_per_second: u32,
+    /// Rate limit per channel, in requests per second; 0 for no limit.
+    pub channel_requests_per_second: u32,
+    /// Rate limit per staff user, in requests per second; 0 for no limit.
+    pub user_requests_per_second: u32,
+    /// Rate limit per API token, in requests per second; 0 for no limit.
+    pub token_requests_per_second: u32,
+    /// Rate limit per province, separately for its own and for forwarded requests, in requests per second; 0 for no
+    /// limit.
+    pub province_requests_per_second: u32,
+}
+
+impl HttpSettings {
+    /// Returns [`Self::header_timeout_ms`] as a duration.
+    #[must_use]
+    pub const fn header_timeout(&self) -> Duration {
+        Duration::from_millis(self.header_timeout_ms)
+    }
+
+    /// Returns [`Self::request_timeout_ms`] as a duration.
+    #[must_use]
+    pub const fn request_timeout(&self) -> Duration {
+        Duration::from_millis(self.request_timeout_ms)
+    }
+}

@@ -1,0 +1,112 @@
+//! Computation of the active alarms.
+
+use std::collections::BTreeMap;
+
+use crate::accounting::alarms::PER_CODE_MAX;
+use crate::accounting::days::DayStatus;
+use crate::accounting::days::custody::Coverage;
+use crate::accounting::{Alarm, AlarmCode, Counterparty};
+use crate::base::money::Money;
+use crate::base::time::{BusinessDay, LogTime};
+use crate::state::State;
+
+impl State {
+    /// Returns the alarms active at `now`, sorted by cause. Scans all open rows. `receipt_due_ms` is billing's deadline
+    /// for a receipt.
+    #[must_use]
+    pub fn alarms(&self, now: LogTime, receipt_due_ms: u64) -> Vec<Alarm> {
+        let (today, mut all) = (now.business_day(), self.accounting.raised.clone());
+        let mut add = |code, found: &mut dyn Iterator<Item = (String, LogTime)>| {
+            all.extend(found.filter(|(_, since)| *since <= now).take(PER_CODE_MAX).map(|(about, since)| Alarm {
+                code,
+                about,
+                since,
+            }));
+        };
+        let after = |day: BusinessDay, days: u16| BusinessDay(day.0 + u32::from(days) + 1).start();
+        add(
+            AlarmCode::FileMissing,
+            &mut self.runs().filter(|run| run.files.is_empty()).filter_map(|run| {
+                Some((
+                    format!("{} {}", run.counterparty, run.day),
+                    self.agreement_on(&run.counterparty, run.day)?.file_due_at(run.day)?,
+                ))
+            }),
+        );
+        let unanswered = self.cdr_files_after(0).filter(|row| row.receipt.is_none());
+        add(
+            AlarmCode::CdrReceiptMissing,
+            &mut unanswered
+                .map(|row| (row.closed_at.plus_ms(receipt_due_ms), row))
+                .take_while(|(due, _)| *due <= now)
+                .map(|(due, row)| (row.file.number.to_string(), due)),
+        );
+        let mut old = BTreeMap::<&Counterparty, (usize, Money, LogTime)>::new();
+        for item in self.suspense_items() {
+            let since = after(item.since.business_day(), self.terms_on(&item.counterparty, today).suspense_days);
+            if since <= now {
+                let (count, sum, _) = old.entry(&item.counterparty).or_insert((0, Money::ZERO, since));
+                (*count, *sum) = (*count + 1, *sum + item.item);
+            }
+        }
+        add(
+            AlarmCode::SuspenseOld,
+            &mut old.into_iter().map(|(party, (count, sum, since))| (format!("{party}: {count} × {sum}"), since)),
+        );
+        add(
+            AlarmCode::SpOwes,
+            &mut self.parties().filter(|party| party.carried.is_negative()).filter_map(|party| {
+                let since = after(party.debt_since?, self.terms_on(&party.counterparty, today).settle.debt_days);
+                Some((format!("{} {}", party.counterparty, -party.carried), since))
+            }),
+        );
+        add(
+            AlarmCode::CloseFailed,
+            &mut self.days().filter(|row| row.status == DayStatus::Cut).filter_map(|row| {
+                let failed = row.report.as_ref()?.checks.iter().find(|check| !check.ok)?;
+                Some((format!("{} K{}: {}", row.cut.day, failed.number, failed.detail), row.cut_at))
+            }),
+        );
+        let disagreeing = self.days().filter(|row| row.status < DayStatus::Netted);
+        let ours = disagreeing.filter_map(|row| {
+            row.disagreements
+                .first()
+                .map(|(peer, _)| (format!("{} province:{peer}: {}", row.cut.day, row.disagreements.len()), row.cut_at))
+        });
+        let netted = self.nettings().last().into_iter().flat_map(|netting| {
+            netting.differing.iter().map(|(one, other)| {
+                (format!("{} province:{one} province:{other}", netting.day), netting.day.next().start())
+            })
+        });
+        add(AlarmCode::ClearingDiffers, &mut ours.chain(netted));
+        let debt: Money = self.pair_days().map(|(.., sums)| sums.due_to - sums.due_from).sum();
+        let cap = self.accounting_policy().net_debit_cap.filter(|cap| debt > *cap);
+        add(AlarmCode::ProvinceExposed, &mut cap.into_iter().map(|cap| (format!("{debt} > {cap}"), self.now.min(now))));
+        // Only the latest statement matters: an earlier shortfall either persists in it or is resolved.
+        let newest = self
+            .runs_of(&Counterparty::Custody)
+            .filter(|run| run.day < self.open_day() && run.file().is_some_and(|file| file.balances.is_some()))
+            .last();
+        add(
+            AlarmCode::CustodyShort,
+            &mut newest.into_iter().filter_map(|run| {
+                let custody = self.custody(run.day).filter(|custody| custody.with_due == Coverage::Failed)?;
+                let missing = i128::from((custody.money.client - custody.money.due).as_fen())
+                    - i128::from(custody.balance?.as_fen());
+                let owing: Vec<_> = custody
+                    .money
+                    .receivables
+                    .iter()
+                    .take(10)
+                    .map(|row| format!("{} {} ({})", row.counterparty, row.amount, row.since))
+                    .collect();
+                Some((
+                    format!("{} -{}.{:02}; {}", run.day, missing / 100, missing % 100, owing.join(", ")),
+                    run.files.last()?.1,
+                ))
+            }),
+        );
+        all.sort_by_key(|alarm| (alarm.code, alarm.since));
+        all
+    }
+}

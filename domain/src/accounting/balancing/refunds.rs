@@ -1,0 +1,87 @@
+//! Rail engine callbacks for the refunds that adjustments make through the original channel.
+
+use crate::accounting::balancing::{CallCase, suspense};
+use crate::accounting::cdrs::write as cdrs;
+use crate::accounting::cdrs::{Cdr, CdrKind};
+use crate::accounting::events;
+use crate::accounts::movement;
+use crate::base::ids::{AdjustmentId, AnyId, DifferenceId, OrderId};
+use crate::ledger::LedgerAccount;
+use crate::orders::payment::PaymentStatus;
+use crate::rails::call::{Call, Subject};
+use crate::rails::payment_calls;
+use crate::sms::notify;
+use crate::sms::templates::SmsContent;
+use crate::state::State;
+use crate::state::journal::PostingReason;
+
+/// Handles a refund that the peer approved.
+pub(crate) fn approved(state: &mut State, id: DifferenceId, call: &Call) {
+    let row = state.difference(id).expect("a difference is retained while it has calls");
+    let case = CallCase { call: call.clone(), ..*row.case.clone().expect("a refunded difference has a call") };
+    let (order, adjustment) = (row.order, row.adjustment.expect("a refunded difference has an adjustment"));
+    let (returning, clearing) = (LedgerAccount::RailReturning(call.rail), LedgerAccount::RailClearing(call.rail));
+    payment_calls::post_with_statement(
+        state,
+        call.account,
+        PostingReason::Adjustment(adjustment),
+        returning,
+        clearing,
+        call.amount,
+        call.amount,
+    );
+    complete_return(state, &case, order, adjustment);
+}
+
+/// Handles a declined or abandoned refund: the money returns to suspense.
+pub(crate) fn failed(state: &mut State, _: DifferenceId, call: &Call) {
+    let returning = LedgerAccount::RailReturning(call.rail);
+    movement::post(state, PostingReason::Settled(call.id), returning, LedgerAccount::Suspense, call.amount);
+    suspense::open_doubt(state, call, call.amount);
+}
+
+/// Completes a reversal, refund or correction that reached the subscriber: writes the CDR, queues the SMS, updates the
+/// payment.
+pub(super) fn complete_return(state: &mut State, case: &CallCase, order: Option<OrderId>, adjustment: AdjustmentId) {
+    let (call, amount) = (&case.call, case.call.amount);
+    cdrs::charge(state, |state| match case.is_correction {
+        true => correction(state, CdrKind::CorrectionCredit, case, order, adjustment).via_external(state, call),
+        false => events::record_of_call(state, call, case.subject),
+    });
+    let kind = state.account(call.account).expect("accounts are never removed").kind;
+    let text = match (order, case.subject) {
+        (Some(order), Subject::Payment(_)) => SmsContent::ReversedExternal { order, amount, kind },
+        (Some(order), _) => SmsContent::RefundedExternal { order, amount, kind },
+        (None, _) => SmsContent::AdjustmentRefunded { amount, kind },
+    };
+    notify::notify(state, call.msisdn, text);
+    end_reversal(state, case);
+}
+
+/// Marks the payment as reversed if its reversal was waiting for this money.
+pub(super) fn end_reversal(state: &mut State, case: &CallCase) {
+    if let Subject::Payment(id) = case.subject
+        && !case.is_correction
+        && let Some(payment) =
+            state.orders.payments.get_mut(&id).filter(|payment| payment.status == PaymentStatus::Reversing)
+    {
+        payment.status = PaymentStatus::Reversed;
+    }
+}
+
+/// Builds a stored-value CDR of type 90 or 91 for the amount of the case's call.
+pub(super) fn correction(
+    state: &State,
+    kind: CdrKind,
+    case: &CallCase,
+    order: Option<OrderId>,
+    adjustment: AdjustmentId,
+) -> Cdr {
+    let plain = cdrs::plain(state, kind, case.call.msisdn, case.call.amount);
+    let reason = if case.is_correction { "never_charged" } else { "call_in_doubt" }.to_owned();
+    let record = Cdr { order, event: Some(AnyId::of(adjustment)), reason, ..plain };
+    match case.subject.payment() {
+        Some(payment) => record.for_payment(state, payment),
+        None => record,
+    }
+}

@@ -1,0 +1,267 @@
+//! Resolutions of a difference (accounting 4.3, 4.4): the preconditions, postings and reversal of each.
+
+use crate::accounting::balancing::{
+    CallCase, Decision, Difference, DifferenceStatus, DoubtOutcome, Resolution, refunds, suspense,
+};
+use crate::accounting::cdrs::write as cdrs;
+use crate::accounting::cdrs::{Cdr, CdrKind};
+use crate::accounting::counterparty::Counterparty;
+use crate::accounting::reconciliation::Class;
+use crate::accounting::{events, posting};
+use crate::accounts::movement::{Movement, OpenOrders, Step};
+use crate::accounts::{AccountKind, AccountSelector, movement};
+use crate::base::ids::{AccountId, AdjustmentId, IssuedId, SpId};
+use crate::base::money::Money;
+use crate::base::refusal::Refusal;
+use crate::base::time::BusinessDay;
+use crate::fulfilment::lottery::awards::credit;
+use crate::ledger::LedgerAccount;
+use crate::rails::call::{CallStep, Subject};
+use crate::rails::{calls, payment_calls};
+use crate::sms::notify;
+use crate::sms::templates::SmsContent;
+use crate::state::State;
+use crate::state::journal::PostingReason;
+
+/// The effect of a decision on a suspense item.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Move {
+    /// A call in doubt succeeded.
+    Book,
+    /// A prize in doubt was not paid.
+    PayAgain,
+    Refund,
+    CreditWallet(AccountId),
+    ToSp(SpId),
+    WriteOff,
+    Claim,
+    Nothing,
+}
+
+fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<SpId>) -> Option<Move> {
+    let case = row.case.as_deref();
+    let is_doubt = row.class == Class::InDoubt && !row.is_booked();
+    let is_undone = is_doubt && matches!(row.doubt_outcome, DoubtOutcome::NotDone | DoubtOutcome::Declined);
+    // The peer holds a subscriber's money for which we delivered nothing.
+    let is_owed_back = case.is_some_and(|case| {
+        let complete_return = match case.call.step {
+            CallStep::Void | CallStep::Refund => is_undone,
+            CallStep::Debit | CallStep::Capture => row.class != Class::InDoubt,
+            _ => false,
+        };
+        complete_return && row.item.is_positive() && row.item <= Money::REQUEST_MAX && case.call.rail.has_accounts()
+    });
+    let prize =
+        case.and_then(|case| if let Subject::Award(award) = case.subject { Some(state.prize(award)) } else { None });
+    let (is_prize, is_doubt) = (prize.flatten().is_some(), is_doubt && prize != Some(None));
+    match resolution {
+        Resolution::AcceptCounterparty if is_doubt && row.doubt_outcome == DoubtOutcome::Done => Some(Move::Book),
+        Resolution::AcceptCounterparty if is_undone && is_prize => Some(Move::PayAgain),
+        Resolution::AcceptCounterparty if is_undone && is_owed_back => Some(Move::Refund),
+        Resolution::Refund if is_owed_back => Some(Move::Refund),
+        Resolution::CreditWallet if is_owed_back && row.doubt_outcome == DoubtOutcome::Declined => {
+            let account = state.select_account(row.msisdn?, AccountSelector::Kind(AccountKind::StoredValue))?;
+            state.link(account.id).is_none().then_some(Move::CreditWallet(account.id))
+        }
+        Resolution::Claim if row.item.is_negative() || row.item == Money::ZERO && row.fen != Money::ZERO => {
+            Some(Move::Claim)
+        }
+        Resolution::ChargeSp if row.item != Money::ZERO => {
+            row.sp.or(sp).filter(|sp| state.sp(*sp).is_some()).map(Move::ToSp)
+        }
+        Resolution::WriteOff if row.item != Money::ZERO => Some(Move::WriteOff),
+        Resolution::Explain if row.item == Money::ZERO => Some(Move::Nothing),
+        _ => None,
+    }
+}
+
+impl State {
+    /// Returns `true` if `resolution` is a valid resolution of the difference in its current state. `sp` is as in
+    /// [`Decision::sp`].
+    #[must_use]
+    pub fn is_possible(&self, row: &Difference, resolution: Resolution, sp: Option<SpId>) -> bool {
+        move_of(self, row, resolution, sp).is_some()
+    }
+}
+
+/// Posts a validated decision.
+pub(super) fn post(state: &mut State, id: AdjustmentId, decision: &Decision) {
+    let row = state.difference(decision.difference).expect("the command has found it").clone();
+    let effect =
+        move_of(state, &row, decision.resolution, decision.sp).expect("the command has validated the resolution");
+    let claim_due =
+        BusinessDay(state.open_day().0 + u32::from(state.terms_on(&row.counterparty, row.day).suspense_days));
+    suspense::change(state, row.id, |row| {
+        row.adjustment = Some(id);
+        if effect == Move::Claim {
+            (row.status, row.claim_due) = (DifferenceStatus::Open, Some(claim_due));
+        } else {
+            (row.status, row.item) = (DifferenceStatus::Decided, Money::ZERO);
+            row.case.iter_mut().for_each(|case| case.booked |= effect == Move::Book);
+        }
+    });
+    #[cfg(feature = "mutants")]
+    if effect == Move::WriteOff && state.is_mutant(crate::base::mutant::Mutant::ItemClosedWithoutPosting) {
+        return;
+    }
+    move_item(state, id, &row, effect, row.item);
+    let Some(case) = row.case.as_deref() else { return };
+    let call = &case.call;
+    match (effect, case.subject) {
+        (Move::Book, Subject::Award(award)) if call.step == CallStep::Credit => {
+            payment_calls::journal_with_statement(
+                state,
+                call.account,
+                PostingReason::Adjustment(id),
+                Vec::new(),
+                call.amount,
+            );
+            credit::prize_is_paid(state, award, call);
+        }
+        (Move::Book, _) if matches!(call.step, CallStep::Void | CallStep::Refund) => {
+            payment_calls::journal_with_statement(
+                state,
+                call.account,
+                PostingReason::Adjustment(id),
+                Vec::new(),
+                call.amount,
+            );
+            refunds::complete_return(state, case, row.order, id);
+        }
+        // A top-up in doubt was already credited, with its CDR, when its call was abandoned.
+        (Move::Book, Subject::Payment(_)) => events::call_charged(state, call),
+        (Move::PayAgain, Subject::Award(award)) => credit::requeue_prize(state, award),
+        (Move::Refund, _) => {
+            let mut original = if case.call.step.is_debit() { Some(call.as_original()) } else { call.original.clone() };
+            if let Some((original, theirs)) =
+                original.as_mut().zip(row.theirs.as_ref()).filter(|(original, _)| original.reference.is_empty())
+            {
+                original.reference.clone_from(&theirs.their_id);
+            }
+            calls::add_call(state, call.rail, CallStep::Refund, Subject::AdjustmentRefund(row.id), row.item, original);
+        }
+        (Move::CreditWallet(_), _) => refunds::end_reversal(state, case),
+        _ => {}
+    }
+}
+
+/// Moves `item` out of `suspense`; the negated amount moves it back.
+fn move_item(state: &mut State, id: AdjustmentId, row: &Difference, effect: Move, item: Money) {
+    let rail = || row.case.as_ref().expect("the resolution was validated").call.rail;
+    let (account, party) = match effect {
+        Move::Book => (LedgerAccount::RailClearing(rail()), Some(row.counterparty.clone())),
+        Move::PayAgain => (LedgerAccount::AwardsWaiting, None),
+        Move::Refund => (LedgerAccount::RailReturning(rail()), None),
+        Move::ToSp(sp) => (LedgerAccount::SpPayable(sp), Some(Counterparty::Sp(sp))),
+        Move::WriteOff => (LedgerAccount::WrittenOff, None),
+        Move::CreditWallet(account) => return move_wallet(state, id, row, account, item),
+        Move::Claim | Move::Nothing => return,
+    };
+    posting::post(state, PostingReason::Adjustment(id), LedgerAccount::Suspense, account, item);
+    if let Some(party) = party {
+        posting::carry(state, &party, account, -item);
+    }
+}
+
+fn move_wallet(state: &mut State, id: AdjustmentId, row: &Difference, account: AccountId, item: Money) {
+    let case = row.case.as_deref().expect("the resolution was validated");
+    let (step, kind) = if item.is_positive() {
+        (Step::Credit, CdrKind::CorrectionCredit)
+    } else {
+        (Step::PayOut, CdrKind::CorrectionDebit)
+    };
+    let (amount, reason, against) = (item.abs(), PostingReason::Adjustment(id), LedgerAccount::Suspense);
+    let balance = movement::move_money(
+        state,
+        account,
+        Movement { step, amount, reason, against, counterparty: None, open_orders: OpenOrders::Same },
+    );
+    cdrs::charge(state, |state| Cdr { amount, ..refunds::correction(state, kind, case, row.order, id) });
+    notify::notify(state, case.call.msisdn, SmsContent::Corrected { amount: item, balance });
+}
+
+/// Returns the effect of a posted decision if it is still reversible. `taken` is the amount that earlier decisions of
+/// the same reversal debit from the wallet.
+///
+/// # Errors
+/// [`Refusal::AdjustmentPaidOut`] if the money has been paid out.
+fn posted_move(
+    state: &State,
+    posted: AdjustmentId,
+    (decision, item): &(Decision, Money),
+    taken: Money,
+) -> Result<Move, Refusal> {
+    let row = state.difference(decision.difference).ok_or(Refusal::DifferenceNotFound)?;
+    if row.adjustment != Some(posted) && row.status != DifferenceStatus::Proposed {
+        return Err(Refusal::AdjustmentInvalidStatus);
+    }
+    let at = state.adjustment(posted).map_or(state.now, |adjustment| adjustment.at);
+    let is_settled = |party: &Counterparty| {
+        state.party(party).and_then(|party| party.last_settlement).is_some_and(|id| id.issued_at() >= at)
+    };
+    let effect = match decision.resolution {
+        Resolution::AcceptCounterparty if row.is_booked() && !is_settled(&row.counterparty) => Some(Move::Book),
+        Resolution::AcceptCounterparty | Resolution::Refund => None,
+        Resolution::CreditWallet => {
+            let account = row
+                .msisdn
+                .and_then(|msisdn| state.select_account(msisdn, AccountSelector::Kind(AccountKind::StoredValue)));
+            account.filter(|account| account.available >= *item + taken).map(|account| Move::CreditWallet(account.id))
+        }
+        Resolution::ChargeSp => row.sp.or(decision.sp).filter(|sp| !is_settled(&Counterparty::Sp(*sp))).map(Move::ToSp),
+        Resolution::WriteOff => Some(Move::WriteOff),
+        Resolution::Claim => Some(Move::Claim),
+        Resolution::Explain => Some(Move::Nothing),
+    };
+    effect.ok_or(Refusal::AdjustmentPaidOut)
+}
+
+/// Checks with [`posted_move`] that every decision of a posted adjustment is reversible.
+pub(super) fn check_reversible(
+    state: &State,
+    posted: AdjustmentId,
+    decisions: &[(Decision, Money)],
+) -> Result<(), Refusal> {
+    let mut taken = std::collections::BTreeMap::new();
+    decisions.iter().try_for_each(|decided| {
+        let before =
+            taken.entry(state.difference(decided.0.difference).and_then(|row| row.msisdn)).or_insert(Money::ZERO);
+        if let Move::CreditWallet(_) = posted_move(state, posted, decided, *before)? {
+            *before += decided.1;
+        }
+        Ok(())
+    })
+}
+
+/// Reverses one decision of `posted` under the adjustment `id`, and reopens its difference.
+pub(super) fn undo(state: &mut State, posted: AdjustmentId, id: AdjustmentId, decided: &(Decision, Money)) {
+    let effect = posted_move(state, posted, decided, Money::ZERO).expect("the command has validated it");
+    let row = state.difference(decided.0.difference).expect("the command has found it").clone();
+    let item = if effect == Move::Claim { Money::ZERO } else { decided.1 };
+    move_item(state, id, &row, effect, -item);
+    suspense::change(state, row.id, |row| {
+        (row.item, row.adjustment, row.claim_due) = (row.item + item, Some(id), None);
+        row.status = if (row.item, row.fen) == (Money::ZERO, Money::ZERO) && item != Money::ZERO {
+            DifferenceStatus::Gone
+        } else {
+            DifferenceStatus::Open
+        };
+        row.case.iter_mut().for_each(|case| case.booked &= effect != Move::Book);
+    });
+    if let Some(case) = row.case.as_deref().filter(|_| effect == Move::Book) {
+        unbook(state, id, &row, case);
+    }
+}
+
+/// Writes a correction that offsets the CDR written by `accept_counterparty`, since CDRs are immutable.
+fn unbook(state: &mut State, id: AdjustmentId, row: &Difference, case: &CallCase) {
+    let kind = match (case.call.step.is_debit(), case.subject) {
+        (true, Subject::Payment(_)) => CdrKind::CorrectionCredit,
+        (true, _) => return,
+        (false, _) => CdrKind::CorrectionDebit,
+    };
+    cdrs::charge(state, |state| refunds::correction(state, kind, case, row.order, id).via_external(state, &case.call));
+    if let Subject::Award(award) = case.subject {
+        credit::prize_is_in_doubt(state, award, &case.call);
+    }
+}

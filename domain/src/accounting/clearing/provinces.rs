@@ -1,0 +1,84 @@
+//! Inter-province clearing entries (accounting 2, 3.6). The responding province writes its entry when the event is
+//! final there, and returns the day in its response. The requesting province writes its entry under that day, so both
+//! have the same entries for each day regardless of clock skew.
+
+use crate::accounting::clearing::{ClearingEntry, ClearingKind, Detail, InFlight, PairDay, Tally, write};
+use crate::accounting::counterparty::Counterparty;
+use crate::base::ids::{AnyId, ProvinceId};
+use crate::base::money::Money;
+use crate::base::time::BusinessDay;
+use crate::ledger::LedgerAccount;
+use crate::state::State;
+
+/// Returns the account that an entry affects, and the increase of the amount owed on it, in fen.
+#[must_use]
+pub fn effect_of(peer: ProvinceId, requested: bool, kind: ClearingKind, amount: Money) -> (LedgerAccount, Money) {
+    // The responding province owes the amount of a payment, and is owed the amount of a credit.
+    let is_credit = matches!(kind, ClearingKind::Transfer | ClearingKind::Prize);
+    let account = if requested != is_credit { LedgerAccount::DueTo(peer) } else { LedgerAccount::DueFrom(peer) };
+    (account, if is_credit { amount } else { kind.signed(amount) })
+}
+
+/// Writes the entry for an event that `peer` requested, and stores its day for the response.
+pub(crate) fn record_inbound(state: &mut State, peer: ProvinceId, kind: ClearingKind, id: AnyId, amount: Money) {
+    let today = state.accounting.days.open.day;
+    state.accounting.clearing.response_days.insert(id.bits(), today);
+    write_entry(state, peer, true, Some(today), (kind, Some(id), amount));
+}
+
+/// Writes the entry for an event to which `peer` responded, under the day in the response.
+pub(crate) fn record_outbound(
+    state: &mut State,
+    peer: ProvinceId,
+    kind: ClearingKind,
+    id: AnyId,
+    amount: Money,
+    day: Option<BusinessDay>,
+) {
+    #[cfg(feature = "mutants")]
+    let day = if state.is_mutant(crate::base::mutant::Mutant::DayChosenByRequester) {
+        Some(state.accounting.days.open.day)
+    } else {
+        day
+    };
+    write_entry(state, peer, false, day, (kind, Some(id), amount));
+}
+
+/// Writes an entry with `peer`, under the day `named` or else the current day.
+pub(crate) fn write_entry(
+    state: &mut State,
+    peer: ProvinceId,
+    requested: bool,
+    named: Option<BusinessDay>,
+    (kind, id, amount): (ClearingKind, Option<AnyId>, Money),
+) {
+    let plain = write::plain(state, Counterparty::Province(peer), kind, id, amount);
+    let detail = Detail::Province { is_responder: requested, day_missing: named.is_none() };
+    let entry = ClearingEntry { day: named.unwrap_or(plain.day), detail, ..plain };
+    let (day, tally) = (entry.day, Tally::of(&entry));
+    let number = write::write(state, entry);
+    let mut one = PairDay { by_sums: named.is_none(), entries: (number, number), ..PairDay::default() };
+    *(if requested { &mut one.inbound } else { &mut one.outbound }) = tally;
+    match effect_of(peer, requested, kind, amount) {
+        (LedgerAccount::DueTo(_), more) => one.due_to = more,
+        (_, more) => one.due_from = more,
+    }
+    add_to_day(state, peer, day, one);
+}
+
+/// Adds to a day's totals. If that day's position is already posted, adds to the first unposted day instead.
+pub(crate) fn add_to_day(state: &mut State, peer: ProvinceId, day: BusinessDay, mut sums: PairDay) {
+    let first_open = state.accounting.days.posted_upto.get(&peer).map_or(day, |posted| day.max(posted.next()));
+    sums.by_sums |= first_open != day;
+    state.accounting.clearing.pairs.get_or_insert_with((peer, first_open), PairDay::default).add(&sums);
+}
+
+/// Marks a posting as in flight until its event is final.
+pub(crate) fn mark_in_flight(state: &mut State, id: AnyId, account: LedgerAccount, amount: Money) {
+    state.accounting.clearing.in_flight.insert(id, InFlight { account, amount });
+}
+
+/// Clears the in-flight mark of an event that is final or undone. Returns `true` if it was in flight.
+pub(crate) fn clear_in_flight(state: &mut State, id: AnyId) -> bool {
+    state.accounting.clearing.in_flight.remove(&id).is_some()
+}

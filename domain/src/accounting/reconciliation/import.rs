@@ -1,0 +1,145 @@
+//! Import of a counterparty's file (accounting 3.4), and scheduling of runs for matching.
+
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use crate::accounting::counterparty::Counterparty;
+use crate::accounting::reconciliation::{ImportedFile, Run};
+use crate::accounting::terms::Agreement;
+use crate::base::ids::RunId;
+use crate::base::money::Money;
+use crate::base::refusal::Refusal;
+use crate::base::time::BusinessDay;
+use crate::staff::Permission;
+use crate::staff::case::{Case, StaffCommand};
+use crate::state::State;
+use crate::state::outcome::Outcome;
+
+/// Command that imports a counterparty's file. The proposer has parsed the whole file and stored it on a quorum of
+/// replicas.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ImportFile {
+    /// The counterparty that sent the file.
+    pub counterparty: Counterparty,
+    /// The day that the file covers.
+    pub day: BusinessDay,
+    /// The file.
+    pub file: ImportedFile,
+}
+
+impl StaffCommand for ImportFile {
+    fn case(&self, _: &State) -> Case {
+        let sp = if let Counterparty::Sp(sp) = self.counterparty { Some(sp) } else { None };
+        Case { sp, ..Case::new(Permission::ReconUpload, &self.counterparty) }
+            .after(json!({ "day": self.day.to_string(), "sha256": hex::encode(self.file.sha256) }))
+    }
+}
+
+/// Imports a file as the next version of its run. Importing the same bytes with the same layout again has no effect.
+///
+/// # Errors
+/// In this order: [`Refusal::SpNotFound`]; [`Refusal::FileIncomplete`] for a custody statement whose opening balance is
+/// not the previous closing balance; [`Refusal::FileMismatch`] for a counterparty that sends no files;
+/// [`Refusal::LayoutUnknown`]; [`Refusal::DayOpen`] for a future day.
+pub(crate) fn import_file(
+    state: &mut State,
+    ImportFile { counterparty, day, file }: &ImportFile,
+) -> Result<Outcome, Refusal> {
+    state.check_counterparty(counterparty)?;
+    if let Some(run) = state.run_of(counterparty, *day)
+        && let Some(index) = run.files.iter().position(|(known, ..)| {
+            (known.sha256, known.layout, known.layout_version) == (file.sha256, file.layout, file.layout_version)
+        })
+    {
+        return Ok(Outcome::FileImported { run: run.id, version: index as u32 + 1, repeated: true });
+    }
+    let last_closing = state.custody_balance_before(*day).filter(|_| *counterparty == Counterparty::Custody);
+    if file.balances.zip(last_closing).is_some_and(|((opening, _), closing)| opening != closing) {
+        return Err(Refusal::FileIncomplete);
+    }
+    if counterparty.account().is_none() {
+        return Err(Refusal::FileMismatch);
+    }
+    if file.layout_version as usize > state.layout_versions(file.layout).len() {
+        return Err(Refusal::LayoutUnknown);
+    }
+    if *day > state.open_day() {
+        return Err(Refusal::DayOpen);
+    }
+    // No refusal is possible after this point.
+    let id = expect_file(state, counterparty, *day);
+    state.entry.digest.feed(file);
+    let files = &mut state.accounting.runs.runs.get_mut(&id).expect("just made").files;
+    files.push((file.clone(), state.now, state.entry.actor_name()));
+    let version = files.len() as u32;
+    schedule_rematch(state, id);
+    Ok(Outcome::FileImported { run: id, version, repeated: false })
+}
+
+/// Returns the run for a counterparty and day, creating it if necessary.
+fn expect_file(state: &mut State, counterparty: &Counterparty, day: BusinessDay) -> RunId {
+    if let Some(run) = state.run_of(counterparty, day) {
+        return run.id;
+    }
+    let id = state.ids.issue(state.now, state.province);
+    let counterparty = counterparty.clone();
+    state.accounting.runs.by_day.insert((counterparty.key(), day), id);
+    let run = Run {
+        id,
+        counterparty,
+        day,
+        files: Vec::new(),
+        pass: 0,
+        result: None,
+        stale: false,
+        receiving: None,
+        fees_settled: Money::ZERO,
+    };
+    state.entry.digest.feed(&run);
+    state.accounting.runs.runs.insert(id, run);
+    id
+}
+
+/// Creates the runs of a cut day for every counterparty that must send a file, since a missing file does not imply no
+/// activity. Under a class agreement, only counterparties with a clearing entry on or after that day must send one.
+pub(crate) fn expect_files(state: &mut State, day: BusinessDay) {
+    let agreed = state.agreements().map(|terms| &terms.counterparty);
+    let active = state.parties().filter(|party| party.newest_day.0 >= day).map(|party| &party.counterparty);
+    let owes = |party: &&Counterparty| {
+        party.account().is_some() && state.agreement_on(party, day).is_some_and(|terms| terms.file_due.is_some())
+    };
+    for counterparty in agreed.chain(active).filter(owes).cloned().collect::<Vec<_>>() {
+        expect_file(state, &counterparty, day);
+    }
+}
+
+/// Schedules a run for rematching, if it has a file.
+pub(crate) fn schedule_rematch(state: &mut State, id: RunId) {
+    let rows = &mut state.accounting.runs;
+    if let Some(run) = rows.runs.get_mut(&id).filter(|run| !run.files.is_empty()) {
+        (run.pass, run.stale, run.receiving) = (run.pass + 1, true, None);
+        state.entry.digest.feed(&(id, run.pass));
+        rows.watched.insert(id, ());
+    }
+}
+
+/// Handles an approved agreement: rematches the runs it covers that are stale, flooded or were matched without one.
+pub(crate) fn agreement_changed(state: &mut State, new: &Agreement) {
+    let covered = |run: &&Run| {
+        (run.counterparty == new.counterparty || run.counterparty.class().as_ref() == Some(&new.counterparty))
+            && run.day >= new.valid_from
+            && (run.stale || run.result.as_ref().is_some_and(|result| result.no_agreement || result.flooded))
+    };
+    for id in state.runs().filter(covered).map(|run| run.id).collect::<Vec<_>>() {
+        schedule_rematch(state, id);
+    }
+    let yesterday = BusinessDay(state.open_day().0.saturating_sub(1));
+    if state.day(yesterday).is_none() || new.file_due.is_none() || new.valid_from > yesterday {
+        return;
+    }
+    if new.counterparty.account().is_some() {
+        expect_file(state, &new.counterparty, yesterday);
+    } else {
+        expect_files(state, yesterday);
+    }
+}

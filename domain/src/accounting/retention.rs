@@ -1,0 +1,160 @@
+//! Retention of accounting rows (accounting 8.3). Final rows are pruned after 120 days; the journal keeps them longer.
+
+use crate::accounting::balancing::AdjustmentStatus;
+use crate::accounting::days::cut::DAYS_KEPT;
+use crate::accounting::reconciliation::import;
+use crate::accounting::{Counterparty, alarms};
+use crate::base::ids::IssuedId;
+use crate::base::table::Table;
+use crate::base::time::{BusinessDay, LogTime};
+use crate::state::State;
+use crate::state::timer::{Timer, TimerKind};
+
+/// Retention of final runs, differences, adjustments and settlements, in days.
+const FINAL_DAYS: u32 = 120;
+/// Retention of the ledger snapshot taken at a day cut, in days.
+const BOOKS_DAYS: u32 = 40;
+/// Maximum number of rows pruned from one table per tick.
+const ROWS_MAX: usize = 512;
+
+/// Handles the first tick after a day cut: creates runs for the expected files and prunes old rows.
+pub(crate) fn after_day_cut(state: &mut State, timer: Timer, day: BusinessDay) {
+    state.timers.remove(&timer);
+    if timer.due == state.day(day).map_or(timer.due, |row| row.cut_at) {
+        import::expect_files(state, day);
+    }
+    if day.next() == state.open_day() && prune(state) {
+        state.timers.insert(Timer::new(state.now.plus_ms(1), TimerKind::AfterDayCut(day)), ());
+    }
+}
+
+/// Removes and returns up to `rows_max` final rows from the leading range of `old` rows.
+fn remove_old<K: Ord + Copy, V: Clone, const LEAF: usize>(
+    table: &mut Table<K, V, LEAF>,
+    rows_max: usize,
+    old: impl Fn(&K, &V) -> bool,
+    is_final: impl Fn(&V) -> bool,
+) -> Vec<V> {
+    let keys: Vec<K> = table
+        .iter()
+        .take_while(|(key, row)| old(key, row))
+        .filter(|(_, row)| is_final(row))
+        .map(|(key, _)| *key)
+        .take(rows_max)
+        .collect();
+    keys.iter().filter_map(|key| table.remove(key)).collect()
+}
+
+/// Prunes the rows that have the same retention as payments.
+pub(crate) fn prune_with_payments(state: &mut State, before: LogTime, rows_max: usize) {
+    // Up to `rows_max` payments are pruned, and each has up to three rows here.
+    let (rows, rows_max) = (&mut state.accounting, 4 * rows_max);
+    remove_old(
+        &mut rows.clearing.response_days,
+        rows_max,
+        |bits, _| crate::base::ids::PaymentId::from_bits(*bits).issued_at() < before,
+        |_| true,
+    );
+    remove_old(&mut rows.cdrs.product_details, rows_max, |id, _| id.issued_at() < before, |_| true);
+    remove_old(&mut rows.cdrs.taxes, rows_max, |id, _| id.issued_at() < before, |_| true);
+}
+
+/// Prunes one batch of old rows. Returns `true` if more may remain.
+fn prune(state: &mut State) -> bool {
+    let ago = |days: u32| BusinessDay(state.open_day().0.saturating_sub(days));
+    let (long_ago, final_day, books_day) = (ago(DAYS_KEPT), ago(FINAL_DAYS), ago(BOOKS_DAYS));
+    let before = final_day.start();
+    alarms::raised::prune_old(state);
+    // The predicates read a snapshot, so that rows can be removed meanwhile. The clone copies only pointers.
+    let snapshot = state.clone();
+    let rows = &mut state.accounting;
+    let certified = snapshot
+        .days()
+        .take_while(|row| row.cut.day < books_day)
+        .filter(|row| row.books.is_some() && row.check_inputs.is_none());
+    for row in certified.filter(|row| row.certificate.is_some() || row.cut.day < final_day) {
+        rows.days.days.get_mut(&row.cut.day).into_iter().for_each(|row| row.books = None);
+    }
+    remove_old(&mut rows.days.days, ROWS_MAX, |day, _| *day < long_ago, |_| true);
+    remove_old(&mut rows.days.nettings, ROWS_MAX, |day, _| *day < long_ago, |_| true);
+    let files = remove_old(&mut rows.cdrs.files, ROWS_MAX, |_, row| row.file.day < long_ago, |_| true);
+    let adjustments = remove_old(
+        &mut rows.balancing.adjustments,
+        ROWS_MAX,
+        |id, _| id.issued_at() < before,
+        |row| row.at < before && row.status != AdjustmentStatus::Proposed,
+    );
+    let has_ended = |calls: &[_]| calls.iter().all(|id| snapshot.call(*id).is_none_or(|call| call.phase.is_final()));
+    // A run is pruned together with its differences, because rematching it without them would recreate them.
+    let run_is_final = |run: &crate::accounting::reconciliation::Run| {
+        let is_last_statement = run.counterparty == Counterparty::Custody
+            && run.file().is_some()
+            && !snapshot.runs_of(&run.counterparty).any(|later| later.day > run.day && later.file().is_some());
+        run.files.last().is_none_or(|(_, at, _)| *at < before)
+            && !snapshot.is_to_match(run)
+            && !is_last_statement
+            && snapshot.differences_of(run.id).all(|row| row.status.is_final() && row.changed_at < before)
+    };
+    let runs = remove_old(&mut rows.runs.runs, ROWS_MAX, |id, _| id.issued_at() < before, run_is_final);
+    for run in &runs {
+        rows.runs.by_day.remove(&(run.counterparty.key(), run.day));
+        rows.runs.watched.remove(&run.id);
+    }
+    let runs_left = &rows.runs.runs;
+    let differences = remove_old(
+        &mut rows.balancing.differences,
+        ROWS_MAX,
+        |id, _| id.issued_at() < before,
+        |row| {
+            row.status.is_final()
+                && row.changed_at < before
+                && has_ended(&row.calls)
+                && row.run.is_none_or(|run| runs_left.get(&run).is_none())
+        },
+    );
+    for row in &differences {
+        row.run.map(|run| rows.balancing.by_run.remove(&(run, row.key)));
+        row.case
+            .as_ref()
+            .filter(|case| snapshot.doubt_of(case.call.id).is_some_and(|doubt| doubt.id == row.id))
+            .map(|case| rows.balancing.doubts.remove(&case.call.id));
+    }
+    let settlements = remove_old(
+        &mut rows.settlements.rows,
+        ROWS_MAX,
+        |id, _| id.issued_at() < before,
+        |row| {
+            row.is_final()
+                && row.at < before
+                && snapshot.party(&row.counterparty).is_none_or(|party| party.last_settlement != Some(row.id))
+        },
+    );
+    for row in &settlements {
+        rows.settlements.by_party.remove(&(row.counterparty.key(), row.id));
+    }
+    let kept = &rows.settlements.rows;
+    let payouts = remove_old(
+        &mut rows.settlements.payouts,
+        ROWS_MAX,
+        |_, row| row.day < final_day,
+        |row| kept.get(&row.settlement).is_none(),
+    );
+    let kept = &rows.settlements.payouts;
+    remove_old(
+        &mut rows.settlements.files,
+        ROWS_MAX,
+        |_, row| row.at < before,
+        |row| row.payouts.iter().any(|reference| kept.get(reference).is_none()),
+    );
+    remove_old(
+        &mut rows.settlements.expected,
+        ROWS_MAX,
+        |_, row| row.day < final_day,
+        |row| row.matched_in.map_or(row.settlement.is_none() && row.day < long_ago, |run| snapshot.run(run).is_none()),
+    );
+    for call in differences.iter().flat_map(|row| &row.calls).chain(settlements.iter().flat_map(|row| &row.calls)) {
+        state.rails.calls.remove(call);
+    }
+    [files.len(), adjustments.len(), runs.len(), differences.len(), settlements.len(), payouts.len()]
+        .contains(&ROWS_MAX)
+}

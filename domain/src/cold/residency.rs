@@ -1,0 +1,109 @@
+//! The residency check that runs before every rule: all rows that a command refers to must be in memory. Ids are
+//! discovered by serializing the command, so new commands need no code here.
+
+use serde::Serialize;
+
+use super::keys::{Age, is_cold, is_past_retention, keys_in};
+use super::{ColdRef, ColdStoreKind};
+#[cfg(feature = "mutants")]
+use crate::base::mutant::Mutant;
+use crate::fulfilment::lottery::cancellation;
+use crate::machine::batch::CommandEnvelope;
+use crate::machine::command::Command;
+use crate::state::State;
+use crate::state::outcome::Outcome;
+
+/// A row that must be recalled or proved not to exist.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct MissingRow {
+    pub(super) store: ColdStoreKind,
+    pub(super) key: u64,
+    /// For [`ColdStoreKind::Replies`], the request id to look up.
+    pub(super) request: u128,
+}
+
+/// Returns `true` if all rows that `value` refers to are in memory, and then delays their eviction.
+pub(crate) fn is_resident(state: &mut State, value: &impl Serialize) -> bool {
+    let Some(policy) = state.cold.policy else { return true };
+    let keys = keys_in(state, value, Age::Old);
+    if keys.iter().any(|key| is_cold(state, *key)) {
+        #[cfg(feature = "mutants")]
+        if state.is_mutant(Mutant::ColdTreatedAsMissing) {
+            return true;
+        }
+
+        return false;
+    }
+    let until = state.now.plus_ms(policy.stay_ms());
+    keys.into_iter().for_each(|key| state.cold.keep_resident(key, until));
+    true
+}
+
+fn cold_in(state: &State, value: &impl Serialize) -> impl Iterator<Item = MissingRow> {
+    let keys = keys_in(state, value, Age::Old).into_iter();
+    keys.filter(|key| is_cold(state, *key)).map(|key| MissingRow { store: ColdStoreKind::Orders, key, request: 0 })
+}
+
+/// Returns the evicted rows that `name` needs. Recalling them may reveal further missing rows.
+pub(super) fn missing(state: &State, name: ColdRef) -> Vec<MissingRow> {
+    match name {
+        ColdRef::Id(id) => cold_in(state, &id).collect(),
+        ColdRef::Serial(_) => Vec::new(),
+        ColdRef::Request(request) => match state.find_reply(request) {
+            Some(first) => cold_in(state, &first.outcome).collect(),
+            None => {
+                let rows = state.cold.replies.rows_with(request);
+                rows.map(|key| MissingRow { store: ColdStoreKind::Replies, key, request }).collect()
+            }
+        },
+    }
+}
+
+/// Returns the evicted rows that a command needs. A tick is never refused, but cannot refund evicted bets.
+fn missing_for_operation(state: &State, command: &Command) -> Vec<MissingRow> {
+    match command {
+        Command::Tick => cold_in(state, &cancellation::next_bets(state)).collect(),
+        _ => cold_in(state, command).collect(),
+    }
+}
+
+pub(super) fn missing_for(state: &State, command: &CommandEnvelope) -> Vec<MissingRow> {
+    #[cfg(feature = "mutants")]
+    if state.is_mutant(Mutant::ColdTreatedAsMissing) {
+        return command.request.map(|request| missing(state, ColdRef::Request(request.key))).unwrap_or_default();
+    }
+    let mut all = missing_for_operation(state, &command.command);
+    if let Some(request) = command.request {
+        all.extend(missing(state, ColdRef::Request(request.key)));
+    }
+    all
+}
+
+impl State {
+    /// Returns `true` if `command` refers to an evicted row.
+    #[must_use]
+    pub fn refers_to_cold_rows(&self, command: &Command) -> bool {
+        self.cold.orders.last_key > 0 && !missing_for_operation(self, command).is_empty()
+    }
+
+    /// Returns `true` if `outcome` refers to rows that are evicted, or old enough to be evicted before they are read.
+    #[must_use]
+    pub fn refers_to_old_rows(&self, outcome: &Outcome) -> bool {
+        self.cold.policy.is_some() && !keys_in(self, outcome, Age::Old).is_empty()
+    }
+
+    /// Returns `true` if the journal may hold rows of `name` that are not in memory.
+    #[must_use]
+    pub fn may_be_cold(&self, name: ColdRef) -> bool {
+        self.cold.policy.is_some()
+            && match name {
+                ColdRef::Serial(serial) => serial <= self.rails.last_serial && self.call_with_serial(serial).is_none(),
+                ColdRef::Id(id)
+                    if id.as_id().is_some_and(|id| is_past_retention(self, id) && self.order(id).is_none()) =>
+                {
+                    true
+                }
+                _ => !missing(self, name).is_empty(),
+            }
+    }
+}

@@ -1,0 +1,343 @@
+//! Prize payout (派奖) in the serving province: prize pool, bet validation, maker-checker approval, and forwarding to
+//! the winner's home province.
+
+use crate::accounting::events as accounting;
+use crate::accounts::AccountKind;
+use crate::accounts::movement;
+use crate::base::ids::{AwardId, EffectId, IssuedId, Msisdn, OrderId, SpId};
+use crate::base::money::Money;
+use crate::base::refusal::Refusal;
+use crate::fulfilment::lottery::awards;
+use crate::fulfilment::lottery::awards::{Award, AwardStatus};
+use crate::fulfilment::lottery::draws;
+use crate::ledger::LedgerAccount;
+use crate::orders::OrderStatus;
+use crate::products::Application;
+use crate::sps::events;
+use crate::sps::events::SpEvent;
+use crate::staff::case::{Case, StaffCommand};
+use crate::staff::{ApprovalSubject, Name, Permission, requests};
+use crate::state::State;
+use crate::state::effect::Effect;
+use crate::state::journal::{ManualChange, PostingReason};
+use crate::state::outcome::Outcome;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+/// Command from an SP to award a prize for a bet (派奖). Runs in the serving province.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct RequestAward {
+    /// The awarding SP, whose prize pool is debited.
+    pub sp: SpId,
+    /// Award number; issued by the SP.
+    pub reference: String,
+    /// First 16 bytes of the SHA-256 of SP and reference.
+    pub key: u128,
+    /// The order of the bet.
+    pub order: OrderId,
+    /// The winner's number.
+    pub msisdn: Msisdn,
+    /// The prize in fen, before tax.
+    pub prize: Money,
+    /// The kind of account to credit.
+    pub requested_kind: AccountKind,
+}
+
+impl StaffCommand for RequestAward {
+    fn case(&self, _: &State) -> Case {
+        Case { sp: Some(self.sp), ..Case::new(Permission::AwardRequest, self.order) }
+            .customer(Some(self.msisdn))
+            .amount(self.prize)
+    }
+}
+
+/// Command to deposit into or withdraw from an SP's prize pool. Runs in the serving province.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct FundPool {
+    /// The owner of the pool.
+    pub sp: SpId,
+    /// Amount in fen; positive in both directions.
+    pub amount: Money,
+    /// `true` for a withdrawal, `false` for a deposit.
+    pub out: bool,
+}
+
+impl StaffCommand for FundPool {
+    fn case(&self, _: &State) -> Case {
+        Case::of_sp(if self.out { Permission::PoolOut } else { Permission::PoolIn }, self.sp).amount(self.amount)
+    }
+}
+
+/// Deposits into or withdraws from an SP's prize pool.
+///
+/// # Errors
+/// In this order: [`Refusal::AmountOutOfRange`], [`Refusal::SpNotFound`], [`Refusal::PoolTooSmall`] if a withdrawal
+/// exceeds the balance.
+pub(crate) fn fund_pool(state: &mut State, &FundPool { sp, amount, out }: &FundPool) -> Result<Outcome, Refusal> {
+    amount.check_request()?;
+    state.sp(sp).ok_or(Refusal::SpNotFound)?;
+    let pool = LedgerAccount::PrizePool(sp);
+    let (debit, credit) =
+        if out { (pool, LedgerAccount::SettlementAccount) } else { (LedgerAccount::SettlementAccount, pool) };
+    if out && state.prize_pool(sp) < amount {
+        return Err(Refusal::PoolTooSmall);
+    }
+
+    // All checks have passed; nothing below may fail.
+    movement::post(state, PostingReason::PoolFunded(sp), debit, credit, amount);
+    state.entry.record_initiator(ManualChange::PoolFunded(sp), &state.entry.actor_name(), "");
+    accounting::pool_funded(state, sp, if out { -amount } else { amount });
+    Ok(Outcome::Pool { sp, balance: state.prize_pool(sp) })
+}
+
+/// Accepts an SP's award and debits its prize pool. Idempotent by the SP's reference.
+///
+/// # Errors
+/// In this order: [`Refusal::AmountOutOfRange`], [`Refusal::SpNotFound`], [`Refusal::AwardMismatch`] for a known
+/// reference with different content, [`Refusal::SpSuspended`], [`Refusal::OrderNotFound`], [`Refusal::NotABet`],
+/// [`Refusal::AlreadyAwarded`], [`Refusal::PoolTooSmall`].
+pub(crate) fn request_award(state: &mut State, command: &RequestAward) -> Result<Outcome, Refusal> {
+    command.prize.check_request()?;
+    let suspended = state.sp(command.sp).ok_or(Refusal::SpNotFound)?.suspended;
+    if let Some(known) = state.lottery.awards.references.get(&command.key).and_then(|id| state.award(*id)) {
+        let same = known.reference == command.reference
+            && (known.sp, known.order, known.msisdn, known.prize, known.requested_kind)
+                == (command.sp, command.order, command.msisdn, command.prize, command.requested_kind);
+        return if same { Ok(Outcome::Award(known.id)) } else { Err(Refusal::AwardMismatch) };
+    }
+    if suspended {
+        return Err(Refusal::SpSuspended);
+    }
+    let order = state.retained_order(command.order).ok_or(Refusal::OrderNotFound)?;
+    let terms = state.terms_of(order).expect("a product that was sold is retained");
+    let is_bet = terms.application == Application::Lottery && order.sp == command.sp && order.msisdn == command.msisdn;
+    if !is_bet || order.status != OrderStatus::Delivered || order.refund_pending.is_positive() {
+        return Err(Refusal::NotABet);
+    }
+    #[cfg(feature = "mutants")]
+    let once = !state.is_mutant(crate::base::mutant::Mutant::BetAwardedTwice);
+    #[cfg(not(feature = "mutants"))]
+    let once = true;
+    if once && state.award_of(command.order).is_some() {
+        return Err(Refusal::AlreadyAwarded);
+    }
+    if state.prize_pool(command.sp) < command.prize {
+        return Err(Refusal::PoolTooSmall);
+    }
+
+    // All checks have passed; nothing below may fail.
+    let (home, epoch) = (order.home, order.epoch);
+    draws::bet_awarded(state, command.order);
+    let policy = state.award_policy();
+    let needs_checker = command.prize >= policy.approval_from;
+    let tax = policy.tax_on(command.prize);
+    let id: AwardId = state.ids.issue(state.now, state.province);
+    let mut award = Award {
+        id,
+        sp: command.sp,
+        reference: command.reference.to_owned(),
+        key: command.key,
+        order: command.order,
+        msisdn: command.msisdn,
+        home,
+        epoch,
+        prize: command.prize,
+        tax,
+        requested_kind: command.requested_kind,
+        status: AwardStatus::AwaitingApproval,
+        requested_by: state.entry.actor_name(),
+        decided_by: String::new(),
+        approval: None,
+        at: state.now,
+        index: state.index,
+        sent_index: 0,
+        final_at: None,
+        pending_effect: EffectId(0),
+    };
+    award.approval = needs_checker.then(|| requests::open(state, ApprovalSubject::Award(id), &approval_case(&award)));
+    let (pool, pending) = (LedgerAccount::PrizePool(command.sp), LedgerAccount::AwardsPending);
+    movement::post(state, PostingReason::Award(id), pool, pending, command.prize);
+    state.entry.digest.feed(&award);
+    state.lottery.awards.awards.insert(id, award);
+    state.lottery.awards.references.insert(command.key, id);
+    state.lottery.awards.bets.insert(command.order, id);
+    if needs_checker {
+        let status = AwardStatus::AwaitingApproval;
+        events::notify::publish_sp_event(state, command.sp, SpEvent::Award { award: id, order: command.order, status });
+    } else {
+        send_award(state, id);
+    }
+    Ok(Outcome::Award(id))
+}
+
+/// Describes an award to its checker and to the audit log.
+pub(crate) fn approval_case(award: &Award) -> Case {
+    let about = vec![award.id.to_string(), award.order.to_string(), award.sp.to_string()];
+    Case { about, ..Case::of_sp(Permission::AwardRequest, award.sp) }
+        .customer(Some(award.msisdn))
+        .after(json!({ "amount": award.prize.to_string(), "tax": award.tax.to_string() }))
+}
+
+/// Applies the decision on an award's approval request.
+///
+/// # Errors
+/// [`Refusal::AwardNotFound`].
+pub(crate) fn decide_award(state: &mut State, id: AwardId, checker: Name, approved: bool) -> Result<(), Refusal> {
+    state.lottery.awards.awards.get_mut(&id).ok_or(Refusal::AwardNotFound)?.decided_by = checker.to_string();
+    if approved {
+        send_award(state, id);
+    } else {
+        return_award_to_pool(state, id, AwardStatus::Rejected);
+    }
+    Ok(())
+}
+
+/// Hands an award to the winner's home province: directly if that is this one, otherwise through the outbox.
+fn send_award(state: &mut State, id: AwardId) {
+    let award = state.award(id).expect("the caller has found the award").clone();
+    if award.home == state.province {
+        let result =
+            awards::credit::accept_prize(state, &crate::fulfilment::lottery::awards::credit::CreditAward::of(&award));
+        match result {
+            Ok(()) => award_accepted(state, id),
+            Err(refusal) => return_award_to_pool(state, id, AwardStatus::Returned(refusal)),
+        }
+        return;
+    }
+    let effect = state.add_effect(Effect::CreditAward { award: id, home: award.home });
+    let index = state.index;
+    change_award(state, id, |award| {
+        award.status = AwardStatus::Crediting;
+        award.sent_index = index;
+        award.pending_effect = effect;
+    });
+}
+
+/// Command to record the home province's response to an award. Runs in the serving province.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct RecordAward {
+    /// Id of the award.
+    pub award: AwardId,
+    /// The home province's decision. On a refusal, the prize returns to the pool.
+    pub result: Result<(), Refusal>,
+}
+
+/// Records the home province's response. Idempotent: the first response stands.
+///
+/// # Errors
+/// [`Refusal::AwardNotFound`]; [`Refusal::WrongAwardStatus`] if the award still awaits approval.
+pub(crate) fn record_award(
+    state: &mut State,
+    &RecordAward { award: id, result }: &RecordAward,
+) -> Result<Outcome, Refusal> {
+    let award = state.award(id).ok_or(Refusal::AwardNotFound)?;
+    match award.status {
+        AwardStatus::AwaitingApproval => return Err(Refusal::WrongAwardStatus),
+        AwardStatus::Crediting => {
+            let effect = award.pending_effect;
+            state.remove_effect(effect);
+            match result {
+                Ok(()) => award_accepted(state, id),
+                Err(refusal) => return_award_to_pool(state, id, AwardStatus::Returned(refusal)),
+            }
+        }
+        AwardStatus::Accepted | AwardStatus::Rejected | AwardStatus::Returned(_) => {}
+    }
+    Ok(Outcome::Award(id))
+}
+
+/// Posts an award that the home province has accepted and now owes to the winner.
+fn award_accepted(state: &mut State, id: AwardId) {
+    let award = state.award(id).expect("the caller has found it");
+    let (home, net, tax) = (award.home, award.net(), award.tax);
+    let pending = LedgerAccount::AwardsPending;
+    // For a local winner, `accept_prize` has already posted the net amount.
+    if home != state.province {
+        movement::post(state, PostingReason::Award(id), pending, LedgerAccount::DueTo(home), net);
+    }
+    if tax.is_positive() {
+        movement::post(state, PostingReason::Award(id), pending, LedgerAccount::TaxPayable, tax);
+    }
+    accounting::award_accepted(state, id);
+    finish_award(state, id, AwardStatus::Accepted);
+}
+
+/// Returns the prize to the pool, so that the bet can be awarded again.
+fn return_award_to_pool(state: &mut State, id: AwardId, status: AwardStatus) {
+    let award = state.award(id).expect("the caller has found it");
+    let (sp, prize, order) = (award.sp, award.prize, award.order);
+    movement::post(state, PostingReason::Award(id), LedgerAccount::AwardsPending, LedgerAccount::PrizePool(sp), prize);
+    state.lottery.awards.bets.remove(&order);
+    finish_award(state, id, status);
+    draws::award_undone(state, order);
+}
+
+fn finish_award(state: &mut State, id: AwardId, status: AwardStatus) {
+    let end = (state.now, state.index);
+    change_award(state, id, |award| {
+        award.status = status;
+        award.final_at = Some(end);
+        award.pending_effect = EffectId(0);
+    });
+}
+
+fn change_award(state: &mut State, id: AwardId, change: impl FnOnce(&mut Award)) {
+    let row = state.lottery.awards.awards.get_mut(&id).expect("the caller has found the award");
+    let before = row.status;
+    change(row);
+    let row = row.clone();
+    state.entry.digest.feed(&row);
+    if row.status != before {
+        events::notify::publish_sp_event(
+            state,
+            row.sp,
+            SpEvent::Award { award: id, order: row.order, status: row.status },
+        );
+    }
+}
+
+/// Checks that an order has no award, which would prevent its reversal or refund.
+///
+/// # Errors
+/// [`Refusal::OrderAwarded`].
+pub(crate) fn check_not_awarded(state: &State, order: OrderId) -> Result<(), Refusal> {
+    #[cfg(feature = "mutants")]
+    if state.is_mutant(crate::base::mutant::Mutant::AwardedBetReversed) {
+        return Ok(());
+    }
+    state.award_of(order).map_or(Ok(()), |_| Err(Refusal::OrderAwarded))
+}
+
+/// Removes final awards whose bets are no longer in memory, and settled prizes, if older than `before`; up to
+/// `rows_max` of each.
+pub(crate) fn prune_awards(state: &mut State, before: crate::base::time::LogTime, rows_max: usize) {
+    let ended = |award: &Award| award.final_at.is_some_and(|(at, _)| at < before);
+    let awards = state.awards().take_while(|award| award.id.issued_at() < before);
+    let awards = awards.filter(|award| ended(award) && state.order(award.order).is_none());
+    for award in awards.take(rows_max).cloned().collect::<Vec<_>>() {
+        state.lottery.awards.awards.remove(&award.id);
+        state.lottery.awards.references.remove(&award.key);
+        if state.lottery.awards.bets.get(&award.order) == Some(&award.id) {
+            state.lottery.awards.bets.remove(&award.order);
+        }
+    }
+    let prizes = state.prizes().take_while(|prize| prize.id.issued_at() < before);
+    let prunable = |prize: &&crate::fulfilment::lottery::awards::Prize| {
+        // Keep an in-doubt prize while reconciliation has an open item for it.
+        let is_in_doubt = matches!(prize.status, crate::fulfilment::lottery::awards::PrizeStatus::InDoubt(_));
+        let waits = is_in_doubt && prize.calls.iter().any(|call| state.doubt_of(*call).is_some());
+        !waits
+            && prize.at < before
+            && !matches!(
+                prize.status,
+                crate::fulfilment::lottery::awards::PrizeStatus::Waiting
+                    | crate::fulfilment::lottery::awards::PrizeStatus::Paying(_)
+            )
+    };
+    for id in prizes.filter(prunable).map(|prize| prize.id).take(rows_max).collect::<Vec<_>>() {
+        let calls = state.lottery.awards.prizes.remove(&id).map(|prize| prize.calls).unwrap_or_default();
+        for call in calls {
+            state.rails.calls.remove(&call);
+        }
+    }
+}

@@ -1,0 +1,130 @@
+//! Per-module hooks for invariant checks, pruning and timers. The rows themselves are in [`crate::state`].
+
+use std::collections::BTreeMap;
+
+use crate::accounting;
+use crate::accounts::{back_office_freeze, cash, freeze_account};
+use crate::base::ids::AccountId;
+use crate::base::time::LogTime;
+use crate::cold;
+use crate::fulfilment::lottery::{awards, cancellation, draws};
+use crate::fulfilment::{bills, payment_codes, pin_cards, shipping, tickets};
+use crate::orders::{confirmation, reservation, reversal};
+use crate::products::{national_products, reference};
+use crate::rails::{bank_top_up, binding, binding_request, payment_calls, recharge, upp};
+use crate::sms;
+use crate::sps::{admission, events, keys};
+use crate::staff::requests;
+use crate::state::State;
+use crate::state::timer::{Timer, TimerKind};
+
+/// Number of open orders, transfers and top-ups per account, recounted from their rows.
+pub(crate) type OpenOrders = BTreeMap<AccountId, u32>;
+
+/// The invariant check and the pruning functions of one module.
+pub(crate) struct ModuleHooks {
+    /// Checks the module's invariants and adds its open transactions to the count.
+    pub(crate) check: fn(&State, &mut OpenOrders) -> Result<(), String>,
+    /// Returns the log time at which a row can next be pruned, if known, given the retention in ms.
+    pub(crate) prune_due: fn(&State, u64) -> Option<LogTime>,
+    /// Prunes rows issued before the given time, up to the given number.
+    pub(crate) prune: fn(&mut State, LogTime, usize),
+}
+
+/// Default hooks: no invariants and no pruning.
+const NO_HOOKS: ModuleHooks = ModuleHooks { check: |_, _| Ok(()), prune_due: |_, _| None, prune: |_, _, _| {} };
+
+/// The hooks of all modules, in pruning order. The order affects the replicated state.
+pub(crate) const MODULE_HOOKS: &[ModuleHooks] = &[
+    ModuleHooks { prune: awards::request::prune_awards, ..NO_HOOKS },
+    ModuleHooks {
+        check: recharge::check::check_recharges,
+        prune_due: recharge::request::prune_recharges_due,
+        prune: recharge::request::prune_recharges,
+    },
+    ModuleHooks {
+        check: bank_top_up::check::check_bank_top_ups,
+        prune_due: bank_top_up::request::prune_bank_top_ups_due,
+        prune: bank_top_up::request::prune_bank_top_ups,
+    },
+    ModuleHooks {
+        check: |state, _| binding_request::check::check_binding_requests(state),
+        prune: binding_request::commands::prune_binding_requests,
+        ..NO_HOOKS
+    },
+    ModuleHooks {
+        check: |state, _| payment_codes::check::check_codes(state),
+        prune_due: |state, _| payment_codes::issue::prune_codes_due(state),
+        prune: |state, _, rows_max| payment_codes::issue::prune_codes(state, rows_max),
+    },
+    ModuleHooks {
+        check: |state, _| sms::check::check_sms(state),
+        prune_due: |state, _| sms::retention::prune_sms_due(state),
+        prune: |state, _, rows_max| sms::retention::prune_sms(state, rows_max),
+    },
+    ModuleHooks {
+        check: |state, _| admission::check::check_admissions(state),
+        prune: admission::review::prune_admissions,
+        ..NO_HOOKS
+    },
+    ModuleHooks {
+        check: |state, _| pin_cards::check::check_vault(state),
+        prune: |state, _, _| pin_cards::load::prune_batches(state),
+        ..NO_HOOKS
+    },
+    ModuleHooks { check: |state, _| tickets::check::check_tickets(state), ..NO_HOOKS },
+    ModuleHooks { check: |state, _| bills::check::check_bills(state), ..NO_HOOKS },
+    ModuleHooks { check: |state, _| shipping::check::check_shipments(state), ..NO_HOOKS },
+    ModuleHooks { check: |state, _| draws::check_draws(state), ..NO_HOOKS },
+    ModuleHooks { check: |state, _| upp::check::check_upp(state), ..NO_HOOKS },
+    ModuleHooks { check: |state, _| confirmation::check::check_confirmations(state), ..NO_HOOKS },
+    ModuleHooks { check: |state, _| keys::check::check_sp_keys(state), ..NO_HOOKS },
+    ModuleHooks { check: |state, _| events::check::check_sp_events(state), ..NO_HOOKS },
+    ModuleHooks { check: |state, _| reference::check_references(state), ..NO_HOOKS },
+    ModuleHooks { check: |state, _| national_products::check::check_national_products(state), ..NO_HOOKS },
+    ModuleHooks { check: |state, _| cash::check_cash(state), ..NO_HOOKS },
+    ModuleHooks { check: |state, _| back_office_freeze::check_back_office_freezes(state), ..NO_HOOKS },
+    ModuleHooks {
+        check: |state, _| cancellation::check_cancellations(state),
+        prune: cancellation::prune_draws,
+        ..NO_HOOKS
+    },
+    ModuleHooks {
+        check: |state, _| requests::check_approval_requests(state),
+        prune: |state, _, rows_max| requests::prune_approvals(state, rows_max),
+        ..NO_HOOKS
+    },
+    ModuleHooks {
+        check: |state, _| accounting::check::check_accounting(state),
+        prune: accounting::retention::prune_with_payments,
+        ..NO_HOOKS
+    },
+    ModuleHooks {
+        check: |state, _| cold::check::check_cold(state),
+        prune_due: cold::evict::prune_due,
+        prune: cold::evict::prune,
+    },
+];
+
+/// Runs the handler of a timer that is due.
+pub(crate) fn fire(state: &mut State, timer: Timer) {
+    match timer.kind {
+        TimerKind::DeliveryDeadline(order) => reversal::delivery_overdue(state, order),
+        TimerKind::PaymentTimeout(order) => reversal::payment_overdue(state, order),
+        TimerKind::HoldTimeout(payment) => payment_calls::on_hold_timeout(state, timer, payment),
+        TimerKind::BindingExpiry(binding) => binding::expire_binding(state, binding),
+        TimerKind::BindingRequestExpiry(binding_request) => {
+            binding_request::commands::expire_binding_request(state, binding_request)
+        }
+        TimerKind::ConfirmationExpiry(payment) => confirmation::reply::expire_confirmation(state, payment),
+        TimerKind::ReservationExpiry(order) => reservation::expire_reservation(state, order),
+        TimerKind::PrizeDue(award) => awards::credit::prize_due(state, award),
+        TimerKind::ReceiptDue(order) => shipping::steps::receipt_due(state, order),
+        TimerKind::CardExpiry(card) => pin_cards::reservation::on_card_timer(state, timer, card),
+        TimerKind::DrawCancelled(cancellation) => cancellation::return_bets(state, timer, cancellation),
+        TimerKind::ApprovalExpiry(permission) => requests::on_approval_timer(state, timer, permission),
+        TimerKind::Unfreeze(account) => freeze_account::unfreeze_due(state, timer, account),
+        TimerKind::AfterDayCut(day) => accounting::retention::after_day_cut(state, timer, day),
+        TimerKind::ReserveRelease(party) => accounting::settlement::settle::release_reserve(state, timer, party),
+    }
+}

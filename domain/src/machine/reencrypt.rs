@@ -1,0 +1,95 @@
+//! Vault key rotation: a node re-encrypts each secret, and a command replaces the ciphertexts.
+
+use serde::{Deserialize, Serialize};
+
+use crate::accounting::PartyKey;
+use crate::base::ids::{AccountId, BindingRequestId, Msisdn, ProductId, SpApplicationId, SpId, SpKeyId, TopUpId};
+use crate::fulfilment::pin_cards::card::{CardNumber, CardSerial};
+use crate::sps::keys::SpKeyMaterial;
+use crate::state::State;
+use crate::state::outcome::Outcome;
+
+/// The location of an encrypted value, with the context that its encryption is bound to.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum SecretLocation {
+    /// The PIN of a card in the vault.
+    Card(CardSerial, ProductId, CardNumber),
+    /// The PIN of a recharge card that is being checked.
+    Recharge(TopUpId, AccountId),
+    /// The bank card number of a binding request.
+    Binding(BindingRequestId, Msisdn),
+    /// The settlement account in an SP application, with the SP's name.
+    BankAccount(SpApplicationId, String),
+    /// A signing secret of an SP.
+    SpSecret(SpId, SpKeyId),
+    /// A counterparty's payout account, with the index of its version and the holder's name.
+    PayoutAccount(PartyKey, u32, String),
+}
+
+/// Replaces ciphertexts. A value that was erased or changed in the meantime is skipped.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Reencrypt {
+    /// The location, old ciphertext and new ciphertext of each value.
+    pub values: Vec<(SecretLocation, Vec<u8>, Vec<u8>)>,
+}
+
+pub(crate) fn reencrypt(state: &mut State, command: &Reencrypt) -> Outcome {
+    state.entry.digest.feed(command);
+    for (location, old, new) in &command.values {
+        if let Some(bytes) = bytes_at(state, location).filter(|bytes| *bytes == old) {
+            bytes.clone_from(new);
+        }
+    }
+    Outcome::Done
+}
+
+fn bytes_at<'a>(state: &'a mut State, location: &SecretLocation) -> Option<&'a mut Vec<u8>> {
+    Some(match location {
+        SecretLocation::Card(serial, ..) => &mut state.pin_cards.cards.get_mut(serial)?.pin.0,
+        SecretLocation::Recharge(id, _) => &mut state.rails.recharges.rows.get_mut(id)?.pin.0,
+        SecretLocation::Binding(id, _) => &mut state.rails.binding_requests.rows.get_mut(id)?.number.0,
+        SecretLocation::BankAccount(id, _) => &mut state.sps.admissions.rows.get_mut(id)?.account.number.0,
+        SecretLocation::PayoutAccount(party, index, _) => {
+            &mut state.accounting.settlements.accounts.get_mut(party)?.get_mut(*index as usize)?.account.number.0
+        }
+        SecretLocation::SpSecret(sp, key) => match &mut state.sps.keys.rows.get_mut(&(*sp, *key))?.material {
+            SpKeyMaterial::Secret(secret) => &mut secret.0,
+            SpKeyMaterial::Public(_) => return None,
+        },
+    })
+}
+
+impl State {
+    /// Returns all values encrypted with the vault key, except payment codes, which expire after a minute.
+    pub fn encrypted_values(&self) -> impl Iterator<Item = (SecretLocation, &[u8])> {
+        use SecretLocation::*;
+        let cards =
+            self.pin_cards.cards.iter().map(|(id, row)| (Card(*id, row.product, row.number), row.pin.as_bytes()));
+        let recharges =
+            self.rails.recharges.rows.iter().map(|(id, row)| (Recharge(*id, row.account), row.pin.as_bytes()));
+        let bindings =
+            self.rails.binding_requests.rows.iter().map(|(id, row)| (Binding(*id, row.msisdn), row.number.as_bytes()));
+        let accounts = self
+            .sps
+            .admissions
+            .rows
+            .iter()
+            .map(|(id, row)| (BankAccount(*id, row.name.clone()), row.account.number.as_bytes()));
+        let secrets = self.sps.keys.rows.iter().filter_map(|(&(sp, key), row)| match &row.material {
+            SpKeyMaterial::Secret(secret) => Some((SpSecret(sp, key), secret.as_bytes())),
+            SpKeyMaterial::Public(_) => None,
+        });
+        let payouts = self.accounting.settlements.accounts.iter().flat_map(|(party, rows)| {
+            (0..)
+                .zip(rows)
+                .map(|(index, row)| (PayoutAccount(*party, index, row.holder.clone()), row.account.number.as_bytes()))
+        });
+        secrets
+            .chain(accounts)
+            .chain(payouts)
+            .chain(cards)
+            .chain(recharges)
+            .chain(bindings)
+            .filter(|(_, bytes)| !bytes.is_empty())
+    }
+}

@@ -1,0 +1,154 @@
+//! 二次确认, purchase confirmation: the subscriber's reply, expiry and cancellation.
+
+use crate::accounts::movement::OpenOrders;
+use crate::accounts::payer;
+use crate::accounts::payer::{Authorization, Debit};
+use crate::base::ids::{Msisdn, PaymentId, ReversalId};
+use crate::base::refusal::Refusal;
+use crate::ledger::LedgerAccount;
+use crate::number_plan::home_check;
+use crate::orders;
+use crate::orders::confirmation::{CODE_FAILURES_MAX, Confirmation, ConfirmationReply};
+use crate::orders::payment::{Payment, PaymentStatus};
+use crate::orders::progress;
+use crate::orders::{OrderEvent, debit};
+use crate::state::State;
+use crate::state::outcome::Outcome;
+use crate::state::timer::{Timer, TimerKind};
+use serde::{Deserialize, Serialize};
+
+/// 二次确认, a subscriber's reply to a purchase confirmation. Runs in the home province.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Confirm {
+    /// The number that replies.
+    pub msisdn: Msisdn,
+    /// The confirmation code as the subscriber sent it back: six digits.
+    pub code: u32,
+    /// `true` if the subscriber agrees, `false` if the subscriber declines.
+    pub agreed: bool,
+}
+
+/// Applies the subscriber's reply to the confirmation that has this code.
+///
+/// # Errors
+/// In this order: those of [`home_check::check_home_is_here`]; [`Refusal::NothingToConfirm`]; [`Refusal::WrongCode`],
+/// counted against all open confirmations of the subscriber; [`Refusal::ConfirmationExpired`]. If the subscriber
+/// agrees, steps 7 to 11 of [`crate::orders::purchase`] follow, with only [`Refusal::PasswordLocked`] in step 8; a
+/// refusal there declines the order.
+pub(crate) fn confirm(state: &mut State, &Confirm { msisdn, code, agreed }: &Confirm) -> Result<Outcome, Refusal> {
+    home_check::check_home_is_here(state, msisdn)?;
+    if state.confirmations_of(msisdn).next().is_none() {
+        return Err(Refusal::NothingToConfirm);
+    }
+    let Some(row) = state.confirmations_of(msisdn).find(|row| row.code == code).cloned() else {
+        count_wrong_code(state, msisdn);
+        return Err(Refusal::WrongCode);
+    };
+    if row.until <= state.now {
+        close_confirmation(state, &row, Refusal::ConfirmationExpired);
+        return Err(Refusal::ConfirmationExpired);
+    }
+    let reply = ConfirmationReply {
+        order: row.order,
+        payment: row.payment,
+        title: row.title.clone(),
+        amount: row.amount,
+        agreed,
+    };
+    if !agreed {
+        close_confirmation(state, &row, Refusal::ConfirmationRefused);
+        return Ok(Outcome::ConfirmationReply(Box::new(reply)));
+    }
+    let payer = match payer::check_payer(state, msisdn, row.account, Authorization::Consent, row.amount) {
+        Ok(payer) => payer,
+        Err(refusal) => {
+            close_confirmation(state, &row, refusal);
+            return Err(refusal);
+        }
+    };
+
+    // All checks have passed; nothing below may fail.
+    remove_confirmation(state, &row);
+    if row.serving == state.province {
+        orders::progress::change_order(state, row.order, |state, order| {
+            debit::pay_here(state, order, payer, row.reserve)
+        });
+    } else {
+        debit::debit(
+            state,
+            Debit {
+                payment: row.payment,
+                order: row.order,
+                serving: row.serving,
+                msisdn,
+                payer,
+                amount: row.amount,
+                epoch: row.epoch,
+                against: LedgerAccount::DueTo(row.serving),
+                open_orders: OpenOrders::Same,
+                title: row.title,
+                hold: row.reserve,
+            },
+        );
+    }
+    Ok(Outcome::ConfirmationReply(Box::new(reply)))
+}
+
+/// Expires a confirmation that got no reply in time.
+pub(crate) fn expire_confirmation(state: &mut State, payment: PaymentId) {
+    let row = state.confirmation(payment).expect("a confirmation timer has a confirmation").clone();
+    close_confirmation(state, &row, Refusal::ConfirmationExpired);
+}
+
+/// Cancels the confirmation of a reversed order and stores the payment as reversed, so that it can never debit.
+pub(crate) fn cancel_confirmation(state: &mut State, payment: PaymentId, reversal: ReversalId) {
+    let row = state.confirmation(payment).expect("the caller has found it").clone();
+    remove_confirmation(state, &row);
+    let decided = unpaid_payment(state, &row, PaymentStatus::Reversed);
+    state.orders.payments.insert(payment, Payment { reversal: Some(reversal), ..decided });
+}
+
+/// Closes a confirmation and declines its payment.
+fn close_confirmation(state: &mut State, row: &Confirmation, refusal: Refusal) {
+    remove_confirmation(state, row);
+    let decided = unpaid_payment(state, row, PaymentStatus::Declined(refusal));
+    state.orders.payments.insert(row.payment, decided);
+    if row.serving == state.province {
+        orders::progress::change_order(state, row.order, |state, order| {
+            orders::progress::order_event(state, order, OrderEvent::Declined(refusal))
+        });
+    }
+}
+
+fn unpaid_payment(state: &State, row: &Confirmation, status: PaymentStatus) -> Payment {
+    Payment {
+        order: Some(row.order),
+        msisdn: Some(row.msisdn),
+        amount: row.amount,
+        epoch: row.epoch,
+        ..progress::payment_decided(state, row.payment, row.serving, status)
+    }
+}
+
+/// Removes a confirmation and its timer.
+fn remove_confirmation(state: &mut State, row: &Confirmation) {
+    let rows = &mut state.orders.confirmations;
+    rows.rows.remove(&row.payment);
+    rows.by_msisdn.remove(&(row.msisdn, row.payment));
+    state.timers.remove(&Timer::new(row.until, TimerKind::ConfirmationExpiry(row.payment)));
+    state.entry.digest.feed(&row.payment);
+}
+
+/// Counts a wrong code against all open confirmations of the subscriber, to limit guessing.
+fn count_wrong_code(state: &mut State, msisdn: Msisdn) {
+    let open: Vec<PaymentId> = state.confirmations_of(msisdn).map(|row| row.payment).collect();
+    for payment in open {
+        let row = state.orders.confirmations.rows.get_mut(&payment).expect("just found");
+        row.failed_codes += 1;
+        let row = row.clone();
+        state.entry.digest.feed(&row);
+        if row.failed_codes >= CODE_FAILURES_MAX {
+            close_confirmation(state, &row, Refusal::ConfirmationRefused);
+        }
+    }
+}

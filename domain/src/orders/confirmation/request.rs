@@ -1,0 +1,90 @@
+//! 二次确认, purchase confirmation: the request to the subscriber.
+
+use crate::accounts::AccountSelector;
+use crate::accounts::payer;
+use crate::accounts::payer::Authorization;
+use crate::base::ids::Msisdn;
+use crate::base::money::Money;
+use crate::base::refusal::Refusal;
+use crate::orders::confirmation::{CONFIRM_WITHIN_MS, Confirmation, ConfirmationRequest, OPEN_MAX};
+use crate::orders::pay_request::PayRequest;
+use crate::sms;
+use crate::sms::templates::SmsContent;
+use crate::state::State;
+use crate::state::outcome::Outcome;
+use crate::state::timer::{Timer, TimerKind};
+
+/// Checks that a confirmation may be requested, so that no SMS is sent for a payment that would be refused anyway.
+///
+/// # Errors
+/// Steps 7 to 11 of [`crate::orders::purchase`], with only [`Refusal::PasswordLocked`] in step 8; then
+/// [`Refusal::ConfirmationsOpen`].
+pub(crate) fn check_confirmable(
+    state: &mut State,
+    msisdn: Msisdn,
+    account: AccountSelector,
+    amount: Money,
+) -> Result<(), Refusal> {
+    payer::check_payer(state, msisdn, account, Authorization::Consent, amount)?;
+    if state.confirmations_of(msisdn).count() >= OPEN_MAX { Err(Refusal::ConfirmationsOpen) } else { Ok(()) }
+}
+
+/// Requests a local subscriber's confirmation of an order served by another province.
+///
+/// # Errors
+/// Those of [`check_confirmable`].
+pub(crate) fn request_for_province(
+    state: &mut State,
+    request: &PayRequest,
+    merchant: &str,
+    terms: ConfirmationRequest,
+) -> Result<Outcome, Refusal> {
+    check_confirmable(state, request.msisdn, request.account, request.amount)?;
+    let row = Confirmation {
+        payment: request.payment,
+        order: request.order,
+        serving: request.serving,
+        msisdn: request.msisdn,
+        account: request.account,
+        amount: request.amount,
+        epoch: request.epoch,
+        title: request.title.clone(),
+        code: terms.code,
+        failed_codes: 0,
+        until: state.now.plus_ms(CONFIRM_WITHIN_MS),
+        reserve: terms.reserve,
+    };
+    let payment = row.payment;
+    request_confirmation(state, row, merchant);
+    Ok(Outcome::ConfirmationRequested(payment))
+}
+
+/// Stores a confirmation and sends its SMS. The code is incremented until it is unique among the subscriber's open
+/// confirmations, so that it identifies the purchase.
+pub(crate) fn request_confirmation(state: &mut State, row: Confirmation, merchant: &str) {
+    let open: Vec<u32> = state.confirmations_of(row.msisdn).map(|row| row.code).collect();
+    let mut code = row.code % 1_000_000;
+    while open.contains(&code) {
+        code = (code + 1) % 1_000_000;
+    }
+    let row = Confirmation { code, ..row };
+    state.timers.insert(Timer::new(row.until, TimerKind::ConfirmationExpiry(row.payment)), ());
+    state.entry.digest.feed(&row);
+    let Confirmation { msisdn, amount, until, reserve, .. } = row;
+    sms::notify::notify_number(
+        state,
+        msisdn,
+        SmsContent::ConfirmPurchase {
+            order: row.order,
+            merchant: merchant.to_owned(),
+            title: row.title.clone(),
+            amount,
+            code,
+            until,
+            reserve,
+        },
+    );
+    let rows = &mut state.orders.confirmations;
+    rows.by_msisdn.insert((msisdn, row.payment), ());
+    rows.rows.insert(row.payment, row);
+}

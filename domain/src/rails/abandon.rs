@@ -1,0 +1,95 @@
+//! Reversal of unanswered calls and of payments on external rails.
+
+use crate::accounting::events as accounting;
+use crate::accounting::events::PayableChange;
+use crate::accounts::movement;
+use crate::accounts::movement::OpenOrders;
+use crate::base::ids::{AnyId, CallId, PaymentId, ReversalId};
+use crate::ledger::LedgerAccount;
+use crate::orders::payment::PaymentStatus;
+use crate::rails;
+use crate::rails::call::{CallStep, Phase, Subject};
+use crate::rails::payment_calls::{account_of, order_of};
+use crate::rails::subjects::CallOutcome;
+use crate::rails::{payment_calls, subjects};
+use crate::sms::templates::SmsContent;
+use crate::state::State;
+use crate::state::journal::PostingReason;
+
+/// Gives up an authorization. If it may have reached the provider, adds a reversal call, which is resent until it is
+/// acknowledged.
+pub(crate) fn supersede(state: &mut State, id: CallId) {
+    let call = state.call(id).expect("the caller has found it");
+    assert!(call.step.is_authorization(), "only an authorization can be superseded");
+    if matches!(call.phase, Phase::Queued | Phase::Ready) {
+        rails::calls::finish_call(state, id, Phase::NotDone, "");
+        subjects::on_call_final(state, id, CallOutcome::Abandoned);
+        return;
+    }
+    let (rail, subject, amount, original) = (call.rail, call.subject, call.amount, call.as_original());
+    rails::calls::finish_call(state, id, Phase::Superseded, "");
+    #[cfg(feature = "mutants")]
+    if state.is_mutant(crate::base::mutant::Mutant::UnknownNotReversed) {
+        subjects::on_call_final(state, id, CallOutcome::Abandoned);
+        return;
+    }
+    rails::calls::add_call(state, rail, CallStep::Undo, subject, amount, Some(original));
+    subjects::on_call_final(state, id, CallOutcome::Abandoned);
+}
+
+/// Reverses a pending, held or captured payment on an external rail.
+pub(crate) fn reverse_external(state: &mut State, id: PaymentId, reversal: ReversalId, open_orders: OpenOrders) {
+    let row = state.rails.payments.get(&id).expect("the caller has found it").clone();
+    let payment = state.orders.payments.get_mut(&id).expect("an external payment has a row");
+    let before = payment.status;
+    let (order, account, amount) = (order_of(payment), account_of(payment), payment.amount);
+    let is_paused = before == PaymentStatus::Reserved && row.rail.profile().holds;
+    payment.reversal = Some(reversal);
+    payment.status = match before {
+        PaymentStatus::Pending => PaymentStatus::Reversed,
+        PaymentStatus::Reserved if is_paused => PaymentStatus::Released,
+        PaymentStatus::Reserved | PaymentStatus::Captured => PaymentStatus::Reversing,
+        other => panic!("only a pending, held or captured payment can be reversed: {other:?}"),
+    };
+    if open_orders == OpenOrders::OneLess {
+        payment_calls::decrement_open_orders(state, account);
+    }
+    payment_calls::uncount_payment(state, id, amount);
+    let reason = PostingReason::Reversal(order);
+    if before != PaymentStatus::Pending {
+        let how = if before == PaymentStatus::Reserved {
+            PayableChange::Released
+        } else {
+            PayableChange::Reversed(AnyId::of(reversal))
+        };
+        accounting::payment_moved(state, id, row.against, how, amount);
+    }
+    match before {
+        PaymentStatus::Pending => {
+            let authorization = state.calls_of(id).find(|call| call.step.is_authorization() && !call.phase.is_final());
+            if let Some(call) = authorization.map(|call| call.id) {
+                supersede(state, call);
+            }
+        }
+        _ if is_paused => {
+            payment_calls::post_with_statement(
+                state,
+                account,
+                reason,
+                row.against,
+                LedgerAccount::RailHeld(row.rail),
+                amount,
+                amount,
+            );
+            let hold = payment_calls::call_of(state, id, CallStep::Hold).map(crate::rails::call::Call::as_original);
+            rails::calls::add_call(state, row.rail, CallStep::Release, Subject::Payment(id), amount, hold);
+            payment_calls::notify_payer(state, id, |kind| SmsContent::HoldReleased { order, amount, kind });
+        }
+        _ => {
+            movement::post(state, reason, row.against, LedgerAccount::RailReturning(row.rail), amount);
+            let step = if row.rail.profile().voids { CallStep::Void } else { CallStep::Refund };
+            let taken = payment_calls::debit_call(state, id).map(crate::rails::call::Call::as_original);
+            rails::calls::add_call(state, row.rail, step, Subject::Payment(id), amount, taken);
+        }
+    }
+}

@@ -1,0 +1,207 @@
+//! Life cycle of a top-up by bank card, from the request to the credit.
+
+use crate::accounting::balancing::suspense;
+use crate::accounting::events as accounting;
+use crate::accounts::movement;
+use crate::accounts::movement::{Movement, OpenOrders, Step};
+use crate::accounts::{AccountKind, AccountSelector, AccountStatus, password_check};
+use crate::base::ids::{AccountId, TopUpId};
+use crate::base::money::Money;
+use crate::base::refusal::Refusal;
+use crate::base::time::LogTime;
+use crate::ledger::LedgerAccount;
+use crate::number_plan::home_check;
+use crate::rails::bank_top_up::{BankTopUp, BankTopUpStatus, TopUpByBank};
+use crate::rails::call::{Call, CallStep, Phase, Subject};
+use crate::rails::payment_calls;
+use crate::sms::templates::SmsContent;
+use crate::state::State;
+use crate::state::journal::PostingReason;
+use crate::state::outcome::Outcome;
+use crate::{rails, sms};
+
+/// Accepts a top-up and queues the call to the bank. The amount counts towards the bank account's limits and the
+/// balance cap immediately, so that concurrent pending top-ups cannot exceed them.
+///
+/// # Errors
+/// In this order: invalid amount; unknown account; number not homed here; password
+/// ([`password_check::check_password`]); unsupported account kind or funding source; inactive account;
+/// [`Refusal::NoBankAccount`]; the bank account's status and limits ([`crate::accounts::Account::check_debit`]);
+/// [`Refusal::BalanceLimitExceeded`].
+pub(crate) fn top_up_by_bank(state: &mut State, command: &TopUpByBank) -> Result<Outcome, Refusal> {
+    let &TopUpByBank { account: id, amount, password_check } = command;
+    amount.check_request()?;
+    let msisdn = state.account(id).ok_or(Refusal::AccountNotFound)?.msisdn;
+    home_check::check_home_is_here(state, msisdn)?;
+    password_check::owner_of(state, id, password_check)?;
+    let account = state.account(id).expect("just found");
+    if account.kind != AccountKind::StoredValue {
+        return Err(Refusal::AccountKindUnsupported);
+    }
+    rails::calls::check_held_locally(state, id)?;
+    account.check_active()?;
+    let bank = state.select_account(msisdn, AccountSelector::Kind(AccountKind::Bank));
+    let bank = bank.filter(|row| row.status != AccountStatus::Closed).ok_or(Refusal::NoBankAccount)?;
+    let rail = state.link(bank.id).ok_or(Refusal::AccountKindUnsupported)?.source.rail();
+    let (today, tier) = (state.now.business_day(), state.subscriber(msisdn).expect("it has an account").tier);
+    bank.check_debit(amount, today, state.policy.limits(bank.kind, tier), false)?;
+    let bank = bank.id;
+    if !movement::fits_balance_limit(state, id, amount) {
+        return Err(Refusal::BalanceLimitExceeded);
+    }
+
+    // All checks have passed; nothing below may fail.
+    let top_up: TopUpId = state.ids.issue(state.now, state.province);
+    let row = BankTopUp {
+        id: top_up,
+        account: id,
+        bank,
+        msisdn,
+        rail,
+        amount,
+        day: today,
+        status: BankTopUpStatus::Pending,
+        balance: Money::ZERO,
+        at: state.now,
+        index: state.index,
+        final_at: None,
+        calls: Vec::new(),
+    };
+    state.entry.digest.feed(&row);
+    state.rails.bank_top_ups.open.insert((id, top_up), ());
+    state.rails.bank_top_ups.rows.insert(top_up, row);
+    state.accounts.by_id.get_mut(&bank).expect("just found").count_use(amount, today);
+    for account in [id, bank] {
+        state.accounts.by_id.get_mut(&account).expect("just found").open_orders += 1;
+    }
+    let step = if rail.profile().holds { CallStep::Hold } else { CallStep::Debit };
+    rails::calls::add_call(state, rail, step, Subject::BankTopUp(top_up), amount, None);
+    #[cfg(feature = "mutants")]
+    if step == CallStep::Debit && state.is_mutant(crate::base::mutant::Mutant::BankTopUpCreditedEarly) {
+        credit_bank_top_up(state, top_up, LedgerAccount::RailClearing(rail));
+    }
+    Ok(Outcome::TopUpAccepted(top_up))
+}
+
+/// Handles a top-up call that the bank approved.
+pub(crate) fn approved(state: &mut State, id: TopUpId, call: &Call) {
+    let (step, rail, amount, original) = (call.step, call.rail, call.amount, call.as_original());
+    match step {
+        CallStep::Hold => {
+            change_bank_top_up(state, id, |row| row.status = BankTopUpStatus::Capturing);
+            rails::calls::add_call(state, rail, CallStep::Capture, Subject::BankTopUp(id), amount, Some(original));
+        }
+        CallStep::Debit | CallStep::Capture => {
+            credit_bank_top_up(state, id, LedgerAccount::RailClearing(rail));
+            accounting::top_up_credited(state, id, call);
+        }
+        _ => {}
+    }
+}
+
+/// Handles a top-up call that was declined, never arrived, or was abandoned.
+pub(crate) fn failed(state: &mut State, id: TopUpId, call: &Call) {
+    let (rail, amount, original) = (call.rail, call.amount, call.original.clone());
+    match (call.step, call.phase) {
+        (CallStep::Hold | CallStep::Debit, Phase::Declined(refusal)) => refuse_bank_top_up(state, id, refusal),
+        (CallStep::Hold | CallStep::Debit, _) => refuse_bank_top_up(state, id, Refusal::RailUnavailable),
+        // The bank still holds the amount: release it now instead of waiting for the hold to expire.
+        (CallStep::Capture, Phase::Declined(refusal)) => {
+            rails::calls::add_call(state, rail, CallStep::Release, Subject::BankTopUp(id), amount, original);
+            refuse_bank_top_up(state, id, refusal);
+        }
+        // The amount is held for us and may have been captured. Credit the subscriber; reconciliation recovers the
+        // money from the bank.
+        (CallStep::Capture, _) => {
+            credit_bank_top_up(state, id, LedgerAccount::Suspense);
+            accounting::top_up_credited(state, id, call);
+            suspense::open_doubt(state, call, -amount);
+        }
+        // A hold expires by itself, and a call that the bank never saw needs no reversal.
+        _ => {}
+    }
+}
+
+/// Refuses a top-up whose hold or debit has an unknown result and is being reversed.
+pub(crate) fn abandoned(state: &mut State, id: TopUpId, _: &Call) {
+    refuse_bank_top_up(state, id, Refusal::Unresolved);
+}
+
+fn credit_bank_top_up(state: &mut State, id: TopUpId, against: LedgerAccount) {
+    let row = state.bank_top_up(id).expect("the caller has found it");
+    let (account, bank, msisdn, amount) = (row.account, row.bank, row.msisdn, row.amount);
+    #[cfg(feature = "mutants")]
+    if row.status.is_final() {
+        return;
+    }
+    let reason = PostingReason::TopUp(id);
+    let balance = movement::move_money(
+        state,
+        account,
+        Movement {
+            step: Step::Credit,
+            amount,
+            reason: reason.clone(),
+            against,
+            counterparty: None,
+            open_orders: OpenOrders::Same,
+        },
+    );
+    payment_calls::journal_with_statement(state, bank, reason, Vec::new(), -amount);
+    change_bank_top_up(state, id, |row| row.balance = balance);
+    finish_bank_top_up(state, id, BankTopUpStatus::Credited);
+    sms::notify::notify(state, msisdn, SmsContent::ToppedUpByBank { amount, balance });
+}
+
+fn refuse_bank_top_up(state: &mut State, id: TopUpId, refusal: Refusal) {
+    let row = state.bank_top_up(id).expect("the caller has found it");
+    let (bank, msisdn, day, amount) = (row.bank, row.msisdn, row.day, row.amount);
+    #[cfg(feature = "mutants")]
+    if row.status.is_final() {
+        return;
+    }
+    payment_calls::uncount(state, bank, day, amount);
+    finish_bank_top_up(state, id, BankTopUpStatus::Refused(refusal));
+    sms::notify::notify(state, msisdn, SmsContent::BankTopUpRefused { amount, reason: refusal });
+}
+
+fn finish_bank_top_up(state: &mut State, id: TopUpId, status: BankTopUpStatus) {
+    let end = (state.now, state.index);
+    let (account, bank): (AccountId, AccountId) = change_bank_top_up(state, id, |row| {
+        row.status = status;
+        row.final_at = Some(end);
+        (row.account, row.bank)
+    });
+    state.rails.bank_top_ups.open.remove(&(account, id));
+    payment_calls::decrement_open_orders(state, account);
+    payment_calls::decrement_open_orders(state, bank);
+}
+
+fn change_bank_top_up<R>(state: &mut State, id: TopUpId, change: impl FnOnce(&mut BankTopUp) -> R) -> R {
+    let row = state.rails.bank_top_ups.rows.get_mut(&id).expect("a top-up is retained until it is final");
+    let result = change(row);
+    state.entry.digest.feed(row);
+    result
+}
+
+/// Returns the log time at which [`prune_bank_top_ups`] next has work, given a retention of `retention_ms`.
+pub(crate) fn prune_bank_top_ups_due(state: &State, retention_ms: u64) -> Option<LogTime> {
+    use crate::base::ids::IssuedId;
+    state.rails.bank_top_ups.rows.first().map(|(id, _)| id.issued_at().plus_ms(retention_ms))
+}
+
+/// Removes up to `rows_max` top-ups that became final before `before`, with their calls.
+pub(crate) fn prune_bank_top_ups(state: &mut State, before: LogTime, rows_max: usize) {
+    use crate::base::ids::IssuedId;
+    let prunable = |row: &&BankTopUp| {
+        let open = row.calls.iter().any(|call| state.call(*call).is_some_and(|call| !call.phase.is_final()));
+        row.final_at.is_some_and(|(at, _)| at < before) && !open
+    };
+    let old = state.bank_top_ups().take_while(|row| row.id.issued_at() < before);
+    for id in old.filter(prunable).map(|row| row.id).take(rows_max).collect::<Vec<_>>() {
+        let Some(row) = state.rails.bank_top_ups.rows.remove(&id) else { continue };
+        for call in row.calls {
+            state.rails.calls.remove(&call);
+        }
+    }
+}

@@ -1,0 +1,32 @@
+//! Computes the effective roles of a user or token.
+
+use crate::base::time::LogTime;
+use crate::staff::{Actor, CallerType, Grant, Holder, Principal};
+use crate::state::State;
+
+impl State {
+    /// Returns the effective roles of `actor`, or `None` if it is unknown, suspended, not enrolled or expired.
+    #[must_use]
+    pub fn principal_of(&self, actor: Actor, now: LogTime) -> Option<Principal> {
+        match actor {
+            Actor::User(name) => {
+                let user = self.staff_user(name).filter(|user| {
+                    !user.suspended && (user.factors.is_some() || user.grant.company_account.is_some())
+                })?;
+                let Grant { roles, sp, msisdn, .. } = user.grant.clone();
+                Some(Principal { actor, name, roles, sp, msisdn, channel: None })
+            }
+            Actor::Token(name) => match &self.token(name).filter(|token| token.is_valid_at(now))?.created.holder {
+                Holder::Script { maker, roles } => {
+                    let mut principal = self.principal_of(Actor::User(*maker), now)?;
+                    principal.roles.retain(|role| roles.contains(role));
+                    Some(Principal { actor, ..principal })
+                }
+                Holder::Channel { daily_cash_limit } => {
+                    let kind = if daily_cash_limit.is_positive() { CallerType::Agent } else { CallerType::Channel };
+                    Some(Principal { actor, name, roles: Vec::new(), sp: None, msisdn: None, channel: Some(kind) })
+                }
+            },
+        }
+    }
+}

@@ -1,0 +1,185 @@
+//! Staff users: creation, roles, suspension, invitations and recovery.
+
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use crate::audit::record::{self, AuditRecord};
+use crate::base::ids::Msisdn;
+use crate::base::refusal::Refusal;
+use crate::base::time::LogTime;
+use crate::staff::case::{Case, StaffCommand};
+use crate::staff::{DAY_MS, Grant, Name, Permission, Role, SecretDigest, StaffUser, requests, tokens};
+use crate::state::State;
+use crate::state::outcome::Outcome;
+
+/// Number of users that a single node may add. Further users are added by existing ones.
+const INITIAL_USERS: u8 = 2;
+/// Time within which a second node must request the same recovery, in ms.
+const RECOVERY_MS: u64 = 600_000;
+
+/// Command to add or change a staff user.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ChangeUser {
+    /// The sign-in name.
+    pub name: Name,
+    /// The change.
+    pub change: UserChange,
+}
+
+impl StaffCommand for ChangeUser {
+    fn case(&self, state: &State) -> Case {
+        let name = self.name;
+        match &self.change {
+            UserChange::Add(new, _) => Case::new(Permission::UserAdd, name).after(audit_json(new)),
+            UserChange::Grant(new) => Case::new(Permission::UserRole, name)
+                .before(state.staff_user(name).map(|row| audit_json(&row.grant)))
+                .after(audit_json(new)),
+            UserChange::Invite(_) => Case::new(Permission::UserFactor, name),
+            UserChange::Suspend => Case::new(Permission::UserSuspend, name),
+            UserChange::SignOut => Case { owner: Some(name), ..Case::new(Permission::SignOut, name) },
+        }
+    }
+}
+
+fn audit_json(grant: &Grant) -> serde_json::Value {
+    json!({
+        "company_account": grant.company_account, "msisdn": grant.msisdn.map(Msisdn::masked),
+        "roles": grant.roles.iter().map(|role| role.name()).collect::<Vec<_>>(), "sp_id": grant.sp.map(|sp| sp.to_string()),
+    })
+}
+
+/// A change to a staff user.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum UserChange {
+    /// Adds the user, with an invitation that is valid for a day.
+    Add(Grant, SecretDigest),
+    /// Replaces the user's roles.
+    Grant(Grant),
+    /// Issues a new invitation, which revokes factors, sessions and tokens and lifts a suspension.
+    Invite(SecretDigest),
+    /// Suspends the user and revokes an open invitation.
+    Suspend,
+    /// Revokes all sessions.
+    SignOut,
+}
+
+pub(crate) fn change_user(state: &mut State, command: &ChangeUser) -> Result<Outcome, Refusal> {
+    if let UserChange::Add(grant, _) | UserChange::Grant(grant) = &command.change {
+        check_grant(state, grant)?;
+        let holder = grant.company_account.as_ref().and_then(|account| state.staff_user_with_account(account));
+        if holder.is_some_and(|(name, _)| *name != command.name) {
+            return Err(Refusal::NameTaken);
+        }
+    }
+    let mut user = match (&command.change, state.staff_user(command.name)) {
+        (UserChange::Add(..), Some(_)) => return Err(Refusal::NameTaken),
+        (UserChange::Add(grant, _), None) => StaffUser {
+            grant: grant.clone(),
+            suspended: false,
+            factors: None,
+            invitation: None,
+            sessions_from: 0,
+            invited_at: state.now,
+            failures: 0,
+            locked_until: LogTime(0),
+            step: 0,
+            recovery: None,
+        },
+        (_, known) => known.cloned().ok_or(Refusal::UserNotFound)?,
+    };
+    match &command.change {
+        UserChange::Grant(grant) => user.grant = grant.clone(),
+        UserChange::Add(_, digest) | UserChange::Invite(digest) => {
+            user.invitation = Some((*digest, state.now.plus_ms(DAY_MS)));
+            (user.factors, user.recovery, user.suspended) = (None, None, false);
+            (user.failures, user.locked_until, user.step) = (0, LogTime(0), 0);
+            user.invited_at = state.now;
+            // An attacker with the old factors may have created tokens.
+            tokens::revoke_all_of(state, command.name);
+        }
+        UserChange::Suspend => (user.suspended, user.invitation) = (true, None),
+        UserChange::SignOut => {}
+    }
+    if matches!(command.change, UserChange::Invite(_) | UserChange::Suspend) {
+        requests::expire_all_of(state, command.name);
+    }
+    let keeps_account =
+        state.staff_user(command.name).is_some_and(|old| old.grant.company_account == user.grant.company_account);
+    if !(keeps_account && matches!(command.change, UserChange::Grant(_))) {
+        user.sessions_from = state.index;
+    }
+    put(state, command.name, user);
+    Ok(Outcome::Done)
+}
+
+pub(super) fn put(state: &mut State, name: Name, user: StaffUser) {
+    state.entry.digest.feed(&(name, &user));
+    state.staff.users.insert(name, user);
+}
+
+fn check_grant(state: &State, Grant { roles, sp, .. }: &Grant) -> Result<(), Refusal> {
+    let conflict = roles.iter().any(|one| roles.iter().any(|other| one.conflicts_with(*other)));
+    let misplaced = roles.contains(&Role::National) && !state.province.is_national();
+    if roles.is_empty() || conflict || misplaced || roles.contains(&Role::Sp) != sp.is_some() {
+        return Err(Refusal::RolesConflict);
+    }
+    sp.map_or(Ok(()), |sp| state.sp(sp).map(drop).ok_or(Refusal::SpNotFound))
+}
+
+/// Command from a node to invite a user. One node suffices for each of the first two security officers; recovering an
+/// existing user takes two nodes.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct RecoverUser {
+    /// The sign-in name.
+    pub name: Name,
+    /// Number of the requesting node.
+    pub node: u64,
+    /// Digest of the invitation.
+    pub invitation: SecretDigest,
+    /// A random value from the proposer. The first one becomes the key of subscribers' digests in the audit log.
+    pub salt: u128,
+}
+
+pub(crate) fn recover_user(state: &mut State, command: &RecoverUser) -> Result<Outcome, Refusal> {
+    state.audit.salt.get_or_insert(command.salt);
+    let mut line = AuditRecord::new(Permission::UserRecover, format!("node:{}", command.node)).about(command.name);
+    let officers = state.staff_users().filter(|(_, user)| user.grant.roles.contains(&Role::Security)).count();
+    let change = match state.staff_user(command.name).cloned() {
+        None if state.staff.initial_users < INITIAL_USERS && officers < usize::from(INITIAL_USERS) => {
+            state.staff.initial_users += 1;
+            Ok(UserChange::Add(Grant { roles: vec![Role::Security], ..Grant::default() }, command.invitation))
+        }
+        None => Err(Refusal::UserNotFound),
+        Some(StaffUser { recovery: Some((first, at)), .. })
+            if first != command.node && state.now.ms_since(at) <= RECOVERY_MS =>
+        {
+            line.checker = Some(std::mem::replace(&mut line.who, format!("node:{first}")));
+            Ok(UserChange::Invite(command.invitation))
+        }
+        Some(user) => {
+            put(state, command.name, StaffUser { recovery: Some((command.node, state.now)), ..user });
+            Err(Refusal::SecondNodeNeeded)
+        }
+    };
+    let result = change.and_then(|change| change_user(state, &ChangeUser { name: command.name, change }));
+    record::record(state, line, result)
+}
+
+impl State {
+    /// Returns a staff user of this province.
+    #[must_use]
+    pub fn staff_user(&self, name: Name) -> Option<&StaffUser> {
+        self.staff.users.get(&name)
+    }
+
+    /// Returns the user with this company account.
+    #[must_use]
+    pub fn staff_user_with_account(&self, account: &str) -> Option<(&Name, &StaffUser)> {
+        self.staff_users().find(|(_, user)| user.grant.company_account.as_deref() == Some(account))
+    }
+
+    /// Returns all users, ordered by name.
+    pub fn staff_users(&self) -> impl Iterator<Item = (&Name, &StaffUser)> {
+        self.staff.users.iter()
+    }
+}

@@ -1,0 +1,50 @@
+//! Lookup and storage of replies by request id. Replies go into generations until a cold policy is set, and into the
+//! eviction queue afterwards.
+
+use crate::base::ids::OrderId;
+use crate::state::State;
+use crate::state::outcome::Outcome;
+use crate::state::requests::{ReplySlot, Request, RequestLookup, StoredReply};
+
+impl State {
+    /// Returns the reply stored under `key` if it is in memory. Does not search the longer-lived copies kept with
+    /// orders.
+    pub(crate) fn find_reply(&self, key: u128) -> Option<&StoredReply> {
+        let queued = self.cold.replies.get(key, self.now, self.policy.duplicate_window_ms);
+        queued.or_else(|| self.requests.reply_to(key))
+    }
+
+    /// Looks up a request. `order` is the order that its command refers to, if any.
+    pub(crate) fn look_up(&mut self, request: Request, order: Option<OrderId>) -> RequestLookup {
+        if self.cold.policy.is_none() {
+            return self.requests.look_up(self.now, request, order);
+        }
+        match self.find_reply(request.key).or_else(|| self.requests.by_order.get(&(order?, request.key))) {
+            Some(first) => request.compare(first),
+            #[cfg(feature = "mutants")]
+            None if self.is_mutant(crate::base::mutant::Mutant::ColdRequestTreatedAsNew) => {
+                RequestLookup::New(ReplySlot::Queue)
+            }
+            None if self.cold.replies.rows_with(request.key).next().is_some() => RequestLookup::Cold,
+            None => RequestLookup::New(ReplySlot::Queue),
+        }
+    }
+
+    /// Stores the reply to a new request.
+    pub(crate) fn store_reply(
+        &mut self,
+        target: &ReplySlot,
+        request: Request,
+        order: Option<OrderId>,
+        outcome: Outcome,
+    ) {
+        let response = StoredReply { content: request.content, index: self.index, outcome };
+        if let Some(order) = order {
+            self.requests.by_order.insert((order, request.key), response.clone());
+        }
+        match *target {
+            ReplySlot::Generation(number, slot) => self.requests.insert_at((number, slot), request.key, response),
+            ReplySlot::Queue => self.cold.replies.remember(request.key, self.now, response),
+        }
+    }
+}

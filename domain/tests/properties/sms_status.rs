@@ -1,0 +1,146 @@
+//! SMS status under arbitrary SMSC reports (source §5.4): rows, outbox and totals agree, a delivered or superseded
+//! status never changes, and a snapshot restores the same state.
+
+use mpss_domain::command;
+use std::collections::BTreeMap;
+
+use mpss_domain::sms::receipt::{Receipt, ReceiptStatus};
+use mpss_domain::sms::{PartUpdate, SmsStatus, SmsUpdate, reference_of};
+use mpss_domain::{Command, EffectId, Msisdn, Outcome};
+use proptest::prelude::*;
+
+use crate::properties::versions::restored;
+use crate::properties::world::{World, msisdn};
+
+const NUMBERS: u64 = 3;
+
+/// One random step.
+#[derive(Debug, Clone)]
+enum Move {
+    /// Queues an SMS to a number.
+    Sms(u64),
+    /// Reports on one part of a recent SMS.
+    Update(u64, u8, PartUpdate),
+    /// A receipt for a message that may not exist, with the right reference, a wrong one, or none.
+    Receipt(u64, u8, Option<bool>, ReceiptStatus),
+    /// An SMSC without receipts accepts every queued SMS.
+    Acknowledge,
+    /// Log time advances and due timers fire.
+    Later(u64),
+}
+
+fn update() -> impl Strategy<Value = PartUpdate> {
+    prop_oneof![
+        6 => (1_u8..4).prop_map(|parts| PartUpdate::Submitting { parts }),
+        4 => (0_u8..40).prop_map(|id| PartUpdate::Accepted { message: format!("m{id}") }),
+        2 => Just(PartUpdate::NotAccepted),
+        1 => Just(PartUpdate::Refused { reason: "0x45".into() }),
+        1 => Just(PartUpdate::Unknown),
+    ]
+}
+
+fn receipt_status() -> impl Strategy<Value = ReceiptStatus> {
+    prop_oneof![
+        4 => Just(ReceiptStatus::Delivered),
+        1 => Just(ReceiptStatus::EnRoute),
+        1 => Just(ReceiptStatus::Failed { reason: "UNDELIV".into() }),
+        1 => Just(ReceiptStatus::Deleted),
+        1 => Just(ReceiptStatus::Unknown),
+    ]
+}
+
+fn moves() -> impl Strategy<Value = Vec<Move>> {
+    let one = prop_oneof![
+        3 => (0..NUMBERS).prop_map(Move::Sms),
+        12 => (0_u64..6, 0_u8..4, update()).prop_map(|(back, part, news)| Move::Update(back, part, news)),
+        6 => (0..NUMBERS, 0_u8..40, any::<Option<bool>>(), receipt_status())
+            .prop_map(|(to, id, reference, status)| Move::Receipt(to, id, reference, status)),
+        1 => Just(Move::Acknowledge),
+        1 => (0_u64..100).prop_map(Move::Later),
+    ];
+    proptest::collection::vec(one, 1..80)
+}
+
+fn number(n: u64) -> Msisdn {
+    msisdn(44, n)
+}
+
+/// Returns the id of the effect that is `back` positions before the newest.
+fn sms_id(world: &World, back: u64) -> EffectId {
+    let last = world.state.effects_from(EffectId(0)).last().map_or(1, |row| row.id.0);
+    EffectId(last.saturating_sub(back))
+}
+
+fn run_moves(world: &mut World, step: &Move) {
+    let command = match step {
+        Move::Sms(to) => {
+            let account =
+                world.state.accounts().find(|account| account.msisdn == number(*to)).map(|account| account.id);
+            let account = account.expect("opened");
+            let change = Command::ChangeAccount(command::ChangeAccount {
+                account,
+                password_check: crate::properties::world::RIGHT,
+                verifier: None,
+                per_payment_limit: Some(mpss_domain::Money::yuan(5)),
+                daily_limit: None,
+            });
+            assert!(matches!(world.submit(change), Outcome::Account(_)));
+            return;
+        }
+        Move::Update(back, part, update) => {
+            let update = SmsUpdate { sms: sms_id(world, *back), part: *part, update: update.clone() };
+            Command::RecordSmsResults(command::RecordSmsResults { updates: vec![update], receipts: Vec::new() })
+        }
+        Move::Receipt(to, id, right, status) => {
+            let to = number(*to);
+            let requested = world.state.submitted_part(to);
+            let reference = right.map(|right| match requested {
+                Some((text, part)) if right => {
+                    let attempts = world.state.sms_record(text).map_or(0, |text| text.attempts);
+                    reference_of(text, part, attempts)
+                }
+                _ => 0x1234,
+            });
+            let receipt = Receipt { to, message: format!("m{id}"), reference, status: status.clone() };
+            Command::RecordSmsResults(command::RecordSmsResults { updates: Vec::new(), receipts: vec![receipt] })
+        }
+        Move::Acknowledge => {
+            let effects = world.state.effects_from(EffectId(0)).map(|row| row.id).collect();
+            Command::AcknowledgeEffects(command::AcknowledgeEffects { effects })
+        }
+        Move::Later(hours) => {
+            world.at = world.at.plus_ms(hours * 3_600_000);
+            Command::Tick
+        }
+    };
+    world.submit(command);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 200, ..ProptestConfig::default() })]
+
+    #[test]
+    fn rows_outbox_and_totals_agree(moves in moves()) {
+        let mut world = World::new(44);
+        for n in 0..NUMBERS {
+            world.open(number(n), None);
+        }
+        let mut delivered: BTreeMap<EffectId, SmsStatus> = BTreeMap::new();
+        for step in &moves {
+            run_moves(&mut world, step);
+            prop_assert_eq!(world.state.check_all(), Ok(()));
+            let sms: Vec<_> = (0..NUMBERS).flat_map(|n| world.state.sms_records_of(number(n))).cloned().collect();
+            for text in sms {
+                // A delivered or superseded status must not change.
+                if let Some(before) = delivered.get(&text.id) {
+                    prop_assert_eq!(*before, text.status);
+                }
+                if matches!(text.status, SmsStatus::Delivered | SmsStatus::Superseded) {
+                    delivered.insert(text.id, text.status);
+                }
+            }
+        }
+        let copy = restored(&world.state);
+        prop_assert_eq!(copy.content_digest(), world.state.content_digest());
+    }
+}

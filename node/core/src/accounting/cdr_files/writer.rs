@@ -1,0 +1,200 @@
+//! Writes every CDR file, in order, to the replica's output directory (accounting 1.5).
+//!
+//! Progress is stored in the directory itself, in `.written`. A file that a collector removes is therefore not written
+//! again, and a new or deleted directory receives all files from the first.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use mpss_domain::State;
+use mpss_domain::accounting::AlarmCode;
+use mpss_domain::accounting::cdrs::RenderedDigest;
+use mpss_runtime::Disk;
+
+use super::file_io::{self, on_disk};
+use crate::accounting::alarms;
+use crate::accounting::worker::{Changes, RETRY};
+use crate::context::Context;
+use crate::request_error::RequestError;
+
+const MARKER: &str = ".written";
+const MARKER_BYTES_MAX: u64 = 1 << 20;
+/// Poll interval while there is no new file.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Number of most recent files that are verified at startup, if they are still in the directory.
+const COMPARED_AT_START: u64 = 100;
+
+/// An error after which the writer retries.
+#[derive(Debug, thiserror::Error)]
+enum WriteError {
+    #[error(transparent)]
+    Disk(#[from] io::Error),
+    #[error(transparent)]
+    Journal(#[from] RequestError),
+}
+
+/// The contents of `.written`.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+struct Marker {
+    /// Number of the last file written to the directory.
+    written: u64,
+    /// Files whose name is occupied by different contents. Each is written once the conflicting file is removed.
+    differing: BTreeSet<u64>,
+}
+
+impl Marker {
+    /// Parses the marker. A malformed marker counts as missing, which is safe: existing files are only compared.
+    fn parse(bytes: &[u8]) -> Option<Self> {
+        let mut numbers = std::str::from_utf8(bytes).ok()?.lines().map(|line| line.parse().ok());
+        Some(Self { written: numbers.next()??, differing: numbers.collect::<Option<_>>()? })
+    }
+
+    fn to_text(&self) -> String {
+        [&self.written]
+            .into_iter()
+            .chain(&self.differing)
+            .fold(String::new(), |text, number| format!("{text}{number}\n"))
+    }
+}
+
+struct Writer {
+    context: Context,
+    has_compared: bool,
+    /// The Raft term in which the last file was written.
+    #[cfg(feature = "mutants")]
+    term: Option<u64>,
+}
+
+pub(in crate::accounting) async fn run_writer(context: Context) {
+    let (clock, mut changes) = (context.env.clock.clone(), Changes::of(&context));
+    let mut writer = Writer {
+        context: context.clone(),
+        has_compared: false,
+        #[cfg(feature = "mutants")]
+        term: None,
+    };
+    loop {
+        let last = context.replica.read(State::last_cdr_file);
+        let result = writer.catch_up(last).await;
+        let failure = match &result {
+            // A directory that is deleted during a write is recreated by the next attempt.
+            Err(WriteError::Disk(error)) if error.kind() != io::ErrorKind::NotFound => Some(error.to_string()),
+            _ => None,
+        };
+        alarms::set_local(&context, AlarmCode::DiskFailed, "CDR folder", failure);
+        if let Err(error) = result {
+            tracing::info!(why = %error, "cannot write CDR files; retrying");
+            clock.sleep(RETRY).await;
+            continue;
+        }
+        let next_poll = clock.monotonic() + POLL_INTERVAL;
+        while context.replica.read(State::last_cdr_file) == last && clock.monotonic() < next_poll {
+            changes.next_within(next_poll.saturating_sub(clock.monotonic())).await;
+        }
+    }
+}
+
+impl Writer {
+    /// Writes all missing files up to number `last`.
+    async fn catch_up(&mut self, last: u64) -> Result<(), WriteError> {
+        let context = self.context.clone();
+        let (disk, path) = (context.env.disk.clone(), context.settings.accounting.cdr_dir.clone());
+        let (dir, mut stored) = on_disk(&context, async move {
+            let dir = disk.dir_at(Path::new(&path)).await?;
+            let marker = file_io::read(&*dir, MARKER, MARKER_BYTES_MAX).await?;
+            Ok((dir, marker.and_then(|bytes| Marker::parse(&bytes)).unwrap_or_default()))
+        })
+        .await?;
+        let mut marker = stored.clone();
+        if marker.written > last {
+            // Either this replica is behind, or the province was restored and will reuse these numbers.
+            let newest = context.replica.read_linearizable(State::last_cdr_file).await.map_err(RequestError::from)?;
+            marker.written = marker.written.min(newest);
+            marker.differing.retain(|number| *number <= newest);
+        }
+        if !self.has_compared {
+            for number in marker.written.saturating_sub(COMPARED_AT_START) + 1..=marker.written {
+                if self.matches_rendered(&dir, number).await? == Some(false) {
+                    marker.differing.insert(number);
+                }
+            }
+        }
+        for number in marker.differing.clone() {
+            if self.matches_rendered(&dir, number).await? != Some(false) && self.write(&dir, number).await? {
+                marker.differing.remove(&number);
+            }
+        }
+        loop {
+            let named = |number: &u64| format!("file {number}");
+            alarms::set_local(&context, AlarmCode::CdrFileDiffers, "CDR folder", marker.differing.iter().map(named));
+            if marker != stored {
+                let (dir, text, before) = (dir.clone(), marker.to_text(), stored.written);
+                on_disk(&context, async move {
+                    // A directory that was emptied in the meantime must not be marked as up to date.
+                    if before > 0 {
+                        dir.open_existing(MARKER).await?;
+                    }
+                    file_io::put(&*dir, MARKER, text.as_bytes()).await
+                })
+                .await?;
+                stored = marker.clone();
+            }
+            self.has_compared = true;
+            if marker.written >= last {
+                return Ok(());
+            }
+            marker.written += 1;
+            if !self.write(&dir, marker.written).await? {
+                marker.differing.insert(marker.written);
+            }
+        }
+    }
+
+    /// Returns whether the file on disk has the expected contents, or `None` if it is missing or its row was pruned.
+    async fn matches_rendered(&self, dir: &Arc<dyn Disk>, number: u64) -> Result<Option<bool>, WriteError> {
+        let context = &self.context;
+        let Some(name) = context.replica.read(|state| Some(state.cdr_file(number)?.file.name())) else {
+            return Ok(None);
+        };
+        let (dir, expected) = (dir.clone(), super::digest(context, number).await?);
+        let found = async move {
+            Ok(file_io::read(&*dir, &name, expected.bytes).await?.map(|bytes| RenderedDigest::of(&bytes) == expected))
+        };
+        Ok(on_disk(context, found).await?)
+    }
+
+    /// Writes a file. Returns `false` if a file of that name exists with different contents.
+    async fn write(&mut self, dir: &Arc<dyn Disk>, number: u64) -> Result<bool, WriteError> {
+        let super::RenderedFile { file, bytes, .. } = super::rendered_in_background(&self.context, number).await?;
+        #[cfg(feature = "mutants")]
+        let bytes = self.with_mutant_fault(file.records, bytes);
+        let (dir, name, suffix) = (dir.clone(), file.name(), self.context.settings.accounting.cdr_done_suffix.clone());
+        let written = on_disk(&self.context, async move {
+            match file_io::read(&*dir, &name, bytes.len() as u64).await? {
+                Some(found) if found != bytes => return Ok(false),
+                Some(_) => {}
+                None => file_io::put(&*dir, &name, &bytes).await?,
+            }
+            if !suffix.is_empty() {
+                file_io::put(&*dir, &format!("{name}{suffix}"), &[]).await?;
+            }
+            Ok(true)
+        });
+        Ok(written.await?)
+    }
+
+    /// Drops the first record of the first non-empty file after a leader change.
+    #[cfg(feature = "mutants")]
+    fn with_mutant_fault(&mut self, records: u64, bytes: bytes::Bytes) -> bytes::Bytes {
+        let term = self.context.replica.watch().borrow().term;
+        let is_enabled = crate::mutant::Mutant::CdrLostAtLeaderChange.is_enabled();
+        if !is_enabled || records == 0 || self.term.replace(term).is_none_or(|before| before == term) {
+            return bytes;
+        }
+        let lines = bytes.split_inclusive(|byte| *byte == b'\n').enumerate();
+        lines.filter(|(index, _)| *index != 1).flat_map(|(_, line)| line.iter().copied()).collect()
+    }
+}

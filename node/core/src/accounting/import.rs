@@ -1,0 +1,190 @@
+//! Atomic import of a counterparty's reconciliation file (accounting 3.4).
+//!
+//! ```text
+//!  written locally ─▶ fully parsed ─▶ stored ─▶ replicated to a majority ─▶ ImportFile
+//! ```
+
+use mpss_cluster::blobs::{BlobError, Finished};
+use mpss_domain::accounting::reconciliation::ImportedFile;
+use mpss_domain::accounting::{AlarmCode, Counterparty};
+use mpss_domain::base::ids::LayoutName;
+use mpss_domain::command::ImportFile;
+use mpss_domain::{BusinessDay, Command, LogTime, Money, Refusal, Reply, State};
+use mpss_formats::{CheckReport, Fault, FileExpectations, FileLimits, Layout, ReadError};
+
+use super::alarms;
+use crate::caller::CallerRequest;
+use crate::context::Context;
+use crate::request_error::{RequestError, accepted};
+
+/// The metadata that the sender declares for a file.
+#[derive(Debug, Clone)]
+pub struct FileMetadata {
+    /// The counterparty that the file belongs to.
+    pub counterparty: Counterparty,
+    /// The business day that the file covers.
+    pub day: BusinessDay,
+    /// The file's layout. `None` selects the agreement's layout, or else the canonical one.
+    pub layout: Option<LayoutName>,
+}
+
+/// An error importing a file or a receipt.
+#[derive(Debug, thiserror::Error)]
+pub enum ImportError {
+    /// Refused because of the content at this position.
+    #[error("{}: {}", .0.code(), .1)]
+    At(Refusal, Fault),
+    /// Any other error.
+    #[error(transparent)]
+    Request(#[from] RequestError),
+}
+
+impl From<ReadError> for ImportError {
+    fn from(error: ReadError) -> Self {
+        match error {
+            ReadError::Incomplete(fault) => Self::At(Refusal::FileIncomplete, fault),
+            ReadError::Mismatch(fault) => Self::At(Refusal::FileMismatch, fault),
+            ReadError::Io(error) => RequestError::Unavailable(format!("the file cannot be read here: {error}")).into(),
+        }
+    }
+}
+
+/// Converts a blob store error for the caller. A disk error also raises an alarm, which the next successful import
+/// clears.
+pub fn not_stored(context: &Context, error: &BlobError) -> RequestError {
+    match error {
+        BlobError::TooLarge { .. } => {
+            return RequestError::Malformed { code: "too_large", field: "", what: error.to_string() };
+        }
+        BlobError::DiskFull | BlobError::Disk(_) => {
+            alarms::set_local(context, AlarmCode::DiskFailed, "new blobs", [error.to_string()]);
+        }
+        _ => {}
+    }
+    RequestError::Unavailable(error.to_string())
+}
+
+/// Returns the given version of a layout. Version 0 is the built-in one.
+pub(super) fn layout_of(state: &State, name: LayoutName, version: u32) -> Option<Layout> {
+    match version.checked_sub(1) {
+        Some(index) => Layout::parse(state.layout_versions(name).get(index as usize)?).ok(),
+        None => Layout::built_in(&name.to_string()),
+    }
+}
+
+/// An import that has passed all validation that is possible before the file is received.
+#[derive(Debug, Clone)]
+pub struct PendingImport {
+    metadata: FileMetadata,
+    layout: Layout,
+    version: (LayoutName, u32),
+    last_closing_fen: Option<i64>,
+    limits: FileLimits,
+}
+
+impl PendingImport {
+    /// Validates `metadata` against the state.
+    ///
+    /// # Errors
+    /// [`Refusal::UpgradeInProgress`], [`Refusal::SpNotFound`], [`Refusal::FileMismatch`] for a counterparty that sends no
+    /// files, [`Refusal::LayoutUnknown`]; any error of a linearizable read.
+    pub async fn of(context: &Context, metadata: FileMetadata) -> Result<Self, RequestError> {
+        let limits = FileLimits { file_bytes_max: context.settings.accounting.file_bytes_max, ..FileLimits::default() };
+        let validate = |state: &State| {
+            let FileMetadata { counterparty, day, .. } = &metadata;
+            state.check_counterparty(counterparty)?;
+            counterparty.account().ok_or(Refusal::FileMismatch)?;
+            let agreed = || state.agreement_on(counterparty, *day).map(|terms| terms.layout);
+            let name =
+                metadata.layout.or_else(agreed).or_else(|| "canonical".parse().ok()).ok_or(Refusal::LayoutUnknown)?;
+            let version = state.layout_versions(name).len() as u32;
+            let layout = layout_of(state, name, version).ok_or(Refusal::LayoutUnknown)?;
+            let last_closing = state.custody_balance_before(*day).filter(|_| *counterparty == Counterparty::Custody);
+            Ok(Self {
+                metadata,
+                layout,
+                version: (name, version),
+                last_closing_fen: last_closing.map(Money::as_fen),
+                limits,
+            })
+        };
+        context.replica.read_linearizable(validate).await?.map_err(RequestError::refused)
+    }
+
+    /// Runs `read` on the file, on a low-priority thread.
+    async fn read<R: Send + 'static>(
+        &self,
+        context: &Context,
+        blob: &Finished,
+        read: fn(&Layout, mpss_cluster::blobs::BlobReader, &FileExpectations<'_>, FileLimits) -> Result<R, ReadError>,
+    ) -> Result<R, ImportError> {
+        let (Self { metadata, layout, last_closing_fen, limits, .. }, reader) = (self.clone(), blob.reader());
+        let work = context.env.spawner.long_work("reading a file", move || {
+            let expected = FileExpectations {
+                counterparty: &metadata.counterparty.to_string(),
+                day: metadata.day,
+                last_closing_fen,
+            };
+            read(&layout, reader, &expected, limits)
+        });
+        Ok(work.await.ok_or_else(|| RequestError::Unavailable("the node is shutting down".to_owned()))??)
+    }
+
+    /// Parses the file as a dry run, without storing anything.
+    ///
+    /// # Errors
+    /// Fails if this node cannot read the file.
+    pub async fn check(&self, context: &Context, blob: Finished) -> Result<CheckReport, ImportError> {
+        self.read(context, &blob, |layout, file, expected, limits| {
+            mpss_formats::check(layout, file, expected, limits).map_err(ReadError::Io)
+        })
+        .await
+    }
+
+    /// Imports the file. The reply's outcome is [`mpss_domain::Outcome::FileImported`].
+    ///
+    /// # Errors
+    /// [`Refusal::FileIncomplete`] and [`Refusal::FileMismatch`] with the position; [`Refusal::DayOpen`] for a future
+    /// day. Nothing is stored in these cases.
+    pub async fn import(
+        self,
+        context: &Context,
+        request: &CallerRequest,
+        blob: Finished,
+    ) -> Result<Reply, ImportError> {
+        let (sha256, (layout, layout_version)) = (blob.id(), self.version);
+        let (known, now) = context.replica.read(|state| {
+            let files =
+                state.run_of(&self.metadata.counterparty, self.metadata.day).into_iter().flat_map(|run| &run.files);
+            let is_same =
+                |file: &&ImportedFile| file.sha256 == sha256 && (file.layout, file.layout_version) == self.version;
+            (files.map(|(file, ..)| file).find(is_same).cloned(), state.now())
+        });
+        let file = if let Some(known) = known {
+            known
+        } else {
+            let read = self.read(context, &blob, |layout, file, expected, limits| {
+                mpss_formats::read(layout, file, expected, limits, |_| ())
+            });
+            let summary = read.await?;
+            let balances = summary.opening_fen.zip(summary.closing_fen);
+            ImportedFile {
+                sha256,
+                layout,
+                layout_version,
+                lines: summary.lines,
+                sum: Money::fen(summary.sum_fen.cast_signed()),
+                balances: balances.map(|(opening, closing)| (Money::fen(opening), Money::fen(closing))),
+            }
+        };
+        let FileMetadata { counterparty, day, .. } = self.metadata;
+        if day > now.max(LogTime(context.env.clock.wall_ms())).business_day() {
+            return Err(RequestError::refused(Refusal::DayOpen).into());
+        }
+        blob.keep().await.map_err(|error| not_stored(context, &error))?;
+        alarms::set_local(context, AlarmCode::DiskFailed, "new blobs", None);
+        context.replica.blobs().replicate(sha256).await.map_err(|error| not_stored(context, &error))?;
+        let command = Command::ImportFile(Box::new(ImportFile { counterparty, day, file }));
+        Ok(accepted(context.propose(request, command).await?)?)
+    }
+}

@@ -1,0 +1,98 @@
+//! Node-local accounting state that is not replicated: matching progress, local alarms and the last rendered CDR file.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use mpss_domain::LogTime;
+use mpss_domain::accounting::{Alarm, AlarmCode};
+use mpss_domain::base::ids::RunId;
+use parking_lot::Mutex;
+
+use super::cdr_files::RenderedFile;
+
+/// A phase of matching.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Phase {
+    /// Reading our clearing entries from the journal.
+    Reading,
+    /// Matching the counterparty's lines against our entries.
+    Matching,
+    /// Proposing the result to the log, in parts.
+    Recording,
+}
+
+impl Phase {
+    /// Returns the name used in the API.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Reading => "reading",
+            Self::Matching => "matching",
+            Self::Recording => "recording",
+        }
+    }
+}
+
+/// Progress of a reconciliation run (accounting 3.4).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Progress {
+    /// The current phase.
+    pub phase: Phase,
+    /// Lines or parts completed in this phase.
+    pub done: u64,
+    /// Total lines or parts in this phase.
+    pub of: u64,
+}
+
+/// Node-local accounting state, shared by workers and request handlers. Cheap to clone.
+#[derive(Debug, Clone, Default)]
+pub struct LocalAccountingState(Arc<Inner>);
+
+#[derive(Debug, Default)]
+struct Inner {
+    /// Expires when the matcher drops its handle.
+    matching: Mutex<std::sync::Weak<Mutex<(RunId, Progress)>>>,
+    /// Keyed by code and by the source that raised them.
+    alarms: Mutex<BTreeMap<(AlarmCode, &'static str), Vec<Alarm>>>,
+    /// Cache of the last rendered file. The writer, the leader and request handlers all need a new file at the same
+    /// time.
+    rendered: tokio::sync::Mutex<Option<RenderedFile>>,
+}
+
+impl LocalAccountingState {
+    /// Returns the progress of `run` if this node is matching it.
+    #[must_use]
+    pub fn progress_of(&self, run: RunId) -> Option<Progress> {
+        let (matched, progress) = *self.0.matching.lock().upgrade()?.lock();
+        (matched == run).then_some(progress)
+    }
+
+    /// Publishes the progress of `run` until the returned handle is dropped.
+    pub(super) fn begin(&self, run: RunId) -> Arc<Mutex<(RunId, Progress)>> {
+        let meter = Arc::new(Mutex::new((run, Progress { phase: Phase::Reading, done: 0, of: 0 })));
+        *self.0.matching.lock() = Arc::downgrade(&meter);
+        meter
+    }
+
+    /// Replaces the alarms for `code` and `source`. Alarms that were already active keep their start time.
+    pub(super) fn set_alarms(
+        &self,
+        code: AlarmCode,
+        source: &'static str,
+        about: impl IntoIterator<Item = String>,
+        now: LogTime,
+    ) {
+        let mut alarms = self.0.alarms.lock();
+        let held = alarms.entry((code, source)).or_default();
+        let since = |about: &str| held.iter().find(|alarm| alarm.about == about).map_or(now, |alarm| alarm.since);
+        *held = about.into_iter().map(|about| Alarm { code, since: since(&about), about }).collect();
+    }
+
+    pub(super) fn alarms(&self) -> Vec<Alarm> {
+        self.0.alarms.lock().values().flatten().cloned().collect()
+    }
+
+    pub(super) fn rendered(&self) -> &tokio::sync::Mutex<Option<RenderedFile>> {
+        &self.0.rendered
+    }
+}

@@ -1,0 +1,110 @@
+//! Reports computed from journal records.
+
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::cdrs::CdrKind;
+use mpss_domain::accounting::clearing::{ClearingKind, Detail};
+use mpss_domain::state::journal::{JournalBody, PostingReason};
+use mpss_domain::{JournalRecord, LedgerAccount, Money, State};
+
+use super::{Contribution, Scope};
+use crate::accounting::csv_writer::{CsvWriter, Field, fen, optional, time, trusted, untrusted};
+
+/// Time limit for a refund to reach the subscriber, in ms. After it, a rail's call is left to reconciliation.
+const REFUND_MS: u64 = 24 * 3_600_000;
+
+pub(super) fn postings(record: &JournalRecord, scope: &Scope, writer: &mut CsvWriter) {
+    let JournalBody::Posted { reason, postings, .. } = &record.body else { return };
+    for (account, amount) in postings {
+        let name = account.to_string();
+        if name.strip_prefix(&scope.account).is_some_and(|rest| rest.is_empty() || rest.starts_with(':')) {
+            let (label, reference) = describe(reason);
+            writer.row(&[
+                time(record.at),
+                trusted(record.at.business_day()),
+                trusted(record.position.index()),
+                trusted(name),
+                trusted(label),
+                reference,
+                fen((*amount).max(Money::ZERO)),
+                fen((-*amount).max(Money::ZERO)),
+            ]);
+        }
+    }
+}
+
+fn describe(reason: &PostingReason) -> (&'static str, Field) {
+    match reason {
+        PostingReason::Purchase(id) => ("purchase", trusted(id)),
+        PostingReason::Clearing(id) => ("clearing", trusted(id)),
+        PostingReason::Reversal(id) => ("reversal", trusted(id)),
+        PostingReason::Refund(_, id) => ("refund", trusted(id)),
+        PostingReason::TopUp(id) => ("top_up", trusted(id)),
+        PostingReason::PayOut(id) => ("pay_out", trusted(id)),
+        PostingReason::Transfer(id) => ("transfer", trusted(id)),
+        PostingReason::TransferReturned(id) => ("transfer_returned", trusted(id)),
+        PostingReason::Settled(id) => ("call", trusted(id)),
+        PostingReason::Award(id) => ("award", trusted(id)),
+        PostingReason::PoolFunded(id) => ("prize_pool", trusted(id)),
+        PostingReason::Parked(id) => ("parked", trusted(id)),
+        PostingReason::Adjustment(id) => ("adjustment", trusted(id)),
+        PostingReason::Settlement(id) => ("settlement", trusted(id)),
+        PostingReason::Share(id) => ("share", trusted(id)),
+        PostingReason::Positions(day) => ("positions", trusted(day)),
+    }
+}
+
+pub(super) fn fees(record: &JournalRecord, state: &State) -> Option<Contribution> {
+    let JournalBody::Cleared(line) = &record.body else { return None };
+    let (Counterparty::Sp(sp), Detail::Order { product, .. }) = (&line.counterparty, line.detail) else { return None };
+    let (amount, fee) = (line.amount.as_fen(), line.fee.as_fen());
+    let sums = match line.kind {
+        ClearingKind::Sale => [amount, 0, fee],
+        ClearingKind::Reversal | ClearingKind::Refund => [0, amount, -fee],
+        _ => return None,
+    };
+    let name = state.sp(*sp).map_or("", |sp| &sp.name);
+    let title = state.product(product).map_or("", |product| &product.terms().title);
+    Some((vec![trusted(sp), untrusted(name), trusted(product), untrusted(title)], sums))
+}
+
+/// Uses CDRs, so that provincial reports sum to the national total: each purchase counts at the buyer's home province.
+pub(super) fn turnover(record: &JournalRecord, state: &State) -> Option<Contribution> {
+    let JournalBody::Charged(cdr) = &record.body else { return None };
+    let sums = match cdr.kind {
+        CdrKind::Charge | CdrKind::Free => [1, cdr.amount.as_fen(), 0],
+        CdrKind::Reversal | CdrKind::Refund => [0, 0, cdr.amount.as_fen()],
+        _ => return None,
+    };
+    let application = optional(
+        cdr.product_details.map(|product_details| product_details.application.name()).or(cdr.is_upp.then_some("upp")),
+    );
+    let channel = optional(cdr.product_details.map(|product_details| product_details.channel.name()));
+    let [home, serving] = [state.province(), cdr.serving].map(|province| untrusted(&province.to_string()));
+    Some((vec![application, channel, home, serving, trusted(cdr.account.name())], sums))
+}
+
+pub(super) fn refund_time(record: &JournalRecord, _: &Scope, writer: &mut CsvWriter) {
+    let JournalBody::Charged(cdr) = &record.body else { return };
+    if cdr.kind == CdrKind::Refund {
+        let requested_at = cdr.event.map_or(cdr.requested_at, |refund| refund.issued_at());
+        let took_ms = record.at.ms_since(requested_at);
+        writer.row(&[
+            optional(cdr.event),
+            optional(cdr.order),
+            trusted(cdr.source.name()),
+            fen(cdr.amount),
+            time(requested_at),
+            time(record.at),
+            trusted(took_ms / 1_000),
+            trusted(if took_ms <= REFUND_MS { "kept" } else { "missed" }),
+        ]);
+    }
+}
+
+/// Lists withheld tax. The amount is negative for a returned prize.
+pub(super) fn tax_withheld(record: &JournalRecord, _: &Scope, writer: &mut CsvWriter) {
+    let JournalBody::Posted { reason, postings, .. } = &record.body else { return };
+    for (_, amount) in postings.iter().filter(|(account, _)| *account == LedgerAccount::TaxPayable) {
+        writer.row(&[time(record.at), trusted(record.at.business_day()), describe(reason).1, fen(-*amount)]);
+    }
+}

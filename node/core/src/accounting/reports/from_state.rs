@@ -1,0 +1,76 @@
+//! Reports computed from rows of the state. They reach back as far as those rows are retained (accounting 8.3).
+
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::settlement::SettlementStatus;
+use mpss_domain::{BusinessDay, Money, State};
+
+use super::Scope;
+use crate::accounting::csv_writer::{CsvWriter, fen, optional, trusted};
+use crate::accounting::differences::{self, BANDS};
+
+/// Lists cumulative debits and credits at each day cut. A debit balance is positive.
+pub(super) fn trial_balance(state: &State, scope: &Scope, writer: &mut CsvWriter) {
+    for day in (scope.from.0..=scope.to.0).map(BusinessDay) {
+        for line in state.books_at(day).unwrap_or_default() {
+            writer.row(&[
+                trusted(day),
+                trusted(&line.name),
+                trusted(line.debit),
+                trusted(line.credit),
+                trusted(line.debit - line.credit),
+            ]);
+        }
+    }
+}
+
+/// Lists the fees charged in the files of counterparties that collect money for us.
+pub(super) fn channel_costs(state: &State, scope: &Scope, writer: &mut CsvWriter) {
+    let mut runs: Vec<_> = state.runs().filter(|run| (scope.from..=scope.to).contains(&run.day)).collect();
+    runs.retain(|run| run.counterparty.is_settled() && !matches!(run.counterparty, Counterparty::Sp(_)));
+    runs.sort_by_key(|run| (run.day, &run.counterparty));
+    for run in runs {
+        let Some((file, result)) = run.file().zip(run.result.as_ref().filter(|result| !result.flooded)) else {
+            continue;
+        };
+        writer.row(&[
+            trusted(run.day),
+            trusted(&run.counterparty),
+            trusted(run.id),
+            trusted(file.lines),
+            fen(file.sum),
+            fen(result.fees),
+        ]);
+    }
+}
+
+/// Lists the settlements that move money and whose period ends within the range.
+pub(super) fn settlement_time(state: &State, scope: &Scope, writer: &mut CsvWriter) {
+    for row in state.settlements().filter(|row| (scope.from..=scope.to).contains(&row.upto_day)) {
+        if row.status == SettlementStatus::Rejected || row.payout + row.expected == Money::ZERO {
+            continue;
+        }
+        let limit = match row.paid_on {
+            paid_on if paid_on.unwrap_or(state.open_day()) > row.due_on => "missed",
+            Some(_) => "kept",
+            None => "running",
+        };
+        writer.row(&[
+            trusted(row.id),
+            trusted(&row.counterparty),
+            trusted(row.upto_day),
+            trusted(row.status.name()),
+            fen(row.payout),
+            fen(row.expected),
+            trusted(row.due_on),
+            optional(row.paid_on),
+            trusted(limit),
+        ]);
+    }
+}
+
+/// Lists the current ageing, ignoring the range of days.
+pub(super) fn ageing(state: &State, _: &Scope, writer: &mut CsvWriter) {
+    for ((with, band), aged) in differences::ageing(state) {
+        writer.row(&[trusted(with), trusted(BANDS[band]), trusted(aged.items), fen(aged.debit), fen(aged.credit)]);
+    }
+}

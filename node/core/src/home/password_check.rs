@@ -1,0 +1,89 @@
+//! Verifies a payment password and proposes the command that carries the result.
+//!
+//! The password is verified against this replica's copy of the subscriber. That copy may be stale, or the password may
+//! change before the command is applied. `apply` then detects the outdated verifier version, counts no attempt and
+//! refuses with `password_changed`, and verification is repeated once after a linearizable read.
+
+use mpss_domain::{AccountId, Command, Msisdn, Outcome, PasswordCheck, Refusal, Reply};
+use mpss_secrets::password::PaymentPassword;
+
+use crate::caller::CallerRequest;
+use crate::context::Context;
+use crate::request_error::{RequestError, accepted};
+
+/// The subscriber whose payment password is checked.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Owner {
+    /// The subscriber with this number.
+    Number(Msisdn),
+    /// The owner of this account.
+    Account(AccountId),
+}
+
+/// Returns the number that stands in for a nonexistent account, so that verification takes the same time.
+fn dummy_msisdn() -> Msisdn {
+    Msisdn::new(10_000_000_000).expect("11 digits that start with 1")
+}
+
+/// Verifies `password` and proposes the command that `build` makes from the result. Retries once if the verifier has
+/// changed in the meantime. The password is zeroized before this returns.
+pub(crate) async fn propose_verified(
+    context: &Context,
+    request: &CallerRequest,
+    owner: Owner,
+    password: PaymentPassword,
+    build: impl Fn(PasswordCheck) -> Command + Send,
+) -> Result<Reply, RequestError> {
+    let first_attempt = build(verify(context, owner, &password)?);
+    #[cfg(feature = "mutants")]
+    check_limit_here(context, &first_attempt)?;
+    let reply = context.propose(request, first_attempt).await?;
+    if reply.outcome != Outcome::Refused(Refusal::PasswordChanged) {
+        drop(password);
+        return accepted(reply);
+    }
+    // A linearizable read, so that the state includes every acknowledged change.
+    context.replica.read_linearizable(|_| ()).await?;
+    let check = verify(context, owner, &password)?;
+    drop(password);
+    accepted(context.propose(request, build(check)).await?)
+}
+
+fn verify(context: &Context, owner: Owner, password: &PaymentPassword) -> Result<PasswordCheck, RequestError> {
+    // Clone the subscriber, so that the tag is not computed while `apply` is blocked.
+    let (msisdn, subscriber) = context.replica.read(|state| {
+        let msisdn = match owner {
+            Owner::Number(msisdn) => Some(msisdn),
+            Owner::Account(account) => state.account(account).map(|account| account.msisdn),
+        };
+        let subscriber = msisdn.and_then(|msisdn| state.subscriber(msisdn)).cloned();
+        (msisdn.unwrap_or_else(dummy_msisdn), subscriber)
+    });
+    Ok(context.password_verifier.verify(msisdn, password, subscriber.as_ref())?)
+}
+
+/// Injected fault: the daily limit is checked before the log has ordered the commands.
+#[cfg(feature = "mutants")]
+fn check_limit_here(context: &Context, command: &Command) -> Result<(), RequestError> {
+    use mpss_domain::{AccountKind, AccountSelector, command};
+
+    if !mpss_domain::base::mutant::Mutant::LimitOutsideApply.is_enabled() {
+        return Ok(());
+    }
+    let fits = context.replica.read(|state| {
+        let (msisdn, account, amount) = match command {
+            Command::PlaceOrder(command::Purchase { msisdn, account, product, quantity, .. }) => {
+                let price = state.product(*product).map(|product| product.terms().price)?;
+                (*msisdn, *account, price.checked_mul(*quantity)?)
+            }
+            Command::Pay(request) => (request.msisdn, request.account, request.amount),
+            Command::Transfer(command::TransferOrder { payer, amount, .. }) => {
+                (*payer, AccountSelector::Kind(AccountKind::StoredValue), *amount)
+            }
+            _ => return None,
+        };
+        let account = state.select_account(msisdn, account)?;
+        Some(account.used_on(state.now().business_day()) + amount <= account.daily_limit)
+    });
+    if fits == Some(false) { Err(RequestError::refused(Refusal::DailyLimitExceeded)) } else { Ok(()) }
+}

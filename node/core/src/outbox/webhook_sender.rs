@@ -1,0 +1,439 @@
+//! Webhook delivery to one SP, in concurrent batches, until each order has a response or its row is removed.
+//!
+//! ```text
+//!  pending ─▶ batch ─▶ SP ─responds─▶ RecordDeliveries, AcknowledgeEffects ─▶ row removed ─▶ done
+//!     ▲                 └─ order missing from the response ─▶ retried with backoff
+//!     └── no response at all: back off, then probe the SP with a single request
+//! ```
+//!
+//! When an order's deadline passes, a log tick removes the notification and reverses the order. This actor sees only
+//! that the row is gone.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
+
+use mpss_domain::command;
+use mpss_domain::fulfilment::shipping::Recipient;
+use mpss_domain::{Command, Effect, EffectId, OrderId, SpId, State};
+use mpss_gateways::sp::{ShippingRecipient, SpGateway, Webhook, WebhookKind, WebhookResult};
+use ractor::{Actor, ActorProcessingErr, ActorRef};
+
+use crate::actors::backoff::Backoff;
+use crate::actors::leadership::{LeadershipTerm, RecordError};
+use crate::actors::tasks::{CompletionGuard, Task, Timer};
+use crate::context::Context;
+use crate::outbox::webhook_dispatcher::DispatcherMessage;
+use crate::outbox::webhook_rate::{interval, max_delay, peak_percent, stretched};
+
+/// Maximum concurrent requests to one SP.
+pub(super) const REQUESTS_MAX: usize = 4;
+
+/// Time that an incomplete batch waits for more while another request is in flight.
+const LINGER: Duration = Duration::from_millis(5);
+
+/// Idle time after which the actor is stopped.
+const IDLE: Duration = Duration::from_secs(60);
+
+/// The actor that delivers webhooks to one SP.
+pub(super) struct WebhookSender;
+
+/// Configuration of an SP's actor.
+pub(super) struct SenderArguments {
+    pub(super) sp: SpId,
+    pub(super) context: Context,
+    pub(super) gateway: Arc<dyn SpGateway>,
+    pub(super) leadership: LeadershipTerm,
+    pub(super) dispatcher: ActorRef<DispatcherMessage>,
+    /// Number of SPs being notified.
+    pub(super) active_targets: Arc<AtomicU32>,
+}
+
+/// Message to an SP's actor.
+pub(crate) enum SenderMessage {
+    /// New notifications to send.
+    Webhooks { ids: Vec<EffectId>, is_peak: bool },
+    /// A request has completed.
+    Completed(u64, DeliveryResult),
+    /// The timer has fired.
+    Timer,
+}
+
+/// The result of one webhook request.
+pub(crate) struct DeliveryResult {
+    /// Notifications whose rows have been removed.
+    removed: Vec<EffectId>,
+    /// Notifications whose rows still exist.
+    open: Vec<EffectId>,
+    /// `true` if the SP gave a usable response.
+    has_response: bool,
+}
+
+/// State of an SP's actor.
+pub(super) struct SenderState {
+    sp: SpId,
+    context: Context,
+    gateway: Arc<dyn SpGateway>,
+    leadership: LeadershipTerm,
+    dispatcher: ActorRef<DispatcherMessage>,
+    /// Notifications that are due.
+    pending: VecDeque<EffectId>,
+    /// At peak load, the time until which due notifications may wait for a fuller batch.
+    batch_until: Duration,
+    /// Maximum stretch of the request interval, in percent.
+    stretch_percent: u32,
+    /// Notifications to retry, by due time.
+    later: VecDeque<(Duration, EffectId)>,
+    requests: BTreeMap<u64, Task>,
+    next_request: u64,
+    active_targets: Arc<AtomicU32>,
+    /// Time of the last request; `None` before the first.
+    sent_at: Option<Duration>,
+    /// Number of consecutive requests without a usable response.
+    failures: u32,
+    backoff_until: Duration,
+    idle_since: Duration,
+    backoff: Backoff,
+    timer: Timer,
+}
+
+impl Actor for WebhookSender {
+    type Msg = SenderMessage;
+    type State = SenderState;
+    type Arguments = SenderArguments;
+
+    async fn pre_start(
+        &self,
+        _myself: ActorRef<SenderMessage>,
+        SenderArguments { sp, context, gateway, leadership, dispatcher, active_targets }: SenderArguments,
+    ) -> Result<SenderState, ActorProcessingErr> {
+        let outbox = &context.settings.outbox;
+        let backoff = Backoff {
+            min: Duration::from_millis(outbox.backoff_min_ms),
+            max: Duration::from_millis(outbox.backoff_max_ms),
+        };
+        Ok(SenderState {
+            sp,
+            gateway,
+            leadership,
+            dispatcher,
+            pending: VecDeque::new(),
+            batch_until: Duration::ZERO,
+            stretch_percent: 100,
+            later: VecDeque::new(),
+            requests: BTreeMap::new(),
+            next_request: 0,
+            active_targets,
+            sent_at: None,
+            failures: 0,
+            backoff_until: Duration::ZERO,
+            idle_since: context.env.clock.monotonic(),
+            context,
+            backoff,
+            timer: Timer::default(),
+        })
+    }
+
+    async fn handle(
+        &self,
+        myself: ActorRef<SenderMessage>,
+        message: SenderMessage,
+        sender: &mut SenderState,
+    ) -> Result<(), ActorProcessingErr> {
+        match message {
+            SenderMessage::Webhooks { ids, is_peak } => sender.enqueue(ids, is_peak),
+            SenderMessage::Completed(request, result) => sender.on_result(request, result),
+            SenderMessage::Timer => sender.timer.clear(),
+        }
+        sender.pump(&myself);
+        Ok(())
+    }
+}
+
+impl SenderState {
+    fn enqueue(&mut self, ids: Vec<EffectId>, is_peak: bool) {
+        let mut until = Duration::ZERO;
+        if is_peak {
+            let left_ms = self.context.replica.read(|state| least_left_ms(state, &ids));
+            until = self.context.env.clock.monotonic() + max_delay(left_ms);
+            if self.pending.is_empty() {
+                self.stretch_percent = peak_percent(&*self.context.env.random);
+            }
+        }
+        self.batch_until = if self.pending.is_empty() { until } else { until.min(self.batch_until) };
+        self.pending.extend(ids);
+    }
+
+    fn on_result(&mut self, request: u64, DeliveryResult { removed, open, has_response }: DeliveryResult) {
+        self.requests.remove(&request);
+        let now = self.context.env.clock.monotonic();
+        let random = &*self.context.env.random;
+        if has_response {
+            self.failures = 0;
+        } else {
+            self.failures = self.failures.saturating_add(1);
+            self.backoff_until = now + self.backoff.delay(self.failures, random);
+        }
+        if !open.is_empty() {
+            // Orders missing from a response back off individually, without delaying the others.
+            let retry_at = now + self.backoff.delay(self.failures.max(1), random);
+            let index = self.later.partition_point(|(at, _)| *at <= retry_at);
+            let mut after = self.later.split_off(index);
+            self.later.extend(open.into_iter().map(|id| (retry_at, id)));
+            self.later.append(&mut after);
+        }
+        if !removed.is_empty() {
+            // If the dispatcher has stopped, this actor is stopped with it.
+            let _ = self.dispatcher.send_message(DispatcherMessage::Done(self.sp, removed));
+        }
+    }
+
+    /// Sends all batches that are due, and sets the timer for the next event.
+    fn pump(&mut self, myself: &ActorRef<SenderMessage>) {
+        let now = self.context.env.clock.monotonic();
+        while self.later.front().is_some_and(|(at, _)| *at <= now) {
+            self.pending.extend(self.later.pop_front().map(|(_, id)| id));
+            self.batch_until = Duration::ZERO;
+        }
+        let batch_max = self.context.settings.outbox.webhook_batch_max.max(1);
+        while self.may_send(now, batch_max) {
+            let ids: Vec<_> = self.pending.drain(..batch_max.min(self.pending.len())).collect();
+            self.sent_at = Some(now);
+            self.send(myself, ids);
+        }
+        self.set_timer(myself, now);
+    }
+
+    fn may_send(&self, now: Duration, batch_max: usize) -> bool {
+        // After a failure, probe the SP with a single request.
+        let requests_max = if self.failures == 0 { REQUESTS_MAX } else { 1 };
+        if self.pending.is_empty() || now < self.backoff_until || self.requests.len() >= requests_max {
+            return false;
+        }
+        self.pending.len() >= batch_max || now >= self.send_at()
+    }
+
+    /// Returns the time at which an incomplete batch is sent. After an idle period that time has already passed.
+    fn send_at(&self) -> Duration {
+        let Some(sent_at) = self.sent_at else { return Duration::ZERO };
+        let linger = if self.requests.is_empty() { Duration::ZERO } else { LINGER };
+        let pace = interval(self.active_targets.load(Ordering::Relaxed));
+        sent_at + stretched(pace, self.stretch_percent, self.batch_until.saturating_sub(sent_at)).max(linger)
+    }
+
+    fn set_timer(&mut self, myself: &ActorRef<SenderMessage>, now: Duration) {
+        let idle = self.pending.is_empty() && self.later.is_empty() && self.requests.is_empty();
+        if !idle {
+            self.idle_since = now;
+        } else if now >= self.idle_since + IDLE {
+            let _ = self.dispatcher.send_message(DispatcherMessage::Idle(self.sp));
+            self.idle_since = now;
+        }
+        let backing_off = (!self.pending.is_empty() && now < self.backoff_until).then_some(self.backoff_until);
+        let lingering = Some(self.send_at()).filter(|at| !self.pending.is_empty() && *at > now);
+        let later = self.later.front().map(|(at, _)| *at);
+        let next = [backing_off, lingering, later].into_iter().flatten().min();
+        let next = next.unwrap_or(self.idle_since + IDLE);
+        self.timer.set(&self.context.env, next, myself, SenderMessage::Timer);
+    }
+
+    fn send(&mut self, myself: &ActorRef<SenderMessage>, ids: Vec<EffectId>) {
+        let request = self.next_request;
+        self.next_request += 1;
+        let unanswered = DeliveryResult { removed: Vec::new(), open: ids.clone(), has_response: false };
+        let report = CompletionGuard::new(myself.clone(), SenderMessage::Completed(request, unanswered));
+        let (context, gateway, leadership, sp) =
+            (self.context.clone(), self.gateway.clone(), self.leadership.clone(), self.sp);
+        let work = async move {
+            let result = deliver(&context, &*gateway, &leadership, sp, ids).await;
+            report.send(SenderMessage::Completed(request, result));
+        };
+        self.requests.insert(request, Task::start(&self.context.env, "sp webhooks", Box::pin(work)));
+    }
+}
+
+/// Returns the time until the earliest delivery deadline, in ms. Any other kind of notification counts as 0.
+fn least_left_ms(state: &State, ids: &[EffectId]) -> u64 {
+    let left_ms = |id: &EffectId| match state.effect(*id)?.effect {
+        Effect::DeliveryWebhook { order, .. } => Some(state.order(order)?.deliver_by.ms_since(state.now())),
+        _ => None,
+    };
+    ids.iter().map(|id| left_ms(id).unwrap_or(0)).min().unwrap_or(0)
+}
+
+/// The notifications of one request, built from the current state.
+struct Batch {
+    url: String,
+    webhooks: Vec<Webhook>,
+    /// Order and kind of each notification.
+    about: BTreeMap<EffectId, (OrderId, WebhookKind)>,
+}
+
+/// Sends one webhook request and records the SP's responses.
+async fn deliver(
+    context: &Context,
+    gateway: &dyn SpGateway,
+    leadership: &LeadershipTerm,
+    sp: SpId,
+    ids: Vec<EffectId>,
+) -> DeliveryResult {
+    let batch = context.replica.read(|state| batch(state, sp, &ids));
+    let (open, removed): (Vec<_>, Vec<_>) = ids.iter().copied().partition(|id| batch.about.contains_key(id));
+    if open.is_empty() || !leadership.is_current() {
+        return DeliveryResult { removed, open, has_response: true };
+    }
+    let count = batch.webhooks.len() as u64;
+    let responses = match gateway.notify(&batch.url, batch.webhooks).await {
+        Ok(responses) => responses,
+        Err(error) => {
+            tracing::warn!(%sp, %error, notices = count, "no valid response from an SP");
+            metrics::counter!("mpss_webhooks_total", "result" => "no_response").increment(count);
+            return DeliveryResult { removed, open, has_response: false };
+        }
+    };
+    let responses = results_for(&batch.about, &responses);
+    metrics::counter!("mpss_webhooks_total", "result" => "answered").increment(responses.len() as u64);
+    let responded = !responses.is_empty();
+    if !responded {
+        return DeliveryResult { removed, open, has_response: responded };
+    }
+    let recorded = record(leadership, &batch.about, &responses).await;
+    if let Err(error) = recorded {
+        tracing::warn!(%sp, %error, "cannot record an SP's responses; retrying");
+    }
+    // The state is authoritative: a row may also have been completed elsewhere in the meantime.
+    let (open, ended) =
+        context.replica.read(|state| open.into_iter().partition::<Vec<_>, _>(|id| state.effect(*id).is_some()));
+    DeliveryResult { removed: [removed, ended].concat(), open, has_response: responded }
+}
+
+/// Records the responses: deliveries by order, cancellations by effect row.
+async fn record(
+    leadership: &LeadershipTerm,
+    about: &BTreeMap<EffectId, (OrderId, WebhookKind)>,
+    responses: &BTreeMap<OrderId, bool>,
+) -> Result<(), RecordError> {
+    let mut deliveries = Vec::new();
+    let mut cancelled = Vec::new();
+    for (id, (order, kind)) in about {
+        match (kind, responses.get(order)) {
+            (WebhookKind::Deliver, Some(accepted)) => deliveries.push((*order, *accepted)),
+            // Any response to a cancellation shows that the SP has received it.
+            (WebhookKind::Cancel, Some(_)) => cancelled.push(*id),
+            (_, None) => {}
+        }
+    }
+    let deliveries = async {
+        if deliveries.is_empty() {
+            return Ok(());
+        }
+        let reply =
+            leadership.record(Command::RecordDeliveries(command::RecordDeliveries { responses: deliveries })).await?;
+        leadership.after(&reply, |_| ()).await
+    };
+    let cancelled = async {
+        if cancelled.is_empty() {
+            return Ok(());
+        }
+        let reply =
+            leadership.record(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: cancelled })).await?;
+        leadership.after(&reply, |_| ()).await
+    };
+    let (deliveries, cancelled) = futures::join!(deliveries, cancelled);
+    deliveries.and(cancelled)
+}
+
+/// Returns the results for the orders that were in the request. The first result for an order counts.
+fn results_for(
+    about: &BTreeMap<EffectId, (OrderId, WebhookKind)>,
+    responses: &[WebhookResult],
+) -> BTreeMap<OrderId, bool> {
+    let requested: std::collections::BTreeSet<OrderId> = about.values().map(|(order, _)| *order).collect();
+    let mut known = BTreeMap::new();
+    for response in responses {
+        let accepted = match response.result.as_str() {
+            "accepted" => true,
+            "refused" => false,
+            _ => continue,
+        };
+        if let Some(order) = response.order_id.parse::<OrderId>().ok().filter(|order| requested.contains(order)) {
+            known.entry(order).or_insert(accepted);
+        }
+    }
+    known
+}
+
+fn batch(state: &State, sp: SpId, ids: &[EffectId]) -> Batch {
+    let mut about = BTreeMap::new();
+    let mut webhooks = Vec::with_capacity(ids.len());
+    for id in ids {
+        let Some(row) = state.effect(*id) else { continue };
+        let (order, kind) = match row.effect {
+            Effect::DeliveryWebhook { order, .. } => (order, WebhookKind::Deliver),
+            Effect::CancelWebhook { order, .. } => (order, WebhookKind::Cancel),
+            _ => continue,
+        };
+        let Some(notice) = webhook(state, *id, order, kind) else { continue };
+        about.insert(*id, (order, kind));
+        webhooks.push(notice);
+    }
+    let url = state.sp(sp).map(|sp| sp.webhook_url.clone()).unwrap_or_default();
+    Batch { url, webhooks, about }
+}
+
+fn webhook(state: &State, id: EffectId, order: OrderId, kind: WebhookKind) -> Option<Webhook> {
+    let order = state.order(order)?;
+    let terms = state.terms_of(order)?;
+    let to = state.shipment_of(order.id).and_then(|row| row.to.clone());
+    let to = to.map(|Recipient { name, phone, address }| ShippingRecipient { name, phone, address });
+    Some(Webhook {
+        webhook_id: format!("{}-{}", state.province(), id.0),
+        event_number: state.sp_event_of(id),
+        kind,
+        order_id: order.id.to_string(),
+        sp_id: order.sp.to_string(),
+        product_id: order.product.id.to_string(),
+        title: terms.title.clone(),
+        application: terms.application.name(),
+        quantity: order.quantity,
+        amount: order.amount.to_string(),
+        bill_number: state.bill_of(order.id).map(|bill| bill.number.to_string()),
+        draw_id: state.draw_of(order.id).map(|draw| draw.id.to_string()),
+        recipient: to.filter(|_| kind == WebhookKind::Deliver),
+        serving_province: state.province().to_string(),
+        msisdn_masked: order.msisdn.masked(),
+        deliver_by: order.deliver_by.to_string(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use mpss_domain::{LogTime, ProvinceId};
+
+    use super::*;
+
+    fn order(serial: u16) -> OrderId {
+        use mpss_domain::base::ids::IssuedId;
+        OrderId::issue(LogTime(1_795_437_296_789), ProvinceId::new(44).expect("Guangdong"), serial)
+    }
+
+    #[test]
+    fn only_the_first_result_for_a_requested_order_counts() {
+        let about = BTreeMap::from([
+            (EffectId(1), (order(1), WebhookKind::Deliver)),
+            (EffectId(2), (order(2), WebhookKind::Cancel)),
+            (EffectId(3), (order(3), WebhookKind::Deliver)),
+        ]);
+        let response = |order: String, result: &str| WebhookResult { order_id: order, result: result.to_owned() };
+        let responses = [
+            response(order(1).to_string(), "accepted"),
+            response(order(1).to_string(), "refused"),
+            response(order(9).to_string(), "accepted"),
+            response("nonsense".to_owned(), "accepted"),
+            response(order(3).to_string(), "perhaps"),
+            response(order(2).to_string(), "refused"),
+        ];
+        assert_eq!(results_for(&about, &responses), BTreeMap::from([(order(1), true), (order(2), false)]));
+    }
+}

@@ -1,0 +1,167 @@
+//! Externally funded accounts: the phone bill at the ISMP, and bank cards in both funding modes.
+
+use std::time::{Duration, Instant};
+
+use mpss_api_types::{OpenAccountRequest, Request, Response, endpoints, yuan};
+use serde_json::json;
+
+use super::demo_products::{DemoProducts, province};
+use crate::command_line::Failure;
+use crate::demo::cluster::POLL_INTERVAL;
+use crate::demo::runner::{DayRunner, Purchase};
+use crate::demo::subscribers::{DemoSubscriber, PASSWORD};
+use crate::launcher::Secret;
+
+/// Timeout for an SMS.
+const SMS_TIMEOUT: Duration = Duration::from_secs(20);
+/// Timeout for the bank to capture its holds.
+const CAPTURE_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// A purchase is charged to the phone bill: reserved, then confirmed at the ISMP.
+pub(super) async fn phone_bill(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Result<(), Failure> {
+    runner.section("通信账户", "Communication account: charged to the phone bill by the ISMP");
+    let local = runner.subscribers.local.clone();
+    let (who, urls) = (DayRunner::who(&local), runner.urls(local.home));
+    let request =
+        endpoints::open_account(&OpenAccountRequest::new(&local.msisdn.to_string(), "communication", PASSWORD));
+    let opened = runner.caller.send(&urls, &request).await?;
+    let Some(opened) = runner.expect_success(&who, "opens a communication account", opened) else { return Ok(()) };
+    runner.moved(local.msisdn, 0, 1);
+    runner.report_success(
+        &who,
+        "opens a communication account; the ISMP confirms that the line is in service",
+        None,
+        opened.elapsed,
+    );
+
+    let before = external_balance(runner, &local, "ismp", "credit_fen").await?;
+    runner.buys(&local, Purchase::of(&products.lottery, 3).from("communication")).await?;
+    wait_for_capture(runner, &local, "ismp", "credit_fen", before, 3 * products.lottery.price).await
+}
+
+/// The bank binds two cards: one is debited at once, the other is held and captured on delivery.
+pub(super) async fn bank(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Result<(), Failure> {
+    runner.section("银行账户", "Bank accounts: bound by the bank, confirmed by SMS; ISO 8583 to the bank");
+    let (traveller, careful) = (runner.subscribers.traveller.clone(), runner.subscribers.careful.clone());
+    if bind(runner, &traveller, "real_time", "real time").await? {
+        let before = external_balance(runner, &traveller, "bank", "balance_fen").await?;
+        runner.buys(&traveller, Purchase::of(&products.lounge, 1).from("bank")).await?;
+        wait_for_capture(runner, &traveller, "bank", "balance_fen", before, products.lounge.price).await?;
+    }
+    if bind(runner, &careful, "pre_freeze", "hold, then capture").await? {
+        let before = external_balance(runner, &careful, "bank", "balance_fen").await?;
+        runner.buys(&careful, Purchase::of(&products.phone_card, 2).from("bank").requested_at(province(51))).await?;
+        wait_for_capture(runner, &careful, "bank", "balance_fen", before, 2 * products.phone_card.price).await?;
+    }
+    Ok(())
+}
+
+/// The bank requests a binding, and the subscriber confirms it with the code from the SMS.
+async fn bind(
+    runner: &mut DayRunner<'_>,
+    subscriber: &DemoSubscriber,
+    mode: &str,
+    response: &str,
+) -> Result<bool, Failure> {
+    const PATH: &str = "/v1/bank/bindings";
+    let (who, urls) = (DayRunner::who(subscriber), runner.urls(subscriber.home));
+    let token = token_of(subscriber);
+    let body = json!({
+        "msisdn": subscriber.msisdn.to_string(), "bank": "01020000", "card_token": token,
+        "card_last_four": &token[15..], "mode": mode, "holder_checked": true,
+    });
+    let started = Instant::now();
+    let request = Request::post(PATH, &body).signed(&runner.cluster.secret(Secret::Bank));
+    let requests = runner.caller.send(&urls, &request).await?;
+    if runner.expect_success(&who, "has a card bound by the bank", requests).is_none() {
+        return Ok(false);
+    }
+    let Some(code) = code_of(runner, subscriber).await? else { return Ok(false) };
+    let body = json!({ "msisdn": subscriber.msisdn.to_string(), "code": code, "payment_password": PASSWORD });
+    let confirmed = runner.caller.post(&urls, "/v1/bindings/confirm", &body).await?;
+    if runner.expect_success(&who, "confirms the card", confirmed).is_none() {
+        return Ok(false);
+    }
+    // One SMS has the code, and one reports the new account.
+    runner.moved(subscriber.msisdn, 0, 2);
+    let what = format!("a bank binds card ****{} ({response}); confirmed with the SMS code", &token[15..]);
+    runner.report_success(&who, &what, None, started.elapsed());
+    Ok(true)
+}
+
+/// Returns the code from the confirmation SMS.
+async fn code_of(runner: &mut DayRunner<'_>, subscriber: &DemoSubscriber) -> Result<Option<String>, Failure> {
+    let path = format!("/simulator/sms/{}", subscriber.msisdn);
+    let started = Instant::now();
+    loop {
+        let messages = runner.caller.get(&[runner.cluster.sms_url()], &path).await?;
+        let code = messages
+            .body
+            .to_string()
+            .split_once("验证码")
+            .map(|(_, after)| after.chars().take_while(char::is_ascii_digit).collect::<String>());
+        if code.is_some() {
+            return Ok(code);
+        }
+        if started.elapsed() > SMS_TIMEOUT {
+            runner.report_failure(&DayRunner::who(subscriber), format!("no SMS with a code arrived: {messages}"));
+            return Ok(None);
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Returns the 19-digit card token that the bank issues for this subscriber.
+fn token_of(subscriber: &DemoSubscriber) -> String {
+    format!("62{:0>17}", subscriber.msisdn.number())
+}
+
+/// Reads an amount from the external system that holds the money, in fen.
+async fn external_balance(
+    runner: &mut DayRunner<'_>,
+    subscriber: &DemoSubscriber,
+    whose: &str,
+    name: &str,
+) -> Result<i128, Failure> {
+    let path = match whose {
+        "ismp" => format!("/simulator/ismp/lines/{}", subscriber.msisdn),
+        _ => format!("/simulator/bank/cards/{}", token_of(subscriber)),
+    };
+    let url = runner.cluster.simulators().get(whose).cloned().unwrap_or_default();
+    let response: Response = runner.caller.get(&[url], &path).await?;
+    Ok(response.body[name].as_i64().unwrap_or_default().into())
+}
+
+/// Checks that the external system has debited `cost` fen.
+async fn wait_for_capture(
+    runner: &mut DayRunner<'_>,
+    subscriber: &DemoSubscriber,
+    whose: &str,
+    name: &str,
+    before: i128,
+    cost: i128,
+) -> Result<(), Failure> {
+    let started = Instant::now();
+    let who = if whose == "ismp" { "ISMP" } else { "银行" };
+    loop {
+        let now = external_balance(runner, subscriber, whose, name).await?;
+        if before - now == cost {
+            let what = format!("has {} → {} of {}", yuan(before), yuan(now), subscriber.name);
+            runner.report_success(who, &what, None, started.elapsed());
+            return Ok(());
+        }
+        // A hold is captured only after the delivery.
+        if started.elapsed() > CAPTURE_TIMEOUT {
+            let what = format!(
+                "must have debited {} from {}, but has {} → {}",
+                yuan(cost),
+                subscriber.name,
+                yuan(before),
+                yuan(now)
+            );
+            runner.report_failure(who, what);
+            return Ok(());
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}

@@ -1,0 +1,93 @@
+//! Test data of the sandbox: one SP with a key and a product, and subscribers with predefined replies.
+
+use std::collections::BTreeMap;
+
+use mpss_api_types::{Client, OpenAccountRequest, ProductRequest, Request, Response, endpoints};
+use mpss_domain::ProvinceId;
+use mpss_routing::{national_plan, subscribers_of};
+use serde_json::{Value, json};
+
+use crate::command_line::Failure;
+use crate::command_line::pepper;
+use crate::demo::payout_account;
+use crate::products::put_on_sale;
+
+/// Payment password of all subscribers.
+pub(super) const PASSWORD: &str = "482913";
+/// Path at which the sandbox receives the nodes' webhooks.
+pub(super) const WEBHOOKS_PATH: &str = "/sandbox/node-webhooks";
+/// Price of the product, in yuan.
+const PRICE: &str = "1.00";
+/// Initial balances, sufficient and insufficient, in yuan.
+const RICH: &str = "900.00";
+const POOR: &str = "0.10";
+/// Delivery deadline of the product: a day, in ms.
+const DELIVERY_MS: u32 = 86_400_000;
+/// Name of the SP's key.
+const KEY: &str = "sandbox";
+
+/// Groups of subscribers: name, size and initial balance.
+const SUBSCRIBERS: [(&str, usize, &str); 4] =
+    [("yes", 4, RICH), ("no", 1, RICH), ("silent", 1, RICH), ("poor", 1, POOR)];
+
+/// Returns the sandbox's province.
+pub(super) fn home() -> ProvinceId {
+    ProvinceId::new(44).expect("Guangdong")
+}
+
+/// Test data of the sandbox.
+pub(super) struct TestData {
+    pub(super) sp: String,
+    pub(super) key_id: String,
+    pub(super) secret: String,
+    pub(super) product: String,
+    /// Phone numbers by group name.
+    pub(super) subscribers: BTreeMap<&'static str, Vec<String>>,
+    platform_keys: Value,
+}
+
+impl TestData {
+    /// Returns the content of the ready file and of `GET /sandbox`.
+    pub(super) fn to_json(&self, url: &str, webhook_url: &str) -> Value {
+        json!({
+            "url": url, "webhook_url": webhook_url, "sp_id": self.sp, "product_id": self.product, "price": PRICE,
+            "key": { "key_id": self.key_id, "algorithm": "hmac-sha256", "secret": self.secret },
+            "platform_keys": self.platform_keys, "payment_password": PASSWORD, "subscribers": self.subscribers,
+        })
+    }
+}
+
+/// Creates the test data in the province at `nodes`. `url` is the sandbox's own address.
+pub(super) async fn create(caller: &Client, nodes: &[String], url: &str) -> Result<TestData, Failure> {
+    let done = async |request: Request| must(&request.path, caller.send(nodes, &request).await?);
+    let sp = done(endpoints::admit_sp("沙箱商户", &format!("{url}{WEBHOOKS_PATH}"))).await?.text("sp_id").to_owned();
+    let secret = pepper();
+    let key = json!({ "key_id": KEY, "algorithm": "hmac-sha256", "secret": secret });
+    let key_id = done(Request::post(format!("/v1/sps/{sp}/keys"), key)).await?.text("signature_key_id").to_owned();
+    let mut product = ProductRequest::new(&sp, "沙箱商品", "pay_per_use", "local", PRICE);
+    product.delivery_deadline_ms = Some(DELIVERY_MS);
+    let product = put_on_sale(caller, nodes, &product).await?;
+    let plan = national_plan();
+    let mut numbers = subscribers_of(&plan, home());
+    let mut subscribers = BTreeMap::new();
+    for (response, count, money) in SUBSCRIBERS {
+        let those: Vec<String> = numbers.by_ref().take(count).map(|number| number.to_string()).collect();
+        for msisdn in &those {
+            let mut account = OpenAccountRequest::new(msisdn, "virtual", PASSWORD);
+            account.daily_limit = Some("5000.00".into());
+            let account = caller.call(nodes, &endpoints::open_account(&account)).await?;
+            done(endpoints::top_up_in_cash(&account.account_id, money)).await?;
+        }
+        subscribers.insert(response, those);
+    }
+    must("the SP's bank account", payout_account::enter(caller, nodes, &sp).await?)?;
+    let shown = done(Request::get("/v1/keys")).await?.body;
+    // An SP needs only the keys that sign webhooks.
+    let platform_keys =
+        shown["keys"].as_array().into_iter().flatten().filter(|key| key["status"] != "certifies").cloned().collect();
+    Ok(TestData { sp, key_id, secret, product, subscribers, platform_keys })
+}
+
+fn must(what: &str, response: Response) -> Result<Response, Failure> {
+    if response.is_success() { Ok(response) } else { Err(Failure::start(format!("{what}: {response}"))) }
+}

@@ -1,0 +1,81 @@
+//! Entry points for reading and checking a counterparty's file in any layout (accounting 3.4).
+
+use std::io::{self, Read, Seek, SeekFrom};
+
+use crate::layout::Format;
+use crate::validation::{FaultList, LineValidator};
+use crate::{Fault, FileExpectations, FileLimits, Layout, Line, ReadError, Summary, canonical, statement, table};
+
+/// Result of a dry-run import (accounting 3.4).
+#[derive(Debug)]
+pub struct CheckReport {
+    /// Summary of the lines that could be parsed.
+    pub summary: Summary,
+    /// The first 100 faults, both those that reject the file and unknown values, which do not.
+    pub unreadable: Vec<Fault>,
+    /// Total number of faults.
+    pub faults: u64,
+    /// The error that [`read`] would return; never [`ReadError::Io`].
+    pub refusal: Option<ReadError>,
+}
+
+/// Streams a file from its start and calls `each` with every line. Memory use does not grow with the file.
+///
+/// Lines are emitted before the file is fully validated: discard them unless the result is `Ok`.
+///
+/// # Errors
+/// A [`ReadError`] if the file is malformed, is for another day or counterparty, or cannot be read.
+pub fn read(
+    layout: &Layout,
+    mut file: impl Read + Seek,
+    expected: &FileExpectations<'_>,
+    limits: FileLimits,
+    mut each: impl FnMut(&Line<'_>),
+) -> Result<Summary, ReadError> {
+    let mut validator = LineValidator::new(*expected, limits, &mut each);
+    by_format(layout, &mut file, &mut validator)?;
+    Ok(validator.summary)
+}
+
+/// Reads a file like [`read`], but continues after a fault where the format allows it.
+///
+/// # Errors
+/// Only I/O errors from `file`.
+pub fn check(
+    layout: &Layout,
+    mut file: impl Read + Seek,
+    expected: &FileExpectations<'_>,
+    limits: FileLimits,
+) -> io::Result<CheckReport> {
+    let mut each = |_: &Line<'_>| {};
+    let mut validator = LineValidator::new(*expected, limits, &mut each);
+    validator.notes = Some(FaultList::default());
+    let end = by_format(layout, &mut file, &mut validator).err();
+    let mut notes = validator.notes.unwrap_or_default();
+    match end {
+        Some(ReadError::Io(error)) => return Err(error),
+        Some(ReadError::Incomplete(ref fault) | ReadError::Mismatch(ref fault)) => notes.list(fault),
+        None => {}
+    }
+    let refusal = notes.refusal.map(ReadError::Incomplete).or(end);
+    Ok(CheckReport { summary: validator.summary, unreadable: notes.listed, faults: notes.count, refusal })
+}
+
+fn by_format(layout: &Layout, file: &mut dyn table::File, validator: &mut LineValidator<'_>) -> Result<(), ReadError> {
+    let (bytes, bytes_max) = (file.seek(SeekFrom::End(0))?, validator.limits.file_bytes_max);
+    file.rewind()?;
+    if bytes == 0 {
+        return Err(
+            Fault::new(1, "", "the file is empty; a day without transactions still needs a complete file").into()
+        );
+    }
+    if bytes > bytes_max {
+        return Err(Fault::new(0, "", format!("the file is longer than {bytes_max} bytes")).into());
+    }
+    match &layout.format {
+        Format::Canonical => canonical::read(file, validator),
+        Format::Table(table) => table::read(table, file, validator),
+        Format::Camt053 { currency } => statement::read_camt053(file, currency, validator),
+        Format::Mt940 { currency, encoding } => statement::read_mt940(file, currency, *encoding, validator),
+    }
+}

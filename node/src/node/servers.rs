@@ -1,0 +1,142 @@
+//! The HTTP servers of a node. They start last and stop first.
+
+use std::sync::Arc;
+
+use axum::Router;
+use mpss_api::{HttpOptions, Listener};
+use mpss_channels::{isag, peer};
+use mpss_core::context::Context;
+use mpss_core::home::Home;
+use mpss_core::isag_sps::IsagSpRegistry;
+use mpss_core::serving::Serving;
+use mpss_http::accept::OverTls;
+use mpss_http::in_flight::InFlight;
+use mpss_http::{ServeOptions, serve};
+use mpss_runtime::TaskHandle;
+use tokio::sync::{oneshot, watch};
+
+use super::Listeners;
+
+/// HTTP services of a node, without sockets.
+#[derive(Debug, Clone)]
+pub struct Services {
+    /// The public listener's router.
+    pub public: Router,
+    /// The inter-province router.
+    pub peer: Router,
+    /// The subscriber portal, if configured.
+    pub portal: Option<Router>,
+    /// The routers for partners, staff and monitoring.
+    restricted: Vec<(Listener, Router)>,
+    in_flight: [InFlight; 3],
+}
+
+impl Services {
+    pub(super) fn new(context: &Context, home: Home, serving: Serving) -> Self {
+        let changes = context.replica.watch();
+        let replica = context.replica.clone();
+        let metrics_text = Arc::new(move || {
+            let status = changes.borrow().clone();
+            crate::telemetry::metrics_text(&status, &replica.contact())
+        });
+        let options = HttpOptions::new(&context.settings.http, metrics_text);
+        let api_client = mpss_api::api(context.clone(), home.clone(), serving.clone(), options);
+        let portal = mpss_portal::router(context.clone(), api_client.clone()).map(|(portal, _)| portal);
+        let clock = Arc::clone(&context.env.clock);
+        let sps = IsagSpRegistry::new(&context.settings, context.replica.clone(), context.pins.clone(), clock);
+        let (at_isag, sps_in_flight) = isag::router(context.clone(), serving, Arc::new(sps));
+        let (peer, provinces) = peer::router(context.clone(), home);
+        let with_staff_pages = |api| mpss_portal::with_staff_pages(api, context.clone(), api_client.clone());
+        let (public, restricted) = if context.settings.auth.is_development() {
+            (with_staff_pages(api_client.router_for(Listener::Development).merge(at_isag)), Vec::new())
+        } else {
+            let restricted = vec![
+                (Listener::Sp, api_client.router_for(Listener::Sp).merge(at_isag).layer(axum::Extension(OverTls))),
+                (Listener::Operator, with_staff_pages(api_client.router_for(Listener::Operator))),
+                (Listener::Metrics, api_client.router_for(Listener::Metrics)),
+            ];
+            (api_client.router_for(Listener::Public), restricted)
+        };
+        let peer = peer.merge(peer::forwarded::router(api_client.router_for(Listener::Forwarded)));
+        Self { public, peer, portal, restricted, in_flight: [api_client.in_flight(), provinces, sps_in_flight] }
+    }
+
+    /// Returns the requests in flight at the API, the inter-province API and the ISAG.
+    #[must_use]
+    pub fn requests_in_flight(&self) -> [usize; 3] {
+        self.in_flight.each_ref().map(InFlight::count)
+    }
+}
+
+/// The running servers and their shutdown signal.
+pub(super) struct Servers {
+    shutdown: watch::Sender<bool>,
+    tasks: Vec<(TaskHandle, oneshot::Receiver<()>)>,
+    /// The task that renews the certificate.
+    tls_refresher: Option<TaskHandle>,
+}
+
+impl Servers {
+    /// Returns an empty set, for a node whose [`Services`] are called directly.
+    pub(super) fn none() -> Self {
+        Self { shutdown: watch::channel(false).0, tasks: Vec::new(), tls_refresher: None }
+    }
+
+    /// Starts a server on each listener.
+    pub(super) fn open(context: &Context, services: Services, listeners: Listeners) -> Self {
+        let (shutdown, shut) = watch::channel(false);
+        let (tls, env) = (listeners.tls, &context.env);
+        let at = |operator| tls.with_callers(&context.settings, operator);
+        let portal = listeners
+            .portal
+            .zip(services.portal)
+            .map(|(listener, router)| (listener, tls.with_browsers(&context.settings), router));
+        let restricted = listeners.restricted.into_iter().filter_map(|(operator, _, listener)| {
+            services
+                .restricted
+                .iter()
+                .find(|(known, _)| *known == operator)
+                .map(|(_, router)| (listener, at(operator), router.clone()))
+        });
+        let peer = (listeners.peer, tls.with_provinces(&context.settings), services.peer);
+        let tasks = [(listeners.public, at(Listener::Public), services.public), peer]
+            .into_iter()
+            .chain(portal)
+            .chain(restricted)
+            .map(|(listener, handshake, router)| {
+                let options = ServeOptions::new(&context.settings.http);
+                let operator = serve(listener, handshake, router, options, context.env.clone(), shut.clone());
+                let (ended, end) = oneshot::channel();
+                let task = async move {
+                    operator.await;
+                    // The receiver is gone if the node was killed.
+                    let _ = ended.send(());
+                };
+                (context.env.spawner.spawn("listener", Box::pin(task)), end)
+            })
+            .collect();
+        let tls_refresher = tls
+            .is_on()
+            .then(|| env.spawner.spawn_dedicated("tls", Box::pin(tls.refresh_periodically(env.clock.clone()))));
+        Self { shutdown, tasks, tls_refresher }
+    }
+
+    /// Stops accepting connections, and waits for the requests in flight.
+    pub(super) async fn close(self) {
+        self.shutdown.send_replace(true);
+        if let Some(tls_refresher) = self.tls_refresher {
+            tls_refresher.abort();
+        }
+        for (_, end) in self.tasks {
+            // An aborted server has also stopped.
+            let _ = end.await;
+        }
+    }
+
+    /// Aborts all servers.
+    pub(super) fn abort(self) {
+        for task in self.tasks.into_iter().map(|(task, _)| task).chain(self.tls_refresher) {
+            task.abort();
+        }
+    }
+}

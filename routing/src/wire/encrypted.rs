@@ -1,0 +1,44 @@
+//! Wire format of encrypted payment passwords.
+
+use serde::{Deserialize, Serialize};
+
+/// A payment password encrypted to the home province: HPKE (RFC 9180) in base mode with X25519, HKDF-SHA-256 and
+/// ChaCha20-Poly1305.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct EncryptedPasswordMessage {
+    /// Version of the home province's key.
+    pub key_version: u16,
+    /// The encapsulated key: 64 hexadecimal digits.
+    pub encapsulated: String,
+    /// The six encrypted digits and the authentication tag: 44 hexadecimal digits.
+    pub ciphertext: String,
+}
+
+/// The public key that payment passwords are encrypted to.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EncryptionKeyMessage {
+    /// Key version.
+    pub version: u16,
+    /// The X25519 public key: 64 hexadecimal digits.
+    pub public_key: String,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::{PeerResponse, PeerResult, decode, encode};
+    use super::*;
+
+    #[test]
+    fn encrypted_password_encoding_is_stable() {
+        let sealed = EncryptedPasswordMessage { key_version: 2, encapsulated: "ab".into(), ciphertext: "cd".into() };
+        let text = r#"{"key_version":2,"encapsulated":"ab","ciphertext":"cd"}"#;
+        assert_eq!(encode(&sealed), text);
+        assert_eq!(decode::<EncryptedPasswordMessage>(text.as_bytes()), Ok(sealed));
+        let key = PeerResult::EncryptionKey(EncryptionKeyMessage { version: 2, public_key: "ef".into() });
+        let response = PeerResponse { result: key, log_index: 9 };
+        let text = r#"{"result":{"kind":"encryption_key","version":2,"public_key":"ef"},"log_index":9}"#;
+        assert_eq!(encode(&response), text);
+        assert_eq!(decode::<PeerResponse>(text.as_bytes()), Ok(response));
+    }
+}

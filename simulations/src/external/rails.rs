@@ -1,0 +1,334 @@
+//! Transports to the simulated payment rails: the ISMP, the bank, the recharge platform and the UPP.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use mpss_core::external::Rails;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::{BusinessDay, Money, Msisdn, ProvinceId};
+use mpss_gateways::bank::iso8583::{Institution, Message, ResponseCode, SwitchFailure, Transaction};
+use mpss_gateways::bank::rail::{Acquirer, BankLink, BankRail};
+use mpss_gateways::ismp::{IsmpLink, IsmpOperation, IsmpRail, IsmpReason, IsmpRequest, IsmpResponse};
+use mpss_gateways::rail::ExchangeError;
+use mpss_gateways::recharge::{
+    RechargeLink, RechargeOperation, RechargeRail, RechargeReason, RechargeRequest, RechargeResponse,
+};
+use mpss_gateways::upp_account::{UppLink, UppOperation, UppRail, UppReason, UppRequest, UppResponse};
+use mpss_runtime::{BoxFuture, Clock, Spawner};
+use mpss_secrets::card_cipher::CardCipher;
+use mpss_simulators::bank::{BankHost, CardState};
+use mpss_simulators::books::{Books, LedgerEntry};
+use mpss_simulators::ismp::IsmpBook;
+use mpss_simulators::recharge::{Card, RechargeBook};
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+use tokio::time::sleep;
+
+use super::link::{Link, LinkFaults, Transit};
+use super::upp::{SimUpp, UPP_KEY};
+use crate::world::{SeededRandom, SimSpawner, Trace};
+
+/// HMAC key of the bank's requests.
+pub(crate) const BANK_KEY: &[u8] = b"the bank's own key, thirty-two by";
+
+/// Key that encrypts card PINs on every machine.
+pub(crate) const VAULT_KEY: [u8; 32] = [0xc3; 32];
+
+/// Returns the bank's token for the `nth` card of a subscriber.
+#[must_use]
+pub fn token_of(msisdn: Msisdn, nth: u32) -> String {
+    format!("62{nth:02}{:015}", msisdn.number())
+}
+
+/// An external system that holds money.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Peer {
+    /// The ISMP, which holds phone bills.
+    Ismp,
+    /// The bank, which holds cards.
+    Bank,
+    /// The recharge platform, which holds the value of recharge cards.
+    Recharge,
+    /// The UPP, which requests payment for its orders and holds virtual accounts.
+    Upp,
+}
+
+/// The ISMP, the bank, the recharge platform and the UPP.
+pub struct SimRails {
+    pub(super) trace: Trace,
+    /// The path to each system, indexed by [`Peer`].
+    links: [Link; 4],
+    ismp: Mutex<IsmpBook>,
+    bank: Mutex<BankHost>,
+    recharge: Mutex<RechargeBook>,
+    upp: SimUpp,
+    /// Number of times each subscriber's card was replaced.
+    replaced: Mutex<BTreeMap<Msisdn, u32>>,
+}
+
+impl SimRails {
+    /// Creates the systems without faults.
+    #[must_use]
+    pub fn new(random: &Arc<SeededRandom>, trace: Trace) -> Arc<Self> {
+        let (ismp, bank, recharge) = (Mutex::default(), Mutex::default(), Mutex::default());
+        let links = std::array::from_fn(|_| Link::new(random.clone()));
+        Arc::new(Self { trace, links, ismp, bank, recharge, upp: SimUpp::default(), replaced: Mutex::default() })
+    }
+
+    /// Returns the path to `peer`.
+    #[must_use]
+    pub const fn link(&self, peer: Peer) -> &Link {
+        &self.links[peer as usize]
+    }
+
+    /// Issues a recharge card, unless its PIN already exists.
+    pub fn issue_recharge_card(&self, pin: &str, worth_fen: i64) {
+        let mut book = self.recharge.lock();
+        if book.card(pin).is_none() {
+            book.set_card(pin, Card { worth_fen, state: Default::default(), key: None });
+        }
+    }
+
+    /// Reads the recharge platform's ledger.
+    pub fn read_recharge<R>(&self, query: impl FnOnce(&RechargeBook) -> R) -> R {
+        query(&self.recharge.lock())
+    }
+
+    /// Returns the UPP.
+    #[must_use]
+    pub const fn upp(&self) -> &SimUpp {
+        &self.upp
+    }
+
+    /// Replaces a subscriber's bank card and returns the new token.
+    pub fn replace_card(&self, msisdn: Msisdn) -> String {
+        let mut replaced = self.replaced.lock();
+        let nth = replaced.entry(msisdn).or_default();
+        *nth += 1;
+        let by = token_of(msisdn, *nth);
+        self.bank.lock().replace_card(&token_of(msisdn, 0), &by);
+        by
+    }
+
+    /// Returns the amounts debited from and held on a subscriber's card, including its replacements.
+    pub fn debited_from_card(&self, msisdn: Msisdn) -> (Money, Money) {
+        let card = self.bank.lock().card(&token_of(msisdn, 0));
+        (CardState::default().balance - card.balance - card.held, card.held)
+    }
+
+    /// Makes every system date its ledger entries by `clock`.
+    pub fn date_books_by(&self, clock: &Arc<dyn Clock>) {
+        for party in [Counterparty::Bank, Counterparty::Ismp, Counterparty::Recharge, Counterparty::UppAccounts] {
+            self.with_books(&party, |books| books.set_clock(clock.clone()));
+        }
+    }
+
+    /// Returns a counterparty's ledger entries for a province on one of its business days.
+    #[must_use]
+    pub fn books_of(&self, party: &Counterparty, province: ProvinceId, day: BusinessDay) -> Vec<LedgerEntry> {
+        self.with_books(party, |books| books.of_day(&province.to_string(), day)).unwrap_or_default()
+    }
+
+    /// Returns the net amount that a counterparty has collected for a province, according to its own ledger.
+    #[must_use]
+    pub fn collected_by(&self, party: &Counterparty, province: ProvinceId) -> Money {
+        let customer = Some(province.to_string());
+        let signed = |line: &LedgerEntry| {
+            if matches!(line.kind, "debit" | "capture" | "push") { line.amount } else { -line.amount }
+        };
+        let sum = |books: &mut Books| books.lines().filter(|line| line.customer == customer).map(signed).sum();
+        self.with_books(party, sum).unwrap_or_default()
+    }
+
+    fn with_books<R>(&self, party: &Counterparty, work: impl FnOnce(&mut Books) -> R) -> Option<R> {
+        Some(match party {
+            Counterparty::Bank => work(&mut self.bank.lock().books),
+            Counterparty::Ismp => work(&mut self.ismp.lock().books),
+            Counterparty::Recharge => work(&mut self.recharge.lock().books),
+            Counterparty::UppAccounts => work(&mut self.upp.accounts.lock().books),
+            _ => return None,
+        })
+    }
+
+    /// Reads the ISMP's ledger.
+    pub fn read_ismp<R>(&self, query: impl FnOnce(&IsmpBook) -> R) -> R {
+        query(&self.ismp.lock())
+    }
+
+    /// Returns the rails for one process of `province`.
+    #[must_use]
+    pub fn for_process(self: &Arc<Self>, province: ProvinceId, spawner: &SimSpawner) -> Rails {
+        // The bank derives the province of a ledger entry from the institution code.
+        let acquirer = Acquirer {
+            institution: Institution::new(&format!("4802{province}00")).expect("a code"),
+            forwarder: None,
+            terminal: "MPSS0001".into(),
+            merchant: "898110048140001".into(),
+            merchant_category: "4814".into(),
+            switch_failure: SwitchFailure::Unknown,
+        };
+        let bank_link = BankConnection { rails: self.clone(), late: Arc::default(), spawner: spawner.clone() };
+        Rails {
+            ismp: Some(Arc::new(IsmpRail::new(self.clone()))),
+            bank: Some(Arc::new(BankRail::new(Arc::new(bank_link), acquirer))),
+            recharge: Some(Arc::new(RechargeRail::new(self.clone(), CardCipher::new(&VAULT_KEY)))),
+            upp: Some(Arc::new(UppRail::new(self.clone()))),
+            upp_inbound_key: Some(UPP_KEY.into()),
+            upp_webhooks: Some(self.clone()),
+            bank_inbound_key: Some(BANK_KEY.into()),
+            bank_webhooks: None,
+        }
+    }
+}
+
+/// Returns the faults of a status query. It is never duplicated, so that the query counts of the models are the node's.
+fn query_faults(link: &Link) -> LinkFaults {
+    LinkFaults { twice: 0, ..link.profile() }
+}
+
+impl IsmpLink for SimRails {
+    fn exchange(&self, request: IsmpRequest, timeout: Duration) -> BoxFuture<'_, Result<IsmpResponse, ExchangeError>> {
+        self.trace.mark(6, format!("{request:?}").as_bytes());
+        let link = self.link(Peer::Ismp);
+        let profile = match request {
+            // A lookup moves no money, so it gets no faults.
+            IsmpRequest::Line(_) => LinkFaults::default(),
+            IsmpRequest::Query(_) => query_faults(link),
+            IsmpRequest::Call(_) => link.profile(),
+        };
+        let may_refuse = matches!(&request, IsmpRequest::Call(call) if call.operation == IsmpOperation::Reserve);
+        Box::pin(link.call(profile, 40, timeout, move |refused| {
+            self.ismp.lock().respond(&request, (refused && may_refuse).then_some(IsmpReason::Refused))
+        }))
+    }
+}
+
+impl RechargeLink for SimRails {
+    fn exchange(
+        &self,
+        request: RechargeRequest,
+        timeout: Duration,
+    ) -> BoxFuture<'_, Result<RechargeResponse, ExchangeError>> {
+        self.trace.mark(8, format!("{request:?}").as_bytes());
+        let link = self.link(Peer::Recharge);
+        let may_refuse =
+            matches!(&request, RechargeRequest::Call(call) if call.operation != RechargeOperation::Release);
+        Box::pin(link.call(link.profile(), 60, timeout, move |refused| {
+            self.recharge.lock().respond(&request, (refused && may_refuse).then_some(RechargeReason::Refused))
+        }))
+    }
+}
+
+impl UppLink for SimRails {
+    fn exchange(&self, request: UppRequest, timeout: Duration) -> BoxFuture<'_, Result<UppResponse, ExchangeError>> {
+        self.trace.mark(11, format!("{request:?}").as_bytes());
+        let link = self.link(Peer::Upp);
+        let profile = match request {
+            // A lookup moves no money, so it gets no faults.
+            UppRequest::Account(_) => LinkFaults::default(),
+            UppRequest::Query(_) => query_faults(link),
+            UppRequest::Call(_) => link.profile(),
+        };
+        let may_refuse = matches!(&request, UppRequest::Call(call) if call.operation == UppOperation::Reserve);
+        Box::pin(link.call(profile, 60, timeout, move |refused| {
+            self.upp.accounts.lock().respond(&request, (refused && may_refuse).then_some(UppReason::Refused))
+        }))
+    }
+}
+
+/// Returns `true` if the bank may decline `request` at its discretion. It must honour completions and refunds.
+fn may_refuse(request: &Message) -> bool {
+    matches!(
+        request.transaction(),
+        Some(
+            Transaction::Purchase
+                | Transaction::PreAuthorization
+                | Transaction::PurchaseVoid
+                | Transaction::CompletionVoid
+        )
+    )
+}
+
+/// Responses that are duplicates or arrived after their request timed out.
+#[derive(Default)]
+struct LateResponses {
+    responses: Mutex<VecDeque<Message>>,
+    arrived: Notify,
+}
+
+impl LateResponses {
+    fn add(&self, response: Message) {
+        self.responses.lock().push_back(response);
+        self.arrived.notify_one();
+    }
+}
+
+struct BankConnection {
+    rails: Arc<SimRails>,
+    late: Arc<LateResponses>,
+    /// Spawner of the requesting process, so that late responses are lost if it crashes.
+    spawner: SimSpawner,
+}
+
+impl BankConnection {
+    async fn send(&self, request: Message, timeout: Duration) -> Result<Message, ExchangeError> {
+        let rails = &self.rails;
+        rails.trace.mark(7, format!("{request:?}").as_bytes());
+        let link = rails.link(Peer::Bank);
+        match link.transit(link.profile(), 300) {
+            Transit::Lost { executed } => {
+                if executed {
+                    rails.bank.lock().respond(&request, None);
+                }
+                sleep(timeout).await;
+                Err(ExchangeError::Unknown)
+            }
+            Transit::Delivered { latency, times, refused } => {
+                sleep((latency / 2).min(timeout)).await;
+                let refused = (refused && may_refuse(&request)).then(|| ResponseCode::new(b"05").expect("two digits"));
+                let Some(response) = rails.bank.lock().respond(&request, refused) else {
+                    return Err(ExchangeError::Unknown);
+                };
+                let late = latency > timeout;
+                let late_copies = if late { times } else { times - 1 };
+                for _ in 0..late_copies {
+                    let (late, response) = (self.late.clone(), response.clone());
+                    let arrival = Box::pin(async move {
+                        sleep(latency).await;
+                        late.add(response);
+                    });
+                    self.spawner.spawn("late response", arrival);
+                }
+                sleep((latency / 2).min(timeout)).await;
+                if late { Err(ExchangeError::Unknown) } else { Ok(response) }
+            }
+        }
+    }
+
+    async fn next_late(&self) -> Message {
+        loop {
+            let arrived = self.late.arrived.notified();
+            if let Some(response) = self.late.responses.lock().pop_front() {
+                return response;
+            }
+            arrived.await;
+        }
+    }
+}
+
+impl BankLink for BankConnection {
+    fn exchange(&self, request: Message, timeout: Duration) -> BoxFuture<'_, Result<Message, ExchangeError>> {
+        Box::pin(self.send(request, timeout))
+    }
+
+    fn late(&self) -> BoxFuture<'_, Message> {
+        Box::pin(self.next_late())
+    }
+}
+
+impl std::fmt::Debug for SimRails {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("SimRails")
+    }
+}

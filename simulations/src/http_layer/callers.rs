@@ -1,0 +1,362 @@
+//! Well-behaved HTTP clients. Each has an account, retries with the same idempotency key after a lost response or an
+//! unknown outcome, and records its responses. Some give up early.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use mpss_api_types::Response;
+use mpss_domain::products::Application;
+use mpss_domain::{Money, ProvinceId};
+use mpss_routing::PeerCall;
+use mpss_runtime::Random;
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+
+use super::clock::{ms, now};
+use super::context::RunContext;
+use super::http::Http;
+use super::machine::{PUBLIC_PORT, name_of};
+use super::request_outcome::{self, RequestOutcome};
+use crate::workload::{PASSWORD, SimProduct, SimSubscriber};
+use crate::world::SeededRandom;
+
+/// Price of every product, in fen.
+const PRICE: i64 = 200;
+/// Opening balance of every subscriber, in fen.
+pub const ENDOWMENT: i64 = 1_000_000;
+/// Time after the end of the workload within which every request must get a final response.
+const FINAL_RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
+/// Maximum response time while no fault is active.
+const RESPONSE_TIME_MAX: Duration = Duration::from_secs(2);
+/// Range of the backoff between attempts, in ms.
+const BACKOFF_MS: (u64, u64) = (20, 400);
+
+/// The outcomes that one subscriber has received.
+#[derive(Debug, Clone, Default)]
+pub struct KnownOutcomes {
+    /// Ids of orders with a final response, including declined ones.
+    pub orders: BTreeSet<String>,
+    /// Number of purchases abandoned with an unknown outcome.
+    pub orders_open: usize,
+    /// Ids of transfers with a final response.
+    pub transfers: BTreeSet<String>,
+    /// Number of transfers abandoned with an unknown outcome.
+    pub transfers_open: usize,
+}
+
+/// The outcomes that all subscribers have received, by number.
+pub type OutcomeLog = Arc<Mutex<BTreeMap<String, (SimSubscriber, KnownOutcomes)>>>;
+
+/// Outcome of a request, as its caller sees it.
+#[derive(Debug)]
+pub enum RequestResult {
+    /// A final response arrived.
+    Response(Response),
+    /// The caller gave up.
+    Abandoned {
+        /// `true` if an attempt may have been applied.
+        unknown: bool,
+    },
+}
+
+/// Retry policy of a caller.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RetryPolicy {
+    /// Retries until there is a final response.
+    UntilFinal,
+    /// Makes one attempt.
+    SingleAttempt,
+    /// Gives up on a response that says nothing was applied, unless an earlier outcome is unknown.
+    UntilNotApplied,
+}
+
+/// A client on one simulated host. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Caller {
+    /// Its HTTP client.
+    pub http: Http,
+    /// State shared by all hosts.
+    pub context: RunContext,
+    /// Its random generator.
+    pub random: Arc<SeededRandom>,
+}
+
+impl Caller {
+    /// Sends a `POST` request to a province and retries it according to the policy.
+    pub async fn send(
+        &self,
+        province: ProvinceId,
+        path: &str,
+        key: &str,
+        body: &Value,
+        policy: RetryPolicy,
+    ) -> RequestResult {
+        let url = format!("http://{}:{PUBLIC_PORT}", name_of(province));
+        let headers = [("content-type", "application/json"), ("idempotency-key", key)];
+        let headers = headers.map(|(name, value)| (name.to_owned(), value.to_owned()));
+        let (calm, start) = (self.context.fault_free_mark(now()), now());
+        let (mut unknown, mut short_timeout) = (false, false);
+        for attempts in 1_u32.. {
+            let timeout = Duration::from_millis(*self.random.pick(&[250, 2_000, 20_000, 20_000]));
+            short_timeout |= timeout < RESPONSE_TIME_MAX;
+            let (method, body) = ("POST".to_owned(), Bytes::from(body.to_string()));
+            let call = PeerCall { method, path: path.to_owned(), headers: headers.to_vec(), body };
+            let request_outcome = match request_outcome::of(self.http.send(&url, call, timeout).await) {
+                Ok(request_outcome) => request_outcome,
+                Err(what) => {
+                    self.context.violated("unambiguous outcome", format!("{key}: {what}"));
+                    return RequestResult::Abandoned { unknown: true };
+                }
+            };
+            self.context.count("attempts");
+            let backoff_min = match &request_outcome {
+                RequestOutcome::Final(reply) => {
+                    if attempts > 1 && unknown {
+                        self.context.count("responses after an unknown outcome");
+                    }
+                    self.check_response_time(key, calm, start, short_timeout);
+                    self.context.log(now(), &format!("{key}: {} after {attempts}", reply.status));
+                    return RequestResult::Response(reply.clone());
+                }
+                RequestOutcome::NotApplied(seconds) => {
+                    self.context.count("retryable rejections");
+                    seconds * 1_000
+                }
+                RequestOutcome::Unknown => {
+                    self.context.count("outcomes unknown");
+                    unknown = true;
+                    0
+                }
+            };
+            let cancels_authorization = policy == RetryPolicy::UntilNotApplied
+                && matches!(request_outcome, RequestOutcome::NotApplied(_))
+                && !unknown;
+            if cancels_authorization {
+                self.context.count("clients that gave up after a rejection");
+            }
+            if cancels_authorization || policy == RetryPolicy::SingleAttempt {
+                self.context.count("requests abandoned");
+                self.context.log(now(), &format!("{key}: abandoned, outcome unknown: {unknown}"));
+                return RequestResult::Abandoned { unknown };
+            }
+            if self.context.until().is_some_and(|until| now() > until + FINAL_RESPONSE_TIMEOUT) {
+                self.context
+                    .violated("eventual response", format!("{key}: no final response after {attempts} attempts"));
+                return RequestResult::Abandoned { unknown: true };
+            }
+            let backoff = backoff_min + self.random.between(BACKOFF_MS.0, BACKOFF_MS.1);
+            tokio::time::sleep(Duration::from_millis(backoff)).await;
+        }
+        unreachable!("the loop has no limit");
+    }
+
+    /// Checks the response time if no fault was active during the request. Misbehaving clients must not affect it.
+    fn check_response_time(
+        &self,
+        key: &str,
+        calm: Option<super::context::FaultFreeMark>,
+        start: Duration,
+        short_timeout: bool,
+    ) {
+        if short_timeout || !calm.is_some_and(|calm| self.context.is_fault_free_since(calm)) {
+            return;
+        }
+        self.context.count("responses without faults");
+        let took = now().saturating_sub(start);
+        if took > RESPONSE_TIME_MAX {
+            self.context.violated("prompt response", format!("{key}: response after {} ms", ms(took)));
+        }
+    }
+
+    /// Sends a setup request and returns the response body.
+    ///
+    /// # Errors
+    /// Fails unless the status is 2xx.
+    pub async fn send_expecting_success(
+        &self,
+        province: ProvinceId,
+        path: &str,
+        key: &str,
+        body: Value,
+    ) -> Result<Value, String> {
+        match self.send(province, path, key, &body, RetryPolicy::UntilFinal).await {
+            RequestResult::Response(reply) if reply.status < 300 => Ok(reply.body),
+            ended => Err(format!("{province} {path}: {ended:?}")),
+        }
+    }
+
+    /// Admits an SP and publishes a product.
+    ///
+    /// # Errors
+    /// Fails if a step is refused.
+    pub async fn publish_product(&self, province: ProvinceId, scope: &'static str) -> Result<SimProduct, String> {
+        let what = format!("{province}-{scope}");
+        let sp = json!({ "name": what, "webhook_url": "http://sp" });
+        let sp = self.send_expecting_success(province, "/v1/sps", &format!("sp-{what}"), sp).await?;
+        let terms = json!({
+            "sp_id": sp["sp_id"], "title": what, "application": "lottery", "scope": scope,
+            "price": Money::fen(PRICE).to_string(), "delivery_deadline_ms": 10_000,
+        });
+        let product = self.send_expecting_success(province, "/v1/products", &format!("up-{what}"), terms).await?;
+        let product = product["product_id"].as_str().unwrap_or_default().to_owned();
+        let review = json!({ "decision": "approve" });
+        self.send_expecting_success(province, &format!("/v1/products/{product}/review"), &format!("r-{what}"), review)
+            .await?;
+        self.send_expecting_success(
+            province,
+            &format!("/v1/products/{product}/publish"),
+            &format!("p-{what}"),
+            json!({}),
+        )
+        .await?;
+        Ok(SimProduct { product, province, scope, application: Application::Lottery, draws: false })
+    }
+
+    /// Opens an account with a balance of [`ENDOWMENT`].
+    ///
+    /// # Errors
+    /// Fails if a step is refused.
+    pub async fn open_account(
+        &self,
+        home: ProvinceId,
+        msisdn: &str,
+        outcome_log: &OutcomeLog,
+    ) -> Result<SimSubscriber, String> {
+        let open = json!({ "msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD });
+        let account = self.send_expecting_success(home, "/v1/accounts", &format!("open-{msisdn}"), open).await?;
+        let account = account["account_id"].as_str().unwrap_or_default().to_owned();
+        let amount = Money::fen(ENDOWMENT).to_string();
+        let top_up = json!({ "method": "cash", "amount": amount });
+        self.send_expecting_success(home, &format!("/v1/accounts/{account}/top-ups"), &format!("top-{msisdn}"), top_up)
+            .await?;
+        let person = SimSubscriber { msisdn: msisdn.to_owned(), home, account };
+        outcome_log.lock().insert(msisdn.to_owned(), (person.clone(), KnownOutcomes::default()));
+        Ok(person)
+    }
+
+    /// Makes purchases, transfers and reversals until the workload ends.
+    pub async fn run(
+        self,
+        subscriber: SimSubscriber,
+        others: Arc<Vec<SimSubscriber>>,
+        products: Arc<Vec<SimProduct>>,
+        outcome_log: OutcomeLog,
+    ) {
+        let mut bought: Vec<(ProvinceId, String)> = Vec::new();
+        for turn in 0_u32.. {
+            tokio::time::sleep(Duration::from_millis(self.random.between(100, 2_500))).await;
+            if self.context.until().is_some_and(|until| now() >= until) {
+                return;
+            }
+            let key = format!("{}-{turn}", subscriber.msisdn);
+            let policy = match self.random.below(100) {
+                0..15 => RetryPolicy::SingleAttempt,
+                15..45 => RetryPolicy::UntilNotApplied,
+                _ => RetryPolicy::UntilFinal,
+            };
+            match self.random.below(100) {
+                0..75 => {
+                    let products = self.random.pick(&products).clone();
+                    if let Some(order) = self.buy(&subscriber, &products, &key, policy, &outcome_log).await {
+                        bought.push(order);
+                    }
+                }
+                75..90 => self.transfer(&subscriber, self.random.pick(&others), &key, policy, &outcome_log).await,
+                _ if !bought.is_empty() => {
+                    let (province, order) = self.random.pick(&bought).clone();
+                    let path = format!("/v1/orders/{order}/reversal");
+                    self.send(province, &path, &key, &json!({ "reason": "requested by the buyer" }), policy).await;
+                    self.context.count("reversals requested");
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Buys a product, sometimes repeating the request, and returns the serving province and the order id.
+    pub async fn buy(
+        &self,
+        subscriber: &SimSubscriber,
+        products: &SimProduct,
+        key: &str,
+        policy: RetryPolicy,
+        outcome_log: &OutcomeLog,
+    ) -> Option<(ProvinceId, String)> {
+        let body = purchase(subscriber, products);
+        // National products are ordered in the home province, all others in the province that sells them.
+        let province = if products.scope == "national" { subscriber.home } else { products.province };
+        let order = record_order(self.send(province, "/v1/orders", key, &body, policy).await, subscriber, outcome_log)?;
+        self.context.count("orders placed");
+        if self.random.chance(100_000) {
+            let again = self.send(province, "/v1/orders", key, &body, RetryPolicy::UntilFinal).await;
+            let again = record_order(again, subscriber, outcome_log);
+            self.context.count("orders requested twice");
+            if again.as_deref() != Some(order.as_str()) {
+                self.context.violated("exactly once", format!("{key}: order {order}, then {again:?}"));
+            }
+        }
+        Some((serving_of(&order)?, order))
+    }
+
+    async fn transfer(
+        &self,
+        subscriber: &SimSubscriber,
+        payee: &SimSubscriber,
+        key: &str,
+        policy: RetryPolicy,
+        outcome_log: &OutcomeLog,
+    ) {
+        if payee.msisdn == subscriber.msisdn {
+            return;
+        }
+        let body = json!({
+            "payer_msisdn": subscriber.msisdn, "payee_msisdn": payee.msisdn, "amount": "1.00",
+            "payment_password": PASSWORD,
+        });
+        let ended = self.send(subscriber.home, "/v1/transfers", key, &body, policy).await;
+        let mut outcome_log = outcome_log.lock();
+        let Some((_, outcomes)) = outcome_log.get_mut(&subscriber.msisdn) else { return };
+        match ended {
+            RequestResult::Response(reply) => {
+                if let Some(id) = reply.body["transfer_id"].as_str() {
+                    outcomes.transfers.insert(id.to_owned());
+                    self.context.count("transfers made");
+                }
+            }
+            RequestResult::Abandoned { unknown } => outcomes.transfers_open += usize::from(unknown),
+        }
+    }
+}
+
+/// Returns the request body of a purchase.
+#[must_use]
+pub fn purchase(subscriber: &SimSubscriber, products: &SimProduct) -> Value {
+    json!({
+        "msisdn": subscriber.msisdn, "product_id": products.product, "quantity": 1, "account_kind": "virtual",
+        "payment_password": PASSWORD, "channel": "app",
+    })
+}
+
+/// Records the outcome of a purchase and returns the order id, even if it was declined.
+pub fn record_order(ended: RequestResult, subscriber: &SimSubscriber, outcome_log: &OutcomeLog) -> Option<String> {
+    let mut outcome_log = outcome_log.lock();
+    let (_, outcomes) = outcome_log.get_mut(&subscriber.msisdn)?;
+    match ended {
+        RequestResult::Response(reply) => {
+            let order = reply.body["order_id"].as_str().map(str::to_owned)?;
+            outcomes.orders.insert(order.clone());
+            Some(order)
+        }
+        RequestResult::Abandoned { unknown } => {
+            outcomes.orders_open += usize::from(unknown);
+            None
+        }
+    }
+}
+
+/// Returns the serving province encoded in an order id.
+fn serving_of(order: &str) -> Option<ProvinceId> {
+    ProvinceId::new(order.split('-').nth(1)?.parse().ok()?)
+}

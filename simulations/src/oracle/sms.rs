@@ -1,0 +1,107 @@
+//! Every account change queues exactly one SMS to its subscriber in the same entry, and that SMS eventually arrives.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use mpss_domain::sms::SmsStatus;
+use mpss_domain::state::journal::{JournalBody, PostingReason};
+use mpss_domain::{Command, Effect, EffectId, Msisdn, ProvinceId, SmsContent};
+
+use super::{FinalState, Observation, Property};
+
+#[derive(Default)]
+pub(super) struct SmsDelivery {
+    /// The last effect seen in each province.
+    last: BTreeMap<ProvinceId, EffectId>,
+    /// Recipient and text of each SMS, by message id.
+    queued: BTreeMap<String, (Msisdn, String)>,
+    /// Number of deliveries over SMPP, by recipient and text.
+    delivered: BTreeMap<(Msisdn, String), u32>,
+    /// Ids of the SMS that need not arrive: expired codes, and submissions still unanswered after `smpp.give_up_ms`.
+    abandoned: BTreeSet<String>,
+}
+
+impl Property for SmsDelivery {
+    fn name(&self) -> &'static str {
+        "every account change sends an SMS"
+    }
+
+    fn clause(&self) -> &'static str {
+        "source §5.4: every account change sends an SMS"
+    }
+
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
+        if let Observation::SmsDelivered { to, text: content } = seen {
+            *self.delivered.entry((*to, (*content).to_owned())).or_default() += 1;
+        }
+        let Observation::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
+        for command in &entry.batch.commands {
+            let Command::RecordSmsResults(record) = &command.command else { continue };
+            let texts = record.updates.iter().filter_map(|news| entry.state.sms_record(news.sms));
+            let abandoned =
+                texts.filter(|content| matches!(content.status, SmsStatus::Superseded | SmsStatus::Unknown));
+            self.abandoned.extend(abandoned.map(|content| format!("{province}-{}", content.id.0)));
+        }
+        let mut owed: BTreeMap<Msisdn, i64> = BTreeMap::new();
+        for record in entry.journal {
+            let account = match &record.body {
+                // The SMS about the closing includes the payout.
+                JournalBody::Posted { reason: PostingReason::PayOut(_), .. } => continue,
+                // One SMS covers both the bank debit and the wallet credit.
+                JournalBody::Posted { reason: PostingReason::TopUp(_), statement: Some(line), .. }
+                    if line.amount.is_negative() =>
+                {
+                    continue;
+                }
+                JournalBody::Posted { statement: Some(line), .. } => line.account,
+                JournalBody::AccountChanged { account, .. } => *account,
+                _ => continue,
+            };
+            if let Some(account) = entry.state.account(account) {
+                *owed.entry(account.msisdn).or_default() += 1;
+            }
+        }
+        let last = self.last.entry(*province).or_default();
+        for row in entry.state.effects_from(EffectId(last.0 + 1)) {
+            *last = row.id;
+            if let Effect::Sms { to, language, content } = &row.effect {
+                // These SMS do not correspond to an account change.
+                if !matches!(
+                    content,
+                    SmsContent::ConfirmBinding { .. }
+                        | SmsContent::Approved(..)
+                        | SmsContent::AwardWaiting { .. }
+                        | SmsContent::AwardTooLarge { .. }
+                        | SmsContent::RechargeRefused { .. }
+                        | SmsContent::RechargeLocked { .. }
+                        | SmsContent::BankTopUpRefused { .. }
+                        | SmsContent::Shipped { .. }
+                        | SmsContent::BindingRequestRefused { .. }
+                        | SmsContent::BindingRequestExpired { .. }
+                ) {
+                    *owed.entry(*to).or_default() -= 1;
+                }
+                self.queued.insert(format!("{province}-{}", row.id.0), (*to, content.render(*language)));
+            }
+        }
+        let violations = owed.into_iter().filter(|(_, owed)| *owed != 0);
+        violations
+            .map(|(msisdn, owed)| format!("entry {} of {province} owes {msisdn} {owed} more SMS", entry.index))
+            .collect()
+    }
+
+    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
+        let (mut unmatched, mut missing) = (self.delivered.clone(), Vec::new());
+        for (id, sms) in self.queued.iter().filter(|(id, _)| !rest.country.smsc().model.has(id)) {
+            match unmatched.get_mut(sms) {
+                Some(deliveries) if *deliveries > 0 => *deliveries -= 1,
+                _ if self.abandoned.contains(id) => {}
+                _ => missing.push(format!("SMS {id} never reached {}", sms.0)),
+            }
+        }
+        let tally = rest.country.tally();
+        tally.add("SMS delivered over SMPP", u64::from(self.delivered.values().sum::<u32>()));
+        tally.add("SMS duplicated over SMPP", u64::from(unmatched.values().sum::<u32>()));
+        tally.add("SMS abandoned", self.abandoned.len() as u64);
+        missing
+    }
+}

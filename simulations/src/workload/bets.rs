@@ -1,0 +1,36 @@
+//! Lottery bets (期次): the SP opens draws that close within seconds and moves their closing times. Subscribers bet
+//! until the close, and slightly after.
+
+use mpss_runtime::Random;
+use serde_json::json;
+
+use super::flows::Flow;
+use super::subscriber::{SubscriberWorkload, rfc3339};
+use crate::world::SeededRandom;
+use crate::world::clock::BEGIN_MS;
+
+/// Share of turns in which the SP opens a draw or moves its close, per million.
+const OPEN_PPM: u32 = 150_000;
+/// Minimum and maximum time until a draw closes, in ms.
+const CLOSES_MS: (u64, u64) = (1_000, 9_000);
+/// Number of distinct draws of a lottery.
+const DRAWS: u64 = 20;
+
+impl SubscriberWorkload {
+    pub(super) async fn bet(&mut self, key: &str, random: &SeededRandom) {
+        let scope = *random.pick(&[Flow::Local, Flow::Roaming, Flow::National]);
+        let lottery = self.product_matching(|product| product.draws, scope, random);
+        if !random.chance(OPEN_PPM) {
+            let requested = if scope == Flow::National { self.location } else { lottery.province };
+            let body = self.order(&lottery, *random.pick(&[1, 1, 2]));
+            self.place_order(Flow::Bets, requested, key, &body).await;
+            return;
+        }
+        let now = self.session.country().calendar().now_in(lottery.province).0 - BEGIN_MS.unsigned_abs();
+        // Occasionally, a closing time in the past.
+        let closes = if random.chance(50_000) { now / 2 } else { now + random.between(CLOSES_MS.0, CLOSES_MS.1) };
+        let body = json!({ "draw_id": format!("26{:03}", random.below(DRAWS)), "closes_at": rfc3339(closes) });
+        let path = format!("/v1/products/{}/draw", lottery.product);
+        self.change(Flow::Bets, lottery.province, "PUT", path, key, body).await;
+    }
+}

@@ -1,0 +1,157 @@
+//! Payments by phone bill and bank card, and top-ups by bank card. The subscriber first opens the account, or confirms
+//! the card's binding with a code from an SMS.
+
+use mpss_core::amount::yuan;
+use mpss_domain::Msisdn;
+use mpss_runtime::Random;
+use serde_json::json;
+
+use super::api_session::{Body, ClientResponse};
+use super::flows::Flow;
+use super::subscriber::SubscriberWorkload;
+use crate::external::{BANK_KEY, token_of};
+use crate::world::SeededRandom;
+
+/// Share of a card holder's turns in which the bank replaces the card, per million.
+const REPLACE_PPM: u32 = 80_000;
+
+impl SubscriberWorkload {
+    /// Buys with an external account, or opens the account if there is none yet.
+    pub(super) async fn buy_with_external_account(&mut self, flow: Flow, key: &str, random: &SeededRandom) {
+        let is_card = flow == Flow::Card;
+        if !self.has_external[usize::from(is_card)] {
+            self.has_external[usize::from(is_card)] = if is_card {
+                self.bind_card(key, random).await
+            } else {
+                let body =
+                    json!({ "msisdn": self.me.msisdn, "kind": "communication", "payment_password": self.password });
+                let key = format!("{key}-open");
+                let response = self.change(flow, self.me.home, "POST", "/v1/accounts".to_owned(), &key, body).await;
+                response.is_some_and(|response| self.is_opened(&response))
+            };
+            return;
+        }
+        if is_card && random.chance(REPLACE_PPM) {
+            self.replace_card(key, random).await;
+            return;
+        }
+        let scope = *random.pick(&[Flow::Local, Flow::Roaming, Flow::National]);
+        if scope == Flow::Roaming && self.location == self.me.home {
+            self.travel(random);
+        }
+        let product = self.product(scope, random);
+        let requested = if scope == Flow::National { self.location } else { product.province };
+        let mut body = self.order(&product, 1);
+        body["account_kind"] = json!(if is_card { "bank" } else { "communication" });
+        let first = self.place_order(flow, requested, key, &body).await;
+        if random.chance(self.rules.twice)
+            && let Some(first) = first
+            && let Some(again) = self.change(flow, requested, "POST", "/v1/orders".to_owned(), key, body).await
+            && again.text("order_id") != first
+        {
+            let what = format!("request {key}: first order {first}, then {} {}", again.status, again.body);
+            self.session.update_log(|reported| reported.contradictions.push(what));
+        }
+    }
+
+    /// Tops up the virtual account from the bank card, or binds a card if there is none yet.
+    pub(super) async fn top_up_from_card(&mut self, key: &str, random: &SeededRandom) {
+        if !self.has_external[1] {
+            self.has_external[1] = self.bind_card(key, random).await;
+            return;
+        }
+        if random.chance(REPLACE_PPM) {
+            self.replace_card(key, random).await;
+            return;
+        }
+        // Some mistype the password.
+        let mistyped = random.chance(40_000);
+        let password = if mistyped { "135792" } else { self.password };
+        let amount = yuan(i64::try_from(random.between(100, 5_000)).unwrap_or(100));
+        let body = json!({ "method": "bank_card", "amount": amount, "payment_password": password });
+        let (flow, requested) = (Flow::BankTopUp, self.home_or_here(random));
+        let path = || format!("/v1/accounts/{}/top-ups", self.me.account);
+        let again = match random.below(10) {
+            // From two phones at once.
+            0 | 1 => Some(format!("{key}-again")),
+            // A duplicate request.
+            2 => Some(key.to_owned()),
+            _ => None,
+        };
+        let mine = self.change(flow, requested, "POST", path(), key, body.clone());
+        let (taken, other) = match &again {
+            Some(again) => tokio::join!(mine, self.change(flow, requested, "POST", path(), again, body.clone())),
+            None => (mine.await, None),
+        };
+        let Some(taken) = taken else { return };
+        if !mistyped {
+            self.track_password(&taken);
+        }
+        if !taken.is_success() {
+            return;
+        }
+        let id = taken.text("top_up_id");
+        if again.as_deref() == Some(key)
+            && let Some(other) = other
+            && other.text("top_up_id") != id
+        {
+            let what = format!("request {key}: first top-up {id}, then {} {}", other.status, other.body);
+            self.session.update_log(|reported| reported.contradictions.push(what));
+        }
+        if random.chance(500_000) {
+            self.get(flow, requested, format!("/v1/top-ups/{id}")).await;
+        }
+    }
+
+    /// Returns `true` if the account was opened or already exists.
+    fn is_opened(&mut self, response: &ClientResponse) -> bool {
+        self.track_password(response);
+        response.is_success() || response.text("code") == "account_exists"
+    }
+
+    /// Has the bank request a binding, and confirms it with the code from the SMS.
+    async fn bind_card(&mut self, key: &str, random: &SeededRandom) -> bool {
+        let msisdn: Msisdn = self.me.msisdn.parse().expect("a number");
+        let mode = if random.chance(500_000) { "real_time" } else { "pre_freeze" };
+        let body = json!({
+            "msisdn": self.me.msisdn, "bank": "01020000", "card_token": token_of(msisdn, 0), "card_last_four": "0001",
+            "mode": mode, "holder_checked": true,
+        });
+        let (path, bind) = ("/v1/bank/bindings".to_owned(), format!("{key}-bind"));
+        let request = self.request(Flow::Card, self.me.home, "POST", path, &bind, Body::Signed(BANK_KEY, body));
+        let Some(response) = self.session.send(&request).await else { return false };
+        if !response.is_success() {
+            return response.text("code") == "account_exists";
+        }
+        self.binding = Some(response.text("binding_id"));
+        // The code that the SMS contains.
+        let country = self.session.country();
+        let leader = country.leader(self.me.home);
+        let code = leader.and_then(|leader| {
+            country.read(&leader, |state| state.waiting_binding(msisdn).map(|binding| binding.code)).flatten()
+        });
+        let Some(code) = code else { return false };
+        // Some mistype it.
+        let code = if random.chance(100_000) { (code + 1) % 1_000_000 } else { code };
+        let body = json!({
+            "msisdn": self.me.msisdn, "code": format!("{code:06}"), "payment_password": self.password,
+        });
+        let (path, confirm) = ("/v1/bindings/confirm".to_owned(), format!("{key}-confirm"));
+        let response = self.change(Flow::Card, self.me.home, "POST", path, &confirm, body).await;
+        response.is_some_and(|response| self.is_opened(&response))
+    }
+
+    /// Has the bank replace the card or change its debit mode, regardless of calls in flight.
+    async fn replace_card(&self, key: &str, random: &SeededRandom) {
+        let Some(binding) = &self.binding else { return };
+        let msisdn: Msisdn = self.me.msisdn.parse().expect("a number");
+        let mode = if random.chance(500_000) { "real_time" } else { "pre_freeze" };
+        let body = json!({
+            "bank": "01020000", "card_token": self.session.country().rails().replace_card(msisdn), "card_last_four": "0002",
+            "mode": mode,
+        });
+        let path = format!("/v1/bank/bindings/{binding}/card");
+        let request = self.request(Flow::Card, self.me.home, "PUT", path, key, Body::Signed(BANK_KEY, body));
+        self.session.send(&request).await;
+    }
+}

@@ -1,0 +1,164 @@
+//! Test data of a run: products on sale, and subscribers by province.
+
+use mpss_core::amount::yuan;
+use mpss_domain::products::Application;
+use mpss_domain::{NumberPlan, ProvinceId};
+use mpss_routing::subscribers_of;
+use serde_json::{Value, json};
+
+use super::api_session::{ApiSession, Body, ClientRequest, ClientResponse};
+use super::sp_signing;
+
+/// Initial payment password of all subscribers.
+pub(crate) const PASSWORD: &str = "482913";
+/// Price of every product, in fen.
+pub(super) const PRICE: i64 = 200;
+/// Opening balance of every subscriber, in fen.
+const OPENING_BALANCE: i64 = 20_000;
+/// Time in which an SP must respond, in ms.
+const DELIVERY_DEADLINE_MS: u64 = 10_000;
+
+/// A product on sale.
+#[derive(Debug, Clone)]
+pub struct SimProduct {
+    /// Its id.
+    pub product: String,
+    /// The province that sells it.
+    pub province: ProvinceId,
+    /// `local`, `roaming` or `national`.
+    pub scope: &'static str,
+    /// Application type.
+    pub application: Application,
+    /// `true` for a lottery with draws.
+    pub draws: bool,
+}
+
+/// A subscriber.
+#[derive(Debug, Clone)]
+pub struct SimSubscriber {
+    /// The phone number.
+    pub msisdn: String,
+    /// The home province.
+    pub home: ProvinceId,
+    /// The stored-value account.
+    pub account: String,
+}
+
+/// Products on sale, and subscribers.
+#[derive(Debug, Clone, Default)]
+pub struct Fixtures {
+    /// Products on sale. The first of each province and scope is the busiest.
+    pub products: Vec<SimProduct>,
+    /// Subscribers, province by province.
+    pub subscribers: Vec<SimSubscriber>,
+}
+
+async fn post_expecting_success(
+    session: &ApiSession,
+    province: ProvinceId,
+    path: &str,
+    key: &str,
+    body: Value,
+) -> Result<ClientResponse, String> {
+    let request = ClientRequest {
+        caller: "operator".to_owned(),
+        flow: "set_up",
+        province,
+        method: "POST",
+        path: path.to_owned(),
+        key: key.to_owned(),
+        body: Body::Json(body),
+    };
+    let response = session.send(&request).await;
+    let response = response.ok_or_else(|| format!("{province} {path}: no response during setup"))?;
+    if response.is_success() {
+        Ok(response)
+    } else {
+        Err(format!("{province} {path}: {} {}", response.status, response.body))
+    }
+}
+
+/// Admits an SP and publishes its product. The first word of `name` selects the SP's behaviour.
+///
+/// # Errors
+/// Returns an error if a request is refused or gets no response.
+pub async fn create_product(
+    session: &ApiSession,
+    province: ProvinceId,
+    name: &str,
+    scope: &'static str,
+    application: Application,
+) -> Result<SimProduct, String> {
+    let sp = json!({ "name": name, "webhook_url": format!("http://{name}") });
+    let sp =
+        post_expecting_success(session, province, "/v1/sps", &format!("sp-{province}-{name}"), sp).await?.text("sp_id");
+    post_expecting_success(
+        session,
+        province,
+        &format!("/v1/sps/{sp}/keys"),
+        &format!("key-{sp}"),
+        sp_signing::key_request(&sp),
+    )
+    .await?;
+    let terms = json!({
+        "sp_id": sp, "title": name, "application": application.name(), "scope": scope, "price": yuan(PRICE),
+        "delivery_deadline_ms": DELIVERY_DEADLINE_MS,
+    });
+    let key = format!("up-{province}-{name}");
+    let product = post_expecting_success(session, province, "/v1/products", &key, terms).await?.text("product_id");
+    let review = json!({ "decision": "approve" });
+    post_expecting_success(
+        session,
+        province,
+        &format!("/v1/products/{product}/review"),
+        &format!("r-{product}"),
+        review,
+    )
+    .await?;
+    post_expecting_success(
+        session,
+        province,
+        &format!("/v1/products/{product}/publish"),
+        &format!("p-{product}"),
+        json!({}),
+    )
+    .await?;
+    Ok(SimProduct { product, province, scope, application, draws: false })
+}
+
+/// Opens and funds the virtual accounts of `subscribers` subscribers of a province, here or at the UPP.
+///
+/// # Errors
+/// Returns an error if a request is refused or gets no response.
+pub async fn create_subscribers(
+    session: &ApiSession,
+    plan: &NumberPlan,
+    home: ProvinceId,
+    subscribers: usize,
+) -> Result<Vec<SimSubscriber>, String> {
+    let mut created = Vec::new();
+    for msisdn in subscribers_of(plan, home).take(subscribers) {
+        let at_upp = session.country().plan().upp_accounts.contains(&home);
+        if at_upp {
+            session.country().rails().upp().open_account(msisdn);
+        }
+        let msisdn = msisdn.to_string();
+        let open = json!({ "msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD });
+        let account = post_expecting_success(session, home, "/v1/accounts", &format!("open-{msisdn}"), open)
+            .await?
+            .text("account_id");
+        if !at_upp {
+            let top_up = json!({ "method": "cash", "amount": yuan(OPENING_BALANCE) });
+            post_expecting_success(
+                session,
+                home,
+                &format!("/v1/accounts/{account}/top-ups"),
+                &format!("top-{msisdn}"),
+                top_up,
+            )
+            .await?;
+        }
+        created.push(SimSubscriber { msisdn, home, account });
+    }
+    Ok(created)
+}

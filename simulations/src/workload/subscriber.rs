@@ -1,0 +1,585 @@
+//! The sequential workload of one subscriber. Each turn has its own source of randomness, so that `shrink` can omit a
+//! turn without affecting the others.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use mpss_core::amount::yuan;
+use mpss_domain::ProvinceId;
+use mpss_domain::products::Application;
+use mpss_runtime::{Clock, Random};
+use serde_json::{Value, json};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::api_session::{ApiSession, Body, ClientRequest, ClientResponse};
+use super::cards::PurchasedOrder;
+use super::customer_service::CustomerService;
+use super::fixtures::{Fixtures, PASSWORD, PRICE, SimProduct, SimSubscriber};
+use super::flows::{Flow, FlowWeights};
+use super::{AcknowledgedOrder, BalanceRead, bad_requests};
+use crate::world::SeededRandom;
+use crate::world::clock::BEGIN_MS;
+
+/// The password that subscribers change to.
+const OTHER_PASSWORD: &str = "739164";
+/// Number of wrong passwords from a subscriber who keeps guessing.
+const GUESSES: u32 = 6;
+/// The largest prize, in fen.
+const PRIZE_MAX: i64 = 2_000;
+/// Amount that an SP adds to its prize pool at a time, in fen.
+const FUND: i64 = 10_000;
+/// Number of concurrent purchases in the flow `racing`.
+const RACERS: usize = 4;
+
+/// Parameters of a subscriber's workload.
+#[derive(Debug, Clone)]
+pub struct WorkloadOptions {
+    /// Weight of each flow.
+    pub weights: FlowWeights,
+    /// Minimum and maximum pause between two turns, in ms.
+    pub pause_ms: (u64, u64),
+    /// Share of requests that are sent twice, per million.
+    pub twice: u32,
+    /// Share of purchases that go to the busiest SP, per million.
+    pub hot: u32,
+    /// If given, only these turns are run, such as `13300046201:7`.
+    pub only: Option<Arc<BTreeSet<String>>>,
+}
+
+/// The state of one subscriber's workload.
+pub(super) struct SubscriberWorkload {
+    pub(super) session: ApiSession,
+    pub(super) me: SimSubscriber,
+    pub(super) fixtures: Arc<Fixtures>,
+    pub(super) rules: WorkloadOptions,
+    pub(super) location: ProvinceId,
+    /// The payment password that the subscriber believes to be current.
+    pub(super) password: &'static str,
+    /// Orders that may be reversed or refunded.
+    pub(super) bought: Vec<(ProvinceId, String)>,
+    /// Province, idempotency key, body and order id of each successful purchase.
+    pub(super) placed: Vec<(ProvinceId, String, Value, String)>,
+    /// Proofs collected for the subscriber's evicted orders.
+    pub(super) proofs: Vec<mpss_domain::cold::Proof>,
+    /// SP of each order.
+    sold_by: BTreeMap<String, String>,
+    /// Province, idempotency key and body of the last purchase.
+    last: Option<(ProvinceId, String, Value)>,
+    /// Whether the subscriber has a phone bill account, and a bank account.
+    pub(super) has_external: [bool; 2],
+    /// Id of the card binding at the bank.
+    pub(super) binding: Option<String>,
+    /// Orders of cards.
+    pub(super) cards: Vec<PurchasedOrder>,
+    /// Orders of tickets.
+    pub(super) tickets: Vec<PurchasedOrder>,
+    /// Orders that paid bills, with the amount due in fen.
+    pub(super) bills: Vec<(PurchasedOrder, i64)>,
+    /// Orders of shipped products.
+    pub(super) parcels: Vec<PurchasedOrder>,
+    /// Number of recharge cards used so far.
+    pub(super) recharge_count: u32,
+}
+
+/// Runs one subscriber's workload until `until`.
+pub async fn run_subscriber(
+    session: ApiSession,
+    me: SimSubscriber,
+    fixtures: Arc<Fixtures>,
+    rules: WorkloadOptions,
+    until: Duration,
+) {
+    let random = session.country().random().named(&format!("life {}", me.msisdn));
+    let clock = session.country().clock().clone();
+    let location = me.home;
+    let mut workload = SubscriberWorkload {
+        session,
+        me,
+        fixtures,
+        rules,
+        location,
+        password: PASSWORD,
+        bought: Vec::new(),
+        placed: Vec::new(),
+        proofs: Vec::new(),
+        sold_by: BTreeMap::new(),
+        last: None,
+        has_external: [false; 2],
+        binding: None,
+        cards: Vec::new(),
+        tickets: Vec::new(),
+        bills: Vec::new(),
+        parcels: Vec::new(),
+        recharge_count: 0,
+    };
+    for turn in 0_u32.. {
+        let random = random.named(&turn.to_string());
+        let (low, high) = workload.rules.pause_ms;
+        clock.sleep(Duration::from_millis(random.between(low, high))).await;
+        if clock.monotonic() >= until {
+            return;
+        }
+        let flow = workload.rules.weights.drawn(random.below(workload.rules.weights.total()));
+        let name = format!("{}:{turn}", workload.me.msisdn);
+        if workload.rules.only.as_ref().is_some_and(|only| !only.contains(&name)) {
+            continue;
+        }
+        workload.session.update_log(|reported| {
+            reported.turns.insert(name);
+        });
+        workload.take_turn(flow, &format!("{}-{turn}", workload.me.msisdn), &random).await;
+    }
+}
+
+impl SubscriberWorkload {
+    async fn take_turn(&mut self, flow: Flow, key: &str, random: &SeededRandom) {
+        match flow {
+            Flow::Local | Flow::Roaming | Flow::National => self.buy(flow, key, random).await,
+            Flow::Racing => self.race(key, random).await,
+            Flow::Impatient => self.buy_and_cancel(key, random).await,
+            Flow::Transfer => self.send_money(key, random).await,
+            Flow::Balance => self.read_balance(random).await,
+            Flow::Statement => {
+                self.get(flow, self.me.home, format!("/v1/accounts/{}/statement", self.me.account)).await
+            }
+            Flow::Catalogue => {
+                let path = format!("/v1/catalogue?msisdn={}&location={}", self.me.msisdn, self.location);
+                self.get(flow, self.location, path).await;
+            }
+            Flow::TopUp => {
+                let amount = yuan(i64::try_from(random.between(100, 5_000)).unwrap_or(100));
+                let body = json!({ "method": "cash", "amount": amount });
+                let path = format!("/v1/accounts/{}/top-ups", self.me.account);
+                self.change(flow, self.me.home, "POST", path, key, body).await;
+            }
+            Flow::Limits => self.set_limits(key, random).await,
+            Flow::Password => self.set_password(key).await,
+            Flow::WrongPassword => {
+                let body = json!({
+                    "msisdn": self.me.msisdn, "product_id": self.product(Flow::Local, random).product, "quantity": 1,
+                    "account_kind": "virtual", "payment_password": "135792", "channel": "app",
+                });
+                // Some keep guessing until the password is locked.
+                let attempts = if random.chance(200_000) { GUESSES } else { 1 };
+                for guess in 0..attempts {
+                    let key = format!("{key}-{guess}");
+                    self.change(flow, self.me.home, "POST", "/v1/orders".to_owned(), &key, body.clone()).await;
+                }
+            }
+            Flow::Freeze => self.freeze(key, random).await,
+            Flow::Unfreeze => {
+                let body = json!({ "payment_password": self.password });
+                let path = format!("/v1/accounts/{}/unfreeze", self.me.account);
+                self.change(flow, self.me.home, "POST", path, key, body).await;
+            }
+            Flow::Reversal => self.return_order(flow, key, random).await,
+            Flow::Refund => self.return_order(flow, key, random).await,
+            Flow::Travel if random.chance(400_000) => self.location = self.me.home,
+            Flow::Travel => self.travel(random),
+            Flow::BadInput => bad_requests::send(&self.session, &self.me, key, random).await,
+            Flow::Conflict => self.conflict().await,
+            Flow::Bill | Flow::Card => self.buy_with_external_account(flow, key, random).await,
+            Flow::Award => self.win(key, random).await,
+            Flow::Cards => self.run_card_flow(key, random).await,
+            Flow::Tickets => self.run_ticket_flow(key, random).await,
+            Flow::Bills => self.run_bill_flow(key, random).await,
+            Flow::Recharge => self.recharge(key, random).await,
+            Flow::Upp => self.buy_at_upp(key, random).await,
+            Flow::Shopping => self.run_shopping_flow(key, random).await,
+            Flow::Bets => self.bet(key, random).await,
+            Flow::Codes => self.pay_by_code(key, random).await,
+            Flow::BankTopUp => self.top_up_from_card(key, random).await,
+            Flow::Repeat => self.repeat(random).await,
+            Flow::Forgery => self.forge(key, random).await,
+        }
+    }
+
+    pub(super) fn request(
+        &self,
+        flow: Flow,
+        province: ProvinceId,
+        method: &'static str,
+        path: String,
+        key: &str,
+        body: Body,
+    ) -> ClientRequest {
+        let caller = self.me.msisdn.clone();
+        self.session.set_password(&caller, self.password);
+        ClientRequest { caller, flow: flow.name(), province, method, path, key: key.to_owned(), body }
+    }
+
+    pub(super) async fn change(
+        &self,
+        flow: Flow,
+        province: ProvinceId,
+        method: &'static str,
+        path: String,
+        key: &str,
+        body: Value,
+    ) -> Option<ClientResponse> {
+        self.session.send(&self.request(flow, province, method, path, key, Body::Json(body))).await
+    }
+
+    pub(super) async fn get(&self, flow: Flow, province: ProvinceId, path: String) {
+        self.session.send(&self.request(flow, province, "GET", path, "", Body::Empty)).await;
+    }
+
+    /// Picks the province for an account request: usually the home province, sometimes the current one.
+    pub(super) fn home_or_here(&self, random: &SeededRandom) -> ProvinceId {
+        if random.chance(250_000) { self.location } else { self.me.home }
+    }
+
+    /// Moves to another province, if there is one.
+    pub(super) fn travel(&mut self, random: &SeededRandom) {
+        let provinces = &self.session.country().plan().provinces;
+        let elsewhere = provinces.iter().copied().filter(|other| !other.is_national() && *other != self.me.home);
+        let elsewhere: Vec<_> = elsewhere.collect();
+        if !elsewhere.is_empty() {
+            self.location = *random.pick(&elsewhere);
+        }
+    }
+
+    /// Picks a product. The first of each kind is the busiest.
+    pub(super) fn product(&self, flow: Flow, random: &SeededRandom) -> SimProduct {
+        self.product_of(Application::Lottery, flow, random)
+    }
+
+    pub(super) fn product_of(&self, application: Application, flow: Flow, random: &SeededRandom) -> SimProduct {
+        self.product_matching(|product| product.application == application, flow, random)
+    }
+
+    pub(super) fn product_matching(
+        &self,
+        wanted: impl Fn(&SimProduct) -> bool,
+        flow: Flow,
+        random: &SeededRandom,
+    ) -> SimProduct {
+        let (scope, province) = match flow {
+            Flow::Roaming => ("roaming", self.location),
+            Flow::National => ("national", ProvinceId::NATIONAL),
+            _ => ("local", self.me.home),
+        };
+        let of_kind = self.fixtures.products.iter().filter(|product| wanted(product));
+        let fits: Vec<_> = of_kind.filter(|product| product.scope == scope && product.province == province).collect();
+        let hot = random.chance(self.rules.hot);
+        let other = *random.pick(&fits);
+        if hot { fits[0].clone() } else { other.clone() }
+    }
+
+    pub(super) fn order(&self, product: &SimProduct, quantity: u32) -> Value {
+        let mut order = json!({
+            "msisdn": self.me.msisdn, "product_id": product.product, "quantity": quantity, "account_kind": "virtual",
+            "payment_password": self.password, "channel": "app", "location": self.location.to_string(),
+        });
+        if product.application == Application::Shopping {
+            order["recipient_name"] = json!("王小明");
+            order["recipient_phone"] = json!(self.me.msisdn);
+            order["recipient_address"] = json!("人民路 1 号");
+        }
+        order
+    }
+
+    async fn buy(&mut self, flow: Flow, key: &str, random: &SeededRandom) {
+        // Usually, travel before buying a roaming product.
+        if flow == Flow::Roaming && self.location == self.me.home && !random.chance(150_000) {
+            self.travel(random);
+        }
+        let product = self.product(flow, random);
+        // National products are ordered in the current province, all others in the selling province.
+        let requested = if flow == Flow::National { self.location } else { product.province };
+        let body = self.order(&product, if random.chance(100_000) { 3 } else { 1 });
+        let Some(first) = self.place_order(flow, requested, key, &body).await else { return };
+        self.last = Some((requested, key.to_owned(), body.clone()));
+        // Occasionally, a duplicate request.
+        if random.chance(self.rules.twice)
+            && let Some(again) = self.change(flow, requested, "POST", "/v1/orders".to_owned(), key, body).await
+            && again.text("order_id") != first
+        {
+            let what = format!("request {key}: first order {first}, then {} {}", again.status, again.body);
+            self.session.update_log(|reported| reported.contradictions.push(what));
+        }
+    }
+
+    /// Buys a local, roaming or national product of an application, and sometimes repeats the request.
+    pub(super) async fn buy_some(
+        &mut self,
+        (flow, application): (Flow, Application),
+        quantity: u32,
+        key: &str,
+        random: &SeededRandom,
+    ) -> Option<PurchasedOrder> {
+        let scope = *random.pick(&[Flow::Local, Flow::Roaming, Flow::National]);
+        if scope == Flow::Roaming && self.location == self.me.home {
+            self.travel(random);
+        }
+        let product = self.product_of(application, scope, random);
+        let requested = if scope == Flow::National { self.location } else { product.province };
+        let body = self.order(&product, quantity);
+        let order = self.place_order(flow, requested, key, &body).await?;
+        if random.chance(self.rules.twice)
+            && let Some(again) = self.change(flow, requested, "POST", "/v1/orders".to_owned(), key, body).await
+            && again.text("order_id") != order
+        {
+            let what = format!("request {key}: first order {order}, then {} {}", again.status, again.body);
+            self.session.update_log(|reported| reported.contradictions.push(what));
+        }
+        Some(PurchasedOrder { serving: product.province, order, quantity })
+    }
+
+    pub(super) async fn place_order(
+        &mut self,
+        flow: Flow,
+        requested: ProvinceId,
+        key: &str,
+        body: &Value,
+    ) -> Option<String> {
+        let response = self.change(flow, requested, "POST", "/v1/orders".to_owned(), key, body.clone()).await?;
+        self.track_password(&response);
+        let order = self.record_order(key, &response)?;
+        self.placed.push((requested, key.to_owned(), body.clone(), order.clone()));
+        Some(order)
+    }
+
+    pub(super) fn record_order(&mut self, key: &str, response: &ClientResponse) -> Option<String> {
+        if !response.is_success() {
+            return None;
+        }
+        let (id, status) = (response.text("order_id"), response.text("status"));
+        let serving: ProvinceId = id.split('-').nth(1)?.parse().ok()?;
+        let trace = self.session.country().trace();
+        trace.log(format!("{key}: order {id} {status} after {} tries", response.attempts));
+        let acknowledged = AcknowledgedOrder { serving, status, key: key.to_owned() };
+        self.session.update_log(|reported| drop(reported.orders.insert(id.clone(), acknowledged)));
+        self.bought.push((serving, id.clone()));
+        let sp = response.body["product"]["sp_id"].as_str()?.to_owned();
+        self.sold_by.insert(id.clone(), sp);
+        Some(id)
+    }
+
+    /// Makes concurrent purchases, under which limits and balances must hold.
+    async fn race(&mut self, key: &str, random: &SeededRandom) {
+        let product = self.product(Flow::Local, random);
+        let body = self.order(&product, u32::try_from(random.between(1, 5)).unwrap_or(1));
+        let keys: Vec<String> = (0..RACERS).map(|racer| format!("{key}-{racer}")).collect();
+        let requests = keys
+            .iter()
+            .map(|key| self.change(Flow::Racing, product.province, "POST", "/v1/orders".to_owned(), key, body.clone()));
+        let responses = join_all(requests).await;
+        for (key, response) in keys.iter().zip(responses) {
+            if let Some(response) = response {
+                self.record_order(key, &response);
+            }
+        }
+    }
+
+    /// Makes a roaming purchase and has customer service reverse it during the payment.
+    async fn buy_and_cancel(&mut self, key: &str, random: &SeededRandom) {
+        if self.location == self.me.home {
+            self.travel(random);
+        }
+        let product = self.product(Flow::Roaming, random);
+        let body = self.order(&product, 1);
+        let staff = CustomerService {
+            session: self.session.clone(),
+            msisdn: self.me.msisdn.clone(),
+            serving: product.province,
+        };
+        let calls = staff.reverse_unpaid_order(key, random);
+        let (_, ()) = tokio::join!(self.place_order(Flow::Impatient, product.province, key, &body), calls);
+    }
+
+    async fn send_money(&mut self, key: &str, random: &SeededRandom) {
+        let payee = random.pick(&self.fixtures.subscribers).msisdn.clone();
+        // Occasionally, a number without an account.
+        let payee = if random.chance(60_000) { format!("{}000", &payee[..8]) } else { payee };
+        let body = json!({
+            "payer_msisdn": self.me.msisdn, "payee_msisdn": payee, "amount": yuan(PRICE / 2),
+            "payment_password": self.password,
+        });
+        let requested = self.home_or_here(random);
+        let response = self.change(Flow::Transfer, requested, "POST", "/v1/transfers".to_owned(), key, body).await;
+        let Some(response) = response else { return };
+        self.track_password(&response);
+        if response.is_success() {
+            let id = response.text("transfer_id");
+            self.session.country().trace().log(format!("{key}: transfer {id}"));
+            let home = self.me.home;
+            self.session.update_log(|reported| {
+                reported.transfers.insert(id, home);
+            });
+        }
+    }
+
+    async fn read_balance(&mut self, random: &SeededRandom) {
+        let requested = self.home_or_here(random);
+        let path = format!("/v1/accounts/{}", self.me.account);
+        let Some(response) =
+            self.session.send(&self.request(Flow::Balance, requested, "GET", path, "", Body::Empty)).await
+        else {
+            return;
+        };
+        let Some(index) = response.body["log_index"].as_u64().filter(|_| response.is_success()) else { return };
+        let read = BalanceRead {
+            caller: self.me.msisdn.clone(),
+            province: self.me.home,
+            account: self.me.account.clone(),
+            balance: response.text("balance"),
+            index,
+            sent_ms: response.sent_ms,
+            responded_ms: response.responded_ms,
+        };
+        self.session.update_log(|reported| reported.reads.push(read));
+    }
+
+    async fn set_limits(&mut self, key: &str, random: &SeededRandom) {
+        let daily = i64::try_from(random.between(10, 100)).unwrap_or(10) * 100;
+        let per_payment = daily.min(2_000);
+        let body = json!({
+            "payment_password": self.password, "daily_limit": yuan(daily), "per_payment_limit": yuan(per_payment),
+        });
+        let path = format!("/v1/accounts/{}", self.me.account);
+        let requested = self.home_or_here(random);
+        if let Some(response) = self.change(Flow::Limits, requested, "PATCH", path, key, body).await {
+            self.track_password(&response);
+        }
+    }
+
+    async fn set_password(&mut self, key: &str) {
+        let new = if self.password == PASSWORD { OTHER_PASSWORD } else { PASSWORD };
+        let body = json!({ "payment_password": self.password, "new_payment_password": new });
+        let path = format!("/v1/accounts/{}", self.me.account);
+        let response = self.change(Flow::Password, self.me.home, "PATCH", path, key, body).await;
+        if response.is_some_and(|response| response.is_success()) {
+            self.password = new;
+        }
+    }
+
+    /// Switches to the other password after a refusal, because a password change may have had an unknown outcome.
+    pub(super) fn track_password(&mut self, response: &ClientResponse) {
+        if response.text("code") == "wrong_password" {
+            self.password = if self.password == PASSWORD { OTHER_PASSWORD } else { PASSWORD };
+        }
+    }
+
+    async fn freeze(&mut self, key: &str, random: &SeededRandom) {
+        let mut body = json!({ "payment_password": self.password });
+        if random.chance(800_000) {
+            let until = self.session.country().calendar().now_in(self.me.home).0 - BEGIN_MS.unsigned_abs()
+                + random.between(2_000, 15_000);
+            body["until"] = json!(rfc3339(until));
+        }
+        let path = format!("/v1/accounts/{}/freeze", self.me.account);
+        self.change(Flow::Freeze, self.me.home, "POST", path, key, body).await;
+    }
+
+    async fn return_order(&mut self, flow: Flow, key: &str, random: &SeededRandom) {
+        if self.bought.is_empty() {
+            return;
+        }
+        let (serving, order) = random.pick(&self.bought).clone();
+        let fen = (flow != Flow::Reversal).then(|| i64::try_from(random.between(1, 120)).unwrap_or(1));
+        self.request_return(flow, (serving, &order), fen, key).await;
+    }
+
+    /// Requests a refund of `fen`, or a reversal for `None`. The key decides who sends it: the order's SP, with a
+    /// signature, or a staff user, whose request needs approval.
+    pub(super) async fn request_return(
+        &self,
+        flow: Flow,
+        (serving, order): (ProvinceId, &str),
+        fen: Option<i64>,
+        key: &str,
+    ) -> Option<ClientResponse> {
+        let (action, body) = match fen {
+            None => ("reversal", json!({ "reason": "buyer asked" })),
+            Some(fen) => ("refunds", json!({ "amount": yuan(fen), "reason": "buyer asked" })),
+        };
+        let Some(sp) = self.sold_by.get(order).filter(|_| xxh3_64(key.as_bytes()).is_multiple_of(2)) else {
+            return self.change(flow, serving, "POST", format!("/v1/orders/{order}/{action}"), key, body).await;
+        };
+        let (path, body) = (format!("/v1/sp/orders/{order}/{action}"), Body::FromSp(sp.clone(), body));
+        let response = self.session.send(&self.request(flow, serving, "POST", path, key, body)).await?;
+        if response.is_success() {
+            self.session.country().tally().count("requests signed by SPs");
+        }
+        Some(response)
+    }
+
+    /// Awards a prize for one of the subscriber's bets; sometimes twice, under two references, or for a reversed bet.
+    async fn win(&mut self, key: &str, random: &SeededRandom) {
+        if self.bought.is_empty() {
+            return;
+        }
+        let (serving, order) = random.pick(&self.bought).clone();
+        let sp = self.sold_by[&order].clone();
+        let kind = *random.pick(&["virtual", "virtual", "communication", "bank"]);
+        let prize = yuan(i64::try_from(random.between(1, PRIZE_MAX.unsigned_abs())).unwrap_or(1));
+        let body = |reference: &str| {
+            json!({
+                "sp_id": sp, "reference": reference, "order_id": order, "msisdn": self.me.msisdn, "prize": prize,
+                "account_kind": kind,
+            })
+        };
+        // Sets a policy under which some prizes are taxed and large ones need approval.
+        if random.chance(200_000) {
+            let rules = json!({
+                "version": 1, "tax_free_up_to": yuan(PRIZE_MAX / 2), "tax_ppm": 200_000,
+                "approval_from": yuan(PRIZE_MAX * 3 / 4), "fallback": ["virtual", "communication", "bank"],
+            });
+            let (path, key) = ("/v1/award-policy".to_owned(), format!("award-policy-{serving}"));
+            self.change(Flow::Award, serving, "PUT", path, &key, rules).await;
+        }
+        let path = || "/v1/awards".to_owned();
+        let mut requested = self.change(Flow::Award, serving, "POST", path(), key, body(key)).await;
+        if requested.as_ref().is_some_and(|response| response.text("code") == "pool_too_small") {
+            let fund = json!({ "amount": yuan(FUND), "direction": "in" });
+            let pool = format!("/v1/sps/{sp}/prize-pool");
+            self.change(Flow::Award, serving, "POST", pool, &format!("{key}-fund"), fund).await;
+            requested = self.change(Flow::Award, serving, "POST", path(), &format!("{key}-again"), body(key)).await;
+        }
+        // The same award again, or the same bet under another reference.
+        if random.chance(self.rules.twice * 3) {
+            let number = if random.chance(500_000) { key.to_owned() } else { format!("{key}-b") };
+            self.change(Flow::Award, serving, "POST", path(), &format!("{key}-twice"), body(&number)).await;
+        }
+        if let Some(award) = requested.filter(|response| response.text("status") == "awaiting_approval") {
+            let path = format!("/v1/approvals/{}/decision", award.text("approval_id"));
+            let word = json!({ "approved": random.chance(800_000) });
+            self.change(Flow::Award, serving, "POST", path, &format!("{key}-word"), word).await;
+        }
+        if random.chance(200_000) {
+            self.return_order(Flow::Reversal, &format!("{key}-back"), random).await;
+        }
+    }
+
+    /// Reuses an idempotency key with other content, which must be refused.
+    async fn conflict(&mut self) {
+        let Some((requested, key, mut body)) = self.last.clone() else { return };
+        body["quantity"] = json!(7);
+        let response = self.change(Flow::Conflict, requested, "POST", "/v1/orders".to_owned(), &key, body).await;
+        let Some(response) = response else { return };
+        if response.text("code") != "duplicate_request" {
+            let what = format!("request {key} was sent with other content: {} {}", response.status, response.body);
+            self.session.update_log(|reported| reported.contradictions.push(what));
+        }
+    }
+}
+
+/// Formats business time since the start of the run as RFC 3339.
+pub(crate) fn rfc3339(elapsed_ms: u64) -> String {
+    let at = jiff::Timestamp::from_millisecond(BEGIN_MS.saturating_add_unsigned(elapsed_ms));
+    format!("{:.3}", at.expect("a run ends within years"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn elapsed_time_is_formatted_as_rfc3339() {
+        assert_eq!(rfc3339(0), "2026-01-05T02:00:00.000Z");
+        assert_eq!(rfc3339(3_723_045), "2026-01-05T03:02:03.045Z");
+    }
+}

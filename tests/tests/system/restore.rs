@@ -1,0 +1,211 @@
+//! Restores a province from one node's backup after all its machines are lost, following the operator's manual.
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
+
+use mpss_api_types::Request;
+use mpss_tests::fixture::{TIMEOUT, TestDir, plan, with_cluster};
+use mpss_tests::harness::{Harness, NewProduct, purchase};
+use mpss_tests::poll::until;
+use mpss_tests::process::Process;
+use mpss_tests::seeded::SeededRng;
+use mpss_tests::{binary, number_table};
+
+use crate::init::{get, init_province, printed, run, serve};
+
+fn done(output: &Output) -> String {
+    assert!(output.status.success(), "{}", printed(output));
+    String::from_utf8_lossy(&output.stdout).into_owned()
+}
+
+/// Converts a command's output to a `Result`, for polling.
+fn tried(output: &Output) -> Result<String, String> {
+    if output.status.success() { Ok(done(output)) } else { Err(printed(output)) }
+}
+
+struct Province {
+    dir: PathBuf,
+    url: String,
+}
+
+impl Province {
+    fn file(&self, name: &str) -> String {
+        self.dir.join(name).to_str().expect("a plain path").to_owned()
+    }
+
+    fn start(&self, log: &str) -> Vec<Process> {
+        let node = |number: u32| {
+            let settings = self.file(&format!("node-{number}.toml"));
+            let log = self.dir.join(format!("{log}-{number}"));
+            let process = serve(number, &settings, &log);
+            process.start();
+            process
+        };
+        (1..=3).map(node).collect()
+    }
+
+    async fn get(&self, path: &str) -> Result<serde_json::Value, String> {
+        let (status, text) = get(&format!("{}{path}", self.url)).await?;
+        if status != 200 {
+            return Err(text);
+        }
+        serde_json::from_str(&text).map_err(|error| error.to_string())
+    }
+
+    /// Runs the idempotent first-sale script and returns the account id and the order id.
+    async fn sell(&self) -> (String, String) {
+        let sale =
+            until("a sale", TIMEOUT, async || tried(&run(Path::new("sh"), &[&self.file("first-sale.sh")]))).await;
+        let text = |kind| sale.lines().rfind(|line| line.starts_with(kind)).expect("its number").to_owned();
+        (text('A'), text('O'))
+    }
+}
+
+/// Restricts a file to its owner, because it contains secrets.
+fn private(file: &str) {
+    use std::os::unix::fs::PermissionsExt;
+    std::fs::set_permissions(file, std::fs::Permissions::from_mode(0o600)).expect("permissions are set");
+}
+
+/// Returns the only backup in a directory.
+fn only_backup(dir: &Path) -> Result<String, String> {
+    let mut found = std::fs::read_dir(dir).map_err(|error| error.to_string())?;
+    let one = found.next().ok_or("none yet")?.map_err(|error| error.to_string())?;
+    assert!(found.next().is_none(), "one node keeps one");
+    Ok(one.path().to_str().expect("a plain path").to_owned())
+}
+
+/// Waits until a backup contains log entry `least`, and returns its last entry. A backup is empty in its first second.
+async fn backed_up(backup: &str, least: u64) -> u64 {
+    until("the entry in the backup", TIMEOUT, async || {
+        let checked = tried(&run(binary::mpss(), &["backup", "verify", "--from", backup]))?;
+        let entry = checked.trim().rsplit(' ').next().and_then(|entry| entry.parse::<u64>().ok());
+        entry.filter(|entry| *entry >= least).ok_or(checked)
+    })
+    .await
+}
+
+#[tokio::test]
+async fn province_is_restored_from_one_backup() {
+    let dir = TestDir::create();
+    let directory = dir.path().join("province");
+    let province = Province { url: format!("http://{}", init_province(&directory)), dir: directory };
+    let backups = province.dir.join("backups");
+    let own = std::fs::read_to_string(province.file("node-2.toml")).expect("settings");
+    std::fs::write(province.file("node-2.toml"), format!("{own}\n[backup]\nfolder = {backups:?}\n")).expect("settings");
+
+    let nodes = province.start("log");
+    let (account, order) = province.sell().await;
+    // No SP delivers the order, so later entries depend on timing.
+    let paid = async || {
+        let statement = province.get(&format!("/v1/accounts/{account}/statement")).await?;
+        let entries = statement["entries"].as_array().ok_or("a statement has entries")?;
+        let paid = entries.iter().find(|entry| entry["kind"] == "purchase");
+        paid.cloned().ok_or_else(|| statement.to_string())
+    };
+    let statement = until("the purchase in the statement", TIMEOUT, async || paid().await).await;
+    let backup = until("a backup", TIMEOUT, async || only_backup(&backups)).await;
+    let sold = statement["log_index"].as_u64().expect("the entry of the purchase");
+    let reached = backed_up(&backup, sold).await;
+    let known = Path::new(&backup).join("secrets.json");
+    until("the secrets are known in the backup", TIMEOUT, async || known.exists().then_some(()).ok_or("not yet")).await;
+
+    for (node, number) in nodes.iter().zip(1..) {
+        node.kill();
+        std::fs::remove_dir_all(province.file(&format!("node-{number}"))).expect("its data directory");
+    }
+    let violations = province.file("wrong.toml");
+    let own = std::fs::read_to_string(province.file("node-1.toml")).expect("settings");
+    let (before, after) = own.split_once("[password.peppers]\n1 = \"").expect("a pepper");
+    std::fs::write(&violations, format!("{before}[password.peppers]\n1 = \"{}{}", "ab".repeat(16), &after[32..]))
+        .expect("settings");
+    private(&violations);
+    let refused = printed(&run(binary::mpss(), &["restore", "--from", &backup, "--config", &violations]));
+    assert!(refused.contains("password.peppers.1 differs from"), "{refused}");
+
+    for number in 1..=3 {
+        let settings = province.file(&format!("node-{number}.toml"));
+        let entry = reached.to_string();
+        let restored =
+            run(binary::mpss(), &["restore", "--from", &backup, "--config", &settings, "--to-entry", &entry]);
+        assert!(done(&restored).contains("start them"), "{}", printed(&restored));
+        let again = run(binary::mpss(), &["restore", "--from", &backup, "--config", &settings]);
+        assert!(printed(&again).contains("not empty") && !again.status.success(), "{}", printed(&again));
+    }
+
+    let _nodes = province.start("log-again");
+    let now = until("the statement is there again", TIMEOUT, async || paid().await).await;
+    assert_eq!(now, statement, "the journal was restored");
+    assert_eq!(province.sell().await, (account.clone(), order), "repeated requests get the same responses");
+    until("all three are healthy", TIMEOUT, async || tried(&run(binary::mpss(), &["status", "--url", &province.url])))
+        .await;
+}
+
+#[test]
+fn clearing_lists_items_lost_by_a_restore() {
+    with_cluster(plan(&["44", "51"], 1), restore_to_an_earlier_entry);
+}
+
+async fn restore_to_an_earlier_entry(harness: Harness<'_>) {
+    let cluster = harness.cluster;
+    let mut seeded = SeededRng::new(5);
+    let mut shops = Vec::new();
+    for (serving, home) in [("44", "51"), ("51", "44")] {
+        let visitor = number_table::subscriber_of(home, &mut seeded);
+        harness.open_with(home, &visitor, 10_000).await;
+        let sp = harness.admit_sp(serving, &format!("sp-{serving}")).await;
+        shops.push((serving, visitor, harness.publish(serving, &NewProduct::new(&sp, "tea", "roaming", 300)).await));
+    }
+    // One purchase in each direction at the same price, so the totals agree even if both are lost.
+    let buy_both_ways = async |turn: &str| {
+        let mut orders = Vec::new();
+        for (serving, visitor, product) in &shops {
+            let request = purchase(&format!("{turn}-{serving}"), visitor, product, Some(serving));
+            let order =
+                harness.send_ok(serving, &request).await.body["order_id"].as_str().expect("an order").to_owned();
+            until("it is delivered", TIMEOUT, async || {
+                let observed = harness.order(serving, &order, 1).await?.body;
+                if observed["status"] == "delivered" { Ok(()) } else { Err(observed.to_string()) }
+            })
+            .await;
+            orders.push(order);
+        }
+        orders
+    };
+    let node = cluster.nodes_of("44").remove(0);
+    let clearing = || {
+        let (mut command, mut sessions) = (Command::new(binary::mpss()), Vec::new());
+        command.args(["clearing", "--url", &format!("https://{}", node.operator)]);
+        sessions.push(cluster.credential(node.province_id(), "dev-auditor"));
+        for other in cluster.nodes().iter().filter(|other| other.province != node.province) {
+            command.args(["--other", &format!("{}=https://{}", other.province, other.operator)]);
+            sessions.push(cluster.credential(other.province_id(), "dev-auditor"));
+        }
+        command.env("MPSS_CA", cluster.root_certificate()).env("MPSS_TOKEN", sessions.join(","));
+        command.output().expect("mpss starts")
+    };
+
+    let kept = buy_both_ways("kept").await;
+    let entry = harness.send_ok("44", &Request::get("/v1/trial-balance")).await.body["log_index"].to_string();
+    let lost = buy_both_ways("lost").await;
+    let agreed = until("the clearing items agree", TIMEOUT, async || tried(&clearing())).await;
+    assert!(agreed.contains("44 and 51: nets to zero; items compared: 4"), "{agreed}");
+
+    node.process.kill();
+    let (left, settings) = (cluster.dir().join("left"), node.config.clone());
+    std::fs::rename(&node.data_dir, &left).expect("moved aside");
+    let [left, settings] = [&left, &settings].map(|path| path.to_str().expect("a plain path"));
+    done(&run(binary::mpss(), &["restore", "--from", left, "--config", settings, "--to-entry", &entry]));
+    node.process.start();
+    cluster.ready(&node).await;
+    let later = buy_both_ways("later").await;
+
+    let compared = clearing();
+    let named = printed(&compared);
+    assert_eq!(compared.status.code(), Some(1), "{named}");
+    assert!(named.contains("44 and 51: 2 of 6 items open, net 0.00 yuan"), "{named}");
+    for (order, status) in lost.iter().zip(["order_not_found", "delivered"]) {
+        assert!(named.lines().any(|line| line.contains(order) && line.contains(status)), "{named}");
+    }
+    assert!(!kept.iter().chain(&later).any(|order| named.contains(order)), "{named}");
+}
