@@ -10,7 +10,7 @@ merchant='{"name":"First shop","webhook_url":"http://127.0.0.1:9100/sps/first/we
 # A new merchant waits for approval (202, approval_id). After that the same request returns the merchant.
 shop=$(api dev-reviewer sps "$merchant" | id)
 case $shop in M*)
-    api dev-reviewer-2 "acts/$shop/decision" '{"approved":true}' >/dev/null
+    api dev-reviewer-2 "approvals/$shop/decision" '{"approved":true}' >/dev/null
     shop=$(api dev-reviewer sps "$merchant" | id)
 esac
 tea=$(api dev-reviewer products "{\"sp_id\":\"$shop\",\"title\":\"Tea\",\"application\":\"pay_per_use\",\"scope\":\"local\",\"price\":\"3.50\"}" | id)

@@ -295,13 +295,13 @@ async fn invalid_step_names_the_field_without_echoing_digits() {
 async fn visitor_is_referred_home_and_unknown_caller_learns_nothing() {
     let api = ivr_api().await;
     let (says, response) = api.enter_keys(&mut api.start_call("c-1", visitor(1)), &["1"]).await;
-    assert_eq!(says, ["remote_home", "digits", "call_home", "goodbye"]);
+    assert_eq!(says, ["home_elsewhere", "digits", "call_home", "goodbye"]);
     assert_eq!((&response["prompts"][1]["value"], &response["next"]), (&json!("51"), &json!("hang_up")));
     let (says, _) = api.enter_keys(&mut api.start_call("c-2", "13900000000"), &["2"]).await;
     assert_eq!(says, ["no_subscriber", "goodbye"]);
     let one = ivr_api_with(|settings| settings.ivr.languages = "english".into()).await;
     let (says, response) = one.enter_keys(&mut one.start_call("c-1", visitor(1)), &[]).await;
-    assert_eq!((says[0].as_str(), &response["language"]), ("remote_home", &json!("en-US")));
+    assert_eq!((says[0].as_str(), &response["language"]), ("home_elsewhere", &json!("en-US")));
 }
 
 #[tokio::test(start_paused = true)]

@@ -78,7 +78,7 @@ const RECEIPT: Signature = Signature {
 const SMS_NOTIFICATION: &[Signature] = &[
     Signature {
         name: "notifySmsReception",
-        parts: &[CORRELATOR, ("message", "texts:RelayMessage", "1", "1")],
+        parts: &[CORRELATOR, ("message", "texts:SmsMessage", "1", "1")],
         response_parts: &[],
     },
     RECEIPT,
@@ -87,7 +87,7 @@ const SMS_NOTIFICATION: &[Signature] = &[
 const SMS_NOTIFICATION_CTCC: &[Signature] = &[
     Signature {
         name: "notifySmsReception",
-        parts: &[("registrationIdentifier", "xsd:string", "1", "1"), ("message", "texts:RelayMessage", "1", "1")],
+        parts: &[("registrationIdentifier", "xsd:string", "1", "1"), ("message", "texts:SmsMessage", "1", "1")],
         response_parts: &[],
     },
     RECEIPT,
@@ -373,7 +373,7 @@ fn sms_types(schema: &mut XmlWriter) {
     );
     record(
         schema,
-        "RelayMessage",
+        "SmsMessage",
         &[
             ("message", "xsd:string", "1", "1"),
             ("senderAddress", "xsd:anyURI", "1", "1"),

@@ -66,7 +66,7 @@ sentences! {
     PurchaseAgreed = "purchase_agreed" "已确认交易" "Purchase confirmed:";
     PurchaseRefused = "purchase_refused" "已拒绝交易" "Purchase declined:";
     ResultBySms = "result_by_sms" "结果将以短信通知。" "You will receive the result by SMS.";
-    HomeElsewhere = "remote_home" "本号码的归属省为" "The home province of this number is";
+    HomeElsewhere = "home_elsewhere" "本号码的归属省为" "The home province of this number is";
     CallHome = "call_home" "请拨打归属省的服务号码。" "Please call the service number of that province.";
     NoSubscriber = "no_subscriber" "本号码不能使用本服务。" "This service is not available for this number.";
 }

@@ -150,7 +150,7 @@ fn call_ends_at_the_attempt_limit() {
 #[test]
 fn visitor_is_referred_to_the_home_province() {
     let visitor = refer_to_home(Language::Chinese, Some("51".into()));
-    assert_eq!(describe(&visitor), "remote_home digits call_home goodbye -> HangUp");
+    assert_eq!(describe(&visitor), "home_elsewhere digits call_home goodbye -> HangUp");
     assert_eq!(visitor.prompts[1].text(Language::Chinese), "51");
     assert_eq!(describe(&refer_to_home(Language::English, None)), "no_subscriber goodbye -> HangUp");
 }
