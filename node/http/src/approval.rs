@@ -18,8 +18,8 @@ pub struct OperationResult {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "M20260101120000000-44-00001")]
     approval_id: Option<String>,
-    /// The new token, or the path of the invitation on the operator listener; valid once the operation is applied. It is
-    /// not stored, so the response to a repeated request omits it.
+    /// The new token, or the path of the invitation on the operator listener; valid once the operation is applied. It
+    /// is not stored, so the response to a repeated request omits it.
     #[serde(skip_serializing_if = "Option::is_none")]
     secret: Option<String>,
     /// Index of the entry in the province's log.

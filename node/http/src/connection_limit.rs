@@ -113,7 +113,7 @@ impl ConnectionLimit {
 }
 
 impl Slot {
-    /// Returns `false` if the connection is unauthenticated and `address` already has `address_max` other such connections.
+    /// Returns `false` if the connection is unauthenticated and `address` already has `address_max` of those.
     pub(super) fn is_within_address_limit(&mut self, address: u64, address_max: usize) -> bool {
         if self.progress.is_authenticated.load(Ordering::Relaxed) {
             self.uncount_address();

@@ -66,7 +66,7 @@ impl ServeOptions {
 
 /// Serves `router` on `listener`, with TLS if `handshake` is given. Requires a tokio runtime.
 ///
-/// Returns after `shutdown` has become `true` and the requests in flight have finished, or `shutdown_timeout` has elapsed.
+/// Once `shutdown` is `true`, waits up to `shutdown_timeout` for the requests in flight and returns.
 pub async fn serve(
     listener: std::net::TcpListener,
     handshake: Option<Arc<dyn Handshake>>,

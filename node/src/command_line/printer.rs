@@ -264,7 +264,7 @@ mod tests {
         assert_eq!(wrap("buys 机场贵宾厅 in 广东 44", 16), ["buys 机场贵宾厅", "in 广东 44"]);
         assert_eq!(wrap("", 4), [""]);
         assert_eq!(wrap("一二三四五 x", 4), ["一二", "三四", "五 x"]);
-        let text = "asks for a payment code: 5144…, pays once, at most 20.00";
+        let text = "requests a payment code: 5144…, pays once, at most 20.00";
         let lines = wrap(text, 20);
         assert!(lines.iter().all(|line| width(line) <= 20), "{lines:?}");
         assert_eq!(lines.join(" "), text);

@@ -60,7 +60,7 @@ impl OperatorClient {
             printer.flush();
         }
         match accepted["approval_id"].as_str() {
-            Some(permission) => eprintln!("{permission} awaits approval at {}/operator/approvals", self.url),
+            Some(id) => eprintln!("{id} awaits approval at {}/operator/approvals", self.url),
             None => eprintln!("done"),
         }
         Ok(())

@@ -25,7 +25,7 @@ struct StaffLink {
     last_failure: Arc<Mutex<String>>,
 }
 
-/// The link to a node in development mode. It sends `MPSS_TOKEN`, or else the token of a built-in user with the permission.
+/// The link to a node in development mode. It sends `MPSS_TOKEN`, or else the token of a permitted built-in user.
 struct PlainLink(Arc<dyn NodeLink>);
 
 impl NodeLink for PlainLink {

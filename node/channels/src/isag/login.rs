@@ -25,7 +25,7 @@ use super::fault::{Code, Fault};
 use super::header::RequestHeader;
 
 /// Secret that is hashed for an unknown SP, so that timing does not reveal which SPs exist.
-const DUMMY_SECRET: &str = "nobody";
+const DUMMY_SECRET: &str = "unknown";
 
 /// Authentication of SPs that come through the ISAG.
 pub(crate) struct Login {

@@ -202,7 +202,7 @@ impl IsagParts {
         }
         self.wait_for_submit_response(id).await;
         let replica = &self.context.replica;
-        let fate = status.receipt_status();
+        let receipt_status = status.receipt_status();
         for _ in 0..RECORD_ATTEMPTS_MAX {
             let read = move |state: &State| {
                 let text = state.sms_record(id).filter(|text| text.at == decided)?;
@@ -218,15 +218,15 @@ impl IsagParts {
             }
             let is_new = match part_status {
                 PartStatus::Submitted(_) => true,
-                PartStatus::Accepted(_) => fate != ReceiptStatus::EnRoute,
-                PartStatus::Unknown => fate != ReceiptStatus::Unknown,
+                PartStatus::Accepted(_) => receipt_status != ReceiptStatus::EnRoute,
+                PartStatus::Unknown => receipt_status != ReceiptStatus::Unknown,
                 PartStatus::Waiting | PartStatus::Delivered | PartStatus::Failed => false,
             };
             if !is_new {
                 return Ok(());
             }
             let message = message.unwrap_or_else(|| correlator.to_owned());
-            let receipt = Receipt { to, message, reference: Some(reference), status: fate.clone() };
+            let receipt = Receipt { to, message, reference: Some(reference), status: receipt_status.clone() };
             let record =
                 Command::RecordSmsResults(command::RecordSmsResults { updates: Vec::new(), receipts: vec![receipt] });
             accepted(self.context.propose(&request, record).await?)?;

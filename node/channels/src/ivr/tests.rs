@@ -214,8 +214,8 @@ fn token_is_valid_for_one_step_of_one_call() {
     }
 }
 
-/// Runs a call with `keys` for a subscriber whose password is [`RIGHT`] and who has one pending purchase with code 000042.
-/// Returns the number of steps and the operations that succeeded.
+/// Runs a call with `keys` for a subscriber whose password is [`RIGHT`] and who has one pending purchase with code
+/// 000042. Returns the number of steps and the operations that succeeded.
 fn run_call(keys: &[String], steps_max: usize) -> (usize, Vec<&'static str>) {
     let (mut next, mut done) = (first_step(OFFER), Vec::new());
     for (step, digits) in keys.iter().cycle().enumerate().take(ENDLESS_STEPS) {

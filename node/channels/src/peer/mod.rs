@@ -3,7 +3,7 @@
 //! | request | purpose | result |
 //! |---|---|---|
 //! | `POST /peer/v1/payments` | debit in the home province | done, held, refused |
-//! | `GET /peer/v1/payments/{id}` | query the status | fate |
+//! | `GET /peer/v1/payments/{id}` | query the status | status |
 //! | `POST /peer/v1/payments/{id}/capture` | capture a hold | done, refused |
 //! | `POST /peer/v1/payments/{id}/reversal` | reverse, even an unknown payment | done, refused |
 //! | `POST /peer/v1/payments/{id}/refunds` | refund | done, refused |

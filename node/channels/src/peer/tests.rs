@@ -436,7 +436,7 @@ async fn confirmation_excludes_password_bill_and_code() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn seal_key_endpoint_returns_the_active_key() {
+async fn encryption_key_endpoint_returns_the_active_key() {
     let peer = TestPeer::open().await;
     let (status, _, response) = peer.send("GET", ENCRYPTION_KEY, "").await;
     let key = peer.node.context.password_keys.active_public_key().unwrap();

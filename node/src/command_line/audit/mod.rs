@@ -5,7 +5,7 @@
 //! | `lines.jsonl` | the audit records, up to the checkpoint's size |
 //! | `checkpoints` | that checkpoint, a signed note |
 //! | `keys.pem` | the keys of its signatures, as known to the exporting node |
-//! | `proof` | size and right edge of the tree before the first record, then the hash of each record, to locate a wrong one |
+//! | `proof` | size and right edge of the tree before the first record, then the hash of each record |
 
 use std::fs::File;
 use std::io::{BufWriter, Write};

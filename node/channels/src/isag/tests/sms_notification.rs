@@ -81,7 +81,7 @@ impl Fixture {
             .await;
     }
 
-    fn fate(&self, text: EffectId) -> SmsStatus {
+    fn sms_status(&self, text: EffectId) -> SmsStatus {
         self.node.context.replica.read(|state| state.sms_record(text).unwrap().status)
     }
 
@@ -102,18 +102,18 @@ async fn receipt_is_matched_by_correlator() {
     fixture.record(submitted, PartUpdate::Submitting { parts: 1 }).await;
     fixture.record(submitted, PartUpdate::Accepted { message: "request-77".into() }).await;
     fixture.receipt(&name, "DeliveredToNetwork").await.success("notifySmsDeliveryReceipt", &local_name);
-    assert_eq!(fixture.fate(submitted), SmsStatus::Sent);
+    assert_eq!(fixture.sms_status(submitted), SmsStatus::Sent);
     fixture.receipt(&name, "DeliveredToTerminal").await.success("notifySmsDeliveryReceipt", &local_name);
-    assert_eq!(fixture.fate(submitted), SmsStatus::Delivered);
+    assert_eq!(fixture.sms_status(submitted), SmsStatus::Delivered);
     // A repeated or contradicting receipt does not change the status.
     fixture.receipt(&name, "DeliveredToTerminal").await.success("notifySmsDeliveryReceipt", &local_name);
     fixture.receipt(&name, "DeliveryImpossible").await.success("notifySmsDeliveryReceipt", &local_name);
-    assert_eq!(fixture.fate(submitted), SmsStatus::Delivered);
+    assert_eq!(fixture.sms_status(submitted), SmsStatus::Delivered);
     // The response to the submission was lost.
     let (lost, name) = fixture.next_sms();
     fixture.record(lost, PartUpdate::Submitting { parts: 1 }).await;
     fixture.receipt(&name, "DeliveryImpossible").await.success("notifySmsDeliveryReceipt", &local_name);
-    assert_eq!(fixture.fate(lost), SmsStatus::Failed);
+    assert_eq!(fixture.sms_status(lost), SmsStatus::Failed);
     let reason = fixture.node.context.replica.read(|state| state.sms_record(lost).unwrap().reason.clone());
     assert_eq!(reason.as_deref(), Some("DeliveryImpossible"));
     // A late receipt corrects an abandoned SMS, and is not applied to the SMS in flight.
@@ -125,7 +125,7 @@ async fn receipt_is_matched_by_correlator() {
     let (now, _) = fixture.next_sms();
     fixture.record(now, PartUpdate::Submitting { parts: 1 }).await;
     fixture.receipt(&late, "DeliveredToTerminal").await.success("notifySmsDeliveryReceipt", &local_name);
-    assert_eq!((fixture.fate(abandoned), fixture.fate(now)), (SmsStatus::Delivered, SmsStatus::Sending));
+    assert_eq!((fixture.sms_status(abandoned), fixture.sms_status(now)), (SmsStatus::Delivered, SmsStatus::Sending));
     let totals = fixture.node.context.replica.read(State::sms_totals);
     assert_eq!((totals.of(SmsStatus::Delivered), totals.of(SmsStatus::Failed), totals.unmatched), (2, 1, 0));
     assert_eq!(fixture.node.context.replica.read(State::check_all), Ok(()));
@@ -158,7 +158,7 @@ async fn unknown_or_invalid_receipt_is_rejected_without_effect() {
     let response = fixture.notify("notifySmsDeliveryReceipt", &header, &unknown).await;
     assert!(response.fault_line().starts_with("SVC0003 deliveryStatus DeliveredToNetwork,"), "{}", response.text);
     assert_eq!(fixture.notify("notifyMms", &header, "").await.fault().0, "soapenv:Client");
-    assert_eq!(fixture.fate(submitted), SmsStatus::Sending);
+    assert_eq!(fixture.sms_status(submitted), SmsStatus::Sending);
     assert_eq!(fixture.node.context.replica.read(State::sms_totals).unmatched, 0);
 }
 

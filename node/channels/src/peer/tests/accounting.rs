@@ -25,7 +25,7 @@ async fn home_records_products_and_days_and_shows_each_province_its_own_entries(
         peer.send_as(51, ("POST", PAYMENTS), (notes::PRODUCT_HEADER, product_header), payment).await.1
     };
     assert_eq!(pay(&payments[0], &product_header).await["clearing_day"], day.to_string());
-    assert_eq!(pay(&payments[1], "no;goods").await["result"]["kind"], "done");
+    assert_eq!(pay(&payments[1], "no;product").await["result"]["kind"], "done");
     let last = peer.node.context.replica.read(mpss_domain::State::last_cdr);
     let sellers = journal::read(&peer.node.context, move |history| {
         let mut sellers = Vec::new();
