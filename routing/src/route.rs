@@ -30,6 +30,20 @@ pub enum Route {
 ///
 /// # Errors
 /// `UnknownNumber`, `ForeignOperator`, `NotVisible`.
+///
+/// # Examples
+///
+/// ```
+/// use mpss_domain::{LogTime, Scope};
+/// use mpss_routing::{Route, national_plan, route};
+///
+/// // A Beijing (11) subscriber buys in Guangdong (44).
+/// let (plan, now) = (national_plan(), LogTime(1_800_000_000_000));
+/// let (visitor, here) = ("13300106243".parse().unwrap(), "44".parse().unwrap());
+/// let roaming = route(&plan, now, visitor, here, Scope::Roaming, here);
+/// assert!(matches!(roaming, Ok(Route::Roaming { home, .. }) if home.to_string() == "11"));
+/// assert!(route(&plan, now, visitor, here, Scope::Local, here).is_err());
+/// ```
 pub fn route(
     plan: &NumberPlan,
     at: LogTime,

@@ -139,6 +139,16 @@ impl FromStr for ProvinceId {
 }
 
 /// A subscriber number: 11 digits, starting with 1.
+///
+/// # Examples
+///
+/// ```
+/// use mpss_domain::Msisdn;
+///
+/// let number: Msisdn = "18912345678".parse().unwrap();
+/// assert_eq!(number.masked(), "189****5678");
+/// assert!("12345".parse::<Msisdn>().is_err());
+/// ```
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Msisdn(u64);
 

@@ -9,6 +9,16 @@ use crate::base::digits::Digits;
 use crate::base::refusal::Refusal;
 
 /// An amount in fen (1/100 yuan). May be negative only as a difference or a ledger balance.
+///
+/// # Examples
+///
+/// ```
+/// use mpss_domain::Money;
+///
+/// let price = Money::fen(1_250);
+/// assert_eq!(price.checked_mul(2), Some(Money::yuan(25)));
+/// assert_eq!(price.to_string(), "12.50");
+/// ```
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Money(i64);
 

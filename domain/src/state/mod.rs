@@ -65,6 +65,25 @@ use crate::state::timer::Timers;
 
 /// The replicated state of a province. Large tables are copy-on-write, so a clone is a cheap, consistent view that does
 /// not block `apply`.
+///
+/// # Examples
+///
+/// ```
+/// use mpss_domain::{Batch, Command, CommandEnvelope, LogTime, Outcome, State, command::AdmitSp};
+///
+/// let admit = AdmitSp { name: "南粤彩票".into(), webhook_url: "https://sp.example/webhooks".into() };
+/// let commands = vec![CommandEnvelope::internal(Command::AdmitSp(admit))];
+/// let batch = Batch { at: LogTime(1_800_000_000_000), commands };
+///
+/// // Two replicas that apply the same log entry compute the same reply, including the new id.
+/// let mut leader = State::new("44".parse().unwrap());
+/// let mut follower = leader.clone();
+/// let replies = leader.apply(1, &batch).replies;
+/// assert_eq!(follower.apply(1, &batch).replies, replies);
+///
+/// let Outcome::Sp(id) = replies[0].outcome else { panic!("refused") };
+/// assert_eq!(follower.sp(id).unwrap().name, "南粤彩票");
+/// ```
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct State {
     pub(crate) province: ProvinceId,
