@@ -383,7 +383,7 @@ impl ReplicaTasks {
     pub(crate) fn start_backup(&self, options: BackupOptions) -> watch::Receiver<u64> {
         let (reached, progress) = watch::channel(0);
         let blobs = backup::blobs::keep(self.blobs.clone(), options.disk.clone(), self.clock.clone(), progress.clone());
-        self.scope.spawn_service_dedicated("backup papers", blobs);
+        self.scope.spawn_service_dedicated("backup blobs", blobs);
         let backup_writer = BackupWriter {
             options,
             identity: Identity { province: self.options.province, node: self.options.node, disk: self.link.disk },

@@ -227,7 +227,7 @@ async fn blobs_are_backed_up_restored_and_verified() {
     within("the backup", reached.wait_for(|reached| *reached >= last)).await.expect("it is kept");
     ids.push(group.replica(1).blobs().put(b"while it is kept").await.expect("kept"));
     while !ids.iter().all(|id| backup.names("blobs").contains(&hex::encode(id))) {
-        within("the papers", names.changed()).await.expect("the device is there");
+        within("the blobs", names.changed()).await.expect("the device is there");
     }
     let group = restore_group(crash_all(group), &backup, Point::Newest).await;
     for id in &ids {

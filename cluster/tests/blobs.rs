@@ -6,7 +6,7 @@ use std::io::{Read, Seek, SeekFrom};
 
 use crate::support::memory_group::MemoryGroup;
 use crate::support::{TcpGroup, admit, propose, until, within};
-use mpss_cluster::blobs::{BLOB_BYTES_MAX, BlobError, BlobReader, BlobStore, PaperId};
+use mpss_cluster::blobs::{BLOB_BYTES_MAX, BlobError, BlobId, BlobReader, BlobStore};
 use mpss_runtime::memory::{Crash, Device};
 use sha2::{Digest, Sha256};
 
@@ -38,7 +38,7 @@ fn blobs(group: &MemoryGroup, node: u64) -> &BlobStore {
     group.replica(node).blobs()
 }
 
-fn has_durably(device: &Device, id: PaperId) -> bool {
+fn has_durably(device: &Device, id: BlobId) -> bool {
     device.durable_names(BLOBS).contains(&hex::encode(id))
 }
 
@@ -79,13 +79,13 @@ async fn unstored_blob_is_readable_and_removed_on_drop() {
 #[tokio::test(start_paused = true)]
 async fn inbox_file_is_imported_and_deduplicated() {
     let (group, [node, ..]) = three().await;
-    let (papers, inbox) = (blobs(&group, node), Device::default().open());
+    let (store, inbox) = (blobs(&group, node), Device::default().open());
     inbox.open("file.csv").await.unwrap().write_at(0, &statement()).await.unwrap();
-    assert!(matches!(papers.take_from(inbox.clone(), "file.csv", 9).await, Err(BlobError::TooLarge { .. })));
-    assert!(matches!(papers.take_from(inbox.clone(), "none.csv", 9).await, Err(BlobError::Disk(_))));
-    let id = papers.take_from(inbox, "file.csv", BLOB_BYTES_MAX).await.unwrap().keep().await.unwrap();
-    let reading = papers.open(id).await.unwrap();
-    assert_eq!(papers.put(&statement()).await.unwrap(), id);
+    assert!(matches!(store.take_from(inbox.clone(), "file.csv", 9).await, Err(BlobError::TooLarge { .. })));
+    assert!(matches!(store.take_from(inbox.clone(), "none.csv", 9).await, Err(BlobError::Disk(_))));
+    let id = store.take_from(inbox, "file.csv", BLOB_BYTES_MAX).await.unwrap().keep().await.unwrap();
+    let reading = store.open(id).await.unwrap();
+    assert_eq!(store.put(&statement()).await.unwrap(), id);
     until_names(&group.devices[&node], &[hex::encode(id)]).await;
     assert!(read(reading) == statement());
 }

@@ -58,13 +58,13 @@ fn number_out_of_range_reports_range_and_unit() {
         ("replication", "snapshot_log_bytes", "1", "must be a whole number from 65536 to 1099511627776 bytes"),
         ("replication", "snapshot_interval_ms", "999", "must be a whole number from 1000 to 604800000 ms"),
         ("replication", "digest_interval_entries", "0", "must be a whole number from 1 to 1000000000 entries"),
-        ("door", "connections_max", "0", "must be a whole number from 1 to 1000000 connections"),
-        ("door", "requests_in_flight_max", "0", "must be a whole number from 1 to 1000000 requests"),
-        ("door", "body_bytes_max", "16777217", "must be a whole number from 1024 to 16777216 bytes"),
-        ("door", "header_timeout_ms", "9", "must be a whole number from 10 to 60000 ms"),
-        ("door", "request_timeout_ms", "99", "must be a whole number from 100 to 600000 ms"),
+        ("http", "connections_max", "0", "must be a whole number from 1 to 1000000 connections"),
+        ("http", "requests_in_flight_max", "0", "must be a whole number from 1 to 1000000 requests"),
+        ("http", "body_bytes_max", "16777217", "must be a whole number from 1024 to 16777216 bytes"),
+        ("http", "header_timeout_ms", "9", "must be a whole number from 10 to 60000 ms"),
+        ("http", "request_timeout_ms", "99", "must be a whole number from 100 to 600000 ms"),
         (
-            "door",
+            "http",
             "subscriber_requests_per_second",
             "1000001",
             "must be a whole number from 0 to 1000000 requests per second (0 for no limit)",
@@ -442,7 +442,7 @@ fn all_errors_are_reported_at_once() {
     assert_eq!(
         message(text, &[("MPSS__NODE__NUMBER", "0"), ("MPSS__OUTBOX__BACKOFF_MAX_MS", "99")]),
         [
-            "door.bodies (file x.toml, line 12): there is no such setting",
+            "http.bodies (file x.toml, line 12): there is no such setting",
             "node.number = \"0\" (environment variable MPSS__NODE__NUMBER): must be a whole number from 1 to 1000000",
             "outbox.backoff_min_ms = 100 (default): must be at most outbox.backoff_max_ms = 99 (environment variable \
              MPSS__OUTBOX__BACKOFF_MAX_MS)",

@@ -118,7 +118,7 @@ fn mangle_environments(cases: u64) {
         "NUMBER",
         "PROVINCE",
         "DATA_DIR",
-        "FOUNDERS",
+        "INITIAL_MEMBERS",
         "1",
         "RAFT_ADDRESS",
         "",

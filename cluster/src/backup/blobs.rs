@@ -8,7 +8,7 @@ use mpss_runtime::{Clock, Disk};
 use tokio::sync::watch;
 
 use super::BackupError;
-use crate::blobs::PaperId;
+use crate::blobs::BlobId;
 use crate::blobs::dir::{self, BlobDir};
 use crate::blobs::{BlobError, BlobStore};
 
@@ -66,7 +66,7 @@ async fn copy_new(blobs: &BlobStore, to: &Arc<dyn Disk>) -> Result<(), BlobError
 
 /// Checks the hash of every blob in a backup or in the data directory of a stopped replica.
 pub(super) async fn verify(from: &Arc<dyn Disk>) -> Result<(), BackupError> {
-    let io = || BackupError::io("reading the papers");
+    let io = || BackupError::io("reading the blobs");
     let source = BlobDir::to_read(from).await.map_err(io())?;
     for id in source.list().await.map_err(io())? {
         let copy = source.copy_of(id).await.map_err(io())?.ok_or_else(|| damaged(id))?;
@@ -79,7 +79,7 @@ pub(super) async fn verify(from: &Arc<dyn Disk>) -> Result<(), BackupError> {
 
 /// Copies every blob to the data directory of a new replica and checks its hash.
 pub(super) async fn restore(from: &Arc<dyn Disk>, to: &Arc<dyn Disk>) -> Result<(), BackupError> {
-    let io = || BackupError::io("copying the papers");
+    let io = || BackupError::io("copying the blobs");
     let source = BlobDir::to_read(from).await.map_err(io())?;
     let target = BlobDir::open(to, 0).await.map_err(io())?;
     for id in source.list().await.map_err(io())? {
@@ -91,6 +91,6 @@ pub(super) async fn restore(from: &Arc<dyn Disk>, to: &Arc<dyn Disk>) -> Result<
     Ok(())
 }
 
-fn damaged(id: PaperId) -> BackupError {
+fn damaged(id: BlobId) -> BackupError {
     BackupError::Damaged { file: format!("blobs/{}", dir::name(id)), what: "its SHA-256 is not its name".to_owned() }
 }

@@ -109,7 +109,7 @@ pub fn verify<'a>(
 }
 
 /// Restores `from` up to `to` into the empty directory of `env`, as replica `options.node` of a new group with the
-/// initial members `options.founders`. Every initial member must be restored to the same point.
+/// initial members `options.initial_members`. Every initial member must be restored to the same point.
 ///
 /// # Errors
 /// [`BackupError`] if the source is unusable, or the target is not empty or not writable. A partly restored directory

@@ -12,7 +12,7 @@ use std::time::Duration;
 use openraft::async_runtime::WatchReceiver;
 use tokio::sync::mpsc;
 
-use super::PaperId;
+use super::BlobId;
 use super::dir::{self, TempFile};
 use super::messages::{HoldRequest, HoldResponse, PartRequest, PartResponse};
 use super::{BLOB_BYTES_MAX, BlobError, BlobStore, Check};
@@ -32,7 +32,7 @@ impl BlobStore {
     ///
     /// # Errors
     /// [`BlobError::NoMajority`] if too many voters are unreachable or out of space; otherwise as for [`Self::open`].
-    pub async fn replicate(&self, id: PaperId) -> Result<(), BlobError> {
+    pub async fn replicate(&self, id: BlobId) -> Result<(), BlobError> {
         let bytes = self.obtain(id, Check::Once, None).await?.bytes();
         let deadline = TIMEOUT + Duration::from_secs(bytes / BYTES_PER_SECOND_MIN);
         let others = self.others();
@@ -41,12 +41,12 @@ impl BlobStore {
             let request =
                 self.link.call::<_, HoldResponse>(node, &member, Kind::BlobHold, &HoldRequest { id }, deadline);
             let held = held.clone();
-            self.scope.spawn("paper copy", async move {
+            self.scope.spawn("blob copy", async move {
                 match request.await {
                     // The receiver is dropped once there is a majority.
                     Ok(HoldResponse::Held) => drop(held.try_send(node)),
                     response => {
-                        tracing::warn!(node, paper = dir::name(id), answer = ?response, "a replica has not stored a blob")
+                        tracing::warn!(node, blob = dir::name(id), ?response, "a replica has not stored a blob")
                     }
                 }
             });
@@ -79,7 +79,7 @@ impl BlobStore {
     }
 
     /// Fetches a blob from the first replica that has a valid copy. Blocks.
-    pub(super) async fn fetch(&self, id: PaperId, holder: Option<u64>) -> Result<(), BlobError> {
+    pub(super) async fn fetch(&self, id: BlobId, holder: Option<u64>) -> Result<(), BlobError> {
         let mut others = Vec::from_iter(self.others());
         others.sort_by_key(|(node, _)| Some(*node) != holder);
         for (node, member) in others {
@@ -94,7 +94,7 @@ impl BlobStore {
 
     /// Appends as much of the blob as replica `node` sends; the caller checks completeness by the hash. Returns only
     /// local errors.
-    async fn fetch_from(&self, node: u64, member: &Member, id: PaperId, to: &mut TempFile) -> Result<(), BlobError> {
+    async fn fetch_from(&self, node: u64, member: &Member, id: BlobId, to: &mut TempFile) -> Result<(), BlobError> {
         loop {
             if self.status.borrow().role == Role::Stopped {
                 return Err(BlobError::Stopped);
@@ -120,7 +120,7 @@ impl BlobStore {
             Ok(_) => HoldResponse::Held,
             Err(BlobError::DiskFull) => HoldResponse::DiskFull,
             Err(error) => {
-                tracing::warn!(paper = dir::name(request.id), ?error, "a blob could not be stored");
+                tracing::warn!(blob = dir::name(request.id), ?error, "a blob could not be stored");
                 HoldResponse::Failed
             }
         }

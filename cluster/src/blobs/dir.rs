@@ -1,4 +1,4 @@
-//! The blob directory `papers` of a replica or a backup. All operations block.
+//! The blob directory `blobs` of a replica or a backup. All operations block.
 //!
 //! ```text
 //!  64 hexadecimal digits   a blob, named by its SHA-256
@@ -14,7 +14,7 @@ use sha2::{Digest, Sha256};
 use tokio::sync::watch;
 
 use super::reader::{BlobReader, PART_BYTES};
-use super::{BlobError, PaperId};
+use super::{BlobError, BlobId};
 use crate::bulk_file::BulkFile;
 
 const DIR: &str = "blobs";
@@ -23,7 +23,7 @@ const UNFINISHED: &str = ".unfinished-";
 const MODE: u32 = 0o640;
 
 /// Returns the file name of a blob.
-pub(crate) fn name(id: PaperId) -> String {
+pub(crate) fn name(id: BlobId) -> String {
     hex::encode(id)
 }
 
@@ -46,7 +46,7 @@ pub(super) struct TempFile {
 
 impl TempFile {
     /// Returns the hash of the bytes written so far.
-    pub(super) fn id(&self) -> PaperId {
+    pub(super) fn id(&self) -> BlobId {
         self.hash.clone().finalize().into()
     }
 
@@ -72,7 +72,7 @@ impl BlobDir {
     }
 
     /// Returns the ids of all blobs, sorted and unverified.
-    pub(crate) async fn list(&self) -> io::Result<Vec<PaperId>> {
+    pub(crate) async fn list(&self) -> io::Result<Vec<BlobId>> {
         let names = self.disk.list().await?;
         Ok(names.iter().filter_map(|name| hex::FromHex::from_hex(name).ok()).collect())
     }
@@ -83,7 +83,7 @@ impl BlobDir {
     }
 
     /// Opens the file of blob `id` without verifying it.
-    pub(crate) async fn copy_of(&self, id: PaperId) -> io::Result<Option<BlobReader>> {
+    pub(crate) async fn copy_of(&self, id: BlobId) -> io::Result<Option<BlobReader>> {
         match self.disk.open_existing(&name(id)).await {
             Ok(file) => BlobReader::whole(file).await.map(Some),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
@@ -135,7 +135,7 @@ impl BlobDir {
         &self,
         file: TempFile,
         written: Result<(), BlobError>,
-        id: PaperId,
+        id: BlobId,
     ) -> Result<bool, BlobError> {
         let kept = match written {
             Ok(()) if file.id() == id => self.keep(&file).await.map(|()| true).map_err(BlobError::from),
@@ -148,7 +148,7 @@ impl BlobDir {
     }
 
     /// Stores a copy of `from`. Returns `false` and stores nothing if its hash is not `id`.
-    pub(crate) async fn copy_in(&self, id: PaperId, from: &BlobReader) -> Result<bool, BlobError> {
+    pub(crate) async fn copy_in(&self, id: BlobId, from: &BlobReader) -> Result<bool, BlobError> {
         let mut file = self.begin().await?;
         let written = self.append_all(&mut file, from).await;
         self.conclude(file, written, id).await

@@ -4,7 +4,7 @@ use std::io;
 
 use super::dir::TempFile;
 use super::reader::{BlobReader, PART_BYTES};
-use super::{BLOB_BYTES_MAX, BlobError, BlobStore, PaperId};
+use super::{BLOB_BYTES_MAX, BlobError, BlobId, BlobStore};
 
 /// Size of the write buffer, in bytes.
 const BUFFER_BYTES: usize = 4 * PART_BYTES;
@@ -101,7 +101,7 @@ impl Draft {
 impl Finished {
     /// Returns the SHA-256 of the blob.
     #[must_use]
-    pub fn id(&self) -> PaperId {
+    pub fn id(&self) -> BlobId {
         self.file.id()
     }
 
@@ -121,12 +121,12 @@ impl Finished {
     ///
     /// # Errors
     /// Fails if the disk fails or the replica has stopped.
-    pub async fn keep(self) -> Result<PaperId, BlobError> {
+    pub async fn keep(self) -> Result<BlobId, BlobError> {
         let blobs = self.removal.blobs.clone();
         blobs.on_disk(self.commit()).await
     }
 
-    async fn commit(mut self) -> Result<PaperId, BlobError> {
+    async fn commit(mut self) -> Result<BlobId, BlobError> {
         let (id, blobs) = (self.id(), self.removal.blobs.clone());
         // Do not replace a valid copy: it may have readers.
         match blobs.store.copy_of(id).await? {

@@ -1,4 +1,4 @@
 //! Identifier of a blob.
 
 /// The SHA-256 of a blob's contents.
-pub type PaperId = [u8; 32];
+pub type BlobId = [u8; 32];

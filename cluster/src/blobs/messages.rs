@@ -2,12 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::PaperId;
+use super::BlobId;
 
 /// A request to fetch and store a blob that the sender has. The response is sent on completion or failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct HoldRequest {
-    pub(crate) id: PaperId,
+    pub(crate) id: BlobId,
 }
 
 /// Response to a hold request.
@@ -22,7 +22,7 @@ pub(crate) enum HoldResponse {
 /// A request for the part of a blob that starts at byte `offset`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct PartRequest {
-    pub(crate) id: PaperId,
+    pub(crate) id: BlobId,
     pub(crate) offset: u64,
 }
 

@@ -27,7 +27,7 @@ use tokio::sync::watch;
 
 pub use draft::{Draft, Finished};
 pub use error::BlobError;
-pub use id::PaperId;
+pub use id::BlobId;
 pub use reader::BlobReader;
 
 use crate::machine::Raft;
@@ -48,14 +48,14 @@ pub struct BlobStore {
     raft: Raft,
     status: watch::Receiver<ReplicaStatus>,
     /// Blobs that were verified or written since this replica started.
-    verified: Arc<Mutex<BTreeSet<PaperId>>>,
+    verified: Arc<Mutex<BTreeSet<BlobId>>>,
     /// Per-blob locks that serialize verification and fetching, so that a blob is transferred only once.
-    locks: Arc<Mutex<BTreeMap<PaperId, Weak<tokio::sync::Mutex<()>>>>>,
+    locks: Arc<Mutex<BTreeMap<BlobId, Weak<tokio::sync::Mutex<()>>>>>,
 }
 
 impl std::fmt::Debug for BlobStore {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Papers").field("node", &self.link.node).finish_non_exhaustive()
+        f.debug_struct("BlobStore").field("node", &self.link.node).finish_non_exhaustive()
     }
 }
 
@@ -83,7 +83,7 @@ impl BlobStore {
     ///
     /// # Errors
     /// As for [`Draft::write`] and [`Finished::keep`].
-    pub async fn put(&self, bytes: &[u8]) -> Result<PaperId, BlobError> {
+    pub async fn put(&self, bytes: &[u8]) -> Result<BlobId, BlobError> {
         let mut draft = self.begin(BLOB_BYTES_MAX).await?;
         draft.write(bytes).await?;
         draft.finish().await?.keep().await
@@ -107,7 +107,7 @@ impl BlobStore {
     ///
     /// # Errors
     /// [`BlobError::Missing`] if no reachable replica has a valid copy. Also fails if the local disk fails or is full.
-    pub async fn open(&self, id: PaperId) -> Result<BlobReader, BlobError> {
+    pub async fn open(&self, id: BlobId) -> Result<BlobReader, BlobError> {
         self.obtain(id, Check::Again, None).await
     }
 
@@ -116,7 +116,7 @@ impl BlobStore {
     ///
     /// # Errors
     /// As for [`Self::open`].
-    pub async fn ensure(&self, id: PaperId) -> Result<(), BlobError> {
+    pub async fn ensure(&self, id: BlobId) -> Result<(), BlobError> {
         self.obtain(id, Check::Once, None).await.map(drop)
     }
 
@@ -125,7 +125,7 @@ impl BlobStore {
     }
 
     /// Returns a valid, durable copy. If there is none locally, fetches it, trying replica `holder` first.
-    async fn obtain(&self, id: PaperId, check: Check, holder: Option<u64>) -> Result<BlobReader, BlobError> {
+    async fn obtain(&self, id: BlobId, check: Check, holder: Option<u64>) -> Result<BlobReader, BlobError> {
         let blobs = self.clone();
         self.on_disk(async move {
             let blob_lock = blobs.blob_lock(id);
@@ -141,7 +141,7 @@ impl BlobStore {
                     blobs.verified.lock().insert(id);
                     return Ok(copy);
                 }
-                tracing::warn!(paper = dir::name(id), "a blob is damaged; fetching it from another replica");
+                tracing::warn!(blob = dir::name(id), "a blob is damaged; fetching it from another replica");
             }
             blobs.verified.lock().remove(&id);
             blobs.fetch(id, holder).await?;
@@ -151,7 +151,7 @@ impl BlobStore {
         .await
     }
 
-    fn blob_lock(&self, id: PaperId) -> Arc<tokio::sync::Mutex<()>> {
+    fn blob_lock(&self, id: BlobId) -> Arc<tokio::sync::Mutex<()>> {
         let mut locks = self.locks.lock();
         locks.retain(|_, blob_lock| blob_lock.strong_count() > 0);
         let blob_lock = locks.get(&id).and_then(Weak::upgrade).unwrap_or_default();

@@ -7,7 +7,7 @@ use futures::FutureExt;
 use mpss_runtime::DiskFile;
 use sha2::{Digest, Sha256};
 
-use super::PaperId;
+use super::BlobId;
 
 /// Size of one read, write or transfer, in bytes. A Raft message waits for at most one such part per transfer.
 pub(super) const PART_BYTES: usize = 256 << 10;
@@ -52,13 +52,13 @@ impl BlobReader {
     }
 
     /// Returns `true` if the contents hash to `id`. An unreadable copy counts as a mismatch, as the remedy is the same.
-    pub(crate) async fn has_hash(&self, id: PaperId) -> bool {
+    pub(crate) async fn has_hash(&self, id: BlobId) -> bool {
         let mut hash = Sha256::new();
         for offset in (0..self.bytes).step_by(PART_BYTES) {
             let Ok(part) = self.part(offset).await else { return false };
             hash.update(&part);
         }
-        PaperId::from(hash.finalize()) == id
+        BlobId::from(hash.finalize()) == id
     }
 }
 

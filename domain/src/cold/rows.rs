@@ -83,7 +83,7 @@ macro_rules! evicted_rows {
                 EvictedRow::Call(call) => drop(state.rails.calls.insert(call.id, call)),
                 EvictedRow::ResponseDay(bits, day) => drop(state.accounting.clearing.response_days.insert(bits, day)),
                 EvictedRow::Reply(key, answer) => drop(state.requests.by_order.insert((ids.order, key), answer)),
-                EvictedRow::Approval(act, row) => drop(state.staff.approvals.insert((ids.order, act), row)),
+                EvictedRow::Approval(id, row) => drop(state.staff.approvals.insert((ids.order, id), row)),
                 $(EvictedRow::$name(row) => drop(state.$($table).+.insert(ids.$id, row)),)*
             }
         }

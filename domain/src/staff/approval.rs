@@ -82,8 +82,8 @@ fn check_no_conflict_of_interest(principal: &Principal, case: &Case) -> Result<(
 }
 
 /// Stores a command for approval, if it would succeed now.
-fn defer(state: &mut State, maker: Name, verb: &Command, case: &Case) -> Result<Outcome, Refusal> {
-    dry_run(state, maker, |state| verb.decide(state))?;
+fn defer(state: &mut State, maker: Name, deferred: &Command, case: &Case) -> Result<Outcome, Refusal> {
+    dry_run(state, maker, |state| deferred.decide(state))?;
     let is_recent = |row: &&ApprovalRequest| {
         row.maker == maker && matches!(row.pending, ApprovalSubject::Command(_)) && state.now.ms_since(row.at) < DAY_MS
     };
@@ -97,9 +97,9 @@ fn defer(state: &mut State, maker: Name, verb: &Command, case: &Case) -> Result<
     let is_large = case.returned.is_positive() && total >= state.approval_policy().finance_from;
     let approvers = if is_large { &[Role::Finance][..] } else { case.permission.rule().checkers };
     let mut command = Vec::new();
-    encoding::encode_onto(verb, &mut command);
+    encoding::encode_onto(deferred, &mut command);
     let id = requests::open_for(state, ApprovalSubject::Command(command.into()), case, approvers);
-    pins::pin(state, verb, Pin::Approval(id));
+    pins::pin(state, deferred, Pin::Approval(id));
     Ok(Outcome::ApprovalPending(id))
 }
 
