@@ -1,4 +1,4 @@
-//! Per-test fixtures: a private country, and a directory that is kept when the test fails.
+//! Per-test fixtures: a private cluster, and a directory that is kept when the test fails.
 
 use std::panic::AssertUnwindSafe;
 use std::path::{Path, PathBuf};
@@ -12,10 +12,10 @@ use crate::test_cluster::{NATIONAL, Plan, TestCluster, production_plan};
 
 /// Timeout for an event that must happen. It detects a hang and says nothing about speed.
 pub const TIMEOUT: Duration = Duration::from_secs(120);
-/// Payment timeout of a test country, in ms. With the default of 30 s a busy machine reverses orders.
+/// Payment timeout of a test cluster, in ms. With the default of 30 s a busy machine reverses orders.
 pub const PAYMENT_TIMEOUT_MS: u64 = 600_000;
-/// Payment timeout while nodes are killed, in ms. A payment request that is lost between two provinces is not sent again,
-/// so only the timeout ends its order. A test that uses this value must accept a reversal of any unpaid order.
+/// Payment timeout while nodes are killed, in ms. A payment request that is lost between two provinces is not sent
+/// again, so only the timeout ends its order. A test that uses this value must accept a reversal of any unpaid order.
 pub const LOST_PAYMENT_TIMEOUT_MS: u64 = 10_000;
 
 /// Returns a [production plan](production_plan) with `replicas` nodes in each of `provinces` and one national node.
@@ -36,10 +36,10 @@ pub fn plan(provinces: &[&str], replicas: u64) -> Plan {
         .set("replication.segment_bytes = 1048576")
 }
 
-/// Starts a country, runs `test` against it, and stops it.
+/// Starts a cluster, runs `test` against it, and stops it.
 ///
 /// # Panics
-/// When the country does not start or `test` panics. The end of each node's log is printed and all files are kept.
+/// When the cluster does not start or `test` panics. The end of each node's log is printed and all files are kept.
 pub fn with_cluster(plan: Plan, test: impl AsyncFnOnce(Harness<'_>)) {
     let directory = TestDir::create();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");

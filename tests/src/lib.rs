@@ -1,15 +1,15 @@
 //! Support for the system tests, and the list of decoders that are fuzzed.
 //!
 //! ```text
-//!  fixture ─▶ country ─▶ launcher (mpss-devtools) ─▶ nodes and simulators
+//!  fixture ─▶ test_cluster ─▶ launcher (mpss-devtools) ─▶ nodes and simulators
 //!    │
-//!    └──────▶ trade ─▶ client ─▶ HTTP ─▶ nodes        books: reconciles all nodes afterwards
+//!    └──────▶ harness ─▶ client ─▶ HTTP ─▶ nodes        reconcile: checks all nodes afterwards
 //! ```
 //!
 //! The process modules are in `mpss_simulations::processes`, because `mpss-chaos` uses them too.
 //!
-//! Each test starts its own [`country::Country`], so tests can run in parallel. Tests poll for a condition and never
-//! sleep for a fixed time.
+//! Each test starts its own [`test_cluster::TestCluster`], so tests can run in parallel. Tests poll for a condition and
+//! never sleep for a fixed time.
 
 pub mod binary;
 pub mod decoders;

@@ -1,4 +1,5 @@
-//! The development tools of `mpss`: `demo`, `bench`, `sandbox`, `sp-conformance` and `simulate`, and their [`launcher`].
+//! The development tools of `mpss`: `demo`, `bench`, `sandbox`, `sp-conformance` and `simulate`, and their
+//! [`launcher`].
 //!
 //! This crate depends on the server, never the reverse. The deployed binary is built without it (`docs/BUILDING.md`).
 

@@ -115,7 +115,7 @@ mod tests {
     fn stale_read_is_detected() {
         let stale = found(&[buy((0, 10), 5), read(1, (11, 20), 4, "1.00")]);
         assert_eq!(stale.len(), 1);
-        assert!(stale[0].contains("stands at 44/4") && stale[0].contains("told 44/5"), "{stale:?}");
+        assert!(stale[0].contains("is at 44/4") && stale[0].contains("returned 44/5"), "{stale:?}");
         let (_, violations) = check(&[buy((0, 10), 5), read(1, (11, 20), 4, "1.00")]);
         assert!(violations[0].context[0].what.contains("local"), "the context starts with the acknowledged request");
     }

@@ -64,7 +64,7 @@ impl Injection {
         let traced = poll::try_until(&format!("process {pid} is traced"), ATTACH_TIMEOUT, async || {
             let status = fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
             let tracer = status.lines().find_map(|line| line.strip_prefix("TracerPid:")).unwrap_or_default();
-            if matches!(tracer.trim(), "" | "0") { Err("nobody traces it") } else { Ok(()) }
+            if matches!(tracer.trim(), "" | "0") { Err("no tracer is attached") } else { Ok(()) }
         })
         .await;
         traced.map(|()| injection)

@@ -184,14 +184,14 @@ impl<'a> Worker<'a> {
             16 => {
                 if let Some((serving, order, amount)) = self.random_paid_order() {
                     let part = 1 + i64::try_from(self.seeded.below(amount.unsigned_abs())).expect("an amount");
-                    let request = endpoints::refund_order(&order, &yuan(part), "buyer asked").with_key(key);
+                    let request = endpoints::refund_order(&order, &yuan(part), "buyer request").with_key(key);
                     let kind = Kind::Refund { order_id: order.clone(), amount: part };
                     self.run("refund", &serving, &order, Job { request, kind }, false).await;
                 }
             }
             17 => {
                 if let Some((serving, order, _)) = self.random_paid_order() {
-                    let request = endpoints::reverse_order(&order, "buyer asked").with_key(key);
+                    let request = endpoints::reverse_order(&order, "buyer request").with_key(key);
                     let kind = Kind::Reversal { order_id: order.clone() };
                     self.run("reversal", &serving, &order, Job { request, kind }, false).await;
                 }

@@ -1,5 +1,5 @@
-//! Business operations for tests. Acknowledged results go into a [`Record`], from which [`super::books`] computes the
-//! expected state.
+//! Business operations for tests. Acknowledged results go into a [`Record`], from which [`super::reconcile`] computes
+//! the expected state.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
@@ -160,15 +160,15 @@ impl Record {
         self.rows.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
     }
 
-    /// Records that a recharge card was credited to the subscriber whose number staff see as `masked_msisdn`.
+    /// Records that a recharge card was credited to the subscriber whose number staff see as `mrequested_msisdn`.
     ///
     /// # Panics
     /// Unless exactly one recorded subscriber has that masked number.
-    pub fn add_recharge(&self, masked_msisdn: &str, worth: i64) {
+    pub fn add_recharge(&self, mrequested_msisdn: &str, worth: i64) {
         let rows = &mut *self.rows();
-        let mut matches = rows.wallets.iter_mut().filter(|(msisdn, _)| masked(msisdn) == masked_msisdn);
+        let mut matches = rows.wallets.iter_mut().filter(|(msisdn, _)| masked(msisdn) == mrequested_msisdn);
         let (Some((_, wallet)), None) = (matches.next(), matches.next()) else {
-            panic!("{masked_msisdn} does not identify one subscriber")
+            panic!("{mrequested_msisdn} does not identify one subscriber")
         };
         wallet.paid_in += worth;
         wallet.by_card += worth;

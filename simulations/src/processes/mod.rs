@@ -1,9 +1,9 @@
 //! Test harness for a cluster of real processes, shared by the system tests and `mpss-chaos`.
 //!
 //! ```text
-//!  country, outside ─▶ launcher (mpss-devtools) ─▶ nodes and simulators
+//!  test_cluster, external ─▶ launcher (mpss-devtools) ─▶ nodes and simulators
 //!
-//!  trade ─▶ API client ─▶ nodes        books: reconciles what was acknowledged with all nodes afterwards
+//!  harness ─▶ API client ─▶ nodes        reconcile: compares what was acknowledged with all nodes afterwards
 //! ```
 //!
 //! Nothing here waits for a fixed time: everything polls with a backoff until a condition holds or a timeout expires.

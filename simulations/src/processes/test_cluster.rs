@@ -51,8 +51,8 @@ pub struct TestCluster {
 }
 
 impl TestCluster {
-    /// Creates the cluster in `dir` without starting a node. Without `dir` it uses a temporary directory, which is removed
-    /// when this process exits unless `MPSS_KEEP` is set.
+    /// Creates the cluster in `dir` without starting a node. Without `dir` it uses a temporary directory, which is
+    /// removed when this process exits unless `MPSS_KEEP` is set.
     ///
     /// # Panics
     /// Panics if the files cannot be written or a simulator does not start.
@@ -153,7 +153,7 @@ impl TestCluster {
         or_panic(self.try_leader(province).await)
     }
 
-    /// Like [`Country::leader`], but does not panic.
+    /// Like [`TestCluster::leader`], but does not panic.
     ///
     /// # Errors
     /// Fails if the province gets no leader.

@@ -220,7 +220,7 @@ fn roaming_password_never_appears_in_plaintext() {
         assert_eq!(response.expect("a response").code(), "wrong_password");
 
         let written = wire.lock().expect("whole").clone();
-        let encrypted = written.windows(15).filter(|window| *window == b"encrypted_password").count();
+        let encrypted = memchr::memmem::find_iter(&written, b"encrypted_password").count();
         assert!(encrypted > 2 * PASSWORDS.len(), "{encrypted} encrypted passwords passed the proxies");
         holds_none("the wire between provinces", &written);
         for province in ["44", NATIONAL] {

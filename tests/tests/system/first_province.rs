@@ -32,9 +32,9 @@ async fn init_creates_a_working_province() {
     one.start();
     until("the first node names the missing peers", TIMEOUT, async || {
         let log = one.log();
-        let is_told =
+        let is_logged =
             log.contains(&format!("no leader: node 2 at http://{}:", address.ip())) && log.contains("node 3 at");
-        if is_told { Ok(()) } else { Err(log) }
+        if is_logged { Ok(()) } else { Err(log) }
     })
     .await;
     let (two, three) = (node(2), node(3));

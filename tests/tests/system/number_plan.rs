@@ -101,7 +101,7 @@ async fn unassigned_numbers(harness: Harness<'_>) {
         (number_table::number_in(foreign, &mut seeded), "foreign_operator"),
     ] {
         let open = endpoints::open_account(&OpenAccountRequest::new(&number, "virtual", "482913"));
-        let response = harness.send("44", &open.with_key(format!("nobody-{number}"))).await.expect("a response");
+        let response = harness.send("44", &open.with_key(format!("open-{number}"))).await.expect("a response");
         assert_eq!((response.status, response.code()), (422, code), "{}", response.body);
     }
 }

@@ -209,8 +209,8 @@ fn refunds_reversals_and_transfers_wait_for_a_province_that_is_down() {
 fn uncreditable_transfer_is_returned() {
     with_cluster(plan(&["44", "51"], 1), async |harness| {
         let fixture = set_up(harness, "back").await;
-        let nobody = number_table::subscriber_of("51", &mut SeededRng::new(10));
-        let sent = harness.transfer("44", "back", (&fixture.local, &nobody), 70).await.expect("a response");
+        let without_account = number_table::subscriber_of("51", &mut SeededRng::new(10));
+        let sent = harness.transfer("44", "back", (&fixture.local, &without_account), 70).await.expect("a response");
         assert!(sent.is_success(), "{}", sent.body);
         let id = sent.expect_text("transfer_id");
         poll::until("the money is back", TIMEOUT, async || {

@@ -89,7 +89,7 @@ fn rolling_upgrade_raises_version_and_fails_no_request() {
             "{status}\n{}",
             back.process.log_tail()
         );
-        let reason = format!("this replica supports state versions 1 to 1; the log asks for {NEWEST} at entry");
+        let reason = format!("this replica supports state versions 1 to 1; the log requires {NEWEST} at entry");
         assert!(log.contains(&reason), "{}", back.process.log_tail());
         harness.buy("44", "after", &shop.buyers[0], &shop.product).await.expect("a response");
         back.add_setting(UPGRADED);

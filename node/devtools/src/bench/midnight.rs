@@ -93,10 +93,10 @@ pub(super) async fn measure(
 /// Sets every node's business time to `left` before `midnight`, and returns the instant at which midnight comes.
 pub(super) async fn set_clocks(province: &Province, midnight: LogTime, left: Duration) -> Result<Instant, Failure> {
     let comes = Instant::now() + left;
-    let asked_ms = ahead_ms(LogTime(midnight.0 - millis(left)), &TokioClock::new());
+    let requested_ms = ahead_ms(LogTime(midnight.0 - millis(left)), &TokioClock::new());
     for node in &province.nodes {
-        let response = province.caller.post(&[bench_url(node)], "/bench/clock", &asked_ms.into()).await?;
-        if read::<i64>(response)? != asked_ms {
+        let response = province.caller.post(&[bench_url(node)], "/bench/clock", &requested_ms.into()).await?;
+        if read::<i64>(response)? != requested_ms {
             return Err(Failure::check("midnight came while the accounts were opened".to_owned()));
         }
     }

@@ -89,7 +89,8 @@ impl Province {
         Ok(nodes.iter().map(|node| node.public).collect())
     }
 
-    /// Returns the resource usage of each node, then that of this process, which generates the load and runs the simulators.
+    /// Returns the resource usage of each node, then that of this process, which generates the load and runs the
+    /// simulators.
     pub(super) fn usage(&self) -> Vec<(String, ProcessUsage)> {
         let nodes = self.nodes.iter().map(|node| (node.name().to_owned(), usage_of(node)));
         nodes.chain([("load".to_owned(), ProcessUsage::of_self().unwrap_or_default())]).collect()

@@ -107,8 +107,8 @@ pub(crate) struct DemoArguments {
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
 
-    /// Business time at the start (RFC 3339), past or future; PUT /simulator/clock at simulators.clock of the ready file
-    /// sets it forward
+    /// Business time at the start (RFC 3339), past or future; PUT /simulator/clock at simulators.clock of the ready
+    /// file sets it forward
     #[arg(long, value_name = "TIME", value_parser = crate::launcher::clocks::parse_time)]
     pub starts_at: Option<LogTime>,
     /// Keep state (and ports) in this directory; without it a temporary directory is used and removed
@@ -160,8 +160,8 @@ pub(crate) struct SandboxArguments {
     #[arg(long, value_name = "URL")]
     pub webhook_url: Option<String>,
 
-    /// Business time at the start (RFC 3339), past or future; PUT /simulator/clock at simulators.clock of the ready file
-    /// sets it forward
+    /// Business time at the start (RFC 3339), past or future; PUT /simulator/clock at simulators.clock of the ready
+    /// file sets it forward
     #[arg(long, value_name = "TIME", value_parser = crate::launcher::clocks::parse_time)]
     pub starts_at: Option<LogTime>,
     /// Random seed of the fault rates

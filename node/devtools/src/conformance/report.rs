@@ -128,7 +128,7 @@ mod tests {
     use super::*;
 
     fn report(result: impl Fn(&Case) -> CaseResult) -> Report {
-        let sandbox = json!({ "sp_id": "S1", "webhook_url": "http://sp.example/<notices>" });
+        let sandbox = json!({ "sp_id": "S1", "webhook_url": "http://sp.example/<webhooks>" });
         let mut report = Report::begin("http://127.0.0.1:1", &sandbox);
         for case in &CASES {
             report.add(case, &result(case));
@@ -157,6 +157,6 @@ mod tests {
         for case in CASES {
             assert!(page.contains(case.id) && page.contains(case.title_zh), "{}", case.id);
         }
-        assert!(!page.contains("<script>") && !page.contains("<notices>"), "{page}");
+        assert!(!page.contains("<script>") && !page.contains("<webhooks>"), "{page}");
     }
 }

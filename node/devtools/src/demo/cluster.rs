@@ -160,7 +160,7 @@ impl Deref for DemoCluster {
     }
 }
 
-/// Tasks hold the cluster too and may outlive the nation; its nodes must not.
+/// Tasks hold the cluster too and may outlive the demo; its nodes must not.
 impl Drop for DemoCluster {
     fn drop(&mut self) {
         self.cluster.stop();

@@ -42,8 +42,8 @@ impl Clocks {
             Err(error) => return Err(refuse(error.to_string())),
         };
         let machine: Arc<dyn Clock> = Arc::new(TokioClock::new());
-        let asked_ms = starts_at.map(|at| ahead_ms(at, &*machine));
-        let external_ms = asked_ms.max(kept.as_ref().map(|kept| kept.external_ms)).unwrap_or(0);
+        let requested_ms = starts_at.map(|at| ahead_ms(at, &*machine));
+        let external_ms = requested_ms.max(kept.as_ref().map(|kept| kept.external_ms)).unwrap_or(0);
         let provinces = provinces.iter().map(|province| {
             let own_ms = kept.as_ref().and_then(|kept| kept.provinces_ms.get(&province.code()).copied());
             (*province, MovableClock::new(machine.clone(), own_ms.unwrap_or(external_ms).max(external_ms)))

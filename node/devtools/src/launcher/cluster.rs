@@ -25,7 +25,8 @@ use super::poll::Backoff;
 use super::simulators::Simulators;
 use super::threads::{Fatal, NodeThreads, Threads};
 
-/// Timeout for a node to become ready or a province to have a leader. A loaded two-core machine starts twelve nodes at once.
+/// Timeout for a node to become ready or a province to have a leader. A loaded two-core machine starts twelve nodes at
+/// once.
 const READY_TIMEOUT: Duration = Duration::from_secs(180);
 /// Timeout of one status request.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -54,7 +55,8 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Writes the configuration to `dir` and starts the simulators, but no node. Data of an earlier run in `dir` is reused.
+    /// Writes the configuration to `dir` and starts the simulators, but no node. Data of an earlier run in `dir` is
+    /// reused.
     ///
     /// # Errors
     /// Fails if a file cannot be written or a simulator cannot listen.
@@ -102,7 +104,8 @@ impl Cluster {
         nodes.iter().try_for_each(|node| self.layout.write_config((&self.plan, &self.dir), node, &nodes, routes))
     }
 
-    /// Starts all nodes and waits until they are ready. Calls `progress` when a node has `"started"` and when it is `"ready"`.
+    /// Starts all nodes and waits until they are ready. Calls `progress` when a node has `"started"` and when it is
+    /// `"ready"`.
     ///
     /// # Errors
     /// Fails if a node does not start or does not become ready.
@@ -155,7 +158,8 @@ impl Cluster {
         // The public listener may demand a client certificate.
         let url = if is_production { format!("http://{}", node.metrics) } else { node.url() };
         self.wait_for_success(node, &self.probes, &url, "/readyz").await?;
-        // In production mode, readiness does not cover the users that `mpss test-node` creates. The auditor is the last of them.
+        // In production mode, readiness does not cover the users that `mpss test-node` creates. The auditor is the last
+        // of them.
         if is_production && self.plan.runner != Runner::Threads {
             self.wait_for_success(node, &self.probes.with_token(AUDITOR.token), &node.url(), "/v1/cluster").await?;
         }

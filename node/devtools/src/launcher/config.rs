@@ -22,8 +22,8 @@ const LAYOUT_FILE: &str = "cluster.json";
 /// Number of consecutive ports of a node, and of all simulators together.
 const PORTS: u16 = 8;
 
-/// Returns the addresses at which the first node reaches the second. All replicas of a group must get the same addresses
-/// for each other, because these are part of the initial membership.
+/// Returns the addresses at which the first node reaches the second. All replicas of a group must get the same
+/// addresses for each other, because these are part of the initial membership.
 pub type Routes<'a> = &'a dyn Fn(&Node, &Node) -> Addresses;
 
 /// A secret that the nodes share with a simulator or a client.
@@ -110,7 +110,8 @@ impl Layout {
         digest(&format!("{} {purpose}", self.seed))
     }
 
-    /// Writes the configuration file of `node`. Those of `nodes` that are in its province are the initial members of its group.
+    /// Writes the configuration file of `node`. Those of `nodes` that are in its province are the initial members of
+    /// its group.
     pub(super) fn write_config(
         &self,
         (plan, dir): (&Plan, &Path),

@@ -1,8 +1,8 @@
 //! Credentials of the built-in users and channels for a cluster in production mode.
 //!
 //! The nodes accept no `dev-…` token in that mode. [`provision`] creates the same users and channels in the state, and
-//! [`ProductionLink`] replaces each such token with a real credential: an encrypted session for a staff user, a token for a
-//! channel. Both are derived from the province's password pepper, so no sign-in is needed.
+//! [`ProductionLink`] replaces each such token with a real credential: an encrypted session for a staff user, a token
+//! for a channel. Both are derived from the province's password pepper, so no sign-in is needed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

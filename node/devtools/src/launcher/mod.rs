@@ -1,4 +1,5 @@
-//! The cluster launcher: runs the nodes of several provinces and the simulators of the external systems on this machine.
+//! The cluster launcher: runs the nodes of several provinces and the simulators of the external systems on this
+//! machine.
 //!
 //! The demo, the sandbox, the benchmark, the system tests and `mpss-chaos` all use it.
 //!

@@ -104,7 +104,8 @@ impl Node {
         self.province.parse().expect("the code was formatted from a province id")
     }
 
-    /// Returns the base URL of its public API. The cluster's client reaches all API listeners of the node through this URL.
+    /// Returns the base URL of its public API. The cluster's client reaches all API listeners of the node through this
+    /// URL.
     #[must_use]
     pub fn url(&self) -> String {
         format!("{}://{}", self.scheme, self.public)

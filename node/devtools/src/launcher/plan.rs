@@ -46,7 +46,8 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// Returns a plan in development mode with `replicas` nodes in each province, and only SPs and the SMSC around them.
+    /// Returns a plan in development mode with `replicas` nodes in each province, and only SPs and the SMSC around
+    /// them.
     #[must_use]
     pub fn new(runner: Runner, provinces: &[ProvinceId], replicas: u64) -> Self {
         Self {

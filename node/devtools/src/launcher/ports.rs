@@ -1,7 +1,8 @@
 //! Loopback ports that stay reserved while a node is down.
 //!
-//! Ports are below the ephemeral range, where no outgoing connection can take them, and come from blocks. A process reserves
-//! a block by keeping its first port bound until it exits, so launchers in different processes never choose the same port.
+//! Ports are below the ephemeral range, where no outgoing connection can take them, and come from blocks. A process
+//! reserves a block by keeping its first port bound until it exits, so launchers in different processes never choose
+//! the same port.
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::ops::Range;

@@ -41,7 +41,8 @@ impl Process {
         }
     }
 
-    /// Sets the offset of its business time from the system time, in ms. Builds without the `mutants` feature ignore it.
+    /// Sets the offset of its business time from the system time, in ms. Builds without the `mutants` feature ignore
+    /// it.
     #[must_use]
     pub fn with_clock_offset(mut self, offset_ms: i64) -> Self {
         self.environment.extend((offset_ms != 0).then(|| (CLOCK_OFFSET_VARIABLE.into(), offset_ms.to_string())));

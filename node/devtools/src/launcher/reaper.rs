@@ -13,13 +13,13 @@ const SCRIPT: &str = r#"
 trap '' INT TERM HUP PIPE
 pids=' '
 mounts=''
-while read -r verb what; do
-    case $verb in
+while read -r action what; do
+    case $action in
         born) pids="$pids$what " ;;
         dead) case $pids in *" $what "*) pids="${pids%% $what *} ${pids#* $what }" ;; esac ;;
         mount) mounts="$mounts$what
 " ;;
-        folder) set -- "$@" "$what" ;;
+        dir) set -- "$@" "$what" ;;
     esac
 done
 for pid in $pids; do kill -9 "$pid" 2>/dev/null; done
@@ -68,7 +68,7 @@ pub fn unmount_on_exit(path: &Path) {
 
 /// Registers a directory to be removed when this process exits.
 pub fn remove_on_exit(path: &Path) {
-    send(&format!("folder {}\n", path.display()));
+    send(&format!("dir {}\n", path.display()));
 }
 
 #[cfg(test)]
@@ -82,16 +82,16 @@ mod tests {
     #[test]
     fn only_registered_processes_are_killed() {
         let sleeper = || Command::new("sleep").arg("60").spawn().expect("sleep starts");
-        let (mut left, mut told_dead, mut also_left) = (sleeper(), sleeper(), sleeper());
+        let (mut left, mut unregistered, mut also_left) = (sleeper(), sleeper(), sleeper());
         let dir = tempfile::tempdir().expect("a directory").keep();
         let mut shell = Command::new("sh").args(["-c", SCRIPT]).stdin(Stdio::piped()).spawn().expect("sh starts");
         let orders = format!(
-            "born {}\nborn {}\nborn {}\nfolder {}\ndead {}\n",
+            "born {}\nborn {}\nborn {}\ndir {}\ndead {}\n",
             left.id(),
-            told_dead.id(),
+            unregistered.id(),
             also_left.id(),
             dir.display(),
-            told_dead.id()
+            unregistered.id()
         );
         std::io::Write::write_all(&mut shell.stdin.take().expect("piped"), orders.as_bytes()).expect("it reads");
         shell.wait().expect("it ends with its input");
@@ -103,8 +103,8 @@ mod tests {
             }
         }
         assert!(!dir.exists());
-        assert!(told_dead.try_wait().expect("a child").is_none(), "killed although it was unregistered");
-        told_dead.kill().expect("ours");
-        told_dead.wait().expect("ended");
+        assert!(unregistered.try_wait().expect("a child").is_none(), "killed although it was unregistered");
+        unregistered.kill().expect("ours");
+        unregistered.wait().expect("ended");
     }
 }

@@ -52,7 +52,7 @@ async fn requests(harness: Harness<'_>, count: usize) {
     }
     let (started, tally) = (Instant::now(), Mutex::default());
     let violations: Vec<_> =
-        join_all(lanes.into_iter().map(|asks| lane(node.public, asks, &tally))).await.into_iter().flatten().collect();
+        join_all(lanes.into_iter().map(|batch| lane(node.public, batch, &tally))).await.into_iter().flatten().collect();
     eprintln!("{count} invalid requests in {:?}: {:?}", started.elapsed(), tally.lock().expect("a count"));
     let shown = violations.iter().take(40).cloned().collect::<Vec<_>>().join("\n");
     assert!(violations.is_empty(), "{} of {count} responses are wrong, such as:\n{shown}", violations.len());

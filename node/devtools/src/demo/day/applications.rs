@@ -93,11 +93,11 @@ pub(super) async fn gate(runner: &mut DayRunner<'_>, products: &DemoProducts) ->
         format!("requests a payment code: {}…, pays once, at most {}", code.get(..4).unwrap_or(""), yuan(AT_MOST));
     runner.report_success(&who, &what, None, issued.elapsed);
     let (id, title, price) = (&products.metro.id, products.metro.title, products.metro.price);
-    let asks = |quantity: u32| json!({ "product_id": id, "quantity": quantity, "payment_code": code });
+    let charge_of = |quantity: u32| json!({ "product_id": id, "quantity": quantity, "payment_code": code });
     let path = "/v1/pay-per-use/orders";
-    let above = runner.caller.post(&urls, path, &asks(6)).await?;
+    let above = runner.caller.post(&urls, path, &charge_of(6)).await?;
     runner.refused(GATE, &format!("reads the code, charges {title} ×6"), "amount_above_code", &above);
-    let taken = runner.caller.post(&urls, path, &asks(1)).await?;
+    let taken = runner.caller.post(&urls, path, &charge_of(1)).await?;
     let Some(taken) = runner.expect_success(GATE, "is paid by the code", taken) else { return Ok(()) };
     runner.moved(local.msisdn, -price, 1);
     let order = PlacedOrder { id: taken.text("order_id").to_owned(), province: products.metro.province };
@@ -109,7 +109,7 @@ pub(super) async fn gate(runner: &mut DayRunner<'_>, products: &DemoProducts) ->
     } else {
         runner.report_failure(GATE, format!("must be paid {} and open: {settled}", yuan(price)));
     }
-    let again = runner.caller.post(&urls, path, &asks(1)).await?;
+    let again = runner.caller.post(&urls, path, &charge_of(1)).await?;
     runner.refused(GATE, "reads the code again", "payment_code_used", &again);
     Ok(())
 }

@@ -22,9 +22,9 @@ pub(super) async fn run(runner: &mut DayRunner<'_>, products: &DemoProducts) -> 
     for (name, msisdn, code) in
         [("某人", subscribers.unknown, "unknown_number"), ("某人", subscribers.foreign, "foreign_operator")]
     {
-        let nobody = DemoSubscriber { name, msisdn, home: province(44) };
+        let stranger = DemoSubscriber { name, msisdn, home: province(44) };
         let response = runner.tries(msisdn, lottery(1)).await?;
-        runner.refused(&format!("{name}      {}", nobody.msisdn), "tries 体彩大乐透", code, &response);
+        runner.refused(&format!("{name}      {}", stranger.msisdn), "tries 体彩大乐透", code, &response);
     }
     suspended_sp(runner, products).await?;
     same_request_twice(runner, products).await
@@ -73,10 +73,7 @@ async fn same_request_twice(runner: &mut DayRunner<'_>, products: &DemoProducts)
         let what = "buys 体彩大乐透, sends the same request again: the same order, paid once";
         runner.report_success(&who, what, Some(-one.cost()), first.elapsed + again.elapsed);
     } else {
-        runner.report_failure(
-            &who,
-            format!("the same request again must answer {} as replayed, and is {again}", order.id),
-        );
+        runner.report_failure(&who, format!("the same request again must replay {}, but got {again}", order.id));
     }
     let other = Purchase::of(&products.lottery, 3).request(local.msisdn).with_key(key);
     let response = runner.caller.send(&urls, &other).await?;

@@ -45,7 +45,8 @@ pub(super) async fn refund(
     let who = DayRunner::who(buyer);
     let urls = runner.urls(order.province);
     let started = std::time::Instant::now();
-    let response = runner.caller.send(&urls, &endpoints::refund_order(&order.id, &yuan(amount), "buyer asked")).await?;
+    let response =
+        runner.caller.send(&urls, &endpoints::refund_order(&order.id, &yuan(amount), "buyer request")).await?;
     if runner.expect_success(&who, "gets a refund", response).is_none() {
         return Ok(());
     }
