@@ -26,12 +26,12 @@ pub const ALL: &[Decoder] = &[
     Decoder { name: "log_batch", decode: log_batch },
     Decoder { name: "log_segment", decode: log_segment },
     Decoder { name: "replica_request", decode: mpss_cluster::fuzz::request },
-    Decoder { name: "replica_answer", decode: mpss_cluster::fuzz::answer },
+    Decoder { name: "replica_response", decode: mpss_cluster::fuzz::answer },
     Decoder { name: "iso8583", decode: mpss_gateways::bank::iso8583::fuzz::decodes },
     Decoder { name: "message_signature", decode: mpss_secrets::message_signature::fuzz::decodes },
     Decoder { name: "isag_message", decode: mpss_channels::isag::fuzz::accepts },
     Decoder { name: "smpp", decode: mpss_gateways::smpp::fuzz::decodes },
-    Decoder { name: "sms_words", decode: mpss_core::sms::is_command },
+    Decoder { name: "sms_command", decode: mpss_core::sms::is_command },
     Decoder { name: "snapshot_head", decode: mpss_cluster::fuzz::snapshot_head },
 ];
 
