@@ -14,11 +14,11 @@ fn invalid_option_is_named_and_exits_2() {
     for (arguments, named) in [
         (&["--mpss", "/nowhere/mpss"][..], "--mpss /nowhere/mpss"),
         (&["--mpss", "/bin/sh", "--faults", "kill,quake"], "--faults: \"quake\" is none of kill, stop, cut"),
-        (&["--mpss", "/bin/sh", "--provinces", "11,00"], "--provinces: \"00\" is no province's code"),
-        (&["--mpss", "/bin/sh", "--provinces", "11,11"], "--provinces: 11 is there twice"),
+        (&["--mpss", "/bin/sh", "--provinces", "11,00"], "--provinces: \"00\" is not a province code"),
+        (&["--mpss", "/bin/sh", "--provinces", "11,11"], "--provinces: 11 is listed twice"),
         (&["--mpss", "/bin/sh", "--replicas", "2"], "--replicas: 2"),
         (&["--mpss", "/bin/sh", "--seconds", "0"], "--seconds"),
-        (&["--mpss", "/bin/sh", "--data-dir", "/"], "--data-dir /: must be an empty folder"),
+        (&["--mpss", "/bin/sh", "--data-dir", "/"], "--data-dir /: must be empty"),
     ] {
         let output = chaos(arguments);
         let reported = String::from_utf8_lossy(&output.stderr).into_owned();
