@@ -20,14 +20,14 @@ tokio::task_local! {
 #[derive(Default)]
 struct Proposal {
     caller: String,
-    verb: String,
+    command: String,
 }
 
 impl Visit for Proposal {
     fn record_debug(&mut self, field: &Field, value: &dyn Debug) {
         let text = match field.name() {
             "caller" => &mut self.caller,
-            "verb" => &mut self.verb,
+            "command" => &mut self.command,
             _ => return,
         };
         write!(text, "{value:?}").expect("a text can be written to");
@@ -45,7 +45,8 @@ impl<S: Subscriber> Layer<S> for Recorder {
         let mut proposal = Proposal::default();
         event.record(&mut proposal);
         // Events of other tests in this process arrive too; their tasks have no list.
-        let _ = PROPOSALS.try_with(|recorded| recorded.lock().push(format!("{}: {}", proposal.caller, proposal.verb)));
+        let _ =
+            PROPOSALS.try_with(|recorded| recorded.lock().push(format!("{}: {}", proposal.caller, proposal.command)));
     }
 }
 

@@ -39,7 +39,7 @@ async fn sender_of_inbound_sms_is_the_actor_of_its_effects() {
     let names = format!("KT {TEST_PASSWORD}");
     let (response, proposals) = proposals(api.receive_sms("k1", 1, &names)).await;
     response.is(200);
-    let expected = ["the SMS centre, by shared key: RecordInboundSms", "a subscriber, by calling number: OpenAccount"];
+    let expected = ["the SMSC, by shared key: RecordInboundSms", "a subscriber, by calling number: OpenAccount"];
     assert_eq!(proposals, expected);
 }
 
