@@ -74,7 +74,8 @@ fn eviction_from_any_entry_changes_no_response() {
     replay_with_eviction(4);
 }
 
-/// Replays each script with and without eviction, enabled at `starts` evenly spaced entries, and compares responses and records.
+/// Replays each script with and without eviction, enabled at `starts` evenly spaced entries, and compares responses and
+/// records.
 fn replay_with_eviction(starts: usize) {
     let mut recalled = 0;
     for (name, run) in run_all() {

@@ -220,7 +220,7 @@ impl Race {
         }
     }
 
-    fn owner_acts(&mut self) {
+    fn owner_step(&mut self) {
         let owner_index = self.draw.below(self.accounts.len());
         let (account, bank) = self.accounts[owner_index];
         let which = if self.draw.percent(50) { account } else { bank };
@@ -262,7 +262,7 @@ impl Race {
                     self.drive(call);
                 }
                 5..9 if has_messages => self.post(),
-                9 if wants && self.draw.percent(30) => self.owner_acts(),
+                9 if wants && self.draw.percent(30) => self.owner_step(),
                 _ if due.is_empty() && (is_silent || !wants) => match next {
                     Some(next) => self.replica.at = self.replica.at.max(next),
                     None if is_silent => self.replica.at = self.silent.1,

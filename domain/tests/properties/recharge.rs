@@ -117,7 +117,7 @@ struct Race {
     /// `None` until the silence has begun.
     silent_until: Option<LogTime>,
     /// `true` if accounts are frozen, unfrozen and closed during the run.
-    owners_act: bool,
+    has_owner_steps: bool,
     counts: BTreeMap<&'static str, u32>,
 }
 
@@ -142,7 +142,7 @@ impl Race {
             late_responses: VecDeque::new(),
             silence_ms: silent_h * 3_600_000,
             silent_until: None,
-            owners_act: true,
+            has_owner_steps: true,
             counts: BTreeMap::new(),
         };
         for card in 0..cards {
@@ -250,7 +250,7 @@ impl Race {
         }
     }
 
-    fn owner_acts(&mut self) {
+    fn owner_step(&mut self) {
         let account = self.accounts[self.draw.below(self.accounts.len())];
         let password_check = RIGHT;
         let command = match self.draw.below(8) {
@@ -274,7 +274,7 @@ impl Race {
                     self.drive(call);
                 }
                 8 if has_messages => self.post(),
-                9 if self.owners_act && self.draw.percent(10) => self.owner_acts(),
+                9 if self.has_owner_steps && self.draw.percent(10) => self.owner_step(),
                 _ if due.is_empty() && self.wants.is_empty() => match next {
                     Some(next) => self.replica.at = self.replica.at.max(next),
                     None if has_messages => self.post(),
@@ -376,7 +376,7 @@ fn parallel_pin_guesses_do_not_exceed_the_limit() {
         race.wants.clear();
         race.platform.cards.clear();
         race.accounts.truncate(1);
-        race.owners_act = false;
+        race.has_owner_steps = false;
         (race.cards, race.keys) = (400, 0);
         for card in 0..40 {
             race.want(1_000 + card);

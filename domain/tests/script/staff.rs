@@ -1,5 +1,5 @@
-//! Script steps for staff users. `staff=mei` or `token=counter` sets the caller of any step; `request=` names its approval request.
-//! `by=lucy` names a caller without checking permissions.
+//! Script steps for staff users. `staff=mei` or `token=counter` sets the caller of any step; `request=` names its
+//! approval request. `by=lucy` names a caller without checking permissions.
 //!
 //! ```text
 //! user mei roles=service_1,reviewer [phone=alice]     roles mei roles=finance     suspend-user mei

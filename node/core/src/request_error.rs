@@ -83,7 +83,8 @@ impl RequestError {
 /// Converts a reply that reports a refusal or a pending approval into an error.
 ///
 /// # Errors
-/// [`RequestError::Refused`] for a refusal or a declined order; [`RequestError::ApprovalPending`] for a pending approval.
+/// [`RequestError::Refused`] for a refusal or a declined order; [`RequestError::ApprovalPending`] for a pending
+/// approval.
 pub fn accepted(reply: Reply) -> Result<Reply, RequestError> {
     match reply.outcome {
         Outcome::Refused(refusal) => Err(RequestError::Refused { refusal, order: None, replayed: reply.replayed }),

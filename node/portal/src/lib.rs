@@ -1,13 +1,13 @@
-//! Web pages: for subscribers at `/`, reviewers at `/review`, merchants at `/sp`, finance at `/finance` and all staff at
-//! `/operator`. They need no JavaScript and fit screens from 240 pixels up.
+//! Web pages: for subscribers at `/`, reviewers at `/review`, merchants at `/sp`, finance at `/finance` and all staff
+//! at `/operator`. They need no JavaScript and fit screens from 240 pixels up.
 //!
 //! ```text
 //!  guard ─▶ route ─▶ PageRequest (language, session, form, CSRF check) ─▶ handler ─▶ API, in process
 //!                                                          └─▶ 403           └─▶ HTML, cookies, headers
 //! ```
 //!
-//! Handlers contain no business rules: they call the API in process, as the session's user, and show only that user's records.
-//! See `docs/decisions/0406-portals.md` for the design and its limits.
+//! Handlers contain no business rules: they call the API in process, as the session's user, and show only that user's
+//! records. See `docs/decisions/0406-portals.md` for the design and its limits.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -252,7 +252,7 @@ impl PageRequest {
                 "页面已过期，操作未生效，请刷新后重试。",
                 "This page has expired and nothing was changed. Please reload it and try again.",
             ),
-            "form_not_ours",
+            "form_token_invalid",
         )
     }
 
@@ -521,8 +521,8 @@ impl PortalParts {
         format!("{prefix}mpss-{}-{what}", self.context.province)
     }
 
-    /// Returns true if cookies need TLS. Such a cookie has another name, and a session is encrypted for its cookie name, so the
-    /// sessions of development mode are invalid in production.
+    /// Returns true if cookies need TLS. Such a cookie has another name, and a session is encrypted for its cookie
+    /// name, so the sessions of development mode are invalid in production.
     fn secure(&self) -> bool {
         !self.context.settings.auth.is_development()
     }

@@ -86,8 +86,8 @@ impl PendingImport {
     /// Validates `metadata` against the state.
     ///
     /// # Errors
-    /// [`Refusal::UpgradeInProgress`], [`Refusal::SpNotFound`], [`Refusal::FileMismatch`] for a counterparty that sends no
-    /// files, [`Refusal::LayoutUnknown`]; any error of a linearizable read.
+    /// [`Refusal::UpgradeInProgress`], [`Refusal::SpNotFound`], [`Refusal::FileMismatch`] for a counterparty that sends
+    /// no files, [`Refusal::LayoutUnknown`]; any error of a linearizable read.
     pub async fn of(context: &Context, metadata: FileMetadata) -> Result<Self, RequestError> {
         let limits = FileLimits { file_bytes_max: context.settings.accounting.file_bytes_max, ..FileLimits::default() };
         let validate = |state: &State| {

@@ -90,7 +90,7 @@ async fn prepare(node: &TestNode, which: usize) -> Work {
 }
 
 #[tokio::test(start_paused = true)]
-async fn effect_completes_once_when_the_worker_dies_before_or_after_the_peer_acts() {
+async fn effect_completes_once_when_the_worker_dies_before_or_after_the_peer_applies_it() {
     for which in 0..4 {
         for dies_while in
             [HomeFaults::HoldsBefore, HomeFaults::HoldsAfter, HomeFaults::LosesResponses, HomeFaults::Unreachable]

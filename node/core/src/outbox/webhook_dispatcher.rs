@@ -1,5 +1,5 @@
-//! Webhook dispatcher: queues delivery and cancellation notifications by SP, and runs one [`WebhookSender`] actor for each
-//! SP that has any. A slow or failing SP fills only its own queue.
+//! Webhook dispatcher: queues delivery and cancellation notifications by SP, and runs one [`WebhookSender`] actor for
+//! each SP that has any. A slow or failing SP fills only its own queue.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! The result of a request that needed approval.
 //!
-//! The log stores "waiting" as the response to such a request, and the command runs later, in the checker's log entry. A maker
-//! who repeats the request after the approval gets the command's result, for example the id of the new SP.
+//! The log stores "waiting" as the response to such a request, and the command runs later, in the checker's log entry.
+//! A maker who repeats the request after the approval gets the command's result, for example the id of the new SP.
 
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::staff::ApprovalStatus;
@@ -33,8 +33,8 @@ fn order_of(command: &Command) -> Option<OrderId> {
     }
 }
 
-/// Returns the outcome and its log index. The state records the index of an approval only for orders; other results keep the
-/// index of the request.
+/// Returns the outcome and its log index. The state records the index of an approval only for orders; other results
+/// keep the index of the request.
 fn result_of(state: &State, permission: ApprovalId, requested_at: u64) -> Option<(Outcome, u64)> {
     let row = state.approval_request(permission)?;
     let (ApprovalStatus::Approved(_, approved_at), Some(command)) = (row.status, row.command()) else { return None };

@@ -1,7 +1,7 @@
 //! Built-in staff users and channels of development mode (`auth.mode = "development"`) and of `mpss demo --secure`.
 //!
-//! They are ordinary rows of the state. The rows hold no usable secret: the well-known tokens exist only in the tables below,
-//! which the access middleware consults only in development mode.
+//! They are ordinary rows of the state. The rows hold no usable secret: the well-known tokens exist only in the tables
+//! below, which the access middleware consults only in development mode.
 
 use std::time::Duration;
 
@@ -101,8 +101,8 @@ impl Channel {
 }
 
 impl User {
-    /// Returns the command that adds this user with an open invitation. With `is_first` the user becomes a security officer
-    /// the way the first two users of a real province do, which also sets the key of the audit log.
+    /// Returns the command that adds this user with an open invitation. With `is_first` the user becomes a security
+    /// officer the way the first two users of a real province do, which also sets the key of the audit log.
     #[must_use]
     pub fn add(self, context: &Context, grant: Grant, invitation: SecretDigest, is_first: bool) -> Command {
         let name = name(self.name);
@@ -115,7 +115,8 @@ impl User {
         }
     }
 
-    /// A user has permissions only with a password or a company account. This grant has an account that no provider knows.
+    /// A user has permissions only with a password or a company account. This grant has an account that no provider
+    /// knows.
     fn grant(self, context: &Context, sp: Option<SpId>) -> Grant {
         let company_account = Some(format!("built-in:{}", draw::<20>(&*context.env.random)));
         Grant { roles: vec![self.role], sp, msisdn: None, company_account }
@@ -133,8 +134,8 @@ pub fn is_provisioned(state: &State) -> bool {
     state.staff_user(name(AUDITOR.name)).is_some()
 }
 
-/// Creates the built-in users and channels while this node leads, and renews the channels if they have expired. Returns when
-/// all rows exist, whichever node has created them, or when the replica stops.
+/// Creates the built-in users and channels while this node leads, and renews the channels if they have expired. Returns
+/// when all rows exist, whichever node has created them, or when the replica stops.
 pub async fn provision(context: Context) {
     let mut changes = context.replica.watch();
     loop {

@@ -25,8 +25,8 @@ mod session;
 
 pub use session::{Session, SessionHolder};
 
-/// Prefix of an invitation that is valid only with its [`StaffAuth::approver_code`]. The maker has the link and the checker
-/// the code, so neither can enrol as the new user alone.
+/// Prefix of an invitation that is valid only with its [`StaffAuth::approver_code`]. The maker has the link and the
+/// checker the code, so neither can enrol as the new user alone.
 pub const NEEDS_APPROVER: &str = "2-";
 /// Number of recovery codes per user.
 const RECOVERY_CODES: usize = 10;

@@ -1,7 +1,7 @@
 //! Page builder for all staff pages: tables, key figures, charts and forms.
 //!
-//! One template renders every block, so each page fits screens from 240 pixels up, escapes its values, and carries the CSRF token
-//! in each POST form.
+//! One template renders every block, so each page fits screens from 240 pixels up, escapes its values, and carries the
+//! CSRF token in each POST form.
 
 use askama::Template;
 use axum::http::StatusCode;

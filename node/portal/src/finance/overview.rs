@@ -92,7 +92,8 @@ fn alarm_subject(console: &Console<'_>, alarm: &Alarm) -> String {
     text.split(' ').map(named).collect::<Vec<_>>().join(" ")
 }
 
-/// Adds the user's own tasks and those waiting on others. `makers` has the maker of each request that finance may approve.
+/// Adds the user's own tasks and those waiting on others. `makers` has the maker of each request that finance may
+/// approve.
 fn add_tasks(console: &Console<'_>, page: &mut PageBuilder<'_>, makers: &[String]) {
     let state = &console.state;
     let own = makers.iter().filter(|by| console.is_maker(by)).count();

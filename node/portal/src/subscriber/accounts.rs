@@ -103,7 +103,7 @@ async fn call_api(request: &PageRequest, msisdn: Msisdn, change: Change) -> Resu
             endpoints::change_account(account, &body)
         }
         Change::Freeze => {
-            let until = form.non_empty("thaw_on").map(|day| format!("{day}T00:00:00+08:00"));
+            let until = form.non_empty("unfreeze_on").map(|day| format!("{day}T00:00:00+08:00"));
             endpoints::freeze_account(account, password, until)
         }
         Change::Unfreeze => endpoints::unfreeze_account(account, password),

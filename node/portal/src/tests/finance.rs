@@ -235,13 +235,16 @@ async fn upload_needs_csrf_token_and_validation_stores_nothing() {
     let fields = [("counterparty", &*counterparty), ("day", &day)];
     for (before, after) in [(("form_token", "guessed"), ("", "")), (("", ""), ("form_token", &*token))] {
         let form = multipart(&[&[before][..], &fields, &[("request_id", "r"), ("file", &file), after]].concat());
-        maker.send("POST", "/finance/upload", Some((MULTIPART, form.into()))).await.assert_error(403, "form_not_ours");
+        maker
+            .send("POST", "/finance/upload", Some((MULTIPART, form.into())))
+            .await
+            .assert_error(403, "form_token_invalid");
     }
     let endless = futures::stream::repeat_with(|| std::io::Result::Ok("no boundary ever comes"));
     maker
         .send("POST", "/finance/upload", Some((MULTIPART, Body::from_stream(endless))))
         .await
-        .assert_error(403, "form_not_ours");
+        .assert_error(403, "form_token_invalid");
 
     let checked =
         maker.upload("/finance", "/finance/upload", &[&fields[..], &[("check", "true")]].concat(), &file).await;

@@ -18,12 +18,12 @@ async fn forged_form_is_rejected_without_effect() {
     let before = site.node.commands();
     for wrong in ["", &foreign, &token[1..]] {
         let form: Vec<_> = rest.into_iter().chain([("form_token", wrong)]).collect();
-        browser.post(&path, &form).await.assert_error(403, "form_not_ours");
+        browser.post(&path, &form).await.assert_error(403, "form_token_invalid");
     }
     let form: Vec<_> = rest.into_iter().chain([("form_token", token.as_str())]).collect();
     for origin in ["http://evil.test", "null", "http://portal.test.evil.test"] {
         browser.origin = Some(origin.to_owned());
-        browser.post(&path, &form).await.assert_error(403, "form_not_ours");
+        browser.post(&path, &form).await.assert_error(403, "form_token_invalid");
     }
     assert_eq!(site.node.commands(), before, "nothing moved");
     // Old phones send no `Origin`; the CSRF token suffices.

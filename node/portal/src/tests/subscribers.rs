@@ -122,8 +122,9 @@ async fn account_is_frozen_and_unfrozen_with_password() {
     let account = account.into_iter().flatten().next().unwrap();
     let freeze = format!("/accounts/{account}/freeze");
     browser.submit("/accounts", &freeze, &[("payment_password", "000001")]).await.assert_error(422, "wrong_password");
-    let frozen =
-        browser.submit("/accounts", &freeze, &[("payment_password", TEST_PASSWORD), ("thaw_on", "2099-01-02")]).await;
+    let frozen = browser
+        .submit("/accounts", &freeze, &[("payment_password", TEST_PASSWORD), ("unfreeze_on", "2099-01-02")])
+        .await;
     assert_eq!(frozen.location, "/accounts", "{}", frozen.text);
     assert!(browser.get("/accounts").await.text.contains("2099-01-02 00:00:00"));
     let unfrozen = browser

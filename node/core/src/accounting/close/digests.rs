@@ -142,7 +142,8 @@ pub(super) fn is_by_sums(state: &State, peer: ProvinceId) -> bool {
     state.pair_days().any(|(of, _, sums)| of == peer && sums.by_sums)
 }
 
-/// Returns the digests of the entries of `day` that province `requester` requested. `known` is that province's own digest.
+/// Returns the digests of the entries of `day` that province `requester` requested. `known` is that province's own
+/// digest.
 ///
 /// # Errors
 /// [`Refusal::DayOpen`] until the day is cut here; [`RequestError::Unavailable`] while the journal lacks an entry.
