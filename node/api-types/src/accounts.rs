@@ -66,7 +66,7 @@ pub struct OpenAccountRequest<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "virtual")]
     pub kind: Str<'a>,
-    /// Six digits: the new payment password, or the present one when the subscriber has one.
+    /// Six digits: the new payment password, or the current one when the subscriber has one.
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
     pub payment_password: Secret<'a>,
@@ -101,7 +101,7 @@ impl<'a> OpenAccountRequest<'a> {
 #[serde(deny_unknown_fields)]
 #[schema(as = ChangeAccount, example = json!({ "payment_password": "482913", "daily_limit": "500.00" }))]
 pub struct ChangeAccountRequest<'a> {
-    /// The present payment password.
+    /// The current payment password.
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
     pub payment_password: Secret<'a>,

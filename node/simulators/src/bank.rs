@@ -3,6 +3,8 @@
 //! ```text
 //!  socket ─▶ wire ─▶ fault injection ─▶ host: the bank's ledger ─▶ wire ─▶ socket
 //! ```
+//!
+//! All simulators share the fault injection of [`crate::faults`].
 
 mod binding_requests;
 mod custody;

@@ -1,5 +1,5 @@
-//! Raft's persistence rule: a replica's entries, vote and leader are on disk before it acknowledges them, because it
-//! may crash right afterwards.
+//! Raft's persistence rule: a replica writes entries, votes and snapshots to disk before it acknowledges them, because
+//! it may crash right afterwards. Accepting a leader's entries counts as a vote for that leader.
 
 use mpss_cluster::inspect::{self, Ballot, DurableLog, LogPosition, Promise};
 
