@@ -9,7 +9,8 @@ pub enum Mutant {
     AckBeforeSync,
     /// A vote is written but not synced.
     VoteNotSynced,
-    /// An unreadable log tail is silently dropped, even if a watermark covers it or it may have been acknowledged.
+    /// An unreadable log tail is silently dropped, even if it is known to have been synced or may have been
+    /// acknowledged.
     TornTailTruncated,
     /// A restarted leader resumes its old term without an election.
     LeaderRestored,

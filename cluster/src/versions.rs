@@ -47,8 +47,8 @@ pub(crate) struct PeerVersions {
     node: u64,
     supported_versions: SupportedVersions,
     others: watch::Sender<BTreeMap<u64, VersionRange>>,
-    /// Held during a version round and during a membership change, so that neither uses data that the other is about to
-    /// change.
+    /// Held while the leader polls the replicas' versions and raises the active one, and during a membership change.
+    /// Otherwise a replica could join after the poll without supporting the raised version.
     pub(crate) changing: tokio::sync::Mutex<()>,
 }
 

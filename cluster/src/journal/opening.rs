@@ -1,5 +1,5 @@
-//! Opens the journal store and replaces it when it is corrupt. Its contents are derived, and other replicas have them
-//! too.
+//! Opens the journal store and replaces it when it is corrupt. Replacing it is safe, because every replica writes the
+//! same records when it applies the log, and missing records can be copied from another replica.
 
 use std::path::Path;
 

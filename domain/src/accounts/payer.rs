@@ -2,6 +2,9 @@
 //!
 //! A debit needs a [`Payer`], and only [`check_payer`] creates one. A rule added here therefore applies to every kind of
 //! purchase, whichever province serves it, and to transfers and UPP orders.
+//!
+//! The per-payment and daily limits are enforced by `Account::check_debit`, or for a bill by
+//! `allowance::check_bill_limits`.
 
 use crate::accounts::movement::OpenOrders;
 use crate::accounts::password::PasswordCheck;

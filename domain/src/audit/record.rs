@@ -47,6 +47,9 @@ pub(crate) enum AuditOutcome<'a> {
 }
 
 /// Appends the audit record for a command's result, and returns the result.
+///
+/// # Errors
+/// The command's refusal, even if `result` holds it as [`Outcome::Refused`].
 pub(crate) fn record(
     state: &mut State,
     audit_record: AuditRecord,

@@ -258,7 +258,7 @@ pub struct Prize {
     pub at: LogTime,
     /// Index of the log entry that recorded the prize.
     pub index: u64,
-    /// Log time of the next attempt; zero when none is planned.
+    /// Log time of the next attempt to credit the prize; zero when none is planned.
     pub next_at: LogTime,
     /// Calls that tried to credit it, oldest first.
     pub calls: Vec<CallId>,
