@@ -70,7 +70,7 @@ async fn interrupted_membership_change_is_completed_before_next() {
     until(group.replica(leader), "no learner", |status| status.learners.is_empty()).await;
     let refused = group.replica(leader).remove_learner(4).await;
     assert!(
-        matches!(&refused, Err(MembershipError::Refused(reason)) if reason.contains("replica 4 votes")),
+        matches!(&refused, Err(MembershipError::Refused(reason)) if reason.contains("replica 4 is a voter")),
         "{refused:?}"
     );
 }

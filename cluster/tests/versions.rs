@@ -234,7 +234,7 @@ async fn learner_with_old_binary_is_refused() {
     let refused = |node: u64, reason: &str| Err(MembershipError::Refused(format!("replica {node} {reason}")));
 
     let supported_versions =
-        format!("executes state versions 1 to 1 and the group is at {NEWEST}: install a program that supports it");
+        format!("supports state versions 1 to 1 and the group is at {NEWEST}: install a binary that supports it");
     group.start_node(2).await.expect("starts and waits");
     assert_eq!(group.replica(1).add_learner(2, member(&address(2))).await, refused(2, &supported_versions));
     group.state_version_max.remove(&3);
@@ -295,7 +295,7 @@ async fn old_binary_stops_before_version_raise_entry() {
         reason,
         format!(
             "this replica supports state versions 1 to 1; the log requires {NEWEST} at entry {index}: raise its \
-             state_version_max, the program executes 1 to {NEWEST}"
+             state_version_max; the binary supports 1 to {NEWEST}"
         )
     );
     group.replica(3).read(|state| assert_eq!((state.version(), state.index()), (FIRST, index - 1)));
@@ -335,7 +335,7 @@ async fn unknown_version_in_log_stops_replica_with_upgrade_hint() {
         reason,
         format!(
             "this binary supports state versions 1 to {NEWEST}; the log requires {later} at entry {entry}: install \
-             the newer program"
+             the newer binary"
         )
     );
     proposal.abort();

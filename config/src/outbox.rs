@@ -11,7 +11,7 @@ use crate::key::{Key, Kind};
 pub(crate) const KEYS: &[Key] = &[
     Key { path: "outbox.sms_url", kind: Kind::UrlOrEmpty },
     Key { path: "outbox.sms_inbound_key", kind: Kind::LongKeyOrEmpty },
-    number("outbox.sms_batch_max", 1, 10_000, "texts"),
+    number("outbox.sms_batch_max", 1, 10_000, "messages"),
     number("outbox.webhook_batch_max", 1, 10_000, "webhooks"),
     number("outbox.request_timeout_ms", 10, 300_000, "ms"),
     number("outbox.backoff_min_ms", 1, 60_000, "ms"),

@@ -75,8 +75,8 @@ fn number_out_of_range_reports_range_and_unit() {
         ("dispatch", "backoff_max_ms", "300001", "must be a whole number from 1 to 300000 ms"),
         ("dispatch", "circuit_failures", "0", "must be a whole number from 1 to 10000 failures"),
         ("dispatch", "circuit_open_ms", "0", "must be a whole number from 1 to 300000 ms"),
-        ("outbox", "sms_batch_max", "0", "must be a whole number from 1 to 10000 texts"),
-        ("outbox", "webhook_batch_max", "10001", "must be a whole number from 1 to 10000 notices"),
+        ("outbox", "sms_batch_max", "0", "must be a whole number from 1 to 10000 messages"),
+        ("outbox", "webhook_batch_max", "10001", "must be a whole number from 1 to 10000 webhooks"),
         ("outbox", "request_timeout_ms", "9", "must be a whole number from 10 to 300000 ms"),
         ("outbox", "backoff_min_ms", "0", "must be a whole number from 1 to 60000 ms"),
         ("outbox", "backoff_max_ms", "3600001", "must be a whole number from 1 to 3600000 ms"),
@@ -366,31 +366,31 @@ fn conflicting_values_are_rejected() {
              (file x.toml, line 9)",
         ),
         (
-            "[replication]\npropose_deadline_ms = 15000\n",
+            "[replication]\npropose_timeout_ms = 15000\n",
             "replication.propose_timeout_ms = 15000 (file x.toml, line 9): must be less than \
              http.request_timeout_ms = 15000 (default)",
         ),
         (
-            "[http]\nheader_deadline_ms = 15001\n",
+            "[http]\nheader_timeout_ms = 15001\n",
             "http.header_timeout_ms = 15001 (file x.toml, line 9): must be at most http.request_timeout_ms = 15000 \
              (default)",
         ),
         (
-            "[dispatch]\ntry_deadline_ms = 4001\n",
+            "[dispatch]\nattempt_timeout_ms = 4001\n",
             "dispatch.attempt_timeout_ms = 4001 (file x.toml, line 9): must be at most dispatch.payment_timeout_ms = \
              4000 (default)",
         ),
         (
-            "[dispatch]\npayment_deadline_ms = 15000\n",
+            "[dispatch]\npayment_timeout_ms = 15000\n",
             "dispatch.payment_timeout_ms = 15000 (file x.toml, line 9): must be less than http.request_timeout_ms = \
              15000 (default)",
         ),
         (
-            "[dispatch]\npause_max_ms = 49\n",
+            "[dispatch]\nbackoff_max_ms = 49\n",
             "dispatch.backoff_min_ms = 50 (default): must be at most dispatch.backoff_max_ms = 49 (file x.toml, line 9)",
         ),
         (
-            "[outbox]\npause_min_ms = 5001\n",
+            "[outbox]\nbackoff_min_ms = 5001\n",
             "outbox.backoff_min_ms = 5001 (file x.toml, line 9): must be at most outbox.backoff_max_ms = 5000 (default)",
         ),
     ] {
@@ -488,7 +488,7 @@ fn keys_that_would_allow_plaintext_are_unknown() {
     for (key, value) in [
         ("tls.replicas", "optional"),
         ("tls.provinces", "optional"),
-        ("seal.clear", "allowed"),
+        ("password_encryption.clear", "allowed"),
         ("provinces.51.public_urls", "http://h:1"),
     ] {
         let (section, name) = key.rsplit_once('.').unwrap();

@@ -36,7 +36,7 @@ fn published_key_requires_a_signing_key() {
     let variable = |name: &str, byte: &str| (format!("MPSS__SP__{name}"), byte.repeat(32));
     let alone = Settings::parse(VALID, "file x.toml", [variable("PUBLISHED_KEY", "5a")]).unwrap_err().to_string();
     assert!(alone.contains("sp.published_key needs sp.webhook_key"), "{alone}");
-    let keys = [variable("NOTICE_KEY", "a5"), variable("PUBLISHED_KEY", "5a")];
+    let keys = [variable("WEBHOOK_KEY", "a5"), variable("PUBLISHED_KEY", "5a")];
     let settings = Settings::parse(VALID, "file x.toml", keys).unwrap();
     assert_eq!(settings.sp.webhook_key_bytes().as_deref().map(Vec::as_slice), Some([0xa5; 32].as_slice()));
     assert_eq!(settings.sp.published_key_bytes().as_deref().map(Vec::as_slice), Some([0x5a; 32].as_slice()));
@@ -50,7 +50,7 @@ fn published_key_requires_a_signing_key() {
 
 #[test]
 fn upp_webhook_requires_a_key() {
-    let url = "[upp]\nnotice_url = \"http://10.0.0.50:7005/upp/v1/webhooks\"\n";
+    let url = "[upp]\nwebhook_url = \"http://10.0.0.50:7005/upp/v1/webhooks\"\n";
     assert_eq!(
         message(url, &[]),
         [
@@ -89,7 +89,7 @@ fn upp_accounts_require_url_and_key() {
 #[test]
 fn sps_at_the_isag_are_named_by_their_number() {
     let sp = |number: &str, serial: u8| {
-        format!("[isag_sps.{number}]\nsp_id = \"S20260101120000000-44-0000{serial}\"\nnotice_url = \"\"\n")
+        format!("[isag_sps.{number}]\nsp_id = \"S20260101120000000-44-0000{serial}\"\nwebhook_url = \"\"\n")
     };
     let text = format!("{VALID}{}{}", sp("35100123", 1), sp("35100124", 2));
     let settings = Settings::parse(&text, "file x.toml", []).unwrap();
@@ -189,7 +189,7 @@ fn ivr_gateway_keys_are_distinct_and_never_printed() {
         (format!("{state}[ivr_gateways.a]\nkey = \"\"\n"), "ivr_gateways.a.key", "64 hex digits"),
         ("[ivr]\nlanguages = \"french\"\n".to_owned(), "ivr.languages", "\"both\""),
         ("[ivr]\noperator = \"sip:1\"\n".to_owned(), "ivr.operator", "digits"),
-        ("[ivr]\nentry_tries_max = 0\n".to_owned(), "ivr.entry_attempts_max", "from 1 to 9"),
+        ("[ivr]\nentry_attempts_max = 0\n".to_owned(), "ivr.entry_attempts_max", "from 1 to 9"),
     ] {
         let found = message(&text, &[]);
         assert!(found.len() == 1 && found[0].starts_with(key) && found[0].contains(said), "{text}: {found:?}");

@@ -296,7 +296,7 @@ async fn snapshot_of_newer_version_is_not_treated_as_corrupt() {
     let device = device_with(&file).await;
     let opened = SnapshotStore::open(snapshot_dir(&device).await, province(44), SupportedVersions::everything()).await;
     let refused = opened.map(|_| ()).unwrap_err();
-    let what = format!("the snapshot is of version {next}: install the newer program");
+    let what = format!("the snapshot is of version {next}: install the newer binary");
     assert!(matches!(&refused, StartError::Foreign(message) if message.ends_with(&what)), "{refused}");
 
     // A snapshot from the leader fails in the same way, instead of being requested again.

@@ -9,7 +9,8 @@
 //! Handlers contain no business rules: they call the API in process, as the session's user, and show only that user's
 //! records. See `docs/decisions/0406-portals.md` for the design and its limits.
 
-use std::sync::Arc;
+use std::collections::BTreeSet;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use axum::Router;
@@ -71,6 +72,14 @@ fn pages(site: Site) -> Pages {
     groups.into_iter().flatten().chain([("/portal.css", get(style), GET)]).collect()
 }
 
+/// The first path segment of every staff page.
+static STAFF_SECTIONS: LazyLock<BTreeSet<&str>> =
+    LazyLock::new(|| pages(Site::Staff).into_iter().map(|(path, ..)| first_segment(path)).collect());
+
+fn first_segment(path: &str) -> &str {
+    path.split('/').nth(1).unwrap_or_default()
+}
+
 /// Builds the router for `portal.listen` and its in-flight counter. Returns `None` if no session key is configured.
 pub fn router(context: Context, api: InProcessClient) -> Option<(Router, InFlight)> {
     router_of(Site::Subscribers, context, api)
@@ -80,9 +89,9 @@ pub fn router(context: Context, api: InProcessClient) -> Option<(Router, InFligh
 pub fn with_staff_pages(listener: Router, context: Context, api: InProcessClient) -> Router {
     let Some((pages, _)) = router_of(Site::Staff, context, api) else { return listener };
     Router::new().fallback(async move |request: Request| {
-        let is_page = match request.uri().path().split('/').nth(1) {
-            Some("") => !request.headers().contains_key(AUTHORIZATION),
-            first => matches!(first, Some("operator" | "desk" | "sp" | "finance" | "portal.css")),
+        let is_page = match first_segment(request.uri().path()) {
+            "" => !request.headers().contains_key(AUTHORIZATION),
+            first => STAFF_SECTIONS.contains(first),
         };
         if is_page { pages } else { listener }.oneshot(request).await
     })

@@ -181,7 +181,7 @@ impl Browser<'_> {
             request = request.header("content-type", media);
         }
         let request = request.body(form.map(|(_, body)| body).unwrap_or_default()).unwrap();
-        let is_staff = matches!(path.split(['/', '?']).nth(1), Some("operator" | "desk" | "sp" | "finance"));
+        let is_staff = matches!(path.split(['/', '?']).nth(1), Some("operator" | "review" | "sp" | "finance"));
         let router = if is_staff { &self.site.staff } else { &self.site.router };
         let response = router.clone().oneshot(request).await.unwrap();
         let (parts, body) = response.into_parts();

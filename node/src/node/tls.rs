@@ -81,7 +81,7 @@ impl NodeTls {
             credentials: self.credentials.clone().filter(|_| self.secures_api() && !is_local)?,
             accepts_tls12: matches!(listener, Listener::Public | Listener::Sp),
             clients: match listener {
-                Listener::Operator => (ClientKind::Person, settings.operator.client_certificate),
+                Listener::Operator => (ClientKind::Staff, settings.operator.client_certificate),
                 Listener::Public => (ClientKind::Channel, settings.http.channel_certificate),
                 _ => NO_CLIENTS,
             },

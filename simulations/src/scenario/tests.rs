@@ -69,7 +69,7 @@ fn invalid_scenario_error_names_the_key() {
         ("[topology]\nprovinces = []", "topology.provinces"),
         ("[topology]\nupp_accounts = [\"11\", \"00\"]", "topology.upp_accounts[1]"),
         ("[calendar]\nmidnights_ms = [20000, 21000]", "calendar.midnights_ms[1]"),
-        ("[calendar]\napart_ms = 60000", "calendar.skew_ms"),
+        ("[calendar]\nskew_ms = 60000", "calendar.skew_ms"),
         ("[workload]\nseconds = 0", "workload.seconds"),
         ("[workload]\nseconds = \"long\"", "workload.seconds"),
         ("[workload]\npause_ms = [9, 3]", "workload.pause_ms"),

@@ -26,7 +26,7 @@ attempt_timeout_ms = 20000
 payment_timeout_ms = 50000
 circuit_failures = 1000
 """
-HTTP_SETTINGS = "[http]\nrequest_deadline_ms = 60000\n" + "".join(f"{caller}_requests_per_second = 0\n" for caller in ("subscriber", "address", "user"))
+HTTP_SETTINGS = "[http]\nrequest_timeout_ms = 60000\n" + "".join(f"{caller}_requests_per_second = 0\n" for caller in ("subscriber", "address", "user"))
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 

@@ -219,7 +219,7 @@ mod tests {
         };
         let text: Vec<_> = (0..10).map(label).collect();
         let expected =
-            ["There", "There", "Delivered", "EXPIRED", "Deleted", "UNDELIV", "There", "Unknown", "REJECTD", "Unknown"];
+            ["EnRoute", "EnRoute", "Delivered", "EXPIRED", "Deleted", "UNDELIV", "EnRoute", "Unknown", "REJECTD", "Unknown"];
         assert_eq!(text, expected);
     }
 }

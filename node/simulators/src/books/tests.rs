@@ -98,7 +98,7 @@ async fn bank_books_transactions_on_reported_settlement_day() {
     reversal.set_original_data(&OriginalData::of(&purchase).expect("its keys"));
     assert!(bank.process(&purchase).is_some_and(|(_, faults)| faults.response_lost));
     assert!(bank.process(&reversal).is_none());
-    let taken = ["take 000000000001 1000 done", "take 000000000002 6000 done"];
+    let taken = ["debit 000000000001 1000 done", "debit 000000000002 6000 done"];
     assert_eq!(lines(&router, "bank", day, "").await, taken, "the 0420 was not carried out");
     assert!(lines(&router, "bank", day, "?province=51").await.is_empty());
 

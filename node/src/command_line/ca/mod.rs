@@ -35,7 +35,7 @@ pub(super) fn run(subcommand: &CaSubcommand, printer: &mut Printer) -> Result<()
         // Skip the node's own certificate, which it renews ten days before expiry.
         CaSubcommand::Show { file: None, node, config } => show(&of_node(node.as_deref(), config)?, 1, printer),
         CaSubcommand::Rotate { province, config } => rotate::run(*province, config, printer),
-        CaSubcommand::User(arguments) => province::client(ClientKind::Person, arguments, printer),
+        CaSubcommand::User(arguments) => province::client(ClientKind::Staff, arguments, printer),
         CaSubcommand::Channel(arguments) => province::client(ClientKind::Channel, arguments, printer),
         CaSubcommand::Revoke { province, since, only, yes, root } => {
             root::revoke(*province, *since, only.as_deref(), *yes, root, printer)
