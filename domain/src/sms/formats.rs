@@ -8,16 +8,16 @@ const CHINA_OFFSET_MS: u64 = 8 * 3_600_000;
 
 pub(crate) const fn kind_zh(kind: AccountKind) -> &'static str {
     match kind {
-        AccountKind::Communication => "通信账户",
-        AccountKind::StoredValue => "虚拟账户",
+        AccountKind::Communication => "话费账户",
+        AccountKind::StoredValue => "钱包",
         AccountKind::Bank => "银行账户",
     }
 }
 
 pub(crate) const fn kind_en(kind: AccountKind) -> &'static str {
     match kind {
-        AccountKind::Communication => "communication account",
-        AccountKind::StoredValue => "stored-value account",
+        AccountKind::Communication => "phone bill account",
+        AccountKind::StoredValue => "wallet account",
         AccountKind::Bank => "bank account",
     }
 }

@@ -133,7 +133,7 @@ impl SmsContent {
                 format!("经对账更正，已从您的账户扣回{}元，余额{balance}元。", -*amount)
             }
             Self::Corrected { amount, balance } => {
-                format!("退款{amount}元无法原路退回，已转入您的虚拟账户，余额{balance}元。")
+                format!("退款{amount}元无法原路退回，已转入您的钱包，余额{balance}元。")
             }
             Self::BankTopUpRefused { amount, reason } => {
                 format!("银行卡充值{amount}元未成功：{}。", reason.message_zh())

@@ -30,18 +30,18 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
     vec![
         (
             SmsContent::AccountOpened { kind: KIND, limits },
-            "您的虚拟账户已开通，单笔限额200.00元，每日限额1000.00元。",
-            "Your stored-value account is open. Limits: 200.00 yuan per payment, 1000.00 yuan per day.",
+            "您的钱包已开通，单笔限额200.00元，每日限额1000.00元。",
+            "Your wallet account is open. Limits: 200.00 yuan per payment, 1000.00 yuan per day.",
         ),
         (
             SmsContent::AccountOpened { kind: AccountKind::Communication, limits },
-            "您的通信账户已开通，单笔限额200.00元，每日限额1000.00元。",
-            "Your communication account is open. Limits: 200.00 yuan per payment, 1000.00 yuan per day.",
+            "您的话费账户已开通，单笔限额200.00元，每日限额1000.00元。",
+            "Your phone bill account is open. Limits: 200.00 yuan per payment, 1000.00 yuan per day.",
         ),
         (
             SmsContent::AccountClosed { kind: KIND, paid_out: Money::ZERO },
-            "您的虚拟账户已注销。",
-            "Your stored-value account is closed.",
+            "您的钱包已注销。",
+            "Your wallet account is closed.",
         ),
         (
             SmsContent::AccountClosed { kind: AccountKind::Bank, paid_out: amount },
@@ -50,28 +50,28 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
         ),
         (
             SmsContent::AccountChanged { kind: KIND, password: false, limits },
-            "您的虚拟账户已变更：单笔限额200.00元，每日限额1000.00元。",
-            "Your stored-value account was changed. Limits: 200.00 yuan per payment, 1000.00 yuan per day.",
+            "您的钱包已变更：单笔限额200.00元，每日限额1000.00元。",
+            "Your wallet account was changed. Limits: 200.00 yuan per payment, 1000.00 yuan per day.",
         ),
         (
             SmsContent::AccountChanged { kind: KIND, password: true, limits },
-            "您的虚拟账户已变更：支付密码已修改，单笔限额200.00元，每日限额1000.00元。",
-            "Your stored-value account was changed. The payment password was changed. Limits: 200.00 yuan per payment, 1000.00 yuan per day.",
+            "您的钱包已变更：支付密码已修改，单笔限额200.00元，每日限额1000.00元。",
+            "Your wallet account was changed. The payment password was changed. Limits: 200.00 yuan per payment, 1000.00 yuan per day.",
         ),
         (
             SmsContent::AccountFrozen { kind: KIND, until: None },
-            "您的虚拟账户已冻结，冻结期间不能支付，退回的款项仍会入账。",
-            "Your stored-value account is frozen: it cannot pay. Refunds are still credited.",
+            "您的钱包已冻结，冻结期间不能支付，退回的款项仍会入账。",
+            "Your wallet account is frozen: it cannot pay. Refunds are still credited.",
         ),
         (
             SmsContent::AccountFrozen { kind: KIND, until: Some(midnight) },
-            "您的虚拟账户已冻结，将于2026年11月24日00:00自动解冻，期间不能支付，退回的款项仍会入账。",
-            "Your stored-value account is frozen until 2026-11-24 00:00: it cannot pay. Refunds are still credited.",
+            "您的钱包已冻结，将于2026年11月24日00:00自动解冻，期间不能支付，退回的款项仍会入账。",
+            "Your wallet account is frozen until 2026-11-24 00:00: it cannot pay. Refunds are still credited.",
         ),
         (
             SmsContent::AccountUnfrozen { kind: KIND },
-            "您的虚拟账户已解冻，可以正常使用。",
-            "Your stored-value account is no longer frozen.",
+            "您的钱包已解冻，可以正常使用。",
+            "Your wallet account is no longer frozen.",
         ),
         (
             SmsContent::PasswordLocked { until: midnight },
@@ -115,8 +115,8 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
         ),
         (
             SmsContent::PaidExternal { order, title: "双色球".into(), amount, kind: AccountKind::Communication },
-            "您购买“双色球”使用通信账户支付12.30元成功。订单号O20261123020000000-44-00007。",
-            "You paid 12.30 yuan for \"双色球\" by your communication account. Order O20261123020000000-44-00007.",
+            "您购买“双色球”使用话费账户支付12.30元成功。订单号O20261123020000000-44-00007。",
+            "You paid 12.30 yuan for \"双色球\" by your phone bill account. Order O20261123020000000-44-00007.",
         ),
         (
             SmsContent::ConfirmBinding { last_four: "1234".into(), code: 42, until: midnight },
@@ -135,8 +135,8 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
         ),
         (
             SmsContent::RefundedExternal { order, amount, kind: AccountKind::Communication },
-            "订单O20261123020000000-44-00007退款12.30元已退回您的通信账户。",
-            "Order O20261123020000000-44-00007: 12.30 yuan was refunded to your communication account.",
+            "订单O20261123020000000-44-00007退款12.30元已退回您的话费账户。",
+            "Order O20261123020000000-44-00007: 12.30 yuan was refunded to your phone bill account.",
         ),
         (
             SmsContent::Awarded { order, amount, balance },
@@ -145,8 +145,8 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
         ),
         (
             SmsContent::AwardedExternal { order, amount, kind: AccountKind::Communication },
-            "恭喜您中奖！订单O20261123020000000-44-00007奖金12.30元（税后）已转入您的通信账户。",
-            "You have won! 12.30 yuan after tax for order O20261123020000000-44-00007 went to your communication account.",
+            "恭喜您中奖！订单O20261123020000000-44-00007奖金12.30元（税后）已转入您的话费账户。",
+            "You have won! 12.30 yuan after tax for order O20261123020000000-44-00007 went to your phone bill account.",
         ),
         (
             SmsContent::AwardWaiting { order, amount },
@@ -236,8 +236,8 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
         ),
         (
             SmsContent::PartlyCharged { order, charged: amount, released: Money::fen(70), kind: KIND },
-            "订单O20261123020000000-44-00007实扣12.30元，虚拟账户上其余预留的0.70元已解除。",
-            "Order O20261123020000000-44-00007: 12.30 yuan was charged, the other 0.70 yuan on your stored-value account was released.",
+            "订单O20261123020000000-44-00007实扣12.30元，钱包上其余预留的0.70元已解除。",
+            "Order O20261123020000000-44-00007: 12.30 yuan was charged, the other 0.70 yuan on your wallet account was released.",
         ),
         (
             SmsContent::FromSp { sender: "音乐台".into(), content: "您的歌已就绪。".into() },
@@ -281,8 +281,8 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
         ),
         (
             SmsContent::Reply(Box::new(SmsReply::Accounts(own))),
-            "虚拟账户正常，可用余额987.70元，单笔限额200.00元，每日限额1000.00元；银行账户已冻结，单笔限额200.00元，每日限额1000.00元。",
-            "stored-value account active, available 987.70 yuan, limits 200.00 yuan per payment and 1000.00 per day; bank account frozen, limits 200.00 yuan per payment and 1000.00 per day.",
+            "钱包正常，可用余额987.70元，单笔限额200.00元，每日限额1000.00元；银行账户已冻结，单笔限额200.00元，每日限额1000.00元。",
+            "wallet account active, available 987.70 yuan, limits 200.00 yuan per payment and 1000.00 per day; bank account frozen, limits 200.00 yuan per payment and 1000.00 per day.",
         ),
         (
             SmsContent::Reply(Box::new(SmsReply::Statement(
@@ -314,7 +314,7 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
         ),
         (
             SmsContent::Corrected { amount, balance },
-            "退款12.30元无法原路退回，已转入您的虚拟账户，余额987.70元。",
+            "退款12.30元无法原路退回，已转入您的钱包，余额987.70元。",
             "Your bank declined a refund of 12.30 yuan, so it is in your stored value. Balance 987.70 yuan.",
         ),
         (

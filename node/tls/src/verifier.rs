@@ -27,15 +27,15 @@ pub(crate) fn node_of(certificate: &CertificateDer<'_>) -> Result<NodeName, Wron
 /// The kinds of client, other than nodes, that a province's CA certifies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ClientKind {
-    /// A staff user, such as `mei.person.44.mpss.internal`.
-    Person,
+    /// A staff user, such as `mei.staff.44.mpss.internal`.
+    Staff,
     /// A channel, such as `app.channel.44.mpss.internal`.
     Channel,
 }
 
 impl ClientKind {
     pub(crate) fn suffix(self, province: ProvinceId) -> String {
-        format!(".{}.{}", if self == Self::Person { "person" } else { "channel" }, domain_of(province))
+        format!(".{}.{}", if self == Self::Staff { "staff" } else { "channel" }, domain_of(province))
     }
 
     /// Returns the client of this kind and province that a verified certificate names.

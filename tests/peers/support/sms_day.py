@@ -71,18 +71,18 @@ class SmsCluster(Cluster):
 
 # A pattern for each kind of SMS, in Chinese and English.
 SMS_PATTERNS = {
-    "opened": r"您的虚拟账户已开通|account is open",
+    "opened": r"您的钱包已开通|account is open",
     "topped up": r"充值100\.00元成功|100\.00 yuan topped up",
     "bought": r"支付12\.30元成功|You paid 12\.30 yuan",
-    "accounts": r"虚拟账户(正常|已冻结)，可用余额|stored-value account (active|frozen), available",
-    "frozen": r"虚拟账户已冻结，冻结期间|account is frozen",
-    "unfrozen": r"虚拟账户已解冻|no longer frozen",
+    "accounts": r"钱包(正常|已冻结)，可用余额|wallet account (active|frozen), available",
+    "frozen": r"钱包已冻结，冻结期间|account is frozen",
+    "unfrozen": r"钱包已解冻|no longer frozen",
     "sent": r"您向\d{3}\*{4}\d{4}转[帐账]|You sent",
     "received": r"向您转[帐账]|sent you",
     "help": r"可发送：KT 密码；.*；BZ。$|You may send: OPEN password; .*; HELP\.$",
     "code needed": r"请连同短信中的确认码|with the code from the SMS",
     "wrong password": r"冻结未成功：支付密码错误|FREEZE was refused: wrong password",
-    "changed": r"虚拟账户已变更|account was changed",
+    "changed": r"钱包已变更|account was changed",
     "statement": r"-12\.30元；.*可用余额|-12\.30 yuan; .*available",
     "syntax error": r"指令格式不正确|Please send: ",
     "confirmation request": r"同意请回复Y(\d{6})|Reply Y(\d{6}) to agree",

@@ -54,8 +54,8 @@ sentences! {
     Goodbye = "goodbye" "感谢您的来电，再见。" "Thank you for calling. Goodbye.";
     CallTooLong = "call_too_long" "本次通话步骤过多。" "This call has taken too many steps.";
     NoAccounts = "no_accounts" "您尚未开通账户。" "You have no account yet.";
-    AccountVirtual = "account_virtual" "虚拟账户" "Virtual account";
-    AccountCommunication = "account_communication" "通信账户" "Communication account";
+    AccountVirtual = "account_virtual" "钱包" "Wallet";
+    AccountCommunication = "account_communication" "话费账户" "Phone bill account";
     AccountBank = "account_bank" "银行账户" "Bank account";
     StatusPending = "status_pending" "待确认。" "awaiting your confirmation.";
     StatusActive = "status_active" "正常。" "in use.";

@@ -226,7 +226,7 @@ async fn account_lifecycle_works_by_sms() {
     let node = TestNode::start().await;
     let (me, other) = (local(1), local(2));
     assert!(node.send_sms(me, "0000").await[0].contains("您尚未开通账户"));
-    assert!(node.send_sms(me, "KT 739164").await[0].contains("您的虚拟账户已开通"));
+    assert!(node.send_sms(me, "KT 739164").await[0].contains("您的钱包已开通"));
     assert!(node.send_sms(me, "开通 739164").await[0].contains("开通未成功：账户已开通"));
     node.open(other, Money::ZERO).await;
     let account = node.context.replica.read(|state| {
@@ -236,7 +236,7 @@ async fn account_lifecycle_works_by_sms() {
     assert!(node.send_sms(me, "ZF 18900000002 12.50 739164").await[0].contains("向189****0002转账12.50元"));
     assert_eq!(node.account_of(other).unwrap().1, Money::fen(1_250));
     assert!(node.send_sms(me, "ZF 18900000002 100 739164").await[0].contains("支付未成功：余额不足"));
-    assert!(node.send_sms(me, "YE").await[0].contains("虚拟账户正常，可用余额37.50元"));
+    assert!(node.send_sms(me, "YE").await[0].contains("钱包正常，可用余额37.50元"));
     let moves = &node.send_sms(me, "MX").await[0];
     assert!(moves.contains("-12.50元") && moves.contains("+50.00元；可用余额37.50元"), "{moves}");
     assert!(node.send_sms(me, "XE 20 30 739164").await[0].contains("单笔限额20.00元，每日限额30.00元"));
@@ -319,7 +319,7 @@ async fn command_without_a_kind_does_not_fall_through_to_another_account() {
         funding: Some(FundingSource::PhoneBill(Billing::Postpaid)),
     };
     node.propose(Command::OpenAccount(opening)).await;
-    assert!(node.send_sms(me, "ZX 739164").await[0].contains("虚拟账户已注销"));
+    assert!(node.send_sms(me, "ZX 739164").await[0].contains("钱包已注销"));
     node.advance_time(21_000).await;
     node.send_sms(me, "YE").await;
     assert!(node.send_sms(me, "ZX 739164").await[0].contains("账户已注销"));

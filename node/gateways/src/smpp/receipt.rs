@@ -218,8 +218,18 @@ mod tests {
             faults => format!("{faults:?}"),
         };
         let text: Vec<_> = (0..10).map(label).collect();
-        let expected =
-            ["EnRoute", "EnRoute", "Delivered", "EXPIRED", "Deleted", "UNDELIV", "EnRoute", "Unknown", "REJECTD", "Unknown"];
+        let expected = [
+            "EnRoute",
+            "EnRoute",
+            "Delivered",
+            "EXPIRED",
+            "Deleted",
+            "UNDELIV",
+            "EnRoute",
+            "Unknown",
+            "REJECTD",
+            "Unknown",
+        ];
         assert_eq!(text, expected);
     }
 }
