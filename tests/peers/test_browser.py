@@ -334,7 +334,7 @@ def test_maker_writes_off_a_difference_and_checker_approves(site):
         maker.screenshot("finance-run")
         maker.follow("长款")
         maker.follow("长款")
-        maker.press("[name=way][value=write_off]")
+        maker.press("[name=resolution][value=write_off]")
         maker.fill("form.sheet", note="小额核销")
         maker.screenshot("finance-difference")
         maker.press("form.sheet button")

@@ -40,7 +40,7 @@ def test_documented_commands_set_up_and_change_a_nation(request, mpss):
     for code in CODES:
         run(f"init {code} --province {code} --port {port} --nodes {','.join(hosts[code])} --national {hosts['00'][0]}")
         Path(f"{code}.csr").write_text(Path(f"{code}/tls/{code}.csr").read_text())
-    root = run(f"ca sign {' '.join(code + '.request' for code in CODES)} {ROOT_OPTIONS}").split()[-1]
+    root = run(f"ca sign {' '.join(code + '.csr' for code in CODES)} {ROOT_OPTIONS}").split()[-1]
     for code in CODES:
         for node, host in zip(nodes[code], hosts[code]):
             config = Path(node.config)

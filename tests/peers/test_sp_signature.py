@@ -391,7 +391,7 @@ def test_key_rotation_refuses_no_request(shop):
             observed = len(used_keys)
             until("requests continue", TIMEOUT, lambda: len(used_keys) >= observed + 10)
     finally:
-        stop.registration()
+        stop.set()
         for thread in threads:
             thread.join()
     expect("refused requests", refused, [])

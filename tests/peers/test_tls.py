@@ -316,7 +316,7 @@ def test_operator_mistakes_are_refused_with_a_reason(request, tls):
             raise CheckFailed(f"mpss {line}: no {message!r} in {output}")
     os.chmod(f"{CA_44}.key", 0o644)
     request.addfinalizer(lambda: os.chmod(f"{CA_44}.key", 0o600))
-    tls.node.reload("44.key: it must be open to its owner alone")
+    tls.node.reload("44.key: must be accessible only to its owner")
     until("the gauge is 1", TIMEOUT, lambda: tls.node.metric("mpss_tls_files_unusable") == 1)
 
 
@@ -405,7 +405,7 @@ def test_key_rotation_keeps_old_values_valid_until_the_old_key_is_removed(tls):
     cookie = {"cookie": "; ".join(map("=".join, pages.cookies.items()))}
 
     expect_keys_output("set vault.keys.2")
-    both = {f"{name}__KEYS__2": NEW for name in NAMES} | {"UPP__DOOR_KEY": OLD_UPP}
+    both = {f"{name}__KEYS__2": NEW for name in NAMES} | {"UPP__INBOUND_KEY": OLD_UPP}
     held = both | {f"{name}__ACTIVE_VERSION": "1" for name in NAMES}
     restart(nodes[:1], held)
     expect_keys_output("missing or different on node 2, 3", 1)
@@ -416,8 +416,8 @@ def test_key_rotation_keeps_old_values_valid_until_the_old_key_is_removed(tls):
     expect_keys_output("2 values, 2 re-encrypted")
     expect_keys_output("1, 2, 3", line="list")
     digests = {"VAULT__DIGEST_KEY": first["vault"]["key"], "PORTAL__DIGEST_KEY": first["portal"]["session_key"]}
-    restart(nodes, both | digests | dict.fromkeys(["VAULT__KEY", "TICKETS__KEY", "PORTAL__SESSION_KEY", "UPP__DOOR_KEY"], ""))
-    expect_keys_output("version 2 of vault alone")
+    restart(nodes, both | digests | dict.fromkeys(["VAULT__KEY", "TICKETS__KEY", "PORTAL__SESSION_KEY", "UPP__INBOUND_KEY"], ""))
+    expect_keys_output("only version 2 of vault")
     expect("version 1 removed", old_values_accepted() + [upp_key_accepted(NEW)], [False] * 3 + [True])
     node.request_ok(f"/v1/products/{cards}/cards", batch)
     expect("the PIN", node.request_ok(f"/v1/orders/{bought(cards, 1)}/cards", {"msisdn": buyer}, session())["cards"][0]["pin"], "123456789012")

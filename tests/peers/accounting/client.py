@@ -10,7 +10,7 @@ import uuid
 from support import development
 from support.checks import TIMEOUT, CheckFailed, expect, until
 
-Response = collections.namedtuple("Answer", "status body headers")
+Response = collections.namedtuple("Response", "status body headers")
 
 
 class ApiClient:

@@ -19,7 +19,7 @@ from support.checks import TIMEOUT, CheckFailed, expect, until
 from support.processes import DemoProcess
 
 PASSWORD = "739164"
-Response = collections.namedtuple("Answer", "status body headers")
+Response = collections.namedtuple("Response", "status body headers")
 
 
 def code_of(response):

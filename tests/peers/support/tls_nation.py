@@ -26,7 +26,7 @@ attempt_timeout_ms = 20000
 payment_timeout_ms = 50000
 circuit_failures = 1000
 """
-HTTP_SETTINGS = "[http]\nrequest_timeout_ms = 60000\n" + "".join(f"{caller}_requests_per_second = 0\n" for caller in ("subscriber", "address", "user"))
+HTTP_SETTINGS = "\n[http]\nrequest_timeout_ms = 60000\n" + "".join(f"{caller}_requests_per_second = 0\n" for caller in ("subscriber", "address", "user"))
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
@@ -110,7 +110,8 @@ class Nation:
     def start(self, environment):
         for node in self.all():
             node.start(self.binary, environment)
-        until("all nodes are ready", TIMEOUT, lambda: all(node.request("/readyz")[0] == 200 for node in self.all()))
+        for node in self.all():
+            node.process.wait_for(f"the node of {node.config} is ready", lambda: node.request("/readyz")[0] == 200)
 
     def join(self):
         requests = " ".join(f"{code}/tls/{code}.csr" for code in self.nodes)
