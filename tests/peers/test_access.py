@@ -474,7 +474,7 @@ def test_audit_export_is_canonical_masked_and_complete(audit):
     seen = {(line["action"], line["outcome"]) for line in read}
     expect("missing kinds of record", RECORD_KINDS - seen, set())
     code, output, _ = audit.mpss(f"audit export part --from {read[40]['at']} --to {read[50]['at']}")
-    expect(f"a partial export: {output}", (code, "(n 1 to" in output), (0, False))
+    expect(f"a partial export: {output}", (code, "(numbers 1 to" in output), (0, False))
 
 
 def test_witness_refuses_a_diverging_audit_log(audit):

@@ -176,7 +176,7 @@ pub(super) struct JournalReader {
 impl JournalReader {
     pub(super) async fn open(disk: &Arc<dyn Disk>, name: &str) -> io::Result<Self> {
         let file = disk.open(name).await?;
-        let mut bytes = vec![0; usize::try_from(file.len().await?).expect("a part of the history fits into memory")];
+        let mut bytes = vec![0; usize::try_from(file.len().await?).expect("a part of the journal fits into memory")];
         file.read_at(0, &mut bytes).await?;
         Ok(Self { bytes: bytes.into() })
     }

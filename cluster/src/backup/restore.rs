@@ -94,7 +94,7 @@ pub(super) async fn restore(
 }
 
 fn journal_failed(error: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> BackupError {
-    BackupError::io("writing the history")(std::io::Error::other(error))
+    BackupError::io("writing the journal")(std::io::Error::other(error))
 }
 
 /// Writes the journal of replayed entries.

@@ -79,13 +79,13 @@ impl Source {
         env: &mpss_runtime::Env,
         journal: &JournalStore,
     ) -> Result<(), BackupError> {
-        let failed = |error| BackupError::io("writing the history")(std::io::Error::other(error));
+        let failed = |error| BackupError::io("writing the journal")(std::io::Error::other(error));
         if !self.is_backup {
             if self.disk.path().is_none() {
                 return Ok(());
             }
             let source_env = mpss_runtime::Env { disk: self.disk.clone(), ..env.clone() };
-            let source_journal = opening::open(&source_env).await.map_err(damaged("the history"))?;
+            let source_journal = opening::open(&source_env).await.map_err(damaged("the journal"))?;
             let mut after = 0;
             loop {
                 let (from, to, rows) = source_journal.part(after, upto, JOURNAL_BYTES).map_err(failed)?;
@@ -129,7 +129,7 @@ impl Source {
         upto: u64,
         mut take: impl FnMut(JournalPart) -> Result<(), BackupError>,
     ) -> Result<(), BackupError> {
-        let io = || BackupError::io("reading the history");
+        let io = || BackupError::io("reading the journal");
         for name in self.disk.list().await.map_err(io())? {
             if files::journal_range(&name).is_none_or(|(after, _)| after >= upto) {
                 continue;

@@ -51,7 +51,7 @@ pub(crate) struct Feed {
     queue: mpsc::Sender<Item>,
 }
 
-/// Task that writes queued entries to [`JournalBackend`].
+/// Task that writes queued entries to [`JournalStore`].
 pub(crate) struct Feeder {
     journal_store: JournalStore,
     queue: mpsc::Receiver<Item>,

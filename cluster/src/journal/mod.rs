@@ -59,10 +59,10 @@ struct Inner {
 #[derive(Debug, thiserror::Error)]
 pub enum JournalError {
     /// The store failed.
-    #[error("the history store failed")]
+    #[error("the journal store failed")]
     Store(#[source] Box<dyn std::error::Error + Send + Sync>),
     /// The record is missing: not written yet, or lost and being fetched again.
-    #[error("record {0:?} is not in this replica's history yet")]
+    #[error("record {0:?} is not in this replica's journal yet")]
     Missing(RecordPosition),
 }
 
@@ -82,7 +82,7 @@ impl From<StoreError> for JournalError {
 
 impl std::fmt::Debug for JournalStore {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("History").field("cursor", &self.cursor()).finish_non_exhaustive()
+        f.debug_struct("JournalStore").field("cursor", &self.cursor()).finish_non_exhaustive()
     }
 }
 

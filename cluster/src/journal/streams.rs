@@ -18,7 +18,7 @@ pub struct StreamPart {
     pub stop: StreamStop,
 }
 
-/// The reason why a [`StreamPart`] ends. After `End` and `Gap`, [`JournalBackend::watch`] signals when to read again.
+/// The reason why a [`StreamPart`] ends. After `End` and `Gap`, [`JournalStore::watch`] signals when to read again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StreamStop {
     /// The requested number of records was read.

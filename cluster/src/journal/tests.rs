@@ -1,4 +1,4 @@
-//! Tests of both store implementations and of `JournalBackend` on top of them.
+//! Tests of both store implementations and of `JournalStore` on top of them.
 #![allow(clippy::unwrap_used)]
 
 use std::fs::File;

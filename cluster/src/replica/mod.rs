@@ -262,10 +262,10 @@ impl Replica {
         &self.inner.journal_store
     }
 
-    /// Runs [`JournalBackend::stream_part`] on a dedicated thread.
+    /// Runs [`JournalStore::stream_part`] on a dedicated thread.
     ///
     /// # Errors
-    /// As for [`JournalBackend::stream_part`]; also [`JournalError::Store`] if the replica has stopped.
+    /// As for [`JournalStore::stream_part`]; also [`JournalError::Store`] if the replica has stopped.
     pub async fn read_stream(&self, stream: u64, from: u64, limit: usize) -> Result<StreamPart, JournalError> {
         let journal_store = self.journal_store().clone();
         let read =

@@ -372,23 +372,23 @@ refusals! {
         "The card-binding request was already decided, or has expired.";
 
     /// The payment code is unknown; the attempt was counted.
-    PaymentCodeUnknown = 10621 "payment_code_unknown" never "付费码错误"
+    PaymentCodeUnknown = 10621 "payment_code_unknown" never "付款码错误"
         "The payment code is not valid; the attempt was counted.";
     /// The payment code was used before.
-    PaymentCodeUsed = 10622 "payment_code_used" never "付费码已使用" "The payment code was already used.";
+    PaymentCodeUsed = 10622 "payment_code_used" never "付款码已使用" "The payment code was already used.";
     /// The payment code has expired; it is valid for one minute.
-    PaymentCodeExpired = 10623 "payment_code_expired" never "付费码已过期" "The payment code has expired.";
+    PaymentCodeExpired = 10623 "payment_code_expired" never "付款码已过期" "The payment code has expired.";
     /// The amount exceeds the payment code's limit.
-    AmountAboveCode = 10624 "amount_above_code" never "超过付费码金额上限"
+    AmountAboveCode = 10624 "amount_above_code" never "超过付款码金额上限"
         "The amount exceeds the payment code's limit.";
     /// The subscriber has the maximum number of unused payment codes.
-    PaymentCodesOpen = 10625 "payment_codes_open" retry "未使用的付费码过多，请稍后再试"
+    PaymentCodesOpen = 10625 "payment_codes_open" retry "未使用的付款码过多，请稍后再试"
         "Too many payment codes are open; use one or wait until one expires.";
     /// Too many unknown payment codes were presented today; locked until the given log time.
-    PaymentCodesLocked(LogTime) = 10626 "payment_codes_locked" retry "付费码错误次数过多，已锁定"
+    PaymentCodesLocked(LogTime) = 10626 "payment_codes_locked" retry "付款码错误次数过多，已锁定"
         "Too many invalid payment codes were presented today.";
     /// Only pay-per-use products can be paid with a payment code.
-    NotPayPerUse = 10627 "not_pay_per_use" never "该商品不支持付费码支付"
+    NotPayPerUse = 10627 "not_pay_per_use" never "该商品不支持付款码支付"
         "Only pay-per-use products can be paid by a payment code.";
 
     /// The subscriber has no bank account: no card is bound.

@@ -19,8 +19,7 @@ const POLICY: HeaderValue = HeaderValue::from_static(
 /// sites.
 const REFERRER: HeaderValue = HeaderValue::from_static("same-origin");
 
-static ALWAYS: [(HeaderName, HeaderValue); 4] = [
-    (CONTENT_SECURITY_POLICY, POLICY),
+static ALWAYS: [(HeaderName, HeaderValue); 3] = [
     (X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff")),
     (REFERRER_POLICY, REFERRER),
     (X_FRAME_OPTIONS, HeaderValue::from_static("DENY")),
@@ -37,6 +36,8 @@ pub(crate) async fn with_headers(response: Response) -> Response {
     for (name, value) in &ALWAYS {
         headers.insert(name, value.clone());
     }
+    // The node's status page has its own policy, for its inline stylesheet.
+    headers.entry(CONTENT_SECURITY_POLICY).or_insert(POLICY);
     // Pages hold personal data. The stylesheet sets its own `Cache-Control`.
     headers.entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
     response

@@ -11,7 +11,7 @@ use sha2::{Digest, Sha256};
 use super::labels::{Tone, error_text, label};
 use super::lang::Lang;
 use super::portal::Site;
-use crate::routes::{OVERVIEW, PENDING_APPROVALS};
+use crate::routes::{NODE_STATUS, OVERVIEW, PENDING_APPROVALS};
 
 /// UTC+8, in ms.
 const EIGHT_HOURS_MS: u64 = 28_800_000;
@@ -32,6 +32,8 @@ pub(crate) struct Layout {
     pub(crate) is_staff: bool,
     pub(crate) is_reviewer: bool,
     pub(crate) is_sp: bool,
+    /// True if the user may open the node's status page.
+    pub(crate) sees_node_status: bool,
     /// True if the user has the finance or auditor role.
     pub(crate) is_finance_user: bool,
     /// Paths and labels of the finance pages that the user may read.
@@ -94,6 +96,9 @@ impl Layout {
                 ("/open", self.t("开通账户", "Open an account")),
             ],
         };
+        if self.sees_node_status {
+            all.push((NODE_STATUS, self.t("节点状态", "Node status")));
+        }
         if self.site == Site::Staff && self.who.is_some() {
             all.push((PENDING_APPROVALS, self.t("待复核", "Pending approvals")));
         }

@@ -90,7 +90,10 @@ pub fn with_staff_pages(listener: Router, context: Context, api: InProcessClient
     let Some((pages, _)) = router_of(Site::Staff, context, api) else { return listener };
     Router::new().fallback(async move |request: Request| {
         let is_page = match first_segment(request.uri().path()) {
-            "" => !request.headers().contains_key(AUTHORIZATION),
+            "" => {
+                matches!(*request.method(), Method::GET | Method::HEAD)
+                    && !request.headers().contains_key(AUTHORIZATION)
+            }
             first => STAFF_SECTIONS.contains(first),
         };
         if is_page { pages } else { listener }.oneshot(request).await

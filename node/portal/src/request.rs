@@ -14,7 +14,7 @@ use mpss_api::{ApiProblem, InProcessClient};
 use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_core::staff::principal_in_session;
 use mpss_domain::Msisdn;
-use mpss_domain::staff::Principal;
+use mpss_domain::staff::{Permission, Principal};
 use mpss_http::ErrorCode;
 use mpss_http::accept::RemoteAddress;
 use mpss_http::body::read_body;
@@ -413,6 +413,7 @@ impl PageRequest {
             is_staff: self.area == Area::Staff,
             is_reviewer: self.is_reviewer(),
             is_sp: self.own_sp().is_some(),
+            sees_node_status: self.area == Area::Staff && self.can(Permission::GroupRead),
             is_finance_user: self.is_finance_user(),
             finance: finance.map(|(path, _, zh, en)| (path, self.t(zh, en))).collect(),
             site: self.portal.site,

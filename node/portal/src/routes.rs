@@ -14,6 +14,7 @@ pub(crate) const BOTH: &[Method] = &[Method::GET, Method::POST];
 pub(crate) type Pages = Vec<(&'static str, MethodRouter<Portal>, &'static [Method])>;
 
 pub(crate) const SIGN_IN: &str = "/operator/sign-in";
+pub(crate) const NODE_STATUS: &str = "/operator/node";
 pub(crate) const PENDING_APPROVALS: &str = "/operator/approvals";
 pub(crate) const SETTLEMENT: &str = "/sp/settlement";
 
@@ -28,7 +29,7 @@ pub(crate) const BALANCES: &str = "/finance/settlements/with";
 pub(crate) const DAYS: &str = "/finance/days";
 pub(crate) const CDR_FILES: &str = "/finance/cdr-files";
 pub(crate) const CUSTODY: &str = "/finance/custody";
-pub(crate) const AGREEMENTS: &str = "/finance/terms";
+pub(crate) const AGREEMENTS: &str = "/finance/agreements";
 pub(crate) const REPORTS: &str = "/finance/reports";
 
 /// Finance navigation: path, required permission, Chinese and English label.

@@ -116,7 +116,8 @@ pub(super) fn run(arguments: &InitArguments, printer: &mut Printer) -> Result<()
 
 fn write(dir: &Path, name: &str, file: &impl Template) -> Result<(), Failure> {
     let text = file.render().map_err(|error| Failure::start(format!("{name}: {error}")))?;
-    write_private(&dir.join(name), &text)
+    // askama drops the final newline, without which appending a line would break the file.
+    write_private(&dir.join(name), &format!("{}\n", text.trim_end()))
 }
 
 fn addresses(hosts: &[String], port: u16) -> Result<Vec<Addresses>, Failure> {
@@ -149,7 +150,10 @@ fn print_next_steps(arguments: &InitArguments, nodes: &[Addresses], printer: &mu
         for node in nodes {
             let _ = writeln!(text, "  {}: mpss serve --config node-{}.toml", node.host, node.number);
         }
-        let _ = writeln!(text, "\n{dir}/mpss.service lets systemd do it, with the file as /etc/mpss/node.toml.\n");
+        let _ = writeln!(
+            text,
+            "\nTo run a node under systemd, install {dir}/mpss.service and copy the node's file to /etc/mpss/node.toml.\n"
+        );
         text.push_str(
             "Then, on any of them, invite two security officers; they add all other users (docs/ACCESS.md):\n\n",
         );

@@ -115,8 +115,8 @@ async fn serve(
     }
     let pages: String = endpoints.iter().flat_map(|(name, url)| [" ", name, " ", url]).collect();
     printer.line(format!(
-        "mpss node {number} of province {province} ready: callers {scheme}://{public_address} provinces \
-         {peer_scheme}://{peer_address} replicas {raft_address}{pages}"
+        "mpss node {number} of province {province} ready: public {scheme}://{public_address} peer \
+         {peer_scheme}://{peer_address} raft {raft_address}{pages}"
     ));
     tokio::select! {
         biased;

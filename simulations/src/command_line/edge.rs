@@ -55,25 +55,25 @@ const REQUIRED_EVENTS: &[&str] = &[
     "transfers made",
 ];
 
-/// The HTTP edge from seeds: real doors behind a simulated TCP network, with rude callers and faults
+/// Simulate the HTTP layer: real listeners on a simulated TCP network, with faults and misbehaving clients
 #[derive(Debug, Clone, Args)]
 pub(super) struct Edge {
     /// Run one seed in this process
     #[arg(long, conflicts_with = "seeds")]
     seed: Option<u64>,
-    /// Run these seeds, first and last, each in a process of its own, and stop at the first violation
+    /// Run this inclusive range of seeds, each in its own process, and stop at the first violation
     #[arg(long, default_value = "1..20")]
     seeds: Seeds,
     /// Run every seed twice and compare the traces
     #[arg(long, conflicts_with = "seed")]
     twice: bool,
-    /// Virtual time people live, in seconds
+    /// Duration of the workload, in virtual seconds
     #[arg(long, default_value_t = 60)]
     seconds: u64,
-    /// Nothing goes wrong, and nobody is rude
+    /// No faults and no misbehaving clients
     #[arg(long)]
     calm: bool,
-    /// Print what happens as it happens
+    /// Print events as they occur
     #[arg(long)]
     echo: bool,
 }

@@ -154,7 +154,7 @@ impl Default for Workload {
 pub struct Faults {
     /// Whether every kind of fault is injected at its default rate. A rule replaces the default for its kind.
     pub defaults: bool,
-    /// Kinds to exclude from [`Self::usual`].
+    /// Kinds to exclude from [`Self::defaults`].
     pub without: Vec<FaultKind>,
     /// Fault rules: kind, rate and targets.
     #[serde(rename = "rule")]

@@ -1,4 +1,4 @@
-//! One-time payment codes (付费码). Most are used immediately; some at two terminals, twice, after expiry or above
+//! One-time payment codes (付款码). Most are used immediately; some at two terminals, twice, after expiry or above
 //! their amount; and some are guessed.
 
 use std::time::Duration;

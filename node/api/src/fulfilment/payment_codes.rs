@@ -25,7 +25,7 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(issue, AccountUse).forward_by_id::<AccountId>(), route!(place, AccountUse)]
 }
 
-/// Issue a one-time payment code (付费码).
+/// Issue a one-time payment code (付款码).
 ///
 /// The code pays once, within a minute, for a product of application `pay_per_use`.
 #[utoipa::path(

@@ -74,9 +74,9 @@ const KINDS: [(&str, &str, &str); 14] = [
     ("due_to", "应付外省及平台", "Payable to provinces and platforms"),
     ("due_from", "应收外省", "Receivable from provinces"),
     ("agent_cash", "代理点现金", "Cash at agents"),
-    ("rail_held", "渠道预扣", "Held at banks and carriers"),
-    ("rail_clearing", "渠道应收", "Receivable from banks and carriers"),
-    ("rail_returning", "渠道退回中", "Being returned to subscribers"),
+    ("rail_held", "通道预扣", "Held at banks and carriers"),
+    ("rail_clearing", "通道应收", "Receivable from banks and carriers"),
+    ("rail_returning", "通道退回中", "Being returned to subscribers"),
     ("suspense", "挂账", "Suspense"),
     ("prize_pool", "奖池", "Prize pools"),
     ("settlement_account", "结算账户", "Settlement account"),
@@ -84,6 +84,21 @@ const KINDS: [(&str, &str, &str); 14] = [
     ("awards_waiting", "待领奖金", "Prizes not collected yet"),
     ("tax_payable", "代扣税款", "Tax withheld"),
 ];
+
+/// Returns the display name of a replica's role or health.
+fn label(name: &str) -> &str {
+    match name {
+        "leader" => "主节点 Leader",
+        "follower" => "从节点 Follower",
+        "candidate" => "候选节点 Candidate",
+        "learner" => "学习节点 Learner",
+        "up_to_date" => "已同步 Up to date",
+        "behind" => "落后 Behind",
+        "unreachable" => "无法连接 Unreachable",
+        "unknown" => "未知 Unknown",
+        other => other,
+    }
+}
 
 /// Formats a balance in yuan, marked as debit or credit.
 fn balance(debit: i128, credit: i128) -> String {

@@ -24,7 +24,7 @@ const TEXT: &str = r"^\S([^\x00-\x1f\x7f-\x9f]*\S)?$";
 
 /// A counterparty other than a province or a single SP.
 const COUNTERPARTY: &str =
-    r"bank|ismp|recharge|upp|upp_accounts|billing|custody|carried_over|sp:\*|agent:[^\x00-\x1f\x7f-\x9f]{1,400}";
+    r"bank|ismp|recharge|upp|upp_accounts|billing|custody|sp:\*|agent:[^\x00-\x1f\x7f-\x9f]{1,400}";
 
 /// A generated id without its type letter: a time from 2020 on, a province and a serial number.
 static ID_PATTERN: LazyLock<String> = LazyLock::new(|| {

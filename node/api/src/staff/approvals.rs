@@ -38,7 +38,7 @@ pub struct ApprovalResponse {
     pub approval_id: String,
     /// The name of the permission that the operation requires.
     pub permission: String,
-    /// `requests`, `done`, `rejected` or `expired`.
+    /// `waiting`, `done`, `rejected` or `expired`.
     #[schema(example = "waiting")]
     pub status: String,
     /// The ids of the records that the operation concerns.

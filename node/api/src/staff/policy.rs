@@ -28,7 +28,10 @@ struct ApprovalPolicyDocument {
     version: u64,
     /// Once one user's refunds and reversals for one customer reach this amount in yuan within a day, the checker must
     /// have the role finance. At most 1000.00.
-    #[schema(example = "500.00")]
+    #[schema(
+        example = "500.00",
+        pattern = "^(0[.](0[1-9]|[1-9][0-9]?)|[1-9][0-9]{0,2}([.][0-9]{1,2})?|1000([.]0{1,2})?)$"
+    )]
     finance_from: String,
     /// The time after which a pending approval request expires, in ms.
     #[schema(minimum = 600_000, maximum = 86_400_000, example = 3_600_000)]

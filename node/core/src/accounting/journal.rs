@@ -1,7 +1,7 @@
 //! Reads clearing entries, CDRs and CDR file headers from this replica's journal, in constant memory.
 //!
 //! The state determines which record numbers exist. A read returns all requested records or fails. Functions that take
-//! a [`JournalBackend`] block; [`read`] runs them from async code and waits for records that have not arrived yet.
+//! a [`JournalStore`] block; [`read`] runs them from async code and waits for records that have not arrived yet.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;

@@ -112,7 +112,7 @@ pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, row: &E
         }
         Err(reason) => {
             tracing::debug!(effect = row.id.0, again = %reason, "effect will be retried");
-            "again"
+            "retry"
         }
     };
     metrics::counter!("mpss_effect_steps_total", "result" => result).increment(1);

@@ -291,7 +291,7 @@ impl Serving {
 /// Returns the metric label for a result.
 fn result_name(result: &Result<Reply, RequestError>) -> &'static str {
     match result {
-        Ok(_) => "taken",
+        Ok(_) => "accepted",
         Err(RequestError::Refused { refusal, .. }) => refusal.code(),
         Err(RequestError::Malformed { code, .. }) => code,
         Err(RequestError::Busy { .. }) => "busy",

@@ -117,7 +117,7 @@ impl SmsCommands {
             payment.and_then(since).is_some_and(|ms| ms > REPEATED_MS)
         };
         let duplicate = duplicate || reply.replayed;
-        let result = if duplicate { "again" } else { "heard" };
+        let result = if duplicate { "duplicate" } else { "received" };
         metrics::counter!("mpss_sms_inbound_total", "result" => result).increment(1);
         if is_resent_by_user {
             return self.repeat_payment(reply, number, request.caller, from, content).await;

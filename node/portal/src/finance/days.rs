@@ -17,7 +17,7 @@ use crate::routes::DAYS;
 const CHECKS: [(&str, &str); 9] = [
     ("借贷发生额相等", "Debits equal credits"),
     ("钱包余额变动与话单一致", "Wallet movements match CDRs"),
-    ("渠道待清算与流水一致", "Channel clearing matches its entries"),
+    ("通道待清算与流水一致", "Rail clearing matches its entries"),
     ("应付款与未结算明细一致", "Payables match unsettled entries"),
     ("省际往来与未清算流水一致", "Inter-province accounts match uncleared entries"),
     ("挂账、出款在途与明细一致", "Suspense and payouts in transit match their items"),

@@ -116,8 +116,8 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
     if may_decide {
         page.heading(console.t("批量处理", "Bulk resolution"));
         page.hint(console.t(
-            "导出 CSV，填写 way（处理方式）和 note（说明）两列后上传。way 留空的行不作处理。",
-            "Export the list, fill in the columns “way” (resolution) and “note”, and upload it. Rows with an empty “way” are skipped.",
+            "导出 CSV，填写 resolution（处理方式）和 note（说明）两列后上传。resolution 留空的行不作处理。",
+            "Export the list, fill in the columns “resolution” and “note”, and upload it. Rows with an empty resolution are skipped.",
         ));
         let labels: Vec<_> = Resolution::ALL
             .iter()

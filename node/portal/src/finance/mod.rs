@@ -64,7 +64,7 @@ pub(crate) fn pages() -> Pages {
         ("/finance/cdr-files/{id}", get(cdr_files::file), GET),
         (CUSTODY, get(custody::show), GET),
         (AGREEMENTS, get(agreements::list), GET),
-        ("/finance/terms/{id}", get(agreements::show), GET),
+        ("/finance/agreements/{id}", get(agreements::show), GET),
         (REPORTS, get(reports::show), GET),
         ("/finance/reports/file", get(reports::file), GET),
     ]

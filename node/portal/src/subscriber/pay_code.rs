@@ -1,4 +1,4 @@
-//! One-time payment codes (付费码) for vending machines and gates, shown as a QR code and as digits.
+//! One-time payment codes (付款码) for vending machines and gates, shown as a QR code and as digits.
 
 use askama::Template;
 use mpss_api::ApiProblem;

@@ -295,11 +295,11 @@ async fn finance_pages_are_read_only_for_auditors_and_hidden_from_others() {
     let (mut auditor, counterparty) =
         (fixture.site.staff_user("shen").await, encoded(&fixture.counterparty.to_string()));
     let lists =
-        ["", "/differences", "/suspense", "/settlements", "/days", "/cdr-files", "/custody", "/terms", "/reports"];
+        ["", "/differences", "/suspense", "/settlements", "/days", "/cdr-files", "/custody", "/agreements", "/reports"];
     let single = [
         format!("/differences/{}", differences[0]),
         format!("/days/{}", fixture.day),
-        format!("/terms/{counterparty}"),
+        format!("/agreements/{counterparty}"),
         format!("/settlements/with/{counterparty}"),
     ];
     let pages = lists.map(str::to_owned).into_iter().chain(single).map(|page| format!("/finance{page}"));

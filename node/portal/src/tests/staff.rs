@@ -37,6 +37,20 @@ async fn one_click_sign_in_and_its_sessions_are_invalid_in_production() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn node_status_is_the_start_page_of_operators_and_needs_their_permission() {
+    let (site, _) = site().await;
+    let mut browser = site.browser();
+    assert_eq!(browser.get("/operator/node").await.location, "/operator/sign-in");
+    assert_eq!(sign_in(&mut browser, "wei").await.location, "/operator/node");
+    let page = browser.get("/operator/node").await.text;
+    assert!(page.contains("主节点 Leader") && page.contains("已同步 Up to date"), "{page}");
+
+    let mut reviewer = site.browser();
+    sign_in(&mut reviewer, "hua").await;
+    assert_eq!(reviewer.get("/operator/node").await.status, StatusCode::FORBIDDEN);
+}
+
+#[tokio::test(start_paused = true)]
 async fn reviewer_cannot_approve_own_upload() {
     let (site, sp) = site().await;
     let (own, others) = (site.upload(sp, "own", "hua").await, site.upload(sp, "others", "lucy").await);

@@ -10,7 +10,7 @@ Examples:
   mpss clearing --url https://10.44.0.1:8085 --other 51=https://10.51.0.1:8085
   mpss clearing --url … --other … --since 2026-12-01T10:00:00+08:00")]
 pub struct ClearingArguments {
-    /// Public API of a node of the province, as http://host:port
+    /// Operator listener of a node of the province, as https://host:port
     #[arg(long, value_name = "URL")]
     pub url: String,
 

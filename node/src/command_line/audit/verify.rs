@@ -37,7 +37,7 @@ pub(super) fn verify(dir: &Path, trusted: &[VerifierKey]) -> Result<String, Stri
     let lines = File::open(dir.join("lines.jsonl")).map_err(|error| unreadable("lines.jsonl", error))?;
     let (mut count, mut ends) = (0, [Vec::new(), Vec::new()]);
     let fault = |index: usize, message: &str| {
-        Err(format!("lines.jsonl: line {} (n {}) {message}", index + 1, first + index as u64))
+        Err(format!("lines.jsonl: line {} (record {}) {message}", index + 1, first + index as u64))
     };
     for line in BufReader::new(lines).split(b'\n') {
         let line = line.map_err(|error| unreadable("lines.jsonl", error))?;
@@ -65,7 +65,10 @@ pub(super) fn verify(dir: &Path, trusted: &[VerifierKey]) -> Result<String, Stri
     } else {
         format!("cosigned by {}", witnesses.join(", "))
     };
-    Ok(format!("{count} lines of {} (n {first} to {}), {from} to {to}, complete, {signers}", head.province, head.size))
+    Ok(format!(
+        "{count} records of province {} (numbers {first} to {}), {from} to {to}, complete, {signers}",
+        head.province, head.size
+    ))
 }
 
 fn proof(text: &str) -> Option<(Tree, Vec<Hash>)> {
