@@ -92,7 +92,7 @@ async fn province_is_restored_from_one_backup() {
     let province = Province { url: format!("http://{}", init_province(&directory)), dir: directory };
     let backups = province.dir.join("backups");
     let own = std::fs::read_to_string(province.file("node-2.toml")).expect("settings");
-    std::fs::write(province.file("node-2.toml"), format!("{own}\n[backup]\nfolder = {backups:?}\n")).expect("settings");
+    std::fs::write(province.file("node-2.toml"), format!("{own}\n[backup]\ndir = {backups:?}\n")).expect("settings");
 
     let nodes = province.start("log");
     let (account, order) = province.sell().await;
