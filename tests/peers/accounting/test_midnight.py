@@ -29,7 +29,8 @@ def test_day_cut_under_load_puts_each_purchase_in_one_day(demo):
     demo.set_clock(D, "23:59:59")
     until("purchases after midnight", TIMEOUT, lambda: load.count() >= 200 and day_of(load.values[-200]) == D1)
     orders = load.stop()
-    expect("refusals", load.retries, {})
+    # The jump of the clock makes the SP look five minutes late with any orders that await it, so it may be refused new ones.
+    expect("refusals", set(load.retries) - {"sp_busy"}, set())
     delivered(here, orders)
     demo.set_clock(D2, "00:10:00")
 

@@ -10,6 +10,14 @@ import shutil
 from support.checks import TIMEOUT, CheckFailed, until
 
 
+def is_stale_error(error):
+    """Whether a WebDriver error means that the element's page has been replaced."""
+    from selenium.common.exceptions import StaleElementReferenceException
+
+    # During navigation WebDriver reports a stale element as a generic error.
+    return isinstance(error, StaleElementReferenceException) or "does not belong to the document" in str(error)
+
+
 class Browser:
     """Chromium without JavaScript, with the viewport of a phone or a desktop."""
 
@@ -98,11 +106,14 @@ class Browser:
 
     def retry_if_stale(self, read):
         """Returns the result of `read`, retrying if the page reloads meanwhile, as that of an open order does."""
-        from selenium.common.exceptions import StaleElementReferenceException
+        from selenium.common.exceptions import WebDriverException
 
         for _ in range(10):
-            with contextlib.suppress(StaleElementReferenceException):
+            try:
                 return read()
+            except WebDriverException as error:
+                if not is_stale_error(error):
+                    raise
         raise CheckFailed(f"{self.driver.current_url} keeps reloading")
 
     def text(self):
@@ -136,15 +147,12 @@ class Browser:
 
     def is_stale(self, element):
         """Whether the page of this element has been replaced."""
-        from selenium.common.exceptions import StaleElementReferenceException, WebDriverException
+        from selenium.common.exceptions import WebDriverException
 
         try:
             element.is_enabled()
-        except StaleElementReferenceException:
-            return True
         except WebDriverException as error:
-            # During navigation WebDriver reports a stale element as a generic error.
-            return "does not belong to the document" in str(error)
+            return is_stale_error(error)
         return False
 
     def follow(self, text):
