@@ -96,15 +96,15 @@ async fn init_creates_a_working_province() {
     assert!(printed(&status).contains("unreachable") && !status.status.success(), "{}", printed(&status));
 
     // Node 3 must be reported as unreachable although its log is current. A single node of three is not ready.
-    let requests = async |path: &str| get(&format!("{url}{path}")).await;
+    let fetch = async |path: &str| get(&format!("{url}{path}")).await;
     until("the group reports the missing node", TIMEOUT, async || {
-        let (_, cluster) = requests("/v1/cluster").await?;
-        let (_, page) = requests("/").await?;
-        if cluster.contains("unreachable") && page.contains("unreachable") { Ok(()) } else { Err(cluster) }
+        let (_, cluster) = fetch("/v1/cluster").await?;
+        let (_, page) = fetch("/").await?;
+        if cluster.contains("unreachable") && page.contains("Unreachable") { Ok(()) } else { Err(cluster + &page) }
     })
     .await;
     let readiness_is = async |wanted: u16| {
-        let (status, reason) = requests("/readyz").await?;
+        let (status, reason) = fetch("/readyz").await?;
         if status == wanted { Ok(()) } else { Err(reason) }
     };
     until("two of three nodes are ready", TIMEOUT, async || readiness_is(200).await).await;
