@@ -75,9 +75,9 @@ impl DigestVote {
             .collect();
         let mut reported = BTreeMap::new();
         loop {
-            let verdict = tally(voters, ours, &reported);
-            if verdict != DigestResult::Open {
-                return verdict;
+            let result = tally(voters, ours, &reported);
+            if result != DigestResult::Open {
+                return result;
             }
             match responses.next().await {
                 Some((node, Some(digest))) => drop(reported.insert(node, digest)),

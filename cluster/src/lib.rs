@@ -57,7 +57,7 @@ mod golden;
 pub mod fuzz {
     pub use crate::codec::{CodecError, decode_batch as batch};
     pub use crate::log::recovery::fuzz_segment as segment;
-    pub use crate::network::wire::{fuzz_request as request, fuzz_response as answer};
+    pub use crate::network::wire::{fuzz_request as request, fuzz_response as response};
     pub use crate::snapshot::head::fuzz_head as snapshot_head;
 }
 

@@ -154,8 +154,8 @@ pub(crate) struct SnapshotScheduler {
 
 impl SnapshotScheduler {
     pub(crate) async fn run(self) {
-        let mut taken_at = self.clock.monotonic();
-        let mut not_before = taken_at;
+        let mut last_snapshot_at = self.clock.monotonic();
+        let mut not_before = last_snapshot_at;
         let mut seen = self.status.borrow().snapshot;
         loop {
             // Poll instead of watching: the status changes with every entry.
@@ -169,20 +169,20 @@ impl SnapshotScheduler {
             }
             if snapshot > seen {
                 seen = snapshot;
-                taken_at = self.clock.monotonic();
+                last_snapshot_at = self.clock.monotonic();
                 self.purge_covered_log(snapshot).await;
             }
             let now = self.clock.monotonic();
             let bytes = self.shared.bytes_since_snapshot.load(Ordering::Relaxed);
             let due = bytes >= self.options.snapshot_log_bytes
-                || (now >= taken_at + self.options.snapshot_interval && applied > snapshot);
+                || (now >= last_snapshot_at + self.options.snapshot_interval && applied > snapshot);
             if due && now >= not_before {
                 not_before = now + SPACE_CHECK_INTERVAL;
                 if !self.has_free_space().await {
                     continue;
                 }
                 // The trigger is ignored if a snapshot is already being built.
-                taken_at = now;
+                last_snapshot_at = now;
                 self.shared.bytes_since_snapshot.store(0, Ordering::Relaxed);
                 if self.raft.trigger().snapshot().await.is_err() {
                     return;

@@ -139,18 +139,18 @@ impl Queue {
     fn take(&self, commands_max: usize) -> Vec<QueuedCommand> {
         let mut waiting = self.waiting.lock();
         let mut bytes = 0;
-        let mut taken = 0;
+        let mut batch_len = 0;
         for queued in waiting.iter().take(commands_max) {
             if bytes >= codec::ENTRY_TARGET_BYTES {
                 break;
             }
             bytes += queued.command.len();
-            taken += 1;
+            batch_len += 1;
         }
-        if taken > 0 {
+        if batch_len > 0 {
             self.in_flight.fetch_add(1, Ordering::AcqRel);
         }
-        waiting.drain(..taken).collect()
+        waiting.drain(..batch_len).collect()
     }
 
     /// Returns `true` if batching should continue: an entry is in flight and the next one is not full.

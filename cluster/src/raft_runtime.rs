@@ -40,8 +40,8 @@ impl NodeScope {
     }
 
     /// Wraps `future` so that it runs in this node's scope on any thread.
-    pub(crate) fn enter<F: Future>(self: &Arc<Self>, future: F) -> Scoped<F> {
-        Scoped { scope: self.clone(), future: Box::pin(future) }
+    pub(crate) fn enter<F: Future>(self: &Arc<Self>, future: F) -> ScopedFuture<F> {
+        ScopedFuture { scope: self.clone(), future: Box::pin(future) }
     }
 
     /// Spawns `task` in this node's scope.
@@ -108,12 +108,12 @@ impl NodeScope {
 }
 
 /// A future that runs in a node's scope.
-pub(crate) struct Scoped<F> {
+pub(crate) struct ScopedFuture<F> {
     scope: Arc<NodeScope>,
     future: Pin<Box<F>>,
 }
 
-impl<F: Future> Future for Scoped<F> {
+impl<F: Future> Future for ScopedFuture<F> {
     type Output = F::Output;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
@@ -273,11 +273,11 @@ mod tests {
         openraft_rt::testing::Suite::<NodeRuntime>::test_all();
     }
 
-    struct Counting {
+    struct CountingSpawner {
         spawned: Mutex<usize>,
     }
 
-    impl Spawner for Counting {
+    impl Spawner for CountingSpawner {
         fn spawn(&self, _name: &'static str, task: BoxFuture<'static, ()>) -> TaskHandle {
             *self.spawned.lock() += 1;
             let handle = tokio::spawn(task);
@@ -289,9 +289,9 @@ mod tests {
         }
     }
 
-    struct Fixed;
+    struct FixedRandom;
 
-    impl Random for Fixed {
+    impl Random for FixedRandom {
         fn fill(&self, bytes: &mut [u8]) {
             bytes.fill(7);
         }
@@ -303,8 +303,8 @@ mod tests {
 
     #[tokio::test]
     async fn nested_tasks_use_node_spawner_and_random_source() {
-        let spawner = Arc::new(Counting { spawned: Mutex::new(0) });
-        let scope = NodeScope::new(spawner.clone(), Arc::new(Fixed));
+        let spawner = Arc::new(CountingSpawner { spawned: Mutex::new(0) });
+        let scope = NodeScope::new(spawner.clone(), Arc::new(FixedRandom));
         let drawn = scope
             .enter(async {
                 NodeRuntime::spawn(async {

@@ -109,7 +109,7 @@ impl ReplicaTasks {
             .on_dedicated("replica open", Box::pin(async move { opening.open().await }))
             .await
             .ok_or_else(|| StartError::Raft("the replica was stopped during startup".to_owned()))??;
-        let Opened {
+        let OpenedStorage {
             disk,
             disks,
             disk_changes,
@@ -440,13 +440,13 @@ struct StorageOpener {
     fatal: Fatal,
 }
 
-struct Opened {
+struct OpenedStorage {
     /// Disk id of the data directory.
     disk: u64,
     disks: Arc<Disks>,
     incarnations: Arc<Incarnations>,
     disk_changes: tokio::sync::mpsc::Receiver<()>,
-    log: crate::log::store::Opened,
+    log: crate::log::store::OpenedLog,
     log_disk: Arc<dyn mpss_runtime::Disk>,
     snapshots: Arc<SnapshotStore>,
     state: mpss_domain::State,
@@ -455,7 +455,7 @@ struct Opened {
 }
 
 impl StorageOpener {
-    async fn open(self) -> Result<Opened, StartError> {
+    async fn open(self) -> Result<OpenedStorage, StartError> {
         let Self { options, supported_versions, env, fatal } = self;
         let disk = &env.disk;
         let io = |source| StartError::Io { what: "opening the directories of the replica".to_owned(), source };
@@ -475,7 +475,7 @@ impl StorageOpener {
         let journal_store = opening::open(&env).await?;
         let starts = Incarnations::open(&env).await?;
         let blob_dir = BlobDir::open(disk, options.segment_bytes.saturating_mul(RESERVE_SEGMENTS)).await.map_err(io)?;
-        Ok(Opened {
+        Ok(OpenedStorage {
             blob_dir,
             disk: identity.disk,
             disks: Arc::new(disks),

@@ -125,8 +125,8 @@ async fn backup_reports_missing_cold_rows_and_restores_them_once_copied() {
     })
     .await;
     let leader = group.leader().await;
-    let (keeper, backup) = (leader % 3 + 1, Device::default());
-    let replica = group.replica(keeper);
+    let (backup_node, backup) = (leader % 3 + 1, Device::default());
+    let replica = group.replica(backup_node);
     until(replica, "the policy", |_| replica.read(State::cold_policy).is_some()).await;
     let (now, sichuan) = (replica.read(State::now), ProvinceId::new(51).expect("a province"));
     let (order, payment) = (OrderId::issue(now, sichuan, 0), PaymentId::issue(now, sichuan, 1));
@@ -140,13 +140,13 @@ async fn backup_reports_missing_cold_rows_and_restores_them_once_copied() {
 
     // The journal store is in memory, so the replica restarts with only its snapshot. Drop all responses to it.
     replica.snapshot_now().await.expect("taken");
-    group.crash(keeper, Crash::Kept);
+    group.crash(backup_node, Crash::Kept);
     let set_deaf = |group: &MemoryGroup, deaf| {
-        (1..=3).for_each(|node| group.network.set_deaf(&address(keeper), &address(node), deaf));
+        (1..=3).for_each(|node| group.network.set_deaf(&address(backup_node), &address(node), deaf));
     };
     set_deaf(&group, true);
-    group.start_node(keeper).await.expect("starts again");
-    let mut reached = keep(&group, keeper, &backup);
+    group.start_node(backup_node).await.expect("starts again");
+    let mut reached = keep(&group, backup_node, &backup);
     let mut advance = async |group: &MemoryGroup| {
         let index = propose(group.replica(leader), tick()).await.index;
         within("the backup", reached.wait_for(|reached| *reached >= index)).await.expect("it is kept");
@@ -156,8 +156,8 @@ async fn backup_reports_missing_cold_rows_and_restores_them_once_copied() {
     assert!(error.to_string().contains("lacks the journal"), "{error}");
 
     set_deaf(&group, false);
-    group.replica(keeper).read_with_cold(&[payment.into()], |_| ()).await.expect("the gap is filled");
-    group.replica(keeper).snapshot_now().await.expect("taken");
+    group.replica(backup_node).read_with_cold(&[payment.into()], |_| ()).await.expect("the gap is filled");
+    group.replica(backup_node).snapshot_now().await.expect("taken");
     advance(&group).await;
     advance(&group).await;
     check(&backup, Point::Newest).await.expect("it is complete");

@@ -47,12 +47,12 @@ impl CheckedValues {
         }
         let mut root = Value::new(None, ValueKind::Table(Map::new()));
         for (path, value) in self.values {
-            let mut place = &mut root;
+            let mut slot = &mut root;
             for part in path.split('.') {
-                let ValueKind::Table(table) = &mut place.kind else { unreachable!("a value is no section") };
-                place = table.entry(part.to_owned()).or_insert_with(|| Value::new(None, ValueKind::Table(Map::new())));
+                let ValueKind::Table(table) = &mut slot.kind else { unreachable!("a value is no section") };
+                slot = table.entry(part.to_owned()).or_insert_with(|| Value::new(None, ValueKind::Table(Map::new())));
             }
-            *place = value;
+            *slot = value;
         }
         Ok(root)
     }
@@ -209,8 +209,8 @@ impl Checker<'_> {
                 },
             };
             for path in paths {
-                let spoilt = self.rejected.iter().any(|spoilt| is_at_or_below(&path, spoilt));
-                if !spoilt && !self.values.contains_key(&path) {
+                let is_rejected = self.rejected.iter().any(|section| is_at_or_below(&path, section));
+                if !is_rejected && !self.values.contains_key(&path) {
                     let expected =
                         format!("{}; set it in the settings file or as {}", key.kind.expected(), variable_of(&path));
                     self.problems.push(Problem { key: path, value: None, source: None, expected });

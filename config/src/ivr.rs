@@ -123,9 +123,9 @@ pub(crate) fn check(checked: &mut CheckedValues) {
         checked.add_secret("ivr.state_key", "needed with gateways in ivr_gateways".to_owned());
     }
     let mut keys: Vec<(String, String)> = Vec::new();
-    for (place, name) in names.into_iter().enumerate() {
+    for (index, name) in names.into_iter().enumerate() {
         let path = format!("ivr_gateways.{name}.key");
-        if place == GATEWAYS_MAX {
+        if index == GATEWAYS_MAX {
             checked.add_secret(&path, format!("there may be {GATEWAYS_MAX} gateways"));
         }
         let Some(key) = checked.text(&path).map(str::to_ascii_lowercase) else { continue };

@@ -157,9 +157,9 @@ impl Kind {
             Self::LongKeyOrEmpty => "must be 32 bytes as 64 hex digits, or empty".into(),
             Self::Pepper => "must be 32 bytes as 64 hex digits".into(),
             Self::Sp => "must be the id of an SP such as \"S20260101120000000-44-00001\"".into(),
-            Self::OneOf(words) => {
-                let words: Vec<String> = words.iter().map(|word| format!("{word:?}")).collect();
-                format!("must be {}", words.join(" or "))
+            Self::OneOf(choices) => {
+                let choices: Vec<String> = choices.iter().map(|choice| format!("{choice:?}")).collect();
+                format!("must be {}", choices.join(" or "))
             }
             Self::SomeText => "must be a non-empty string".into(),
             Self::AnyText | Self::SecretText => "must be a string".into(),
@@ -193,11 +193,11 @@ impl Kind {
                     _ => return None,
                 };
                 let is_secure = |url| has_origin_only(url, "https://");
-                let good =
+                let all_valid =
                     (1..=URLS_MAX).contains(&urls.len()) && urls.iter().all(|url| is_base_url(url) || is_secure(url));
                 let origin = value.origin().map(str::to_owned);
                 let urls = urls.into_iter().map(|url| Value::new(origin.as_ref(), url)).collect();
-                good.then_some(ValueKind::Array(urls))
+                all_valid.then_some(ValueKind::Array(urls))
             }
             _ => {
                 let text = text_of(value).filter(|text| text.len() <= TEXT_BYTES_MAX && self.accepts(text))?;
@@ -229,7 +229,7 @@ impl Kind {
             Self::LongKeyOrEmpty => text.is_empty() || Self::Pepper.accepts(text),
             Self::Pepper => text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit()),
             Self::Sp => is_sp(text),
-            Self::OneOf(words) => words.contains(&text),
+            Self::OneOf(choices) => choices.contains(&text),
             Self::SomeText => !text.trim().is_empty(),
             Self::AnyText | Self::SecretText => true,
         }
@@ -267,8 +267,9 @@ fn is_url(text: &str) -> bool {
 
 fn is_host_port(text: &str) -> bool {
     let Some((host, port)) = text.rsplit_once(':') else { return false };
-    let port_is_good = port.bytes().all(|byte| byte.is_ascii_digit()) && port.parse::<u16>().is_ok_and(|port| port > 0);
-    let host_is_good = match host.strip_prefix('[').and_then(|host| host.strip_suffix(']')) {
+    let port_is_valid =
+        port.bytes().all(|byte| byte.is_ascii_digit()) && port.parse::<u16>().is_ok_and(|port| port > 0);
+    let host_is_valid = match host.strip_prefix('[').and_then(|host| host.strip_suffix(']')) {
         Some(address) => address.parse::<std::net::Ipv6Addr>().is_ok(),
         None => {
             !host.is_empty()
@@ -276,7 +277,7 @@ fn is_host_port(text: &str) -> bool {
                 && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'.')
         }
     };
-    host_is_good && port_is_good
+    host_is_valid && port_is_valid
 }
 
 #[cfg(test)]
@@ -284,7 +285,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_are_told_from_what_looks_like_one() {
+    fn malformed_addresses_are_rejected() {
         for text in ["http://10.44.0.1:8080", "http://node-1.gd.example:1", "http://[::1]:65535", "http://h:80/"] {
             assert!(is_base_url(text), "{text}");
         }
@@ -312,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_written_in_one_way_only() {
+    fn non_canonical_names_are_rejected() {
         for (name, kind) in [("1", Name::Replica), ("00", Name::Province), ("65535", Name::PepperVersion)] {
             assert_eq!(kind.check(name), Ok(()));
         }

@@ -142,14 +142,14 @@ mod tests {
     }
 
     #[test]
-    fn a_rotation_changes_the_key_in_use_and_never_that_of_digests() {
+    fn rotation_changes_active_key_but_not_digest_key() {
         assert_eq!(vault(1, &[("key", 1), ("keys.2", 2)]), Ok(vec![1, 1, 2]));
         assert_eq!(vault(0, &[("key", 1), ("keys.2", 2)]), Ok(vec![2, 1, 1]));
         assert_eq!(vault(0, &[("digest_key", 1), ("keys.2", 2), ("keys.10", 10)]), Ok(vec![10, 1, 2]));
     }
 
     #[test]
-    fn mistakes_name_their_setting() {
+    fn errors_name_their_setting() {
         let wrong = [vault(3, &[("key", 1)]), vault(0, &[("keys.2", 2)]), vault(0, &[("key", 1), ("keys.1", 2)])];
         for (result, setting) in wrong.into_iter().zip(["vault.active_version", "vault.digest_key", "vault.keys.1"]) {
             assert!(

@@ -41,19 +41,19 @@ impl Layer {
         Ok(Self(root))
     }
 
-    /// A settings file; `origin` names it in errors.
-    pub(crate) fn file(text: &str, place: &str) -> Result<Self, SettingsError> {
+    /// A settings file; `file_name` names it in errors.
+    pub(crate) fn file(text: &str, file_name: &str) -> Result<Self, SettingsError> {
         let lines: Vec<usize> = text.bytes().enumerate().filter(|(_, byte)| *byte == b'\n').map(|(at, _)| at).collect();
-        Self::toml(text, place, &|at| format!("{place}, line {}", 1 + lines.partition_point(|end| *end < at)))
+        Self::toml(text, file_name, &|at| format!("{file_name}, line {}", 1 + lines.partition_point(|end| *end < at)))
     }
 
-    fn toml(text: &str, place: &str, origin: &dyn Fn(usize) -> String) -> Result<Self, SettingsError> {
+    fn toml(text: &str, file_name: &str, origin: &dyn Fn(usize) -> String) -> Result<Self, SettingsError> {
         let table = DeTable::parse(text).map_err(|error| {
             let at = error.span().map_or(0, |span| span.start.min(text.len()));
             let before = &text.as_bytes()[..at];
             let line_start = before.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
             SettingsError::Syntax {
-                origin: place.to_owned(),
+                origin: file_name.to_owned(),
                 line: 1 + before.iter().filter(|byte| **byte == b'\n').count(),
                 column: 1 + at - line_start,
                 message: error.message().to_owned(),
@@ -123,7 +123,7 @@ fn table_of(table: DeTable<'_>, origin: &dyn Fn(usize) -> String) -> Map<String,
 }
 
 fn value_of(value: Spanned<DeValue<'_>>, origin: &dyn Fn(usize) -> String) -> Value {
-    let place = origin(value.span().start);
+    let location = origin(value.span().start);
     let kind = match value.into_inner() {
         DeValue::String(text) => ValueKind::String(text.into_owned()),
         // What does not fit stays a text and is refused by its key, not for the file as a whole.
@@ -135,5 +135,5 @@ fn value_of(value: Spanned<DeValue<'_>>, origin: &dyn Fn(usize) -> String) -> Va
         DeValue::Array(values) => ValueKind::Array(values.into_iter().map(|value| value_of(value, origin)).collect()),
         DeValue::Table(table) => ValueKind::Table(table_of(table, origin)),
     };
-    Value::new(Some(&place), kind)
+    Value::new(Some(&location), kind)
 }

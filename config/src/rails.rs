@@ -90,12 +90,12 @@ impl RailSettings {
     #[must_use]
     pub fn defaults() -> Self {
         #[derive(Deserialize)]
-        struct Only {
+        struct RailsSection {
             rails: RailSettings,
         }
         let text = config::File::from_str(include_str!("../defaults/rails.toml"), config::FileFormat::Toml);
         let read = config::Config::builder().add_source(text).build();
-        read.and_then(config::Config::try_deserialize::<Only>).expect("the defaults are complete").rails
+        read.and_then(config::Config::try_deserialize::<RailsSection>).expect("the defaults are complete").rails
     }
 }
 

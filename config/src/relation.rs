@@ -129,11 +129,11 @@ fn at_most(checked: &mut CheckedValues, small: &str, large: &str) {
     relate(checked, small, large, "at most", |small, large| small <= large);
 }
 
-fn relate(checked: &mut CheckedValues, small: &str, large: &str, words: &str, holds: fn(u64, u64) -> bool) {
+fn relate(checked: &mut CheckedValues, small: &str, large: &str, relation: &str, holds: fn(u64, u64) -> bool) {
     if let (Some(a), Some(b)) = (checked.number(small), checked.number(large))
         && !holds(a, b)
     {
         let limit = checked.shown(large);
-        checked.add(small, format!("must be {words} {limit}"));
+        checked.add(small, format!("must be {relation} {limit}"));
     }
 }

@@ -112,8 +112,8 @@ impl SmppSettings {
 }
 
 pub(crate) fn check(checked: &mut CheckedValues) {
-    let speaks = checked.text("smpp.address").is_some_and(|address| !address.is_empty());
-    if speaks && checked.text("outbox.sms_url").is_some_and(|url| !url.is_empty()) {
+    let is_enabled = checked.text("smpp.address").is_some_and(|address| !address.is_empty());
+    if is_enabled && checked.text("outbox.sms_url").is_some_and(|url| !url.is_empty()) {
         let other = checked.shown("outbox.sms_url");
         checked.add("smpp.address", format!("only one SMS transport may be set: clear this or {other}"));
     }
@@ -121,7 +121,7 @@ pub(crate) fn check(checked: &mut CheckedValues) {
         [("smpp.system_id", 15, true), ("smpp.system_type", 12, false), ("smpp.service_type", 5, false)]
     {
         let Some(text) = checked.text(key) else { continue };
-        if speaks && needed && text.is_empty() {
+        if is_enabled && needed && text.is_empty() {
             checked.add(key, "needed with smpp.address".to_owned());
         } else if text.len() > letters_max || !text.bytes().all(|byte| byte.is_ascii_graphic()) {
             checked.add(key, format!("must be up to {letters_max} letters of ASCII"));

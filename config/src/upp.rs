@@ -66,8 +66,8 @@ impl Drop for UppSettings {
 
 /// Checks that the key is set if a URL is, because unsigned requests could be forged.
 pub(crate) fn check(checked: &mut CheckedValues) {
-    let is_told = checked.text("upp.webhook_url").is_some_and(|url| !url.is_empty());
-    if is_told && checked.text("upp.inbound_key") == Some("") {
+    let has_webhook = checked.text("upp.webhook_url").is_some_and(|url| !url.is_empty());
+    if has_webhook && checked.text("upp.inbound_key") == Some("") {
         checked.add("upp.webhook_url", "needs upp.inbound_key, which signs webhooks".to_owned());
     }
     let is_authorization = checked.text("upp.account_url").is_some_and(|url| !url.is_empty());

@@ -7,7 +7,7 @@ use mpss_config::Settings;
 use crate::valid::{VALID, message};
 
 #[test]
-fn a_recharge_platform_needs_the_key_of_the_vault() {
+fn recharge_platform_requires_vault_key() {
     let url = "[recharge]\nurl = \"http://10.44.0.40:7003\"\n";
     assert_eq!(
         message(url, &[]),
@@ -87,7 +87,7 @@ fn upp_accounts_require_url_and_key() {
 }
 
 #[test]
-fn sps_at_the_isag_are_named_by_their_number() {
+fn isag_sps_are_keyed_by_number() {
     let sp = |number: &str, serial: u8| {
         format!("[isag_sps.{number}]\nsp_id = \"S20260101120000000-44-0000{serial}\"\nwebhook_url = \"\"\n")
     };
@@ -178,7 +178,7 @@ fn ivr_gateway_keys_are_distinct_and_never_printed() {
     let shown = format!("{settings:?}");
     assert!(!shown.contains("6e6e") && !shown.contains("7c7c"), "{shown}");
     assert!(Settings::parse(VALID, "file x.toml", []).unwrap().ivr.state_key_bytes().is_none());
-    for (text, key, said) in [
+    for (text, key, fragment) in [
         (gateway("gz_1", "7c"), "ivr.state_key", "needed with gateways"),
         (
             format!("{state}{}{}", gateway("a", "7c"), gateway("b", "7C")),
@@ -192,7 +192,7 @@ fn ivr_gateway_keys_are_distinct_and_never_printed() {
         ("[ivr]\nentry_attempts_max = 0\n".to_owned(), "ivr.entry_attempts_max", "from 1 to 9"),
     ] {
         let found = message(&text, &[]);
-        assert!(found.len() == 1 && found[0].starts_with(key) && found[0].contains(said), "{text}: {found:?}");
+        assert!(found.len() == 1 && found[0].starts_with(key) && found[0].contains(fragment), "{text}: {found:?}");
         assert!(!found[0].contains("7c7c"), "{found:?}");
     }
 }

@@ -22,7 +22,7 @@ fn example() -> PathBuf {
 }
 
 #[test]
-fn the_example_loads() {
+fn example_file_loads() {
     let settings = Settings::load(Some(&example()), environment(&[PEPPER, ENCRYPTION_KEY])).unwrap();
     assert_eq!(settings.node.province_id(), ProvinceId::new(44).unwrap());
     assert_eq!(settings.node.data_dir, Path::new("/var/lib/mpss"));

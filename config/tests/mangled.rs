@@ -16,8 +16,8 @@ impl Draw {
         usize::try_from((z ^ (z >> 31)) % bound as u64).expect("below a usize")
     }
 
-    fn one_of<'a>(&mut self, words: &[&'a str]) -> &'a str {
-        words[self.below(words.len())]
+    fn one_of<'a>(&mut self, choices: &[&'a str]) -> &'a str {
+        choices[self.below(choices.len())]
     }
 }
 
@@ -75,7 +75,7 @@ fn many_mutated_settings_never_panic() {
 
 fn mangle_files(cases: u64) {
     let whole = whole_file();
-    let (mut taken, mut refused) = (0, 0);
+    let (mut accepted, mut refused) = (0, 0);
     for seed in 0..cases {
         let mut draw = Draw(seed);
         let mut lines: Vec<String> = whole.lines().map(str::to_owned).collect();
@@ -89,15 +89,16 @@ fn mangle_files(cases: u64) {
                 }
                 2 => lines.insert(at, lines[at].clone()),
                 _ => {
-                    let places: Vec<usize> = (0..=lines[at].len()).filter(|i| lines[at].is_char_boundary(*i)).collect();
-                    let place = places[draw.below(places.len())];
-                    lines[at].insert_str(place, draw.one_of(&PIECES));
+                    let boundaries: Vec<usize> =
+                        (0..=lines[at].len()).filter(|i| lines[at].is_char_boundary(*i)).collect();
+                    let offset = boundaries[draw.below(boundaries.len())];
+                    lines[at].insert_str(offset, draw.one_of(&PIECES));
                 }
             }
         }
         match Settings::parse(&lines.join("\n"), "file x.toml", []) {
             Ok(settings) => {
-                taken += 1;
+                accepted += 1;
                 // Accepted settings must be usable.
                 let _ = (settings.node.province_id(), settings.other_provinces(), settings.initial_members_by_number());
                 assert!(!settings.password.pepper_keys().is_empty());
@@ -109,7 +110,7 @@ fn mangle_files(cases: u64) {
             }
         }
     }
-    assert!(taken > cases / 40 && refused > cases / 4, "the search reaches both: {taken} {refused}");
+    assert!(accepted > cases / 40 && refused > cases / 4, "the search reaches both: {accepted} {refused}");
 }
 
 fn mangle_environments(cases: u64) {

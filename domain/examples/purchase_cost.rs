@@ -66,10 +66,10 @@ fn main() {
     let with_accounts = resident_bytes();
     println!("account    {:>8} bytes each", (with_accounts - empty) / accounts);
 
-    let mut taken = Vec::with_capacity(orders);
+    let mut placed = Vec::with_capacity(orders);
     let (mut spent, mut worst) = (Duration::ZERO, Duration::ZERO);
     let mut buyer = 0_usize;
-    while taken.len() < orders {
+    while placed.len() < orders {
         let pending: Vec<_> = (0..BATCH)
             .map(|_| {
                 buyer = (buyer + 7_919_993) % ids.len();
@@ -82,14 +82,14 @@ fn main() {
         (spent, worst) = (spent + took, worst.max(took));
         for outcome in outcomes {
             let Outcome::Order(order) = outcome else { panic!("{outcome:?}") };
-            taken.push(order);
+            placed.push(order);
         }
     }
     let per = |total: Duration, count: usize| total.as_nanos() as f64 / count as f64;
-    println!("purchase   {:>8.0} ns each, worst batch of {BATCH} {worst:?}", per(spent, taken.len()));
+    println!("purchase   {:>8.0} ns each, worst batch of {BATCH} {worst:?}", per(spent, placed.len()));
     println!(
         "open order {:>8} bytes each (order, payment, request, SMS, webhook, timer)",
-        (resident_bytes() - with_accounts) / taken.len()
+        (resident_bytes() - with_accounts) / placed.len()
     );
 
     let clone = Instant::now();
@@ -109,10 +109,10 @@ fn main() {
     drop(snapshot);
 
     let mut delivering = Duration::ZERO;
-    for orders in taken.chunks(BATCH) {
+    for orders in placed.chunks(BATCH) {
         delivering += deliver(&mut machine, orders);
     }
-    println!("delivery   {:>8.0} ns each", per(delivering, taken.len()));
+    println!("delivery   {:>8.0} ns each", per(delivering, placed.len()));
     let digest = Instant::now();
     let content = machine.state.content_digest();
     println!("content digest {content:032x} in {:?}", digest.elapsed());

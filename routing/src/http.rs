@@ -160,14 +160,14 @@ pub fn sockets() -> Arc<dyn NodeLink> {
 }
 
 /// Callback for each request that gets no response.
-pub type OnFailure = Box<dyn Fn(&reqwest::Error) + Send + Sync>;
+pub type FailureCallback = Box<dyn Fn(&reqwest::Error) + Send + Sync>;
 
 /// Creates a socket transport from a customized [`client_builder`].
 ///
 /// # Panics
 /// Panics if `builder` is configured with a TLS library other than reqwest's.
 #[must_use]
-pub fn sockets_of(builder: reqwest::ClientBuilder, on_failure: OnFailure) -> Arc<dyn NodeLink> {
+pub fn sockets_of(builder: reqwest::ClientBuilder, on_failure: FailureCallback) -> Arc<dyn NodeLink> {
     Arc::new(Sockets(builder.build().expect("the client loads no system configuration"), on_failure))
 }
 
@@ -189,7 +189,7 @@ pub fn client_builder() -> reqwest::ClientBuilder {
 }
 
 /// HTTP/1.1 over sockets.
-struct Sockets(reqwest::Client, OnFailure);
+struct Sockets(reqwest::Client, FailureCallback);
 
 impl Sockets {
     async fn send(&self, url: &str, call: &PeerCall, deadline: Duration) -> Result<PeerReply, NoReply> {

@@ -321,7 +321,7 @@ mod tests {
 
     #[test]
     fn invalid_plan_line_error_names_line_and_field() {
-        let good = "1330000,1330009,44,china-telecom\n";
+        let valid_line = "1330000,1330009,44,china-telecom\n";
         for (body, expected) in [
             ("", "number plan, line 2: there is no range after the header"),
             ("1330000,1330009,44\n", "number plan, line 2: 3 columns where 4 are expected"),
@@ -385,7 +385,7 @@ mod tests {
             ("garbage\n", "number plan, line 3: 1 columns where 4 are expected"),
             ("\n", "number plan, line 3: the line is empty"),
         ] {
-            assert_eq!(error_of(&format!("{good}{second}")), expected);
+            assert_eq!(error_of(&format!("{valid_line}{second}")), expected);
         }
     }
 

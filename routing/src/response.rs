@@ -12,7 +12,7 @@ pub(crate) const RETRY_AFTER_MAX: Duration = Duration::from_secs(60);
 
 /// Result of a payment in the home province.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Paid {
+pub struct AcceptedPayment {
     /// `true` if the amount is on hold until the order is delivered; `false` if it was captured.
     pub held: bool,
     /// Position in the home province's log.
@@ -72,11 +72,11 @@ pub(crate) fn done_or_refused(response: PeerResponse, province: ProvinceId) -> R
 pub(crate) fn paid_or_refused(
     response: PeerResponse,
     province: ProvinceId,
-) -> Result<Result<Paid, Refusal>, PeerError> {
+) -> Result<Result<AcceptedPayment, Refusal>, PeerError> {
     if response.result == PeerResult::Held {
-        return Ok(Ok(Paid { held: true, log_index: response.log_index }));
+        return Ok(Ok(AcceptedPayment { held: true, log_index: response.log_index }));
     }
-    Ok(done_or_refused(response, province)?.map(|log_index| Paid { held: false, log_index }))
+    Ok(done_or_refused(response, province)?.map(|log_index| AcceptedPayment { held: false, log_index }))
 }
 
 /// The account behind a payment code.
@@ -191,8 +191,8 @@ mod tests {
         let province = ProvinceId::new(51).expect("Sichuan");
         let unknown = PeerError::Unknown(province);
         let response = |result| PeerResponse { result, log_index: 4 };
-        let fate = response(PeerResult::status(RemotePaymentStatus::Captured, None));
-        assert_eq!(done_or_refused(fate, province), Err(unknown.clone()));
+        let status_response = response(PeerResult::status(RemotePaymentStatus::Captured, None));
+        assert_eq!(done_or_refused(status_response, province), Err(unknown.clone()));
         assert_eq!(status_of(response(PeerResult::Done), province), Err(unknown.clone()));
         let future = response(PeerResult::Refused { number: 65_000, detail: None });
         assert_eq!(done_or_refused(future, province), Err(unknown.clone()));

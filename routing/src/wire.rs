@@ -241,12 +241,12 @@ impl PeerResult {
 
     /// Creates a `Status` result, with the refusal if the payment was declined.
     #[must_use]
-    pub fn status(fate: RemotePaymentStatus, declined: Option<Refusal>) -> Self {
+    pub fn status(status: RemotePaymentStatus, declined: Option<Refusal>) -> Self {
         let (refusal, detail) = match declined.map(refusal_to_wire) {
             Some((number, detail)) => (Some(number), detail),
             None => (None, None),
         };
-        Self::Status { status: fate, refusal, detail }
+        Self::Status { status, refusal, detail }
     }
 }
 

@@ -26,7 +26,7 @@ pub const ALL: &[Decoder] = &[
     Decoder { name: "log_batch", decode: log_batch },
     Decoder { name: "log_segment", decode: log_segment },
     Decoder { name: "replica_request", decode: mpss_cluster::fuzz::request },
-    Decoder { name: "replica_response", decode: mpss_cluster::fuzz::answer },
+    Decoder { name: "replica_response", decode: mpss_cluster::fuzz::response },
     Decoder { name: "iso8583", decode: mpss_gateways::bank::iso8583::fuzz::decodes },
     Decoder { name: "message_signature", decode: mpss_secrets::message_signature::fuzz::decodes },
     Decoder { name: "isag_message", decode: mpss_channels::isag::fuzz::accepts },

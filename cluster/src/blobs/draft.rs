@@ -21,7 +21,7 @@ pub struct Draft {
 
 /// A complete, readable blob that is not stored yet. Dropping it discards the data.
 #[derive(Debug)]
-pub struct Finished {
+pub struct StagedBlob {
     file: TempFile,
     removal: RemovalGuard,
 }
@@ -51,10 +51,10 @@ impl Draft {
     }
 
     /// Copies all of `from` into the blob and finishes it. Blocks.
-    pub(super) async fn fill_from(mut self, from: &BlobReader) -> Result<Finished, BlobError> {
+    pub(super) async fn fill_from(mut self, from: &BlobReader) -> Result<StagedBlob, BlobError> {
         let mut file = self.file_for(from.bytes())?;
         self.removal.blobs.store.append_all(&mut file, from).await?;
-        Ok(Finished { file, removal: self.removal })
+        Ok(StagedBlob { file, removal: self.removal })
     }
 
     /// Appends `bytes`, which may have any size. Up to 1 MiB is buffered in memory.
@@ -77,9 +77,9 @@ impl Draft {
     ///
     /// # Errors
     /// As for [`Self::write`].
-    pub async fn finish(mut self) -> Result<Finished, BlobError> {
+    pub async fn finish(mut self) -> Result<StagedBlob, BlobError> {
         let file = self.file_for(0)?;
-        Ok(Finished { file: self.flush(file).await?, removal: self.removal })
+        Ok(StagedBlob { file: self.flush(file).await?, removal: self.removal })
     }
 
     /// Takes the file, after checking that it may grow by `more` bytes.
@@ -98,7 +98,7 @@ impl Draft {
     }
 }
 
-impl Finished {
+impl StagedBlob {
     /// Returns the SHA-256 of the blob.
     #[must_use]
     pub fn id(&self) -> BlobId {

@@ -2,7 +2,7 @@
 //! 3.4). Blobs are immutable and keyed by SHA-256, so all copies with the right hash are interchangeable.
 //!
 //! ```text
-//!  begin ─▶ Draft ─ finish ─▶ Finished ─ keep ─▶ blobs/SHA-256  ─ replicate ─▶ on a majority: the log may refer to it
+//!  begin ─▶ Draft ─finish─▶ StagedBlob ─ keep ─▶ blobs/SHA-256  ─ replicate ─▶ on a majority: the log may refer to it
 //!             └─── dropped: data discarded ──┘          ▲
 //!                                  open, ensure ────────┴─ fetched from another replica if missing or corrupt
 //! ```
@@ -25,7 +25,7 @@ use mpss_runtime::Disk;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-pub use draft::{Draft, Finished};
+pub use draft::{Draft, StagedBlob};
 pub use error::BlobError;
 pub use id::BlobId;
 pub use reader::BlobReader;
@@ -82,7 +82,7 @@ impl BlobStore {
     /// Stores `bytes` as a blob on this replica only.
     ///
     /// # Errors
-    /// As for [`Draft::write`] and [`Finished::keep`].
+    /// As for [`Draft::write`] and [`StagedBlob::keep`].
     pub async fn put(&self, bytes: &[u8]) -> Result<BlobId, BlobError> {
         let mut draft = self.begin(BLOB_BYTES_MAX).await?;
         draft.write(bytes).await?;
@@ -94,7 +94,7 @@ impl BlobStore {
     ///
     /// # Errors
     /// As for [`Draft::write`]; also [`BlobError::Disk`] if the source file cannot be read.
-    pub async fn take_from(&self, dir: Arc<dyn Disk>, name: &str, bytes_max: u64) -> Result<Finished, BlobError> {
+    pub async fn take_from(&self, dir: Arc<dyn Disk>, name: &str, bytes_max: u64) -> Result<StagedBlob, BlobError> {
         let (blobs, name) = (self.clone(), name.to_owned());
         self.on_disk(async move {
             let from = BlobReader::whole(dir.open_existing(&name).await?).await?;
@@ -108,7 +108,7 @@ impl BlobStore {
     /// # Errors
     /// [`BlobError::Missing`] if no reachable replica has a valid copy. Also fails if the local disk fails or is full.
     pub async fn open(&self, id: BlobId) -> Result<BlobReader, BlobError> {
-        self.obtain(id, Check::Again, None).await
+        self.obtain(id, Check::Always, None).await
     }
 
     /// Ensures that this replica has a valid copy, like [`Self::open`], but does not reread a copy that was verified
@@ -174,5 +174,5 @@ enum Check {
     /// Once per start of the replica.
     Once,
     /// On this call, even if it was verified before.
-    Again,
+    Always,
 }

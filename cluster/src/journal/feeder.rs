@@ -8,7 +8,7 @@ use mpss_runtime::Clock;
 use tokio::sync::{mpsc, oneshot};
 
 use super::JournalStore;
-use super::row::Encoded;
+use super::row::EncodedEntry;
 use super::store::StoreError;
 use crate::fatal::Fatal;
 
@@ -32,7 +32,7 @@ enum Item {
     },
     /// An entry that the feeder has already encoded.
     Encoded {
-        entry: Encoded,
+        entry: EncodedEntry,
     },
     Jump {
         index: u64,
@@ -153,7 +153,7 @@ impl Feeder {
             // Encode now, while the records are in the CPU cache.
             for item in &mut items[encoded..] {
                 let Item::Entry { index, records } = item else { return };
-                let entry = Encoded::of(*index, records);
+                let entry = EncodedEntry::of(*index, records);
                 numbered += entry.streams.len();
                 *item = Item::Encoded { entry };
             }
@@ -176,7 +176,7 @@ impl Feeder {
         let mut entries = Vec::with_capacity(items.len());
         for item in items.drain(..) {
             match item {
-                Item::Entry { index, records } => entries.push(Encoded::of(index, &records)),
+                Item::Entry { index, records } => entries.push(EncodedEntry::of(index, &records)),
                 Item::Encoded { entry } => entries.push(entry),
                 Item::Jump { index } => {
                     self.journal_store.record_encoded(std::mem::take(&mut entries))?;

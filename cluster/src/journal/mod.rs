@@ -36,7 +36,7 @@ use tokio::sync::watch;
 
 use progress::Progress;
 use renewable_store::RenewableStore;
-use row::{Encoded, Row, RowCursor, RowKey};
+use row::{EncodedEntry, Row, RowCursor, RowKey};
 use store::{JournalBackend, StoreError, WriteBatch};
 
 /// Number of rows read from the store at once.
@@ -226,10 +226,10 @@ impl JournalStore {
 
     /// Stores the records of `entries`, in order. Entries already stored are skipped; entries in a gap fill it.
     pub(crate) fn record(&self, entries: &[(u64, Vec<JournalRecord>)]) -> Result<(), StoreError> {
-        self.record_encoded(entries.iter().map(|(index, records)| Encoded::of(*index, records)).collect())
+        self.record_encoded(entries.iter().map(|(index, records)| EncodedEntry::of(*index, records)).collect())
     }
 
-    fn record_encoded(&self, entries: Vec<Encoded>) -> Result<(), StoreError> {
+    fn record_encoded(&self, entries: Vec<EncodedEntry>) -> Result<(), StoreError> {
         self.change(|progress, batch| {
             for entry in entries.into_iter().filter(|entry| progress.take(entry.index)) {
                 batch.rows.extend(entry.rows);

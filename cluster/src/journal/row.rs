@@ -150,14 +150,14 @@ fn row(first: &JournalRecord, encoded: &[u8], starts: &[usize]) -> Row {
 
 /// The records of one entry, encoded for the store.
 #[derive(Debug)]
-pub(crate) struct Encoded {
+pub(crate) struct EncodedEntry {
     pub(crate) index: u64,
     pub(crate) rows: Vec<Row>,
     pub(crate) days: Vec<(u32, u64)>,
     pub(crate) streams: Vec<StreamSlot>,
 }
 
-impl Encoded {
+impl EncodedEntry {
     pub(crate) fn of(index: u64, records: &[JournalRecord]) -> Self {
         let mut entry = Self { index, rows: rows_of(records), days: Vec::new(), streams: Vec::new() };
         note_days(records, &mut entry.days);

@@ -39,12 +39,12 @@ fn sled_at(path: &Path) -> SledStore {
     runtime.block_on(async { SledStore::open(path, &TokioClock::new()).await }).unwrap()
 }
 
-fn row(index: u64, place: u16, value: &'static [u8]) -> Row {
-    Row::new(RowKey::of(RecordPosition::new(index, place)), bytes::Bytes::from_static(value))
+fn row(index: u64, offset: u16, value: &'static [u8]) -> Row {
+    Row::new(RowKey::of(RecordPosition::new(index, offset)), bytes::Bytes::from_static(value))
 }
 
-fn key(index: u64, place: u16) -> RowKey {
-    RowKey::of(RecordPosition::new(index, place))
+fn key(index: u64, offset: u16) -> RowKey {
+    RowKey::of(RecordPosition::new(index, offset))
 }
 
 #[test]
@@ -93,9 +93,9 @@ fn stream_index_handles_overlapping_runs() {
             write(run);
         }
         let found = |from: u64, limit: usize| {
-            let places = store.stream_from(7, from, limit).unwrap();
-            assert!(places.iter().all(|place| (place.stream, place.position) == (7, place.number * 10)), "{places:?}");
-            places.iter().map(|place| place.number).collect::<Vec<_>>()
+            let slots = store.stream_from(7, from, limit).unwrap();
+            assert!(slots.iter().all(|slot| (slot.stream, slot.position) == (7, slot.number * 10)), "{slots:?}");
+            slots.iter().map(|slot| slot.number).collect::<Vec<_>>()
         };
         assert_eq!(found(0, 1_000), (5..=204).chain([300]).collect::<Vec<_>>());
         assert_eq!(
@@ -106,9 +106,9 @@ fn stream_index_handles_overlapping_runs() {
     });
 }
 
-fn record(index: u64, place: u16, previous: Option<RecordPosition>) -> JournalRecord {
+fn record(index: u64, offset: u16, previous: Option<RecordPosition>) -> JournalRecord {
     JournalRecord {
-        position: RecordPosition::new(index, place),
+        position: RecordPosition::new(index, offset),
         // One day per ten entries.
         at: LogTime(index / 10 * DAY_MS),
         previous,
@@ -118,12 +118,12 @@ fn record(index: u64, place: u16, previous: Option<RecordPosition>) -> JournalRe
 
 /// Returns entry `index` with `count` records. The records of all entries form one chain.
 fn entry(index: u64, count: u16) -> (u64, Vec<JournalRecord>) {
-    let previous = |place: u16| match place.checked_sub(1) {
+    let previous = |offset: u16| match offset.checked_sub(1) {
         Some(before) => Some(RecordPosition::new(index, before)),
         None if index > 1 => Some(RecordPosition::new(index - 1, count - 1)),
         None => None,
     };
-    (index, (0..count).map(|place| record(index, place, previous(place))).collect())
+    (index, (0..count).map(|offset| record(index, offset, previous(offset))).collect())
 }
 
 #[test]
@@ -137,13 +137,15 @@ fn records_are_readable_by_position_chain_and_range() {
         assert!(matches!(journal_store.get(RecordPosition::new(17, 3)), Err(JournalError::Missing(_))));
         assert!(matches!(journal_store.get(RecordPosition::new(31, 0)), Err(JournalError::Missing(_))));
         let chain = journal_store.chain(Some(RecordPosition::new(30, 2)), 7).unwrap();
-        let places: Vec<_> = chain.iter().map(|record| (record.position.index(), record.position.offset())).collect();
-        assert_eq!(places, [(30, 2), (30, 1), (30, 0), (29, 2), (29, 1), (29, 0), (28, 2)]);
+        let positions: Vec<_> =
+            chain.iter().map(|record| (record.position.index(), record.position.offset())).collect();
+        assert_eq!(positions, [(30, 2), (30, 1), (30, 0), (29, 2), (29, 1), (29, 0), (28, 2)]);
         assert_eq!(journal_store.chain(Some(RecordPosition::new(30, 2)), 1_000).unwrap().len(), 90);
         assert!(journal_store.chain(None, 5).unwrap().is_empty());
         let range = journal_store.range(RecordPosition::new(12, 1), 4).unwrap();
-        let places: Vec<_> = range.iter().map(|record| (record.position.index(), record.position.offset())).collect();
-        assert_eq!(places, [(12, 1), (12, 2), (13, 0), (13, 1)]);
+        let positions: Vec<_> =
+            range.iter().map(|record| (record.position.index(), record.position.offset())).collect();
+        assert_eq!(positions, [(12, 1), (12, 2), (13, 0), (13, 1)]);
         assert_eq!(journal_store.range(RecordPosition::from_number(0), usize::MAX).unwrap().len(), 90);
         let day = LogTime(20 * DAY_MS / 10).business_day();
         assert_eq!(journal_store.first_of_day(day).unwrap(), Some(RecordPosition::new(20, 0)));
@@ -158,8 +160,8 @@ fn large_entry_is_split_into_rows_and_read_back() {
         assert!(row::rows_of(&many).len() > 3, "in several rows");
         assert!(row::rows_of(&many).iter().all(|row| row.value.len() <= (32 << 10) + 16));
         journal_store.record(&[(1, many.clone()), (2, Vec::new()), entry(3, 1)]).unwrap();
-        for place in [0, 1, 4_999, 8_999] {
-            assert_eq!(journal_store.get(RecordPosition::new(1, place)).unwrap(), many[usize::from(place)]);
+        for offset in [0, 1, 4_999, 8_999] {
+            assert_eq!(journal_store.get(RecordPosition::new(1, offset)).unwrap(), many[usize::from(offset)]);
         }
         assert_eq!(journal_store.range(RecordPosition::new(1, 4_000), 10).unwrap(), many[4_000..4_010]);
         assert_eq!((journal_store.cursor(), journal_store.gaps()), (3, vec![]));

@@ -35,7 +35,7 @@ pub(crate) fn spare_number(name: &str) -> Option<u64> {
 }
 
 /// The segment that is being written.
-pub(crate) struct Active {
+pub(crate) struct ActiveSegment {
     pub(crate) epoch: u64,
     pub(crate) file: Arc<dyn DiskFile>,
     /// Offset at which the next record is written, in bytes.
@@ -66,7 +66,7 @@ pub(crate) async fn activate(
     sequence: u64,
     durable: u64,
     start: &SegmentStart,
-) -> io::Result<Active> {
+) -> io::Result<ActiveSegment> {
     let file = disk.open(spare).await?;
     let mut bytes = Vec::new();
     let header = Header { epoch, sequence, durable, index: 0, term: 0, node: 0, kind: Kind::Start, left: 0 };
@@ -78,7 +78,7 @@ pub(crate) async fn activate(
     disk.rename(spare, &segment_name(epoch)).await?;
     disk.sync_dir().await?;
     let size = file.len().await?;
-    Ok(Active { epoch, file, offset, size })
+    Ok(ActiveSegment { epoch, file, offset, size })
 }
 
 #[cfg(test)]

@@ -14,7 +14,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::memory::LogMemory;
 use super::recovery::{self, SegmentRow};
-use super::segment::Active;
+use super::segment::ActiveSegment;
 use super::vote_file::VoteFile;
 use super::writer::{self, Item, Position, Spares, Writer};
 use super::{newest_segment, segment, suspect_mark};
@@ -38,7 +38,7 @@ pub(crate) struct LogStore {
 }
 
 /// A recovered log whose writer has not started yet.
-pub(crate) struct Opened {
+pub(crate) struct OpenedLog {
     pub(crate) store: LogStore,
     pub(crate) suspect_log: Option<SuspectMark>,
     writer: Writer,
@@ -51,7 +51,7 @@ impl LogStore {
     ///
     /// # Errors
     /// [`StartError`] if the disk fails or the log is corrupt.
-    pub(crate) async fn open(disk: Arc<dyn Disk>, segment_bytes: u64, fatal: Fatal) -> Result<Opened, StartError> {
+    pub(crate) async fn open(disk: Arc<dyn Disk>, segment_bytes: u64, fatal: Fatal) -> Result<OpenedLog, StartError> {
         let io = |source| StartError::Io { what: "opening the log".to_owned(), source };
         let (votes, vote) = VoteFile::open(&disk).await?;
         let mut recovered = recovery::recover(&disk).await?;
@@ -82,7 +82,7 @@ impl LogStore {
                 // Writes of a crashed process may be only in the page cache; they are relied on from here on.
                 file.sync().await.map_err(io)?;
                 let size = file.len().await.map_err(io)?;
-                Active { epoch: last_epoch, file, offset, size }
+                ActiveSegment { epoch: last_epoch, file, offset, size }
             }
             None => {
                 if last_epoch > 0 {
@@ -118,7 +118,7 @@ impl LogStore {
             fatal,
         };
         let store = Self { memory: Arc::new(RwLock::new(recovered.memory)), queue, failed };
-        Ok(Opened { store, suspect_log, writer, queue: items, spare_requests })
+        Ok(OpenedLog { store, suspect_log, writer, queue: items, spare_requests })
     }
 
     async fn send(&self, item: Item) -> io::Result<()> {
@@ -191,12 +191,12 @@ fn ignores_torn_tail() -> bool {
     false
 }
 
-impl Opened {
+impl OpenedLog {
     /// Starts the writer tasks.
     pub(crate) fn start(self, scope: &Arc<NodeScope>) -> LogStore {
         let (disk, spares) = (self.writer.disk.clone(), self.writer.spares.clone());
-        let making = writer::make_spares(disk, spares, self.writer.segment_bytes, self.spare_requests);
-        scope.spawn_dedicated("log spares", making);
+        let spare_task = writer::make_spares(disk, spares, self.writer.segment_bytes, self.spare_requests);
+        scope.spawn_dedicated("log spares", spare_task);
         scope.spawn_dedicated("log writer", self.writer.run(self.queue));
         self.store
     }

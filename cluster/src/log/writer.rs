@@ -13,7 +13,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::newest_segment;
 use super::record::{self, Header, Kind, TERMINATOR};
 use super::recovery::SegmentRow;
-use super::segment::{self, Active};
+use super::segment::{self, ActiveSegment};
 use super::vote_file::VoteFile;
 use crate::codec;
 use crate::fatal::Fatal;
@@ -83,7 +83,7 @@ pub(crate) struct Writer {
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) segment_bytes: u64,
     pub(crate) votes: VoteFile,
-    pub(crate) active: Active,
+    pub(crate) active: ActiveSegment,
     /// All segments, oldest first; the last is the active one.
     pub(crate) segments: VecDeque<SegmentRow>,
     pub(crate) spares: Arc<Mutex<Spares>>,
@@ -327,7 +327,7 @@ pub(crate) async fn begin(
     segment_bytes: u64,
     at: Position,
     start: &SegmentStart,
-) -> io::Result<Active> {
+) -> io::Result<ActiveSegment> {
     let ready = spares.lock().ready.pop_front();
     let number = match ready {
         Some(number) => number,

@@ -278,7 +278,7 @@ impl RaftNetworkV2<Types> for Client {
 }
 
 /// An append that awaits its response.
-struct InFlight {
+struct PendingAppend {
     previous: Option<RaftLogId>,
     last: Option<RaftLogId>,
     pending: BoxFuture<'static, Result<AppendEntriesResponse<Types>, RPCError<Types>>>,
@@ -292,7 +292,7 @@ struct AppendStream<'s, S> {
     client: &'s mut Client,
     input: Option<S>,
     option: RPCOption,
-    in_flight: VecDeque<InFlight>,
+    in_flight: VecDeque<PendingAppend>,
     ended: bool,
 }
 
@@ -314,7 +314,7 @@ where
                 Poll::Ready(Some(rpc)) => {
                     let last = rpc.entries.last().map(|entry| entry.log_id).or(rpc.prev_log_id);
                     let pending = this.client.append(&rpc, &this.option);
-                    this.in_flight.push_back(InFlight { previous: rpc.prev_log_id, last, pending });
+                    this.in_flight.push_back(PendingAppend { previous: rpc.prev_log_id, last, pending });
                 }
                 Poll::Ready(None) => this.input = None,
                 Poll::Pending => break,

@@ -78,7 +78,7 @@ impl Disks {
 
     /// Returns `true` if `group` is this group's id or either id is unknown. A replica without a group id adopts
     /// `group`.
-    pub(crate) fn is_ours(&self, group: u64) -> bool {
+    pub(crate) fn is_same_group(&self, group: u64) -> bool {
         let ours = self.group();
         if ours == 0 && group != 0 {
             self.group.store(group, Ordering::Release);

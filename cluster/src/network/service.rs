@@ -69,16 +69,16 @@ pub(crate) struct Service {
 }
 
 /// Guard that counts a snapshot installation, even if its request is cancelled.
-struct Installing<'a>(&'a AtomicU32);
+struct InstallGuard<'a>(&'a AtomicU32);
 
-impl<'a> Installing<'a> {
+impl<'a> InstallGuard<'a> {
     fn begin(count: &'a AtomicU32) -> Self {
         count.fetch_add(1, Ordering::SeqCst);
         Self(count)
     }
 }
 
-impl Drop for Installing<'_> {
+impl Drop for InstallGuard<'_> {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::SeqCst);
     }
@@ -134,7 +134,7 @@ impl Service {
         if envelope.province != link.province || envelope.to != link.node {
             return Err(Refusal::WrongTarget { node: link.node, province: link.province.code() });
         }
-        if !link.disks.is_ours(envelope.group) {
+        if !link.disks.is_same_group(envelope.group) {
             return Err(Refusal::OtherGroup { node: link.node });
         }
         let is_other_disk = envelope.to_disk != 0 && envelope.to_disk != link.disk;
@@ -228,13 +228,13 @@ impl Service {
                 };
                 let raft = self.raft.clone();
                 // Polling once here, outside tokio's budget, enqueues the request in openraft in order of arrival.
-                let mut taken: BoxFuture<'static, _> =
+                let mut appended: BoxFuture<'static, _> =
                     Box::pin(tokio::task::unconstrained(async move { raft.append_entries(rpc).await }));
-                let immediate = (&mut taken).now_or_never();
+                let immediate = (&mut appended).now_or_never();
                 Box::pin(async move {
                     let result = match immediate {
                         Some(result) => result,
-                        None => taken.await,
+                        None => appended.await,
                     };
                     this.reply(&result.map_err(|_| Refusal::Stopped).map(append_response))
                 })
@@ -380,20 +380,20 @@ impl Service {
         if let Some(higher) = self.log.vote().filter(|own| *own > vote) {
             return Ok(ChunkResponse::HigherVote((&higher).into()));
         }
-        let place = ChunkPosition {
+        let position = ChunkPosition {
             vote: head.vote,
             transfer: head.transfer,
             offset: head.offset,
             file_bytes: head.file_bytes,
         };
         let receiver = self.receiver.clone();
-        let taken =
-            self.scope.on_dedicated("snapshot receive", async move { receiver.take(place, &bytes).await }).await;
-        let taken = taken.ok_or(Refusal::Stopped)?.map_err(|error| {
+        let chunk_result =
+            self.scope.on_dedicated("snapshot receive", async move { receiver.take(position, &bytes).await }).await;
+        let chunk_result = chunk_result.ok_or(Refusal::Stopped)?.map_err(|error| {
             self.link.fatal.report(format!("receiving a snapshot failed: {error}"));
             Refusal::Stopped
         })?;
-        match taken {
+        match chunk_result {
             ChunkResult::Continue => Ok(ChunkResponse::Continue),
             ChunkResult::Restart => Ok(ChunkResponse::Restart),
             ChunkResult::Complete(snapshot) => {
@@ -414,7 +414,7 @@ impl Service {
     /// is tried first. If it matches, it commits that entry and the snapshot is not needed. Otherwise the log ends
     /// before that entry or is truncated there, and appends are rejected until the snapshot is installed.
     async fn install(&self, vote: RaftVote, snapshot: SnapshotFile) -> Result<RaftVote, Refusal> {
-        let _installing = Installing::begin(&self.installing);
+        let _installing = InstallGuard::begin(&self.installing);
         let end = snapshot.head.last_log_id.map(RaftLogId::from);
         let offer = AppendEntriesRequest { vote, prev_log_id: end, entries: Vec::new(), leader_commit: end };
         match self.raft.append_entries(offer).await.map_err(|_| Refusal::Stopped)? {

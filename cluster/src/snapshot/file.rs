@@ -77,12 +77,12 @@ pub(crate) async fn write(
         state_digest: state.digest(),
         ..head
     };
-    let mut sealed = crate::framed_file::frame(&head);
-    if sealed.len() as u64 > HEAD_BYTES {
+    let mut head_frame = crate::framed_file::frame(&head);
+    if head_frame.len() as u64 > HEAD_BYTES {
         return Err(corrupt("the head of the snapshot is too large"));
     }
-    sealed.resize(usize::try_from(HEAD_BYTES).expect("small"), 0);
-    file.write_at(0, &sealed).await?;
+    head_frame.resize(usize::try_from(HEAD_BYTES).expect("small"), 0);
+    file.write_at(0, &head_frame).await?;
     file.set_len(file_bytes(head.content_bytes)).await?;
     file.sync().await?;
     Ok(SnapshotFile { disk: disk.clone(), file, name: name.to_owned(), head })
@@ -132,12 +132,12 @@ impl ChunkWriter {
 
 impl Write for ChunkWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let taken = bytes.len().min(CHUNK_BYTES - self.buffer.len());
-        self.buffer.extend_from_slice(&bytes[..taken]);
+        let copied = bytes.len().min(CHUNK_BYTES - self.buffer.len());
+        self.buffer.extend_from_slice(&bytes[..copied]);
         if self.buffer.len() == CHUNK_BYTES {
             self.end_chunk()?;
         }
-        Ok(taken)
+        Ok(copied)
     }
 
     /// Fast path: the encoder writes a few bytes at a time, which almost always fit into the buffer.
@@ -303,10 +303,10 @@ impl Read for ChunkReader {
         if self.at == self.chunk.len() && !self.next_chunk()? {
             return Ok(0);
         }
-        let taken = buffer.len().min(self.chunk.len() - self.at);
-        buffer[..taken].copy_from_slice(&self.chunk[self.at..self.at + taken]);
-        self.at += taken;
-        Ok(taken)
+        let copied = buffer.len().min(self.chunk.len() - self.at);
+        buffer[..copied].copy_from_slice(&self.chunk[self.at..self.at + copied]);
+        self.at += copied;
+        Ok(copied)
     }
 }
 

@@ -51,11 +51,11 @@ impl Credits {
         *self.0.entry(account).or_default() += i128::from(amount.as_fen());
     }
 
-    /// Compares with the ledger, for every account that has a row or is `requested_kind`.
-    fn against(mut self, books: &Books, requested_kind: impl Fn(LedgerAccount) -> bool) -> Vec<Comparison> {
+    /// Compares with the ledger, for every account that has a row or that `include` selects.
+    fn against(mut self, books: &Books, include: impl Fn(LedgerAccount) -> bool) -> Vec<Comparison> {
         books
             .balances()
-            .filter(|(account, _)| requested_kind(*account))
+            .filter(|(account, _)| include(*account))
             .for_each(|(account, _)| self.add(account, Money::ZERO));
         self.0.into_iter().map(|(account, rows)| Comparison::of(account, -books.balance(account), rows)).collect()
     }

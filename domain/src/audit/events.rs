@@ -43,7 +43,7 @@ pub(crate) fn record_audit_events(state: &mut State, command: &RecordAuditEvents
         command.events.iter().cloned().enumerate()
     {
         // A read is submitted alone, so it is always recorded.
-        if index > 0 && !state.entry.has_room() {
+        if index > 0 && !state.entry.has_capacity() {
             more = more.saturating_add(1);
             continue;
         }

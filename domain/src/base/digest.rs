@@ -74,7 +74,7 @@ impl EntryDigest {
 
 /// Streaming digest of a sequence of values of any size.
 #[derive(Default)]
-pub(crate) struct ContentDigest(Buffered);
+pub(crate) struct ContentDigest(BufferedHasher);
 
 impl ContentDigest {
     pub(crate) fn feed<T: Serialize>(&mut self, value: &T) {
@@ -89,15 +89,15 @@ impl ContentDigest {
 
 /// A write buffer in front of the hasher, which is faster on large chunks.
 #[derive(Default)]
-struct Buffered {
+struct BufferedHasher {
     bytes: Vec<u8>,
     hasher: Xxh3,
 }
 
-/// Buffer size at which [`Buffered`] is flushed, in bytes.
+/// Buffer size at which [`BufferedHasher`] is flushed, in bytes.
 const CHUNK_BYTES: usize = 16 << 10;
 
-impl Buffered {
+impl BufferedHasher {
     fn flush(&mut self) {
         self.hasher.update(&self.bytes);
         self.bytes.clear();
@@ -122,7 +122,7 @@ impl Bytes for Vec<u8> {
     }
 }
 
-impl Bytes for Buffered {
+impl Bytes for BufferedHasher {
     fn put(&mut self, bytes: &[u8]) {
         self.bytes.extend_from_slice(bytes);
         if self.bytes.len() >= CHUNK_BYTES {

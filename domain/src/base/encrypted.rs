@@ -16,8 +16,8 @@ macro_rules! encrypted {
 
             /// Wraps a ciphertext.
             #[must_use]
-            pub const fn new(sealed: Vec<u8>) -> Self {
-                Self(sealed)
+            pub const fn new(ciphertext: Vec<u8>) -> Self {
+                Self(ciphertext)
             }
 
             /// Returns the ciphertext; empty after it was erased.

@@ -225,8 +225,8 @@ impl FromStr for Msisdn {
 pub fn without_grouping(text: &str) -> String {
     let groups = |letter: char| {
         let is_dash = matches!(letter, '-' | '\u{2010}'..='\u{2015}' | '\u{2212}');
-        let is_unseen = matches!(letter, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}');
-        letter.is_whitespace() || letter.is_control() || is_dash || is_unseen || ".()。".contains(letter)
+        let is_invisible = matches!(letter, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}');
+        letter.is_whitespace() || letter.is_control() || is_dash || is_invisible || ".()。".contains(letter)
     };
     text.chars().map(half_width).filter(|letter| !groups(*letter)).collect()
 }

@@ -399,13 +399,13 @@ impl<K: Copy, V> Rows<K, V> {
 
     /// Moves the rows from index `from` on into new memory for `capacity` rows.
     fn take_from(&mut self, from: usize, capacity: usize) -> Self {
-        let mut taken = Self { keys: copy_of(&self.keys[from..], capacity), rows: Vec::with_capacity(capacity) };
+        let mut upper = Self { keys: copy_of(&self.keys[from..], capacity), rows: Vec::with_capacity(capacity) };
         for at in from..self.keys.len() {
-            taken.rows.insert(at - from, self.cell(at).take());
+            upper.rows.insert(at - from, self.cell(at).take());
         }
         self.rows.truncate(self.front() + from);
         self.keys.truncate(from);
-        taken
+        upper
     }
 }
 
@@ -462,8 +462,8 @@ where
     V: Clone + Deserialize<'de>,
 {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct InOrder<K, V, const LEAF: usize>(std::marker::PhantomData<(K, V)>);
-        impl<'de, K, V, const LEAF: usize> Visitor<'de> for InOrder<K, V, LEAF>
+        struct TableVisitor<K, V, const LEAF: usize>(std::marker::PhantomData<(K, V)>);
+        impl<'de, K, V, const LEAF: usize> Visitor<'de> for TableVisitor<K, V, LEAF>
         where
             K: Ord + Copy + Deserialize<'de>,
             V: Clone + Deserialize<'de>,
@@ -480,7 +480,7 @@ where
                 Ok(table)
             }
         }
-        deserializer.deserialize_seq(InOrder(std::marker::PhantomData))
+        deserializer.deserialize_seq(TableVisitor(std::marker::PhantomData))
     }
 }
 

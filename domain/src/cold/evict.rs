@@ -69,9 +69,9 @@ fn oldest(state: &State) -> Option<LogTime> {
 pub(crate) fn next_due(state: &State) -> Option<LogTime> {
     let (policy, cold) = (state.cold.policy?, &state.cold);
     let orders = oldest(state).map(|at| at.plus_ms(overdue_ms(order_age_ms(state, policy))));
-    let responses = cold.replies.oldest().map(|at| at.plus_ms(overdue_ms(policy.age_ms(cold.replies.len()))));
+    let replies = cold.replies.oldest().map(|at| at.plus_ms(overdue_ms(policy.age_ms(cold.replies.len()))));
     let review = cold.reviews.first().map(|((due, _), ())| *due);
-    [orders, responses, review].into_iter().flatten().min()
+    [orders, replies, review].into_iter().flatten().min()
 }
 
 /// Evicts the rows that are due after an entry with `commands` commands; `ticks` is set if one of them is a tick.

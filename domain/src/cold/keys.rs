@@ -86,12 +86,12 @@ pub(super) fn keys_in(state: &State, value: &impl Serialize, age: Age) -> Vec<u6
 }
 
 fn key_of(state: &State, id: AnyId) -> Option<u64> {
-    let is_ours = id.province() == Some(state.province);
+    let is_local = id.province() == Some(state.province);
     if let Some(payment) = id.as_id() {
         return Some(key_of_payment(state, payment));
     }
-    let Some(id) = id.as_id::<CallId>().filter(|_| is_ours) else {
-        return id.as_id::<OrderId>().filter(|_| is_ours).map(IssuedId::bits);
+    let Some(id) = id.as_id::<CallId>().filter(|_| is_local) else {
+        return id.as_id::<OrderId>().filter(|_| is_local).map(IssuedId::bits);
     };
     match (call_pointer(state, id), state.call(id).map(|call| call.subject)) {
         (Some((key, _)), _) => Some(key),

@@ -175,10 +175,10 @@ mod tests {
 
     #[test]
     fn row_number_is_recovered_after_wraparound() {
-        let mut responses = Replies::default();
-        responses.store.last_key = 3 * (NUMBER_MASK + 1) + 5;
-        for number in [responses.store.last_key, responses.store.last_key - 6, responses.store.last_key - NUMBER_MASK] {
-            assert_eq!(responses.number_in(fingerprint(7) | number & NUMBER_MASK), number);
+        let mut replies = Replies::default();
+        replies.store.last_key = 3 * (NUMBER_MASK + 1) + 5;
+        for number in [replies.store.last_key, replies.store.last_key - 6, replies.store.last_key - NUMBER_MASK] {
+            assert_eq!(replies.number_in(fingerprint(7) | number & NUMBER_MASK), number);
         }
     }
 }

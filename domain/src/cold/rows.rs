@@ -39,8 +39,8 @@ impl Ids {
     fn of(state: &State, key: u64) -> Self {
         let order = OrderId::from_bits(key);
         // A payment's id is issued right after its order's.
-        let is_ours = order.province() == Some(state.province);
-        Self { order, payment: PaymentId::from_bits(key.wrapping_add(is_ours.into())) }
+        let is_local = order.province() == Some(state.province);
+        Self { order, payment: PaymentId::from_bits(key.wrapping_add(is_local.into())) }
     }
 }
 
@@ -82,7 +82,7 @@ macro_rules! evicted_rows {
                 EvictedRow::CallPointer(key, serial) => drop(state.cold.call_pointers.insert(ids.order.bits(), (key, serial))),
                 EvictedRow::Call(call) => drop(state.rails.calls.insert(call.id, call)),
                 EvictedRow::ResponseDay(bits, day) => drop(state.accounting.clearing.response_days.insert(bits, day)),
-                EvictedRow::Reply(key, answer) => drop(state.requests.by_order.insert((ids.order, key), answer)),
+                EvictedRow::Reply(key, reply) => drop(state.requests.by_order.insert((ids.order, key), reply)),
                 EvictedRow::Approval(id, row) => drop(state.staff.approvals.insert((ids.order, id), row)),
                 $(EvictedRow::$name(row) => drop(state.$($table).+.insert(ids.$id, row)),)*
             }
@@ -213,13 +213,13 @@ pub(super) enum EvictionStatus {
 /// Returns the eviction status of `key`. Rows that changed after `since` count as in use.
 pub(super) fn eviction_status(state: &State, key: u64, since: LogTime) -> EvictionStatus {
     let ids = Ids::of(state, key);
-    let is_ours = ids.payment.bits() != key;
-    let (order, payment) = (is_ours.then(|| state.order(ids.order)).flatten(), state.payment(ids.payment));
+    let is_local = ids.payment.bits() != key;
+    let (order, payment) = (is_local.then(|| state.order(ids.order)).flatten(), state.payment(ids.payment));
     let is_final = match (order, payment) {
         (Some(order), _) if order.payment != ids.payment || !order_is_final(state, order, since) => false,
         (Some(_), None) => true,
         // A UPP payment, which is looked up by the UPP's own numbers, or a payment whose order was pruned.
-        (None, _) if is_ours => return EvictionStatus::Absent,
+        (None, _) if is_local => return EvictionStatus::Absent,
         (_, Some(payment)) => payment_is_final(state, payment, since),
         (None, None) if state.confirmation(ids.payment).is_some() => false,
         (None, None) => return EvictionStatus::Absent,

@@ -31,7 +31,7 @@ impl State {
 pub(crate) fn tick(state: &mut State) -> Outcome {
     for _ in 0..TIMERS_PER_TICK_MAX {
         let Some((&timer, ())) = state.timers.first().filter(|(timer, ())| timer.due <= state.now) else { break };
-        if !state.entry.has_room() {
+        if !state.entry.has_capacity() {
             break;
         }
         fire(state, timer);

@@ -44,7 +44,7 @@ pub(crate) fn record_deliveries(state: &mut State, RecordDeliveries { responses 
     #[cfg(feature = "mutants")]
     let responses = shuffled.as_deref().unwrap_or(responses);
     for &(id, accepted) in responses {
-        if !state.entry.has_room() {
+        if !state.entry.has_capacity() {
             break;
         }
         let Some(order) = state.order(id) else { continue };

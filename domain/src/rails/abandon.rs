@@ -88,8 +88,8 @@ pub(crate) fn reverse_external(state: &mut State, id: PaymentId, reversal: Rever
         _ => {
             movement::post(state, reason, row.against, LedgerAccount::RailReturning(row.rail), amount);
             let step = if row.rail.profile().voids { CallStep::Void } else { CallStep::Refund };
-            let taken = payment_calls::debit_call(state, id).map(crate::rails::call::Call::as_original);
-            rails::calls::add_call(state, row.rail, step, Subject::Payment(id), amount, taken);
+            let original_debit = payment_calls::debit_call(state, id).map(crate::rails::call::Call::as_original);
+            rails::calls::add_call(state, row.rail, step, Subject::Payment(id), amount, original_debit);
         }
     }
 }

@@ -105,10 +105,10 @@ pub(crate) fn check_held_locally(state: &State, account: AccountId) -> Result<()
 /// Returns the card for a call, if its account is funded by one. A capture, release or reversal uses the original
 /// call's card, by which the bank finds the original. A refund or credit uses the account's current card.
 pub(crate) fn card_of(state: &State, account: AccountId, call: &Call) -> Option<Box<Card>> {
-    let gives = matches!(call.step, CallStep::Refund | CallStep::Credit);
+    let is_credit = matches!(call.step, CallStep::Refund | CallStep::Credit);
     #[cfg(feature = "mutants")]
-    let gives = gives || state.is_mutant(crate::base::mutant::Mutant::ReplacementCardUsed);
-    let original = call.original.as_ref().filter(|_| !gives).and_then(|original| state.call(original.call));
+    let is_credit = is_credit || state.is_mutant(crate::base::mutant::Mutant::ReplacementCardUsed);
+    let original = call.original.as_ref().filter(|_| !is_credit).and_then(|original| state.call(original.call));
     if let Some(original) = original {
         return original.card.clone();
     }

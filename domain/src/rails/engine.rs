@@ -33,7 +33,7 @@ pub struct BeginCalls {
 /// already in flight is treated as timed out. Calls that are not due are skipped.
 pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCalls) -> Outcome {
     for &id in ids {
-        if !state.entry.has_room() {
+        if !state.entry.has_capacity() {
             break;
         }
         let Some(call) = state.call(id) else { continue };
@@ -81,7 +81,7 @@ pub struct RecordCalls {
 /// Applies [`crate::Command::RecordCalls`]. Idempotent: a call's first final result stands.
 pub(crate) fn record_calls(state: &mut State, RecordCalls { results }: &RecordCalls) -> Outcome {
     for response in results {
-        if !state.entry.has_room() {
+        if !state.entry.has_capacity() {
             break;
         }
         if state.call(response.call).is_some() {
@@ -94,8 +94,8 @@ pub(crate) fn record_calls(state: &mut State, RecordCalls { results }: &RecordCa
 /// Advances a call according to the provider's response.
 pub(crate) fn record_result(state: &mut State, id: CallId, response: &CallResult) {
     let phase = state.call(id).expect("the caller has found it").phase;
-    let is_news = !phase.is_final() || phase == Phase::Superseded;
-    if let Some((reference, on)) = response.settlement().filter(|_| is_news) {
+    let is_new = !phase.is_final() || phase == Phase::Superseded;
+    if let Some((reference, on)) = response.settlement().filter(|_| is_new) {
         state.entry.record(None, JournalBody::CallSettles { call: id, reference: reference.to_owned(), on });
     }
     let call = state.call(id).expect("the caller has found it");

@@ -111,8 +111,8 @@ pub(crate) fn capture_held(state: &mut State, id: PaymentId, amount: Money) {
     } else if rest.is_positive() {
         // This rail debited the full amount, so refund the uncaptured part.
         movement::post(state, reason, row.against, LedgerAccount::RailReturning(row.rail), rest);
-        let taken = debit_call(state, id).map(crate::rails::call::Call::as_original);
-        rails::calls::add_call(state, row.rail, CallStep::Refund, Subject::Remainder(id), rest, taken);
+        let original_debit = debit_call(state, id).map(crate::rails::call::Call::as_original);
+        rails::calls::add_call(state, row.rail, CallStep::Refund, Subject::Remainder(id), rest, original_debit);
     }
 }
 
@@ -171,8 +171,8 @@ pub(crate) fn refund_external(state: &mut State, id: PaymentId, refund: RefundId
         amount,
     );
     accounting::payment_moved(state, id, row.against, PayableChange::Refunded(AnyId::of(refund)), amount);
-    let taken = debit_call(state, id).map(crate::rails::call::Call::as_original);
-    rails::calls::add_call(state, row.rail, CallStep::Refund, Subject::Refund(id, refund), amount, taken);
+    let original_debit = debit_call(state, id).map(crate::rails::call::Call::as_original);
+    rails::calls::add_call(state, row.rail, CallStep::Refund, Subject::Refund(id, refund), amount, original_debit);
 }
 
 /// Returns `true` if the payment's order is stored in this province.

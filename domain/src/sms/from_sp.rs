@@ -33,7 +33,7 @@ impl State {
     #[must_use]
     pub fn sms_of_request(&self, key: u128) -> Option<&SmsAccepted> {
         match self.outcome_of_request(key)? {
-            Outcome::SmsAccepted(taken) => Some(taken),
+            Outcome::SmsAccepted(accepted) => Some(accepted),
             _ => None,
         }
     }

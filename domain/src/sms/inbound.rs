@@ -97,10 +97,10 @@ pub(crate) fn record_inbound_sms(
     if let Some((at, number)) = inbound.get(&(from, digest)).copied() {
         let is_later = state.now.ms_since(at) > REPEATED_MS;
         let of_sender = || inbound.iter_from((from, InboundDigest(0))).take_while(|((sender, _), _)| *sender == from);
-        let others_came = || of_sender().any(|(_, (_, other))| *other > number);
+        let has_newer = || of_sender().any(|(_, (_, other))| *other > number);
         let is_new = match kind {
             SmsCommandKind::Payment => false,
-            SmsCommandKind::Setting => is_later && others_came(),
+            SmsCommandKind::Setting => is_later && has_newer(),
             SmsCommandKind::Query | SmsCommandKind::Idempotent => is_later,
         };
         if is_new {

@@ -92,13 +92,13 @@ pub(crate) fn settle(state: &mut State, id: EffectId) {
     let waiting = any(|part| *part == PartStatus::Waiting);
     let (failed, unknown) = (any(|part| *part == PartStatus::Failed), any(|part| *part == PartStatus::Unknown));
     let open = any(|part| matches!(part, PartStatus::Submitted(_)));
-    let taken = any(|part| matches!(part, PartStatus::Accepted(_)));
+    let any_accepted = any(|part| matches!(part, PartStatus::Accepted(_)));
     // Once one part is lost, the rest is not sent and the content is dropped. A late receipt for the lost part does not
     // restore it.
     let has_content = state.outbox.effects.get(&id).is_some();
     let status = if open || (waiting && has_content && !failed && !unknown) {
         SmsStatus::Sending
-    } else if taken {
+    } else if any_accepted {
         SmsStatus::Sent
     } else if failed {
         SmsStatus::Failed

@@ -113,7 +113,7 @@ pub(super) fn expire_all_of(state: &mut State, maker: Name) {
         .filter(|row| row.maker == maker && row.status == ApprovalStatus::Pending && row.expires_at.is_some());
     for row in own.cloned().collect::<Vec<_>>() {
         // If the entry is full, the audit record of the revocation must suffice.
-        if state.entry.has_room() {
+        if state.entry.has_capacity() {
             record_expiry(state, &row);
         }
         state.staff.requests.insert(row.id, ApprovalRequest { status: ApprovalStatus::Expired, ..row });

@@ -70,7 +70,7 @@ impl Entry {
     }
 
     /// Returns `true` if a bulk command may process one more item.
-    pub(crate) fn has_room(&self) -> bool {
+    pub(crate) fn has_capacity(&self) -> bool {
         self.journal.len() < RECORDS_SOFT_MAX
     }
 }

@@ -28,7 +28,7 @@ struct Line {
 
 /// An event that is interleaved with the award file.
 #[derive(Debug, Clone)]
-enum Interleaved {
+enum InterleavedEvent {
     Reverse(usize),
     Refund(usize, i64),
     Freeze(usize),
@@ -55,17 +55,17 @@ fn lines(bets: usize) -> impl Strategy<Value = Vec<Line>> {
     })
 }
 
-fn interleaved(bets: usize) -> impl Strategy<Value = Vec<Interleaved>> {
+fn interleaved(bets: usize) -> impl Strategy<Value = Vec<InterleavedEvent>> {
     let one = prop_oneof![
-        3 => (0..bets).prop_map(Interleaved::Reverse),
-        3 => (0..bets, 1..250_i64).prop_map(|(bet, fen)| Interleaved::Refund(bet, fen)),
-        1 => (0..WINNERS).prop_map(Interleaved::Freeze),
-        1 => (0..WINNERS).prop_map(Interleaved::Unfreeze),
-        2 => any::<usize>().prop_map(Interleaved::Approve),
-        1 => any::<usize>().prop_map(Interleaved::Reject),
-        3 => any::<u8>().prop_map(Interleaved::Ismp),
-        3 => (0..7_200_000_u64).prop_map(Interleaved::Later),
-        1 => (1..100_000_i64).prop_map(Interleaved::Withdraw),
+        3 => (0..bets).prop_map(InterleavedEvent::Reverse),
+        3 => (0..bets, 1..250_i64).prop_map(|(bet, fen)| InterleavedEvent::Refund(bet, fen)),
+        1 => (0..WINNERS).prop_map(InterleavedEvent::Freeze),
+        1 => (0..WINNERS).prop_map(InterleavedEvent::Unfreeze),
+        2 => any::<usize>().prop_map(InterleavedEvent::Approve),
+        1 => any::<usize>().prop_map(InterleavedEvent::Reject),
+        3 => any::<u8>().prop_map(InterleavedEvent::Ismp),
+        3 => (0..7_200_000_u64).prop_map(InterleavedEvent::Later),
+        1 => (1..100_000_i64).prop_map(InterleavedEvent::Withdraw),
     ];
     prop::collection::vec(one, 1..80)
 }
@@ -129,12 +129,12 @@ impl Fixture {
         }))
     }
 
-    fn interleaved(&mut self, event: &Interleaved) {
+    fn interleaved(&mut self, event: &InterleavedEvent) {
         let frozen = |fixture: &Self, at: usize| {
             fixture.world.state.subscriber(winner(at)).expect("opened").accounts[1].expect("opened")
         };
         match *event {
-            Interleaved::Reverse(bet) => {
+            InterleavedEvent::Reverse(bet) => {
                 let order = self.bets[bet];
                 self.world.submit(Command::ReverseOrder(command::ReverseOrder {
                     order,
@@ -142,7 +142,7 @@ impl Fixture {
                     note: String::new(),
                 }));
             }
-            Interleaved::Refund(bet, fen) => {
+            InterleavedEvent::Refund(bet, fen) => {
                 let order = self.bets[bet];
                 self.world.submit(Command::RefundOrder(command::RefundOrder {
                     order,
@@ -150,29 +150,29 @@ impl Fixture {
                     note: String::new(),
                 }));
             }
-            Interleaved::Freeze(at) => {
+            InterleavedEvent::Freeze(at) => {
                 let account = frozen(self, at);
                 self.world.submit(Command::FreezeByBackOffice(command::FreezeByBackOffice { account, until: None }));
             }
-            Interleaved::Unfreeze(at) => {
+            InterleavedEvent::Unfreeze(at) => {
                 let account = frozen(self, at);
                 self.world
                     .submit(Command::UnfreezeAccount(command::UnfreezeAccount { account, password_check: RIGHT }));
             }
-            Interleaved::Approve(pick) | Interleaved::Reject(pick) => {
+            InterleavedEvent::Approve(pick) | InterleavedEvent::Reject(pick) => {
                 let open = self.world.state.awards().filter(|award| !award.status.is_final());
                 let requests: Vec<_> = open.filter_map(|award| award.approval).collect();
                 if !requests.is_empty() {
-                    let approved = matches!(event, Interleaved::Approve(_));
+                    let approved = matches!(event, InterleavedEvent::Approve(_));
                     assert_eq!(self.world.decide(requests[pick % requests.len()], approved), Outcome::Done);
                 }
             }
-            Interleaved::Ismp(how) => self.ismp_responds(how),
-            Interleaved::Later(ms) => {
+            InterleavedEvent::Ismp(how) => self.ismp_responds(how),
+            InterleavedEvent::Later(ms) => {
                 self.world.at = self.world.at.plus_ms(ms);
                 self.world.submit(Command::Tick);
             }
-            Interleaved::Withdraw(fen) => {
+            InterleavedEvent::Withdraw(fen) => {
                 self.world.submit(Command::FundPool(command::FundPool {
                     sp: self.sp,
                     amount: Money::fen(fen),
@@ -265,7 +265,7 @@ proptest! {
 
 enum Turn<'a> {
     Line(&'a Line),
-    Interleaved(&'a Interleaved),
+    Interleaved(&'a InterleavedEvent),
 }
 
 /// Fisher-Yates shuffle with a simple generator.
@@ -341,6 +341,6 @@ pub(crate) fn one_bet_twice_and_back(mutant: mpss_domain::base::mutant::Mutant) 
     for number in [1, 1, 2] {
         fixture.award(&Line { number, bet: 0, fen: 1_000, requested_kind: AccountKind::StoredValue });
     }
-    fixture.interleaved(&Interleaved::Reverse(0));
+    fixture.interleaved(&InterleavedEvent::Reverse(0));
     fixture.world.state.check_all()
 }

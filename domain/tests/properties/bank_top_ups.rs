@@ -56,7 +56,7 @@ struct Bank {
     responses: BTreeMap<CallId, CallResult>,
     held: BTreeMap<CallId, Money>,
     /// Debits, keyed by the first call: the hold, if there was one.
-    taken: BTreeMap<CallId, Money>,
+    debited: BTreeMap<CallId, Money>,
     /// Calls that were undone, and are refused from then on.
     forbidden: BTreeSet<CallId>,
 }
@@ -81,21 +81,21 @@ impl Bank {
             }
             (CallStep::Hold | CallStep::Debit, None) => {
                 *funds -= call.amount;
-                let book = if call.step == CallStep::Hold { &mut self.held } else { &mut self.taken };
+                let book = if call.step == CallStep::Hold { &mut self.held } else { &mut self.debited };
                 book.insert(call.id, call.amount);
                 approved
             }
             (CallStep::Capture, Some(hold)) => match self.held.remove(&hold) {
                 Some(amount) => {
                     assert_eq!(amount, call.amount);
-                    self.taken.insert(hold, amount);
+                    self.debited.insert(hold, amount);
                     approved
                 }
                 None => CallResult::Declined(Refusal::DeclinedByProvider),
             },
             (CallStep::Release | CallStep::Undo, Some(of)) => {
                 self.forbidden.insert(of);
-                let back = self.held.remove(&of).or_else(|| self.taken.remove(&of));
+                let back = self.held.remove(&of).or_else(|| self.debited.remove(&of));
                 *funds += back.unwrap_or_default();
                 approved
             }
@@ -280,12 +280,12 @@ impl Race {
         let state = &self.replica.state;
         let mut used = BTreeMap::<(Msisdn, BusinessDay), Money>::new();
         let owner = |id| state.account(id).expect("retained").msisdn;
-        let mut coming = BTreeMap::<AccountId, Money>::new();
+        let mut incoming = BTreeMap::<AccountId, Money>::new();
         for row in state.bank_top_ups().filter(|row| !matches!(row.status, BankTopUpStatus::Refused(_))) {
             *used.entry((owner(row.bank), row.day)).or_default() += row.amount;
             assert!(row.amount <= PER_PAYMENT);
             if !row.status.is_final() {
-                *coming.entry(row.account).or_default() += row.amount;
+                *incoming.entry(row.account).or_default() += row.amount;
                 for account in [row.account, row.bank].map(|id| state.account(id).expect("retained")) {
                     assert_ne!(account.status, AccountStatus::Closed, "closed over an open top-up: {row:?}");
                 }
@@ -299,7 +299,7 @@ impl Race {
         }
         for (account, _) in &self.accounts {
             let there = state.account(*account).expect("retained").available;
-            let sum = there + coming.get(account).copied().unwrap_or_default();
+            let sum = there + incoming.get(account).copied().unwrap_or_default();
             assert!(sum <= BALANCE_LIMIT, "{sum} is or comes into {account}");
         }
     }
@@ -314,7 +314,7 @@ impl Race {
         let (mut sum, mut in_suspense, mut credited, mut refused, mut in_doubt) = (Money::ZERO, Money::ZERO, 0, 0, 0);
         let rows: Vec<BankTopUp> = self.replica.state.bank_top_ups().cloned().collect();
         for row in &rows {
-            let taken = self.bank.taken.get(&row.calls[0]);
+            let debited = self.bank.debited.get(&row.calls[0]);
             let captured = self.by_step(row.id, CallStep::Capture).map(|call| call.phase);
             let undone = self.by_step(row.id, CallStep::Undo).map(|call| call.phase);
             match row.status {
@@ -323,12 +323,12 @@ impl Race {
                     in_doubt += 1;
                 }
                 BankTopUpStatus::Credited => {
-                    assert_eq!(taken, Some(&row.amount), "{} is credited, and the bank has not debited it", row.id);
+                    assert_eq!(debited, Some(&row.amount), "{} is credited, and the bank has not debited it", row.id);
                     credited += 1;
                 }
                 BankTopUpStatus::Refused(_) if undone == Some(Phase::Abandoned) => in_doubt += 1,
                 BankTopUpStatus::Refused(_) => {
-                    assert_eq!(taken, None, "the bank has debited {}, and it is not credited", row.id);
+                    assert_eq!(debited, None, "the bank has debited {}, and it is not credited", row.id);
                     // If the release was abandoned, the hold expires at the bank.
                     let released = self.by_step(row.id, CallStep::Release).map(|call| call.phase);
                     let held = self.bank.held.contains_key(&row.calls[0]);

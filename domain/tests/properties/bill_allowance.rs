@@ -27,7 +27,7 @@ const KNOWN_FOR_MS: u64 = 3 * 86_400_000;
 #[derive(Debug, Clone)]
 enum Move {
     Pay {
-        who: usize,
+        payer: usize,
         kind: usize,
         customer: usize,
         yuan: i64,
@@ -48,8 +48,8 @@ fn moves() -> impl Strategy<Value = Vec<Move>> {
     let yuan = prop_oneof![Just(40_i64), Just(100), Just(101), Just(150), Just(300), Just(301)];
     let pay = (0..2_usize, 0..2_usize, 0..3_usize, yuan, any::<bool>());
     let one = prop_oneof![
-        12 => pay.prop_map(|(who, kind, customer, yuan, with_password)| {
-            Move::Pay { who, kind, customer, yuan, with_password }
+        12 => pay.prop_map(|(payer, kind, customer, yuan, with_password)| {
+            Move::Pay { payer, kind, customer, yuan, with_password }
         }),
         3 => (0..6_usize).prop_map(Move::Reverse),
         1 => (0..6_usize).prop_map(Move::Refund),
@@ -65,7 +65,7 @@ fn moves() -> impl Strategy<Value = Vec<Move>> {
 /// A bill payment that is completed or waiting for the ISMP.
 struct ModelPayment {
     payment: PaymentId,
-    who: usize,
+    payer: usize,
     kind: usize,
     yuan: i64,
     with_password: bool,
@@ -115,12 +115,12 @@ impl Fixture {
         today.filter(|paid| which(paid)).map(|paid| paid.yuan).sum()
     }
 
-    fn expected(&self, who: usize, kind: usize, customer: usize, yuan: i64, with_password: bool) -> &'static str {
+    fn expected(&self, payer: usize, kind: usize, customer: usize, yuan: i64, with_password: bool) -> &'static str {
         if !with_password {
-            let known = self.known.get(&(who, customer)).is_some_and(|(at, version)| {
-                *version == self.passwords[who] && self.world.at.ms_since(*at) < KNOWN_FOR_MS
+            let known = self.known.get(&(payer, customer)).is_some_and(|(at, version)| {
+                *version == self.passwords[payer] && self.world.at.ms_since(*at) < KNOWN_FOR_MS
             });
-            let used = self.used(|paid| paid.who == who && !paid.with_password);
+            let used = self.used(|paid| paid.payer == payer && !paid.with_password);
             if !known || yuan > LIMITS[2].0 || used + yuan > LIMITS[2].1 {
                 return "password_needed";
             }
@@ -128,29 +128,29 @@ impl Fixture {
         if yuan > LIMITS[kind].0 {
             return "per_payment_limit_exceeded";
         }
-        if self.used(|paid| paid.who == who && paid.kind == kind) + yuan > LIMITS[kind].1 {
+        if self.used(|paid| paid.payer == payer && paid.kind == kind) + yuan > LIMITS[kind].1 {
             return "daily_limit_exceeded";
         }
-        let available = self.world.state.account(self.accounts[who]).expect("opened").available;
+        let available = self.world.state.account(self.accounts[payer]).expect("opened").available;
         if kind == 0 && Money::yuan(yuan) > available { "insufficient_funds" } else { "ok" }
     }
 
-    fn pay(&mut self, who: usize, kind: usize, customer: usize, yuan: i64, with_password: bool) {
+    fn pay(&mut self, payer: usize, kind: usize, customer: usize, yuan: i64, with_password: bool) {
         self.issued += 1;
         let payment = PaymentId::issue(self.world.at, province(51), self.issued);
-        let expected = self.expected(who, kind, customer, yuan, with_password);
+        let expected = self.expected(payer, kind, customer, yuan, with_password);
         let request = PayRequest {
             payment,
             order: OrderId::issue(self.world.at, province(51), self.issued),
             serving: province(51),
-            msisdn: msisdn(44, who as u64),
+            msisdn: msisdn(44, payer as u64),
             epoch: 0,
             scope: Scope::Roaming,
             location: province(51),
             account: AccountSelector::Kind(KINDS[kind]),
             amount: Money::yuan(yuan),
             title: "power".into(),
-            password_check: PasswordCheck { verifier_version: self.passwords[who], ..RIGHT },
+            password_check: PasswordCheck { verifier_version: self.passwords[payer], ..RIGHT },
             kind: command::PaymentKind::Bill {
                 customer: Some(BillCustomer::new(customer as u128)),
                 without_password: !with_password,
@@ -159,13 +159,13 @@ impl Fixture {
         for _ in 0..2 {
             // A retry must get the same outcome.
             let outcome = self.world.submit(Command::Pay(Box::new(request.clone())));
-            assert_eq!(code_of(&outcome), expected, "{yuan} yuan of {who} by {:?}: {request:?}", KINDS[kind]);
+            assert_eq!(code_of(&outcome), expected, "{yuan} yuan of {payer} by {:?}: {request:?}", KINDS[kind]);
         }
         if expected == "ok" {
             let day = self.today();
-            self.paid.push(ModelPayment { payment, who, kind, yuan, with_password, day, in_effect: true });
+            self.paid.push(ModelPayment { payment, payer, kind, yuan, with_password, day, in_effect: true });
             if with_password {
-                self.known.insert((who, customer), (self.world.at, self.passwords[who]));
+                self.known.insert((payer, customer), (self.world.at, self.passwords[payer]));
             }
         }
     }
@@ -191,8 +191,8 @@ impl Fixture {
 
     fn step(&mut self, step: &Move) {
         match *step {
-            Move::Pay { who, kind, customer, yuan, with_password } => {
-                self.pay(who, kind, customer, yuan, with_password);
+            Move::Pay { payer, kind, customer, yuan, with_password } => {
+                self.pay(payer, kind, customer, yuan, with_password);
             }
             Move::Reverse(back) => {
                 let Some(index) = self.paid.len().checked_sub(1 + back) else { return };
@@ -211,15 +211,15 @@ impl Fixture {
                 self.world.submit(Command::RefundPayment(command::RefundPayment { payment, refund, amount }));
             }
             Move::Respond { approves } => self.respond(approves),
-            Move::NewPassword(who) => {
+            Move::NewPassword(payer) => {
                 self.world.submit(Command::ChangeAccount(command::ChangeAccount {
-                    account: self.accounts[who],
-                    password_check: PasswordCheck { verifier_version: self.passwords[who], ..RIGHT },
+                    account: self.accounts[payer],
+                    password_check: PasswordCheck { verifier_version: self.passwords[payer], ..RIGHT },
                     verifier: Some(verifier()),
                     per_payment_limit: None,
                     daily_limit: None,
                 }));
-                self.passwords[who] += 1;
+                self.passwords[payer] += 1;
             }
             Move::Crash => self.world.state = restored(&self.world.state),
             Move::Pass(ms) => {
@@ -233,13 +233,13 @@ impl Fixture {
             }
         }
         assert_eq!(self.world.state.check_all(), Ok(()));
-        for who in 0..2 {
+        for payer in 0..2 {
             for (kind, name) in KINDS.iter().enumerate() {
-                let actual = self.world.state.bill_usage(msisdn(44, who as u64), *name, self.today());
-                let all = self.used(|paid| paid.who == who && paid.kind == kind);
-                let without = self.used(|paid| paid.who == who && paid.kind == kind && !paid.with_password);
+                let actual = self.world.state.bill_usage(msisdn(44, payer as u64), *name, self.today());
+                let all = self.used(|paid| paid.payer == payer && paid.kind == kind);
+                let without = self.used(|paid| paid.payer == payer && paid.kind == kind && !paid.with_password);
                 let counted = BillUsage { all: Money::yuan(all), without_password: Money::yuan(without) };
-                assert_eq!(actual, counted, "of {who} by {}", name.name());
+                assert_eq!(actual, counted, "of {payer} by {}", name.name());
             }
         }
     }
@@ -268,7 +268,7 @@ proptest! {
 pub(crate) fn run_with(mutant: mpss_domain::base::mutant::Mutant) {
     let mut fixture = Fixture::new();
     fixture.world.state.set_mutant(Some(mutant));
-    let pay = |with_password| Move::Pay { who: 0, kind: 0, customer: 0, yuan: 100, with_password };
+    let pay = |with_password| Move::Pay { payer: 0, kind: 0, customer: 0, yuan: 100, with_password };
     for step in [pay(false), pay(true), pay(false), Move::Reverse(0)] {
         fixture.step(&step);
     }

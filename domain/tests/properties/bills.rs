@@ -23,7 +23,7 @@ enum Move {
     /// Local and roaming subscribers pay the same bill in one log entry.
     Race {
         bill: u64,
-        who: Vec<u64>,
+        payers: Vec<u64>,
     },
     Home {
         order: usize,
@@ -47,7 +47,7 @@ enum Move {
 fn moves() -> impl Strategy<Value = Vec<Move>> {
     let order = 0..5_usize;
     let one = prop_oneof![
-        6 => (1..=BILLS, prop::collection::vec(0..6_u64, 1..4)).prop_map(|(bill, who)| Move::Race { bill, who }),
+        6 => (1..=BILLS, prop::collection::vec(0..6_u64, 1..4)).prop_map(|(bill, payers)| Move::Race { bill, payers }),
         4 => (order.clone(), prop::bool::weighted(0.7)).prop_map(|(order, pays)| Move::Home { order, pays }),
         6 => (order.clone(), prop::bool::weighted(0.7)).prop_map(|(order, accepted)| Move::Deliver { order, accepted }),
         3 => order.clone().prop_map(Move::Reverse),
@@ -65,7 +65,7 @@ struct Fixture {
     world: World,
     /// The local and the roaming product of one SP.
     products: [ProductId; 2],
-    taken: Vec<(OrderId, u64)>,
+    placed: Vec<(OrderId, u64)>,
     refunds: BTreeMap<OrderId, RefundId>,
 }
 
@@ -86,21 +86,21 @@ impl Fixture {
             world.submit(Command::PublishProduct(command::PublishProduct { product }));
             product
         });
-        Self { world, products, taken: Vec::new(), refunds: BTreeMap::new() }
+        Self { world, products, placed: Vec::new(), refunds: BTreeMap::new() }
     }
 
-    fn paying(&self, who: u64, bill: u64) -> Command {
-        let home = province(if who < 3 { 44 } else { 51 });
+    fn paying(&self, payer: u64, bill: u64) -> Command {
+        let home = province(if payer < 3 { 44 } else { 51 });
         let purchase = Purchase {
-            msisdn: msisdn(home.code(), who % 3),
+            msisdn: msisdn(home.code(), payer % 3),
             home,
             epoch: 0,
             location: province(44),
-            product: self.products[usize::from(who >= 3)],
+            product: self.products[usize::from(payer >= 3)],
             quantity: 1,
             account: STORED_VALUE,
             channel: Channel::App,
-            password_check: (who < 3).then_some(RIGHT),
+            password_check: (payer < 3).then_some(RIGHT),
             kind: command::PurchaseKind::Plain,
         };
         let number = format!("E-{bill}").parse().expect("a number");
@@ -113,16 +113,16 @@ impl Fixture {
 
     /// Returns the statuses of the orders that are paying or have paid a bill, without using the bill rows.
     fn holders(&self, bill: u64) -> Vec<OrderStatus> {
-        let orders = self.taken.iter().filter(|(_, of)| *of == bill);
+        let orders = self.placed.iter().filter(|(_, of)| *of == bill);
         let status = orders.filter_map(|(id, _)| self.world.state.order(*id)).map(|order| order.status);
         let nothing = [OrderStatus::Declined, OrderStatus::Reversed, OrderStatus::Refunded];
         status.filter(|status| !nothing.contains(status)).collect()
     }
 
     fn step(&mut self, step: &Move) {
-        let newest = |order: usize| self.taken.get(self.taken.len().wrapping_sub(1 + order)).map(|(id, _)| *id);
+        let newest = |order: usize| self.placed.get(self.placed.len().wrapping_sub(1 + order)).map(|(id, _)| *id);
         match *step {
-            Move::Race { bill, ref who } => self.race(bill, who),
+            Move::Race { bill, ref payers } => self.race(bill, payers),
             Move::Crash => self.world.state = restored(&self.world.state),
             Move::Pass(ms) => {
                 self.world.at = self.world.at.plus_ms(ms);
@@ -174,9 +174,9 @@ impl Fixture {
         }
     }
 
-    fn race(&mut self, bill: u64, who: &[u64]) {
+    fn race(&mut self, bill: u64, payers: &[u64]) {
         let held = self.holders(bill);
-        let commands = who.iter().map(|who| CommandEnvelope::internal(self.paying(*who, bill))).collect();
+        let commands = payers.iter().map(|payer| CommandEnvelope::internal(self.paying(*payer, bill))).collect();
         let replies = self.world.batch(commands).replies;
         for (position, reply) in replies.iter().enumerate() {
             let expected = match (held.first(), position) {
@@ -184,9 +184,9 @@ impl Fixture {
                 (Some(OrderStatus::Delivered), _) => "bill_paid",
                 _ => "bill_being_paid",
             };
-            assert_eq!(code_of(&reply.outcome), expected, "bill {bill} for the {position}. of {who:?}; {held:?}");
+            assert_eq!(code_of(&reply.outcome), expected, "bill {bill} for the {position}. of {payers:?}; {held:?}");
             if let Outcome::Order(id) = reply.outcome {
-                self.taken.push((id, bill));
+                self.placed.push((id, bill));
             }
         }
     }
@@ -209,7 +209,7 @@ proptest! {
 pub(crate) fn run_with(mutant: mpss_domain::base::mutant::Mutant) {
     let mut fixture = Fixture::new();
     fixture.world.state.set_mutant(Some(mutant));
-    for step in [Move::Race { bill: 1, who: vec![0] }, Move::Race { bill: 1, who: vec![1] }] {
+    for step in [Move::Race { bill: 1, payers: vec![0] }, Move::Race { bill: 1, payers: vec![1] }] {
         fixture.step(&step);
     }
 }

@@ -56,7 +56,7 @@ impl World {
 #[derive(Debug, Clone)]
 enum Move {
     Load { cards: u64, days: u32 },
-    Buy { who: usize, quantity: u32 },
+    Buy { payer: usize, quantity: u32 },
     Respond { order: usize, paid: bool, held: bool },
     Abandon(usize),
     Reverse(usize),
@@ -64,7 +64,7 @@ enum Move {
     Refund { order: usize, cards: i64 },
     RecordRefund { order: usize, given: bool },
     Reveal { order: usize, by: usize },
-    Again(usize),
+    Repeat(usize),
     Pass { ms: u64, ticks: bool },
 }
 
@@ -72,7 +72,7 @@ fn moves(most: usize) -> impl Strategy<Value = Vec<Move>> {
     let order = 0..1_000_usize;
     let one = prop_oneof![
         3 => (1..6_u64, 0..9_u32).prop_map(|(cards, days)| Move::Load { cards, days }),
-        8 => (0..BUYERS, 1..4_u32).prop_map(|(who, quantity)| Move::Buy { who, quantity }),
+        8 => (0..BUYERS, 1..4_u32).prop_map(|(payer, quantity)| Move::Buy { payer, quantity }),
         6 => (order.clone(), prop::bool::weighted(0.7), any::<bool>())
             .prop_map(|(order, paid, held)| Move::Respond { order, paid, held }),
         1 => order.clone().prop_map(Move::Abandon),
@@ -81,7 +81,7 @@ fn moves(most: usize) -> impl Strategy<Value = Vec<Move>> {
         3 => (order.clone(), 1..4_i64).prop_map(|(order, cards)| Move::Refund { order, cards }),
         2 => (order.clone(), any::<bool>()).prop_map(|(order, given)| Move::RecordRefund { order, given }),
         5 => (order, 0..BUYERS).prop_map(|(order, by)| Move::Reveal { order, by }),
-        3 => (0..1_000_usize).prop_map(Move::Again),
+        3 => (0..1_000_usize).prop_map(Move::Repeat),
         1 => prop_oneof![Just(1_u64), Just(40_000), Just(9 * HOUR_MS), Just(30 * HOUR_MS)].prop_flat_map(|ms| any::<bool>().prop_map(move |ticks| Move::Pass { ms, ticks })),
     ];
     prop::collection::vec(one, 1..most)
@@ -102,7 +102,7 @@ enum SaleStatus {
 /// An order in the model.
 #[derive(Debug, Clone)]
 struct Sale {
-    who: usize,
+    payer: usize,
     status: SaleStatus,
     cards: Vec<u64>,
     paid_at: u64,
@@ -128,16 +128,16 @@ struct Fixture {
     batches: u64,
 }
 
-fn buyer(who: usize) -> Msisdn {
-    if who < 3 { msisdn(44, who as u64) } else { msisdn(51, who as u64) }
+fn buyer(payer: usize) -> Msisdn {
+    if payer < 3 { msisdn(44, payer as u64) } else { msisdn(51, payer as u64) }
 }
 
 impl Fixture {
     fn new() -> Self {
         let mut world = World::new(44);
         let mut wallets = Vec::new();
-        for who in 0..2 {
-            let account = world.open(buyer(who), None);
+        for payer in 0..2 {
+            let account = world.open(buyer(payer), None);
             world.top_up(account, 900);
             wallets.push(account);
         }
@@ -180,7 +180,7 @@ impl Fixture {
     fn step(&mut self, step: &Move) {
         match *step {
             Move::Load { cards, days } => self.load(cards, days),
-            Move::Buy { who, quantity } => self.buy(who, quantity),
+            Move::Buy { payer, quantity } => self.buy(payer, quantity),
             Move::Pass { ms, ticks } => {
                 self.world.at = self.world.at.plus_ms(ms);
                 // Pending orders time out only on a tick, whereas cards expire by log time alone.
@@ -194,7 +194,7 @@ impl Fixture {
                     }
                 }
             }
-            Move::Again(which) => {
+            Move::Repeat(which) => {
                 if !self.sent.is_empty() {
                     let (command, first, at) = self.sent[which % self.sent.len()].clone();
                     // After the duplicate window it would be a new request.
@@ -255,29 +255,29 @@ impl Fixture {
 
     /// Returns the cards that the next buyer should get.
     fn next(&self, quantity: u32) -> Option<Vec<u64>> {
-        let mut good: Vec<_> =
+        let mut unexpired: Vec<_> =
             self.in_stock.iter().copied().filter(|number| self.loaded[number] >= self.today()).collect();
         // Card numbers ascend in loading order.
-        good.sort_by_key(|number| (self.loaded[number], *number));
-        good.truncate(quantity as usize);
-        (good.len() == quantity as usize).then_some(good)
+        unexpired.sort_by_key(|number| (self.loaded[number], *number));
+        unexpired.truncate(quantity as usize);
+        (unexpired.len() == quantity as usize).then_some(unexpired)
     }
 
-    fn buy(&mut self, who: usize, quantity: u32) {
+    fn buy(&mut self, payer: usize, quantity: u32) {
         // Before the first load, the product would be delivered by its SP.
         if self.world.state.stock(self.product).is_none() {
             return;
         }
-        let here = who < 3;
+        let here = payer < 3;
         self.sell_to(if here { Scope::Local } else { Scope::Roaming });
         let outcome = self.send(Command::PlaceOrder(command::Purchase {
-            msisdn: buyer(who),
+            msisdn: buyer(payer),
             home: if here { province(44) } else { province(51) },
             epoch: 0,
             location: province(44),
             product: self.product,
             quantity,
-            account: if who == 2 { AccountSelector::Kind(AccountKind::Communication) } else { STORED_VALUE },
+            account: if payer == 2 { AccountSelector::Kind(AccountKind::Communication) } else { STORED_VALUE },
             channel: Channel::App,
             password_check: here.then_some(RIGHT),
             kind: command::PurchaseKind::Plain,
@@ -287,9 +287,9 @@ impl Fixture {
             Some(cards) => {
                 let Outcome::Order(id) = outcome else { panic!("{outcome:?} with {cards:?} in stock") };
                 self.in_stock.retain(|number| !cards.contains(number));
-                let status = if who < 2 { SaleStatus::Paid } else { SaleStatus::Pending };
+                let status = if payer < 2 { SaleStatus::Paid } else { SaleStatus::Pending };
                 let paid_at = self.world.at.0;
-                let sale = Sale { who, status, cards, paid_at, refunded: false, pending: None, revealed: false };
+                let sale = Sale { payer, status, cards, paid_at, refunded: false, pending: None, revealed: false };
                 self.sales.push((id, sale));
             }
         }
@@ -304,7 +304,7 @@ impl Fixture {
 
     fn respond(&mut self, at: usize, paid: bool, held: bool) {
         let (order, sale) = self.sales[at].clone();
-        match sale.who {
+        match sale.payer {
             0 | 1 => return,
             2 => {
                 let payment = self.world.state.order(order).expect("retained").payment;
@@ -378,7 +378,7 @@ impl Fixture {
         };
         assert_eq!(code_of(&outcome), expected, "refund of {sale:?}");
         let Outcome::Refund(_, refund) = outcome else { return };
-        if sale.who < 3 {
+        if sale.payer < 3 {
             self.refund_cards(at, cards as usize);
         } else if sale.pending.is_some() {
             let result = Err(Refusal::RefundExceedsPaid);
@@ -409,10 +409,10 @@ impl Fixture {
     fn reveal(&mut self, at: usize, by: usize) {
         let (order, sale) = self.sales[at].clone();
         // Zero selects the order's buyer.
-        let by = if by == 0 { sale.who } else { by };
+        let by = if by == 0 { sale.payer } else { by };
         let outcome = self.send(Command::RevealCards(command::RevealCards { order, buyer: buyer(by) }));
         let expected = match sale.status {
-            _ if by != sale.who => "not_the_buyer",
+            _ if by != sale.payer => "not_the_buyer",
             SaleStatus::Cancelled => match code_of(&outcome) {
                 "wrong_order_status" => "wrong_order_status",
                 _ => "already_reversed",
@@ -448,7 +448,7 @@ impl Fixture {
             let order = state.order(*id).expect("retained");
             // The charge must equal the value of the order's cards.
             let worth = sale.cards.len() as i64 * PRICE.as_fen();
-            if sale.who < 3 {
+            if sale.payer < 3 {
                 let payment = state.payment(order.payment).expect("retained");
                 let charged = match payment.status {
                     PaymentStatus::Captured | PaymentStatus::PartlyRefunded => {
@@ -457,7 +457,7 @@ impl Fixture {
                     _ => 0,
                 };
                 assert_eq!(charged, if sale.status == SaleStatus::Paid { worth } else { 0 }, "charged for {sale:?}");
-                if let Some(spent) = spent.get_mut(sale.who) {
+                if let Some(spent) = spent.get_mut(sale.payer) {
                     *spent += charged;
                 }
             } else if sale.status == SaleStatus::Paid {
@@ -472,8 +472,8 @@ impl Fixture {
             assert!(!self.in_stock.contains(number), "{number} was revealed and is for sale");
         }
         let for_sale = state.cards().filter(|card| card.state == CardState::InStock && card.expires.0 >= self.today());
-        let good = self.in_stock.iter().filter(|number| self.loaded[*number] >= self.today());
-        assert_eq!(for_sale.count(), good.count());
+        let unexpired = self.in_stock.iter().filter(|number| self.loaded[*number] >= self.today());
+        assert_eq!(for_sale.count(), unexpired.count());
         if let Some(stock) = state.stock(self.product) {
             assert_eq!(stock.loaded as usize, self.loaded.len());
         }
@@ -499,11 +499,11 @@ pub(crate) fn run_with(mutant: mpss_domain::base::mutant::Mutant) {
     fixture.world.state.set_mutant(Some(mutant));
     let steps = [
         Move::Load { cards: 2, days: 5 },
-        Move::Buy { who: 0, quantity: 2 },
-        Move::Buy { who: 1, quantity: 1 },
+        Move::Buy { payer: 0, quantity: 2 },
+        Move::Buy { payer: 1, quantity: 1 },
         Move::Reveal { order: 0, by: 0 },
         Move::Reverse(0),
-        Move::Buy { who: 1, quantity: 1 },
+        Move::Buy { payer: 1, quantity: 1 },
     ];
     for step in &steps {
         fixture.step(step);

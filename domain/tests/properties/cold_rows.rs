@@ -223,7 +223,7 @@ fn forged_proofs_are_rejected() {
     let mut fixture = Fixture::new(u64::MAX);
     let paid = fixture.payment_from_elsewhere(0);
     assert!(matches!(fixture.submit(paid.clone()).outcome, Outcome::Paid(_)));
-    let never_came = fixture.payment_from_elsewhere(2);
+    let unseen = fixture.payment_from_elsewhere(2);
     fixture.later(1);
     let orders = [fixture.sell(3_000), fixture.sell(3_000)].concat();
     fixture.later(2 * HOUR_MS);
@@ -248,7 +248,7 @@ fn forged_proofs_are_rejected() {
     assert!(matches!(fixture.submit(paid).outcome, Outcome::Paid(_)));
     assert_eq!(fixture.balance(), balance, "it was paid before");
     for _ in 0..2 {
-        assert!(matches!(fixture.submit(never_came.clone()).outcome, Outcome::Paid(_)));
+        assert!(matches!(fixture.submit(unseen.clone()).outcome, Outcome::Paid(_)));
         assert_eq!(fixture.balance(), balance - 100, "late, and once");
         fixture.later(2 * HOUR_MS);
     }

@@ -24,25 +24,25 @@ const PRICE: i64 = 10;
 enum Step {
     /// An SP of this province initiates a purchase.
     Request {
-        who: u64,
+        payer: u64,
         pieces: u32,
         reserve: bool,
     },
     /// Another province initiates a purchase.
     RequestFor {
-        who: u64,
+        payer: u64,
         pieces: u32,
         reserve: bool,
     },
     /// A subscriber replies with the code of a confirmation, which may belong to the other subscriber.
     Reply {
-        who: u64,
+        payer: u64,
         which: usize,
         agreed: bool,
     },
     /// A subscriber replies with a code that was never sent.
     Guess {
-        who: u64,
+        payer: u64,
     },
     /// The SP charges a part of a reservation.
     Charge {
@@ -64,15 +64,15 @@ enum Step {
 }
 
 fn step() -> impl Strategy<Value = Step> {
-    let who = 0..2_u64;
+    let payer = 0..2_u64;
     let which = 0..12_usize;
     prop_oneof![
-        4 => (who.clone(), 1..4_u32, any::<bool>()).prop_map(|(who, pieces, reserve)| Step::Request { who, pieces, reserve }),
-        2 => (who.clone(), 1..4_u32, any::<bool>())
-            .prop_map(|(who, pieces, reserve)| Step::RequestFor { who, pieces, reserve }),
-        6 => (who.clone(), which.clone(), prop::bool::weighted(0.8))
-            .prop_map(|(who, which, agreed)| Step::Reply { who, which, agreed }),
-        1 => who.prop_map(|who| Step::Guess { who }),
+        4 => (payer.clone(), 1..4_u32, any::<bool>()).prop_map(|(payer, pieces, reserve)| Step::Request { payer, pieces, reserve }),
+        2 => (payer.clone(), 1..4_u32, any::<bool>())
+            .prop_map(|(payer, pieces, reserve)| Step::RequestFor { payer, pieces, reserve }),
+        6 => (payer.clone(), which.clone(), prop::bool::weighted(0.8))
+            .prop_map(|(payer, which, agreed)| Step::Reply { payer, which, agreed }),
+        1 => payer.prop_map(|payer| Step::Guess { payer }),
         3 => (which.clone(), 0..4_u32).prop_map(|(which, pieces)| Step::Charge { which, pieces }),
         2 => which.clone().prop_map(|which| Step::Undo { which }),
         3 => (which, prop::bool::weighted(0.7)).prop_map(|(which, accepted)| Step::Deliver { which, accepted }),
@@ -99,7 +99,7 @@ enum ModelStatus {
 
 #[derive(Debug, Clone)]
 struct ModelConfirmation {
-    who: u64,
+    payer: u64,
     code: u32,
     pieces: u32,
     reserve: bool,
@@ -121,32 +121,32 @@ impl Fixture {
         let mut world = World::new(44);
         let sp = world.admit();
         let product = world.publish(sp, Scope::Local, Money::yuan(PRICE));
-        for who in [0, 1] {
-            let account = world.open(msisdn(44, who), Some((1_000, 1_000)));
+        for payer in [0, 1] {
+            let account = world.open(msisdn(44, payer), Some((1_000, 1_000)));
             world.top_up(account, 100);
         }
         Self { world, product, requests: Vec::new(), serial: 0 }
     }
 
     /// Returns a subscriber's available balance: the top-up less the amounts held, paid or delivered.
-    fn available(&self, who: u64) -> i64 {
-        let of = self.requests.iter().filter(|requested| requested.who == who);
+    fn available(&self, payer: u64) -> i64 {
+        let of = self.requests.iter().filter(|requested| requested.payer == payer);
         let gone =
             of.filter(|requested| !matches!(requested.status, ModelStatus::Requested { .. } | ModelStatus::Cancelled));
         100 - gone.map(|requested| i64::from(requested.pieces) * PRICE).sum::<i64>()
     }
 
-    fn open(&self, who: u64) -> impl Iterator<Item = &ModelConfirmation> {
-        self.requests
-            .iter()
-            .filter(move |requested| requested.who == who && matches!(requested.status, ModelStatus::Requested { .. }))
+    fn open(&self, payer: u64) -> impl Iterator<Item = &ModelConfirmation> {
+        self.requests.iter().filter(move |requested| {
+            requested.payer == payer && matches!(requested.status, ModelStatus::Requested { .. })
+        })
     }
 
-    fn may_request(&self, who: u64, pieces: u32) -> Result<(), Refusal> {
-        if self.available(who) < i64::from(pieces) * PRICE {
+    fn may_request(&self, payer: u64, pieces: u32) -> Result<(), Refusal> {
+        if self.available(payer) < i64::from(pieces) * PRICE {
             return Err(Refusal::InsufficientFunds);
         }
-        if self.open(who).count() >= OPEN_MAX { Err(Refusal::ConfirmationsOpen) } else { Ok(()) }
+        if self.open(payer).count() >= OPEN_MAX { Err(Refusal::ConfirmationsOpen) } else { Ok(()) }
     }
 
     /// Returns the confirmation code of a payment.
@@ -160,10 +160,10 @@ impl Fixture {
 
     fn run(&mut self, step: &Step) -> Result<(), TestCaseError> {
         match *step {
-            Step::Request { who, pieces, reserve } => {
+            Step::Request { payer, pieces, reserve } => {
                 // Use few distinct codes, so that some collide.
                 let purchase = Purchase {
-                    msisdn: msisdn(44, who),
+                    msisdn: msisdn(44, payer),
                     home: province(44),
                     epoch: 0,
                     location: province(44),
@@ -174,17 +174,17 @@ impl Fixture {
                     password_check: None,
                     kind: command::PurchaseKind::Confirmed(ConfirmationRequest { code: pieces, reserve }),
                 };
-                let may = self.may_request(who, pieces);
+                let may = self.may_request(payer, pieces);
                 match (self.world.submit(Command::PlaceOrder(purchase)), may) {
                     (Outcome::Order(order), Ok(())) => {
                         let payment = self.world.state.order(order).expect("accepted").payment;
-                        self.note(who, pieces, reserve, payment, order, true);
+                        self.note(payer, pieces, reserve, payment, order, true);
                     }
                     (Outcome::Refused(is), Err(must)) => prop_assert_eq!(is, must),
                     other => prop_assert!(false, "{other:?}"),
                 }
             }
-            Step::RequestFor { who, pieces, reserve } => {
+            Step::RequestFor { payer, pieces, reserve } => {
                 self.serial += 1;
                 let at = self.now().max(LogTime(1));
                 let (payment, order) =
@@ -193,7 +193,7 @@ impl Fixture {
                     payment,
                     order,
                     serving: province(51),
-                    msisdn: msisdn(44, who),
+                    msisdn: msisdn(44, payer),
                     epoch: 0,
                     scope: Scope::Roaming,
                     location: province(51),
@@ -206,11 +206,11 @@ impl Fixture {
                         confirmation: ConfirmationRequest { code: pieces, reserve },
                     },
                 };
-                let may = self.may_request(who, pieces);
+                let may = self.may_request(payer, pieces);
                 match (self.world.submit(Command::Pay(Box::new(request.clone()))), may) {
                     (Outcome::ConfirmationRequested(id), Ok(())) => {
                         prop_assert_eq!(id, payment);
-                        self.note(who, pieces, reserve, payment, order, false);
+                        self.note(payer, pieces, reserve, payment, order, false);
                     }
                     (Outcome::Refused(is), Err(must)) => prop_assert_eq!(is, must),
                     other => prop_assert!(false, "{other:?}"),
@@ -220,11 +220,11 @@ impl Fixture {
                 self.world.submit(Command::Pay(Box::new(request)));
                 prop_assert_eq!(self.world.state.row_counts().effects, sms);
             }
-            Step::Reply { who, which, agreed } => {
+            Step::Reply { payer, which, agreed } => {
                 let Some(code) = self.requests.get(which).map(|requested| requested.code) else { return Ok(()) };
-                self.reply(who, code, agreed)?;
+                self.reply(payer, code, agreed)?;
             }
-            Step::Guess { who } => self.reply(who, 999_999, true)?,
+            Step::Guess { payer } => self.reply(payer, 999_999, true)?,
             Step::Charge { which, pieces } => {
                 let Some(requested) = self.requests.get(which).filter(|requested| requested.here).cloned() else {
                     return Ok(());
@@ -295,25 +295,27 @@ impl Fixture {
         Ok(())
     }
 
-    fn note(&mut self, who: u64, pieces: u32, reserve: bool, payment: PaymentId, order: OrderId, here: bool) {
+    fn note(&mut self, payer: u64, pieces: u32, reserve: bool, payment: PaymentId, order: OrderId, here: bool) {
         let code = self.code_of(payment);
         let status = ModelStatus::Requested { wrong: 0, until: self.now().plus_ms(CONFIRM_WITHIN_MS) };
-        self.requests.push(ModelConfirmation { who, code, pieces, reserve, payment, order, here, status });
+        self.requests.push(ModelConfirmation { payer, code, pieces, reserve, payment, order, here, status });
     }
 
-    fn reply(&mut self, who: u64, code: u32, agreed: bool) -> Result<(), TestCaseError> {
-        let outcome = self.world.submit(Command::Confirm(command::Confirm { msisdn: msisdn(44, who), code, agreed }));
+    fn reply(&mut self, payer: u64, code: u32, agreed: bool) -> Result<(), TestCaseError> {
+        let outcome = self.world.submit(Command::Confirm(command::Confirm { msisdn: msisdn(44, payer), code, agreed }));
         let now = self.now();
-        if self.open(who).next().is_none() {
+        if self.open(payer).next().is_none() {
             prop_assert_eq!(outcome, Outcome::Refused(Refusal::NothingToConfirm));
             return Ok(());
         }
-        let is_it = |requested: &ModelConfirmation| {
-            requested.who == who && requested.code == code && matches!(requested.status, ModelStatus::Requested { .. })
+        let has_code = |requested: &ModelConfirmation| {
+            requested.payer == payer
+                && requested.code == code
+                && matches!(requested.status, ModelStatus::Requested { .. })
         };
-        let Some(which) = self.requests.iter().position(is_it) else {
+        let Some(which) = self.requests.iter().position(has_code) else {
             prop_assert_eq!(outcome, Outcome::Refused(Refusal::WrongCode));
-            for requested in self.requests.iter_mut().filter(|requested| requested.who == who) {
+            for requested in self.requests.iter_mut().filter(|requested| requested.payer == payer) {
                 if let ModelStatus::Requested { wrong, until } = requested.status {
                     let wrong = wrong + 1;
                     requested.status = if wrong >= CODE_FAILURES_MAX {
@@ -325,11 +327,11 @@ impl Fixture {
             }
             return Ok(());
         };
-        let funds = self.available(who);
+        let funds = self.available(payer);
         let requested = &mut self.requests[which];
         let enough = funds >= i64::from(requested.pieces) * PRICE;
-        let worded = matches!(outcome, Outcome::ConfirmationReply(_));
-        prop_assert_eq!(worded, !agreed || enough, "{:?}", outcome);
+        let is_reply = matches!(outcome, Outcome::ConfirmationReply(_));
+        prop_assert_eq!(is_reply, !agreed || enough, "{:?}", outcome);
         requested.status = match (agreed && enough, requested.reserve) {
             (false, _) => ModelStatus::Cancelled,
             (true, true) => ModelStatus::Held { until: requested.here.then(|| now.plus_ms(RESERVED_MS)) },
@@ -341,11 +343,11 @@ impl Fixture {
     fn check(&self) -> Result<(), TestCaseError> {
         let state = &self.world.state;
         prop_assert_eq!(state.check_all(), Ok(()));
-        for who in [0, 1] {
-            let account = state.select_account(msisdn(44, who), STORED_VALUE).expect("opened");
-            prop_assert_eq!(account.available, Money::yuan(self.available(who)), "of {}", who);
-            let open: Vec<_> = self.open(who).map(|requested| requested.payment).collect();
-            let is: Vec<_> = state.confirmations_of(msisdn(44, who)).map(|row| row.payment).collect();
+        for payer in [0, 1] {
+            let account = state.select_account(msisdn(44, payer), STORED_VALUE).expect("opened");
+            prop_assert_eq!(account.available, Money::yuan(self.available(payer)), "of {}", payer);
+            let open: Vec<_> = self.open(payer).map(|requested| requested.payment).collect();
+            let is: Vec<_> = state.confirmations_of(msisdn(44, payer)).map(|row| row.payment).collect();
             prop_assert_eq!(is.len(), open.len(), "{:?} and {:?}", is, open);
         }
         for requested in &self.requests {

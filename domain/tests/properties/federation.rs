@@ -407,9 +407,8 @@ impl Federation {
                 };
                 assert!(agrees, "{id} is {:?} here and its payment {status:?} at home", order.status);
                 assert_eq!(payment.map_or(Money::ZERO, |payment| payment.refunded), order.refunded);
-                let has = |requested_kind: fn(&OrderEvent) -> bool| {
-                    order.timeline.iter().any(|entry| requested_kind(&entry.event))
-                };
+                let has =
+                    |predicate: fn(&OrderEvent) -> bool| order.timeline.iter().any(|entry| predicate(&entry.event));
                 coverage.late_payments += usize::from(has(|event| *event == OrderEvent::LatePayment));
                 coverage.reversed_before_paid += usize::from(payment.is_some_and(|payment| payment.order.is_none()));
                 coverage.declined += usize::from(order.status == OrderStatus::Declined);

@@ -61,13 +61,13 @@ struct Fixture {
     province: World,
     sps: Vec<SpId>,
     products: Vec<(ProductId, Terms)>,
-    taken: Vec<ImportNationalProducts>,
+    imports: Vec<ImportNationalProducts>,
 }
 
 impl Fixture {
     fn new() -> Self {
         let (platform, province) = (World::new(0), World::new(44));
-        Self { platform, province, sps: Vec::new(), products: Vec::new(), taken: Vec::new() }
+        Self { platform, province, sps: Vec::new(), products: Vec::new(), imports: Vec::new() }
     }
 
     /// Returns the product at index `at`, counted from the newest.
@@ -141,9 +141,11 @@ impl Fixture {
             }
             Move::Pull { max, times } => self.pull(self.province.state.national_products_upto(), max, times, false),
             Move::Late(at) => {
-                let Some(take) = self.taken.iter().rev().nth(at).filter(|take| !take.reset).cloned() else { return };
+                let Some(import) = self.imports.iter().rev().nth(at).filter(|import| !import.reset).cloned() else {
+                    return;
+                };
                 let before = self.shown();
-                assert_eq!(code_of(&self.province.submit(Command::ImportNationalProducts(Box::new(take)))), "ok");
+                assert_eq!(code_of(&self.province.submit(Command::ImportNationalProducts(Box::new(import)))), "ok");
                 assert_eq!(self.shown(), before, "a duplicate changes nothing");
             }
             Move::Restart => self.pull(0, 3, 1, true),
@@ -159,13 +161,13 @@ impl Fixture {
 
     fn pull(&mut self, after: u64, max: usize, times: usize, reset: bool) {
         let (changes, upto) = self.platform.state.product_changes_after(after, max);
-        let take = ImportNationalProducts { after, upto, reset, changes };
+        let import = ImportNationalProducts { after, upto, reset, changes };
         for _ in 0..times {
-            assert_eq!(code_of(&self.province.submit(Command::ImportNationalProducts(Box::new(take.clone())))), "ok");
+            assert_eq!(code_of(&self.province.submit(Command::ImportNationalProducts(Box::new(import.clone())))), "ok");
         }
         if times > 0 {
-            self.taken.retain(|_| !reset);
-            self.taken.push(take);
+            self.imports.retain(|_| !reset);
+            self.imports.push(import);
         }
     }
 

@@ -19,8 +19,8 @@ use crate::properties::world::{RIGHT, World, msisdn, province};
 /// One random step.
 #[derive(Debug, Clone)]
 enum Step {
-    /// Subscriber `who` requests the code `code` for up to `yuan`.
-    Issue { who: u8, code: u8, yuan: i64 },
+    /// Subscriber `payer` requests the code `code` for up to `yuan`.
+    Issue { payer: u8, code: u8, yuan: i64 },
     /// A local terminal presents a code for a number of rides.
     Buy { code: u8, rides: u32, key: u8 },
     /// A terminal in another province presents a code.
@@ -34,7 +34,7 @@ enum Step {
 fn step() -> impl Strategy<Value = Step> {
     let code = 0..6_u8;
     prop_oneof![
-        3 => (0..2_u8, code.clone(), 1..20_i64).prop_map(|(who, code, yuan)| Step::Issue { who, code, yuan }),
+        3 => (0..2_u8, code.clone(), 1..20_i64).prop_map(|(payer, code, yuan)| Step::Issue { payer, code, yuan }),
         4 => (code.clone(), 1..6_u32, 0..8_u8).prop_map(|(code, rides, key)| Step::Buy { code, rides, key }),
         4 => (code, 1..20_i64, 0..8_u8).prop_map(|(code, yuan, payment)| Step::Pay { code, yuan, payment }),
         1 => (0..8_u8).prop_map(|payment| Step::Reverse { payment }),
@@ -45,7 +45,7 @@ fn step() -> impl Strategy<Value = Step> {
 /// A payment code in the model.
 #[derive(Debug, Clone)]
 struct ModelCode {
-    who: u8,
+    payer: u8,
     yuan: i64,
     until: LogTime,
     paid: bool,
@@ -68,8 +68,8 @@ impl Fixture {
         let mut world = World::new(44);
         let sp = world.admit();
         let product = world.publish(sp, Scope::Local, Money::yuan(2));
-        let accounts = [0, 1].map(|who| {
-            let account = world.open(msisdn(44, who), None);
+        let accounts = [0, 1].map(|payer| {
+            let account = world.open(msisdn(44, payer), None);
             world.top_up(account, 200);
             account
         });
@@ -87,21 +87,21 @@ impl Fixture {
     }
 
     fn owner(&self, code: u8) -> u8 {
-        self.codes.get(&code).map_or(0, |known| known.who)
+        self.codes.get(&code).map_or(0, |known| known.payer)
     }
 
-    fn available(&self, who: u8) -> Money {
-        self.world.state.account(self.accounts[usize::from(who)]).expect("opened").available
+    fn available(&self, payer: u8) -> Money {
+        self.world.state.account(self.accounts[usize::from(payer)]).expect("opened").available
     }
 
     fn run(&mut self, step: &Step) -> Result<(), TestCaseError> {
         match *step {
-            Step::Issue { who, code, yuan } => {
-                let open = self.codes.values().filter(|known| known.who == who && !known.paid);
+            Step::Issue { payer, code, yuan } => {
+                let open = self.codes.values().filter(|known| known.payer == payer && !known.paid);
                 let open = open.filter(|known| self.now() < known.until).count();
                 let remembered = self.world.state.payment_code(digest(code)).is_some();
                 let outcome = self.world.submit(Command::IssueCode(Box::new(IssueCode {
-                    account: self.accounts[usize::from(who)],
+                    account: self.accounts[usize::from(payer)],
                     password_check: RIGHT,
                     amount: Money::yuan(yuan),
                     code: digest(code),
@@ -111,29 +111,29 @@ impl Fixture {
                 prop_assert_eq!(issued, open < OPEN_MAX && !remembered, "{:?}", outcome);
                 if issued {
                     let until = self.now().plus_ms(VALIDITY_MS);
-                    self.codes.insert(code, ModelCode { who, yuan, until, paid: false });
+                    self.codes.insert(code, ModelCode { payer, yuan, until, paid: false });
                 }
             }
             Step::Buy { code, rides, key } => {
-                let who = self.owner(code);
+                let payer = self.owner(code);
                 let price = i64::from(rides) * 2;
                 let known = self.keys.get(&key).copied();
-                let valid = self.is_valid(code, price) && self.available(who) >= Money::yuan(price);
-                let before = self.available(who);
+                let valid = self.is_valid(code, price) && self.available(payer) >= Money::yuan(price);
+                let before = self.available(payer);
                 let outcome = self.buy(code, rides, key);
-                let took = before - self.available(who);
+                let debited = before - self.available(payer);
                 match known {
                     Some(first) if first == (code, rides) => {
                         prop_assert_eq!(&outcome, &self.bought[&(key, code, rides)], "the first response again");
-                        prop_assert_eq!(took, Money::ZERO);
+                        prop_assert_eq!(debited, Money::ZERO);
                     }
                     Some(_) => {
                         prop_assert_eq!(code_of(&outcome), "duplicate_request");
-                        prop_assert_eq!(took, Money::ZERO);
+                        prop_assert_eq!(debited, Money::ZERO);
                     }
                     None => {
                         prop_assert_eq!(matches!(outcome, Outcome::Order(_)), valid, "{:?}", outcome);
-                        prop_assert_eq!(took, if valid { Money::yuan(price) } else { Money::ZERO });
+                        prop_assert_eq!(debited, if valid { Money::yuan(price) } else { Money::ZERO });
                         self.spent(code, valid);
                         self.keys.insert(key, (code, rides));
                         self.bought.insert((key, code, rides), outcome);
@@ -141,25 +141,25 @@ impl Fixture {
                 }
             }
             Step::Pay { code, yuan, payment } => {
-                let who = self.owner(code);
-                let valid = self.is_valid(code, yuan) && self.available(who) >= Money::yuan(yuan);
-                let before = self.available(who);
+                let payer = self.owner(code);
+                let valid = self.is_valid(code, yuan) && self.available(payer) >= Money::yuan(yuan);
+                let before = self.available(payer);
                 let outcome = self.pay(code, yuan, payment);
-                let took = before - self.available(who);
+                let debited = before - self.available(payer);
                 let first = self.paid.get(&payment).cloned();
                 if self.reversed.contains(&payment) {
                     prop_assert!(!matches!(outcome, Outcome::Paid(_)), "{:?}", outcome);
-                    prop_assert_eq!(took, Money::ZERO);
-                } else if let Some((whose, of, amount, response)) = first {
-                    if (whose, of, amount) == (who, code, yuan) {
+                    prop_assert_eq!(debited, Money::ZERO);
+                } else if let Some((first_payer, of, amount, response)) = first {
+                    if (first_payer, of, amount) == (payer, code, yuan) {
                         prop_assert_eq!(outcome, response, "the first response again, though the code is used");
                     }
-                    prop_assert_eq!(took, Money::ZERO);
+                    prop_assert_eq!(debited, Money::ZERO);
                 } else {
                     prop_assert_eq!(matches!(outcome, Outcome::Paid(_)), valid, "{:?}", outcome);
-                    prop_assert_eq!(took, if valid { Money::yuan(yuan) } else { Money::ZERO });
+                    prop_assert_eq!(debited, if valid { Money::yuan(yuan) } else { Money::ZERO });
                     self.spent(code, valid);
-                    self.paid.insert(payment, (who, code, yuan, outcome));
+                    self.paid.insert(payment, (payer, code, yuan, outcome));
                 }
             }
             Step::Reverse { payment } => {
@@ -275,7 +275,7 @@ proptest! {
 #[test]
 fn concurrent_uses_of_one_code_debit_once() {
     let mut fixture = Fixture::new();
-    fixture.run(&Step::Issue { who: 0, code: 1, yuan: 10 }).expect("a code");
+    fixture.run(&Step::Issue { payer: 0, code: 1, yuan: 10 }).expect("a code");
     let commands = (0..100_u8).map(|machine| {
         if machine % 2 == 0 {
             fixture.buying(1, 5, machine)
@@ -298,7 +298,7 @@ pub(crate) fn run_with(mutant: mpss_domain::base::mutant::Mutant) {
     let mut fixture = Fixture::new();
     fixture.world.state.set_mutant(Some(mutant));
     let buy = |key| Step::Buy { code: 1, rides: 1, key };
-    for step in [Step::Issue { who: 0, code: 1, yuan: 10 }, buy(1), buy(2)] {
+    for step in [Step::Issue { payer: 0, code: 1, yuan: 10 }, buy(1), buy(2)] {
         fixture.run(&step).unwrap_or_else(|error| panic!("{error}"));
     }
 }

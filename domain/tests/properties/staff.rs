@@ -37,8 +37,8 @@ fn grant(role: Role) -> Grant {
     Grant { roles: vec![role], ..Grant::default() }
 }
 
-fn change(whom: &str, change: UserChange) -> Command {
-    Command::ChangeUser(Box::new(ChangeUser { name: name(whom), change }))
+fn change(user_name: &str, change: UserChange) -> Command {
+    Command::ChangeUser(Box::new(ChangeUser { name: name(user_name), change }))
 }
 
 fn token(text: &str, holder: Holder) -> Command {
@@ -77,9 +77,10 @@ impl Fixture {
         };
         world.submit(Command::RecordDeliveries(RecordDeliveries { responses: vec![(order, true)] }));
         let mut fixture = Self { world, account, sp, order, lines: Vec::new(), requests: Vec::new() };
-        for (who, role) in USERS {
-            let script = token(&format!("{who}-script"), Holder::Script { maker: name(who), roles: vec![role] });
-            for command in [change(who, UserChange::Add(grant(role), [1; 32])), enrol(who), script] {
+        for (user_name, role) in USERS {
+            let script =
+                token(&format!("{user_name}-script"), Holder::Script { maker: name(user_name), roles: vec![role] });
+            for command in [change(user_name, UserChange::Add(grant(role), [1; 32])), enrol(user_name), script] {
                 assert_eq!(fixture.apply(command), "done");
             }
         }
@@ -307,8 +308,9 @@ fn sign_in_codes_are_single_use_and_five_failures_lock() {
 #[test]
 fn recovery_needs_two_nodes_within_ten_minutes() {
     let mut fixture = Fixture::new();
-    let from =
-        |node, who| Command::RecoverUser(Box::new(RecoverUser { name: name(who), node, invitation: [1; 32], salt: 1 }));
+    let from = |node, user_name| {
+        Command::RecoverUser(Box::new(RecoverUser { name: name(user_name), node, invitation: [1; 32], salt: 1 }))
+    };
     assert_eq!(fixture.apply(from(1, "new")), "user_not_found");
     assert_eq!([fixture.apply(from(1, "an")), fixture.apply(from(1, "an"))], ["second_node_needed"; 2]);
     fixture.wait(11 * 60_000);
@@ -331,8 +333,8 @@ fn number_plan_approval_shows_only_changed_range() {
 #[test]
 fn witness_refuses_diverging_audit_log() {
     let mut fixture = Fixture::new();
-    let mut show = |history: &str, after: usize| {
-        let (leaves, mut tree): (Vec<_>, _) = (history.bytes().map(|line| leaf(&[line])).collect(), Tree::default());
+    let mut show = |audit_log: &str, after: usize| {
+        let (leaves, mut tree): (Vec<_>, _) = (audit_log.bytes().map(|line| leaf(&[line])).collect(), Tree::default());
         leaves.iter().for_each(|leaf| tree.push(*leaf));
         let head = (tree.size(), tree.root());
         fixture.apply(Command::WitnessTree(Box::new(WitnessTree {
@@ -344,7 +346,7 @@ fn witness_refuses_diverging_audit_log() {
         fixture.world.state.witnessed_tree(province(51)) == tree
     };
     let shown = [("abc", 0), ("aXc", 0), ("aXcd", 0), ("aXcd", 3), ("ab", 0), ("abcde", 3)];
-    assert_eq!(shown.map(|(history, after)| show(history, after)), [true, false, false, false, false, true]);
+    assert_eq!(shown.map(|(audit_log, after)| show(audit_log, after)), [true, false, false, false, false, true]);
 }
 
 #[test]

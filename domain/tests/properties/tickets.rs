@@ -21,11 +21,11 @@ const PRICE: i64 = 1_000;
 enum Move {
     Buy { visitor: bool, quantity: u32 },
     Deliver { order: usize, accepted: bool },
-    Check { order: usize, place: u32, gate: u8 },
+    Check { order: usize, position: u32, gate: u8 },
     Reverse(usize),
     Refund { order: usize, tickets: i64 },
     RecordRefund { order: usize, given: bool },
-    Again(usize),
+    Repeat(usize),
     Crash,
     Pass(u64),
 }
@@ -37,11 +37,11 @@ fn moves() -> impl Strategy<Value = Vec<Move>> {
         4 => (any::<bool>(), 1..4_u32).prop_map(|(visitor, quantity)| Move::Buy { visitor, quantity }),
         5 => (order.clone(), prop::bool::weighted(0.9))
             .prop_map(|(order, accepted)| Move::Deliver { order, accepted }),
-        9 => (order.clone(), 0..5_u32, 0..4_u8).prop_map(|(order, position, gate)| Move::Check { order, place: position, gate }),
+        9 => (order.clone(), 0..5_u32, 0..4_u8).prop_map(|(order, position, gate)| Move::Check { order, position, gate }),
         2 => order.clone().prop_map(Move::Reverse),
         4 => (order.clone(), 1..4_i64).prop_map(|(order, tickets)| Move::Refund { order, tickets }),
         3 => (order, any::<bool>()).prop_map(|(order, given)| Move::RecordRefund { order, given }),
-        3 => (0..1_000_usize).prop_map(Move::Again),
+        3 => (0..1_000_usize).prop_map(Move::Repeat),
         1 => Just(Move::Crash),
         1 => prop_oneof![Just(1_000_u64), Just(9 * 3_600_000), Just(30 * 3_600_000)].prop_map(Move::Pass),
     ];
@@ -117,7 +117,7 @@ impl Fixture {
                 }
             }
             Move::Crash => self.world.state = restored(&self.world.state),
-            Move::Again(which) => {
+            Move::Repeat(which) => {
                 if !self.sent.is_empty() {
                     let (command, first, at) = self.sent[which % self.sent.len()].clone();
                     if self.world.at.0 - at < self.world.state.policy().duplicate_window_ms {
@@ -138,7 +138,7 @@ impl Fixture {
                     sale.tickets = if accepted { vec![ModelTicket::Unused; sale.quantity] } else { Vec::new() };
                 }
             }
-            Move::Check { order, place: position, gate } => self.check_at_gate(self.newest(order), position, gate),
+            Move::Check { order, position, gate } => self.check_at_gate(self.newest(order), position, gate),
             Move::Reverse(order) => self.reverse(self.newest(order)),
             Move::Refund { order, tickets } => self.refund(self.newest(order), tickets),
             Move::RecordRefund { order, given } => self.record_refund(self.newest(order), given),
@@ -243,19 +243,19 @@ impl Fixture {
         let amount = Money::fen(tickets * PRICE);
         let outcome = self.send(Command::RefundOrder(command::RefundOrder { order, amount, note: String::new() }));
         let gone = sale.tickets.iter().filter(|modelled| **modelled == ModelTicket::Gone).count();
-        let good: Vec<_> =
+        let unused: Vec<_> =
             (0..sale.tickets.len()).rev().filter(|at| sale.tickets[*at] == ModelTicket::Unused).collect();
         let tickets = tickets as usize;
         let expected = match &sale {
             sale if sale.reversed => "already_reversed",
             sale if !sale.delivered => "wrong_order_status",
             sale if tickets > sale.quantity - gone => "refund_exceeds_paid",
-            _ if tickets > good.len() => "ticket_used",
+            _ if tickets > unused.len() => "ticket_used",
             _ => "ok",
         };
         assert_eq!(code_of(&outcome), expected, "paid back: {sale:?}");
         let Outcome::Refund(_, refund) = outcome else { return };
-        let positions = good[..tickets].to_vec();
+        let positions = unused[..tickets].to_vec();
         let sale = &mut self.sales[at].1;
         for position in &positions {
             sale.tickets[*position] = ModelTicket::Gone;
@@ -329,8 +329,8 @@ pub(crate) fn run_with(mutant: mpss_domain::base::mutant::Mutant) {
     let steps = [
         Move::Buy { visitor: false, quantity: 1 },
         Move::Deliver { order: 0, accepted: true },
-        Move::Check { order: 0, place: 1, gate: 1 },
-        Move::Check { order: 0, place: 1, gate: 2 },
+        Move::Check { order: 0, position: 1, gate: 1 },
+        Move::Check { order: 0, position: 1, gate: 2 },
         Move::Reverse(0),
     ];
     for step in &steps {

@@ -94,8 +94,8 @@ impl Race {
         let mut world = World::new(44);
         let mut put_in = 0;
         for n in 0..4 {
-            let whom = msisdn(44, n);
-            let account = world.open(whom, None);
+            let phone = msisdn(44, n);
+            let account = world.open(phone, None);
             let yuan = if n == 3 { 10 } else { 900 };
             world.top_up(account, yuan);
             put_in += yuan * 100;
@@ -106,7 +106,7 @@ impl Race {
                 pre_freeze: n % 2 == 0,
             };
             for source in [FundingSource::PhoneBill(Billing::Postpaid), FundingSource::Card(Box::new(card))] {
-                world.open_external(whom, Tier::Basic, source);
+                world.open_external(phone, Tier::Basic, source);
             }
         }
         let mut race = Self {
@@ -127,22 +127,22 @@ impl Race {
 
     /// Creates a UPP order and queues its requests, some of them twice.
     fn order(&mut self, at: usize) {
-        let who = u64::try_from(self.draw.below(4)).expect("small");
+        let payer = u64::try_from(self.draw.below(4)).expect("small");
         let request = PayUpp {
             number: number(&format!("N{at}")),
-            msisdn: msisdn(44, who),
+            msisdn: msisdn(44, payer),
             kind: KINDS[self.draw.below(3)],
             amount: Money::fen(100 + i64::try_from(self.draw.below(500)).expect("small")),
             title: "national product".into(),
             password_check: RIGHT,
         };
-        let (order, whom) = (request.number, request.msisdn);
+        let (order, phone) = (request.number, request.msisdn);
         let mut wants = vec![Command::PayUpp(Box::new(request.clone()))];
         let reversal = self.draw.percent(35).then(|| number(&format!("V{at}")));
         if let Some(reversal) = reversal {
             wants.push(Command::ReverseUpp(command::ReverseUpp {
                 number: order,
-                msisdn: whom,
+                msisdn: phone,
                 reversal,
                 note: String::new(),
             }));
@@ -151,11 +151,11 @@ impl Race {
         for part in 0..self.draw.below(3) {
             let refund = number(&format!("R{at}-{part}"));
             let amount = Money::fen(1 + i64::try_from(self.draw.below(300)).expect("small"));
-            wants.push(Command::RefundUpp(command::RefundUpp { number: order, msisdn: whom, refund, amount }));
+            wants.push(Command::RefundUpp(command::RefundUpp { number: order, msisdn: phone, refund, amount }));
             refunds.push((refund, amount, false));
         }
         if self.draw.percent(60) {
-            wants.push(Command::ConfirmUpp(command::ConfirmUpp { number: order, msisdn: whom }));
+            wants.push(Command::ConfirmUpp(command::ConfirmUpp { number: order, msisdn: phone }));
         }
         for command in wants {
             for _ in 0..1 + self.draw.below(2) {
@@ -336,9 +336,9 @@ impl Race {
             .filter(|payment| payment.status == PaymentStatus::Reserved)
             .map(|payment| payment.amount.as_fen())
             .sum();
-        let taken: i64 = self.peer.moved.values().sum();
-        assert_eq!(i128::from(taken + held), clearing, "external debits");
-        assert_eq!(i128::from(taken + held + of_wallets), owed);
+        let debited: i64 = self.peer.moved.values().sum();
+        assert_eq!(i128::from(debited + held), clearing, "external debits");
+        assert_eq!(i128::from(debited + held + of_wallets), owed);
         format!("{ends:?}, {owed} fen, {:?}", self.counts)
     }
 }

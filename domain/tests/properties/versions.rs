@@ -32,7 +32,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 24, ..ProptestConfig::default() })]
 
     #[test]
-    fn version_changes_at_the_same_entry_on_all_replicas(moves in Moves::strategy(200), raised in 0..100_usize, taken in 0..100_usize) {
+    fn version_changes_at_the_same_entry_on_all_replicas(moves in Moves::strategy(200), raised in 0..100_usize, snapshot_percent in 0..100_usize) {
         let mut federation = Federation::new();
         federation.run_script(&moves);
         for world in federation.worlds() {
@@ -41,7 +41,7 @@ proptest! {
             // Insert the command among the entry's other commands, if it has any.
             let commands = &mut log[raised].1.commands;
             commands.insert(commands.len() / 2, raise(2));
-            let at = log.len() * taken / 100;
+            let at = log.len() * snapshot_percent / 100;
 
             let mut straight = State::new(world.state.province());
             let mut old = straight.clone();
@@ -123,21 +123,21 @@ fn unknown_future_version_panics() {
 
 /// A forwarded request from another province, or an advance of log time.
 #[derive(Debug, Clone)]
-enum Late {
+enum LateRequestStep {
     Credit { id: u16, age_days: u64 },
     Reverse { id: u16, age_days: u64 },
     Pay { id: u16, age_days: u64 },
     Days(u64),
 }
 
-fn late() -> impl Strategy<Value = Late> {
+fn late() -> impl Strategy<Value = LateRequestStep> {
     let id = 1..4_u16;
     let age = 0..150_u64;
     prop_oneof![
-        4 => (id.clone(), age.clone()).prop_map(|(id, age_days)| Late::Credit { id, age_days }),
-        3 => (id.clone(), age.clone()).prop_map(|(id, age_days)| Late::Reverse { id, age_days }),
-        3 => (id, age).prop_map(|(id, age_days)| Late::Pay { id, age_days }),
-        4 => (1..50_u64).prop_map(Late::Days),
+        4 => (id.clone(), age.clone()).prop_map(|(id, age_days)| LateRequestStep::Credit { id, age_days }),
+        3 => (id.clone(), age.clone()).prop_map(|(id, age_days)| LateRequestStep::Reverse { id, age_days }),
+        3 => (id, age).prop_map(|(id, age_days)| LateRequestStep::Pay { id, age_days }),
+        4 => (1..50_u64).prop_map(LateRequestStep::Days),
     ]
 }
 
@@ -167,17 +167,17 @@ impl Home {
         *self.issued.entry((payment, id)).or_insert(at)
     }
 
-    fn step(&mut self, step: &Late) {
+    fn step(&mut self, step: &LateRequestStep) {
         let elsewhere = province(51);
         match *step {
-            Late::Days(days) => {
+            LateRequestStep::Days(days) => {
                 self.world.at = self.world.at.plus_ms(days * DAY_MS);
                 for _ in 0..3 {
                     self.world.at = self.world.at.plus_ms(60_001);
                     self.world.submit(Command::Tick);
                 }
             }
-            Late::Credit { id, age_days } => {
+            LateRequestStep::Credit { id, age_days } => {
                 let transfer = TransferId::issue(self.issued(false, id, age_days), elsewhere, id);
                 let (payer, payee) = (msisdn(51, 0), msisdn(44, 0));
                 let amount = Money::yuan(i64::from(id));
@@ -198,7 +198,7 @@ impl Home {
                 let first = *self.credits.entry(id).or_insert(decided);
                 assert_eq!(decided, first, "the payer's province may have acted on the first decision");
             }
-            Late::Reverse { id, age_days } => {
+            LateRequestStep::Reverse { id, age_days } => {
                 let at = self.issued(true, id, age_days);
                 let payment = PaymentId::issue(at, elsewhere, id);
                 let order = OrderId::issue(at, elsewhere, id);
@@ -211,7 +211,7 @@ impl Home {
                     other => assert_eq!(other, Outcome::Refused(Refusal::RequestTooOld)),
                 }
             }
-            Late::Pay { id, age_days } => {
+            LateRequestStep::Pay { id, age_days } => {
                 let at = self.issued(true, id, age_days);
                 let request = PayRequest {
                     payment: PaymentId::issue(at, elsewhere, id),

@@ -65,10 +65,10 @@ impl Twins {
         if warm.sales_on(today, None) != self.cold.sales_on(today, None) {
             return Err("the day's sales differ".to_owned());
         }
-        let look = |name: ColdRef| self.cold.clone().with_cold_rows(&[name], &self.disk).expect("on disk");
+        let load = |name: ColdRef| self.cold.clone().with_cold_rows(&[name], &self.disk).expect("on disk");
         // Compare only the newest orders, because some scripts have thousands.
         for order in warm.orders().skip(warm.row_counts().orders.saturating_sub(8)) {
-            let (id, cold) = (order.id, look(order.id.into()));
+            let (id, cold) = (order.id, load(order.id.into()));
             let rows = |state: &State| {
                 let product_details =
                     (state.bill_of(id), state.draw_of(id), state.shipment_of(id), state.tickets_of(id));
@@ -89,11 +89,11 @@ impl Twins {
                 let days = state.payment(id).and_then(|row| row.account).map(|_| state.clearing_days(Some(id), None));
                 format!("{:?} {calls:?} {days:?}", state.payment(id))
             };
-            same(id, rows(warm), rows(&look(id.into())))?;
+            same(id, rows(warm), rows(&load(id.into())))?;
         }
         for call in warm.calls() {
             for name in [call.id.into(), ColdRef::Serial(call.keys.serial)] {
-                same(call.id, format!("{:?}", Some(call)), format!("{:?}", look(name).call(call.id)))?;
+                same(call.id, format!("{:?}", Some(call)), format!("{:?}", load(name).call(call.id)))?;
             }
         }
         Ok(())

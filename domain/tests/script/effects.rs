@@ -10,7 +10,7 @@ impl Runner {
     pub(super) fn see_sms(&self, step: &ScriptStep<'_>) -> Result<(), String> {
         let to = self.msisdn(step.name(0)?)?;
         let sms = self.state.effects_from(EffectId(0)).filter_map(|row| match &row.effect {
-            Effect::Sms { to: whom, language, content } if *whom == to => Some(content.render(*language)),
+            Effect::Sms { to: recipient, language, content } if *recipient == to => Some(content.render(*language)),
             _ => None,
         });
         let last = sms.last().unwrap_or_else(|| "(nothing)".into());

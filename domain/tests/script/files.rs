@@ -108,7 +108,7 @@ impl Runner {
         let mut hasher = std::hash::DefaultHasher::new();
         file.hash(&mut hasher);
         let sha256 = std::array::from_fn(|position| hasher.finish().to_le_bytes()[position % 8]);
-        let taken = ImportedFile {
+        let imported = ImportedFile {
             sha256,
             layout: "canonical".parse().expect("a name"),
             layout_version: step.get("layout_version").map_or(Ok(0), number)?,
@@ -116,9 +116,9 @@ impl Runner {
             sum: Money::ZERO,
             balances: file.balances,
         };
-        let take = ImportFile { counterparty: self.counterparty(&file.counterparty)?, day: file.day, file: taken };
+        let import = ImportFile { counterparty: self.counterparty(&file.counterparty)?, day: file.day, file: imported };
         self.files.blobs.insert(sha256, file);
-        Ok(Some(Command::ImportFile(Box::new(take))))
+        Ok(Some(Command::ImportFile(Box::new(import))))
     }
 
     fn matched(&self, run: &Run, backwards: bool) -> Vec<RecordMatch> {

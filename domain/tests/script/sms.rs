@@ -24,7 +24,7 @@ impl Runner {
     /// Returns the oldest pending SMS to a number.
     fn sms_to(&self, to: Msisdn) -> Result<EffectId, String> {
         let mut sms = self.state.effects_from(EffectId(0));
-        let found = sms.find(|row| matches!(&row.effect, Effect::Sms { to: whom, .. } if *whom == to));
+        let found = sms.find(|row| matches!(&row.effect, Effect::Sms { to: recipient, .. } if *recipient == to));
         // The effect may be gone while the SMS still has no final status.
         let rows = || self.state.sms_records_of(to).find(|text| !text.status.is_final()).map(|text| text.id);
         found.map(|row| row.id).or_else(rows).ok_or_else(|| "nothing waits to be sent to this number".into())

@@ -101,8 +101,8 @@ impl Runner {
     }
 
     pub(super) fn see_webhook(&self, step: &ScriptStep<'_>) -> Result<(), String> {
-        let requested_kind = self.order(step.name(0)?);
-        let about = |effect: &Effect| matches!(effect, Effect::DeliveryWebhook { order, .. } | Effect::CancelWebhook { order, .. } if *order == requested_kind);
+        let order_id = self.order(step.name(0)?);
+        let about = |effect: &Effect| matches!(effect, Effect::DeliveryWebhook { order, .. } | Effect::CancelWebhook { order, .. } if *order == order_id);
         let row = self.state.effects_from(EffectId(0)).find(|row| about(&row.effect)).ok_or("no webhook is pending")?;
         let number = self.state.sp_event_of(row.id).map_or("none".to_owned(), |number| number.to_string());
         same("its event", number.as_str(), step.name(1)?)

@@ -31,10 +31,10 @@ mod tests {
 
     #[test]
     fn encrypted_password_encoding_is_stable() {
-        let sealed = EncryptedPasswordMessage { key_version: 2, encapsulated: "ab".into(), ciphertext: "cd".into() };
+        let message = EncryptedPasswordMessage { key_version: 2, encapsulated: "ab".into(), ciphertext: "cd".into() };
         let text = r#"{"key_version":2,"encapsulated":"ab","ciphertext":"cd"}"#;
-        assert_eq!(encode(&sealed), text);
-        assert_eq!(decode::<EncryptedPasswordMessage>(text.as_bytes()), Ok(sealed));
+        assert_eq!(encode(&message), text);
+        assert_eq!(decode::<EncryptedPasswordMessage>(text.as_bytes()), Ok(message));
         let key = PeerResult::EncryptionKey(EncryptionKeyMessage { version: 2, public_key: "ef".into() });
         let response = PeerResponse { result: key, log_index: 9 };
         let text = r#"{"result":{"kind":"encryption_key","version":2,"public_key":"ef"},"log_index":9}"#;

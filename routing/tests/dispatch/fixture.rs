@@ -11,7 +11,7 @@ use mpss_routing::{Dispatch, DispatchOptions, PeerError};
 use mpss_runtime::Random;
 
 use super::link::{Link, LinkFault, Rule, World};
-use crate::virtual_time::{Seeded, VirtualClock, run};
+use crate::virtual_time::{SeededRandom, VirtualClock, run};
 
 pub(crate) fn home() -> ProvinceId {
     ProvinceId::new(51).unwrap()
@@ -55,7 +55,7 @@ pub(crate) fn fixture_with(faults: Vec<LinkFault>, then: LinkFault, seed: u64, r
         in_flight: Vec::new(),
         calls: Vec::new(),
     }));
-    let random: Arc<dyn Random> = Arc::new(Seeded::new(seed));
+    let random: Arc<dyn Random> = Arc::new(SeededRandom::new(seed));
     let dispatch = Dispatch::new(Arc::new(Link(world.clone())), Arc::new(clock.clone()), random, options());
     Fixture { clock, world, dispatch }
 }

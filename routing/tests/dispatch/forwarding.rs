@@ -28,34 +28,34 @@ fn request_is_forwarded_unchanged_and_only_once() {
         headers: vec![("idempotent-replayed".into(), "true".into()), ("connection".into(), "close".into())],
         body: Bytes::from_static(b"{\"order_id\":\"O\"}"),
     };
-    let scene = fixture(vec![LinkFault::Responds(reply)], LinkFault::Unreachable);
+    let setup = fixture(vec![LinkFault::Responds(reply)], LinkFault::Unreachable);
     let call = public_call(&[("idempotency-key", "k1"), ("host", "node"), ("connection", "keep-alive")]);
-    let back = run(&scene.clock, scene.dispatch.forward(home(), call.clone())).unwrap();
+    let back = run(&setup.clock, setup.dispatch.forward(home(), call.clone())).unwrap();
     assert_eq!((back.status, back.body), (201, Bytes::from_static(b"{\"order_id\":\"O\"}")));
     assert_eq!(back.headers, [("idempotent-replayed".to_owned(), "true".to_owned())]);
-    let sent = scene.world.lock().unwrap().calls[0].clone();
+    let sent = setup.world.lock().unwrap().calls[0].clone();
     assert_eq!((sent.1, sent.2.path.as_str()), (PeerApi::Public, "/v1/orders?explain=true"));
     assert_eq!(sent.2.body, call.body);
     assert_eq!(sent.2.header("idempotency-key"), Some("k1"));
     assert_eq!(sent.2.header(FORWARDED_HEADER), Some("44"));
     assert_eq!((sent.2.header("host"), sent.2.header("connection")), (None, None));
     // The receiving province does not forward it again.
-    let again = run(&scene.clock, scene.dispatch.forward(home(), sent.2));
-    assert_eq!((again, scene.attempts()), (Err(PeerError::ForwardedBefore(home())), 1));
+    let again = run(&setup.clock, setup.dispatch.forward(home(), sent.2));
+    assert_eq!((again, setup.attempts()), (Err(PeerError::ForwardedBefore(home())), 1));
     assert_eq!(
-        run(&scene.clock, scene.dispatch.forward(home(), public_call(&[("MPSS-Forwarded", "11")]))),
+        run(&setup.clock, setup.dispatch.forward(home(), public_call(&[("MPSS-Forwarded", "11")]))),
         Err(PeerError::ForwardedBefore(home()))
     );
 }
 
 #[test]
 fn forwarding_distinguishes_unreachable_from_unknown_and_returns_any_status() {
-    let scene = fixture(vec![LinkFault::Unreachable, LinkFault::ResponseLost], problem(503, &[("retry-after", "2")]));
-    let forward = |call| run(&scene.clock, scene.dispatch.forward(home(), call));
+    let setup = fixture(vec![LinkFault::Unreachable, LinkFault::ResponseLost], problem(503, &[("retry-after", "2")]));
+    let forward = |call| run(&setup.clock, setup.dispatch.forward(home(), call));
     assert_eq!(forward(public_call(&[])), Err(PeerError::Unreachable(home())));
-    assert_eq!(scene.clock.monotonic(), Duration::ZERO);
+    assert_eq!(setup.clock.monotonic(), Duration::ZERO);
     assert_eq!(forward(public_call(&[])), Err(PeerError::Unknown(home())));
-    assert_eq!(scene.clock.monotonic(), ms(8_000), "as long as a purchase there can take");
+    assert_eq!(setup.clock.monotonic(), ms(8_000), "as long as a purchase there can take");
     let busy = forward(public_call(&[])).unwrap();
     assert_eq!((busy.status, busy.header("retry-after")), (503, Some("2")));
 }
@@ -68,13 +68,13 @@ fn forwarding_uses_caller_timeout() {
         (vec![("prefer", "wait=20")], 28_000),
         (vec![("mpss-deadline-ms", "soon")], 8_000),
     ] {
-        let scene = fixture(vec![], LinkFault::RequestLost);
+        let setup = fixture(vec![], LinkFault::RequestLost);
         assert_eq!(
-            run(&scene.clock, scene.dispatch.forward(home(), public_call(&headers))),
+            run(&setup.clock, setup.dispatch.forward(home(), public_call(&headers))),
             Err(PeerError::Unknown(home()))
         );
-        assert_eq!(scene.clock.monotonic(), ms(waited), "{headers:?}");
-        let world = scene.world.lock().unwrap();
+        assert_eq!(setup.clock.monotonic(), ms(waited), "{headers:?}");
+        let world = setup.world.lock().unwrap();
         let timeouts: Vec<_> = world.calls[0].2.headers.iter().filter(|(name, _)| name == "mpss-deadline-ms").collect();
         assert_eq!(
             timeouts,

@@ -19,7 +19,7 @@ pub(crate) enum LinkFault {
     /// The request and the response both arrive.
     Healthy,
     /// The request arrives twice; the second response is returned.
-    Twice,
+    Duplicated,
     /// The request is lost.
     RequestLost,
     /// The request arrives; the response is lost.
@@ -107,7 +107,7 @@ impl PeerTransport for Link {
         let fault = world.faults.pop_front().unwrap_or_else(|| world.then.clone());
         let reply = match fault {
             LinkFault::Healthy => Ok(world.receive(&call)),
-            LinkFault::Twice => {
+            LinkFault::Duplicated => {
                 world.receive(&call);
                 Ok(world.receive(&call))
             }

@@ -13,10 +13,10 @@ use super::link::{LinkFault, Rule, problem};
 
 #[test]
 fn healthy_link_needs_one_attempt() {
-    let scene = fixture(vec![], LinkFault::Healthy);
-    assert_eq!(scene.pay(1), Ok(Ok(1)));
-    assert_eq!((scene.attempts(), scene.captured(), scene.clock.monotonic()), (1, 1, Duration::ZERO));
-    let world = scene.world.lock().unwrap();
+    let setup = fixture(vec![], LinkFault::Healthy);
+    assert_eq!(setup.pay(1), Ok(Ok(1)));
+    assert_eq!((setup.attempts(), setup.captured(), setup.clock.monotonic()), (1, 1, Duration::ZERO));
+    let world = setup.world.lock().unwrap();
     let (_, api, call, deadline) = &world.calls[0];
     assert_eq!((*api, call.method.as_str(), call.path.as_str()), (PeerApi::Peer, "POST", "/peer/v1/payments"));
     assert_eq!(call.header("content-type"), Some("application/json"));
@@ -27,80 +27,80 @@ fn healthy_link_needs_one_attempt() {
 
 #[test]
 fn lost_request_is_retried() {
-    let scene = fixture(vec![LinkFault::RequestLost], LinkFault::Healthy);
-    assert_eq!(scene.pay(1), Ok(Ok(1)));
-    assert_eq!((scene.attempts(), scene.captured()), (2, 1));
+    let setup = fixture(vec![LinkFault::RequestLost], LinkFault::Healthy);
+    assert_eq!(setup.pay(1), Ok(Ok(1)));
+    assert_eq!((setup.attempts(), setup.captured()), (2, 1));
 }
 
 #[test]
 fn lost_response_does_not_debit_twice() {
-    let scene = fixture(vec![LinkFault::ResponseLost], LinkFault::Healthy);
-    assert_eq!(scene.pay(1), Ok(Ok(1)), "the first response is replayed");
-    assert_eq!((scene.attempts(), scene.captured()), (2, 1));
-    let world = scene.world.lock().unwrap();
+    let setup = fixture(vec![LinkFault::ResponseLost], LinkFault::Healthy);
+    assert_eq!(setup.pay(1), Ok(Ok(1)), "the first response is replayed");
+    assert_eq!((setup.attempts(), setup.captured()), (2, 1));
+    let world = setup.world.lock().unwrap();
     assert_eq!(world.calls[0].2.body, world.calls[1].2.body, "the same message with the same id");
 }
 
 #[test]
 fn late_response_causes_retry() {
-    let scene = fixture(vec![LinkFault::ResponseAfter(ms(2_001))], LinkFault::Healthy);
-    assert_eq!(scene.pay(1), Ok(Ok(1)));
-    assert_eq!((scene.attempts(), scene.captured()), (2, 1));
+    let setup = fixture(vec![LinkFault::ResponseAfter(ms(2_001))], LinkFault::Healthy);
+    assert_eq!(setup.pay(1), Ok(Ok(1)));
+    assert_eq!((setup.attempts(), setup.captured()), (2, 1));
     // A response exactly at the timeout counts.
-    let scene = self::fixture(vec![LinkFault::ResponseAfter(ms(2_000))], LinkFault::Unreachable);
-    assert_eq!(scene.pay(1), Ok(Ok(1)));
-    assert_eq!(scene.attempts(), 1);
+    let setup = self::fixture(vec![LinkFault::ResponseAfter(ms(2_000))], LinkFault::Unreachable);
+    assert_eq!(setup.pay(1), Ok(Ok(1)));
+    assert_eq!(setup.attempts(), 1);
 }
 
 #[test]
 fn duplicate_or_delayed_request_debits_once() {
-    let scene = fixture(vec![LinkFault::Twice], LinkFault::RequestLost);
-    assert_eq!((scene.pay(1), scene.captured()), (Ok(Ok(1)), 1));
-    let scene = self::fixture(vec![LinkFault::ArrivesAfter(ms(2_010)), LinkFault::Healthy], LinkFault::RequestLost);
-    assert_eq!((scene.pay(1), scene.captured()), (Ok(Ok(1)), 1));
+    let setup = fixture(vec![LinkFault::Duplicated], LinkFault::RequestLost);
+    assert_eq!((setup.pay(1), setup.captured()), (Ok(Ok(1)), 1));
+    let setup = self::fixture(vec![LinkFault::ArrivesAfter(ms(2_010)), LinkFault::Healthy], LinkFault::RequestLost);
+    assert_eq!((setup.pay(1), setup.captured()), (Ok(Ok(1)), 1));
 }
 
 #[test]
 fn refusal_is_not_retried() {
     for refusal in [Refusal::InsufficientFunds, Refusal::PasswordLocked(LogTime(1_795_440_000_000)), Refusal::NotHome] {
         let rule: Rule = Box::new(move |_| PeerResult::refused(refusal));
-        let scene = fixture_with(vec![], LinkFault::Healthy, 1, rule);
-        assert_eq!(scene.pay(1), Ok(Err(refusal)));
-        assert_eq!((scene.attempts(), scene.captured()), (1, 0));
-        assert!(scene.dispatch.open_circuits().is_empty());
+        let setup = fixture_with(vec![], LinkFault::Healthy, 1, rule);
+        assert_eq!(setup.pay(1), Ok(Err(refusal)));
+        assert_eq!((setup.attempts(), setup.captured()), (1, 0));
+        assert!(setup.dispatch.open_circuits().is_empty());
     }
 }
 
 #[test]
 fn transient_refusal_after_in_flight_attempt_is_unknown() {
     let refuse: Rule = Box::new(|_| PeerResult::refused(Refusal::NotHome));
-    let scene = fixture_with(vec![LinkFault::ArrivesAfter(ms(10_000))], LinkFault::Healthy, 1, refuse);
-    assert_eq!(scene.pay(1), Err(PeerError::Unknown(home())));
+    let setup = fixture_with(vec![LinkFault::ArrivesAfter(ms(10_000))], LinkFault::Healthy, 1, refuse);
+    assert_eq!(setup.pay(1), Err(PeerError::Unknown(home())));
     // A refusal that is stored under the payment id settles the outcome.
     let refuse: Rule = Box::new(|_| PeerResult::refused(Refusal::InsufficientFunds));
-    let scene = fixture_with(vec![LinkFault::ArrivesAfter(ms(10_000))], LinkFault::Healthy, 1, refuse);
-    assert_eq!((scene.pay(1), scene.captured()), (Ok(Err(Refusal::InsufficientFunds)), 0));
+    let setup = fixture_with(vec![LinkFault::ArrivesAfter(ms(10_000))], LinkFault::Healthy, 1, refuse);
+    assert_eq!((setup.pay(1), setup.captured()), (Ok(Err(Refusal::InsufficientFunds)), 0));
 }
 
 #[test]
 fn no_response_returns_unknown_within_deadline() {
     for then in [LinkFault::RequestLost, LinkFault::ResponseLost] {
-        let scene = fixture(vec![], then);
-        assert_eq!(scene.pay(1), Err(PeerError::Unknown(home())));
-        let took = scene.clock.monotonic();
+        let setup = fixture(vec![], then);
+        assert_eq!(setup.pay(1), Err(PeerError::Unknown(home())));
+        let took = setup.clock.monotonic();
         assert!(took <= ms(4_000) && took > ms(3_000), "{took:?}");
-        assert!(scene.attempts() >= 2 && scene.captured() <= 1);
+        assert!(setup.attempts() >= 2 && setup.captured() <= 1);
     }
 }
 
 #[test]
 fn unreachable_province_is_retried_with_backoff_and_never_debits() {
-    let scene = fixture(vec![], LinkFault::Unreachable);
-    assert_eq!(scene.pay(1), Err(PeerError::Unreachable(home())));
-    assert_eq!(scene.captured(), 0);
-    assert!(scene.clock.monotonic() < ms(4_000));
+    let setup = fixture(vec![], LinkFault::Unreachable);
+    assert_eq!(setup.pay(1), Err(PeerError::Unreachable(home())));
+    assert_eq!(setup.captured(), 0);
+    assert!(setup.clock.monotonic() < ms(4_000));
     let pauses: Vec<Duration> =
-        scene.world.lock().unwrap().calls.windows(2).map(|pair| pair[1].0 - pair[0].0).collect();
+        setup.world.lock().unwrap().calls.windows(2).map(|pair| pair[1].0 - pair[0].0).collect();
     for (pause, longest) in pauses.iter().zip([50, 100, 200, 400]) {
         assert!((ms(longest / 2)..=ms(longest)).contains(pause), "{pauses:?}: doubling, with jitter");
     }
@@ -122,7 +122,7 @@ fn one_unknown_attempt_makes_payment_unknown() {
 
 #[test]
 fn unconfigured_province_fails_immediately() {
-    let scene = fixture(vec![], LinkFault::NotConnected);
-    assert_eq!(scene.pay(1), Err(PeerError::NotConnected(home())));
-    assert_eq!((scene.attempts(), scene.clock.monotonic()), (1, Duration::ZERO));
+    let setup = fixture(vec![], LinkFault::NotConnected);
+    assert_eq!(setup.pay(1), Err(PeerError::NotConnected(home())));
+    assert_eq!((setup.attempts(), setup.clock.monotonic()), (1, Duration::ZERO));
 }

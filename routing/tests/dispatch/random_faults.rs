@@ -10,7 +10,7 @@ use mpss_runtime::Clock;
 
 use super::fixture::{fixture_with, message, ms};
 use super::link::{LinkFault, Rule, problem};
-use crate::virtual_time::Seeded;
+use crate::virtual_time::SeededRandom;
 
 /// No payment is captured twice, one reported as captured is captured, one reported as refused or not sent is never
 /// captured, and no call exceeds its deadline.
@@ -18,10 +18,10 @@ use crate::virtual_time::Seeded;
 fn reported_result_matches_effect_under_random_faults() {
     let mut seen: BTreeMap<&str, u32> = BTreeMap::new();
     for seed in 0..3_000 {
-        let draw = Seeded::new(seed);
-        let fault = |draw: &Seeded| match draw.draw() % 12 {
+        let draw = SeededRandom::new(seed);
+        let fault = |draw: &SeededRandom| match draw.draw() % 12 {
             0 | 1 => LinkFault::Healthy,
-            2 => LinkFault::Twice,
+            2 => LinkFault::Duplicated,
             3 => LinkFault::RequestLost,
             4 => LinkFault::ResponseLost,
             5 => LinkFault::ResponseAfter(ms(draw.draw() % 5_000)),
@@ -45,14 +45,14 @@ fn reported_result_matches_effect_under_random_faults() {
             _ => PeerResult::Done,
         });
         let last = fault(&draw);
-        let scene = fixture_with(faults, last, seed, rule);
+        let setup = fixture_with(faults, last, seed, rule);
         for serial in 0..3 {
             let id = message(serial).payment_id;
-            let begun = scene.clock.monotonic();
-            let result = scene.pay(serial);
-            let took = scene.clock.monotonic() - begun;
+            let begun = setup.clock.monotonic();
+            let result = setup.pay(serial);
+            let took = setup.clock.monotonic() - begun;
             assert!(took <= ms(4_000), "seed {seed}: {took:?}");
-            let captured = scene.settled_captures().get(&id).copied().unwrap_or_default();
+            let captured = setup.settled_captures().get(&id).copied().unwrap_or_default();
             assert!(captured <= 1, "seed {seed}: debited twice");
             let outcome = match &result {
                 Ok(Ok(_)) => {
@@ -71,7 +71,7 @@ fn reported_result_matches_effect_under_random_faults() {
             };
             *seen.entry(outcome).or_default() += 1;
         }
-        let world = scene.world.lock().unwrap();
+        let world = setup.world.lock().unwrap();
         for (_, _, call, deadline) in &world.calls {
             assert!(*deadline <= ms(2_000) && call.header("mpss-deadline-ms").is_some());
         }

@@ -13,24 +13,24 @@ use crate::virtual_time::run;
 
 #[test]
 fn store_and_forward_calls_send_their_message_once() {
-    let scene = fixture(vec![], LinkFault::Healthy);
+    let setup = fixture(vec![], LinkFault::Healthy);
     let at = LogTime(1_795_437_296_789);
     let (payment, order) = (PaymentId::issue(at, here(), 7), OrderId::issue(at, here(), 7));
     let (reversal, refund) = (ReversalId::issue(at, here(), 8), RefundId::issue(at, here(), 9));
     let transfer = TransferId::issue(at, here(), 10);
     let (payer, payee) = (Msisdn::new(18_900_000_001).unwrap(), Msisdn::new(18_900_000_002).unwrap());
-    run(&scene.clock, async {
-        assert_eq!(scene.dispatch.reverse(home(), payment, reversal, order).await, Ok(Ok(77)));
-        assert_eq!(scene.dispatch.refund(home(), payment, refund, Money::fen(5)).await, Ok(Ok(77)));
-        let credit = scene.dispatch.credit_transfer(home(), transfer, payer, payee, Money::fen(6), 3);
+    run(&setup.clock, async {
+        assert_eq!(setup.dispatch.reverse(home(), payment, reversal, order).await, Ok(Ok(77)));
+        assert_eq!(setup.dispatch.refund(home(), payment, refund, Money::fen(5)).await, Ok(Ok(77)));
+        let credit = setup.dispatch.credit_transfer(home(), transfer, payer, payee, Money::fen(6), 3);
         assert_eq!(credit.await, Ok(Ok(77)));
         assert_eq!(
-            scene.dispatch.payment_status(home(), payment).await,
+            setup.dispatch.payment_status(home(), payment).await,
             Err(PeerError::Unknown(home())),
             "the response has no payment status"
         );
     });
-    let world = scene.world.lock().unwrap();
+    let world = setup.world.lock().unwrap();
     let calls: Vec<&PeerCall> = world.calls.iter().map(|(_, _, call, _)| call).collect();
     assert_eq!(calls[0].path, format!("/peer/v1/payments/{payment}/reversal"));
     assert_eq!(
@@ -51,16 +51,16 @@ fn store_and_forward_calls_send_their_message_once() {
 #[test]
 fn status_query_returns_refusal_reason() {
     let payment = PaymentId::issue(LogTime(1_795_437_296_789), here(), 7);
-    for (fate, reason) in [
+    for (status, reason) in [
         (RemotePaymentStatus::Captured, None),
         (RemotePaymentStatus::Reversed, None),
         (RemotePaymentStatus::Unknown, None),
         (RemotePaymentStatus::Declined, Some(Refusal::PasswordLocked(LogTime(9)))),
     ] {
-        let response = ok(&PeerResponse { result: PeerResult::status(fate, reason), log_index: 3 });
-        let scene = fixture(vec![LinkFault::Responds(response)], LinkFault::RequestLost);
-        assert_eq!(run(&scene.clock, scene.dispatch.payment_status(home(), payment)), Ok((fate, reason)));
-        assert_eq!(run(&scene.clock, scene.dispatch.payment_status(home(), payment)), Err(PeerError::Unknown(home())));
-        assert_eq!(scene.attempts(), 2, "one attempt each");
+        let response = ok(&PeerResponse { result: PeerResult::status(status, reason), log_index: 3 });
+        let setup = fixture(vec![LinkFault::Responds(response)], LinkFault::RequestLost);
+        assert_eq!(run(&setup.clock, setup.dispatch.payment_status(home(), payment)), Ok((status, reason)));
+        assert_eq!(run(&setup.clock, setup.dispatch.payment_status(home(), payment)), Err(PeerError::Unknown(home())));
+        assert_eq!(setup.attempts(), 2, "one attempt each");
     }
 }

@@ -87,9 +87,9 @@ pub(crate) fn run<T>(clock: &VirtualClock, future: impl Future<Output = T>) -> T
 }
 
 /// A small generator (SplitMix64) with a seed.
-pub(crate) struct Seeded(AtomicU64);
+pub(crate) struct SeededRandom(AtomicU64);
 
-impl Seeded {
+impl SeededRandom {
     pub(crate) fn new(seed: u64) -> Self {
         Self(AtomicU64::new(seed))
     }
@@ -102,7 +102,7 @@ impl Seeded {
     }
 }
 
-impl Random for Seeded {
+impl Random for SeededRandom {
     fn fill(&self, bytes: &mut [u8]) {
         for chunk in bytes.chunks_mut(8) {
             chunk.copy_from_slice(&self.draw().to_le_bytes()[..chunk.len()]);

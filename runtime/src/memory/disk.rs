@@ -123,13 +123,13 @@ impl Device {
     }
 
     /// Sets the latency of file syncs. By default they complete immediately.
-    pub fn set_latency(&self, pace: DiskLatency) {
-        self.device.lock().latency = Some(pace);
+    pub fn set_latency(&self, latency: DiskLatency) {
+        self.device.lock().latency = Some(latency);
     }
 
     /// Sets the callback that is invoked for each synced write.
-    pub fn set_observer(&self, onlooker: DiskObserver) {
-        self.device.lock().observer = Some(onlooker);
+    pub fn set_observer(&self, observer: DiskObserver) {
+        self.device.lock().observer = Some(observer);
     }
 
     /// Returns the number of unsynced bytes in all files.
@@ -422,10 +422,10 @@ impl DiskFile for FaultFile {
     }
 
     fn sync(&self) -> BoxFuture<'_, io::Result<()>> {
-        let pace = self.device.lock().latency.clone();
+        let latency = self.device.lock().latency.clone();
         Box::pin(async move {
-            if let Some(pace) = pace {
-                pace().await;
+            if let Some(latency) = latency {
+                latency().await;
             }
             self.with(|device| {
                 if let Some(after) = &mut device.fail_sync_after {
@@ -435,14 +435,14 @@ impl DiskFile for FaultFile {
                     *after -= 1;
                 }
                 device.syncs += 1;
-                let onlooker = device.observer.clone();
+                let observer = device.observer.clone();
                 let file = device.files.get_mut(&self.file).ok_or_else(not_found)?;
                 let writes = std::mem::take(&mut file.writes);
                 let resized = std::mem::take(&mut file.resized);
                 file.persist(&writes, resized);
-                if let Some(onlooker) = onlooker {
+                if let Some(observer) = observer {
                     for (_, bytes) in &writes {
-                        onlooker(&file.dir, &file.name, bytes);
+                        observer(&file.dir, &file.name, bytes);
                     }
                 }
                 Ok(())

@@ -33,10 +33,10 @@ impl State {
                 ))
             }),
         );
-        let unanswered = self.cdr_files_after(0).filter(|row| row.receipt.is_none());
+        let without_receipt = self.cdr_files_after(0).filter(|row| row.receipt.is_none());
         add(
             AlarmCode::CdrReceiptMissing,
-            &mut unanswered
+            &mut without_receipt
                 .map(|row| (row.closed_at.plus_ms(receipt_due_ms), row))
                 .take_while(|(due, _)| *due <= now)
                 .map(|(due, row)| (row.file.number.to_string(), due)),

@@ -180,7 +180,7 @@ fn move_wallet(state: &mut State, id: AdjustmentId, row: &Difference, account: A
     notify::notify(state, case.call.msisdn, SmsContent::Corrected { amount: item, balance });
 }
 
-/// Returns the effect of a posted decision if it is still reversible. `taken` is the amount that earlier decisions of
+/// Returns the effect of a posted decision if it is still reversible. `already_debited` is the amount that earlier decisions of
 /// the same reversal debit from the wallet.
 ///
 /// # Errors
@@ -189,7 +189,7 @@ fn posted_move(
     state: &State,
     posted: AdjustmentId,
     (decision, item): &(Decision, Money),
-    taken: Money,
+    already_debited: Money,
 ) -> Result<Move, Refusal> {
     let row = state.difference(decision.difference).ok_or(Refusal::DifferenceNotFound)?;
     if row.adjustment != Some(posted) && row.status != DifferenceStatus::Proposed {
@@ -206,7 +206,9 @@ fn posted_move(
             let account = row
                 .msisdn
                 .and_then(|msisdn| state.select_account(msisdn, AccountSelector::Kind(AccountKind::StoredValue)));
-            account.filter(|account| account.available >= *item + taken).map(|account| Move::CreditWallet(account.id))
+            account
+                .filter(|account| account.available >= *item + already_debited)
+                .map(|account| Move::CreditWallet(account.id))
         }
         Resolution::ChargeSp => row.sp.or(decision.sp).filter(|sp| !is_settled(&Counterparty::Sp(*sp))).map(Move::ToSp),
         Resolution::WriteOff => Some(Move::WriteOff),
@@ -222,10 +224,11 @@ pub(super) fn check_reversible(
     posted: AdjustmentId,
     decisions: &[(Decision, Money)],
 ) -> Result<(), Refusal> {
-    let mut taken = std::collections::BTreeMap::new();
+    let mut already_debited = std::collections::BTreeMap::new();
     decisions.iter().try_for_each(|decided| {
-        let before =
-            taken.entry(state.difference(decided.0.difference).and_then(|row| row.msisdn)).or_insert(Money::ZERO);
+        let before = already_debited
+            .entry(state.difference(decided.0.difference).and_then(|row| row.msisdn))
+            .or_insert(Money::ZERO);
         if let Move::CreditWallet(_) = posted_move(state, posted, decided, *before)? {
             *before += decided.1;
         }

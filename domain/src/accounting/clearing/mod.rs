@@ -335,7 +335,7 @@ impl PairDay {
 
 /// Money posted to another province's account that has no clearing entry yet, because the event is not final.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct InFlight {
+pub struct InFlightPosting {
     /// `due_to` or `due_from` of the other province.
     pub account: LedgerAccount,
     /// The amount, in fen.
@@ -349,7 +349,7 @@ pub(crate) struct ClearingRows {
     pub(crate) unsettled: Table<(PartyKey, BusinessDay), Sums, 32>,
     pub(crate) pairs: Table<(ProvinceId, BusinessDay), PairDay, 32>,
     /// Keyed by payment or transfer id.
-    pub(crate) in_flight: Table<AnyId, InFlight, 64>,
+    pub(crate) in_flight: Table<AnyId, InFlightPosting, 64>,
     /// Days of the entries for other provinces' requests, keyed by event id bits; retained as long as payments.
     pub(crate) response_days: Table<u64, BusinessDay, 128>,
     /// Total tax withheld according to the award rows, in fen.

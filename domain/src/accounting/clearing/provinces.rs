@@ -2,7 +2,7 @@
 //! final there, and returns the day in its response. The requesting province writes its entry under that day, so both
 //! have the same entries for each day regardless of clock skew.
 
-use crate::accounting::clearing::{ClearingEntry, ClearingKind, Detail, InFlight, PairDay, Tally, write};
+use crate::accounting::clearing::{ClearingEntry, ClearingKind, Detail, InFlightPosting, PairDay, Tally, write};
 use crate::accounting::counterparty::Counterparty;
 use crate::base::ids::{AnyId, ProvinceId};
 use crate::base::money::Money;
@@ -75,7 +75,7 @@ pub(crate) fn add_to_day(state: &mut State, peer: ProvinceId, day: BusinessDay, 
 
 /// Marks a posting as in flight until its event is final.
 pub(crate) fn mark_in_flight(state: &mut State, id: AnyId, account: LedgerAccount, amount: Money) {
-    state.accounting.clearing.in_flight.insert(id, InFlight { account, amount });
+    state.accounting.clearing.in_flight.insert(id, InFlightPosting { account, amount });
 }
 
 /// Clears the in-flight mark of an event that is final or undone. Returns `true` if it was in flight.

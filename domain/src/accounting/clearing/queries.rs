@@ -1,6 +1,6 @@
 //! Queries for counterparty balances.
 
-use crate::accounting::clearing::{InFlight, PairDay, Party, Sums};
+use crate::accounting::clearing::{InFlightPosting, PairDay, Party, Sums};
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::notes::ClearingDays;
 use crate::base::ids::{AnyId, IssuedId, PaymentId, ProvinceId};
@@ -38,7 +38,7 @@ impl State {
     }
 
     /// Returns the inter-province postings that are not final, by payment or transfer id.
-    pub fn in_flight(&self) -> impl Iterator<Item = (AnyId, InFlight)> {
+    pub fn in_flight(&self) -> impl Iterator<Item = (AnyId, InFlightPosting)> {
         self.accounting.clearing.in_flight.iter().map(|(id, row)| (*id, *row))
     }
 

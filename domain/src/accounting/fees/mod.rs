@@ -118,8 +118,7 @@ impl FeePlan {
     /// Returns the most specific rule for a product.
     #[must_use]
     pub fn rule_for(&self, product: ProductId, application: Application) -> Option<&FeeRule> {
-        let covering =
-            |requested_kind| self.rules.iter().find(|rule| (rule.product, rule.application) == requested_kind);
+        let covering = |selector| self.rules.iter().find(|rule| (rule.product, rule.application) == selector);
         covering((Some(product), None))
             .or_else(|| covering((None, Some(application))))
             .or_else(|| covering((None, None)))

@@ -161,10 +161,10 @@ impl<'a> Matcher<'a> {
     /// Returns `true` if no file line has matched `ours` yet. Between two files, that of its own day wins, else the
     /// earlier.
     fn is_free(&self, ours: &OurEntry) -> bool {
-        let has_it = |(day, result): &(BusinessDay, &MatchResult)| {
+        let lists_entry = |(day, result): &(BusinessDay, &MatchResult)| {
             (*day == ours.day() || *day < self.run.day) && result.listed.contains(ours.number)
         };
-        !ours.matched && (ours.day() == self.run.day || !self.others.iter().any(has_it))
+        !ours.matched && (ours.day() == self.run.day || !self.others.iter().any(lists_entry))
     }
 
     /// Classifies the lines that share a key. The closest match counts, regardless of position; the others are
@@ -310,8 +310,8 @@ impl<'a> Matcher<'a> {
                 }
             }
         }
-        let select = |requested_kind: &dyn Fn(&OurEntry) -> bool| {
-            EntrySet::of_ascending(self.ours.entries.iter().filter(|ours| requested_kind(ours)).map(|ours| ours.number))
+        let select = |predicate: &dyn Fn(&OurEntry) -> bool| {
+            EntrySet::of_ascending(self.ours.entries.iter().filter(|ours| predicate(ours)).map(|ours| ours.number))
         };
         let is_repeated = |ours: &OurEntry| repeated.binary_search(&ours.number).is_ok();
         MatchResult {

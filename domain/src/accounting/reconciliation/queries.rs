@@ -76,11 +76,11 @@ impl State {
         let of = |class| counts.iter().find(|(known, _)| *known == class).map_or(Count::default(), |(_, count)| *count);
         let mut waiting = of(Class::Waiting);
         for result in self.runs_of(&run.counterparty).filter_map(Run::trusted) {
-            let taken = result.from_other_days.iter().filter(|(day, _)| *day == run.day).map(|(_, count)| *count);
-            for taken in taken.chain(result.expires.contains(&run.day).then_some(waiting)) {
+            let resolved = result.from_other_days.iter().filter(|(day, _)| *day == run.day).map(|(_, count)| *count);
+            for resolved in resolved.chain(result.expires.contains(&run.day).then_some(waiting)) {
                 waiting = Count {
-                    lines: waiting.lines.saturating_sub(taken.lines),
-                    sum: (waiting.sum - taken.sum).max(Money::ZERO),
+                    lines: waiting.lines.saturating_sub(resolved.lines),
+                    sum: (waiting.sum - resolved.sum).max(Money::ZERO),
                 };
             }
         }

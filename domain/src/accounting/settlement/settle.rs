@@ -59,9 +59,9 @@ impl State {
         if let Counterparty::Sp(_) = counterparty {
             net -= row.sums.fees;
             // A shortfall is covered by this period's sales first, then by the reserve, and otherwise becomes debt.
-            let requested_kind =
+            let wanted =
                 part_of((row.sums.sales - row.sums.returns).max(Money::ZERO), terms.reserve_ppm.into(), 1_000_000);
-            row.reserve = requested_kind.min(net).max(-party.reserve());
+            row.reserve = wanted.min(net).max(-party.reserve());
             return Some(paying(row, net, &terms));
         }
         let runs = self.runs_of(counterparty).take_while(|run| run.day <= upto_day);
@@ -230,10 +230,10 @@ fn approve(state: &mut State, row: Settlement) {
         party.reserves.insert(party.reserves.partition_point(|(day, _)| *day <= returns_on), (returns_on, row.reserve));
         state.timers.insert(Timer::new(returns_on.start(), TimerKind::ReserveRelease(counterparty.key().0)), ());
     } else {
-        let mut requested_kind = -row.reserve;
+        let mut wanted = -row.reserve;
         party.reserves.retain_mut(|(_, part)| {
-            let taken = requested_kind.min(*part);
-            (requested_kind, *part) = (requested_kind - taken, *part - taken);
+            let portion = wanted.min(*part);
+            (wanted, *part) = (wanted - portion, *part - portion);
             part.is_positive()
         });
     }

@@ -34,13 +34,13 @@ pub(crate) fn check_bank_top_ups(state: &State, open: &mut BTreeMap<AccountId, u
             *open.entry(row.account).or_default() += 1;
             *open.entry(row.bank).or_default() += 1;
         }
-        let taken = calls.iter().filter(|call| match call.step {
+        let debits = calls.iter().filter(|call| match call.step {
             CallStep::Debit => call.phase == Phase::Approved,
             // An abandoned capture may have succeeded, so it is credited too.
             CallStep::Capture => matches!(call.phase, Phase::Approved | Phase::Abandoned),
             _ => false,
         });
-        let times = taken.count();
+        let times = debits.count();
         if times != usize::from(status == BankTopUpStatus::Credited) {
             return Err(format!("{} and was debited {times} times", here()));
         }

@@ -113,7 +113,7 @@ impl SpKey {
     }
 
     /// Returns the log time of the revocation or expiry, if there is one.
-    fn revoke(&self) -> Option<LogTime> {
+    fn ends_at(&self) -> Option<LogTime> {
         self.revoked_at.or(self.valid_until)
     }
 }

@@ -95,7 +95,7 @@ pub(crate) fn revoke_sp_key(state: &mut State, &RevokeSpKey { sp, key: id }: &Re
 /// is added, to free capacity under [`KEYS_MAX`].
 fn prunable_keys(state: &State, sp: SpId) -> Vec<SpKeyId> {
     let before = LogTime(state.now.0.saturating_sub(state.policy.retention_ms));
-    let expired = state.sp_keys(sp).filter(|(_, key)| key.revoke().is_some_and(|end| end < before));
+    let expired = state.sp_keys(sp).filter(|(_, key)| key.ends_at().is_some_and(|end| end < before));
     expired.map(|(id, _)| id).collect()
 }
 

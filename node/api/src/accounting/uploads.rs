@@ -6,7 +6,7 @@ use axum::extract::{FromRequest, Request, State};
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_ENCODING, CONTENT_LENGTH};
 use http_body_util::BodyExt;
-use mpss_cluster::blobs::{BlobError, Finished};
+use mpss_cluster::blobs::{BlobError, StagedBlob};
 use mpss_core::accounting::import::{FileMetadata, ImportError, PendingImport, not_stored};
 use mpss_core::caller::CallerRequest;
 use mpss_domain::accounting::Counterparty;
@@ -220,7 +220,7 @@ async fn import(
 }
 
 /// Streams the body into an uncommitted blob. The timeout applies to each frame, not to the whole upload.
-async fn store_blob(api: &ApiState, (mut body, announced): (Body, Option<u64>)) -> Result<Finished, Problem> {
+async fn store_blob(api: &ApiState, (mut body, announced): (Body, Option<u64>)) -> Result<StagedBlob, Problem> {
     let (context, bytes_max) = (&api.context, api.context.settings.accounting.file_bytes_max);
     let failed = |error: BlobError| Problem::from(not_stored(context, &error));
     if announced.is_some_and(|bytes| bytes > bytes_max) {

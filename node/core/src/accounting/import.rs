@@ -4,7 +4,7 @@
 //!  written locally ─▶ fully parsed ─▶ stored ─▶ replicated to a majority ─▶ ImportFile
 //! ```
 
-use mpss_cluster::blobs::{BlobError, Finished};
+use mpss_cluster::blobs::{BlobError, StagedBlob};
 use mpss_domain::accounting::reconciliation::ImportedFile;
 use mpss_domain::accounting::{AlarmCode, Counterparty};
 use mpss_domain::base::ids::LayoutName;
@@ -115,7 +115,7 @@ impl PendingImport {
     async fn read<R: Send + 'static>(
         &self,
         context: &Context,
-        blob: &Finished,
+        blob: &StagedBlob,
         read: fn(&Layout, mpss_cluster::blobs::BlobReader, &FileExpectations<'_>, FileLimits) -> Result<R, ReadError>,
     ) -> Result<R, ImportError> {
         let (Self { metadata, layout, last_closing_fen, limits, .. }, reader) = (self.clone(), blob.reader());
@@ -134,7 +134,7 @@ impl PendingImport {
     ///
     /// # Errors
     /// Fails if this node cannot read the file.
-    pub async fn check(&self, context: &Context, blob: Finished) -> Result<CheckReport, ImportError> {
+    pub async fn check(&self, context: &Context, blob: StagedBlob) -> Result<CheckReport, ImportError> {
         self.read(context, &blob, |layout, file, expected, limits| {
             mpss_formats::check(layout, file, expected, limits).map_err(ReadError::Io)
         })
@@ -150,7 +150,7 @@ impl PendingImport {
         self,
         context: &Context,
         request: &CallerRequest,
-        blob: Finished,
+        blob: StagedBlob,
     ) -> Result<Reply, ImportError> {
         let (sha256, (layout, layout_version)) = (blob.id(), self.version);
         let (known, now) = context.replica.read(|state| {

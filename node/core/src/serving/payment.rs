@@ -18,7 +18,7 @@ use mpss_domain::command;
 use mpss_domain::fulfilment::bills::BillCustomer;
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::{AccountSelector, Command, Order, OrderId, OrderStatus, Outcome, ProvinceId, Refusal, Reply, State};
-use mpss_routing::Paid;
+use mpss_routing::AcceptedPayment;
 use mpss_routing::wire::{BillMessage, ConfirmationMessage, PaymentMessage};
 use mpss_secrets::code_digits::CodeDigits;
 use mpss_secrets::password::PaymentPassword;
@@ -148,7 +148,7 @@ async fn pay_and_record(
 ) -> Option<(u64, Option<Refusal>)> {
     let exchange = context.dispatch.exchange(context.replica.read(|state| product_note(state, order)));
     let cmd = match exchange.request().pay(home, message).await {
-        Ok(Ok(Paid { held: true, .. })) => Command::RecordHold(command::RecordHold { order }),
+        Ok(Ok(AcceptedPayment { held: true, .. })) => Command::RecordHold(command::RecordHold { order }),
         Ok(result) => Command::RecordPayment(command::RecordPayment { order, result: result.map(|_| ()) }),
         Err(error) if error.is_unknown() => {
             tracing::warn!(%error, "the payment is left to the effect worker");

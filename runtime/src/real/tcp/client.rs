@@ -165,23 +165,23 @@ impl Peer {
         let connected = tokio::time::timeout(CONNECT_TIMEOUT, self.connect()).await;
         // In TLS 1.3 the client finishes before the server verifies its certificate, so only a response proves that the
         // peer accepted us.
-        let (was_open, was_answered) = match connected {
+        let (was_open, got_response) = match connected {
             Ok(Ok(stream)) => (true, carry(stream, &mut calls).await),
             Ok(Err(_)) | Err(_) => (false, false),
         };
         let mut link = self.link.lock().unwrap_or_else(PoisonError::into_inner);
         // Dropping `calls` fails all queued calls as not sent.
         link.queue = None;
-        let retry_immediately = was_answered || was_open && link.backoff == BACKOFF_MIN;
+        let retry_immediately = got_response || was_open && link.backoff == BACKOFF_MIN;
         link.retry_at = (!retry_immediately).then(|| Instant::now() + link.backoff);
-        link.backoff = if was_answered { BACKOFF_MIN } else { (link.backoff * 2).min(BACKOFF_MAX) };
+        link.backoff = if got_response { BACKOFF_MIN } else { (link.backoff * 2).min(BACKOFF_MAX) };
     }
 }
 
 /// Moves frames both ways until either way ends. Calls that were written get `Unknown` when their
 /// sender is dropped here, calls that were not get `Unreachable`. True when any answer came.
 async fn carry(stream: Box<dyn Stream>, calls: &mut mpsc::Receiver<Call>) -> bool {
-    let mut was_answered = false;
+    let mut got_response = false;
     let waiting: Mutex<HashMap<u32, oneshot::Sender<Bytes>>> = Mutex::new(HashMap::new());
     let (reader, writer) = tokio::io::split(stream);
     let admit = |call: Call| {
@@ -205,7 +205,7 @@ async fn carry(stream: Box<dyn Stream>, calls: &mut mpsc::Receiver<Call>) -> boo
         // A broken connection and a closed one are the same to the callers.
         while let Ok(Some(frame)) = frames.next().await {
             if frame.kind == Kind::Response {
-                was_answered = true;
+                got_response = true;
                 let caller = waiting.lock().unwrap_or_else(PoisonError::into_inner).remove(&frame.id);
                 let Some(caller) = caller else { continue };
                 if frame.check().is_err() {
@@ -221,5 +221,5 @@ async fn carry(stream: Box<dyn Stream>, calls: &mut mpsc::Receiver<Call>) -> boo
         () = reading => {}
         _ = writing => {}
     }
-    was_answered
+    got_response
 }

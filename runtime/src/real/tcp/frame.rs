@@ -233,12 +233,12 @@ mod tests {
         let mut buffer = BytesMut::new();
         for (at, byte) in whole.iter().enumerate() {
             buffer.put_u8(*byte);
-            let taken = take(&mut buffer).expect("no error");
-            assert_eq!(taken.is_some(), at + 1 == whole.len());
-            if let Some(taken) = taken {
-                assert_eq!((taken.kind, taken.id, taken.deadline_ms), (Kind::Request, 7, 250));
-                assert_eq!(taken.payload, frame.payload);
-                taken.check().expect("as it was sent");
+            let decoded = take(&mut buffer).expect("no error");
+            assert_eq!(decoded.is_some(), at + 1 == whole.len());
+            if let Some(decoded) = decoded {
+                assert_eq!((decoded.kind, decoded.id, decoded.deadline_ms), (Kind::Request, 7, 250));
+                assert_eq!(decoded.payload, frame.payload);
+                decoded.check().expect("as it was sent");
             }
         }
         assert!(buffer.is_empty());
@@ -264,9 +264,9 @@ mod tests {
         large.put_u32_le(u32::try_from(FRAME_BYTES_MAX).expect("fits") + 1);
         large.put_bytes(1, HEADER_BYTES - 4);
         assert!(take(&mut large).expect_err("too large").to_string().contains("the most is"));
-        let mut strange = BytesMut::new();
-        strange.put_u32_le(0);
-        strange.put_bytes(9, HEADER_BYTES - 4);
-        assert!(take(&mut strange).is_err());
+        let mut unknown_kind = BytesMut::new();
+        unknown_kind.put_u32_le(0);
+        unknown_kind.put_bytes(9, HEADER_BYTES - 4);
+        assert!(take(&mut unknown_kind).is_err());
     }
 }

@@ -44,12 +44,12 @@ async fn concurrent_calls_get_their_responses() {
 }
 
 /// Holds back the first response until released, and reports the order of arrival.
-struct Overtaking {
+struct ReorderingHandler {
     arrived: mpsc::UnboundedSender<u8>,
     release: Mutex<Option<oneshot::Receiver<()>>>,
 }
 
-impl Handler for Overtaking {
+impl Handler for ReorderingHandler {
     fn handle(&self, _: Option<NodeName>, request: Bytes) -> Option<BoxFuture<'static, Bytes>> {
         self.arrived.send(request[0]).expect("the test listens");
         let held = self.release.lock().expect("no panic").take();
@@ -67,7 +67,7 @@ async fn requests_start_in_order_and_responses_may_reorder() {
     let (server, address) = transport().await;
     let (arrived, mut arrivals) = mpsc::unbounded_channel();
     let (release, held) = oneshot::channel();
-    let handler = Overtaking { arrived, release: Mutex::new(Some(held)) };
+    let handler = ReorderingHandler { arrived, release: Mutex::new(Some(held)) };
     let _serving = server.serve(Arc::new(handler)).await.expect("serves");
     let (client, _) = transport().await;
     let mut calls: Vec<_> =
@@ -159,9 +159,9 @@ async fn garbage_closes_only_its_own_connection() {
     assert_eq!(client.call(1, &address, Bytes::from_static(b"ok"), LONG).await.expect("goes on"), "ok");
 }
 
-struct Counting(Arc<AtomicUsize>);
+struct CountingHandler(Arc<AtomicUsize>);
 
-impl Handler for Counting {
+impl Handler for CountingHandler {
     fn handle(&self, _: Option<NodeName>, request: Bytes) -> Option<BoxFuture<'static, Bytes>> {
         self.0.fetch_add(1, Ordering::SeqCst);
         Some(Box::pin(async move { request }))
@@ -175,12 +175,12 @@ async fn serving_stops_with_guard_and_can_restart() {
     let address = port.address().to_string();
     let server = TcpTransport::bind(&address).await.expect("binds");
     let count = Arc::new(AtomicUsize::new(0));
-    let serving = server.serve(Arc::new(Counting(count.clone()))).await.expect("serves");
+    let serving = server.serve(Arc::new(CountingHandler(count.clone()))).await.expect("serves");
     let (client, _) = transport().await;
     client.call(1, &address, Bytes::new(), LONG).await.expect("answered");
     drop(serving);
     while client.call(1, &address, Bytes::new(), Duration::from_millis(50)).await.is_ok() {}
-    let _serving = server.serve(Arc::new(Counting(count.clone()))).await.expect("serves again");
+    let _serving = server.serve(Arc::new(CountingHandler(count.clone()))).await.expect("serves again");
     while client.call(1, &address, Bytes::new(), Duration::from_millis(50)).await.is_err() {
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
