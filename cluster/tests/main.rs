@@ -7,11 +7,11 @@
 mod backup;
 mod blobs;
 mod cold_rows;
-mod first_steps;
+mod faulty_replica;
 mod leadership;
 mod membership;
-mod one_bad_machine;
 mod outcomes;
+mod smoke;
 mod snapshots;
 mod support;
 mod suspect_log;

@@ -13,6 +13,6 @@ pub(crate) mod receiver;
 pub(crate) mod store;
 
 #[cfg(test)]
-mod frozen_tests;
+mod golden_tests;
 #[cfg(test)]
 mod tests;
