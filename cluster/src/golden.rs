@@ -182,15 +182,15 @@ fn stored() -> Vec<(&'static str, Vec<u8>)> {
         ("file vote", framed_file::frame(&vote())),
         ("file identity", framed_file::frame(&Identity { province: province(), node: 1, disk: 22 })),
         ("file disks", framed_file::frame(&KnownDisks { group: 11, disks: BTreeMap::from([(2, 33)]) })),
-        ("file starts", {
+        ("file incarnations", {
             let others = BTreeMap::from([(2, KnownIncarnation { incarnation: 44, reached: 300 })]);
             framed_file::frame(&KnownIncarnations { own: vec![7, 9], others })
         }),
         (
-            "backup history part",
+            "backup journal part",
             framed_file::frame(&JournalPart { after: 4, upto: 7, rows: vec![(6 << 16, vec![1, 2, 3])] }),
         ),
-        ("file doubt", framed_file::frame(&suspect_log)),
+        ("file suspect", framed_file::frame(&suspect_log)),
         ("snapshot head", crate::framed_file::frame(&head)),
         (
             "raise version",
@@ -219,16 +219,16 @@ fn wire_samples() -> Vec<(&'static str, Vec<u8>)> {
             let envelope = envelope(Kind::Append);
             wire::encode_append(&envelope, vote(), Some(row_id(7)), Some(row_id(6)), &entries).to_vec()
         }),
-        ("append answers", body(&[AppendResponse::Success, AppendResponse::Partial(Some(row_id(8)))])),
+        ("append responses", body(&[AppendResponse::Success, AppendResponse::Partial(Some(row_id(8)))])),
         ("append refused", body(&[AppendResponse::Conflict, AppendResponse::HigherVote(vote())])),
         ("vote", body(&VoteRequestMessage { vote: vote(), last: Some(row_id(7)), transfer: false })),
-        ("vote answer", body(&VoteResponseMessage { vote: vote(), granted: true, last: None })),
+        ("vote response", body(&VoteResponseMessage { vote: vote(), granted: true, last: None })),
         ("chunk", body(&chunk)),
-        ("chunk answers", body(&[ChunkResponse::Continue, ChunkResponse::Restart, ChunkResponse::Installed(vote())])),
+        ("chunk responses", body(&[ChunkResponse::Continue, ChunkResponse::Restart, ChunkResponse::Installed(vote())])),
         ("chunk refused", body(&ChunkResponse::HigherVote(vote()))),
         ("transfer", body(&LeaderTransferRequest { from: vote(), to: 3, last: Some(row_id(7)) })),
         (
-            "transfer answers",
+            "transfer responses",
             body(&[
                 LeaderTransferResponse::Accepted,
                 LeaderTransferResponse::VoteChanged(vote()),
@@ -238,12 +238,12 @@ fn wire_samples() -> Vec<(&'static str, Vec<u8>)> {
         ("propose", wire::encode_propose(&envelope(Kind::Propose), 450, &[b"one".as_slice(), b"three"]).to_vec()),
         ("propose not leader", body(&ProposeResponse::NotLeader)),
         ("propose results", body(&ProposeResponse::Results(results))),
-        ("read index answers", body(&[ReadIndexResponse::Index(9), ReadIndexResponse::NotLeader])),
+        ("read index responses", body(&[ReadIndexResponse::Index(9), ReadIndexResponse::NotLeader])),
         ("journal", body(&JournalRequest { after: 1, upto: 300 })),
-        ("journal answer", body(&JournalResponse { after: 1, upto: 2, rows: vec![(2 << 16, vec![1, 2, 3].into())] })),
+        ("journal response", body(&JournalResponse { after: 1, upto: 2, rows: vec![(2 << 16, vec![1, 2, 3].into())] })),
         ("suspect", body(&[SuspectLogRequest::Begin, SuspectLogRequest::End])),
         (
-            "doubt answers",
+            "suspect responses",
             body(&[SuspectLogResponse::Leads { vote: vote(), last: Some(row_id(7)) }, SuspectLogResponse::NotLeader]),
         ),
         ("log end", body(&LogEndResponse { last: Some(row_id(7)) })),
@@ -253,22 +253,25 @@ fn wire_samples() -> Vec<(&'static str, Vec<u8>)> {
             request.extend_from_slice(&body(&query));
             request
         }),
-        ("versions answer", body(&VersionsResponse { supported_versions: versions(2) })),
-        ("start", body(&IncarnationRequest { incarnation: 9, before: vec![7], log_end: Some(300), applied: 299 })),
-        ("start answers", {
+        ("versions response", body(&VersionsResponse { supported_versions: versions(2) })),
+        (
+            "incarnation",
+            body(&IncarnationRequest { incarnation: 9, before: vec![7], log_end: Some(300), applied: 299 }),
+        ),
+        ("incarnation responses", {
             use IncarnationResponse::{Elsewhere, Known, OtherCopy, Shorter, Unreachable};
             body(&[Known, Unreachable, Elsewhere, OtherCopy, Shorter { had: 300 }])
         }),
-        ("start here answer", body(&CurrentIncarnationResponse { incarnation: 9 })),
+        ("current incarnation response", body(&CurrentIncarnationResponse { incarnation: 9 })),
         ("blob kinds", vec![Kind::BlobHold as u8, Kind::BlobPart as u8]),
         ("blob hold", body(&HoldRequest { id: [7; 32] })),
-        ("blob hold answers", body(&[HoldResponse::Held, HoldResponse::DiskFull, HoldResponse::Failed])),
+        ("blob hold responses", body(&[HoldResponse::Held, HoldResponse::DiskFull, HoldResponse::Failed])),
         ("blob part", body(&PartRequest { id: [7; 32], offset: 300 })),
         (
-            "blob part answers",
+            "blob part responses",
             body(&[PartResponse::Part { blob_bytes: 9, bytes: vec![1, 255] }, PartResponse::Missing]),
         ),
-        ("answer", wire::encode_response(22, Ok(&LogEndResponse { last: None })).to_vec()),
+        ("response", wire::encode_response(22, Ok(&LogEndResponse { last: None })).to_vec()),
         ("refusal", wire::encode_response::<()>(22, Err(&WireRefusal::WrongTarget { node: 1, province: 44 })).to_vec()),
         (
             "refusals",

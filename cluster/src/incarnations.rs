@@ -103,7 +103,7 @@ impl Incarnations {
 
     /// Returns the current incarnation id.
     pub(crate) fn current(&self) -> u64 {
-        *self.own.last().expect("this start is one")
+        *self.own.last().expect("the list includes this incarnation")
     }
 
     /// Blocks Raft messages with each of `nodes` until it has confirmed this incarnation.
@@ -240,7 +240,7 @@ impl IncarnationAnnouncer {
     }
 
     fn announcement(&self, node: u64, applied: u64) -> IncarnationRequest {
-        let (start, before) = self.link.incarnations.own.split_last().expect("this start is one");
+        let (start, before) = self.link.incarnations.own.split_last().expect("the list includes this incarnation");
         // A peer that has confirmed this incarnation may know of newer entries, and a suspect log may be shorter than
         // it was until the leader repairs it. The log end is not compared in either case.
         let is_compared = self.link.incarnations.awaits_confirmation(node) && !self.gate.is_suspect();

@@ -201,12 +201,12 @@ async fn backup_tolerates_torn_tail_but_reports_earlier_corruption() {
     let backup = backup.copy();
     let last = check(&backup, Point::Newest).await.expect("it is complete").entry;
     let disk = backup.open();
-    let names = disk.list().await.expect("a folder");
+    let names = disk.list().await.expect("a directory");
     let log = names.iter().rfind(|name| name.starts_with("log-")).expect("a log");
     let file = disk.open(log).await.expect("a file");
     let length = file.len().await.expect("a length");
     file.set_len(length - 3).await.expect("cut");
-    let torn = check(&backup, Point::Newest).await.expect("the rest is good");
+    let torn = check(&backup, Point::Newest).await.expect("the rest is valid");
     assert_eq!(torn.entry, last - 1);
 
     // With a later file present, the torn end is corruption.

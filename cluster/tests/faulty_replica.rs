@@ -75,7 +75,7 @@ async fn rolled_back_data_directory_is_rejected_without_leader() {
     group.crash(leader, Crash::Kept);
     group.crash(back, Crash::Kept);
     group.devices.insert(back, copy);
-    group.start_node(back).await.expect("looks right by itself");
+    group.start_node(back).await.expect("passes the local checks");
     group.start_node(lagging).await.expect("starts again");
     let reason = group.nodes[&back].reason().await;
     assert!(reason.contains("knows an incarnation of another copy of this data directory"), "{reason}");
@@ -98,7 +98,7 @@ async fn disk_image_of_running_replica_is_rejected() {
     until(group.replica(leader), "the entry there", |status| status.replicated[&back] >= applied).await;
     group.crash(back, Crash::Kept);
     group.devices.insert(back, copy);
-    group.start_node(back).await.expect("looks right by itself");
+    group.start_node(back).await.expect("passes the local checks");
     let reason = group.nodes[&back].reason().await;
     assert!(reason.contains("and its log ends at"), "{reason}");
     propose(group.replica(leader), admit("the others go on")).await;
@@ -112,7 +112,7 @@ async fn clone_at_other_address_stops_and_original_continues() {
     propose(group.replica(leader), admit("before")).await;
     group.crash(original, Crash::Kept);
     let copy = group.devices[&original].copy();
-    let twin = group.start_on(original, &copy, "elsewhere").await.expect("looks right by itself");
+    let twin = group.start_on(original, &copy, "elsewhere").await.expect("passes the local checks");
     group.start_node(original).await.expect("starts again");
     let reason = twin.reason().await;
     assert!(reason.contains("was started from a copy"), "{reason}");
@@ -127,7 +127,7 @@ async fn log_without_vote_file_fails_to_open() {
     let leader = group.leader().await;
     propose(group.replica(leader), admit("before")).await;
     group.crash(leader, Crash::Kept);
-    let log = group.devices[&leader].open().subdir("log").await.expect("a folder");
+    let log = group.devices[&leader].open().subdir("log").await.expect("a directory");
     log.remove("vote").await.expect("it was there");
     log.sync_dir().await.expect("removed");
     let error = group.start_node(leader).await.expect_err("it would vote twice");

@@ -17,7 +17,7 @@ fn small(options: &mut mpss_cluster::ReplicaOptions) {
 /// Waits until a replica's journal store has no gaps and covers `index`.
 async fn until_journal_complete(replica: &Replica, index: u64) {
     let mut changed = replica.journal_store().watch();
-    within("the history", async {
+    within("the journal", async {
         loop {
             if replica.journal_store().cursor() >= index && replica.journal_store().gaps().is_empty() {
                 return;

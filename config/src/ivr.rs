@@ -12,7 +12,7 @@ pub(crate) const KEYS: &[Key] = &[
     Key { path: "ivr.state_key", kind: Kind::LongKeyOrEmpty },
     Key { path: "ivr.languages", kind: Kind::OneOf(&["both", "chinese", "english"]) },
     Key { path: "ivr.operator", kind: Kind::AnyText },
-    number("ivr.entry_attempts_max", 1, 9, "tries"),
+    number("ivr.entry_attempts_max", 1, 9, "attempts"),
     number("ivr.entry_timeout_ms", 1_000, 60_000, "ms"),
     number("ivr.call_lifetime_ms", 10_000, 3_600_000, "ms"),
     number("ivr.call_steps_max", 2, 1_000, "steps"),

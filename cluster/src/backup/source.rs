@@ -35,7 +35,7 @@ pub(super) struct Source {
 
 impl Source {
     pub(super) async fn open(disk: &Arc<dyn Disk>) -> Result<Self, BackupError> {
-        let io = || BackupError::io("reading the folder");
+        let io = || BackupError::io("reading the directory");
         let read = async |name| framed_file::read::<Identity>(disk, name).await.map_err(damaged(name));
         let (identity, is_backup) = match (read(files::IDENTITY).await?, read("identity").await?) {
             (Some(backup), _) => (backup, true),

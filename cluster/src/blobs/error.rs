@@ -12,7 +12,7 @@ pub enum BlobError {
         bytes_max: u64,
     },
     /// The blob does not fit on the disk without using the space reserved for the log (accounting 8.2).
-    #[error("the disk has no room for the file")]
+    #[error("not enough disk space for the file")]
     DiskFull,
     /// The disk failed.
     #[error("the file cannot be read or written")]

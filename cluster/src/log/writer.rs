@@ -183,7 +183,7 @@ impl Writer {
                     self.committed_pending = true;
                 }
                 Item::Flush { done } => waiting.push(Completion::Flush(done)),
-                Item::Vote { .. } | Item::Close { .. } => unreachable!("taken out before"),
+                Item::Vote { .. } | Item::Close { .. } => unreachable!("handled by the caller"),
             }
         }
         #[cfg(feature = "mutants")]
@@ -250,7 +250,7 @@ impl Writer {
                 last_entry = last_entry.max(Some(id.index));
             }
         }
-        assert_eq!(buffer.len(), bytes, "a write is as long as the room that was made for it");
+        assert_eq!(buffer.len(), bytes, "a write fills exactly the space reserved for it");
         buffer.extend_from_slice(&TERMINATOR);
         self.active.file.write_at(self.active.offset, &buffer).await?;
         self.active.file.sync().await?;

@@ -102,7 +102,7 @@ impl Handler for RpcHandler {
         let from = from.filter(|_| !crate::mutant::Mutant::ClaimedReplicaTrusted.is_planted());
         if let Some(authenticated) = from.filter(|authenticated| *authenticated != claimed) {
             metrics::counter!("mpss_tls_refused_total", "listener" => "raft", "reason" => "other_replica").increment(1);
-            tracing::warn!(proved = %authenticated, %claimed, "a node claims another node's identity; closing its connection");
+            tracing::warn!(%authenticated, %claimed, "a node claims another node's identity; closing its connection");
             return None;
         }
         let begun = service

@@ -116,7 +116,9 @@ fn sample_state() -> State {
         password_check: Some(RIGHT),
         kind: command::PurchaseKind::Plain,
     });
-    let Outcome::Order(order) = apply(6, Some(Request { key: 7, content: 7 }), buying.clone()) else { panic!("taken") };
+    let Outcome::Order(order) = apply(6, Some(Request { key: 7, content: 7 }), buying.clone()) else {
+        panic!("refused")
+    };
     apply(6, None, Command::RecordDeliveries(command::RecordDeliveries { responses: vec![(order, true)] }));
     apply(6, None, Command::RefundOrder(command::RefundOrder { order, amount: Money::yuan(1), note: String::new() }));
     apply(7, Some(Request { key: 8, content: 8 }), buying);
@@ -144,7 +146,7 @@ fn sample_state() -> State {
         amount: Money::yuan(5),
         password_check: RIGHT,
     });
-    assert!(matches!(apply(9, None, transfer), Outcome::Transfer(_)), "one is on its way");
+    assert!(matches!(apply(9, None, transfer), Outcome::Transfer(_)), "a transfer is in flight");
     let credit = |serial, payee| {
         Command::CreditTransfer(command::CreditTransfer {
             transfer: TransferId::issue(at, province(51), serial),
@@ -290,7 +292,7 @@ async fn snapshot_of_newer_version_is_not_treated_as_corrupt() {
     // The format after the version field is unknown.
     let mut body = vec![codec::FORMAT_VERSION];
     codec::encode_onto(&next, &mut body);
-    body.extend_from_slice(b"whatever a later program writes");
+    body.extend_from_slice(b"fields added by a newer version");
     let mut file = framed_file::frame_bytes(&body);
     file.resize(usize::try_from(HEAD_BYTES).unwrap() + 100, 7);
     let device = device_with(&file).await;

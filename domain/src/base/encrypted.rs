@@ -40,7 +40,7 @@ macro_rules! encrypted {
 
         impl fmt::Debug for $name {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("sealed")
+                f.write_str("encrypted")
             }
         }
     )*};

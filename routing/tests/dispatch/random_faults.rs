@@ -56,16 +56,16 @@ fn reported_result_matches_effect_under_random_faults() {
             assert!(captured <= 1, "seed {seed}: debited twice");
             let outcome = match &result {
                 Ok(Ok(_)) => {
-                    assert_eq!(captured, 1, "seed {seed}: said to be captured");
+                    assert_eq!(captured, 1, "seed {seed}: reported as captured");
                     "captured"
                 }
                 Ok(Err(_)) => {
-                    assert_eq!(captured, 0, "seed {seed}: said to be refused");
+                    assert_eq!(captured, 0, "seed {seed}: reported as refused");
                     "refused"
                 }
                 Err(PeerError::Unknown(_)) => "unknown",
                 Err(error) => {
-                    assert_eq!(captured, 0, "seed {seed}: said to be surely not done: {error}");
+                    assert_eq!(captured, 0, "seed {seed}: reported as not done: {error}");
                     "not done"
                 }
             };

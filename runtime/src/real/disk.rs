@@ -52,7 +52,7 @@ impl FileDisk {
 
     fn file_path(&self, name: &str) -> io::Result<PathBuf> {
         if name.is_empty() || name.contains(['/', '\\', '\0']) || name == "." || name == ".." || name == LOCK_FILE {
-            return Err(io::Error::new(io::ErrorKind::InvalidInput, format!("{name:?} is no file name")));
+            return Err(io::Error::new(io::ErrorKind::InvalidInput, format!("{name:?} is not a valid file name")));
         }
         Ok(self.path.join(name))
     }

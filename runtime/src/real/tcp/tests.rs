@@ -39,7 +39,7 @@ async fn concurrent_calls_get_their_responses() {
         })
         .collect();
     for (request, call) in calls {
-        assert_eq!(call.await.expect("answered"), request);
+        assert_eq!(call.await.expect("a response"), request);
     }
 }
 
@@ -74,10 +74,10 @@ async fn requests_start_in_order_and_responses_may_reorder() {
         (0..100_u8).map(|number| client.call(1, &address, Bytes::from(vec![number]), LONG)).collect();
     let first = calls.remove(0);
     for call in calls {
-        call.await.expect("answered although the first is not");
+        call.await.expect("a response while the first call is pending");
     }
     release.send(()).expect("held");
-    assert_eq!(first.await.expect("answered"), vec![0]);
+    assert_eq!(first.await.expect("a response"), vec![0]);
     for number in 0..100 {
         assert_eq!(arrivals.recv().await, Some(number));
     }
@@ -130,7 +130,7 @@ async fn unresponsive_peer_times_out_as_unknown() {
     request[4] = 2;
     let response = frame::take(&mut request[..].into()).expect("a frame").expect("a whole frame");
     request[9..13].copy_from_slice(&response.expected_checksum().to_le_bytes());
-    stream.write_all(&request).await.expect("the late answer goes out");
+    stream.write_all(&request).await.expect("the late response is sent");
     let second = client.call(1, &address, Bytes::from_static(b"2"), Duration::from_millis(100));
     assert!(matches!(second.await, Err(CallError::Unknown(_))));
 }
@@ -177,7 +177,7 @@ async fn serving_stops_with_guard_and_can_restart() {
     let count = Arc::new(AtomicUsize::new(0));
     let serving = server.serve(Arc::new(CountingHandler(count.clone()))).await.expect("serves");
     let (client, _) = transport().await;
-    client.call(1, &address, Bytes::new(), LONG).await.expect("answered");
+    client.call(1, &address, Bytes::new(), LONG).await.expect("a response");
     drop(serving);
     while client.call(1, &address, Bytes::new(), Duration::from_millis(50)).await.is_ok() {}
     let _serving = server.serve(Arc::new(CountingHandler(count.clone()))).await.expect("serves again");
