@@ -1,5 +1,4 @@
-//! Settings against what they must be: each value by its kind, then values against each other. All
-//! problems are found, not only the first.
+//! Validation of settings: each value by its kind, then values against each other. All errors are collected.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +8,7 @@ use crate::key::{Key, Kind, Name};
 use crate::layers::{is_from_environment, variable_of};
 use crate::problem::Problem;
 
-/// The longest value repeated in a problem, in characters.
+/// Maximum length of a value quoted in an error, in characters.
 const SHOWN_CHARS_MAX: usize = 80;
 
 /// Values that were checked one by one.
@@ -39,7 +38,7 @@ impl CheckedValues {
         Self { values: check.values, problems: check.problems }
     }
 
-    /// The whole tree in its proper types, or every problem.
+    /// Returns the typed tree of values, or all errors.
     pub(crate) fn into_tree(mut self) -> Result<Value, Vec<Problem>> {
         if !self.problems.is_empty() {
             self.problems.sort();
@@ -116,7 +115,7 @@ impl CheckedValues {
         self.problems.push(Problem { key: path.to_owned(), value: None, source, expected });
     }
 
-    /// True when something at or below `section` was refused.
+    /// Returns `true` if a value at or below `section` was rejected.
     pub(crate) fn has_problem_in(&self, section: &str) -> bool {
         self.problems.iter().any(|problem| is_at_or_below(&problem.key, section))
     }
@@ -133,7 +132,7 @@ struct Checker<'a> {
 
 impl Checker<'_> {
     fn table(&mut self, above: &str, table: &Map<String, Value>) {
-        // Sorted: the order of a hash map must not show.
+        // Sorted, so that errors are reported in a deterministic order.
         let sorted: BTreeMap<&String, &Value> = table.iter().collect();
         for (name, value) in sorted {
             let path = if above.is_empty() { name.clone() } else { format!("{above}.{name}") };
@@ -315,7 +314,7 @@ pub(crate) fn secrets(root: &Map<String, Value>, keys: &[&[Key]]) -> Vec<(String
     found
 }
 
-/// A whole number with its bounds and unit.
+/// Declares an integer setting with its range and unit.
 pub(crate) const fn number(path: &'static str, min: u64, max: u64, unit: &'static str) -> Key {
     Key { path, kind: Kind::Number { min, max, unit } }
 }

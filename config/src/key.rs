@@ -14,7 +14,7 @@ pub const REPLICA_NUMBER_MAX: u64 = 1_000_000;
 /// Maximum number of URLs per province.
 pub const URLS_MAX: usize = 16;
 
-/// The longest text a setting may be, in bytes.
+/// Maximum length of a string setting, in bytes.
 pub const TEXT_BYTES_MAX: usize = 4_096;
 
 /// One setting. A `*` in the path stands for a name.
@@ -34,7 +34,7 @@ pub(crate) enum Kind {
     Province,
     /// A path in the file system.
     Directory,
-    /// The same, or empty.
+    /// A path in the file system, or empty.
     DirectoryOrEmpty,
     SocketAddress,
     /// An IP address and a port, or empty.
@@ -166,8 +166,8 @@ impl Kind {
         }
     }
 
-    /// The value in its proper type, or `None` when it is not what it must be. Texts are taken for
-    /// numbers and lists where `lenient`: environment variables cannot say it otherwise.
+    /// Converts `value` to this kind, or returns `None` if it is invalid. If `lenient`, strings are parsed as numbers
+    /// and lists, because environment variables have no other type.
     pub(crate) fn read(&self, value: &Value, lenient: bool) -> Option<ValueKind> {
         match self {
             Self::Number { min, max, .. } => {
@@ -254,7 +254,7 @@ fn is_base_url(text: &str) -> bool {
     has_origin_only(text, "http://")
 }
 
-/// A slash at the end does no harm.
+/// A trailing slash is allowed.
 fn has_origin_only(text: &str, scheme: &str) -> bool {
     text.strip_prefix(scheme).is_some_and(|rest| is_host_port(rest.strip_suffix('/').unwrap_or(rest)))
 }

@@ -1,5 +1,5 @@
-//! Versions of keys: `vault.keys.2` beside `vault.key`, which is version 1. Loading puts the version in use into the single
-//! setting, so that signing and sealing know nothing of versions; checking and opening try the others too.
+//! Key rotation: `vault.key` is version 1, and `vault.keys.2` is version 2. Loading copies the active version into the
+//! unversioned setting, which signing and encryption use. Verification and decryption also accept the other versions.
 
 use std::collections::BTreeMap;
 
@@ -17,16 +17,16 @@ macro_rules! versioned {
         pub enum VersionedKey { $(#[doc = concat!("`", $setting, "`.")] $key,)* }
 
         impl VersionedKey {
-            /// All of them.
+            /// All versioned keys.
             pub const ALL: &'static [Self] = &[$(Self::$key,)*];
 
-            /// The section of its versions.
+            /// Returns the name of the section that holds the versions.
             #[must_use]
             pub const fn name(self) -> &'static str {
                 match self { $(Self::$key => $name,)* }
             }
 
-            /// The single setting.
+            /// Returns the path of the unversioned setting.
             #[must_use]
             pub const fn setting(self) -> &'static str {
                 match self { $(Self::$key => $setting,)* }
@@ -54,9 +54,9 @@ versioned! {
 /// The versions of one key, each as 64 hex digits.
 #[derive(Clone, Deserialize)]
 pub struct KeyVersions {
-    /// By version.
+    /// Keys by version.
     pub keys: BTreeMap<String, String>,
-    /// The version that signs or seals.
+    /// The version that signs or encrypts.
     pub in_use: String,
     /// Key of the digests by which a repeated request is recognised; it must outlast every rotation.
     pub digest_key: Option<String>,
@@ -75,7 +75,7 @@ impl Drop for KeyVersions {
 }
 
 impl Settings {
-    /// The versions of `key` that are accepted beside the one in use.
+    /// Returns the versions of `key` that are accepted in addition to the active one.
     #[must_use]
     pub fn other_keys(&self, key: VersionedKey) -> Vec<Zeroizing<Vec<u8>>> {
         let Some(all) = self.key_versions.get(key.name()) else { return Vec::new() };

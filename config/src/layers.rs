@@ -33,7 +33,7 @@ impl Source for Layer {
 }
 
 impl Layer {
-    /// The defaults: those of a text, and the state version, which is the program's own.
+    /// Returns the defaults, including the state version of this binary.
     pub(crate) fn defaults(text: &str) -> Result<Self, SettingsError> {
         let Self(mut root) = Self::toml(text, DEFAULT, &|_| DEFAULT.to_owned())?;
         let newest = Value::new(Some(&DEFAULT.to_owned()), StateVersion::CURRENT.0);
@@ -62,7 +62,7 @@ impl Layer {
         Ok(Self(table_of(table.into_inner(), origin)))
     }
 
-    /// Environment variables that begin with `MPSS__`; the others are not ours.
+    /// Returns the layer of environment variables that begin with `MPSS__`.
     pub(crate) fn environment(variables: impl IntoIterator<Item = (String, String)>) -> Self {
         let mut root = Map::new();
         for (name, value) in variables {
@@ -73,7 +73,7 @@ impl Layer {
         Self(root)
     }
 
-    /// Position of each section, for error messages. Merging keeps the places of values only.
+    /// Returns the position of each section, for error messages. Merging keeps only the positions of values.
     pub(crate) fn sections(&self) -> BTreeMap<String, String> {
         let mut sections = BTreeMap::new();
         let mut waiting: Vec<(String, &Value)> = self.0.iter().map(|(name, value)| (name.clone(), value)).collect();
@@ -97,7 +97,7 @@ pub(crate) fn variable_of(key: &str) -> String {
     format!("{PREFIX}{}", key.replace('.', SEPARATOR).to_uppercase())
 }
 
-/// True when the value stands in an environment variable, where everything is text.
+/// Returns `true` if the value comes from an environment variable, and so is a string.
 pub(crate) fn is_from_environment(value: &Value) -> bool {
     value.origin().is_some_and(|origin| origin.starts_with("environment variable "))
 }
@@ -126,7 +126,7 @@ fn value_of(value: Spanned<DeValue<'_>>, origin: &dyn Fn(usize) -> String) -> Va
     let location = origin(value.span().start);
     let kind = match value.into_inner() {
         DeValue::String(text) => ValueKind::String(text.into_owned()),
-        // What does not fit stays a text and is refused by its key, not for the file as a whole.
+        // An out-of-range value stays a string, so that the error names its key instead of the whole file.
         DeValue::Integer(number) => i64::from_str_radix(number.as_str(), number.radix())
             .map_or_else(|_| ValueKind::String(number.as_str().to_owned()), ValueKind::I64),
         DeValue::Float(number) => ValueKind::String(number.as_str().to_owned()),

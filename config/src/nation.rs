@@ -24,7 +24,7 @@ pub struct NationSettings {
 }
 
 impl NationSettings {
-    /// True when the national platform's directory counts beside `[provinces]`.
+    /// Returns `true` if the national platform's directory is used in addition to `[provinces]`.
     #[must_use]
     pub fn has_directory(&self) -> bool {
         self.directory == "national"

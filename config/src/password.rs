@@ -1,4 +1,4 @@
-//! The keys payment passwords are tagged with. They are in memory only and never printed.
+//! Peppers for payment password verifiers. They are kept in memory only and never printed.
 
 use std::collections::BTreeMap;
 
@@ -13,8 +13,8 @@ pub(crate) const KEYS: &[Key] = &[Key { path: "password.peppers.*", kind: Kind::
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PasswordSettings {
-    /// Pepper version → 64 hex digits; the highest is used for new passwords. In a file only when the
-    /// file is readable by its owner alone; better from the environment.
+    /// Peppers by version, each 64 hex digits; the highest is used for new passwords. Prefer the environment: a file
+    /// that contains them must be readable only by its owner.
     pub peppers: BTreeMap<String, String>,
 }
 
@@ -40,7 +40,7 @@ impl PasswordSettings {
                 (version, Zeroizing::new(bytes))
             })
             .collect();
-        // As texts "10" comes before "9".
+        // As strings, "10" sorts before "9".
         keys.sort_by_key(|(version, _)| *version);
         keys
     }

@@ -1,4 +1,4 @@
-//! Keys that encrypt (seal) payment passwords to the home province. The keys are in memory only and never printed.
+//! Keys that encrypt payment passwords to the home province. The keys are in memory only and never printed.
 
 use std::collections::BTreeMap;
 

@@ -86,7 +86,7 @@ impl RailSettings {
     /// Returns the defaults, for tools that connect to a bank without a node.
     ///
     /// # Panics
-    /// Never: the defaults are part of the program.
+    /// Never: the defaults are compiled into the binary.
     #[must_use]
     pub fn defaults() -> Self {
         #[derive(Deserialize)]
@@ -132,7 +132,7 @@ pub(crate) fn check(checked: &mut CheckedValues) {
         _ => 32,
     };
     if key.len() != digits {
-        // Named at the MAC: a key is never shown.
+        // Reported for the MAC setting, because a key is never shown.
         let expected = format!("needs rails.bank_mac_key to have {digits} hex digits");
         checked.add("rails.bank_mac", expected);
     }

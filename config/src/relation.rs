@@ -37,7 +37,7 @@ fn replication(checked: &mut CheckedValues) {
     if let (Some(beat), Some(min)) = (checked.number(heartbeat), checked.number(election_min))
         && beat.saturating_mul(2) >= min
     {
-        // One lost heartbeat must not be taken for a lost leader.
+        // One lost heartbeat must not cause an election.
         let limit = checked.shown(election_min);
         checked.add(heartbeat, format!("must be less than half of {limit}"));
     }
@@ -85,7 +85,7 @@ fn initial_members(checked: &mut CheckedValues) {
         );
         checked.add("node.number", expected);
     }
-    // A file that was copied from another node, and its number forgotten.
+    // Detects a file that was copied from another node without changing the replica number.
     let (number, own) = (checked.number("node.number"), checked.text("listen.raft").map(str::to_owned));
     let is_own = |name: &&String| checked.text(&format!("initial_members.{name}.raft_address")) == own.as_deref();
     if let Some(name) = names.iter().find(is_own).filter(|name| number.is_some_and(|number| name.parse() != Ok(number)))

@@ -12,13 +12,13 @@ pub(crate) const KEYS: &[Key] =
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SecretSettings {
-    /// 64 hex digits; empty without the service it is for. In a file only when the file is readable by its owner alone;
-    /// better from the environment.
+    /// 64 hex digits, or empty if the service is disabled. Prefer the environment: a file that contains the key must be
+    /// readable only by its owner.
     pub key: String,
 }
 
 impl SecretSettings {
-    /// The key as bytes; `None` without the service it is for.
+    /// Returns the key as bytes, or `None` if the service is disabled.
     ///
     /// # Panics
     /// If the settings were built by hand with an invalid value. Loaded settings are always valid.

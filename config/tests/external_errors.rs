@@ -1,5 +1,4 @@
-//! Configuration errors in the settings of external systems and their listeners, with the exact words an operator
-//! reads.
+//! Exact error messages for the settings of external systems and their listeners.
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
 use mpss_config::Settings;

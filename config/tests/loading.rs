@@ -70,7 +70,7 @@ fn defaults_have_the_documented_values() {
 
 #[test]
 fn printed_defaults_load_unchanged() {
-    // What is required is there as a comment; taking the comment marks away makes it complete.
+    // Required settings are commented out; uncommenting them completes the file.
     let completed: String = Settings::default_toml()
         .lines()
         .map(|line| match line.strip_prefix("# ") {
@@ -163,7 +163,7 @@ fn file_with_secret_must_be_private() {
                 path.display()
             )
         );
-        // The environment's value does not make the file's one less of a leak.
+        // The secret in the file is exposed even if the environment overrides it.
         assert!(Settings::load(Some(&path), environment(&[PEPPER])).is_err());
     }
     for mode in [0o400, 0o600] {

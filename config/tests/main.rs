@@ -1,6 +1,6 @@
 //! Tests of loading and validating settings.
 //!
-//! All files of this directory form one test program, which is faster to build than several.
+//! All files of this directory form one test binary, which is faster to build than several.
 
 mod errors;
 mod external_errors;

@@ -5,7 +5,7 @@
 //! external systems are queued in the state as outbox rows ([`Effect`]).
 //!
 //! ```text
-//!  Batch{at, commands} ──▶ State::apply ──▶ Applied{replies, journal}
+//!  Batch{at, commands} ──▶ State::apply ──▶ ApplyResult{replies, journal}
 //!                              │
 //!                              ├─ duplicate?  replay the stored reply
 //!                              ├─ rule        validate first, then write

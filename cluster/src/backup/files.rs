@@ -4,7 +4,7 @@
 //!  backup                     identity of the replica that owns the backup
 //!  snapshot-INDEX-TERM-NODE   state after that entry, in the replica's snapshot format
 //!  log-INDEX                  entries from that index on, as checksummed log records
-//!  history-AFTER-UPTO         journal of the entries in (AFTER, UPTO], in checksummed parts
+//!  journal-AFTER-UPTO         journal of the entries in (AFTER, UPTO], in checksummed parts
 //!  blobs/SHA-256              blobs, in the replica's layout
 //! ```
 

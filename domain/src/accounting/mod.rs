@@ -3,8 +3,8 @@
 //!
 //! ```text
 //!  money moves ─▶ cdrs/   one CDR, in the home province ──────▶ files for billing, and their receipts
-//!              └─▶ lines/  one entry per counterparty ─────┬───▶ reconciliation/ ─▶ balancing/  suspense, adjustments
-//!                          fees/ price each delivery       ├───▶ settlement/     ─▶ payouts, the custody statement
+//!             └─▶ clearing/  one entry per counterparty ──┬───▶ reconciliation/ ─▶ balancing/  suspense, adjustments
+//!                         fees/ price each delivery       ├───▶ settlement/     ─▶ payouts, the custody statement
 //!  midnight ────▶ days/   the cut ─▶ K1 to K9 ────────────┴───▶ inter-province positions ─▶ certificate
 //! ```
 //!

@@ -1,4 +1,4 @@
-//! Double-entry ledger in integer fen (product §7). Debits equal credits after every command, and postings are never
+//! Double-entry ledger in integer fen. Debits equal credits after every command, and postings are never
 //! modified.
 
 pub(crate) mod books;

@@ -4,7 +4,7 @@
 //!
 //! ```text
 //!             ┌────────────────────────── response ──────────────────────────┐
-//!  queued ─▶ ready ─▶ sent ──timeout──▶ unknown ─▶ asking ─▶ unknown …       ▼
+//!  queued ─▶ ready ─▶ sent ──timeout──▶ unknown ─▶ querying ─▶ unknown …     ▼
 //!                      │ certainly not            │ queries exhausted     approved, declined
 //!                      ▼ delivered                ▼ or unsupported
 //!                 not_done                    superseded: reversed by a separate call (hold, debit)

@@ -2,11 +2,11 @@
 //! account change).
 //!
 //! ```text
-//!  effect ─Asks─▶ submitted ──response──▶ accepted ──receipt──▶ delivered │ failed
-//!    │  ▲           │
-//!    │  └─NotAccepted──┤ certainly not at the SMSC
-//!    │              ├──receipt──▶ accepted: the response was lost
-//!    │              └──timeout──▶ unknown: not resent
+//!  effect ─Submitting─▶ submitted ──response──▶ accepted ──receipt──▶ delivered │ failed
+//!    │  ▲                 │
+//!    │  └───NotAccepted───┤ certainly not at the SMSC
+//!    │                    ├──receipt──▶ accepted: the response was lost
+//!    │                    └──timeout──▶ unknown: not resent
 //!    └─ expired ─▶ superseded
 //! ```
 //!

@@ -1,4 +1,4 @@
-//! Access control for staff (系统权限管理, product §9.1.1): users, roles, tokens, permissions and maker-checker.
+//! Access control for staff (系统权限管理, source §9.1.1): users, roles, tokens, permissions and maker-checker.
 //!
 //! ```text
 //!  staff command ─▶ permission ─┬─▶ no checker needed: the rule runs

@@ -1,8 +1,8 @@
 //! Script steps for top-ups by bank card.
 //!
 //! ```text
-//! bank-top-up b1 account=alice amount=50.00       requests the debit; `send`, `answer b1 take approved` and
-//!                                                 `answer b1 hold …`, `capture`, `undo`, `release` are in `rails.rs`
+//! bank-top-up b1 account=alice amount=50.00       requests the debit; `send`, `respond b1 debit approved` and
+//!                                                 `respond b1 hold …`, `capture`, `undo`, `release` are in `rails.rs`
 //! see-bank-top-up b1 status=credited amount=50.00 balance=150.00 because=…
 //!                                                 (status=pruned once it is pruned)
 //! ```

@@ -6,7 +6,7 @@ use super::Runner;
 use super::step::{ScriptStep, same};
 
 impl Runner {
-    /// Checks `see-sms alice "words"`: the subscriber's latest SMS contains the string.
+    /// Checks `see-sms alice "string"`: the subscriber's latest SMS contains the string.
     pub(super) fn see_sms(&self, step: &ScriptStep<'_>) -> Result<(), String> {
         let to = self.msisdn(step.name(0)?)?;
         let sms = self.state.effects_from(EffectId(0)).filter_map(|row| match &row.effect {

@@ -1,7 +1,7 @@
 //! Script steps for top-ups by recharge card.
 //!
 //! ```text
-//! recharge r1 account=alice card=7         requests the top-up; `send` and `answer r1 hold worth=50.00`
+//! recharge r1 account=alice card=7         requests the top-up; `send` and `respond r1 hold worth=50.00`
 //!                                          are in `rails.rs`
 //! see-recharge r1 status=credited amount=50.00 balance=150.00 because=… pin=gone
 //! ```

@@ -1,7 +1,7 @@
 //! Script steps for UPP orders. An order's script name is also its UPP number.
 //!
 //! ```text
-//! upp-pay u1 payer=alice amount=20.00 account=bank title=ticket      `send` and `answer u1 hold approved` as in `rails.rs`
+//! upp-pay u1 payer=alice amount=20.00 account=bank title=ticket      `send` and `respond u1 hold approved` as in `rails.rs`
 //! upp-reverse u1 payer=alice reversal=v1
 //! upp-refund u1 payer=alice refund=r1 amount=5.00
 //! upp-confirm u1 payer=alice

@@ -52,7 +52,7 @@ pub trait Handshake: Send + Sync + 'static {
     }
 }
 
-/// Limits on the handshakes of a [`Acceptor`].
+/// Limits on the handshakes of an [`Acceptor`].
 #[derive(Debug, Clone, Copy)]
 pub struct HandshakeLimits {
     /// Timeout of one handshake.

@@ -180,8 +180,8 @@ fn move_wallet(state: &mut State, id: AdjustmentId, row: &Difference, account: A
     notify::notify(state, case.call.msisdn, SmsContent::Corrected { amount: item, balance });
 }
 
-/// Returns the effect of a posted decision if it is still reversible. `already_debited` is the amount that earlier decisions of
-/// the same reversal debit from the wallet.
+/// Returns the effect of a posted decision if it is still reversible. `already_debited` is the amount that earlier
+/// decisions of the same reversal debit from the wallet.
 ///
 /// # Errors
 /// [`Refusal::AdjustmentPaidOut`] if the money has been paid out.

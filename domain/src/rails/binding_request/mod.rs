@@ -2,10 +2,10 @@
 //! §5.1).
 //!
 //! ```text
-//!  request ─▶ waiting ──bank acknowledges──▶ told ──▶ bound: the bank starts an ordinary binding that refers to
+//!  request ─▶ waiting ──the bank───▶ acknowledged ──▶ bound: the bank starts an ordinary binding that refers to
 //!                │                             │      the request, with its own code and deadline
 //!                │                             ├────▶ refused: the subscriber is sent the bank's reason
-//!                └────────── one day ──────────┴────▶ lapsed: the subscriber is notified of the expiry
+//!                └────────── one day ──────────┴────▶ expired: the subscriber is notified of the expiry
 //! ```
 //!
 //! The card number arrives encrypted and is wiped as soon as the bank acknowledges the request or the request is final.

@@ -1,4 +1,4 @@
-//! Event streams of SPs, numbered per SP from 1 without gaps (product §6 "SP direct").
+//! Event streams of SPs, numbered per SP from 1 without gaps (`docs/BECOME_AN_SP.md`).
 //!
 //! ```text
 //!  an order or award changes ─▶ the SP's next number ─▶ journal (stored on the read side of every replica)

@@ -178,8 +178,8 @@ impl Peer {
     }
 }
 
-/// Moves frames both ways until either way ends. Calls that were written get `Unknown` when their
-/// sender is dropped here, calls that were not get `Unreachable`. True when any answer came.
+/// Sends and receives frames until either direction closes. Pending calls then fail with `Unknown` if they were
+/// written, and with `Unreachable` otherwise. Returns `true` if any response arrived.
 async fn carry(stream: Box<dyn Stream>, calls: &mut mpsc::Receiver<Call>) -> bool {
     let mut got_response = false;
     let waiting: Mutex<HashMap<u32, oneshot::Sender<Bytes>>> = Mutex::new(HashMap::new());
@@ -193,7 +193,7 @@ async fn carry(stream: Box<dyn Stream>, calls: &mut mpsc::Receiver<Call>) -> boo
         frame.checksum = frame.expected_checksum();
         let mut waiting = waiting.lock().unwrap_or_else(PoisonError::into_inner);
         if waiting.len() >= QUEUE_CALLS_MAX {
-            // Callers that gave up leave their place behind until an answer comes; none may come.
+            // A cancelled call keeps its entry until its response arrives, which may never happen.
             waiting.retain(|_, response| !response.is_closed());
         }
         waiting.insert(call.id, call.response);

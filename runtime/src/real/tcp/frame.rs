@@ -1,7 +1,7 @@
 //! Message framing on a TCP connection.
 //!
 //! ```text
-//! length u32 │ kind u8 │ id u32 │ sum u32 │ deadline u32 ms │ payload …      little endian; length counts the payload
+//! length u32 │ kind u8 │ id u32 │ checksum u32 │ deadline u32 ms │ payload …      little endian; length counts the payload
 //! ```
 //!
 //! `checksum` is the CRC-32C of all the rest. TCP sees what changes on the wire, but not what a network card, a proxy or

@@ -6,7 +6,7 @@
 //!         └─ rejected, or refused by the home province: returned to the pool
 //! ```
 //!
-//! The serving province stores the award and the pool (`ask.rs`); the home province stores the prize owed to the
+//! The serving province stores the award and the pool (`request.rs`); the home province stores the prize owed to the
 //! subscriber and pays it out, net of tax (`credit.rs`). A bet has at most one active award, and cannot be reversed or
 //! refunded while it has one.
 //!
