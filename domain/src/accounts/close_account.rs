@@ -1,4 +1,4 @@
-//! 销户, account closure (product §2).
+//! 销户, account closure (`docs/SPEC.md` §2).
 //!
 //! Closing is refused while money or open orders remain. A final purchase can still be reversed or refunded weeks
 //! later. The money is then credited to the closed account and the subscriber is notified; closing the account again at

@@ -1,5 +1,5 @@
-//! Payment password lockout (product §2). A failed attempt is counted in the log before the caller gets a response, so
-//! parallel requests cannot bypass the attempt limit.
+//! Payment password lockout (`docs/SPEC.md` §2). A failed attempt is counted in the log before the caller gets a
+//! response, so parallel requests cannot bypass the attempt limit.
 
 use crate::accounts::movement;
 use crate::accounts::password::{Credential, PasswordCheck};

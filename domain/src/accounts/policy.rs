@@ -1,4 +1,4 @@
-//! The replicated, versioned policy: maximum limits and time windows (product §2, §4).
+//! The replicated, versioned policy: maximum limits and time windows (`docs/SPEC.md` §2, §4).
 
 use serde::{Deserialize, Serialize};
 

@@ -1,5 +1,5 @@
 //! Identifiers. Generated ids, such as those of orders and payments, sort by time and encode the issuing province
-//! (product §4).
+//! (`docs/SPEC.md` §4).
 
 use std::fmt;
 use std::str::FromStr;

@@ -1,4 +1,4 @@
-//! The tick command: fires due timers, so that no order stays open indefinitely (product §4).
+//! The tick command: fires due timers, so that no order stays open indefinitely (`docs/SPEC.md` §4).
 
 use crate::accounting::days::cut;
 use crate::base::time::LogTime;

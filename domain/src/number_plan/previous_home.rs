@@ -1,5 +1,6 @@
-//! Former home provinces of numbers (product §1). A record that is identified only by an external number, such as a UPP
-//! order, stays in the province that was the subscriber's home when it was created, and must be looked up there.
+//! Former home provinces of numbers (`docs/SPEC.md` §1). A record that is identified only by an external number, such
+//! as a UPP order, stays in the province that was the subscriber's home when it was created, and must be looked up
+//! there.
 
 use crate::base::ids::{Msisdn, ProvinceId};
 use crate::number_plan::{FormerHome, NumberPlan, NumberRange};

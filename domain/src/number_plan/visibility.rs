@@ -1,5 +1,5 @@
-//! Product visibility by home and visited province (product §1, source §4.2). Every code path that lists or sells
-//! products uses [`visible`].
+//! Product visibility by home and visited province (`docs/SPEC.md` §1, source §4.2). Every code path that lists or
+//! sells products uses [`visible`].
 
 use serde::{Deserialize, Serialize};
 

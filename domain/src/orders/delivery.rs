@@ -1,5 +1,5 @@
-//! Records the responses of SPs to delivery requests (product §5, 6.3.1 steps 3 and 4). Cards from the vault are
-//! delivered without an SP.
+//! Records the responses of SPs to delivery requests (`docs/SPEC.md` §5, source §6.3.1 steps 3 and 4). Cards from the
+//! vault are delivered without an SP.
 
 use crate::base::ids::OrderId;
 use crate::orders;

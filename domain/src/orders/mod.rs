@@ -1,4 +1,4 @@
-//! Orders and their life cycle, kept in the serving province (product §4).
+//! Orders and their life cycle, kept in the serving province (`docs/SPEC.md` §4).
 
 pub mod confirmation;
 pub(crate) mod debit;
@@ -79,7 +79,7 @@ impl Channel {
     }
 }
 
-/// The status of an order (product §4).
+/// The status of an order (`docs/SPEC.md` §4).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum OrderStatus {
     /// Recorded; no payment has been requested yet.
@@ -148,8 +148,8 @@ impl OrderStatus {
         }
     }
 
-    /// Returns the status after `event`, or `None` if the transition is not allowed (product §4). `left` is the order's
-    /// amount less its refunds after the event.
+    /// Returns the status after `event`, or `None` if the transition is not allowed (`docs/SPEC.md` §4). `left` is the
+    /// order's amount less its refunds after the event.
     #[must_use]
     pub fn next(self, event: &OrderEvent, left: Money) -> Option<Self> {
         use OrderEvent as E;

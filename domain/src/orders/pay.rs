@@ -1,6 +1,6 @@
-//! The home province's side of orders served by other provinces: debit, reversal, capture and refund (product §5,
-//! 6.3.3; source §6.3.3). Even with duplicated, late or reordered messages, a payment id debits at most once, and never
-//! after its reversal.
+//! The home province's side of orders served by other provinces: debit, reversal, capture and refund
+//! (`docs/SPEC.md` §5; source §6.3.3). Even with duplicated, late or reordered messages, a payment id debits at
+//! most once, and never after its reversal.
 
 use crate::accounts::AccountSelector;
 use crate::accounts::movement::OpenOrders;

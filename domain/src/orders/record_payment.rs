@@ -1,4 +1,5 @@
-//! Records the home province's payment results for orders served by this province (product §5, 6.3.3 steps 3 to 5).
+//! Records the home province's payment results for orders served by this province (`docs/SPEC.md` §5, source §6.3.3
+//! steps 3 to 5).
 
 use crate::accounting::events as accounting;
 use crate::base::ids::{EffectId, OrderId};

@@ -1,4 +1,4 @@
-//! Products of SPs: applications, terms, versions (product §3, source §5.5).
+//! Products of SPs: applications, terms, versions (`docs/SPEC.md` §3, source §5.5).
 
 pub mod national_products;
 pub(crate) mod product_review;
@@ -19,7 +19,7 @@ pub(crate) struct ProductRows {
     pub(crate) references: ProductReferences,
 }
 
-/// The application a product belongs to (product §3).
+/// The application a product belongs to (`docs/SPEC.md` §3).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Application {
     /// Bill payment (缴费).

@@ -1,4 +1,5 @@
-//! Idempotent product uploads under the SP's own references (product §3, source §6.2: single uploads or a CSV batch).
+//! Idempotent product uploads under the SP's own references (`docs/SPEC.md` §3, source §6.2: single uploads or a CSV
+//! batch).
 //!
 //! A reference is unique within its SP. An interrupted or corrected file can therefore be resent in full without
 //! creating duplicates, and the SP can find a product by its reference. A reference stays in use after its product is

@@ -1,4 +1,4 @@
-//! Card change (银行资料变更): the bank reports that a bound card was replaced or its mode changed (product §2, §5;
+//! Card change (银行资料变更): the bank reports that a bound card was replaced or its mode changed (`docs/SPEC.md` §2, §5;
 //! source §5.1). The effect depends on the binding's status:
 //!
 //! ```text

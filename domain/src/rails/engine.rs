@@ -1,5 +1,5 @@
 //! Rail engine: retries, queries and reverses calls whose result is unknown, by the same rules for every provider
-//! (product §4).
+//! (`docs/SPEC.md` §4).
 //!
 //! ```text
 //!  authorization (hold, debit)   no response ─▶ query, as often as the rail's profile allows ─▶ reverse

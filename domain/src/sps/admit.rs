@@ -1,4 +1,4 @@
-//! Direct admission, suspension and resumption of SPs (product §3).
+//! Direct admission, suspension and resumption of SPs (`docs/SPEC.md` §3).
 
 use crate::base::ids::SpId;
 use crate::base::refusal::Refusal;

@@ -1,5 +1,5 @@
-//! Bill payment limits and payment without a password (product §3), compared with a simple model under random payments,
-//! reversals, declines, pruning and crashes.
+//! Bill payment limits and payment without a password (`docs/SPEC.md` §3), compared with a simple model under random
+//! payments, reversals, declines, pruning and crashes.
 
 use mpss_domain::command;
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! No bill is paid twice, and an unpaid bill can always be paid (product §3).
+//! No bill is paid twice, and an unpaid bill can always be paid (`docs/SPEC.md` §3).
 
 use mpss_domain::command;
 use std::collections::BTreeMap;

@@ -1,5 +1,5 @@
-//! Purchases confirmed by SMS (product §5, 6.3.1) under random operations: money moves only with the subscriber's own
-//! code, only once, and a reservation is never charged above the confirmed amount.
+//! Purchases confirmed by SMS (`docs/SPEC.md` §5, source §6.3.1) under random operations: money moves only with the
+//! subscriber's own code, only once, and a reservation is never charged above the confirmed amount.
 
 use mpss_domain::command;
 use std::collections::BTreeMap;

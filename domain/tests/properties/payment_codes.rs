@@ -1,5 +1,5 @@
-//! One-time payment codes (product §3 付费) under concurrent use: a code pays once, within its minute, up to its amount
-//! and from its own account. A retry gets the first response.
+//! One-time payment codes (`docs/SPEC.md` §3 付费) under concurrent use: a code pays once, within its minute, up to its
+//! amount and from its own account. A retry gets the first response.
 
 use mpss_domain::command;
 use std::collections::BTreeMap;

@@ -1,4 +1,5 @@
-//! Checks the full visibility table (home × location × scope, product §1) for every province and the national platform.
+//! Checks the full visibility table (home × location × scope, `docs/SPEC.md` §1) for every province and the national
+//! platform.
 //! The function, the catalogue and both sales paths are compared with an independent statement of the rule.
 
 use mpss_domain::base::ids::IssuedId;

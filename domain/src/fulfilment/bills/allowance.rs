@@ -1,4 +1,5 @@
-//! Limits for bills, and payment of bills without the password (product §3: higher limits, lighter authentication).
+//! Limits for bills, and payment of bills without the password (`docs/SPEC.md` §3: higher limits, lighter
+//! authentication).
 //!
 //! Bills have their own limits and daily usage, separate from the account's: rent can be paid after purchases have
 //! exhausted the daily limit, and vice versa.

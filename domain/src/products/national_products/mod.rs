@@ -1,4 +1,5 @@
-//! Distribution of national products, which are reviewed at the national platform, to every province (product §3).
+//! Distribution of national products, which are reviewed at the national platform, to every province
+//! (`docs/SPEC.md` §3).
 //!
 //! ```text
 //!  national platform                                    every province

@@ -1,5 +1,5 @@
-//! Admission of SPs by application (product §3: SPs are reviewed like products, with documents, a risk grade and a
-//! settlement account).
+//! Admission of SPs by application (`docs/SPEC.md` §3: SPs are reviewed like products, with documents, a risk grade and
+//! a settlement account).
 //!
 //! ```text
 //!  submitted, with documents ─▶ in review ─┬─ another user assigns a risk grade ─▶ admitted: the SP is created
