@@ -196,7 +196,7 @@ impl Home {
                     other => panic!("{other:?}"),
                 };
                 let first = *self.credits.entry(id).or_insert(decided);
-                assert_eq!(decided, first, "the payer's province may have acted on the first decision");
+                assert_eq!(decided, first, "the payer's province may have relied on the first decision");
             }
             LateRequestStep::Reverse { id, age_days } => {
                 let at = self.issued(true, id, age_days);
