@@ -83,7 +83,7 @@ impl NodeMetrics {
     #[must_use]
     pub fn of(province: &str, node: u64) -> Arc<Self> {
         // Fails harmlessly after the first call in a process.
-        let _ = metrics::set_global_recorder(ByThread);
+        let _ = metrics::set_global_recorder(PerThreadRecorder);
         let mut nodes = NODES.lock();
         if nodes.len() >= NODES_MAX {
             nodes.pop_first();
@@ -138,9 +138,9 @@ fn current_node() -> Option<Arc<NodeMetrics>> {
 }
 
 /// The global recorder, which forwards to the current thread's node.
-struct ByThread;
+struct PerThreadRecorder;
 
-impl Recorder for ByThread {
+impl Recorder for PerThreadRecorder {
     fn describe_counter(&self, name: KeyName, unit: Option<Unit>, text: SharedString) {
         if let Some(here) = current_node() {
             here.recorder.describe_counter(name, unit, text);

@@ -162,18 +162,18 @@ impl ApiParts {
     /// Returns the home province of one of our numbers, if it is another province. An unknown number or another
     /// operator's is handled here, so that the refusal is stored under the idempotency key.
     pub(crate) fn remote_home(&self, msisdn: Msisdn) -> Result<Option<ProvinceId>, Problem> {
-        let home = self.belonging(msisdn)?.filter(|belonging| belonging.operator == Operator::ChinaTelecom);
-        Ok(self.remote_province(home.map(|belonging| belonging.home)))
+        let home = self.number_info(msisdn)?.filter(|number_info| number_info.operator == Operator::ChinaTelecom);
+        Ok(self.remote_province(home.map(|number_info| number_info.home)))
     }
 
     /// Looks up a number in the number plan. A number ported to another operator keeps its home province.
-    pub(super) fn belonging(&self, msisdn: Msisdn) -> Result<Option<NumberInfo>, Problem> {
+    pub(super) fn number_info(&self, msisdn: Msisdn) -> Result<Option<NumberInfo>, Problem> {
         let wall = self.wall_time();
-        let belonging = self.context.replica.read(|state| {
+        let number_info = self.context.replica.read(|state| {
             let plan = state.plan();
             (plan.epoch > 0).then(|| plan.lookup(msisdn, state.now().max(wall)))
         });
-        belonging.ok_or_else(|| Problem::detailed(ErrorCode::Unavailable, "no number plan is installed yet"))
+        number_info.ok_or_else(|| Problem::detailed(ErrorCode::Unavailable, "no number plan is installed yet"))
     }
 
     /// Proposes a command that needs no password, and converts a refusal to a problem.

@@ -27,7 +27,7 @@ const CONCURRENT_LINES: usize = 256;
 
 /// Declares the OpenAPI schema of a batch with this line body. The types are not used for parsing: each line is parsed
 /// separately, so that an invalid one does not affect the others.
-macro_rules! described {
+macro_rules! define_schema {
     ($batch:ident of $line:ident with $body:ident) => {
         /// A batch of requests, each with its own result.
         #[derive(utoipa::ToSchema, serde::Serialize)]
@@ -50,7 +50,7 @@ macro_rules! described {
         }
     };
 }
-pub(super) use described;
+pub(super) use define_schema;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -134,8 +134,8 @@ pub(super) enum LineOutcome {
 }
 
 impl LineOutcome {
-    pub(super) const fn accepted(taken: AcceptedRequest, reply: &Reply) -> Self {
-        Self::Accepted(taken, reply.replayed)
+    pub(super) const fn accepted(request: AcceptedRequest, reply: &Reply) -> Self {
+        Self::Accepted(request, reply.replayed)
     }
 }
 

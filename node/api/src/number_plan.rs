@@ -32,12 +32,12 @@ pub(crate) async fn look_up(State(api): State<ApiState>, call: ApiRequest) -> Ha
     let wall = api.wall_time();
     let read = |state: &mpss_domain::State| state.plan().lookup(msisdn, state.now().max(wall));
     let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
-    let belonging = found.ok_or_else(|| Problem::refused(Refusal::UnknownNumber).for_path_resource())?;
+    let number_info = found.ok_or_else(|| Problem::refused(Refusal::UnknownNumber).for_path_resource())?;
     Ok(response::found(&NumberLookupResponse {
         msisdn: msisdn.to_string(),
-        home_province: belonging.home.to_string(),
-        operator: operator_name(belonging.operator).to_owned(),
-        epoch: belonging.epoch,
+        home_province: number_info.home.to_string(),
+        operator: operator_name(number_info.operator).to_owned(),
+        epoch: number_info.epoch,
     }))
 }
 

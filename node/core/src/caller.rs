@@ -84,7 +84,7 @@ impl Caller {
     /// Returns the effective roles of a staff user, script or channel.
     #[must_use]
     pub fn principal(&self) -> Option<&Principal> {
-        if let CallerIdentity::Staff(rights, _) = &self.identity { Some(rights) } else { None }
+        if let CallerIdentity::Staff(principal, _) = &self.identity { Some(principal) } else { None }
     }
 
     /// Returns the name under which the state machine records this caller, if it records one.

@@ -24,12 +24,12 @@ pub struct Receipt {
     /// Number of accepted records.
     pub accepted: u64,
     /// Rejected records, in the receipt's order.
-    pub rejected: Vec<Rejected>,
+    pub rejected: Vec<RejectedRecord>,
 }
 
 /// A record that the billing system rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Rejected {
+pub struct RejectedRecord {
     /// The record's number.
     pub cdr_number: u64,
     /// The billing system's reason code.
@@ -58,7 +58,7 @@ impl Receipt {
                     if !listed.insert(cdr_number) {
                         return Err(Fault::new(at, "cdr_number", format!("record {cdr_number} is rejected twice")));
                     }
-                    receipt.rejected.push(Rejected { cdr_number, code: code.to_owned(), text: text.to_owned() });
+                    receipt.rejected.push(RejectedRecord { cdr_number, code: code.to_owned(), text: text.to_owned() });
                 }
                 ["T", count] => {
                     let found = listed.len() as u64;
@@ -88,7 +88,7 @@ impl Receipt {
         let Self { province, file_number, sha256, accepted, rejected } = self;
         let (sha256, count) = (hex::encode(sha256), rejected.len());
         let mut file = format!("H|MPSS-CDR-RECEIPT|1|{province:02}|{file_number}|{sha256}|{accepted}|{count}\n");
-        for Rejected { cdr_number, code, text } in rejected {
+        for RejectedRecord { cdr_number, code, text } in rejected {
             let line = format!("R|{cdr_number}|{}|{text}", code.replace('|', " "));
             file += &line.replace(char::is_control, " ");
             file.push('\n');

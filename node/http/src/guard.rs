@@ -59,20 +59,20 @@ pub struct GuardConfig {
 pub struct Guard(pub Arc<GuardConfig>);
 
 impl<S> Layer<S> for Guard {
-    type Service = Guarded<S>;
-    fn layer(&self, inner: S) -> Guarded<S> {
-        Guarded { config: Arc::clone(&self.0), inner }
+    type Service = GuardService<S>;
+    fn layer(&self, inner: S) -> GuardService<S> {
+        GuardService { config: Arc::clone(&self.0), inner }
     }
 }
 
 /// A service wrapped by a [`Guard`].
 #[derive(Clone)]
-pub struct Guarded<S> {
+pub struct GuardService<S> {
     config: Arc<GuardConfig>,
     inner: S,
 }
 
-impl<S> Service<Request> for Guarded<S>
+impl<S> Service<Request> for GuardService<S>
 where
     S: Service<Request, Response = Response, Error = Infallible> + Send + 'static,
     S::Future: Send + 'static,

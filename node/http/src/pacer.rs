@@ -31,7 +31,7 @@ const ROUNDS_MAX: usize = 16;
 pub struct Pacer {
     spawner: Arc<dyn Spawner>,
     /// Created at the first burst.
-    queue: OnceLock<UnboundedSender<Arc<Paced>>>,
+    queue: OnceLock<UnboundedSender<Arc<PacedRequest>>>,
 }
 
 impl Pacer {
@@ -48,7 +48,8 @@ impl Pacer {
             self.spawner.spawn("pacer", Box::pin(wake_in_slices(waiting)));
             queue
         });
-        let paced = Arc::new(Paced { task: AtomicWaker::new(), is_due: AtomicBool::new(false), queue: queue.clone() });
+        let paced =
+            Arc::new(PacedRequest { task: AtomicWaker::new(), is_due: AtomicBool::new(false), queue: queue.clone() });
         let joins_queue = Waker::from(Arc::clone(&paced));
         joins_queue.wake_by_ref();
         poll_fn(|context| {
@@ -61,7 +62,7 @@ impl Pacer {
 }
 
 /// Wakes queued requests without waiting for them, so that a client that does not read cannot block other requests.
-async fn wake_in_slices(mut waiting: UnboundedReceiver<Arc<Paced>>) {
+async fn wake_in_slices(mut waiting: UnboundedReceiver<Arc<PacedRequest>>) {
     let mut slice = Vec::with_capacity(SLICE);
     while waiting.recv_many(&mut slice, SLICE).await > 0 {
         slice.drain(..).for_each(|paced| paced.release());
@@ -82,20 +83,20 @@ async fn let_others_run() {
 }
 
 /// A paced request. Waking it adds it to the queue.
-struct Paced {
+struct PacedRequest {
     task: AtomicWaker,
     is_due: AtomicBool,
     queue: UnboundedSender<Arc<Self>>,
 }
 
-impl Paced {
+impl PacedRequest {
     fn release(&self) {
         self.is_due.store(true, Ordering::Release);
         self.task.wake();
     }
 }
 
-impl Wake for Paced {
+impl Wake for PacedRequest {
     fn wake(self: Arc<Self>) {
         // The queue is closed when the node shuts down.
         if self.queue.send(Arc::clone(&self)).is_err() {

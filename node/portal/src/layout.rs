@@ -40,7 +40,7 @@ pub(crate) struct Layout {
     pub(crate) finance: Vec<(&'static str, &'static str)>,
     pub(crate) site: Site,
     /// Name of the signed-in user.
-    pub(crate) who: Option<String>,
+    pub(crate) display_name: Option<String>,
     pub(crate) form_token: String,
     /// Random id from which the idempotency key of the page's forms derives.
     pub(crate) request_id: String,
@@ -71,7 +71,7 @@ impl Layout {
     pub(crate) fn nav_items(&self) -> Vec<NavItem> {
         let is_at_finance =
             !self.finance.is_empty() && (self.here.starts_with(OVERVIEW) || self.is_finance_user && !self.is_reviewer);
-        let mut all = match (self.is_reviewer, self.is_sp, self.who.is_some()) {
+        let mut all = match (self.is_reviewer, self.is_sp, self.display_name.is_some()) {
             _ if is_at_finance => self.finance.clone(),
             (true, ..) => vec![
                 ("/review", self.t("商品审核", "Product review")),
@@ -99,7 +99,7 @@ impl Layout {
         if self.sees_node_status {
             all.push((NODE_STATUS, self.t("节点状态", "Node status")));
         }
-        if self.site == Site::Staff && self.who.is_some() {
+        if self.site == Site::Staff && self.display_name.is_some() {
             all.push((PENDING_APPROVALS, self.t("待复核", "Pending approvals")));
         }
         if let Some((path, _)) = self.finance.first().filter(|_| !is_at_finance) {
@@ -282,11 +282,11 @@ pub(crate) struct ResultBanner {
 }
 
 impl ResultBanner {
-    pub(crate) fn good(title: &str) -> Self {
+    pub(crate) fn success(title: &str) -> Self {
         Self { tone: "good", icon: "check", title: title.to_owned(), explanation: None }
     }
 
-    pub(crate) fn bad(title: &str, explanation: Option<String>) -> Self {
+    pub(crate) fn failure(title: &str, explanation: Option<String>) -> Self {
         Self { tone: "bad", icon: "cross", title: title.to_owned(), explanation }
     }
 

@@ -71,8 +71,8 @@ mod tests {
 
     use super::*;
 
-    struct Fixed;
-    impl Random for Fixed {
+    struct FixedRandom;
+    impl Random for FixedRandom {
         fn fill(&self, bytes: &mut [u8]) {
             bytes.fill(7);
         }
@@ -83,7 +83,7 @@ mod tests {
 
     #[test]
     fn only_failed_attempts_lock_and_lock_expires() {
-        let lockout = Lockout::new(3, Duration::from_secs(60), &Fixed);
+        let lockout = Lockout::new(3, Duration::from_secs(60), &FixedRandom);
         let at = Duration::from_secs;
         for _ in 0..100 {
             assert!(lockout.begin("rita", at(1)));

@@ -3,7 +3,7 @@
 use super::request::PageRequest;
 
 /// One page of a list.
-pub(crate) struct Paged<T> {
+pub(crate) struct ListPage<T> {
     pub(crate) items: Vec<T>,
     /// Page number, starting at 1.
     pub(crate) page: usize,
@@ -16,7 +16,7 @@ pub(crate) struct Paged<T> {
 
 impl PageRequest {
     /// Returns the page of `items` selected by the query parameter `page`, with links under `path`.
-    pub(crate) fn paged<T>(&self, path: &str, items: Vec<T>, rows: usize) -> Paged<T> {
+    pub(crate) fn paged<T>(&self, path: &str, items: Vec<T>, rows: usize) -> ListPage<T> {
         let pages = items.len().div_ceil(rows).max(1);
         let page = self.query.get("page").parse::<usize>().unwrap_or(1).clamp(1, pages);
         let address = |page: usize| {
@@ -24,7 +24,7 @@ impl PageRequest {
             let mut query = form_urlencoded::Serializer::new(String::new());
             format!("{path}?{}", query.extend_pairs(others).append_pair("page", &page.to_string()).finish())
         };
-        Paged {
+        ListPage {
             items: items.into_iter().skip((page - 1) * rows).take(rows).collect(),
             page,
             pages,
@@ -33,10 +33,10 @@ impl PageRequest {
         }
     }
 
-    /// Returns true if every word of the query parameter `q` occurs in one of `messages`, ignoring case.
-    pub(crate) fn matches_search(&self, messages: &[&str]) -> bool {
-        let messages: Vec<_> = messages.iter().map(|text| text.to_lowercase()).collect();
-        let mut labels = self.query.get("q").split_whitespace().map(str::to_lowercase);
-        labels.all(|word| messages.iter().any(|text| text.contains(&word)))
+    /// Returns true if every word of the query parameter `q` occurs in one of `fields`, ignoring case.
+    pub(crate) fn matches_search(&self, fields: &[&str]) -> bool {
+        let fields: Vec<_> = fields.iter().map(|text| text.to_lowercase()).collect();
+        let mut terms = self.query.get("q").split_whitespace().map(str::to_lowercase);
+        terms.all(|word| fields.iter().any(|text| text.contains(&word)))
     }
 }

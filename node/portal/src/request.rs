@@ -123,7 +123,7 @@ impl FromRequest<Portal> for PageRequest {
         if is_write(&parts.method) {
             request.read_form(&parts, body).await?;
         }
-        if let Some(Session { who: Identity::Staff { name, begun }, .. }) = &request.staff {
+        if let Some(Session { identity: Identity::Staff { name, begun }, .. }) = &request.staff {
             let principal = portal.api.read(|state| principal_in_session(state, name.parse().ok()?, *begun)).await;
             request.principal = principal.map_err(|problem| request.error_page(&problem))?.map(Box::new);
             if request.principal.is_none() {
@@ -144,7 +144,7 @@ impl PageRequest {
             let name = portal.cookie_name(cookie);
             let found = cookies_of(headers).find(|(known, _)| *known == name);
             let session = portal.session_keys.decrypt(&name, found?.1)?;
-            let valid = session.is_valid(now, portal.settings()) && portal.is_unrevoked(&session.who);
+            let valid = session.is_valid(now, portal.settings()) && portal.is_unrevoked(&session.identity);
             session_expired |= !valid;
             valid.then_some(session)
         };
@@ -267,11 +267,11 @@ impl PageRequest {
 
     /// Returns an API client authenticated as the current user.
     pub(crate) fn api(&self) -> InProcessClient {
-        let who = match self.area {
+        let identity = match self.area {
             Area::Staff => self.principal.clone().map(|principal| CallerIdentity::Staff(principal, String::new())),
             Area::Subscribers => self.subscriber().map(CallerIdentity::Subscriber),
         };
-        let caller = who.map_or(Caller::ANONYMOUS, |who| Caller::new(who, AuthMethod::Session));
+        let caller = identity.map_or(Caller::ANONYMOUS, |identity| Caller::new(identity, AuthMethod::Session));
         self.portal.api.as_caller(caller)
     }
 
@@ -297,7 +297,7 @@ impl PageRequest {
 
     /// Returns the signed-in subscriber.
     pub(crate) fn subscriber(&self) -> Option<Msisdn> {
-        match self.subscriber.as_ref()?.who {
+        match self.subscriber.as_ref()?.identity {
             Identity::Subscriber { msisdn, .. } => Msisdn::new(msisdn),
             _ => None,
         }
@@ -319,7 +319,7 @@ impl PageRequest {
 
     /// Returns the number that placed `order` as a guest in this browser, and whether it was authenticated.
     pub(crate) fn buyer_of(&self, order: &str) -> Option<(Msisdn, bool)> {
-        match &self.buyer.as_ref()?.who {
+        match &self.buyer.as_ref()?.identity {
             Identity::Buyer { msisdn, order: placed, authenticated } if placed == order => {
                 Some((Msisdn::new(*msisdn)?, *authenticated))
             }
@@ -329,21 +329,21 @@ impl PageRequest {
 
     /// Returns the name of the signed-in staff user.
     pub(crate) fn staff_name(&self) -> Option<&str> {
-        match &self.staff.as_ref()?.who {
+        match &self.staff.as_ref()?.identity {
             Identity::Staff { name, .. } => Some(name),
             _ => None,
         }
     }
 
     /// Starts a session and sets its cookie.
-    pub(crate) fn begin_session(&mut self, who: Identity) {
-        let cookie = match who {
+    pub(crate) fn begin_session(&mut self, identity: Identity) {
+        let cookie = match identity {
             Identity::Guest => Cookie::Guest,
             Identity::Subscriber { .. } => Cookie::Subscriber,
             Identity::Buyer { .. } => Cookie::Buyer,
             Identity::Staff { .. } => Cookie::Staff,
         };
-        let session = Session::begin(who, self.portal.real_ms(), &*self.portal.context.env.random);
+        let session = Session::begin(identity, self.portal.real_ms(), &*self.portal.context.env.random);
         self.set(cookie, Some(session));
     }
 
@@ -400,7 +400,7 @@ impl PageRequest {
         let mut query = form_urlencoded::Serializer::new(String::new());
         query.extend_pairs(self.query.without("lang")).append_pair("lang", self.lang.other().code());
         let other = format!("{back}?{}", query.finish());
-        let who = match self.area {
+        let display_name = match self.area {
             Area::Subscribers => self.subscriber().map(|msisdn| msisdn.to_string()),
             Area::Staff => self.staff_name().map(str::to_owned),
         };
@@ -417,7 +417,7 @@ impl PageRequest {
             is_finance_user: self.is_finance_user(),
             finance: finance.map(|(path, _, zh, en)| (path, self.t(zh, en))).collect(),
             site: self.portal.site,
-            who,
+            display_name,
             form_token: self.portal.session_keys.form_token(self.session()),
             request_id: random_id(&*self.portal.context.env.random),
             other_language: other,
@@ -481,7 +481,7 @@ impl PageRequest {
             self.t("操作未完成", "Request not completed"),
             if self.area == Area::Staff { crate::routes::SIGN_IN } else { "/" },
         );
-        let next = match (p.who.is_some(), self.area) {
+        let next = match (p.display_name.is_some(), self.area) {
             (true, _) => p.first(),
             (false, Area::Staff) => crate::routes::SIGN_IN,
             (false, Area::Subscribers) if code == "not_signed_in" => "/sign-in",
@@ -529,8 +529,8 @@ impl PortalParts {
     }
 
     /// Returns false if the session has been revoked, for example by a password change.
-    fn is_unrevoked(&self, who: &Identity) -> bool {
-        match who {
+    fn is_unrevoked(&self, identity: &Identity) -> bool {
+        match identity {
             Identity::Guest | Identity::Buyer { .. } => true,
             // Checked against the state later, after rate limiting.
             Identity::Staff { .. } => self.site == Site::Staff,

@@ -34,7 +34,7 @@ pub(crate) enum Identity {
 /// Contents of a session cookie.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Session {
-    pub(crate) who: Identity,
+    pub(crate) identity: Identity,
     /// Start of the session, in ms since 1970.
     pub(crate) begun_ms: u64,
     /// Time of last use recorded in the cookie, in ms since 1970.
@@ -43,15 +43,15 @@ pub(crate) struct Session {
 }
 
 impl Session {
-    pub(crate) fn begin(who: Identity, now_ms: u64, random: &dyn Random) -> Self {
+    pub(crate) fn begin(identity: Identity, now_ms: u64, random: &dyn Random) -> Self {
         let mut nonce = [0; 16];
         random.fill(&mut nonce);
-        Self { who, begun_ms: now_ms, used_ms: now_ms, nonce }
+        Self { identity, begun_ms: now_ms, used_ms: now_ms, nonce }
     }
 
     /// Returns true if neither the idle nor the absolute timeout has passed.
     pub(crate) fn is_valid(&self, now_ms: u64, settings: &PortalSettings) -> bool {
-        let (idle_ms, whole_ms) = match self.who {
+        let (idle_ms, whole_ms) = match self.identity {
             Identity::Staff { .. } => (staff::Session::IDLE_MS, staff::Session::LIFETIME_MS),
             _ => (settings.idle_ms, settings.session_ms),
         };

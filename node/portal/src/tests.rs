@@ -56,9 +56,9 @@ impl Site {
     }
 
     /// Builds the subscriber portal and the staff pages.
-    fn routers(trial: &TestNode, context: Context) -> (Router, Router) {
+    fn routers(node: &TestNode, context: Context) -> (Router, Router) {
         let options = HttpOptions::new(&context.settings.http, Arc::new(String::new));
-        let inside = api(context.clone(), trial.home.clone(), trial.serving.clone(), options);
+        let inside = api(context.clone(), node.home.clone(), node.serving.clone(), options);
         (router(context.clone(), inside.clone()).unwrap().0, with_staff_pages(Router::new(), context, inside))
     }
 

@@ -24,7 +24,7 @@ impl Pan {
 
     /// Returns `true` if the Luhn check digit is valid (ISO/IEC 7812-1).
     #[must_use]
-    pub fn is_checked(&self) -> bool {
+    pub fn is_luhn_valid(&self) -> bool {
         let sum: u32 = self
             .0
             .bytes()
@@ -90,7 +90,7 @@ mod tests {
 
     #[test]
     fn luhn_check_detects_transposed_digits() {
-        assert!(Pan::new("6212345678901232").expect("valid").is_checked());
-        assert!(!Pan::new("6212345678901223").expect("valid").is_checked());
+        assert!(Pan::new("6212345678901232").expect("valid").is_luhn_valid());
+        assert!(!Pan::new("6212345678901223").expect("valid").is_luhn_valid());
     }
 }

@@ -258,7 +258,7 @@ mod tests {
         let checker = checker_with(&[1]);
         let owner = subscriber(checker.verifier(number(), &password("838291"), &CountingRandom));
         let verification =
-            |who, text: &str| checker.verify(who, &password(text), Some(&owner)).expect("pepper is there");
+            |msisdn, text: &str| checker.verify(msisdn, &password(text), Some(&owner)).expect("pepper is there");
         assert_eq!(verification(number(), "838291"), PasswordCheck { verifier_version: 3, matches: true });
         assert_eq!(verification(number(), "838290"), PasswordCheck { verifier_version: 3, matches: false });
         let other = Msisdn::new(18_912_345_679).expect("valid");

@@ -212,6 +212,6 @@ impl Certificates for OwnCertificates {
 }
 
 fn handshake_limits(settings: &Settings) -> HandshakeLimits {
-    let listener = &settings.http;
-    HandshakeLimits { timeout: Duration::from_millis(listener.header_timeout_ms), pending_max: listener.handshakes_max }
+    let http = &settings.http;
+    HandshakeLimits { timeout: Duration::from_millis(http.header_timeout_ms), pending_max: http.handshakes_max }
 }

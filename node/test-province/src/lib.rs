@@ -375,9 +375,9 @@ pub fn settings(dir: &Path, raft: SocketAddr) -> Settings {
     );
     let mut settings = Settings::parse(&text, "trial", []).unwrap();
     // Virtual time stands still between requests, so no rate limit would ever refill.
-    let listener = &mut settings.http;
-    (listener.address_requests_per_second, listener.channel_requests_per_second) = (0, 0);
-    (listener.user_requests_per_second, listener.province_requests_per_second) = (0, 0);
+    let http = &mut settings.http;
+    (http.address_requests_per_second, http.channel_requests_per_second) = (0, 0);
+    (http.user_requests_per_second, http.province_requests_per_second) = (0, 0);
     settings
 }
 

@@ -43,11 +43,11 @@ impl Handshake for CallerTls {
             let rechecked = RecheckedStream::after_handshake(self.credentials.clone());
             let current = self.credentials.current.load_full();
             let (kind, demand) = self.clients;
-            let requests = usize::from(demand != ClientCertificate::Off);
+            let config_index = usize::from(demand != ClientCertificate::Off);
             let config = match (is_node, self.accepts_tls12) {
                 (true, _) => &current.for_replicas,
-                (false, true) => &current.for_callers[requests],
-                (false, false) => &current.for_staff[requests],
+                (false, true) => &current.for_callers[config_index],
+                (false, false) => &current.for_staff[config_index],
             };
             let stream = start.into_stream(config.clone()).await?;
             let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);

@@ -19,7 +19,7 @@ pub(crate) enum Credential {
     /// The key shared with the UPP.
     Upp,
     /// The key shared with the SMSC.
-    SmsCentre,
+    Smsc,
     /// The key of any configured voice gateway.
     VoiceGateway,
 }
@@ -31,9 +31,9 @@ impl ApiParts {
     /// [`ErrorCode::BadSignature`], or for an SP the errors of [`ApiParts::signed_by`].
     pub(crate) async fn authenticate(&self, call: &ApiRequest, credential: Credential) -> Result<Caller, Problem> {
         let settings = &self.context.settings;
-        let shared = |who: CallerIdentity, key: Option<&[u8]>, no_key_detail: &'static str| {
+        let shared = |identity: CallerIdentity, key: Option<&[u8]>, no_key_detail: &'static str| {
             let signed = self.verify_shared_key(call, key, no_key_detail).or_else(|problem| {
-                let name = match who {
+                let name = match identity {
                     CallerIdentity::Bank => VersionedKey::Bank,
                     CallerIdentity::Upp => VersionedKey::Upp,
                     CallerIdentity::Smsc => VersionedKey::Sms,
@@ -47,7 +47,7 @@ impl ApiParts {
                 metrics::counter!("mpss_other_key_requests_total", "key" => name.name()).increment(1);
                 Ok(())
             });
-            signed.map(|()| Caller::new(who, AuthMethod::SharedKey))
+            signed.map(|()| Caller::new(identity, AuthMethod::SharedKey))
         };
         match credential {
             Credential::Sp => {
@@ -60,7 +60,7 @@ impl ApiParts {
                 shared(CallerIdentity::Upp, self.context.rails.upp_inbound_key.as_deref(), "no UPP is configured")
             }
             // A missing idempotency key is reported before a bad signature.
-            Credential::SmsCentre => {
+            Credential::Smsc => {
                 call.key()?;
                 let key = settings.outbox.sms_inbound_key_bytes();
                 shared(CallerIdentity::Smsc, key.as_ref().map(|key| key.as_slice()), "no SMSC is configured")

@@ -212,7 +212,8 @@ impl AccessCheck<'_> {
 
 impl ApiParts {
     pub(super) fn is_home(&self, province: ProvinceId, msisdn: Msisdn) -> bool {
-        self.belonging(msisdn).is_ok_and(|belonging| belonging.is_some_and(|belonging| belonging.home == province))
+        self.number_info(msisdn)
+            .is_ok_and(|number_info| number_info.is_some_and(|number_info| number_info.home == province))
     }
 
     /// Returns the header that identifies the caller of a forwarded request, if it is a subscriber.

@@ -10,7 +10,7 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::CallerType;
 use mpss_domain::staff::Permission::{self, *};
 use mpss_http::Problem;
-use utoipa::openapi::path::Operation as Described;
+use utoipa::openapi::path::Operation as OpenApiOperation;
 use utoipa::openapi::response::ResponseBuilder;
 use utoipa::openapi::security::SecurityRequirement;
 use utoipa::openapi::{Content, Ref};
@@ -61,14 +61,14 @@ impl Route {
             credential.is_some(),
             "{path}: declare the partner's `Credential`"
         );
-        let (method, described) =
+        let (method, spec) =
             [("GET", &mut item.get), ("POST", &mut item.post), ("PUT", &mut item.put), ("PATCH", &mut item.patch)]
                 .into_iter()
-                .find_map(|(method, described)| Some((method, described.as_mut()?)))
+                .find_map(|(method, spec)| Some((method, spec.as_mut()?)))
                 .expect("a handler serves GET, POST, PUT or PATCH");
-        let id = described.operation_id.clone().unwrap_or_default();
+        let id = spec.operation_id.clone().unwrap_or_default();
         let operation = Operation { method, id, permissions, credential, masking: Masking::ForStaff, owner: None };
-        operation.describe(described);
+        operation.describe(spec);
         let path = path.clone();
         Self { handler, path, operation }
     }
@@ -164,7 +164,7 @@ impl Operation {
         }
     }
 
-    fn describe(&self, described: &mut Described) {
+    fn describe(&self, spec: &mut OpenApiOperation) {
         let listeners = [
             (Listener::Public, "public"),
             (Listener::Sp, "sp"),
@@ -173,7 +173,7 @@ impl Operation {
         ];
         let listeners =
             listeners.into_iter().filter(|(listener, _)| self.is_served_at(*listener)).map(|(_, name)| name);
-        let extensions = described.extensions.get_or_insert_default();
+        let extensions = spec.extensions.get_or_insert_default();
         extensions.insert(
             "x-mpss-permission".to_owned(),
             self.permissions.iter().map(|permission| permission.rule().name).collect(),
@@ -184,12 +184,12 @@ impl Operation {
             Some(_) => Some("shared_key"),
             None => (!self.is_open_to(CallerType::Anonymous)).then_some("bearer"),
         };
-        described.security = Some(scheme.into_iter().map(|name| SecurityRequirement::new(name, [""; 0])).collect());
+        spec.security = Some(scheme.into_iter().map(|name| SecurityRequirement::new(name, [""; 0])).collect());
         if self.permissions.iter().any(|permission| permission.always_needs_approval()) {
             let pending = ResponseBuilder::new()
                 .description("Pending approval by a second user; nothing has changed yet")
                 .content("application/json", Content::new(Some(Ref::from_schema_name("OperationResult"))));
-            described.responses.responses.insert("202".to_owned(), pending.build().into());
+            spec.responses.responses.insert("202".to_owned(), pending.build().into());
         }
     }
 }

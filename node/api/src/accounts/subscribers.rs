@@ -39,7 +39,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let found = api.context.replica.read_linearizable(|state| {
         let now = state.now().max(wall);
         let plan: &NumberPlan = state.plan();
-        let belonging = plan.lookup(msisdn, now).ok_or(Refusal::UnknownNumber)?;
+        let number_info = plan.lookup(msisdn, now).ok_or(Refusal::UnknownNumber)?;
         let Some(subscriber) = state.subscriber(msisdn) else {
             // Another operator's number gets a specific refusal; one of ours simply has no accounts yet.
             plan.home_of(msisdn, now)?;
@@ -48,8 +48,8 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
         let accounts = subscriber.accounts.iter().flatten().filter_map(|id| state.account(*id));
         Ok(Some(SubscriberResponse {
             msisdn: msisdn.to_string(),
-            operator: operator_name(belonging.operator).to_owned(),
-            home_province: belonging.home.to_string(),
+            operator: operator_name(number_info.operator).to_owned(),
+            home_province: number_info.home.to_string(),
             customer_code: subscriber.customer_code.to_string(),
             tier: subscriber.tier.name().to_owned(),
             language: match subscriber.language {

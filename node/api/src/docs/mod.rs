@@ -92,7 +92,7 @@ fn pages(document: &[u8]) -> &'static Pages {
 
 fn build_pages(document: &[u8]) -> Pages {
     let document: Value = serde_json::from_slice(document).expect("the document is JSON");
-    let of_edge = ErrorCode::ALL.iter().map(|code| ErrorRow {
+    let http_errors = ErrorCode::ALL.iter().map(|code| ErrorRow {
         number: code.number(),
         code: code.code(),
         status: code.status(),
@@ -100,7 +100,7 @@ fn build_pages(document: &[u8]) -> Pages {
         en: code.title(),
         zh: code.message_zh(),
     });
-    let of_rules = Refusal::LIST.iter().map(|refusal| ErrorRow {
+    let refusals = Refusal::LIST.iter().map(|refusal| ErrorRow {
         number: refusal.number,
         code: refusal.code,
         status: 422,
@@ -111,7 +111,7 @@ fn build_pages(document: &[u8]) -> Pages {
     Pages {
         intro: markdown(document["info"]["description"].as_str().unwrap_or_default()),
         sections: reference::sections(&document),
-        errors: of_edge.chain(of_rules).collect(),
+        errors: http_errors.chain(refusals).collect(),
         // The guide links to files in the source tree, which are served under `/docs`.
         guide: markdown(&GUIDE.replace("(examples/", "(/docs/")),
     }

@@ -21,7 +21,7 @@ pub(super) struct Operation {
     /// The description, as HTML.
     pub(super) about: String,
     /// The description of the security scheme, as HTML; `None` if no authentication is needed.
-    pub(super) proof: Option<String>,
+    pub(super) security: Option<String>,
     pub(super) needs_token: bool,
     pub(super) parameters: Vec<Field>,
     pub(super) body: Vec<Field>,
@@ -58,7 +58,7 @@ pub(super) fn sections(document: &Value) -> Vec<Section> {
             for (path, item) in document[list].as_object().into_iter().flatten() {
                 for (method, operation) in item.as_object().into_iter().flatten() {
                     if operation["tags"].as_array().is_some_and(|tags| tags.iter().any(|tag| *tag == *name)) {
-                        operations.push(described(document, is_ours.then(|| path.clone()), method, operation));
+                        operations.push(parse_operation(document, is_ours.then(|| path.clone()), method, operation));
                     }
                 }
             }
@@ -68,7 +68,7 @@ pub(super) fn sections(document: &Value) -> Vec<Section> {
     tags.map(section).collect()
 }
 
-fn described(document: &Value, path: Option<String>, method: &str, operation: &Value) -> Operation {
+fn parse_operation(document: &Value, path: Option<String>, method: &str, operation: &Value) -> Operation {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let parameters = operation["parameters"].as_array().into_iter().flatten();
     let parameters = parameters.filter(|parameter| COMMON_HEADERS.iter().all(|known| parameter["name"] != *known));
@@ -98,7 +98,7 @@ fn described(document: &Value, path: Option<String>, method: &str, operation: &V
         }
         found
     };
-    let proof = operation["security"][0].as_object().and_then(|scheme| scheme.keys().next());
+    let security = operation["security"][0].as_object().and_then(|scheme| scheme.keys().next());
     let scheme = |name: &String| document["components"]["securitySchemes"][name]["description"].as_str();
     Operation {
         path,
@@ -106,7 +106,7 @@ fn described(document: &Value, path: Option<String>, method: &str, operation: &V
         id: text(&operation["operationId"]),
         title: text(&operation["summary"]).trim_end_matches('.').to_owned(),
         about: markdown(operation["description"].as_str().unwrap_or_default()),
-        proof: proof.and_then(scheme).map(markdown),
+        security: security.and_then(scheme).map(markdown),
         needs_token: operation["security"][0]["bearer"].is_array(),
         parameters: parameters.collect(),
         body: all(&body),

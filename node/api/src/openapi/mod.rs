@@ -12,7 +12,7 @@ use mpss_http::problem::ProblemDocument;
 use utoipa::openapi::content::ContentBuilder;
 use utoipa::openapi::header::HeaderBuilder;
 use utoipa::openapi::path::{Operation, Parameter, ParameterBuilder, ParameterIn};
-use utoipa::openapi::response::{Response as Described, ResponseBuilder};
+use utoipa::openapi::response::{Response as OpenApiResponse, ResponseBuilder};
 use utoipa::openapi::schema::{AnyOfBuilder, ObjectBuilder, Schema, SchemaType, Type};
 use utoipa::openapi::security::{ApiKey, ApiKeyValue, HttpAuthScheme, HttpBuilder, SecurityScheme};
 use utoipa::openapi::{OpenApi as Document, Ref, RefOr, Required, Server};
@@ -231,7 +231,7 @@ fn problem(operation: &mut Operation, status: &str, description: &str, retry_aft
     operation.responses.responses.insert(status.to_owned(), RefOr::T(response));
 }
 
-fn response_header(response: &mut Described, name: &str, description: &str, kind: Type) {
+fn response_header(response: &mut OpenApiResponse, name: &str, description: &str, kind: Type) {
     let schema = ObjectBuilder::new().schema_type(SchemaType::new(kind));
     let header = HeaderBuilder::new().schema(Some(schema)).description(Some(description)).build();
     response.headers.insert(name.to_owned(), header.into());

@@ -222,19 +222,19 @@ mod tests {
     #[test]
     fn example_selects_the_format() {
         let text = || Object::with_type(Type::String);
-        let formed = |description: &str, example: &str| {
+        let constraints_of = |description: &str, example: &str| {
             let mut value = text();
             constrain_value(&mut value, description, Some(&Value::from(example)));
             (value.pattern, value.enum_values.map(|values| values.len()))
         };
-        assert_eq!(formed("Who", "18912345678"), (Some(MSISDN.to_owned()), None));
-        assert_eq!(formed("How much", "86.50"), (Some(AMOUNT.to_owned()), None));
-        assert_eq!(formed("Where", "44"), (None, Some(ProvinceId::ALL.len() + 1)));
-        assert_eq!(formed("`agree` or `refuse`", "agree"), (None, Some(2)));
-        assert_eq!(formed("`open` or `cut`; it may stay `cut`", "cut"), (None, Some(2)));
-        assert_eq!(formed("As of any order: `delivering` until it is answered", "delivering"), (None, None));
-        assert_eq!(formed("Anything", "2026-a"), (None, None));
-        let (pattern, _) = formed("What", "G20260101120000000-44-00001");
+        assert_eq!(constraints_of("Who", "18912345678"), (Some(MSISDN.to_owned()), None));
+        assert_eq!(constraints_of("How much", "86.50"), (Some(AMOUNT.to_owned()), None));
+        assert_eq!(constraints_of("Where", "44"), (None, Some(ProvinceId::ALL.len() + 1)));
+        assert_eq!(constraints_of("`agree` or `refuse`", "agree"), (None, Some(2)));
+        assert_eq!(constraints_of("`open` or `cut`; it may stay `cut`", "cut"), (None, Some(2)));
+        assert_eq!(constraints_of("As of any order: `delivering` until it is answered", "delivering"), (None, None));
+        assert_eq!(constraints_of("Anything", "2026-a"), (None, None));
+        let (pattern, _) = constraints_of("What", "G20260101120000000-44-00001");
         assert!(pattern.is_some_and(|pattern| pattern.starts_with("^G(20([2-7]")));
     }
 }

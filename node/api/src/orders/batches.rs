@@ -22,7 +22,7 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(place, AccountUse)]
 }
 
-batch::described!(OrderBatch of OrderBatchRequest with PlaceOrderRequest);
+batch::define_schema!(OrderBatch of OrderBatchRequest with PlaceOrderRequest);
 
 /// Place up to 1 000 orders.
 ///

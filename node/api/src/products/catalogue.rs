@@ -43,13 +43,13 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     if view.plan().epoch == 0 {
         return Err(Problem::detailed(ErrorCode::Unavailable, "no number plan is installed yet"));
     }
-    let belonging = view
+    let number_info = view
         .plan()
         .home_of(msisdn, view.now().max(api.wall_time()))
         .map_err(|refusal| Problem::refused(refusal).with_field("msisdn"))?;
     let (mut products, mut hidden) = (Vec::new(), Vec::new());
     for product in view.products().filter(|product| product.status != ProductStatus::Deleted) {
-        let hidden_reason = hidden_because(&view, product, belonging.home, location);
+        let hidden_reason = hidden_because(&view, product, number_info.home, location);
         match hidden_reason {
             None => products.push(catalogue_product(&view, product)),
             // Unpublished products are not disclosed.
@@ -67,13 +67,13 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let mut complete = true;
     if !api.here().is_national() {
         match api.national_products(&view, msisdn).await {
-            Some(goods) => products.extend(goods),
+            Some(national_products) => products.extend(national_products),
             None => complete = false,
         }
     }
     Ok(response::found(&CatalogueResponse {
         msisdn: msisdn.to_string(),
-        home_province: belonging.home.to_string(),
+        home_province: number_info.home.to_string(),
         location: location.to_string(),
         products,
         complete,

@@ -64,7 +64,7 @@ impl ApiParts {
             return Ok(None);
         }
         // A number ported to another operator keeps its home province, and so do its earlier payments.
-        if let Some(owner) = self.remote_province(self.belonging(msisdn)?.map(|belonging| belonging.home)) {
+        if let Some(owner) = self.remote_province(self.number_info(msisdn)?.map(|number_info| number_info.home)) {
             return self.forward(call, owner).await.map(Some);
         }
         let former = self.context.replica.read(|state| state.former_homes(msisdn));

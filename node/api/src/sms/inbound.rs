@@ -16,7 +16,7 @@ use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(receive, Credential::SmsCentre)]
+    vec![route!(receive, Credential::Smsc)]
 }
 
 /// The maximum length of a message, in characters.

@@ -20,8 +20,8 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(charge, Credential::Sp), route!(award, Credential::Sp)]
 }
 
-batch::described!(SpChargeBatch of SpChargeBatchRequest with SpChargeRequest);
-batch::described!(SpAwardBatch of SpAwardBatchRequest with SpAwardRequest);
+batch::define_schema!(SpChargeBatch of SpChargeBatchRequest with SpChargeRequest);
+batch::define_schema!(SpAwardBatch of SpAwardBatchRequest with SpAwardRequest);
 
 /// Request payments from up to 1 000 subscribers.
 ///

@@ -87,9 +87,9 @@ pub struct ApprovalPosting {
     pub amount: String,
 }
 
-pub(crate) fn order_approval((permission, row): (ApprovalId, Approval)) -> OrderApproval {
+pub(crate) fn order_approval((id, row): (ApprovalId, Approval)) -> OrderApproval {
     OrderApproval {
-        approval_id: permission.to_string(),
+        approval_id: id.to_string(),
         maker: row.maker.to_string(),
         checker: row.checker.to_string(),
         log_index: row.index,

@@ -216,8 +216,9 @@ async fn refused_or_checked_file_is_not_stored() {
     api.send_file(&format!("{path}&layout=other"), &ours).await.problem(422, "layout_unknown");
 
     let check = format!("{path}&check=true");
-    let sound = json!({ "lines": 3, "sums": { "amount_fen": 600, "fee_fen": 0 }, "unreadable": [], "refusal": null });
-    assert_eq!(api.send_file(&check, &ours).await.is(200).json(), sound);
+    let valid_report =
+        json!({ "lines": 3, "sums": { "amount_fen": 600, "fee_fen": 0 }, "unreadable": [], "refusal": null });
+    assert_eq!(api.send_file(&check, &ours).await.is(200).json(), valid_report);
     let checked = api.send_file(&check, &wrong_sum).await.is(200).json();
     assert_eq!((&checked["refusal"], &checked["unreadable"][0]["line"]), (&json!("file_incomplete"), &json!(5)));
     assert_eq!(api.get("/v1/reconciliations").await.json()["runs"], json!([]));

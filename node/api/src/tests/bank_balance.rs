@@ -73,6 +73,6 @@ async fn card_balance_is_queried_at_the_bank() {
 
     let stored = api.account(2, 100).await;
     api.get(&format!("/v1/accounts/{stored}/bank-balance")).await.problem(422, "account_kind_unsupported");
-    let nobody = "/v1/accounts/A20260101120000000-44-00001/bank-balance";
-    api.get(nobody).await.problem(404, "account_not_found");
+    let unknown_path = "/v1/accounts/A20260101120000000-44-00001/bank-balance";
+    api.get(unknown_path).await.problem(404, "account_not_found");
 }

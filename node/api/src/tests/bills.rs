@@ -186,7 +186,7 @@ async fn later_bill_of_same_customer_needs_no_password() {
     let mut body = purchase(1, &product);
     body.as_object_mut().unwrap().remove("payment_password");
     assert_eq!(order("o4", body).await.problem(400, "missing_field").as_deref(), Some("payment_password"));
-    for (key, who, number, amount) in [
+    for (key, payer, number, amount) in [
         ("o5", 1, "B-3", "200.01"),
         ("o6", 1, "B-4", "10.00"),
         ("o7", 1, "B-5", "10.00"),
@@ -194,7 +194,7 @@ async fn later_bill_of_same_customer_needs_no_password() {
         ("o9", 1, "B-8", "10.00"),
         ("o10", 2, "B-4", "10.00"),
     ] {
-        order(key, without_password(who, &product, number, amount)).await.problem(422, "password_needed");
+        order(key, without_password(payer, &product, number, amount)).await.problem(422, "password_needed");
     }
     let shown = api.get(&format!("/v1/accounts/{account}")).await.is(200).json();
     assert_eq!((&shown["balance"], &shown["used_today"]), (&json!("480.00"), &json!("0.00")));

@@ -24,18 +24,19 @@ struct BindingFixture {
 impl BindingFixture {
     async fn open() -> Self {
         mpss_runtime::testing::advance_in_steps();
-        let mut trial = TestNode::start().await;
-        trial.context.rails.bank_inbound_key = Some(KEY.as_slice().into());
+        let mut test_node = TestNode::start().await;
+        test_node.context.rails.bank_inbound_key = Some(KEY.as_slice().into());
         let [node, here] = [(); 2].map(|()| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
         let url_of = |listener: &std::net::TcpListener| format!("http://{}", listener.local_addr().unwrap());
         let (node_url, url) = (url_of(&node), format!("{}/bank/v1/webhooks", url_of(&here)));
         let webhooks = HttpBankWebhooks::new(&url, KEY.to_vec(), Duration::from_millis(300));
-        trial.context.rails.bank_webhooks = Some(Arc::new(webhooks.unwrap()));
-        trial.home = Home::new(trial.context.clone());
-        let actors = trial.actors().await;
-        let bank =
-            BindingRequestSimulator::new(&node_url, KEY.to_vec()).unwrap().with_clock(trial.context.env.clock.clone());
-        let api = TestApi::with_node(trial, |_| {});
+        test_node.context.rails.bank_webhooks = Some(Arc::new(webhooks.unwrap()));
+        test_node.home = Home::new(test_node.context.clone());
+        let actors = test_node.actors().await;
+        let bank = BindingRequestSimulator::new(&node_url, KEY.to_vec())
+            .unwrap()
+            .with_clock(test_node.context.env.clock.clone());
+        let api = TestApi::with_node(test_node, |_| {});
         let (end, ended) = tokio::sync::watch::channel(false);
         tokio::spawn(mpss_simulators::serve(node, api.router.clone(), ended.clone()));
         tokio::spawn(mpss_simulators::serve(here, bank.router(), ended));
@@ -160,8 +161,8 @@ async fn invalid_card_number_is_rejected_and_not_echoed() {
     fixture.api.post("/v1/bindings", "there", body).await.is(404);
     assert_eq!(fixture.api.peers.calls().len(), 1);
     // Binding needs a bank to notify and a key to encrypt the card number.
-    let nobody = fixture.api.second_node(|context| context.rails.bank_webhooks = None);
-    execute(&nobody, TestRequest::post("/v1/bindings", "n", &binding_request(1, CARD)).subscriber(local(1)))
+    let without_webhooks = fixture.api.second_node(|context| context.rails.bank_webhooks = None);
+    execute(&without_webhooks, TestRequest::post("/v1/bindings", "n", &binding_request(1, CARD)).subscriber(local(1)))
         .await
         .problem(422, "rail_unavailable");
     let open = fixture.api.second_node(|context| context.pins = None);

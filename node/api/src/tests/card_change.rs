@@ -102,10 +102,10 @@ async fn bank_unfreezes_binding_that_it_froze() {
 #[tokio::test(start_paused = true)]
 async fn card_change_needs_bank_signature_and_all_fields() {
     let api = TestApi::of_bank().await;
-    let nobody = "/v1/bank/bindings/B20260101120000000-44-00001/card";
+    let unknown_path = "/v1/bank/bindings/B20260101120000000-44-00001/card";
     let valid = bound_card("5678", "real_time");
-    api.bank("PUT", nobody, "no", valid.clone()).await.problem(404, "binding_not_found");
-    let unsigned = TestRequest::change("PUT", nobody, "u", &valid);
+    api.bank("PUT", unknown_path, "no", valid.clone()).await.problem(404, "binding_not_found");
+    let unsigned = TestRequest::change("PUT", unknown_path, "u", &valid);
     let forged = api.signed(unsigned.clone()).body(serde_json::to_vec(&bound_card("5679", "real_time")).unwrap());
     for request in [unsigned, forged] {
         api.execute(request).await.problem(401, "bad_signature");
@@ -118,7 +118,7 @@ async fn card_change_needs_bank_signature_and_all_fields() {
     ] {
         let mut body = valid.clone();
         body[field] = value;
-        assert_eq!(api.bank("PUT", nobody, "bad", body).await.problem(400, code).as_deref(), Some(field));
+        assert_eq!(api.bank("PUT", unknown_path, "bad", body).await.problem(400, code).as_deref(), Some(field));
     }
     let peers = "/v1/bank/bindings/B20260101120000000-51-00001/card";
     api.bank("PUT", peers, "there", valid).await.is(404);

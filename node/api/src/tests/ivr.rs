@@ -113,8 +113,8 @@ async fn caller_is_the_actor_of_a_steps_change() {
     let api = ivr_api().await;
     api.account(1, 50).await;
     let mut call = api.start_call("c-1", local(1));
-    let ((says, _), proposals) = proposals(api.enter_keys(&mut call, &["1", "2", TEST_PASSWORD])).await;
-    assert_eq!(says[0], "account_frozen");
+    let ((prompts, _), proposals) = proposals(api.enter_keys(&mut call, &["1", "2", TEST_PASSWORD])).await;
+    assert_eq!(prompts[0], "account_frozen");
     assert_eq!(proposals, ["a subscriber, by calling number: FreezeAccount"]);
 }
 
@@ -123,30 +123,30 @@ async fn caller_gets_balance_freezes_and_unfreezes_with_sms_notifications() {
     let api = ivr_api().await;
     api.account(1, 50).await;
     let mut call = api.start_call("c-1", local(1));
-    let (says, response) = api.enter_keys(&mut call, &["1", "1"]).await;
-    assert_eq!(says, ["account_virtual", "status_active", "available", "amount", "menu", "menu_operator"]);
+    let (prompts, response) = api.enter_keys(&mut call, &["1", "1"]).await;
+    assert_eq!(prompts, ["account_virtual", "status_active", "available", "amount", "menu", "menu_operator"]);
     assert_eq!(
         (&response["prompts"][3]["value"], &response["prompts"][3]["text"]),
         (&json!("50.00"), &json!("50.00元。"))
     );
     assert_eq!((&response["language"], &response["next"]), (&json!("zh-CN"), &json!("collect")));
-    let (says, response) = api.enter_keys(&mut call, &["2"]).await;
-    assert_eq!((says, &response["collect"]["digits_max"]), (vec!["enter_password".to_owned()], &json!(6)));
+    let (prompts, response) = api.enter_keys(&mut call, &["2"]).await;
+    assert_eq!((prompts, &response["collect"]["digits_max"]), (vec!["enter_password".to_owned()], &json!(6)));
     assert_eq!(response["collect"]["secret"], json!(true));
-    let (says, response) = api.enter_keys(&mut call, &[&format!("{TEST_PASSWORD}#")]).await;
-    assert_eq!(says[0], "account_frozen", "{response}");
+    let (prompts, response) = api.enter_keys(&mut call, &[&format!("{TEST_PASSWORD}#")]).await;
+    assert_eq!(prompts[0], "account_frozen", "{response}");
     assert_eq!(api.account_is(1), AccountStatus::Frozen { until: None });
     assert_eq!(api.sms_count(|text| matches!(text, SmsContent::AccountFrozen { .. })), 1, "an SMS is sent too");
-    let (says, _) = api.enter_keys(&mut call, &["3", TEST_PASSWORD]).await;
-    assert_eq!(says[0], "account_unfrozen");
+    let (prompts, _) = api.enter_keys(&mut call, &["3", TEST_PASSWORD]).await;
+    assert_eq!(prompts[0], "account_unfrozen");
     assert_eq!(api.account_is(1), AccountStatus::Active);
     assert_eq!(api.sms_count(|text| matches!(text, SmsContent::AccountUnfrozen { .. })), 1);
-    let (says, response) = api.enter_keys(&mut call, &["0"]).await;
-    assert_eq!((says, &response["transfer_to"]), (vec!["put_through".to_owned()], &json!("10000")));
+    let (prompts, response) = api.enter_keys(&mut call, &["0"]).await;
+    assert_eq!((prompts, &response["transfer_to"]), (vec!["put_through".to_owned()], &json!("10000")));
     assert!(response["state"].is_null());
     // A caller without an account, in English.
-    let (says, response) = api.enter_keys(&mut api.start_call("c-2", local(2)), &["2", "1"]).await;
-    assert_eq!((says[0].as_str(), &response["language"]), ("no_accounts", &json!("en-US")));
+    let (prompts, response) = api.enter_keys(&mut api.start_call("c-2", local(2)), &["2", "1"]).await;
+    assert_eq!((prompts[0].as_str(), &response["language"]), ("no_accounts", &json!("en-US")));
 }
 
 #[tokio::test(start_paused = true)]
@@ -183,15 +183,18 @@ async fn wrong_passwords_count_and_lock_over_ivr() {
     let api = ivr_api().await;
     api.account(1, 50).await;
     let mut call = api.start_call("c-1", local(1));
-    let (says, response) = api.enter_keys(&mut call, &["1", "2", WRONG, WRONG, WRONG]).await;
-    assert_eq!((says, &response["next"]), (vec!["refusal.wrong_password".into(), "goodbye".into()], &json!("hang_up")));
+    let (prompts, response) = api.enter_keys(&mut call, &["1", "2", WRONG, WRONG, WRONG]).await;
+    assert_eq!(
+        (prompts, &response["next"]),
+        (vec!["refusal.wrong_password".into(), "goodbye".into()], &json!("hang_up"))
+    );
     assert_eq!(api.failures(1), 3);
     let mut call = api.start_call("c-2", local(1));
-    let (says, _) = api.enter_keys(&mut call, &["1", "2", WRONG, WRONG]).await;
-    assert!(says[0].starts_with("refusal."), "{says:?}");
+    let (prompts, _) = api.enter_keys(&mut call, &["1", "2", WRONG, WRONG]).await;
+    assert!(prompts[0].starts_with("refusal."), "{prompts:?}");
     // While it is locked, the right password is refused too.
-    let (says, _) = api.enter_keys(&mut api.start_call("c-3", local(1)), &["1", "2", TEST_PASSWORD]).await;
-    assert_eq!(says, ["refusal.password_locked", "goodbye"]);
+    let (prompts, _) = api.enter_keys(&mut api.start_call("c-3", local(1)), &["1", "2", TEST_PASSWORD]).await;
+    assert_eq!(prompts, ["refusal.password_locked", "goodbye"]);
     assert_eq!(api.account_is(1), AccountStatus::Active);
 }
 
@@ -208,19 +211,19 @@ async fn purchase_is_confirmed_with_sms_code_over_ivr() {
     let code = api.code_sent();
     let wrong = format!("{:06}", (code.parse::<u32>().unwrap() + 1) % 1_000_000);
     let mut call = api.start_call("c-1", local(1));
-    let (says, _) = api.enter_keys(&mut call, &["1", "4", "1", &wrong]).await;
-    assert_eq!(says, ["refusal.wrong_code", "enter_code"]);
-    let (says, response) = api.enter_keys(&mut call, &[&code]).await;
-    assert_eq!(says[..4], ["purchase_agreed", "name", "amount", "result_by_sms"]);
+    let (prompts, _) = api.enter_keys(&mut call, &["1", "4", "1", &wrong]).await;
+    assert_eq!(prompts, ["refusal.wrong_code", "enter_code"]);
+    let (prompts, response) = api.enter_keys(&mut call, &[&code]).await;
+    assert_eq!(prompts[..4], ["purchase_agreed", "name", "amount", "result_by_sms"]);
     assert_eq!(response["prompts"][2]["value"], json!("1.00"));
     assert_eq!(api.get(&format!("/v1/orders/{order}")).await.is(200).json()["status"], "delivering");
-    let (says, _) = api.enter_keys(&mut call, &["4", "1", &code]).await;
-    assert_eq!(says[0], "refusal.nothing_to_confirm");
+    let (prompts, _) = api.enter_keys(&mut call, &["4", "1", &code]).await;
+    assert_eq!(prompts[0], "refusal.nothing_to_confirm");
     assert_eq!(api.get(&format!("/v1/accounts/{account}")).await.is(200).json()["balance"], "9.00");
     // Declining works too.
     let order = api.post("/v1/orders", "ask-2", body).await.is(201).json()["order_id"].as_str().unwrap().to_owned();
-    let (says, _) = api.enter_keys(&mut call, &["4", "2", &api.code_sent()]).await;
-    assert_eq!(says[..3], ["purchase_refused", "name", "amount"]);
+    let (prompts, _) = api.enter_keys(&mut call, &["4", "2", &api.code_sent()]).await;
+    assert_eq!(prompts[..3], ["purchase_refused", "name", "amount"]);
     assert_eq!(api.get(&format!("/v1/orders/{order}")).await.is(200).json()["status"], "declined");
 }
 
@@ -294,14 +297,14 @@ async fn invalid_step_names_the_field_without_echoing_digits() {
 #[tokio::test(start_paused = true)]
 async fn visitor_is_referred_home_and_unknown_caller_learns_nothing() {
     let api = ivr_api().await;
-    let (says, response) = api.enter_keys(&mut api.start_call("c-1", visitor(1)), &["1"]).await;
-    assert_eq!(says, ["home_elsewhere", "digits", "call_home", "goodbye"]);
+    let (prompts, response) = api.enter_keys(&mut api.start_call("c-1", visitor(1)), &["1"]).await;
+    assert_eq!(prompts, ["home_elsewhere", "digits", "call_home", "goodbye"]);
     assert_eq!((&response["prompts"][1]["value"], &response["next"]), (&json!("51"), &json!("hang_up")));
-    let (says, _) = api.enter_keys(&mut api.start_call("c-2", "13900000000"), &["2"]).await;
-    assert_eq!(says, ["no_subscriber", "goodbye"]);
+    let (prompts, _) = api.enter_keys(&mut api.start_call("c-2", "13900000000"), &["2"]).await;
+    assert_eq!(prompts, ["no_subscriber", "goodbye"]);
     let one = ivr_api_with(|settings| settings.ivr.languages = "english".into()).await;
-    let (says, response) = one.enter_keys(&mut one.start_call("c-1", visitor(1)), &[]).await;
-    assert_eq!((says[0].as_str(), &response["language"]), ("home_elsewhere", &json!("en-US")));
+    let (prompts, response) = one.enter_keys(&mut one.start_call("c-1", visitor(1)), &[]).await;
+    assert_eq!((prompts[0].as_str(), &response["language"]), ("home_elsewhere", &json!("en-US")));
 }
 
 #[tokio::test(start_paused = true)]
@@ -314,8 +317,8 @@ async fn call_ends_on_hang_up_or_step_limit() {
     ended["status"] = json!("ended");
     let response = api.execute(api.signed_step(&call.path(), &ended, &KEY)).await.is(200).json();
     assert_eq!((&response["next"], &response["prompts"]), (&json!("hang_up"), &json!([])));
-    let (says, reply) = api.enter_keys(&mut call, &["2", TEST_PASSWORD]).await;
-    assert_eq!(says, ["account_frozen", "call_too_long", "goodbye"], "{reply}");
+    let (prompts, reply) = api.enter_keys(&mut call, &["2", TEST_PASSWORD]).await;
+    assert_eq!(prompts, ["account_frozen", "call_too_long", "goodbye"], "{reply}");
     assert_eq!(api.account_is(1), AccountStatus::Frozen { until: None }, "input entered in time is executed");
 }
 
@@ -324,8 +327,8 @@ async fn voicexml_gateway_gets_document_and_submits_its_form() {
     let api = ivr_api().await;
     api.account(1, 50).await;
     let call = api.start_call("c-1", local(1));
-    let asks = |request: TestRequest| request.header("accept", "application/voicexml+xml, */*;q=0.1");
-    let response = api.execute(asks(api.signed_step(&call.path(), &call.body(None), &KEY))).await.is(200);
+    let as_voicexml = |request: TestRequest| request.header("accept", "application/voicexml+xml, */*;q=0.1");
+    let response = api.execute(as_voicexml(api.signed_step(&call.path(), &call.body(None), &KEY))).await.is(200);
     assert_eq!(response.header("content-type"), Some("application/voicexml+xml"));
     let mut xml = String::from_utf8(response.bytes.to_vec()).unwrap();
     for keys in ["1", "2", TEST_PASSWORD] {
@@ -344,7 +347,7 @@ async fn voicexml_gateway_gets_document_and_submits_its_form() {
             .header("content-type", "application/x-www-form-urlencoded")
             .header("mpss-signature", signature)
             .body(form);
-        xml = String::from_utf8(api.execute(asks(request)).await.is(200).bytes.to_vec()).unwrap();
+        xml = String::from_utf8(api.execute(as_voicexml(request)).await.is(200).bytes.to_vec()).unwrap();
     }
     assert!(xml.contains("prompts/zh-CN/account_frozen.wav") && xml.contains("账户已冻结"), "{xml}");
     assert_eq!(api.account_is(1), AccountStatus::Frozen { until: None });

@@ -260,7 +260,7 @@ impl TestApi {
     /// Returns the owner of the row in the path, or else the subscriber that the request names.
     fn owner(&self, request: &TestRequest) -> Option<Msisdn> {
         let (state, names) = (self.node.context.replica.view(), request.path.split(['/', '?', '=', '&']));
-        let of_word = |name: &str| {
+        let owner_of = |name: &str| {
             (name.parse().ok())
                 .or_else(|| Some(state.account(name.parse().ok()?)?.msisdn))
                 .or_else(|| Some(state.order(name.parse().ok()?)?.msisdn))
@@ -270,7 +270,7 @@ impl TestApi {
                 .or_else(|| Some(state.binding_request(name.parse().ok()?)?.msisdn))
         };
         let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
-        names.chain(body["msisdn"].as_str()).find_map(of_word)
+        names.chain(body["msisdn"].as_str()).find_map(owner_of)
     }
 
     async fn post_as(&self, token: &str, path: &str, key: &str, body: Value) -> TestResponse {

@@ -118,8 +118,8 @@ async fn invalid_payment_code_is_rejected() {
         let path = format!("/v1/accounts/{account}/payment-codes");
         api.post(&path, &format!("{code}-{field}"), body).await.problem(status, code);
     }
-    let nobody = "A20260101120000000-44-00001";
-    api.code(nobody, "nobody", "20.00").await.problem(404, "account_not_found");
+    let unknown_account = "A20260101120000000-44-00001";
+    api.code(unknown_account, "nobody", "20.00").await.problem(404, "account_not_found");
     for key in ["second", "third"] {
         api.code(&account, key, "20.00").await.is(201);
     }

@@ -213,8 +213,8 @@ async fn invalid_recharge_request_names_the_field() {
     execute(&closed, TestRequest::post(&path, "key", &by_card(PIN))).await.problem(422, "vault_not_configured");
     let without = here.api.second_node(|context| context.rails.recharge = None);
     execute(&without, TestRequest::post(&path, "key", &by_card(PIN))).await.problem(422, "top_up_method_unsupported");
-    let nobody = "/v1/accounts/A20260101120000000-44-00001/top-ups";
-    here.api.post(nobody, "key", by_card(PIN)).await.problem(404, "account_not_found");
+    let unknown_path = "/v1/accounts/A20260101120000000-44-00001/top-ups";
+    here.api.post(unknown_path, "key", by_card(PIN)).await.problem(404, "account_not_found");
     here.api.get("/v1/top-ups/U20260101120000000-44-00001").await.problem(404, "top_up_not_found");
     here.api.get("/v1/top-ups/x").await.problem(400, "invalid_id");
 }

@@ -80,8 +80,8 @@ async fn account_life_cycle_from_opening_to_closing() {
     let checked = json!({"tier": "full"});
     let response = api.execute(TestRequest::change("PUT", tier, "checked", &checked)).await.is(200);
     assert_eq!((&response.json()["msisdn"], &response.json()["tier"]), (&json!(msisdn), &json!("full")));
-    let nobody = format!("/v1/subscribers/{}/tier", local(77));
-    api.execute(TestRequest::change("PUT", nobody, "nobody", &checked)).await.problem(404, "account_not_found");
+    let unknown_path = format!("/v1/subscribers/{}/tier", local(77));
+    api.execute(TestRequest::change("PUT", unknown_path, "nobody", &checked)).await.problem(404, "account_not_found");
 
     let subscriber = api.get(&format!("/v1/subscribers/{msisdn}")).await.is(200).json();
     assert_eq!((&subscriber["operator"], &subscriber["home_province"]), (&json!("china-telecom"), &json!("44")));

@@ -64,9 +64,9 @@ async fn inbound_sms_needs_smsc_signature() {
         api.execute(api.inbound_sms("k5", &long, &KEY)).await.problem(400, "invalid_text").as_deref(),
         Some("text")
     );
-    let nobody = json!({"from": "1", "text": "YE"});
+    let invalid_sender = json!({"from": "1", "text": "YE"});
     assert_eq!(
-        api.execute(api.inbound_sms("k6", &nobody, &KEY)).await.problem(400, "invalid_msisdn").as_deref(),
+        api.execute(api.inbound_sms("k6", &invalid_sender, &KEY)).await.problem(400, "invalid_msisdn").as_deref(),
         Some("from")
     );
 }

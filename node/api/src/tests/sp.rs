@@ -183,7 +183,7 @@ async fn keys_are_set_listed_and_revoked_and_no_secret_is_shown_or_stored() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn sp_acts_on_its_own_orders_with_every_algorithm() {
+async fn sp_manages_its_own_orders_with_every_algorithm() {
     let api = TestApi::open_newest().await;
     api.account(1, 100).await;
     let other = api.partner(SpKeyAlgorithm::Ed25519, 77).await;

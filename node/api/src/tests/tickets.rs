@@ -96,8 +96,8 @@ async fn forged_ticket_is_refused() {
     let path = format!("/v1/orders/{order}/tickets");
     api.get(&format!("{path}?msisdn={}", local(2))).await.problem(422, "not_the_buyer");
     assert_eq!(api.get(&path).await.problem(400, "missing_field").as_deref(), Some("msisdn"));
-    let nobody = format!("/v1/orders/O20260101120000000-44-00001/tickets?msisdn={}", local(1));
-    api.get(&nobody).await.problem(404, "order_not_found");
+    let unknown_path = format!("/v1/orders/O20260101120000000-44-00001/tickets?msisdn={}", local(1));
+    api.get(&unknown_path).await.problem(404, "order_not_found");
 
     let closed = api.second_node(|context| context.tickets = None);
     let check = TestRequest::post("/v1/tickets/check", "closed", &json!({ "code": code }));

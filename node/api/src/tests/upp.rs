@@ -30,22 +30,23 @@ struct UppFixture {
 impl UppFixture {
     async fn open() -> Self {
         mpss_runtime::testing::advance_in_steps();
-        let mut trial = TestNode::start().await;
+        let mut test_node = TestNode::start().await;
         let ismp = IsmpSimulator::new(1);
-        trial.context.rails.ismp = Some(Arc::new(IsmpRail::new(Arc::new(ismp.clone()))));
-        trial.context.rails.upp_inbound_key = Some(KEY.as_slice().into());
+        test_node.context.rails.ismp = Some(Arc::new(IsmpRail::new(Arc::new(ismp.clone()))));
+        test_node.context.rails.upp_inbound_key = Some(KEY.as_slice().into());
         let [node, here] = [(); 2].map(|()| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
         let url_of = |listener: &std::net::TcpListener| format!("http://{}", listener.local_addr().unwrap());
         let (node_url, url) = (url_of(&node), url_of(&here));
         let webhooks =
             HttpUppWebhooks::new(&format!("{url}/upp/v1/webhooks"), KEY.to_vec(), Duration::from_millis(300));
-        trial.context.rails.upp_webhooks = Some(Arc::new(webhooks.unwrap()));
-        let accounts = HttpUppAccounts::new(&url, KEY.to_vec(), trial.context.env.clock.clone()).unwrap();
-        trial.context.rails.upp = Some(Arc::new(UppRail::new(Arc::new(accounts))));
-        trial.home = Home::new(trial.context.clone());
-        let actors = trial.actors().await;
-        let upp = UppSimulator::new(1, &[node_url], KEY.to_vec()).unwrap().with_clock(trial.context.env.clock.clone());
-        let api = TestApi::with_node(trial, |_| {});
+        test_node.context.rails.upp_webhooks = Some(Arc::new(webhooks.unwrap()));
+        let accounts = HttpUppAccounts::new(&url, KEY.to_vec(), test_node.context.env.clock.clone()).unwrap();
+        test_node.context.rails.upp = Some(Arc::new(UppRail::new(Arc::new(accounts))));
+        test_node.home = Home::new(test_node.context.clone());
+        let actors = test_node.actors().await;
+        let upp =
+            UppSimulator::new(1, &[node_url], KEY.to_vec()).unwrap().with_clock(test_node.context.env.clock.clone());
+        let api = TestApi::with_node(test_node, |_| {});
         let (end, ended) = tokio::sync::watch::channel(false);
         tokio::spawn(mpss_simulators::serve(node, api.router.clone(), ended.clone()));
         tokio::spawn(mpss_simulators::serve(here, upp.router(), ended));
@@ -365,13 +366,13 @@ async fn upp_request_for_another_province_is_forwarded_with_its_signature() {
     body["msisdn"] = json!(visitor(1).to_string());
     let received = here.run("N1", "payment", body).await;
     assert_eq!((received.status, &received.body["status"]), (202, &json!("pending")), "{received:?}");
-    let asks = [
+    let cases = [
         ("reversal", json!({"reversal_number": "V1", "reason": "r"})),
         ("refund", json!({"refund_number": "R1", "amount_fen": 1})),
         ("confirmation", json!({})),
         ("query", json!({})),
     ];
-    for (command, mut body) in asks {
+    for (command, mut body) in cases {
         body["msisdn"] = json!(visitor(1).to_string());
         assert_eq!(here.run("N1", command, body).await.status, 202, "{command}");
     }
@@ -467,7 +468,7 @@ async fn order_from_before_a_move_stays_at_former_home_province() {
     let ranges = vec![range(local(0).prefix(), 44), range(visitor(0).prefix(), 44)];
     here.api.node.install_plan(9, ranges).await;
     let alice = here.api.node.open(visitor(1), Money::yuan(100)).await.to_string();
-    let says = |status, body: Value| {
+    let peer_responds = |status, body: Value| {
         here.api.peers.replies(Reply::Responds(status, vec![("content-type", "application/json")], body.to_string()));
     };
     let request = async |number: &str, command: &str, more: Value| {
@@ -481,7 +482,7 @@ async fn order_from_before_a_move_stays_at_former_home_province() {
     let back = json!({"reversal_number": "V1", "reason": "no answer"});
 
     // Paid at the former home: it handles every request about the order, and nothing changes here.
-    says(200, json!({"order_number": "N1", "order_id": "O1", "status": "reversed", "amount_fen": 2_000}));
+    peer_responds(200, json!({"order_number": "N1", "order_id": "O1", "status": "reversed", "amount_fen": 2_000}));
     for (command, more) in
         [("payment", &binding_request), ("query", &json!({})), ("confirmation", &json!({})), ("reversal", &back)]
     {
@@ -500,17 +501,17 @@ async fn order_from_before_a_move_stays_at_former_home_province() {
     assert_eq!((stored(), here.balance(&alice).await), (0, "100.00".to_owned()));
 
     // The former home never had it: it is paid here, and the former home is not queried again.
-    says(422, json!({"code": "not_home", "status": 422}));
+    peer_responds(422, json!({"code": "not_home", "status": 422}));
     assert_eq!(request("N2", "payment", binding_request.clone()).await.status, 201);
     let requested = here.api.peers.calls().len();
     assert_eq!(request("N2", "query", json!({})).await.body["status"], "captured");
     assert_eq!((here.api.peers.calls().len(), here.balance(&alice).await), (requested, "80.00".to_owned()));
 
     // The former home has the older plan and has blocked an order that never arrived; so does this province.
-    says(200, json!({"order_number": "N3", "status": "reversed", "amount_fen": 0}));
+    peer_responds(200, json!({"order_number": "N3", "status": "reversed", "amount_fen": 0}));
     let response = request("N3", "reversal", back).await;
     assert_eq!((response.status, &response.body["msisdn"]), (200, &json!(visitor(1).to_string())), "{response:?}");
-    says(404, json!({"code": "upp_order_not_found", "status": 404}));
+    peer_responds(404, json!({"code": "upp_order_not_found", "status": 404}));
     assert_eq!(request("N3", "payment", binding_request).await.body["code"], "already_reversed");
     assert_eq!(here.balance(&alice).await, "80.00");
 

@@ -50,7 +50,7 @@ impl Login {
     }
 
     /// Returns the kind of credential that admitted SPs have presented.
-    pub(crate) const fn proof(&self) -> AuthMethod {
+    pub(crate) const fn auth_method(&self) -> AuthMethod {
         if self.check.is_some() { AuthMethod::Digest } else { AuthMethod::Unauthenticated }
     }
 

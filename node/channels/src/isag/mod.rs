@@ -232,7 +232,7 @@ impl IsagParts {
         }
         let (wall, monotonic) = (LogTime(clock.real_ms()), clock.monotonic());
         let sp = self.login.admit(&header, &message, wall, monotonic).map_err(named)?;
-        let caller = Caller::new(CallerIdentity::Sp(sp.sp), self.login.proof());
+        let caller = Caller::new(CallerIdentity::Sp(sp.sp), self.login.auth_method());
         caller.record();
         if interface == Interface::SendSms {
             let sms_operation = SmsOperation::read(&envelope.body).map_err(named)?;

@@ -200,7 +200,7 @@ impl Page<'_> {
     fn interface(&self) -> String {
         let name = self.interface.name();
         let (target, local) = (self.names.wsdl(self.interface, "interface"), self.names.local(self.interface));
-        let (shared, faults, texts) = (self.names.shared(), self.names.faults(), self.names.sms());
+        let (shared, faults, sms_namespace) = (self.names.shared(), self.names.faults(), self.names.sms());
         let mut namespaces = vec![
             ("xmlns:interface", target.as_str()),
             ("xmlns:local", &local),
@@ -210,18 +210,18 @@ impl Page<'_> {
         ];
         let is_sms = self.interface.is_sms();
         if is_sms {
-            namespaces.push(("xmlns:texts", &texts));
+            namespaces.push(("xmlns:texts", &sms_namespace));
         }
         self.definitions(&format!("{name}_interface"), &target, &namespaces, |wsdl| {
             self.import(wsdl, &faults, Part::Faults);
             wsdl.element("wsdl:types", &[], |types| {
                 if is_sms {
-                    types.element("xsd:schema", &[("targetNamespace", texts.as_str())], sms_types);
+                    types.element("xsd:schema", &[("targetNamespace", sms_namespace.as_str())], sms_types);
                 }
                 let schema = [("targetNamespace", local.as_str()), ("elementFormDefault", "qualified")];
                 types.element("xsd:schema", &schema, |schema| {
                     if is_sms {
-                        schema.empty("xsd:import", &[("namespace", &texts)]);
+                        schema.empty("xsd:import", &[("namespace", &sms_namespace)]);
                     }
                     self.import_types(schema, self.names.family);
                     if self.names.family != Family::Ctcc {

@@ -209,8 +209,8 @@ impl Step<'_> {
                 msisdn: binding.msisdn.to_string(),
             })
         };
-        if let (Some(webhook), Some(notice)) = (&self.context.rails.bank_webhooks, self.context.replica.read(query)) {
-            webhook.notify(notice, self.context.env.clock.real_ms()).await?;
+        if let (Some(webhook), Some(payload)) = (&self.context.rails.bank_webhooks, self.context.replica.read(query)) {
+            webhook.notify(payload, self.context.env.clock.real_ms()).await?;
         }
         self.leadership.record(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![row] })).await?;
         Ok(())
@@ -229,21 +229,21 @@ impl Step<'_> {
             return Err(RetryReason::Undecided(Refusal::RailUnavailable));
         };
         let number = cipher.decrypt_card_number(binding_request.msisdn, &binding_request.number)?;
-        let notice = BindingRequestWebhook {
+        let payload = BindingRequestWebhook {
             binding_request_id: id.to_string(),
             msisdn: binding_request.msisdn.to_string(),
             bank: binding_request.bank,
             card_number: number.digits().to_owned(),
         };
-        webhook.notify_binding_request(notice, self.context.env.clock.real_ms()).await?;
+        webhook.notify_binding_request(payload, self.context.env.clock.real_ms()).await?;
         self.leadership.record(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![row] })).await?;
         Ok(())
     }
 
     /// Notifies the UPP of a payment's outcome. A UPP without a webhook polls instead.
-    async fn notify_upp(&self, row: EffectId, notice: UppWebhook) -> Result<(), RetryReason> {
+    async fn notify_upp(&self, row: EffectId, payload: UppWebhook) -> Result<(), RetryReason> {
         if let Some(webhook) = &self.context.rails.upp_webhooks {
-            webhook.notify(notice, self.context.env.clock.real_ms()).await?;
+            webhook.notify(payload, self.context.env.clock.real_ms()).await?;
         }
         self.leadership.record(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: vec![row] })).await?;
         Ok(())

@@ -435,8 +435,8 @@ impl Home {
             if plan.epoch == 0 {
                 return Err(RequestError::Unavailable("no number plan is installed yet".into()));
             }
-            let belonging = plan.home_of(msisdn, state.now().max(wall));
-            Ok((belonging.map_or(self.context.province, |belonging| belonging.home), plan.epoch))
+            let number_info = plan.home_of(msisdn, state.now().max(wall));
+            Ok((number_info.map_or(self.context.province, |number_info| number_info.home), plan.epoch))
         })
     }
 

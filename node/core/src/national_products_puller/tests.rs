@@ -17,12 +17,12 @@ use super::*;
 use crate::test_province::TestNode;
 
 /// The national platform's state machine, without any nodes.
-struct National {
+struct NationalPlatform {
     state: Mutex<State>,
     cut_off: AtomicBool,
 }
 
-impl National {
+impl NationalPlatform {
     fn new() -> Arc<Self> {
         let national = Self { state: Mutex::new(State::new(ProvinceId::NATIONAL)), cut_off: AtomicBool::new(false) };
         Arc::new(national)
@@ -57,7 +57,7 @@ impl National {
     }
 }
 
-impl PeerTransport for National {
+impl PeerTransport for NationalPlatform {
     fn call(
         &self,
         province: ProvinceId,
@@ -77,7 +77,7 @@ impl PeerTransport for National {
 }
 
 /// Starts province 44, connected to `national`.
-async fn province(national: &Arc<National>) -> (TestNode, Context, LeadershipTerm) {
+async fn province(national: &Arc<NationalPlatform>) -> (TestNode, Context, LeadershipTerm) {
     let node = TestNode::start().await;
     let mut context = node.context.clone();
     let options = DispatchOptions {
@@ -117,7 +117,7 @@ fn shown(context: &Context) -> Vec<String> {
 
 #[tokio::test(start_paused = true)]
 async fn partitioned_province_keeps_its_products_and_catches_up() {
-    let national = National::new();
+    let national = NationalPlatform::new();
     let (node, context, leadership) = province(&national).await;
     assert_eq!(catch_up(&context, &leadership).await, 1);
     assert_eq!(context.replica.read(State::national_products_upto), 0);
@@ -153,7 +153,7 @@ async fn partitioned_province_keeps_its_products_and_catches_up() {
 
 #[tokio::test(start_paused = true)]
 async fn changes_are_paged_and_reloaded_after_a_restore() {
-    let national = National::new();
+    let national = NationalPlatform::new();
     let (node, context, leadership) = province(&national).await;
     let airline = national.admit_sp("airline");
     for number in 0..1_200 {
@@ -173,7 +173,7 @@ async fn changes_are_paged_and_reloaded_after_a_restore() {
 
 #[tokio::test(start_paused = true)]
 async fn puller_actor_replicates_changes() {
-    let national = National::new();
+    let national = NationalPlatform::new();
     let (node, mut context, leadership) = province(&national).await;
     let mut settings = (*context.settings).clone();
     settings.dispatch.national_products_ms = 10;

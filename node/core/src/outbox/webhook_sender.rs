@@ -374,9 +374,9 @@ fn batch(state: &State, sp: SpId, ids: &[EffectId]) -> Batch {
             Effect::CancelWebhook { order, .. } => (order, WebhookKind::Cancel),
             _ => continue,
         };
-        let Some(notice) = webhook(state, *id, order, kind) else { continue };
+        let Some(payload) = webhook(state, *id, order, kind) else { continue };
         about.insert(*id, (order, kind));
-        webhooks.push(notice);
+        webhooks.push(payload);
     }
     let url = state.sp(sp).map(|sp| sp.webhook_url.clone()).unwrap_or_default();
     Batch { url, webhooks, about }

@@ -234,7 +234,7 @@ impl Serving {
                 Some(Ok(Route::Roaming { home, epoch })) => OrderRoute { home, epoch, name: "roaming" },
                 Some(Ok(Route::National { home, epoch })) => OrderRoute { home, epoch, name: "national" },
                 Some(Err(_)) | None => {
-                    let home = plan.home_of(params.msisdn, at).map_or(here, |belonging| belonging.home);
+                    let home = plan.home_of(params.msisdn, at).map_or(here, |number_info| number_info.home);
                     OrderRoute { home, epoch: plan.epoch, name: "refused" }
                 }
             })

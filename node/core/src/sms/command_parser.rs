@@ -199,10 +199,10 @@ fn parse_arguments(keyword: Keyword, parts: &[&str]) -> Result<SmsCommand, SmsRe
         (Keyword::TopUp, [pin]) => top_up(&Zeroizing::new(without_grouping(pin))).ok_or_else(usage_reply),
         // PINs are printed in groups.
         (Keyword::TopUp, [first, groups @ ..]) => {
-            let whose = first.parse::<Msisdn>().ok();
-            let pin = Zeroizing::new(if whose.is_some() { groups.concat() } else { parts.concat() });
+            let payee = first.parse::<Msisdn>().ok();
+            let pin = Zeroizing::new(if payee.is_some() { groups.concat() } else { parts.concat() });
             let pin = Zeroizing::new(without_grouping(&pin));
-            Ok(SmsCommand::TopUp { payee: whose, pin: CardPin::parse_recharge(&pin).ok_or_else(usage_reply)? })
+            Ok(SmsCommand::TopUp { payee, pin: CardPin::parse_recharge(&pin).ok_or_else(usage_reply)? })
         }
         (Keyword::Bind, [sent, given]) => Ok(SmsCommand::Bind { code: code(sent)?, password: password(given)? }),
         // Never guess which charge is meant.

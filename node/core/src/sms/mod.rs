@@ -94,8 +94,8 @@ impl SmsCommands {
         };
         let wall = LogTime(self.context.env.clock.wall_ms());
         let home = self.context.replica.read(|state| {
-            let belonging = state.plan().lookup(from, state.now().max(wall));
-            belonging.filter(|found| found.operator == Operator::ChinaTelecom).map(|found| found.home)
+            let number_info = state.plan().lookup(from, state.now().max(wall));
+            number_info.filter(|found| found.operator == Operator::ChinaTelecom).map(|found| found.home)
         });
         let Some(home) = home else {
             // The sender is not a subscriber of this operator.
@@ -248,7 +248,7 @@ impl SmsCommands {
                 self.home.transfer(request, from, payee, amount, password).await?;
                 Ok(None)
             }
-            SmsCommand::TopUp { payee: whose, pin } => self.top_up(whose.unwrap_or(from), request, pin).await,
+            SmsCommand::TopUp { payee, pin } => self.top_up(payee.unwrap_or(from), request, pin).await,
             SmsCommand::Bind { code, password } => self.bind(from, request, code, password).await,
             SmsCommand::Confirm { code, agreed } => self.confirm(from, request, code, agreed).await,
         }

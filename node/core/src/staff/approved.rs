@@ -35,11 +35,11 @@ fn order_of(command: &Command) -> Option<OrderId> {
 
 /// Returns the outcome and its log index. The state records the index of an approval only for orders; other results
 /// keep the index of the request.
-fn result_of(state: &State, permission: ApprovalId, requested_at: u64) -> Option<(Outcome, u64)> {
-    let row = state.approval_request(permission)?;
+fn result_of(state: &State, approval_id: ApprovalId, requested_at: u64) -> Option<(Outcome, u64)> {
+    let row = state.approval_request(approval_id)?;
     let (ApprovalStatus::Approved(_, approved_at), Some(command)) = (row.status, row.command()) else { return None };
     if let Some(order) = order_of(&command) {
-        let (_, approval) = state.approvals_of(order).find(|(id, _)| *id == permission)?;
+        let (_, approval) = state.approvals_of(order).find(|(id, _)| *id == approval_id)?;
         let Command::RefundOrder(request) = command else { return Some((Outcome::Order(order), approval.index)) };
         let refund = state.order(order)?.timeline.iter().find_map(|entry| match entry.event {
             OrderEvent::RefundRequested(id, amount) if entry.index == approval.index && amount == request.amount => {

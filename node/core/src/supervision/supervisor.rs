@@ -16,13 +16,13 @@ const RESTARTS_MAX: usize = 5;
 const RESTART_WINDOW: Duration = Duration::from_secs(30);
 
 /// A function that starts a child under a supervisor.
-type Start = Arc<dyn Fn(ActorCell) -> BoxFuture<'static, Result<ActorCell, SpawnErr>> + Send + Sync>;
+type StartFn = Arc<dyn Fn(ActorCell) -> BoxFuture<'static, Result<ActorCell, SpawnErr>> + Send + Sync>;
 
 /// The specification of a supervised child.
 #[derive(Clone)]
 pub(crate) struct Child {
     name: &'static str,
-    start: Start,
+    start: StartFn,
 }
 
 impl Child {

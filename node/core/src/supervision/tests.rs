@@ -56,12 +56,12 @@ async fn proposal_in_an_ended_term_fails() {
 }
 
 /// An actor that fails as soon as it runs, the first `fails` times.
-struct Fragile {
+struct FailingActor {
     started: Arc<AtomicU32>,
     fails: u32,
 }
 
-impl Actor for Fragile {
+impl Actor for FailingActor {
     type Msg = ();
     type State = ();
     type Arguments = ();
@@ -108,7 +108,7 @@ async fn supervise(node: &TestNode, fails: u32) -> (Arc<AtomicU32>, watch::Recei
     let (sender, abandoned) = watch::channel(false);
     let (parent, _) = Actor::spawn(None, Parent(sender), ()).await.unwrap();
     let counted = started.clone();
-    let child = Child::new("fragile", move || (Fragile { started: counted.clone(), fails }, ()));
+    let child = Child::new("fragile", move || (FailingActor { started: counted.clone(), fails }, ()));
     let supervisor = Supervisor::new("trial", node.context.env.clone(), vec![child]);
     Actor::spawn_linked(None, supervisor, (), parent.get_cell()).await.unwrap();
     (started, abandoned)

@@ -11,7 +11,7 @@ use crate::{KINDS, LayoutError, Status};
 pub(crate) type Column = usize;
 
 /// Row condition: a pattern per column, all of which must match. A pattern ending in `*` matches a prefix.
-pub(crate) type When = BTreeMap<Column, String>;
+pub(crate) type RowCondition = BTreeMap<Column, String>;
 
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -41,7 +41,7 @@ pub(crate) struct Table {
     #[serde(default)]
     statuses: BTreeMap<String, String>,
     #[serde(default)]
-    pub(crate) drop: Vec<When>,
+    pub(crate) drop: Vec<RowCondition>,
     pub(crate) pairs: Option<PairRule>,
     pub(crate) totals: Option<Totals>,
 }
@@ -86,7 +86,7 @@ pub(crate) struct Sources {
 pub(crate) struct KindRule {
     pub(crate) kind: String,
     #[serde(default)]
-    pub(crate) when: When,
+    pub(crate) when: RowCondition,
     #[serde(default)]
     pub(crate) fields: Sources,
 }
@@ -95,7 +95,7 @@ pub(crate) struct KindRule {
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PairRule {
-    pub(crate) when: Vec<When>,
+    pub(crate) when: Vec<RowCondition>,
     pub(crate) key: Vec<Column>,
     pub(crate) original: Vec<Column>,
 }
@@ -116,7 +116,7 @@ pub(crate) struct Check {
     pub(crate) total: Column,
     pub(crate) sum: Option<Column>,
     #[serde(default)]
-    pub(crate) when: When,
+    pub(crate) when: RowCondition,
 }
 
 pub(crate) fn fits(word: &str, pattern: &str) -> bool {
@@ -154,7 +154,7 @@ impl Table {
             let in_range = columns.iter().all(|column| (1..=count).contains(column));
             require(in_range, key, &format!("columns are counted from 1 to {count}"))
         };
-        let of_all = |all: &[When]| all.iter().flat_map(When::keys).copied().collect();
+        let of_all = |all: &[RowCondition]| all.iter().flat_map(RowCondition::keys).copied().collect();
         require(self.fields.amount.is_some(), "fields.amount", "is missing")?;
         require(self.fields.our_id.is_some() || self.fields.their_id.is_some(), "fields.our_id", "one id is needed")?;
         self.sources("fields", &self.fields, &within)?;
@@ -168,7 +168,7 @@ impl Table {
         for (theirs, ours) in &self.statuses {
             require(Status::from_name(ours).is_some(), &format!("statuses.{theirs}"), "must be done, failed or open")?;
         }
-        require(!self.drop.iter().any(When::is_empty), "drop", "an empty condition would drop every row")?;
+        require(!self.drop.iter().any(RowCondition::is_empty), "drop", "an empty condition would drop every row")?;
         within("drop", of_all(&self.drop))?;
         if let Some(day) = &self.day {
             require(is_date(&day.format), "day.format", "needs MM and DD")?;

@@ -4,7 +4,7 @@ use std::io::Read;
 
 use mpss_domain::{BusinessDay, LogTime};
 
-use super::description::{Column, Table, Unit, When, fits};
+use super::description::{Column, RowCondition, Table, Unit, fits};
 use super::{File, archive};
 use crate::amount::{digits, fen_of_yuan};
 use crate::csv::fields::{Fields, StrayQuote};
@@ -20,7 +20,7 @@ pub(super) enum ScannedLine<'a> {
     Fault(Fault),
 }
 
-type Each<'a> = &'a mut dyn FnMut(ScannedLine<'_>) -> Result<(), ReadError>;
+type LineCallback<'a> = &'a mut dyn FnMut(ScannedLine<'_>) -> Result<(), ReadError>;
 
 pub(super) struct Row<'a> {
     /// Line number in the file.
@@ -34,7 +34,7 @@ impl Row<'_> {
         self.fields.get(column - 1).trim_matches(|letter| letter == ' ' || self.table.strip.contains(letter))
     }
 
-    pub(super) fn is(&self, when: &When) -> bool {
+    pub(super) fn is(&self, when: &RowCondition) -> bool {
         when.iter().all(|(column, pattern)| fits(self.get(*column), pattern))
     }
 
@@ -73,7 +73,7 @@ pub(super) fn details(
     table: &Table,
     file: &mut dyn File,
     limits: FileLimits,
-    each: Each<'_>,
+    each: LineCallback<'_>,
 ) -> Result<u64, ReadError> {
     file.rewind()?;
     let Some(zip) = &table.zip else { return walk(table, file, limits, Part::Head, each) };
@@ -82,7 +82,12 @@ pub(super) fn details(
 }
 
 /// Scans the separate totals file, if the layout has one.
-pub(super) fn summary(table: &Table, file: &mut dyn File, limits: FileLimits, each: Each<'_>) -> Result<(), ReadError> {
+pub(super) fn summary(
+    table: &Table,
+    file: &mut dyn File,
+    limits: FileLimits,
+    each: LineCallback<'_>,
+) -> Result<(), ReadError> {
     let Some(mark) = table.summary_name() else { return Ok(()) };
     let wanted = |name: &str| name.contains(mark);
     archive::unpack(file, mark, &wanted, limits, &mut |text| walk(table, text, limits, Part::Summary, each))?;
@@ -106,7 +111,7 @@ fn walk(
     file: &mut dyn Read,
     limits: FileLimits,
     mut part: Part,
-    each: Each<'_>,
+    each: LineCallback<'_>,
 ) -> Result<u64, ReadError> {
     let mut lines = TextLines::new(file, limits);
     let mut fields = Fields::default();

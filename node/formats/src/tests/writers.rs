@@ -3,7 +3,7 @@
 use super::{Reader, at, day};
 use crate::csv::{self, Cell};
 use crate::payout::{self, Account, Batch, Payout};
-use crate::receipt::{Receipt, Rejected};
+use crate::receipt::{Receipt, RejectedRecord};
 use crate::statement::{self, CamtVersion, Entry, Movement, Statement};
 use crate::{Fault, FileLimits};
 
@@ -98,7 +98,7 @@ pub(super) fn receipt() -> String {
 
 #[test]
 fn receipt_round_trips_and_invalid_receipt_is_rejected() {
-    let rejected = [(1041, "E7", "号码不存在|停机"), (1043, "E9", "")].map(|(cdr_number, code, text)| Rejected {
+    let rejected = [(1041, "E7", "号码不存在|停机"), (1043, "E9", "")].map(|(cdr_number, code, text)| RejectedRecord {
         cdr_number,
         code: code.into(),
         text: text.into(),

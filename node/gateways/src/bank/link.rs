@@ -27,7 +27,7 @@ use super::iso8583::{
     TimeOfDay, number,
 };
 use super::rail::BankLink;
-use super::wire::{Incoming, Wire};
+use super::wire::{IncomingFrame, Wire};
 use crate::rail::ExchangeError;
 
 /// Capacity of the queue of late responses; the oldest is dropped first.
@@ -56,13 +56,13 @@ pub struct BankLinkOptions {
 type Key = (MessageType, Stan, MonthDayTime);
 
 /// A message queued for writing.
-struct Outgoing {
+struct QueuedMessage {
     message: Message,
     /// Set by the writer before the first byte, or by the requester when it gives up. The first of the two wins.
     claimed: Arc<AtomicBool>,
 }
 
-impl Outgoing {
+impl QueuedMessage {
     /// Returns the message to write, or `None` if the requester has already reported it as not sent.
     fn claim(self) -> Option<Message> {
         (!self.claimed.swap(true, Ordering::SeqCst)).then_some(self.message)
@@ -74,7 +74,7 @@ struct Shared {
     late: Mutex<VecDeque<Message>>,
     late_arrived: Notify,
     window: Semaphore,
-    open: watch::Sender<Option<mpsc::UnboundedSender<Outgoing>>>,
+    open: watch::Sender<Option<mpsc::UnboundedSender<QueuedMessage>>>,
     stan: AtomicU32,
 }
 
@@ -154,7 +154,7 @@ impl Shared {
             let Some(out) = self.open.borrow().clone() else { return Err(ExchangeError::NotSent) };
             let (sender, receiver) = oneshot::channel();
             self.waiting.lock().insert(key, sender);
-            let queued = Outgoing { message: request, claimed: claimed.clone() };
+            let queued = QueuedMessage { message: request, claimed: claimed.clone() };
             out.send(queued).map_err(|_| ExchangeError::NotSent)?;
             receiver.await.map_err(|_| lost(&claimed))
         };
@@ -231,8 +231,8 @@ enum Disconnect {
 
 /// Returns `true` if the bank requires a new sign-on: it sent a sign-off or a key reset, or rejected a message as not
 /// signed on.
-fn is_signed_off(incoming: &Incoming) -> bool {
-    let Incoming::Message(message) = incoming else { return false };
+fn is_signed_off(incoming: &IncomingFrame) -> bool {
+    let IncomingFrame::Message(message) = incoming else { return false };
     let code = message.network_code().ok().flatten().filter(|_| message.response().is_some());
     matches!(code, Some(NetworkCode::SignOff | NetworkCode::KeyReset))
         || message.response_code().ok().flatten().is_some_and(|code| code == ResponseCode::SIGN_ON_NEEDED)
@@ -291,7 +291,7 @@ impl Connector {
         let sign_on_response = async {
             loop {
                 match self.next(&mut reader, &mut received).await? {
-                    Incoming::Message(response) if key_of(&response, response.kind()) == key => {
+                    IncomingFrame::Message(response) if key_of(&response, response.kind()) == key => {
                         return Ok::<_, Disconnect>(response);
                     }
                     _ => {}
@@ -344,7 +344,7 @@ impl Connector {
         &self,
         reader: &mut tokio::net::tcp::OwnedReadHalf,
         received: &mut Vec<u8>,
-    ) -> Result<Incoming, Disconnect> {
+    ) -> Result<IncomingFrame, Disconnect> {
         loop {
             if let Some((incoming, bytes)) = self.wire.decode(received)? {
                 received.drain(..bytes);
@@ -358,16 +358,16 @@ impl Connector {
     }
 
     /// Routes a response to its waiting request or the late queue. For a request from the bank, returns the reply.
-    fn dispatch(&self, incoming: Incoming) -> Option<Message> {
+    fn dispatch(&self, incoming: IncomingFrame) -> Option<Message> {
         let message = match incoming {
-            Incoming::Idle => return None,
-            Incoming::UnusableMessage(reason) => {
+            IncomingFrame::Idle => return None,
+            IncomingFrame::UnusableMessage(reason) => {
                 // The message cannot be matched to a request, so that request times out.
                 tracing::error!(%reason, "unusable message from the bank");
                 metrics::counter!("mpss_bank_unusable_total").increment(1);
                 return None;
             }
-            Incoming::Message(message) => message,
+            IncomingFrame::Message(message) => message,
         };
         if let Some(response) = response_to(&message) {
             return Some(response);
@@ -445,7 +445,7 @@ mod tests {
         assert!(matches!(result, Err(ExchangeError::NotSent)));
         assert!(queue.recv().await.expect("it was queued").claim().is_none());
 
-        let write = async { queue.recv().await.and_then(Outgoing::claim) };
+        let write = async { queue.recv().await.and_then(QueuedMessage::claim) };
         let (result, written) = tokio::join!(shared.send_request(&clock, purchase(), TIMEOUT), write);
         assert!(matches!(result, Err(ExchangeError::Unknown)) && written.is_some());
     }

@@ -47,7 +47,7 @@ pub enum UnusableMessage {
 
 /// A received frame.
 #[derive(Debug)]
-pub enum Incoming {
+pub enum IncomingFrame {
     /// A heartbeat.
     Idle,
     /// A message.
@@ -133,17 +133,17 @@ impl Wire {
     ///
     /// # Errors
     /// Returns a [`FrameError`] if the framing is invalid; the connection must then be closed.
-    pub fn decode(&self, received: &[u8]) -> Result<Option<(Incoming, usize)>, FrameError> {
+    pub fn decode(&self, received: &[u8]) -> Result<Option<(IncomingFrame, usize)>, FrameError> {
         let Some((frame, bytes)) = self.framing.parse_frame(received)? else { return Ok(None) };
         let decoded = match frame {
-            Frame::Idle => Incoming::Idle,
+            Frame::Idle => IncomingFrame::Idle,
             Frame::Rejected { code, .. } => {
-                Incoming::UnusableMessage(UnusableMessage::Returned(String::from_utf8_lossy(&code).into_owned()))
+                IncomingFrame::UnusableMessage(UnusableMessage::Returned(String::from_utf8_lossy(&code).into_owned()))
             }
             Frame::Message { message, .. } => match decode(message, self.coding) {
-                Ok(message) if self.is_authentic(&message) => Incoming::Message(Box::new(message)),
-                Ok(_) => Incoming::UnusableMessage(UnusableMessage::Mac),
-                Err(error) => Incoming::UnusableMessage(error.into()),
+                Ok(message) if self.is_authentic(&message) => IncomingFrame::Message(Box::new(message)),
+                Ok(_) => IncomingFrame::UnusableMessage(UnusableMessage::Mac),
+                Err(error) => IncomingFrame::UnusableMessage(error.into()),
             },
         };
         Ok(Some((decoded, bytes)))

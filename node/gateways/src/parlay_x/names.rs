@@ -173,14 +173,11 @@ mod tests {
         assert_eq!(parlay_x.shared(), "http://www.csapi.org/schema/parlayx/common/v2_1");
         assert_eq!(parlay_x.faults(), "http://www.csapi.org/wsdl/parlayx/common/v2_0/faults");
         assert_eq!(Namespaces::served(Family::Ctcc).shared(), CTCC_COMMON);
-        let messages = [Family::ParlayX, Family::Ctcc].map(|family| Namespaces::served_of(Interface::SendSms, family));
-        assert_eq!(messages[0].local(Interface::SendSms), "http://www.csapi.org/schema/parlayx/sms/send/v2_2/local");
-        assert_eq!(messages[0].sms(), "http://www.csapi.org/schema/parlayx/sms/v2_2");
-        assert_eq!(messages[0].shared(), "http://www.csapi.org/schema/parlayx/common/v2_1");
-        assert_eq!(
-            messages[1].local(Interface::SendSms),
-            "http://www.chinatelecom.com.cn/schema/ctcc/sms/send/v2_1/local"
-        );
+        let sms = [Family::ParlayX, Family::Ctcc].map(|family| Namespaces::served_of(Interface::SendSms, family));
+        assert_eq!(sms[0].local(Interface::SendSms), "http://www.csapi.org/schema/parlayx/sms/send/v2_2/local");
+        assert_eq!(sms[0].sms(), "http://www.csapi.org/schema/parlayx/sms/v2_2");
+        assert_eq!(sms[0].shared(), "http://www.csapi.org/schema/parlayx/common/v2_1");
+        assert_eq!(sms[1].local(Interface::SendSms), "http://www.chinatelecom.com.cn/schema/ctcc/sms/send/v2_1/local");
         let ctcc = Namespaces::served(Family::Ctcc);
         assert_eq!(ctcc.faults(), "http://www.chinatelecom.com.cn/wsdl/ctcc/common/v2_0/faults");
         assert_eq!(ctcc.local(amount), "http://www.chinatelecom.com.cn/schema/ctcc/payment/amount_charging/v2_1/local");

@@ -83,12 +83,12 @@ pub(super) struct QueuedPdu {
     pub(super) until: Duration,
 }
 
-pub(super) type Outgoing = mpsc::UnboundedSender<QueuedPdu>;
+pub(super) type PduSender = mpsc::UnboundedSender<QueuedPdu>;
 
 pub(super) struct Shared {
     pub(super) waiting: Mutex<BTreeMap<u32, oneshot::Sender<Command>>>,
     window: Semaphore,
-    pub(super) out: watch::Sender<Option<Outgoing>>,
+    pub(super) out: watch::Sender<Option<PduSender>>,
     pub(super) connected_since: watch::Sender<Option<Duration>>,
     sequence: AtomicU32,
     pub(super) unacknowledged: Arc<Semaphore>,

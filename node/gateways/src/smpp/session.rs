@@ -12,7 +12,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 
-use super::link::{LinkOptions, Outgoing, QueuedPdu, Shared, is_session_error, status_hex, within};
+use super::link::{LinkOptions, PduSender, QueuedPdu, Shared, is_session_error, status_hex, within};
 use super::receipt::parse_event;
 use super::wire::{BadLength, Frame, PDU_BYTES_MAX, bytes_of, command, parse_frame};
 use crate::smsc_client::{AckHandle, InboundEvent};
@@ -139,7 +139,7 @@ impl Session {
     }
 
     /// Routes a response to its waiting request and handles requests from the SMSC. Returns any immediate reply.
-    fn dispatch(&self, frame: Frame, out: &Outgoing) -> Result<Option<Command>, Disconnect> {
+    fn dispatch(&self, frame: Frame, out: &PduSender) -> Result<Option<Command>, Disconnect> {
         let Frame { command: id, sequence, pdu } = frame;
         if id & RESPONSE_BIT != 0 {
             let waiter = self.shared.waiting.lock().remove(&sequence);
@@ -164,7 +164,7 @@ impl Session {
     }
 
     /// Queues a `deliver_sm`, to be acknowledged once it is recorded. Returns a reply if it is not queued.
-    fn deliver(&self, sequence: u32, deliver: &DeliverSm, out: &Outgoing) -> Option<Command> {
+    fn deliver(&self, sequence: u32, deliver: &DeliverSm, out: &PduSender) -> Option<Command> {
         let respond = move |status| Command::new(status, sequence, DeliverSmResp::default());
         let Some(event) = parse_event(deliver, &self.options.identity.prefix) else {
             // Acknowledge it, because a redelivery would be just as unusable.

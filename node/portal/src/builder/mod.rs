@@ -9,7 +9,7 @@ use axum::response::Response;
 use mpss_api::ApiProblem;
 
 use crate::layout::{FormError, Layout, status_of};
-use crate::paging::Paged;
+use crate::paging::ListPage;
 use crate::request::PageRequest;
 
 mod cell;
@@ -40,7 +40,7 @@ enum Block {
     Links(Vec<Cell>),
     /// Label, and completed and total units if known.
     Progress(String, Option<(u64, u64)>),
-    Pages(Paged<()>),
+    Pages(ListPage<()>),
     Tabs(Vec<Tab>),
     /// Label and target of a link that looks like a button.
     Button(&'static str, &'static str),
@@ -201,13 +201,13 @@ impl<'a> PageBuilder<'a> {
     }
 
     /// Returns the requested page of `items`, and the argument for [`PageBuilder::pagination`].
-    pub(crate) fn paginate<T>(&self, items: Vec<T>) -> (Vec<T>, Paged<()>) {
-        let Paged { items, page, pages, before, after } = self.request.paged(&self.layout.here, items, ROWS);
-        (items, Paged { items: Vec::new(), page, pages, before, after })
+    pub(crate) fn paginate<T>(&self, items: Vec<T>) -> (Vec<T>, ListPage<()>) {
+        let ListPage { items, page, pages, before, after } = self.request.paged(&self.layout.here, items, ROWS);
+        (items, ListPage { items: Vec::new(), page, pages, before, after })
     }
 
     /// Adds links to the previous and next page.
-    pub(crate) fn pagination(&mut self, paged: Paged<()>) {
+    pub(crate) fn pagination(&mut self, paged: ListPage<()>) {
         self.blocks.push(Block::Pages(paged));
     }
 

@@ -67,7 +67,7 @@ pub(super) async fn result(request: PageRequest) -> PageResult {
     let result = match binding.status.as_str() {
         "bound" => ResultBanner { icon: "ask", explanation: None, ..ResultBanner::pending(request.lang) }
             .titled(request.t("银行已确认", "Confirmed by your bank")),
-        "refused" | "expired" => ResultBanner::bad(
+        "refused" | "expired" => ResultBanner::failure(
             request.t("绑定未成功", "Card not linked"),
             binding.refused_because.as_deref().map(|code| p.label(code).to_owned()),
         ),

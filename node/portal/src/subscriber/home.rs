@@ -7,7 +7,7 @@ use mpss_api::ApiProblem;
 use mpss_api_types::{AccountResponse, CatalogueProduct, CatalogueResponse, endpoints};
 
 use crate::layout::Layout;
-use crate::paging::Paged;
+use crate::paging::ListPage;
 use crate::request::PageRequest;
 
 /// Products per page. Search is offered when there are more.
@@ -25,7 +25,7 @@ struct HomePage {
     wallet: Option<AccountResponse>,
     /// Home province of a roaming subscriber.
     roaming_from: Option<String>,
-    products: Paged<CatalogueProduct>,
+    products: ListPage<CatalogueProduct>,
     /// True if the products exceed one page.
     many: bool,
     /// Search words, as typed; empty for all products.

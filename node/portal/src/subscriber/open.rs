@@ -15,7 +15,7 @@ const KINDS: [&str; 2] = ["virtual", "communication"];
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/open.html")]
-struct Open {
+struct OpenAccountPage {
     p: Layout,
     guest: bool,
     /// The SMS service number.
@@ -37,7 +37,7 @@ async fn render(request: &PageRequest, msisdn: Option<Msisdn>, problem: Option<&
     let kinds = KINDS.into_iter().filter(|kind| !has(kind)).collect();
     let (p, status) = request.layout_with_error(request.t("开通账户", "Open an account"), "/open", problem);
     let service = request.portal.context.settings.smpp.source.clone();
-    Ok(request.render(status, &Open { p, guest: msisdn.is_none(), service, kinds }))
+    Ok(request.render(status, &OpenAccountPage { p, guest: msisdn.is_none(), service, kinds }))
 }
 
 pub(super) async fn open(request: PageRequest) -> PageResult {

@@ -107,7 +107,7 @@ pub(super) async fn render(request: &PageRequest, own: OwnOrder, problem: Option
 /// Returns the order's outcome, worded for its product type.
 fn result_banner(p: &Layout, order: &OrderResponse) -> ResultBanner {
     match order.status.as_str() {
-        "delivered" => ResultBanner::good(match order.product.application.as_str() {
+        "delivered" => ResultBanner::success(match order.product.application.as_str() {
             "bill_payment" => p.t("缴费成功", "Bill paid"),
             "lottery" => p.t("投注成功", "Bet placed"),
             _ => p.t("支付成功", "Payment successful"),
@@ -116,7 +116,7 @@ fn result_banner(p: &Layout, order: &OrderResponse) -> ResultBanner {
             .titled(p.t("等待您确认", "Waiting for your confirmation")),
         "declined" | "expired" => {
             let reason = order.declined_because().map(|code| p.error_message(code));
-            ResultBanner::bad(p.label(&order.status), reason)
+            ResultBanner::failure(p.label(&order.status), reason)
         }
         "reversed" => ResultBanner::returned(p.t("交易未成功，款项已退回", "Order failed; money returned"), None),
         "refunded" | "partly_refunded" => ResultBanner::returned(p.label(&order.status), None),

@@ -11,7 +11,7 @@ use crate::request::{PageRequest, PageResult};
 #[template(path = "portal/subscriber/sms.html")]
 struct SmsPage {
     p: Layout,
-    texts: Vec<SmsDelivery>,
+    messages: Vec<SmsDelivery>,
     /// True if the SMSC sends delivery receipts. Without them the list is empty.
     has_receipts: bool,
 }
@@ -24,6 +24,6 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let has_receipts = request.portal.context.settings.has_sms_receipts();
     Ok(request.render(
         StatusCode::OK,
-        &SmsPage { p: request.layout(request.t("短信记录", "SMS history"), "/sms"), texts: messages, has_receipts },
+        &SmsPage { p: request.layout(request.t("短信记录", "SMS history"), "/sms"), messages, has_receipts },
     ))
 }

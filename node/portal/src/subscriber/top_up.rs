@@ -68,8 +68,8 @@ pub(super) async fn result(request: PageRequest) -> PageResult {
     };
     let p = request.layout(request.t("充值", "Top up"), &format!("/top-ups/{}", top_up.top_up_id));
     let result = match top_up.status.as_str() {
-        "credited" => ResultBanner::good(request.t("充值成功", "Top-up successful")),
-        "refused" => ResultBanner::bad(
+        "credited" => ResultBanner::success(request.t("充值成功", "Top-up successful")),
+        "refused" => ResultBanner::failure(
             request.t("充值未成功", "Top-up failed"),
             top_up.refused_because.as_deref().map(|code| p.error_message(code)),
         ),

@@ -99,7 +99,7 @@ pub(super) async fn result(request: PageRequest) -> PageResult {
     };
     let p = request.layout(request.t("转账", "Transfer"), &format!("/transfers/{}", transfer.transfer_id));
     let result = match transfer.status.as_str() {
-        "completed" => ResultBanner::good(request.t("转账成功", "Transfer successful")),
+        "completed" => ResultBanner::success(request.t("转账成功", "Transfer successful")),
         "returned" => {
             let reason = transfer.returned_because.as_deref().map(|code| p.error_message(code));
             ResultBanner::returned(request.t("转账未成功，款项已退回", "Transfer failed; money returned"), reason)

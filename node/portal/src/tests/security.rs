@@ -64,14 +64,14 @@ async fn session_is_invalid_after_timeout_key_change_or_password_change() {
     let (keys, settings) = (SessionKeys::new(&[0x8d; 32]), &site.node.context.settings.portal);
     let session = keys.decrypt(&cookie, &value).unwrap();
     let now = session.used_ms;
-    let who = || Identity::Subscriber { msisdn: local(1).number(), password: 1 };
+    let identity = || Identity::Subscriber { msisdn: local(1).number(), password: 1 };
     for (used, begun, valid) in [
         (now, now, true),
         (now - settings.idle_ms + 5_000, now - settings.idle_ms + 5_000, true),
         (now - settings.idle_ms - 1, now - settings.idle_ms - 1, false),
         (now, now - settings.session_ms - 1, false),
     ] {
-        let mut old = Session::begin(who(), begun, &OsRandom);
+        let mut old = Session::begin(identity(), begun, &OsRandom);
         old.used_ms = used;
         browser.cookies.insert(cookie.clone(), keys.encrypt(&cookie, &old, &OsRandom));
         let response = browser.get("/accounts").await;

@@ -198,11 +198,11 @@ async fn merchant_adds_and_revokes_keys() {
     let key = |public| [("key_id", "2026-a"), ("algorithm", "ed25519"), ("public_key", public)];
     browser.submit("/sp/keys", "/sp/keys", &key("26b4")).await.assert_error(400, "invalid_value");
     browser.submit("/sp/keys", "/sp/keys", &key(public)).await.assert_error(202, "awaits_approval");
-    let permission = site.node.context.replica.read(|state| state.approval_requests().next().unwrap().id);
+    let approval_id = site.node.context.replica.read(|state| state.approval_requests().next().unwrap().id);
     let mut checker = site.browser();
     sign_in(&mut checker, "an").await;
     checker
-        .submit("/operator/approvals", &format!("/operator/approvals/{permission}"), &[("decision", "approve")])
+        .submit("/operator/approvals", &format!("/operator/approvals/{approval_id}"), &[("decision", "approve")])
         .await;
     assert!(browser.get("/sp/keys").await.text.contains("Valid"));
     assert_eq!(browser.submit("/sp/keys", "/sp/keys/revoke", &[("key_id", "2026-a")]).await.location, "/sp/keys");

@@ -112,11 +112,11 @@ impl ParsedSignature {
 /// Returns the covered components and the signature bytes. The request must have exactly one signature.
 fn parse_single_signature(headers: &HeaderMap) -> Result<(InnerList, Vec<u8>), Fault> {
     let read = |name: &str| {
-        let mut messages = Vec::new();
+        let mut values = Vec::new();
         for value in headers.get_all(name) {
-            messages.push(value.to_str().map_err(|_| Fault::Malformed("a header of the signature is not ASCII"))?);
+            values.push(value.to_str().map_err(|_| Fault::Malformed("a header of the signature is not ASCII"))?);
         }
-        Ok(messages.join(", "))
+        Ok(values.join(", "))
     };
     let (inputs, signatures) = (read(super::SIGNATURE_INPUT)?, read(super::SIGNATURE)?);
     if inputs.is_empty() || signatures.is_empty() {

@@ -56,8 +56,8 @@ fn password_decrypts_only_for_its_payment() {
 #[test]
 fn ciphertexts_differ_and_hide_password() {
     let key = HomeKey::read(&keys(&[1], 0).active_public_key().unwrap()).unwrap();
-    let seal = || key.encrypt(&password("838291"), &for_payment(1), &OsRandom).unwrap();
-    let (one, other) = (seal(), seal());
+    let encrypt = || key.encrypt(&password("838291"), &for_payment(1), &OsRandom).unwrap();
+    let (one, other) = (encrypt(), encrypt());
     assert_ne!(one.encapsulated, other.encapsulated);
     assert_ne!(one.ciphertext, other.ciphertext);
     assert_eq!((one.encapsulated.len(), one.ciphertext.len()), (64, 44));

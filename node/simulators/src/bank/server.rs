@@ -11,7 +11,7 @@ use axum::{Json, Router};
 use mpss_domain::Money;
 use mpss_gateways::bank::iso8583::{MESSAGE_BYTES_MAX, Message, ResponseCode};
 use mpss_gateways::bank::rail::BankLink;
-use mpss_gateways::bank::wire::{Incoming, Wire};
+use mpss_gateways::bank::wire::{IncomingFrame, Wire};
 use mpss_gateways::rail::ExchangeError;
 use mpss_runtime::{BoxFuture, Clock};
 use parking_lot::Mutex;
@@ -180,7 +180,7 @@ async fn serve_connection(
     loop {
         while let Some((incoming, bytes)) = wire.decode(&received).map_err(std::io::Error::other)? {
             received.drain(..bytes);
-            let Incoming::Message(request) = incoming else { continue };
+            let IncomingFrame::Message(request) = incoming else { continue };
             let Some((response, faults)) = bank.process(&request) else { continue };
             if faults.crash {
                 bank.crash();

@@ -104,7 +104,7 @@ struct SettlementResponse {
 impl SettlementResponse {
     /// Describes `row` as the caller of `call` may see it.
     fn of(call: &ApiRequest, row: &Settlement) -> Self {
-        let is_sp = call.sp().is_ok() || call.caller.principal().is_some_and(|rights| rights.sp.is_some());
+        let is_sp = call.sp().is_ok() || call.caller.principal().is_some_and(|principal| principal.sp.is_some());
         Self {
             settlement_id: row.id.to_string(),
             counterparty: row.counterparty.to_string(),

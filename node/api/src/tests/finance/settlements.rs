@@ -92,8 +92,8 @@ async fn three_periods_add_up_and_returned_payout_waits_for_new_account() {
     let own = TestRequest::get(format!("/v1/sp/settlements/{id}/statement"));
     assert_eq!(api.as_sp(&partner, own.clone()).await.rows(), statement);
     api.as_sp(&other, own).await.problem(404, "settlement_not_found");
-    for (who, count) in [(&partner, 3), (&other, 0)] {
-        let page = api.as_sp(who, TestRequest::get("/v1/sp/settlements")).await.of_schema("SettlementPage");
+    for (caller, count) in [(&partner, 3), (&other, 0)] {
+        let page = api.as_sp(caller, TestRequest::get("/v1/sp/settlements")).await.of_schema("SettlementPage");
         assert_eq!(
             (page["settlements"].as_array().unwrap().len(), &page["settlements"][0]["by"]),
             (count, &json!(null))

@@ -16,16 +16,16 @@ async fn listener_of(test_api: &TestApi, name: &str, role: Role, sp: Option<&str
     let add = ChangeUser { name, change: UserChange::Add(grant, [7; 32]) };
     assert_eq!(test_api.node.propose(Command::ChangeUser(Box::new(add))).await.outcome, Outcome::Done);
     let (state, TestNode { context, home, serving, .. }) = (test_api.state(), &test_api.node);
-    let rights = state.principal_of(Actor::User(name), state.now()).unwrap();
+    let principal = state.principal_of(Actor::User(name), state.now()).unwrap();
     let options = HttpOptions::new(&context.settings.http, Arc::new(String::new));
     let client = api(context.clone(), home.clone(), serving.clone(), options);
     client
         .router_for(Listener::Operator)
-        .layer(Extension(Caller::new(CallerIdentity::Staff(Box::new(rights), String::new()), AuthMethod::Session)))
+        .layer(Extension(Caller::new(CallerIdentity::Staff(Box::new(principal), String::new()), AuthMethod::Session)))
 }
 
 #[tokio::test(start_paused = true)]
-async fn finance_user_approves_anothers_request_and_audit_log_names_both() {
+async fn audit_log_names_maker_and_checker_of_approved_request() {
     let api = TestApi::open_for_finance().await;
     let (xia, qiu) =
         (listener_of(&api, "xia", Role::Finance, None).await, listener_of(&api, "qiu", Role::Finance, None).await);

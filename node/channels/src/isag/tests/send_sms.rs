@@ -119,9 +119,9 @@ async fn delivery_status_is_visible_only_to_the_sending_sp() {
     let expected = |first: &str, second: &str| vec![format!("tel:{one} {first}"), format!("tel:{two} {second}")];
     assert_eq!(fixture.statuses(&identifier).await, expected("MessageWaiting", "MessageWaiting"));
     let [first, second] = fixture.waiting().iter().map(|(id, ..)| *id).collect::<Vec<_>>()[..] else { panic!("two") };
-    let news_of = |sms, update| SmsUpdate { sms, part: 0, update };
-    let taken = PartUpdate::Accepted { message: "m1".into() };
-    let update = vec![news_of(first, PartUpdate::Submitting { parts: 1 }), news_of(first, taken)];
+    let update_of = |sms, update| SmsUpdate { sms, part: 0, update };
+    let accepted = PartUpdate::Accepted { message: "m1".into() };
+    let update = vec![update_of(first, PartUpdate::Submitting { parts: 1 }), update_of(first, accepted)];
     fixture
         .node
         .propose(Command::RecordSmsResults(command::RecordSmsResults { updates: update, receipts: Vec::new() }))
@@ -130,8 +130,8 @@ async fn delivery_status_is_visible_only_to_the_sending_sp() {
     let status = ReceiptStatus::Delivered;
     let receipts = vec![Receipt { to: local(1), message: "m1".into(), reference: None, status }];
     let update = vec![
-        news_of(second, PartUpdate::Submitting { parts: 1 }),
-        news_of(second, PartUpdate::Refused { reason: "069".into() }),
+        update_of(second, PartUpdate::Submitting { parts: 1 }),
+        update_of(second, PartUpdate::Refused { reason: "069".into() }),
     ];
     fixture.node.propose(Command::RecordSmsResults(command::RecordSmsResults { updates: update, receipts })).await;
     assert_eq!(fixture.statuses(&identifier).await, expected("DeliveredToTerminal", "DeliveryImpossible"));

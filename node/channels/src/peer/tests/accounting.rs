@@ -27,9 +27,9 @@ async fn home_records_products_and_days_and_shows_each_province_its_own_entries(
     assert_eq!(pay(&payments[0], &product_header).await["clearing_day"], day.to_string());
     assert_eq!(pay(&payments[1], "no;product").await["result"]["kind"], "done");
     let last = peer.node.context.replica.read(mpss_domain::State::last_cdr);
-    let sellers = journal::read(&peer.node.context, move |history| {
+    let sellers = journal::read(&peer.node.context, move |store| {
         let mut sellers = Vec::new();
-        journal::for_each_cdr(history, last - 1..=last, |_, cdr| {
+        journal::for_each_cdr(store, last - 1..=last, |_, cdr| {
             sellers.push(cdr.product_details.map(|product_header| product_header.sp.to_string()))
         })?;
         Ok(sellers)

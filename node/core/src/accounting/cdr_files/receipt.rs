@@ -3,7 +3,7 @@
 use mpss_domain::command::{RecordCdrFiles, RecordCdrReceipt};
 use mpss_domain::{Command, Refusal, Reply};
 use mpss_formats::Fault;
-use mpss_formats::receipt::{Receipt, Rejected};
+use mpss_formats::receipt::{Receipt, RejectedRecord};
 
 use crate::accounting::import::ImportError;
 use crate::caller::{Caller, CallerRequest};
@@ -67,9 +67,9 @@ pub async fn record(
 }
 
 /// Returns each rejected CDR number with its code and message, truncated so that all fit into one command.
-fn shortened(rejected: &[Rejected]) -> Vec<(u64, String)> {
+fn shortened(rejected: &[RejectedRecord]) -> Vec<(u64, String)> {
     let budget = (REJECTIONS_BYTES_MAX / rejected.len().max(1)).saturating_sub(NUMBER_BYTES).min(REASON_BYTES_MAX);
-    let reason = |row: &Rejected| {
+    let reason = |row: &RejectedRecord| {
         let reason = format!("{} {}", row.code, row.text).replace(char::is_control, " ");
         let end = (0..=budget.min(reason.len())).rfind(|end| reason.is_char_boundary(*end)).unwrap_or(0);
         reason[..end].trim_end().to_owned()
@@ -83,7 +83,7 @@ mod tests {
 
     #[test]
     fn rejection_reasons_are_truncated_only_to_fit_one_command() {
-        let row = |cdr_number| Rejected { cdr_number, code: "E17".into(), text: "用户不存在".repeat(10) };
+        let row = |cdr_number| RejectedRecord { cdr_number, code: "E17".into(), text: "用户不存在".repeat(10) };
         let all: Vec<_> = (1..=20_000).map(row).collect();
         let short = shortened(&all);
         assert!(short.iter().map(|(_, reason)| reason.len() + NUMBER_BYTES).sum::<usize>() <= REJECTIONS_BYTES_MAX);

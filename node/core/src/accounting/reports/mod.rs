@@ -119,8 +119,8 @@ impl Report {
             async move {
                 let Some(mut scan) = scan else { return Ok(None) };
                 let slice = spawner.long_work("report", move || scan.slice(&journal).map(|has_more| (scan, has_more)));
-                let stops = || RequestError::Unavailable("the node is shutting down".to_owned());
-                let (mut scan, has_more) = slice.await.ok_or_else(stops)??;
+                let shutting_down = || RequestError::Unavailable("the node is shutting down".to_owned());
+                let (mut scan, has_more) = slice.await.ok_or_else(shutting_down)??;
                 Ok(Some((scan.writer.take(), has_more.then_some(scan))))
             }
         });

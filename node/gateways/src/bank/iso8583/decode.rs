@@ -84,9 +84,9 @@ struct Reader<'a> {
 impl<'a> Reader<'a> {
     fn take(&mut self, count: usize) -> Result<&'a [u8], Problem> {
         let missing = count.saturating_sub(self.remaining.len());
-        let (taken, remaining) = self.remaining.split_at_checked(count).ok_or(Problem::Truncated { missing })?;
+        let (consumed, remaining) = self.remaining.split_at_checked(count).ok_or(Problem::Truncated { missing })?;
         self.remaining = remaining;
-        Ok(taken)
+        Ok(consumed)
     }
 
     /// Reads the bitmaps and returns the fields that they announce, in ascending order.
@@ -141,8 +141,8 @@ impl<'a> Reader<'a> {
         if self.coding.digits == Digits::Ascii {
             return self.take(count).map(<[u8]>::to_vec);
         }
-        let taken = self.take(count.div_ceil(2))?;
-        let mut nibbles: Vec<u8> = taken.iter().flat_map(|byte| [byte >> 4, byte & 0x0f]).collect();
+        let consumed = self.take(count.div_ceil(2))?;
+        let mut nibbles: Vec<u8> = consumed.iter().flat_map(|byte| [byte >> 4, byte & 0x0f]).collect();
         if count % 2 == 1 {
             let at = if fill == Fill::Left { 0 } else { count };
             if nibbles.remove(at) != 0 {

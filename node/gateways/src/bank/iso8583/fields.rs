@@ -364,7 +364,7 @@ mod tests {
 
     #[test]
     fn character_sets_are_enforced() {
-        for (number, good, bad) in [
+        for (number, valid, invalid) in [
             (3, &b"000000"[..], &b"00000A"[..]),
             (28, b"C00000100", b"X00000100"),
             (28, b"D00000100", b"D0000010C"),
@@ -375,8 +375,8 @@ mod tests {
             (43, &[0xb9; 40], &[0xff; 40]),
             (52, &[0xff; 8], &[0; 7]),
         ] {
-            assert_eq!(problem(number, good), None, "{number}");
-            assert!(problem(number, bad).is_some(), "{number}");
+            assert_eq!(problem(number, valid), None, "{number}");
+            assert!(problem(number, invalid).is_some(), "{number}");
         }
     }
 

@@ -269,9 +269,9 @@ mod tests {
             let stream = [&framing.idle()[..], &frame, &frame].concat();
             let (first, used) = framing.parse_frame(&stream).expect("good").expect("whole");
             assert_eq!((first, used), (Frame::Idle, framing.prefix.bytes()));
-            let (second, taken) = framing.parse_frame(&stream[used..]).expect("good").expect("whole");
+            let (second, second_used) = framing.parse_frame(&stream[used..]).expect("good").expect("whole");
             assert!(matches!(second, Frame::Message { message: b"message", .. }), "{second:?}");
-            assert_eq!(taken, frame.len());
+            assert_eq!(second_used, frame.len());
         }
     }
 
