@@ -183,7 +183,7 @@ impl Layout {
             "cross" => "M6 6l12 12M18 6L6 18",
             "back" => "M8 5L4 9l4 4M4 9h10a5 5 0 0 1 0 10H8",
             "wait" => "M12 3a9 9 0 1 0 9 9",
-            "ask" => "M4 5h16v11H9l-5 4zM9 10.5h6",
+            "message" => "M4 5h16v11H9l-5 4zM9 10.5h6",
             "code" => "M4 4h6v6H4zM14 4h6v6h-6zM4 14h6v6H4zM14 14h2v2h-2zM18 18h2v2h-2zM20 14v1M14 19v1",
             "top_up" => "M3 8h18v12H3zM3 12h18M12 1v5M9.5 3.5L12 6l2.5-2.5",
             "transfer" => "M4 8h15l-4-4M20 16H5l4 4",

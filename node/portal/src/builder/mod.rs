@@ -142,7 +142,7 @@ impl<'a> PageBuilder<'a> {
 
     /// Adds a warning.
     pub(crate) fn warning(&mut self, text: &str) {
-        self.blocks.push(Block::Text("trouble", text.to_owned()));
+        self.blocks.push(Block::Text("alert", text.to_owned()));
     }
 
     /// Adds the placeholder for an empty list.

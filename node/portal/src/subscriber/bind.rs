@@ -65,7 +65,7 @@ pub(super) async fn result(request: PageRequest) -> PageResult {
     let p = request
         .layout(request.t("绑定银行卡", "Link a bank card"), &format!("/bindings/{}", binding.binding_request_id));
     let result = match binding.status.as_str() {
-        "bound" => ResultBanner { icon: "ask", explanation: None, ..ResultBanner::pending(request.lang) }
+        "bound" => ResultBanner { icon: "message", explanation: None, ..ResultBanner::pending(request.lang) }
             .titled(request.t("银行已确认", "Confirmed by your bank")),
         "refused" | "expired" => ResultBanner::failure(
             request.t("绑定未成功", "Card not linked"),
@@ -105,7 +105,7 @@ pub(super) async fn confirm(request: PageRequest) -> PageResult {
         Err(problem) => {
             let (p, status) =
                 request.layout_with_error(request.t("绑定银行卡", "Link a bank card"), "/accounts", Some(&problem));
-            let result = ResultBanner { icon: "ask", explanation: None, ..ResultBanner::pending(request.lang) }
+            let result = ResultBanner { icon: "message", explanation: None, ..ResultBanner::pending(request.lang) }
                 .titled(request.t("银行已确认", "Confirmed by your bank"));
             let (next, next_name) = ("/accounts", request.t("返回", "Back"));
             let status_name = "bound".to_owned();

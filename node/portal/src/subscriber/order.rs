@@ -112,7 +112,7 @@ fn result_banner(p: &Layout, order: &OrderResponse) -> ResultBanner {
             "lottery" => p.t("投注成功", "Bet placed"),
             _ => p.t("支付成功", "Payment successful"),
         }),
-        "awaiting_confirmation" => ResultBanner { icon: "ask", explanation: None, ..ResultBanner::pending(p.lang) }
+        "awaiting_confirmation" => ResultBanner { icon: "message", explanation: None, ..ResultBanner::pending(p.lang) }
             .titled(p.t("等待您确认", "Waiting for your confirmation")),
         "declined" | "expired" => {
             let reason = order.declined_because().map(|code| p.error_message(code));
