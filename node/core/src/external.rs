@@ -99,6 +99,6 @@ pub trait Certificates: Send + Sync + 'static {
 
 impl std::fmt::Debug for ExternalSystems {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("Outside")
+        f.write_str("ExternalSystems")
     }
 }

@@ -10,7 +10,7 @@ use crate::amount::parse_amount;
 
 /// Changes to national products since a given number.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[schema(as = NationalGoodsChanges)]
+#[schema(as = NationalProductChanges)]
 pub struct ProductChangesResponse {
     /// The changes, in ascending order of their numbers.
     pub changes: Vec<ProductChangeMessage>,
@@ -23,7 +23,7 @@ pub struct ProductChangesResponse {
 /// One change: `sp`, `on_sale` or `gone`.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(tag = "change", rename_all = "snake_case")]
-#[schema(as = NationalGoodsChange)]
+#[schema(as = NationalProductChange)]
 pub enum ProductChangeMessage {
     /// An SP was added or changed.
     Sp {

@@ -146,7 +146,7 @@ impl AckHandle {
 
 impl fmt::Debug for AckHandle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Acknowledge")
+        f.write_str("AckHandle")
     }
 }
 
@@ -177,7 +177,7 @@ impl fmt::Debug for SmscEvent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Receipt(receipt) => receipt.fmt(f),
-            Self::InboundSms { from, .. } => f.debug_struct("Words").field("from", from).finish_non_exhaustive(),
+            Self::InboundSms { from, .. } => f.debug_struct("InboundSms").field("from", from).finish_non_exhaustive(),
         }
     }
 }

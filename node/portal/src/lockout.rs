@@ -92,6 +92,6 @@ mod tests {
         assert!((0..3).all(|_| lockout.begin("rita", at(1))));
         assert!(!lockout.begin("rita", at(1)) && !lockout.begin("rita", at(60)));
         assert!(lockout.begin("sam", at(1)), "another name");
-        assert!(lockout.begin("rita", at(61)), "it is over");
+        assert!(lockout.begin("rita", at(61)), "the lock has expired");
     }
 }

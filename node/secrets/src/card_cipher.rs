@@ -91,7 +91,7 @@ pub struct CardCipher {
 
 impl fmt::Debug for CardCipher {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("PinSafe")
+        f.write_str("CardCipher")
     }
 }
 

@@ -41,7 +41,7 @@ pub struct TicketSigner {
 
 impl fmt::Debug for TicketSigner {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("TicketPen")
+        f.write_str("TicketSigner")
     }
 }
 

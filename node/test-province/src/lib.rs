@@ -373,7 +373,7 @@ pub fn settings(dir: &Path, raft: SocketAddr) -> Settings {
         "6b".repeat(32),
         "7c".repeat(32),
     );
-    let mut settings = Settings::parse(&text, "trial", []).unwrap();
+    let mut settings = Settings::parse(&text, "test", []).unwrap();
     // Virtual time stands still between requests, so no rate limit would ever refill.
     let http = &mut settings.http;
     (http.address_requests_per_second, http.channel_requests_per_second) = (0, 0);

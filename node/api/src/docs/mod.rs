@@ -187,7 +187,7 @@ pub(crate) async fn become_an_sp(State(api): State<ApiState>) -> Response {
 /// Example of an SP in Python.
 #[utoipa::path(
     get, path = "/docs/shop.py", tag = "operation", operation_id = "docs_shop_py",
-    responses((status = 200, description = "The program", body = String, content_type = "text/plain")),
+    responses((status = 200, description = "The source code", body = String, content_type = "text/plain")),
 )]
 pub(crate) async fn shop_py() -> Response {
     ([(CONTENT_TYPE, TEXT)], SHOP_PY).into_response()
@@ -196,7 +196,7 @@ pub(crate) async fn shop_py() -> Response {
 /// Example of an SP in Java.
 #[utoipa::path(
     get, path = "/docs/Shop.java", tag = "operation", operation_id = "docs_shop_java",
-    responses((status = 200, description = "The program", body = String, content_type = "text/plain")),
+    responses((status = 200, description = "The source code", body = String, content_type = "text/plain")),
 )]
 pub(crate) async fn shop_java() -> Response {
     ([(CONTENT_TYPE, TEXT)], SHOP_JAVA).into_response()

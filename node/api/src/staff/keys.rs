@@ -102,7 +102,7 @@ async fn install(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
         (call.json::<InstallCa>()?, |detail: String| Problem::detailed(ErrorCode::ClusterChangeRefused, detail));
     let own = api.context.certificates.clone().ok_or_else(|| refused("tls.dir is empty".to_owned()))?;
     let digest = hex::encode(mpss_secrets::staff_keys::digest(&body.chain));
-    api.audit_request(&call, Permission::CaInstall, format!("node:{} answer:{digest}", api.context.number), None)
+    api.audit_request(&call, Permission::CaInstall, format!("node:{} chain:{digest}", api.context.number), None)
         .await?;
     api.context.on_thread("ca", move || own.install(&body.chain, body.key.as_deref())).await?.map_err(refused)?;
     Ok(response::found(&NodeKeys::of(&api)))

@@ -182,7 +182,7 @@ async fn recover(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
     let ((invitation, link), mut salt) = (invitation(&api, name, ""), [0; 16]);
     api.context.env.random.fill(&mut salt);
     metrics::counter!("mpss_user_recoveries_total").increment(1);
-    tracing::error!(alarm = "person_recovered", %name, node, "a node requested an invitation for a staff user");
+    tracing::error!(alarm = "user_recovered", %name, node, "a node requested an invitation for a staff user");
     let command =
         Command::RecoverUser(Box::new(RecoverUser { name, node, invitation, salt: u128::from_be_bytes(salt) }));
     submit(&api, CallerRequest::without_id(call.caller), command, link).await

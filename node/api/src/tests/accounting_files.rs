@@ -240,7 +240,7 @@ async fn inbox_imports_files_in_order_and_reports_refusals() {
     }
     let _actors = api.node.actors().await;
     wait_for_file(&inbox.join(format!("{}.refused", name(11)))).await;
-    assert!(wait_for_file(&inbox.join(format!("{}.refused.why", name(11)))).await.starts_with(b"file_incomplete: "));
+    assert!(wait_for_file(&inbox.join(format!("{}.refused.reason", name(11)))).await.starts_with(b"file_incomplete: "));
     assert_eq!(std::fs::read_dir(&inbox).unwrap().count(), 2);
     let run = api.matched(&api.get("/v1/reconciliations").await.json()["runs"][0]).await;
     assert_eq!((&run["version"], &run["status"]), (&json!(2), &json!("matched")), "{run}");

@@ -184,7 +184,7 @@ async fn timed_out_bank_top_up_is_reversed_despite_late_approval() {
             here.wait_for_reversal(step).await;
             if fault == ScriptedFault::Late {
                 let late = |state: &mpss_domain::State| state.calls().find_map(|call| call.late_approval);
-                here.api.node.until("the late answer", late).await;
+                here.api.node.until("the late response", late).await;
             }
             let path = accepted.header("location").unwrap().to_owned();
             let now = here.api.get(&path).await.is(200).json();
@@ -206,7 +206,7 @@ async fn open_bank_top_up_shows_its_schedule_and_blocks_closing_either_account()
     let accepted = here.execute(&alice, "t-1", by_bank("50.00")).await.is(202);
     let path = accepted.header("location").unwrap().to_owned();
     let unknown = |state: &mpss_domain::State| state.calls().find(|call| call.phase == Phase::Unknown).map(|_| ());
-    here.api.node.until("a completion without an answer", unknown).await;
+    here.api.node.until("a completion without a response", unknown).await;
     let open = here.api.get(&path).await.is(200).json();
     assert_eq!(
         (&open["status"], &open["calls"][1]["may_have_happened"]),

@@ -64,7 +64,7 @@ impl BindingFixture {
     }
 
     async fn received_by_bank(&self, id: &str) -> ReceivedBindingRequest {
-        eventually("the bank has heard", || {
+        eventually("the bank receives the request", || {
             self.bank.binding_request(id).is_some_and(|binding_request| binding_request.response.is_some())
         })
         .await;
@@ -79,7 +79,7 @@ fn binding_request(last: u64, card: &str) -> Value {
 #[tokio::test(start_paused = true)]
 async fn card_is_requested_bound_by_the_bank_and_confirmed() {
     let fixture = BindingFixture::open().await;
-    let requested = fixture.execute(1, "ask", CARD).await.is(202);
+    let requested = fixture.execute(1, "request-1", CARD).await.is(202);
     let body = requested.json();
     let id = body["binding_request_id"].as_str().unwrap().to_owned();
     assert_eq!(requested.header("location"), Some(&*format!("/v1/bindings/{id}")));
@@ -88,8 +88,8 @@ async fn card_is_requested_bound_by_the_bank_and_confirmed() {
     let received = fixture.received_by_bank(&id).await;
     assert_eq!((received.webhooks, received.card.as_str()), (1, "622202*********0128"));
     assert_eq!(received.response.unwrap().status, 201);
-    assert_eq!(fixture.execute(1, "ask", CARD).await.is(202).bytes, requested.bytes, "the response is replayed");
-    fixture.execute(1, "ask", "4111111111111111").await.problem(422, "duplicate_request");
+    assert_eq!(fixture.execute(1, "request-1", CARD).await.is(202).bytes, requested.bytes, "the response is replayed");
+    fixture.execute(1, "request-1", "4111111111111111").await.problem(422, "duplicate_request");
 
     let (code, card) = fixture.api.node.context.replica.read(|state| {
         let binding = state.waiting_binding(local(1)).unwrap();
@@ -100,7 +100,7 @@ async fn card_is_requested_bound_by_the_bank_and_confirmed() {
         json!({"msisdn": local(1).to_string(), "code": format!("{code:06}"), "payment_password": TEST_PASSWORD});
     assert_eq!(fixture.api.post("/v1/bindings/confirm", "confirm", confirm).await.is(201).json()["kind"], "bank");
     let binding = shown["binding_id"].as_str().unwrap();
-    eventually("the bank is told", || fixture.bank.binding(binding).as_deref() == Some("active")).await;
+    eventually("the bank is notified", || fixture.bank.binding(binding).as_deref() == Some("active")).await;
     fixture.execute(1, "again", CARD).await.problem(422, "account_exists");
 }
 
@@ -108,7 +108,7 @@ async fn card_is_requested_bound_by_the_bank_and_confirmed() {
 async fn refused_binding_gives_reason_and_can_be_requested_again() {
     let fixture = BindingFixture::open().await;
     fixture.bank.set_scenario(BindingRequestScenario { unavailable: true, ..BindingRequestScenario::default() });
-    let requested = fixture.execute(1, "ask", CARD).await.is(202).json();
+    let requested = fixture.execute(1, "request-1", CARD).await.is(202).json();
     let id = requested["binding_request_id"].as_str().unwrap();
     fixture.execute(1, "more", CARD).await.problem(422, "binding_request_pending");
     assert_eq!(fixture.show(id).await["status"], "waiting", "the bank does not listen yet");

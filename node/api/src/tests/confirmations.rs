@@ -45,8 +45,8 @@ async fn confirmation_code_pays_once() {
     let api = TestApi::open().await;
     let account = api.account(1, 10).await;
     let product = api.product(Scope::Local).await;
-    let order = api.place_unconfirmed("ask", 1, &product).await;
-    let requested = api.post("/v1/orders", "ask", without_password(1, &product)).await.is(201);
+    let order = api.place_unconfirmed("request-1", 1, &product).await;
+    let requested = api.post("/v1/orders", "request-1", without_password(1, &product)).await.is(201);
     assert_eq!(requested.json()["order_id"], json!(order), "the same request, the same order");
     let code = api.code_sent();
     let reported = api.post("/v1/confirmations", "yes", confirmation(1, &code, "agree")).await.is(201);

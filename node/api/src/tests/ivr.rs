@@ -206,7 +206,7 @@ async fn purchase_is_confirmed_with_sms_code_over_ivr() {
     let mut body = purchase(1, &product);
     body.as_object_mut().unwrap().remove("payment_password");
     body["confirm_by_sms"] = json!(true);
-    let order = api.post("/v1/orders", "ask", body.clone()).await.is(201).json();
+    let order = api.post("/v1/orders", "request-1", body.clone()).await.is(201).json();
     let order = order["order_id"].as_str().unwrap().to_owned();
     let code = api.code_sent();
     let wrong = format!("{:06}", (code.parse::<u32>().unwrap() + 1) % 1_000_000);
@@ -221,7 +221,7 @@ async fn purchase_is_confirmed_with_sms_code_over_ivr() {
     assert_eq!(prompts[0], "refusal.nothing_to_confirm");
     assert_eq!(api.get(&format!("/v1/accounts/{account}")).await.is(200).json()["balance"], "9.00");
     // Declining works too.
-    let order = api.post("/v1/orders", "ask-2", body).await.is(201).json()["order_id"].as_str().unwrap().to_owned();
+    let order = api.post("/v1/orders", "request-2", body).await.is(201).json()["order_id"].as_str().unwrap().to_owned();
     let (prompts, _) = api.enter_keys(&mut call, &["4", "2", &api.code_sent()]).await;
     assert_eq!(prompts[..3], ["purchase_refused", "name", "amount"]);
     assert_eq!(api.get(&format!("/v1/orders/{order}")).await.is(200).json()["status"], "declined");

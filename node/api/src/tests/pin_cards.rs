@@ -92,16 +92,16 @@ async fn cards_are_loaded_bought_and_revealed_to_their_buyer() {
     // Only the buyer can reveal it, and always gets the same card.
     let cards = format!("/v1/orders/{first}/cards");
     let by = |last| json!({"msisdn": local(last).to_string()});
-    api.post(&cards, "look-0", by(2)).await.problem(422, "not_the_buyer");
+    api.post(&cards, "reveal-0", by(2)).await.problem(422, "not_the_buyer");
     assert_eq!(api.counts(&product).await, [2, 1, 0, 1, 0, 0]);
-    let shown = api.post(&cards, "look-1", by(1)).await.is(200);
+    let shown = api.post(&cards, "reveal-1", by(1)).await.is(200);
     assert_eq!(shown.header("cache-control"), Some("no-store"));
     let body = shown.json();
     assert_eq!(body["cards"], json!([card("8888000000000002", PIN[1], "2099-12-30")]));
     assert!(body["shown_at"].as_str().unwrap().ends_with('Z'));
-    let again = api.post(&cards, "look-1", by(1)).await.is(200);
+    let again = api.post(&cards, "reveal-1", by(1)).await.is(200);
     assert_eq!((again.bytes, again.headers.get("idempotent-replayed").is_some()), (shown.bytes, true));
-    let again = api.post(&cards, "look-2", by(1)).await.is(200).json();
+    let again = api.post(&cards, "reveal-2", by(1)).await.is(200).json();
     assert_eq!((&again["cards"], &again["shown_at"]), (&body["cards"], &body["shown_at"]));
     assert_eq!(api.counts(&product).await, [2, 1, 0, 0, 1, 0]);
     let order = api.get(&format!("/v1/orders/{first}")).await.is(200).json();
@@ -118,9 +118,9 @@ async fn cards_are_loaded_bought_and_revealed_to_their_buyer() {
     let half = json!({"amount": "0.50", "reason": "half a card"});
     api.post(&format!("/v1/orders/{second}/refunds"), "half", half).await.problem(422, "whole_units_only");
     api.post(&format!("/v1/orders/{second}/reversal"), "undo-2", reason).await.is(200);
-    api.post(&format!("/v1/orders/{second}/cards"), "look-3", by(1)).await.problem(422, "already_reversed");
+    api.post(&format!("/v1/orders/{second}/cards"), "reveal-3", by(1)).await.problem(422, "already_reversed");
     let third = api.buy("buy-4", 2, &product).await;
-    let shown = api.post(&format!("/v1/orders/{third}/cards"), "look-4", by(2)).await.is(200).json();
+    let shown = api.post(&format!("/v1/orders/{third}/cards"), "reveal-4", by(2)).await.is(200).json();
     assert_eq!(shown["cards"], json!([card("8888000000000001", PIN[0], "2099-12-31")]));
     assert_eq!(api.counts(&product).await, [2, 0, 0, 0, 2, 0]);
 }
@@ -165,7 +165,7 @@ async fn invalid_card_batch_names_the_field() {
     let order = api.buy("buy", 1, &other).await;
     api.post(&format!("/v1/orders/{order}/delivery"), "deliver", json!({"result": "accepted"})).await.is(200);
     let buyer = json!({"msisdn": local(1).to_string()});
-    api.post(&format!("/v1/orders/{order}/cards"), "look", buyer.clone()).await.problem(422, "not_from_vault");
+    api.post(&format!("/v1/orders/{order}/cards"), "reveal", buyer.clone()).await.problem(422, "not_from_vault");
     let response = api.post(&format!("/v1/orders/{order}/cards"), "o2", json!({"msisdn": "110"})).await;
     assert_eq!(response.problem(400, "invalid_msisdn").as_deref(), Some("msisdn"));
 
@@ -188,7 +188,8 @@ async fn without_vault_key_no_card_is_loaded_or_revealed() {
     api.post(&path, "load", batch()).await.is(200);
 
     let order = api.buy("buy", 1, &product).await;
-    let read = TestRequest::post(format!("/v1/orders/{order}/cards"), "look", &json!({"msisdn": local(1).to_string()}));
+    let read =
+        TestRequest::post(format!("/v1/orders/{order}/cards"), "reveal", &json!({"msisdn": local(1).to_string()}));
     let read = read.subscriber(local(1));
     execute(&closed, read.clone()).await.problem(422, "vault_not_configured");
     let wrong = api.second_node(|context| context.pins = Some(CardCipher::new(&[1; 32])));
@@ -207,7 +208,7 @@ async fn pin_is_never_written_to_disk() {
     api.post(&format!("/v1/products/{product}/cards"), "load", batch()).await.is(200);
     let order = api.buy("buy", 1, &product).await;
     let by = json!({"msisdn": local(1).to_string()});
-    let shown = api.post(&format!("/v1/orders/{order}/cards"), "look", by).await.is(200).json();
+    let shown = api.post(&format!("/v1/orders/{order}/cards"), "reveal", by).await.is(200).json();
     assert_eq!(shown["cards"][0]["pin"], PIN[1]);
     let bytes = disk_contents(api).await;
     let holds = |text: &str| bytes.windows(text.len()).any(|window| window == text.as_bytes());

@@ -19,12 +19,12 @@ fn application() -> Value {
 #[tokio::test(start_paused = true)]
 async fn sp_is_admitted_by_a_checker_and_its_account_number_stays_hidden() {
     let api = TestApi::open().await;
-    let requested = api.post("/v1/sp-applications", "ask", application()).await.is(201);
-    let again = api.post("/v1/sp-applications", "ask", application()).await.is(201);
+    let requested = api.post("/v1/sp-applications", "request-1", application()).await.is(201);
+    let again = api.post("/v1/sp-applications", "request-1", application()).await.is(201);
     assert_eq!((again.header("idempotent-replayed"), &again.bytes), (Some("true"), &requested.bytes));
     let mut other = application();
     other["settlement_account"] = json!("4402739160058813");
-    api.post("/v1/sp-applications", "ask", other).await.problem(422, "duplicate_request");
+    api.post("/v1/sp-applications", "request-1", other).await.problem(422, "duplicate_request");
     let path = requested.header("location").unwrap().to_owned();
     let shown = api.get(&path).await.is(200);
     assert!(!String::from_utf8_lossy(&shown.bytes).contains(ACCOUNT));

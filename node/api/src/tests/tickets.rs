@@ -70,7 +70,7 @@ async fn ticket_admits_once() {
     api.gate("gate-3", &tickets[2]["code"]).await.problem(422, "ticket_void");
     let reason = json!({"reason": "it rains"});
     let reversal = api.post(&format!("/v1/orders/{order}/reversal"), "undo", reason).await;
-    assert!(reversal.status.is_client_error(), "somebody has been in: {}", reversal.json());
+    assert!(reversal.status.is_client_error(), "a ticket was used: {}", reversal.json());
     api.gate("gate-4", &tickets[1]["code"]).await.is(200);
 }
 

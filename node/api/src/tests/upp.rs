@@ -173,7 +173,7 @@ async fn pending_payment_ends_with_notification_retried_until_accepted() {
     });
     let pending = here.pay("N1", 1, "communication", 1_000).await;
     assert_eq!((pending.status, &pending.body["status"]), (202, &json!("pending")), "{pending:?}");
-    let response = here.until("N1", "the notice, twice", |order| order.webhooks >= 2).await;
+    let response = here.until("N1", "two webhooks", |order| order.webhooks >= 2).await;
     let webhook = response.webhook.unwrap();
     assert_eq!((webhook.status.as_str(), json!(webhook.webhook_id)), ("paid", pending.body["payment_id"].clone()));
     assert_eq!(here.simulator_state().await["refused"], 0, "the same key gets the same response");
@@ -195,7 +195,7 @@ async fn pending_payment_ends_with_notification_retried_until_accepted() {
     };
     here.ismp.faults.set_profile(refused);
     assert_eq!(here.pay("N2", 1, "communication", 1_000).await.status, 202);
-    let response = here.until("N2", "a notice", |order| order.webhook.is_some()).await;
+    let response = here.until("N2", "a webhook", |order| order.webhook.is_some()).await;
     let webhook = response.webhook.unwrap();
     assert_eq!((webhook.status.as_str(), webhook.code.as_deref()), ("declined", Some("insufficient_funds")));
     let again = here.pay("N2", 1, "communication", 1_000).await;
@@ -258,7 +258,7 @@ async fn simulated_upp_follows_its_delivery_scenario() {
         );
     }
     assert_eq!(here.upp.faults.profile_for("N5").next, [], "its first notification was lost");
-    let unknown = here.upp.run("N1", "wish", UppJob::once(payment(1, "virtual", 1))).await;
+    let unknown = here.upp.run("N1", "no-such-operation", UppJob::once(payment(1, "virtual", 1))).await;
     assert!(unknown.is_err_and(|what| what.contains("reversal")));
 }
 

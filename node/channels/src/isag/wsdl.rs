@@ -66,19 +66,19 @@ const SEND_SMS: &[Signature] = &[
     Signature {
         name: "getSmsDeliveryStatus",
         parts: &[("requestIdentifier", "xsd:string", "1", "1")],
-        response_parts: &[("result", "texts:DeliveryInformation", "0", "unbounded")],
+        response_parts: &[("result", "sms:DeliveryInformation", "0", "unbounded")],
     },
 ];
 
 const RECEIPT: Signature = Signature {
     name: "notifySmsDeliveryReceipt",
-    parts: &[CORRELATOR, ("deliveryStatus", "texts:DeliveryInformation", "1", "1")],
+    parts: &[CORRELATOR, ("deliveryStatus", "sms:DeliveryInformation", "1", "1")],
     response_parts: &[],
 };
 const SMS_NOTIFICATION: &[Signature] = &[
     Signature {
         name: "notifySmsReception",
-        parts: &[CORRELATOR, ("message", "texts:SmsMessage", "1", "1")],
+        parts: &[CORRELATOR, ("message", "sms:SmsMessage", "1", "1")],
         response_parts: &[],
     },
     RECEIPT,
@@ -87,7 +87,7 @@ const SMS_NOTIFICATION: &[Signature] = &[
 const SMS_NOTIFICATION_CTCC: &[Signature] = &[
     Signature {
         name: "notifySmsReception",
-        parts: &[("registrationIdentifier", "xsd:string", "1", "1"), ("message", "texts:SmsMessage", "1", "1")],
+        parts: &[("registrationIdentifier", "xsd:string", "1", "1"), ("message", "sms:SmsMessage", "1", "1")],
         response_parts: &[],
     },
     RECEIPT,
@@ -210,7 +210,7 @@ impl Page<'_> {
         ];
         let is_sms = self.interface.is_sms();
         if is_sms {
-            namespaces.push(("xmlns:texts", &sms_namespace));
+            namespaces.push(("xmlns:sms", &sms_namespace));
         }
         self.definitions(&format!("{name}_interface"), &target, &namespaces, |wsdl| {
             self.import(wsdl, &faults, Part::Faults);
@@ -369,7 +369,7 @@ fn sms_types(schema: &mut XmlWriter) {
     record(
         schema,
         "DeliveryInformation",
-        &[("address", "xsd:anyURI", "1", "1"), ("deliveryStatus", "texts:DeliveryStatus", "1", "1")],
+        &[("address", "xsd:anyURI", "1", "1"), ("deliveryStatus", "sms:DeliveryStatus", "1", "1")],
     );
     record(
         schema,

@@ -104,7 +104,7 @@ fn first_step_follows_the_configuration() {
     let no_operator = handle_input(at(MenuPosition::Menu), "0", MenuOptions { operator: false, ..OFFER });
     assert!(matches!(no_operator, InputResult::CallStep(next) if describe(&next) == "not_understood menu -> Menu/1"));
     let InputResult::CallStep(chosen) = handle_input(at(MenuPosition::Language), "2", OFFER) else {
-        panic!("an answer")
+        panic!("expected a call step")
     };
     assert_eq!(chosen.language, Language::English);
 }
@@ -138,7 +138,9 @@ fn call_ends_at_the_attempt_limit() {
     for position in POSITIONS {
         let mut call_state = at(position);
         for attempts in 1..3 {
-            let InputResult::CallStep(next) = handle_input(call_state, "", OFFER) else { panic!("an answer") };
+            let InputResult::CallStep(next) = handle_input(call_state, "", OFFER) else {
+                panic!("expected a call step")
+            };
             let NextAction::Collect(again) = next.action else { panic!("{position:?}: {next:?}") };
             assert_eq!(again, CallState { attempts, ..at(position) });
             call_state = again;

@@ -312,7 +312,7 @@ async fn payment_code_identifies_its_owner_and_pays_once() {
     for _ in 0..3 {
         assert_done(&peer.post(PAYMENTS, &payment).await);
     }
-    assert_eq!(peer.balance(), 700, "the same payment is the same answer, though the code is used");
+    assert_eq!(peer.balance(), 700, "the same payment gets the same response, though the code is used");
     let used = json!({"kind": "refused", "number": Refusal::PaymentCodeUsed.number()});
     assert_eq!(peer.post(PAYMENTS, &peer.payment_by(&code, 100)).await.1["result"], used);
     assert_eq!(peer.code_owner(&code).await, used);

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  NAME ─▶ .taking.NAME ─┬─ imported ────────▶ removed
-//!                        ├─ refused ─────────▶ NAME.refused, and NAME.refused.why
+//!                        ├─ refused ─────────▶ NAME.refused, and NAME.refused.reason
 //!                        └─ transient error ─▶ kept, and retried before any newer file
 //! ```
 //!
@@ -30,7 +30,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY: Duration = Duration::from_secs(3);
 const CLAIMED_PREFIX: &str = ".taking.";
 /// Ignored suffixes: our own, and those of files that are still being copied.
-const IGNORED_SUFFIXES: [&str; 5] = [".refused", ".why", ".tmp", ".part", ".filepart"];
+const IGNORED_SUFFIXES: [&str; 5] = [".refused", ".reason", ".tmp", ".part", ".filepart"];
 const RECEIPT_MARK: &str = "H|MPSS-CDR-RECEIPT|";
 
 /// Parses counterparty, day and serial number from `RECON-{counterparty}-{day}-{n}.csv`, where `_` stands for `:`.
@@ -80,7 +80,7 @@ async fn round(context: &Context) -> io::Result<bool> {
         let dir = dir.clone();
         on_disk(context, async move {
             let Some(reason) = reason else { return dir.remove(&claimed).await };
-            file_io::put(&*dir, &format!("{name}.refused.why"), reason.as_bytes()).await?;
+            file_io::put(&*dir, &format!("{name}.refused.reason"), reason.as_bytes()).await?;
             dir.rename(&claimed, &format!("{name}.refused")).await
         })
         .await?;

@@ -245,6 +245,6 @@ impl EntryReader {
 
 impl std::fmt::Debug for EntryReader {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Lines").field("numbers", &self.numbers).finish_non_exhaustive()
+        f.debug_struct("EntryReader").field("numbers", &self.numbers).finish_non_exhaustive()
     }
 }

@@ -53,8 +53,9 @@ impl Step<'_> {
             CallResult::NoResponse => "no_response",
             CallResult::NotFound => "never_seen",
         };
-        let what = if is_query { "ask" } else { request.call.step.name() };
-        metrics::counter!("mpss_calls_total", "rail" => rail.name(), "what" => what, "result" => result).increment(1);
+        let operation = if is_query { "query" } else { request.call.step.name() };
+        metrics::counter!("mpss_calls_total", "rail" => rail.name(), "operation" => operation, "result" => result)
+            .increment(1);
         record_result(self.leadership, CallReport { call: id, result: response }).await?;
         Ok(())
     }

@@ -165,7 +165,7 @@ async fn order_missing_from_the_response_is_resent_with_the_same_id() {
     let mut ids: BTreeMap<&str, &str> = BTreeMap::new();
     for webhook in &webhooks {
         let known = ids.insert(&webhook.order_id, &webhook.webhook_id);
-        assert!(known.is_none_or(|known| known == webhook.webhook_id), "one notice id for each order");
+        assert!(known.is_none_or(|known| known == webhook.webhook_id), "one webhook id for each order");
     }
     assert!(webhooks.len() > orders.len(), "some were resent");
     assert!(node.sps.batches.lock().iter().all(|batch| batch.len() <= 4));

@@ -287,13 +287,13 @@ async fn deliver(
     let responses = match gateway.notify(&batch.url, batch.webhooks).await {
         Ok(responses) => responses,
         Err(error) => {
-            tracing::warn!(%sp, %error, notices = count, "no valid response from an SP");
+            tracing::warn!(%sp, %error, webhooks = count, "no valid response from an SP");
             metrics::counter!("mpss_webhooks_total", "result" => "no_response").increment(count);
             return DeliveryResult { removed, open, has_response: false };
         }
     };
     let responses = results_for(&batch.about, &responses);
-    metrics::counter!("mpss_webhooks_total", "result" => "answered").increment(responses.len() as u64);
+    metrics::counter!("mpss_webhooks_total", "result" => "responded").increment(responses.len() as u64);
     let responded = !responses.is_empty();
     if !responded {
         return DeliveryResult { removed, open, has_response: responded };

@@ -109,7 +109,7 @@ async fn supervise(node: &TestNode, fails: u32) -> (Arc<AtomicU32>, watch::Recei
     let (parent, _) = Actor::spawn(None, Parent(sender), ()).await.unwrap();
     let counted = started.clone();
     let child = Child::new("fragile", move || (FailingActor { started: counted.clone(), fails }, ()));
-    let supervisor = Supervisor::new("trial", node.context.env.clone(), vec![child]);
+    let supervisor = Supervisor::new("test", node.context.env.clone(), vec![child]);
     Actor::spawn_linked(None, supervisor, (), parent.get_cell()).await.unwrap();
     (started, abandoned)
 }

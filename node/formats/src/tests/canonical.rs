@@ -62,7 +62,7 @@ fn error_names_first_invalid_position() {
             ("'000417", "00\r04", "incomplete 2 their_id"),
             ("'000417", "00\"04", "incomplete 2 their_id"),
             ("'000417", "\"00\"04", "incomplete 2 their_id"),
-            ("'000417", "\"a,\"\"b\"\"\"", "taken"),
+            ("'000417", "\"a,\"\"b\"\"\"", "accepted"),
             ("10+08:00", "10", "incomplete 2 time"),
             ("23T15", "31T15", "incomplete 2 time"),
             (",400,", ",4.00,", "incomplete 2 amount_fen"),
@@ -73,7 +73,7 @@ fn error_names_first_invalid_position() {
             (",100,0,", ",100,,", "incomplete 3 fee_fen"),
             ("done,2026-11-23", "done,20261123", "incomplete 2 day"),
             ("done,2026-11-23", "done", "incomplete 2 day"),
-            ("done,2026-11-23", "done,2026-11-22", "taken"),
+            ("done,2026-11-23", "done,2026-11-22", "accepted"),
             (",400,", ",401,", "incomplete 4 amount_fen"),
             (",400,2", ",400,3", "incomplete 4 fee_fen"),
             ("0,done", "0,failed", "incomplete 4 amount_fen"),
@@ -92,7 +92,7 @@ fn truncated_file_is_incomplete_unless_only_final_newline_is_missing() {
     for length in 0..file.len() - 1 {
         assert!(reader.outcome(&file[..length]).starts_with("incomplete"), "cut to {length} bytes");
     }
-    assert_eq!(reader.outcome(&file[..file.len() - 1]), "taken");
+    assert_eq!(reader.outcome(&file[..file.len() - 1]), "accepted");
 }
 
 #[test]

@@ -80,10 +80,10 @@ impl Reader {
         crate::check(&self.layout, Cursor::new(file), &self.expected, self.limits).expect("memory does not fail")
     }
 
-    /// Returns `taken`, or the error with its line and column. Asserts that a check predicts the same.
+    /// Returns `accepted`, or the error with its line and column. Asserts that a check predicts the same.
     fn outcome(&self, file: &[u8]) -> String {
         let describe = |refusal| match refusal {
-            None => "taken".to_owned(),
+            None => "accepted".to_owned(),
             Some(ReadError::Incomplete(fault)) => format!("incomplete {} {}", fault.line, fault.column),
             Some(ReadError::Mismatch(fault)) => format!("mismatch {} {}", fault.line, fault.column),
             Some(ReadError::Io(error)) => panic!("the file is blamed on the disk: {error}"),

@@ -12,7 +12,7 @@ fn built_in_layouts_accept_only_own_golden_file_and_day() {
     assert!(Layout::BUILT_IN.iter().map(|(name, _)| name).eq(GOLDEN.iter().map(|(name, _)| name)));
     for (layout, file) in GOLDEN {
         let mut reader = Reader::of(layout);
-        assert_eq!(reader.outcome(file), "taken", "{layout}");
+        assert_eq!(reader.outcome(file), "accepted", "{layout}");
         assert_eq!(reader.outcome(b""), "incomplete 1", "{layout}");
         for (other, file) in GOLDEN.iter().filter(|(other, _)| other != layout) {
             assert!(reader.outcome(file).starts_with("incomplete"), "{other} read as {layout}");

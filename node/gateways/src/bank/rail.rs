@@ -124,7 +124,7 @@ impl BankRail {
             }
             Ok(response) => {
                 // The keys match but the card or amount differs, so the outcome is unknown.
-                tracing::error!(call = %request.call.id, answer = ?response, "the bank's response does not match the request");
+                tracing::error!(call = %request.call.id, ?response, "the bank's response does not match the request");
                 ExchangeError::Unknown
             }
             Err(lost) => lost,
@@ -152,7 +152,7 @@ impl BankRail {
         let query = request.clone();
         let response = self.link.exchange(request, BALANCE_TIMEOUT).await.map_err(|_| Refusal::RailUnavailable)?;
         if !response.is_response_to(&query) {
-            tracing::error!(answer = ?response, "the bank's response does not match the request");
+            tracing::error!(?response, "the bank's response does not match the request");
             return Err(Refusal::RailUnavailable);
         }
         let code = response.response_code().ok().flatten().ok_or(Refusal::RailUnavailable)?;

@@ -116,7 +116,7 @@ fn malformed_field_does_not_lose_pdu() {
     };
     let bound = raw(0x8000_0009, b"a centre with quite a long name").expect("bound");
     assert!(matches!(bound.pdu(), Some(Pdu::BindTransceiverResp(_))), "{bound:?}");
-    let accepted = raw(0x8000_0004, b"m1").expect("taken");
+    let accepted = raw(0x8000_0004, b"m1").expect("accepted");
     assert!(
         matches!(accepted.pdu(), Some(Pdu::SubmitSmResp(accepted)) if accepted.message_id().as_str().starts_with("m1"))
     );

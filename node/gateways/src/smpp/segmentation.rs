@@ -38,7 +38,7 @@ impl Segments {
 impl std::fmt::Debug for Segments {
     /// Omits the content, which may contain a one-time code.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Cut").field("coding", &self.coding).field("messages", &self.messages.len()).finish()
+        f.debug_struct("Segments").field("coding", &self.coding).field("messages", &self.messages.len()).finish()
     }
 }
 

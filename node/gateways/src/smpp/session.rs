@@ -62,7 +62,7 @@ impl Session {
             // Fail the requests in flight: their responses can no longer arrive.
             self.shared.waiting.lock().clear();
             if let Err(reason) = reason {
-                tracing::warn!(centre = self.options.address, ended = %reason, "disconnected from the SMSC");
+                tracing::warn!(smsc = self.options.address, ended = %reason, "disconnected from the SMSC");
             }
             metrics::counter!("mpss_smpp_disconnects_total").increment(1);
             failures = failures.saturating_add(1);
@@ -100,7 +100,7 @@ impl Session {
             None => return Err(Disconnect::Bind("undecodable response".into())),
         }
         *failures = 0;
-        tracing::info!(centre = self.options.address, "bound to the SMSC");
+        tracing::info!(smsc = self.options.address, "bound to the SMSC");
         metrics::gauge!("mpss_smpp_connected").set(1);
         let (out, mut outgoing) = mpsc::unbounded_channel::<QueuedPdu>();
         self.shared.out.send_replace(Some(out.clone()));

@@ -170,7 +170,7 @@ async fn difference_shows_both_sides_and_resolution_needs_checker() {
     let highlighted = ["<mark class=\"sum\">¥1.00</mark>", "<mark class=\"sum\">¥3.50</mark>", "value=\"write_off\""];
     let shown = maker.assert_contains(&page, &highlighted).await;
     assert_eq!(shown.matches("<mark").count(), 2, "the amounts alone differ");
-    assert!(!shown.contains("value=\"refund\"") && !shown.contains("value=\"explain\""), "only ways that are possible");
+    assert!(!shown.contains("value=\"refund\"") && !shown.contains("value=\"explain\""), "only possible resolutions");
     assert!(shown.contains(&local(1).masked()) && !shown.contains(&local(1).to_string()), "{shown}");
     maker.assert_contains(&format!("/finance/differences/orders/{}", fixture.orders[1]), &["Completed"]).await;
 

@@ -166,7 +166,7 @@ async fn cross_site_link_and_reloaded_post_target_reach_the_page() {
     let mut browser = site.signed_in(1).await;
     browser.cross_site = true;
     let linked = browser.get("/?lang=en").await;
-    assert_eq!((linked.status, linked.set_cookies.len()), (StatusCode::OK, 0), "an open form stays good");
+    assert_eq!((linked.status, linked.set_cookies.len()), (StatusCode::OK, 0), "an open form stays valid");
     assert!(linked.text.contains("content=\"0;url=/?lang=en\""), "{}", linked.text);
     assert!(browser.get("/?lang=en").await.text.contains("Available balance"));
 }

@@ -19,7 +19,7 @@ const CHECKER: &str = "dev-finance-2";
 /// Creates a request with a new idempotency key.
 fn change(method: &'static str, path: &str, body: Value) -> TestRequest {
     static KEYS: AtomicU64 = AtomicU64::new(0);
-    TestRequest::change(method, path, &format!("desk-{}", KEYS.fetch_add(1, Ordering::Relaxed)), &body)
+    TestRequest::change(method, path, &format!("finance-{}", KEYS.fetch_add(1, Ordering::Relaxed)), &body)
 }
 
 /// A decision on the approval request that the response `pending` names.

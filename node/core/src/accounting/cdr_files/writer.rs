@@ -84,9 +84,9 @@ pub(in crate::accounting) async fn run_writer(context: Context) {
             Err(WriteError::Disk(error)) if error.kind() != io::ErrorKind::NotFound => Some(error.to_string()),
             _ => None,
         };
-        alarms::set_local(&context, AlarmCode::DiskFailed, "CDR folder", failure);
+        alarms::set_local(&context, AlarmCode::DiskFailed, "CDR directory", failure);
         if let Err(error) = result {
-            tracing::info!(why = %error, "cannot write CDR files; retrying");
+            tracing::info!(%error, "cannot write CDR files; retrying");
             clock.sleep(RETRY).await;
             continue;
         }
@@ -129,7 +129,7 @@ impl Writer {
         }
         loop {
             let named = |number: &u64| format!("file {number}");
-            alarms::set_local(&context, AlarmCode::CdrFileDiffers, "CDR folder", marker.differing.iter().map(named));
+            alarms::set_local(&context, AlarmCode::CdrFileDiffers, "CDR directory", marker.differing.iter().map(named));
             if marker != stored {
                 let (dir, text, before) = (dir.clone(), marker.to_text(), stored.written);
                 on_disk(&context, async move {

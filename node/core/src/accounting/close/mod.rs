@@ -30,7 +30,7 @@ use crate::context::Context;
 use crate::request_error::RequestError;
 
 /// Header that names the requesting province. Under mutual TLS it must match the client certificate.
-pub const REQUESTER_HEADER: &str = "mpss-asking";
+pub const REQUESTER_HEADER: &str = "mpss-requester";
 
 /// Interval at which the days' statuses are polled. An idle closer does nothing else.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);

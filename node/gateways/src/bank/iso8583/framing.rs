@@ -267,9 +267,9 @@ mod tests {
                 assert_eq!(framing.parse_frame(&frame[..cut]), Ok(None), "{framing:?} cut at {cut}");
             }
             let stream = [&framing.idle()[..], &frame, &frame].concat();
-            let (first, used) = framing.parse_frame(&stream).expect("good").expect("whole");
+            let (first, used) = framing.parse_frame(&stream).expect("valid").expect("whole");
             assert_eq!((first, used), (Frame::Idle, framing.prefix.bytes()));
-            let (second, second_used) = framing.parse_frame(&stream[used..]).expect("good").expect("whole");
+            let (second, second_used) = framing.parse_frame(&stream[used..]).expect("valid").expect("whole");
             assert!(matches!(second, Frame::Message { message: b"message", .. }), "{second:?}");
             assert_eq!(second_used, frame.len());
         }
@@ -307,7 +307,7 @@ mod tests {
         let mut frame = framing.frame(b"message").expect("short enough");
         let reject = 4 + 41;
         frame[reject..reject + 5].copy_from_slice(b"00035");
-        let (parsed, _) = framing.parse_frame(&frame).expect("good").expect("whole");
+        let (parsed, _) = framing.parse_frame(&frame).expect("valid").expect("whole");
         assert_eq!(parsed, Frame::Rejected { code: *b"00035", message: b"message" });
         frame[4] = 0x2d;
         assert!(matches!(framing.parse_frame(&frame), Err(FrameError::Header(_))));
