@@ -19,7 +19,7 @@ use zeroize::Zeroizing;
 const DOMAIN: &[u8] = b"mpss-payment-password-v1";
 
 /// Domain separation label for digests of inbound SMS.
-const INBOUND_SMS_DOMAIN: &[u8] = b"mpss-sms-words-v1";
+const INBOUND_SMS_DOMAIN: &[u8] = b"mpss-inbound-sms-v1";
 
 /// Dummy tag for unknown subscribers, so that verification takes the same time.
 const DUMMY_TAG: [u8; 32] = [0; 32];

@@ -26,7 +26,7 @@ type PublicKey = <Kem as hpke::Kem>::PublicKey;
 type Encapsulated = <Kem as hpke::Kem>::EncappedKey;
 
 /// HPKE `info`, for domain separation.
-const INFO: &[u8] = b"mpss-sealed-payment-password-v1";
+const INFO: &[u8] = b"mpss-encrypted-payment-password-v1";
 
 /// The payment that an encrypted password is bound to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -171,10 +171,10 @@ impl SmsRequest<'_> {
     fn key(&self, content: u128) -> Result<u128, Fault> {
         let sp = self.sp.number.as_bytes();
         match (&self.header.transaction, &self.header.time_stamp) {
-            (Some(transaction), _) => Ok(digest(&[b"mpss-isag-text", sp, b"transaction", transaction.as_bytes()])),
+            (Some(transaction), _) => Ok(digest(&[b"mpss-isag-send-sms", sp, b"transaction", transaction.as_bytes()])),
             // The time stamp has a resolution of one second, so the content distinguishes SMS within a second.
             (None, Some(at)) => {
-                Ok(digest(&[b"mpss-isag-text", sp, b"time stamp", at.as_bytes(), &content.to_be_bytes()]))
+                Ok(digest(&[b"mpss-isag-send-sms", sp, b"time stamp", at.as_bytes(), &content.to_be_bytes()]))
             }
             // Without a key, a retry would send a second SMS.
             (None, None) => Err(Fault::input("transactionId")),

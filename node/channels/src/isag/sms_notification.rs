@@ -157,7 +157,7 @@ impl IsagParts {
             }
             Notification::Inbound { from, content } => {
                 let id = header.transaction.as_deref().map(|transaction| {
-                    let key = digest(&[b"mpss-isag-words", transaction.as_bytes()]);
+                    let key = digest(&[b"mpss-isag-inbound-sms", transaction.as_bytes()]);
                     // Only a digest of the content enters the log.
                     let content_digest = self.context.password_verifier.inbound_sms_digest(*from, content);
                     let content = digest(&[&from.number().to_be_bytes(), &content_digest.0.to_be_bytes()]);

@@ -233,7 +233,7 @@ fn request(of: &StepId<'_>, operation: &str) -> CallerRequest {
     digest.update(b"mpss-ivr-step");
     of.write(|part| digest.update(part));
     let key = u128::from_be_bytes(digest.finalize()[..16].try_into().expect("SHA-256 has 32 bytes"));
-    let content = Sha256::new().chain_update(b"mpss-ivr-deed").chain_update(operation).finalize();
+    let content = Sha256::new().chain_update(b"mpss-ivr-operation").chain_update(operation).finalize();
     let id = Request { key, content: u64::from_be_bytes(content[..8].try_into().expect("SHA-256 has 32 bytes")) };
     CallerRequest::new(Caller::new(CallerIdentity::Subscriber(of.caller), AuthMethod::CallingNumber), id)
 }

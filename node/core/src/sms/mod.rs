@@ -263,11 +263,11 @@ const fn sender(of: Msisdn) -> Caller {
 /// Returns the request for one step of handling SMS `number`.
 fn request(from: Msisdn, number: u64, step: Step) -> CallerRequest {
     let step: &[u8] = match step {
-        Step::Execute => b"act",
-        Step::Reply => b"answer",
+        Step::Execute => b"execute",
+        Step::Reply => b"reply",
         Step::RepeatedReply => b"again",
     };
-    let key = digest(&[b"mpss-sms-words", step, &number.to_be_bytes()]);
+    let key = digest(&[b"mpss-inbound-sms", step, &number.to_be_bytes()]);
     CallerRequest::new(sender(from), RequestId { key, content: number })
 }
 
