@@ -46,7 +46,7 @@ pub struct SpKeyInfo {
     /// Public key in hex; absent for a shared secret.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub public_key: Option<String>,
-    /// `waiting` (not yet valid), `valid` (valid), `expired` (expired) or `revoked` (revoked).
+    /// `waiting` (not yet valid), `valid`, `expired` or `revoked`.
     #[schema(example = "valid")]
     pub status: String,
     /// Start of validity.

@@ -1,4 +1,4 @@
-//! Wire format of the national product changes that the national platform serves to the provinces (product §3).
+//! Wire format of the national product changes that the national platform serves to the provinces.
 
 use mpss_domain::products::national_products::{NationalProduct, NationalSp, ProductChange};
 use mpss_domain::products::{Application, Terms};

@@ -1,5 +1,5 @@
 //! Pull replication of national products: the leader polls the national platform for changes after the last known
-//! change number and writes them to the log (product §3).
+//! change number and writes them to the log.
 //!
 //! ```text
 //!  known up to n ─▶ request after n ─┬─ no changes ───────────▶ wait

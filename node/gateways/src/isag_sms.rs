@@ -1,4 +1,4 @@
-//! Outbound SMS through the ISAG (Parlay X SMS; product §5.4): `sendSms` with a delivery receipt, and
+//! Outbound SMS through the ISAG (Parlay X SMS): `sendSms` with a delivery receipt, and
 //! `getSmsDeliveryStatus` if no receipt arrives. Receipts and inbound SMS arrive at the ISAG endpoint
 //! (`node/channels/src/isag/sms_notification.rs`).
 //!

@@ -1,7 +1,7 @@
 //! Payment rails: one interface to the external systems that hold subscribers' money.
 //!
 //! ```text
-//!  Call (replicated) ──RailRequest──▶ RailGateway ──▶ the peer's protocol ──▶ Answer
+//!  Call (replicated) ──RailRequest──▶ RailGateway ──▶ the peer's protocol ──▶ CallResult
 //!                                      bank::rail     ISO 8583
 //!                                      ismp           JSON over HTTP
 //!                                      recharge       JSON over HTTP

@@ -2,8 +2,8 @@
 //!
 //! ```text
 //!  outbox ──ShortMessage──▶ SmscClient ──▶ smpp         SMPP 3.4
-//!         ──WholeSms─────▶               └─▶ isag_sms   Parlay X SMS through the ISAG
-//!         ◀──Inbound: delivery receipts, inbound SMS──┘
+//!         ──WholeSms──────▶            └─▶ isag_sms   Parlay X SMS through the ISAG
+//!         ◀──InboundEvent── delivery receipts, inbound SMS
 //! ```
 //!
 //! An implementation submits each message once and reports the result. The outbox decides from replicated state when to

@@ -1,4 +1,4 @@
-//! Rail for virtual accounts held by the unified payment platform (统一支付平台, UPP; product §2, source §5.1), as
+//! Rail for virtual accounts held by the unified payment platform (统一支付平台, UPP; source §5.1), as
 //! signed JSON over HTTP.
 //!
 //! | request | response |

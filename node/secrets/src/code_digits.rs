@@ -1,4 +1,4 @@
-//! Generation and parsing of one-time payment codes (product §3 付费).
+//! Generation and parsing of one-time payment codes (付费).
 //!
 //! ```text
 //!  51 44 0123456789012 8     China Telecom's wallet, two digits of the home province, thirteen random digits and a

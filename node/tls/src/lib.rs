@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  national root, offline, 15 years                      Root
-//!    └─ CA of a province, 3 years, *.44.mpss.internal    ProvinceKey, signed in an Answer
+//!    └─ CA of a province, 3 years, *.44.mpss.internal    ProvinceKey, certified in a CaChain
 //!         └─ n1.44.mpss.internal, 30 days, in memory     Credentials: each node issues its own
 //! ```
 //!

@@ -1,4 +1,4 @@
-//! Development mode (`auth.mode = "development"`): the shared listener, and a client that acts as the built-in users.
+//! Development mode (`auth.mode = "development"`): the shared listener, and a client for the built-in users.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -65,7 +65,7 @@ pub(super) fn listener_for(api: &ApiParts, request: &Request) -> Listener {
     let path = request.extensions().get::<MatchedPath>();
     let operations = path.and_then(|path| ROUTES.operations.get(path.as_str())).map_or(&[][..], Vec::as_slice);
     let method = if request.method() == Method::HEAD { "GET" } else { request.method().as_str() };
-    // With a wrong method, any operation of the path will do: its listener answers 405.
+    // With a wrong method, any operation of the path will do: its listener returns 405.
     let operation = operations.iter().find(|operation| operation.method == method).or(operations.first());
     listeners
         .into_iter()
@@ -175,7 +175,7 @@ impl NodeLink for BuiltInUsers {
     }
 }
 
-/// Returns an HTTP client that acts as the built-in users. For `key_prefix` see [`Client::new`].
+/// Returns an HTTP client for the built-in users. For `key_prefix` see [`Client::new`].
 pub fn client(key_prefix: impl Into<String>) -> Client {
     // Tests and demos run on loaded machines, where a full accept queue delays a connection by seconds.
     let sockets = sockets_of(client_builder().connect_timeout(Duration::from_secs(10)), Box::new(|_| {}));

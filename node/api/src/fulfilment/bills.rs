@@ -1,4 +1,4 @@
-//! Bill enquiry (缴费): queries the bill's SP for the amount due (product specification §3). A bill is paid like any
+//! Bill enquiry (缴费): queries the bill's SP for the amount due. A bill is paid like any
 //! other order, at `/v1/orders`.
 
 use axum::extract::State;

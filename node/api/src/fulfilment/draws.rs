@@ -1,4 +1,4 @@
-//! Lottery draws (期次) and their closing times (product specification §3).
+//! Lottery draws (期次) and their closing times.
 
 use axum::extract::State;
 use axum::http::StatusCode;

@@ -1,4 +1,4 @@
-//! One-time payment codes (product §3 付费). The subscriber's home province issues a code, and a machine in any
+//! One-time payment codes (付费). The subscriber's home province issues a code, and a machine in any
 //! province accepts it.
 
 use axum::extract::State;

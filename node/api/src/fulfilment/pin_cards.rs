@@ -1,4 +1,4 @@
-//! PIN cards (购卡): loading, stock counts and revealing PINs to the buyer (product specification §3). A PIN is
+//! PIN cards (购卡): loading, stock counts and revealing PINs to the buyer. A PIN is
 //! plaintext only in the load request and in the response to the buyer.
 
 use axum::extract::State;

@@ -1,5 +1,5 @@
 //! Shipping of physical products (购物): the order names the recipient, the SP reports the shipment and the buyer
-//! confirms receipt (product specification §3).
+//! confirms receipt.
 
 use axum::extract::State;
 use mpss_api_types::{OrderResponse, OrderShipment, ReceiptRequest};

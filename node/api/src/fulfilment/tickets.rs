@@ -1,4 +1,4 @@
-//! Tickets (票务): shown to their buyer, validated once at a gate (product specification §3).
+//! Tickets (票务): shown to their buyer, validated once at a gate.
 
 use axum::extract::State;
 use axum::http::header::CACHE_CONTROL;

@@ -1,5 +1,5 @@
-//! Purchase confirmation (二次确认) with the code from an SMS, entered on a page, in an app or by voice (product §5,
-//! 6.3.1). A reply by SMS arrives at the inbound SMS endpoint instead.
+//! Purchase confirmation (二次确认) with the code from an SMS, entered on a page, in an app or by voice
+//! (source §6.3.1). A reply by SMS arrives at the inbound SMS endpoint instead.
 
 use axum::extract::State;
 use axum::http::StatusCode;

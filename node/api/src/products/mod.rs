@@ -1,4 +1,4 @@
-//! Product endpoints: upload, change, review, publish, withdraw, delete and get (product specification §3).
+//! Product endpoints: upload, change, review, publish, withdraw, delete and get.
 
 use axum::extract::State;
 use axum::http::StatusCode;

@@ -1,4 +1,4 @@
-//! Replication of national products: each province's leader polls the national platform for changes (product §3).
+//! Replication of national products: each province's leader polls the national platform for changes.
 
 use axum::extract::State;
 use mpss_core::national_products::ProductChangesResponse;

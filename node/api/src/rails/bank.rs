@@ -1,4 +1,4 @@
-//! Endpoints for the bank (product §5, 6.1.2 and 6.1.3): bind and unbind cards, push top-ups and freeze accounts. Each
+//! Endpoints for the bank (source §6.1.2 and 6.1.3): bind and unbind cards, push top-ups and freeze accounts. Each
 //! request is signed with the shared key.
 
 use axum::extract::State;
@@ -378,7 +378,7 @@ pub(crate) struct ConfirmBindingRequest<'a> {
 
 /// Confirm a card binding.
 ///
-/// Requires the code that was sent by SMS, and opens the bank account (product §5, 6.1.2).
+/// Requires the code that was sent by SMS, and opens the bank account (source §6.1.2).
 #[utoipa::path(
     post, path = "/v1/bindings/confirm", tag = "accounts", operation_id = "confirm_binding",
     request_body = ConfirmBindingRequest<'_>,

@@ -1,5 +1,4 @@
-//! Balance enquiry for a bound card. The bank is queried each time, because the balance is not stored here (product
-//! specification §2).
+//! Balance enquiry for a bound card. The bank is queried each time, because the balance is not stored here.
 
 use axum::extract::State;
 use mpss_core::amount::Yuan;

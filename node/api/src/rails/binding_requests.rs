@@ -1,5 +1,5 @@
 //! Card-binding requests (绑卡申请). A subscriber requests a binding, the bank is notified, and it responds at its own
-//! endpoint (product §2; source §5.1). The card number is plaintext only in the request and in the notification to the
+//! endpoint (source §5.1). The card number is plaintext only in the request and in the notification to the
 //! bank.
 
 use axum::extract::State;

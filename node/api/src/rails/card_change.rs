@@ -1,4 +1,4 @@
-//! Card replacement (银行资料变更): the bank replaces the card of a binding (product §2, §5).
+//! Card replacement (银行资料变更): the bank replaces the card of a binding.
 
 use axum::extract::State;
 use axum::http::StatusCode;

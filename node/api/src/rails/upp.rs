@@ -1,4 +1,4 @@
-//! Endpoints for the unified payment platform (统一支付平台, UPP; product §5, 6.3.4 and 6.5.4): pay, reverse, refund
+//! Endpoints for the unified payment platform (统一支付平台, UPP; source §6.3.4 and 6.5.4): pay, reverse, refund
 //! and confirm its orders. Each request is signed with the shared key and forwarded to the payer's home province.
 //!
 //! ```text

@@ -1,4 +1,4 @@
-//! SP-initiated purchases (product §5, 6.3.2 with step 1 of 6.3.1). The subscriber confirms by SMS, and the SP reads
+//! SP-initiated purchases (source §6.3.2 with step 1 of 6.3.1). The subscriber confirms by SMS, and the SP reads
 //! the result from the order or the event feed. The amount can also be reserved first and captured later.
 
 use axum::extract::State;

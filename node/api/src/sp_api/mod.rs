@@ -1,4 +1,4 @@
-//! The direct SP interface (product §6 "SP direct", 6.3.2). Every request is signed, and the key identifies the SP.
+//! The direct SP interface (source §6.3.2). Every request is signed, and the key identifies the SP.
 //!
 //! ```text
 //!  SP ─signed─▶ any node of its province ─▶ verify signature ─▶ own record? ─▶ shared operation ─▶ response

@@ -1,4 +1,4 @@
-//! Product upload by SPs, singly or as CSV (product §3, source §6.2). The products need a review like any others.
+//! Product upload by SPs, singly or as CSV (source §6.2). The products need a review like any others.
 //!
 //! The signature identifies the owner. A line that names another SP is refused as if that SP did not exist.
 

@@ -156,7 +156,7 @@ async fn invalid_product_file_is_rejected_before_its_lines() {
     let other = "reference,title,application,scope,price\nr9,a,lottery,local,1.00\n";
     let (response, _) = lines(&api.file("k", &query, other).await);
     assert_eq!(refused(&response), [(2, "duplicate_request", "-")]);
-    // Staff act only in their own province.
+    // Staff permissions apply only in their own province.
     api.file("k", &format!("&sp_id={}", sp.replace("-44-", "-51-")), valid).await.problem(403, "not_your_province");
 }
 

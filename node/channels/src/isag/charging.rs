@@ -1,7 +1,7 @@
 //! Maps Parlay X Payment operations to SP-initiated purchases, reservations and refunds. Business rules stay in
 //! `apply`.
 //!
-//! The SP's `referenceCode` is the idempotency key (product §4): with the same content it gets the same response, with
+//! The SP's `referenceCode` is the idempotency key: with the same content it gets the same response, with
 //! other content it is refused. `reserveAmount` has no reference code, so its key is the header's `transactionId` or,
 //! without one, its time stamp.
 

@@ -1,4 +1,4 @@
-//! IVR (interactive voice response, product §2). A voice gateway sends each step of a call and receives the prompts to
+//! IVR (interactive voice response). A voice gateway sends each step of a call and receives the prompts to
 //! play and the keys to collect.
 //!
 //! ```text

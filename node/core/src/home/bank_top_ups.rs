@@ -1,4 +1,4 @@
-//! Top-ups from the subscriber's own bank account (product §2).
+//! Top-ups from the subscriber's own bank account.
 
 use mpss_domain::rails::bank_top_up::TopUpByBank;
 use mpss_domain::{AccountId, Command, Money, PasswordCheck, Reply};

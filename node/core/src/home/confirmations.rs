@@ -1,4 +1,4 @@
-//! Purchase confirmation (二次确认): the subscriber receives an SMS and replies to it (product §5, 6.3.1).
+//! Purchase confirmation (二次确认): the subscriber receives an SMS and replies to it (source §6.3.1).
 
 use mpss_domain::command;
 use mpss_domain::orders::confirmation::ConfirmationRequest;

@@ -33,8 +33,8 @@ pub struct IncomingPrize {
 }
 
 impl Home {
-    /// Debits an order taken by another province. Overwrites `pay_request.verdict` with the result of verifying
-    /// `password`.
+    /// Debits an order placed in another province. Overwrites `pay_request.password_check` with the result of
+    /// verifying `password`.
     ///
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.
@@ -62,7 +62,7 @@ impl Home {
         }
     }
 
-    /// Debits a bill payment taken by another province. With a `password`, overwrites `pay_request.verdict`.
+    /// Debits a bill payment placed in another province. With a `password`, overwrites `pay_request.password_check`.
     ///
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.

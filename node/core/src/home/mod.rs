@@ -143,8 +143,8 @@ impl Home {
         propose_verified(&self.context, &request, Owner::Number(msisdn), password, build).await
     }
 
-    /// Queries the ISMP for a number's billing type. Only a number in service can have a communication account (product
-    /// §5, 6.1.1).
+    /// Queries the ISMP for a number's billing type. Only a number in service can have a communication account
+    /// (source §6.1.1).
     async fn billing_of(&self, msisdn: Msisdn) -> Result<Billing, RequestError> {
         let Some(ismp) = &self.context.rails.ismp else {
             return Err(RequestError::refused(Refusal::AccountKindUnsupported));
@@ -386,7 +386,7 @@ impl Home {
         propose_verified(&self.context, &request, Owner::Number(payer), password, build).await
     }
 
-    /// Debits an order of the UPP. Overwrites `params.verdict` with the result of verifying `password`.
+    /// Debits an order of the UPP. Overwrites `params.password_check` with the result of verifying `password`.
     ///
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.

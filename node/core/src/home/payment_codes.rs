@@ -1,4 +1,4 @@
-//! Issuing and redeeming one-time payment codes (product §3 付费).
+//! Issuing and redeeming one-time payment codes (付费).
 
 use mpss_domain::command;
 use mpss_domain::fulfilment::payment_codes;

@@ -1,4 +1,4 @@
-//! Top-ups by recharge card (product §2).
+//! Top-ups by recharge card.
 
 use mpss_domain::command;
 use mpss_domain::{AccountId, Command, Reply};

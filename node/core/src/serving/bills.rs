@@ -1,4 +1,4 @@
-//! Bill enquiry (缴费) at the bill's SP, before any money moves (product specification §3).
+//! Bill enquiry (缴费) at the bill's SP, before any money moves.
 //!
 //! ```text
 //!  query   number ─▶ SP ─▶ due, with amount │ paid │ unknown

@@ -1,4 +1,4 @@
-//! Payment by one-time code (product §3 付费). The payer is looked up in the province that the code identifies; the
+//! Payment by one-time code (付费). The payer is looked up in the province that the code identifies; the
 //! rest is an ordinary order.
 //!
 //! ```text

@@ -1,4 +1,4 @@
-//! SP-initiated purchases and purchases without a password (product §5, 6.3.1). The home province sends the payer an
+//! SP-initiated purchases and purchases without a password (source §6.3.1). The home province sends the payer an
 //! SMS with a code, and the payer's reply authorizes the payment.
 //!
 //! ```text

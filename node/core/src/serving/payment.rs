@@ -6,7 +6,7 @@
 //! ```text
 //!  captured             RecordPayment(Ok)     the order proceeds to delivery
 //!  declined             RecordPayment(Err)    the home province never debits under this id
-//!  transient refusal,   AbandonPayment         a delayed attempt must not debit later,
+//!  transient refusal,   AbandonPayment        a delayed attempt must not debit later,
 //!  never reached home                         so a reversal is queued
 //!  no response          nothing               the effect worker queries the outcome
 //! ```

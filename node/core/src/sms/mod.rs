@@ -1,4 +1,4 @@
-//! SMS commands (product §2: operations by SMS): deduplication, parsing, execution and reply.
+//! SMS commands: deduplication, parsing, execution and reply.
 //!
 //! ```text
 //!  inbound SMS ─▶ RecordInboundSms: assigns a number ─▶ local? ─▶ parsed ─▶ Home ─▶ the operation's own SMS

@@ -9,10 +9,10 @@
 //!     ├── SmsRelay                 outbound SMS; or
 //!     │   SmsDispatcher            outbound SMS with delivery receipts, and inbound SMS
 //!     ├── Worker                   accounting: matcher, day-end close, digests and push of CDR files
-//!     ├── ProductPuller              replicates national products; only in provinces
+//!     ├── ProductPuller            replicates national products; only in provinces
 //!     ├── Checkpointer             signs audit log checkpoints; only with `audit.key`
-//!     └── WebhookDispatcher       queues webhook notifications by SP
-//!         └── WebhookSender[sp]         delivers to one SP, so that a slow SP delays no other
+//!     └── WebhookDispatcher        queues webhook notifications by SP
+//!         └── WebhookSender[sp]    delivers to one SP, so that a slow SP delays no other
 //! ```
 //!
 //! Actors keep no authoritative state. Pending work is stored as rows of the replicated state, which an actor reads

@@ -1,4 +1,4 @@
-//! SMPP 3.4 client of the SMSC (short message service centre; product §6; interfaces 2.1). `rusmpp` encodes and decodes
+//! SMPP 3.4 client of the SMSC (short message service centre). `rusmpp` encodes and decodes
 //! PDUs; this module adds the session, segmentation and receipt parsing.
 //!
 //! ```text

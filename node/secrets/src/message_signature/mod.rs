@@ -1,9 +1,8 @@
-//! HTTP Message Signatures (RFC 9421) with Content-Digest (RFC 9530), for requests from and to SPs (product §6 "SP
-//! direct", §9).
+//! HTTP Message Signatures (RFC 9421) with Content-Digest (RFC 9530), for requests from and to SPs.
 //!
 //! ```text
-//!  request ─▶ parse (`ParsedSignature`) ──────▶ key lookup, by the caller ─▶ verify ───────▶ replay check
-//!             age, coverage, body digest  known, currently valid       constant time   nonces
+//!  request ─▶ parse (`ParsedSignature`) ─▶ key lookup, by the caller ─▶ verify ───────▶ replay check
+//!             age, coverage, body digest   known, currently valid       constant time   nonces
 //! ```
 //!
 //! A signature must cover the method and target and, for a mutating request, the body digest, content type and

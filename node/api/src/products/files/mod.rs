@@ -1,4 +1,4 @@
-//! Batch upload of products as CSV (product §3, source §6.2). Each line has its own result.
+//! Batch upload of products as CSV (source §6.2). Each line has its own result.
 //!
 //! ```text
 //!  file ─▶ decode ─▶ header ─▶ lines ─┬─ invalid ───────────────────▶ refused, with line and field

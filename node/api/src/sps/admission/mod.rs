@@ -1,4 +1,4 @@
-//! SP onboarding (product §3). One user enters an application with documents, and another approves it with a risk
+//! SP onboarding. One user enters an application with documents, and another approves it with a risk
 //! grade. The settlement account number is plaintext only in the request.
 
 use axum::extract::State;
