@@ -70,8 +70,8 @@ struct Runner {
 
 async fn execute(plan: &RunPlan) -> Record {
     let random = SeededRandom::new(plan.seed);
-    let strikes = injections(&plan.scenario, &random.named("faults"));
-    let upgraded: BTreeSet<_> = strikes.iter().filter_map(upgraded).collect();
+    let schedule = injections(&plan.scenario, &random.named("faults"));
+    let upgraded: BTreeSet<_> = schedule.iter().filter_map(upgraded).collect();
     let country_plan = CountryPlan {
         provinces: plan.scenario.provinces(),
         replicas: plan.scenario.topology.replicas,
@@ -88,7 +88,7 @@ async fn execute(plan: &RunPlan) -> Record {
     let mut faults = None;
     let set = runner.set_up(&plan.scenario).await;
     match set {
-        Ok(fixtures) => faults = Some(runner.run_workload(plan, fixtures, strikes).await),
+        Ok(fixtures) => faults = Some(runner.run_workload(plan, fixtures, schedule).await),
         // No fault has been injected yet, but a failed setup must not count as a pass.
         Err(reason) => runner.country.oracles().report_violation("setup succeeds", "product §2, §3", reason),
     }

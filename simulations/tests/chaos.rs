@@ -32,7 +32,7 @@ fn help_lists_all_faults_and_exit_codes() {
     let output = chaos(&["--help"]);
     // The help text is wrapped to the terminal's width.
     let reported = String::from_utf8_lossy(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" ");
-    for words in ["kill", "stop", "cut", "delay", "disk-full", "sync-error", "Exit code 0", "--mpss", "--json"] {
-        assert!(reported.contains(words), "{words}: {reported}");
+    for fragment in ["kill", "stop", "cut", "delay", "disk-full", "sync-error", "Exit code 0", "--mpss", "--json"] {
+        assert!(reported.contains(fragment), "{fragment}: {reported}");
     }
 }

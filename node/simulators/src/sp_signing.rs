@@ -63,8 +63,8 @@ impl WebhookVerifier {
         let presented = ParsedSignature::read(&message, body, Kind::Webhook, now_s)?;
         let key = self.keys.iter().find(|(id, _)| *id == presented.key_id).map(|(_, key)| key);
         presented.check(key.ok_or(Fault::UnknownKey)?)?;
-        let taken = self.nonces.consume(&presented.key_id, &presented.nonce, presented.created_s, now_s);
-        taken.map_err(|_| Fault::Replayed)
+        let consumed = self.nonces.consume(&presented.key_id, &presented.nonce, presented.created_s, now_s);
+        consumed.map_err(|_| Fault::Replayed)
     }
 }
 

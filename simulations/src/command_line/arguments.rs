@@ -25,24 +25,24 @@ pub struct Arguments {
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
     /// Run one seed of a scenario
-    Run(Run),
+    Run(RunArguments),
     /// Run many seeds, each in its own process, and stop at the first violation
-    Sweep(Sweep),
+    Sweep(SweepArguments),
     /// Run every seed twice, in separate processes, and compare the traces
-    Twice(Twice),
+    Twice(TwiceArguments),
     /// Enable each mutant in turn and count the seeds until it is detected; by default in a scenario that
     /// can trigger it (needs the cargo feature `mutants`)
-    Hunt(Hunt),
+    Hunt(HuntArguments),
     /// Find the smallest scenario that still fails: fewest faults, provinces, subscribers and requests
-    Shrink(Shrink),
+    Shrink(ShrinkArguments),
     /// Print a recorded run as a timeline
-    Explain(Explain),
+    Explain(ExplainArguments),
     /// Rerun every seed that ever failed, as a regression test
-    Pinned(Pinned),
+    Pinned(PinnedArguments),
     // No doc comment: it would replace the help text of the argument struct.
-    Edge(super::edge::Edge),
+    Edge(super::edge::HttpArguments),
     /// List the built-in scenarios, or print one
-    Scenarios(Scenarios),
+    Scenarios(ScenariosArguments),
     /// List every kind of fault, with its default rate
     Faults,
     /// List every property that is checked, and its source
@@ -129,7 +129,7 @@ impl ScenarioOptions {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct Run {
+pub(super) struct RunArguments {
     #[command(flatten)]
     pub(super) scenario_options: ScenarioOptions,
     /// The seed; defaults to the scenario's seed, or 1
@@ -156,7 +156,7 @@ pub(super) struct Run {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct Sweep {
+pub(super) struct SweepArguments {
     #[command(flatten)]
     pub(super) scenario_options: ScenarioOptions,
     /// First and last seed, such as 1..1000; `fresh` and a count, such as fresh:20, draws new ones
@@ -180,7 +180,7 @@ pub(super) struct Sweep {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct Twice {
+pub(super) struct TwiceArguments {
     #[command(flatten)]
     pub(super) scenario_options: ScenarioOptions,
     /// First and last seed, such as 1..100
@@ -195,7 +195,7 @@ pub(super) struct Twice {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct Hunt {
+pub(super) struct HuntArguments {
     #[command(flatten)]
     pub(super) scenario_options: ScenarioOptions,
     /// First and last seed, such as 1..100
@@ -213,7 +213,7 @@ pub(super) struct Hunt {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct Shrink {
+pub(super) struct ShrinkArguments {
     #[command(flatten)]
     pub(super) scenario_options: ScenarioOptions,
     /// The seed that fails
@@ -234,7 +234,7 @@ pub(super) struct Shrink {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct Explain {
+pub(super) struct ExplainArguments {
     /// Record written by `run --record`
     pub(super) record: PathBuf,
     /// Only events of this order
@@ -255,14 +255,14 @@ pub(super) struct Explain {
 }
 
 #[derive(Debug, Args)]
-pub(super) struct Pinned {
+pub(super) struct PinnedArguments {
     /// Number of parallel processes; defaults to the number of CPUs
     #[arg(long)]
     pub(super) jobs: Option<usize>,
 }
 
 #[derive(Debug, Args)]
-pub(super) struct Scenarios {
+pub(super) struct ScenariosArguments {
     /// Print this scenario
     pub(super) name: Option<String>,
 }

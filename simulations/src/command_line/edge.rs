@@ -57,7 +57,7 @@ const REQUIRED_EVENTS: &[&str] = &[
 
 /// Simulate the HTTP layer: real listeners on a simulated TCP network, with faults and misbehaving clients
 #[derive(Debug, Clone, Args)]
-pub(super) struct Edge {
+pub(super) struct HttpArguments {
     /// Run one seed in this process
     #[arg(long, conflicts_with = "seeds")]
     seed: Option<u64>,
@@ -78,7 +78,7 @@ pub(super) struct Edge {
     echo: bool,
 }
 
-impl Edge {
+impl HttpArguments {
     /// Runs the seeds and returns the exit code.
     pub(super) fn run(&self, entropy: fn(u64)) -> Result<u8, String> {
         self.seed.map_or_else(|| self.sweep(), |seed| Ok(self.run_here(seed, entropy)))

@@ -2,14 +2,14 @@
 
 use std::io::IsTerminal;
 
-use super::arguments::Explain;
+use super::arguments::ExplainArguments;
 use super::exit_code::PASSED;
 use crate::record::Record;
 use crate::report::explain::{ExplainOptions, render};
 use crate::report::json;
 
 #[expect(clippy::print_stdout, reason = "the command's output")]
-pub(super) fn run(args: &Explain) -> Result<u8, String> {
+pub(super) fn run(args: &ExplainArguments) -> Result<u8, String> {
     let record: Record = json::read(&args.record).map_err(|error| error.to_string())?;
     let options = ExplainOptions {
         order: args.order.clone(),

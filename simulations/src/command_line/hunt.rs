@@ -3,7 +3,7 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use super::arguments::Hunt;
+use super::arguments::HuntArguments;
 use super::child_process::{self, Outcome};
 use super::exit_code::{PASSED, VIOLATED};
 use super::mutants;
@@ -12,7 +12,7 @@ use super::seeds::Seeds;
 use crate::record::RunResult;
 
 #[expect(clippy::print_stdout, reason = "the command's output")]
-pub(super) fn run(args: &Hunt) -> Result<u8, String> {
+pub(super) fn run(args: &HuntArguments) -> Result<u8, String> {
     args.scenario_options.scenario()?;
     let known = mutants::names();
     if known.is_empty() {
@@ -46,7 +46,7 @@ pub(super) fn run(args: &Hunt) -> Result<u8, String> {
 }
 
 /// Runs seeds with one mutant until it is detected. Returns the report line and whether it was detected.
-fn hunt_mutant(mutant: &str, args: &Hunt, jobs: usize) -> (String, bool) {
+fn hunt_mutant(mutant: &str, args: &HuntArguments, jobs: usize) -> (String, bool) {
     let mut arguments = args.scenario_options.arguments();
     // Unless a scenario was named, use one that can trigger this mutant.
     if args.scenario_options.is_default() {

@@ -4,7 +4,7 @@ use std::sync::Mutex;
 
 use serde::Deserialize;
 
-use super::arguments::Pinned;
+use super::arguments::PinnedArguments;
 use super::child_process::{self, Outcome};
 use super::exit_code::{self, INCONCLUSIVE, PASSED};
 use super::progress::Progress;
@@ -35,7 +35,7 @@ struct Entry {
 }
 
 #[expect(clippy::print_stdout, reason = "the command's output")]
-pub(super) fn run(args: &Pinned) -> Result<u8, String> {
+pub(super) fn run(args: &PinnedArguments) -> Result<u8, String> {
     let list: List = toml::from_str(LIST).map_err(|error| format!("pinned.toml: {error}"))?;
     for entry in &list.pinned {
         entry.scenario.check().map_err(|error| format!("pinned.toml, {}: {error}", entry.name))?;

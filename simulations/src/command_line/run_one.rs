@@ -1,16 +1,16 @@
 //! The `run` subcommand: runs one seed in this process.
 
-use super::arguments::Run;
+use super::arguments::RunArguments;
 use super::progress::real_time;
 use super::{Entropy, exit_code, mutants, outputs, text_output};
 use crate::report::{html, json};
-use crate::run::{RunPlan, run as play};
+use crate::run::{RunPlan, run as simulate};
 
 /// Stack size of the run's thread. Debug builds need a deep stack.
 const STACK_BYTES: usize = 64 << 20;
 
 #[expect(clippy::print_stdout, reason = "the command's output")]
-pub(super) fn run(args: &Run, entropy: Entropy) -> Result<u8, String> {
+pub(super) fn run(args: &RunArguments, entropy: Entropy) -> Result<u8, String> {
     if let Some(mutant) = &args.mutant {
         mutants::enable(mutant)?;
     }
@@ -31,7 +31,7 @@ pub(super) fn run(args: &Run, entropy: Entropy) -> Result<u8, String> {
     let thread = std::thread::Builder::new().name("run".to_owned()).stack_size(STACK_BYTES).spawn(move || {
         // From here on, OS randomness comes from the seed, which makes hash maps and tokio's choices deterministic.
         entropy(seed);
-        play(&plan)
+        simulate(&plan)
     });
     let thread = thread.map_err(|error| format!("the run's thread: {error}"))?;
     let mut record = thread.join().map_err(|_| "the run panicked, which is a bug in the simulator".to_owned())?;
@@ -51,7 +51,7 @@ pub(super) fn run(args: &Run, entropy: Entropy) -> Result<u8, String> {
     Ok(exit_code::of(record.result))
 }
 
-fn command_line(args: &Run, seed: u64) -> String {
+fn command_line(args: &RunArguments, seed: u64) -> String {
     let mutant = args.mutant.as_ref().map(|name| format!(" --mutant={name}")).unwrap_or_default();
     format!("mpss-sim run {} --seed={seed}{mutant}", args.scenario_options.arguments().join(" "))
 }

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::arguments::Shrink;
+use super::arguments::ShrinkArguments;
 use super::child_process;
 use super::exit_code::{INCONCLUSIVE, PASSED};
 use super::progress::Progress;
@@ -41,7 +41,7 @@ struct Search {
     progress: Progress,
 }
 
-pub(super) fn run(args: &Shrink) -> Result<u8, String> {
+pub(super) fn run(args: &ShrinkArguments) -> Result<u8, String> {
     if let Some(mutant) = &args.mutant {
         mutants::enable(mutant)?;
     }

@@ -1,6 +1,6 @@
 //! The `sweep` subcommand: runs many seeds until one fails, then reports totals and missing coverage.
 
-use super::arguments::Sweep;
+use super::arguments::SweepArguments;
 use super::child_process::{self, Outcome};
 use super::exit_code::{self, INCONCLUSIVE, PASSED};
 use super::progress::Progress;
@@ -21,7 +21,7 @@ fn missed(summary: &SweepSummary, scenario: &Scenario) -> Vec<String> {
 }
 
 #[expect(clippy::print_stdout, reason = "the command's output")]
-pub(super) fn run(args: &Sweep) -> Result<u8, String> {
+pub(super) fn run(args: &SweepArguments) -> Result<u8, String> {
     let scenario = args.scenario_options.scenario()?;
     outputs::check("--json", args.json.as_deref())?;
     outputs::check("--html", args.html.as_deref())?;

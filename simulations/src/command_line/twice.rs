@@ -1,13 +1,13 @@
 //! The `twice` subcommand (determinism check): runs each seed in two processes, optionally of different builds, and
 //! compares the traces.
 
-use super::arguments::Twice;
+use super::arguments::TwiceArguments;
 use super::child_process::{self, Outcome};
 use super::exit_code::{INCONCLUSIVE, PASSED, VIOLATED};
 use super::progress::Progress;
 
 #[expect(clippy::print_stdout, reason = "the command's output")]
-pub(super) fn run(args: &Twice) -> Result<u8, String> {
+pub(super) fn run(args: &TwiceArguments) -> Result<u8, String> {
     args.scenario_options.scenario()?;
     let arguments = args.scenario_options.arguments();
     let mut progress = Progress::new(args.seeds.count(), "seeds twice");

@@ -388,7 +388,7 @@ impl Country {
     /// # Errors
     /// Returns an error if the process is not stopped, crashes while starting, or refuses to start.
     pub async fn start(&self, name: &str) -> Result<(), StartError> {
-        let (settings, env, outside, spawner, stopped) = {
+        let (settings, env, external, spawner, stopped) = {
             let mut machines = self.parts.machines.lock();
             let machine = machines.get_mut(name).expect("the machine exists");
             if !matches!(machine.process, Process::Off) {
@@ -411,7 +411,7 @@ impl Country {
             let provinces = self.plan().provinces.iter().filter(|other| **other != machine.province);
             let urls = provinces.map(|other| (*other, settings::urls(self, *other))).collect();
             let link = self.network().link(name);
-            let outside = ExternalSystems {
+            let external = ExternalSystems {
                 certificates: None,
                 peers: Arc::new(HttpPeers::over(link.clone(), clock, urls)),
                 nodes: link,
@@ -424,12 +424,12 @@ impl Country {
             let (stop, stopped) = oneshot::channel();
             let settings = settings::of(self, name, machine);
             machine.process = Process::Starting { spawner: spawner.clone(), stop };
-            (settings, env, outside, spawner, stopped)
+            (settings, env, external, spawner, stopped)
         };
         let started = tokio::select! {
             biased;
             _ = stopped => return Err(StartError::Aborted),
-            started = Node::start_without_sockets(settings, env, outside) => started,
+            started = Node::start_without_sockets(settings, env, external) => started,
         };
         match started {
             Ok((node, services)) => {

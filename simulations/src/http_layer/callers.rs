@@ -231,9 +231,9 @@ impl Caller {
         let top_up = json!({ "method": "cash", "amount": amount });
         self.send_expecting_success(home, &format!("/v1/accounts/{account}/top-ups"), &format!("top-{msisdn}"), top_up)
             .await?;
-        let person = SimSubscriber { msisdn: msisdn.to_owned(), home, account };
-        outcome_log.lock().insert(msisdn.to_owned(), (person.clone(), KnownOutcomes::default()));
-        Ok(person)
+        let subscriber = SimSubscriber { msisdn: msisdn.to_owned(), home, account };
+        outcome_log.lock().insert(msisdn.to_owned(), (subscriber.clone(), KnownOutcomes::default()));
+        Ok(subscriber)
     }
 
     /// Makes purchases, transfers and reversals until the workload ends.

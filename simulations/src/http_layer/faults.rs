@@ -32,7 +32,7 @@ const STALL: u32 = 40_000;
 const LINK_CONDITIONS: u32 = 150_000;
 
 /// A scheduled end of a fault.
-enum Pending {
+enum Recovery {
     /// Restarts a process.
     Start(usize),
     /// Checks whether a graceful shutdown has completed.
@@ -48,7 +48,7 @@ pub struct Faults {
     context: RunContext,
     machines: Vec<Machine>,
     hosts: Vec<String>,
-    pending: Vec<(Duration, Pending)>,
+    pending: Vec<(Duration, Recovery)>,
     separated: BTreeSet<(String, String)>,
     polls: u64,
 }
@@ -98,7 +98,7 @@ impl Faults {
         if random.chance(STOP) && self.machines[machine].is_up() {
             self.record_fault(now, "graceful shutdowns", &self.machines[machine].name.clone(), STORM);
             self.machines[machine].stop();
-            self.pending.push((now, Pending::Stopped(machine, now + STOP_MAX)));
+            self.pending.push((now, Recovery::Stopped(machine, now + STOP_MAX)));
         }
         let (one, other) = (random.pick(&self.hosts).clone(), random.pick(&self.hosts).clone());
         let until = now + Duration::from_millis(random.between(200, 4_000));
@@ -108,17 +108,17 @@ impl Faults {
             if random.chance(PARTITION) {
                 self.record_fault(now, "partitions", &target, until - now);
                 sim.partition(one.as_str(), other.as_str());
-                self.pending.push((until, Pending::Repair(one, other)));
+                self.pending.push((until, Recovery::Repair(one, other)));
                 self.separated.insert(pair);
             } else if random.chance(ONE_WAY) {
                 self.record_fault(now, "one-way partitions", &target, until - now);
                 sim.partition_oneway(one.as_str(), other.as_str());
-                self.pending.push((until, Pending::RepairOneWay(one, other)));
+                self.pending.push((until, Recovery::RepairOneWay(one, other)));
                 self.separated.insert(pair);
             } else if random.chance(HOLD) {
                 self.record_fault(now, "messages held and released", &target, until - now);
                 sim.hold(one.as_str(), other.as_str());
-                self.pending.push((until, Pending::Release(one, other)));
+                self.pending.push((until, Recovery::Release(one, other)));
                 self.separated.insert(pair);
             }
         }
@@ -176,34 +176,34 @@ impl Faults {
         sim.crash(machine.name.as_str());
         machine.device.crash(crash);
         // The crash ends a graceful shutdown in progress.
-        self.pending.retain(|(_, what)| !matches!(what, Pending::Stopped(stopped, _) if *stopped == at));
-        self.pending.push((sim.elapsed() + downtime, Pending::Start(at)));
+        self.pending.retain(|(_, what)| !matches!(what, Recovery::Stopped(stopped, _) if *stopped == at));
+        self.pending.push((sim.elapsed() + downtime, Recovery::Start(at)));
     }
 
-    fn end(&mut self, sim: &mut Sim<'_>, what: Pending) {
+    fn end(&mut self, sim: &mut Sim<'_>, what: Recovery) {
         match what {
-            Pending::Start(at) => sim.bounce(self.machines[at].name.as_str()),
-            Pending::Stopped(at, until) => {
+            Recovery::Start(at) => sim.bounce(self.machines[at].name.as_str()),
+            Recovery::Stopped(at, until) => {
                 let machine = &self.machines[at];
                 let now = sim.elapsed();
                 self.context.record_fault(now);
                 if !machine.is_up() && !sim.is_host_running(machine.name.as_str()) {
-                    self.pending.push((now + Duration::from_millis(200), Pending::Start(at)));
+                    self.pending.push((now + Duration::from_millis(200), Recovery::Start(at)));
                 } else if now > until {
                     self.context.violated("listeners close", format!("{} does not stop", machine.name));
                 } else {
-                    self.pending.push((now + Duration::from_millis(50), Pending::Stopped(at, until)));
+                    self.pending.push((now + Duration::from_millis(50), Recovery::Stopped(at, until)));
                 }
             }
-            Pending::Repair(one, other) => {
+            Recovery::Repair(one, other) => {
                 sim.repair(one.as_str(), other.as_str());
                 self.reunite(one, other);
             }
-            Pending::RepairOneWay(one, other) => {
+            Recovery::RepairOneWay(one, other) => {
                 sim.repair_oneway(one.as_str(), other.as_str());
                 self.reunite(one, other);
             }
-            Pending::Release(one, other) => {
+            Recovery::Release(one, other) => {
                 sim.release(one.as_str(), other.as_str());
                 self.reunite(one, other);
             }

@@ -53,12 +53,12 @@ pub struct Machine {
     /// Its disk.
     pub device: Device,
     context: RunContext,
-    shared: Arc<Shared>,
+    shared: Arc<MachineState>,
 }
 
 #[derive(Default)]
-struct Shared {
-    running: Mutex<Option<Running>>,
+struct MachineState {
+    running: Mutex<Option<RunningProcess>>,
     /// Number of starts, shutdown requests and exits of its process.
     changes: AtomicU64,
     /// End of the disk stall, in ms since the start of the run.
@@ -66,7 +66,7 @@ struct Shared {
 }
 
 /// A running process.
-struct Running {
+struct RunningProcess {
     context: Context,
     services: Services,
     callers: HostSpawner,
@@ -96,7 +96,7 @@ impl Machine {
     #[must_use]
     pub fn new(province: ProvinceId, context: RunContext) -> Self {
         let device = Device::default();
-        let shared = Arc::new(Shared::default());
+        let shared = Arc::new(MachineState::default());
         let random = context.random.named(&format!("disk {province}"));
         let stall = Arc::clone(&shared);
         device.set_latency(Arc::new(move || {
@@ -150,7 +150,7 @@ impl Machine {
         }
         let (stop, mut stopped) = watch::channel(false);
         let [callers, provinces] = [spawners.remove(0), spawners.remove(0)];
-        let running = Running { context: node.context().clone(), services, callers, provinces, stop };
+        let running = RunningProcess { context: node.context().clone(), services, callers, provinces, stop };
         *self.shared.running.lock() = Some(running);
         self.context.log(now(), &format!("{} is up", self.name));
         tokio::select! {

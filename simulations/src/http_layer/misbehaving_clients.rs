@@ -470,8 +470,8 @@ impl MisbehavingClient {
     }
 
     fn purchase(&self, machine: &Machine, key: &str) -> (Vec<u8>, Vec<u8>) {
-        let (person, products) = &self.identities[&machine.province];
-        encode_post("/v1/orders", key, "", &purchase(person, products))
+        let (subscriber, products) = &self.identities[&machine.province];
+        encode_post("/v1/orders", key, "", &purchase(subscriber, products))
     }
 
     /// Records the outcome of a raw purchase and returns its order id.
@@ -495,10 +495,10 @@ impl MisbehavingClient {
 
     /// Like `settle`, and checks that the order is the one that earlier responses named.
     async fn settle_as(&self, machine: &Machine, key: &str, before: &[Option<String>]) {
-        let (person, products) = &self.identities[&machine.province];
-        let body = purchase(person, products);
+        let (subscriber, products) = &self.identities[&machine.province];
+        let body = purchase(subscriber, products);
         let ended = self.caller.send(machine.province, "/v1/orders", key, &body, RetryPolicy::UntilFinal).await;
-        let order = record_order(ended, person, &self.outcomes);
+        let order = record_order(ended, subscriber, &self.outcomes);
         if before.iter().flatten().any(|before| Some(before) != order.as_ref()) {
             self.caller.context.violated("exactly once", format!("{key}: {before:?}, then {order:?}"));
         }

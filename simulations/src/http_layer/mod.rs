@@ -272,10 +272,10 @@ fn start_clients(
         let http = Http::new(context.clone());
         let mine = subscribers.iter().enumerate().filter(|(at, _)| at % CLIENT_HOSTS.len() == number);
         let tasks: Vec<_> = mine
-            .map(|(_, person)| {
-                let random = context.random.named(&person.msisdn);
+            .map(|(_, subscriber)| {
+                let random = context.random.named(&subscriber.msisdn);
                 let caller = Caller { http: http.clone(), context: context.clone(), random };
-                tokio::spawn(caller.run(person.clone(), subscribers.clone(), products.clone(), outcome_log.clone()))
+                tokio::spawn(caller.run(subscriber.clone(), subscribers.clone(), products.clone(), outcome_log.clone()))
             })
             .collect();
         for task in tasks {

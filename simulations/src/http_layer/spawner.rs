@@ -13,12 +13,12 @@ pub struct HostSpawner {
 }
 
 /// Guard that counts one running task.
-struct Running {
+struct TaskGuard {
     name: &'static str,
     all: Arc<Mutex<BTreeMap<&'static str, usize>>>,
 }
 
-impl Drop for Running {
+impl Drop for TaskGuard {
     fn drop(&mut self) {
         if let Some(count) = self.all.lock().get_mut(self.name) {
             *count -= 1;
@@ -37,7 +37,7 @@ impl HostSpawner {
 impl Spawner for HostSpawner {
     fn spawn(&self, name: &'static str, task: BoxFuture<'static, ()>) -> TaskHandle {
         *self.running.lock().entry(name).or_default() += 1;
-        let running = Running { name, all: Arc::clone(&self.running) };
+        let running = TaskGuard { name, all: Arc::clone(&self.running) };
         let handle = tokio::spawn(async move {
             let _running = running;
             task.await;

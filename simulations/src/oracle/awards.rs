@@ -14,7 +14,7 @@ pub(super) struct Awards;
 /// Winner and amount of each award, according to either the serving or the home provinces.
 type Credits = BTreeMap<AwardId, (Msisdn, Money)>;
 
-fn given(state: &State, violations: &mut Vec<String>) -> Credits {
+fn awarded(state: &State, violations: &mut Vec<String>) -> Credits {
     let mut bets = BTreeMap::<OrderId, AwardId>::new();
     for award in state.awards().filter(|award| award.status.is_in_effect()) {
         if let Some(other) = bets.insert(award.order, award.id) {
@@ -36,9 +36,9 @@ fn given(state: &State, violations: &mut Vec<String>) -> Credits {
     accepted.map(|award| (award.id, (award.msisdn, award.net()))).collect()
 }
 
-fn taken(state: &State) -> Credits {
-    let taken = state.prizes().filter(|prize| !matches!(prize.status, PrizeStatus::Refused(_)));
-    taken.map(|prize| (prize.id, (prize.msisdn, prize.amount))).collect()
+fn credited(state: &State) -> Credits {
+    let credited = state.prizes().filter(|prize| !matches!(prize.status, PrizeStatus::Refused(_)));
+    credited.map(|prize| (prize.id, (prize.msisdn, prize.amount))).collect()
 }
 
 impl Property for Awards {
@@ -52,30 +52,30 @@ impl Property for Awards {
 
     fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
         let country = rest.country;
-        let (mut total_credited, mut total_debited, mut violations) = (Credits::new(), Credits::new(), Vec::new());
+        let (mut total_awarded, mut total_credited, mut violations) = (Credits::new(), Credits::new(), Vec::new());
         for province in &country.plan().provinces {
             let Some(leader) = country.leader(*province) else { continue };
             let seen = country.read(&leader, |state| {
                 let mut violations = Vec::new();
-                (given(state, &mut violations), taken(state), violations)
+                (awarded(state, &mut violations), credited(state), violations)
             });
-            let Some((given, taken, here)) = seen else { continue };
-            total_credited.extend(given);
-            total_debited.extend(taken);
+            let Some((awarded, credited, here)) = seen else { continue };
+            total_awarded.extend(awarded);
+            total_credited.extend(credited);
             violations.extend(here);
         }
-        for (award, what) in &total_credited {
-            if total_debited.get(award) != Some(what) {
+        for (award, what) in &total_awarded {
+            if total_credited.get(award) != Some(what) {
                 violations.push(format!(
                     "{award}: {what:?} was awarded, but {:?} was credited in the home province",
-                    total_debited.get(award)
+                    total_credited.get(award)
                 ));
             }
         }
-        for award in total_debited.keys().filter(|award| !total_credited.contains_key(award)) {
+        for award in total_credited.keys().filter(|award| !total_awarded.contains_key(award)) {
             violations.push(format!(
                 "{award}: {:?} was credited in the home province without a valid award",
-                total_debited[award]
+                total_credited[award]
             ));
         }
         violations

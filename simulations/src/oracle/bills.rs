@@ -23,7 +23,7 @@ pub(super) struct Bills {
 }
 
 impl Bills {
-    fn taken(&mut self, province: ProvinceId, state: &State, id: OrderId) -> Option<String> {
+    fn record_order(&mut self, province: ProvinceId, state: &State, id: OrderId) -> Option<String> {
         let (order, bill) = (state.order(id)?, state.bill_of(id)?);
         let owner = (province, order.sp, bill.number);
         self.of_order.insert(id, owner);
@@ -52,7 +52,7 @@ impl Property for Bills {
                 false,
             ) = (&command.command, &reply.outcome, reply.replayed)
             {
-                violations.extend(self.taken(*province, entry.state, *order));
+                violations.extend(self.record_order(*province, entry.state, *order));
             }
         }
         for record in entry.journal {

@@ -53,13 +53,13 @@ impl Milestones {
             }
             OrderEvent::LatePayment => self.tally.cover("payment response after the reversal"),
             OrderEvent::LateAcceptance => self.tally.cover("SP acceptance after the reversal"),
-            OrderEvent::Paid if before.is_some_and(|(_, taken)| at.ms_since(taken) > takeover_ms) => {
+            OrderEvent::Paid if before.is_some_and(|(_, placed_at)| at.ms_since(placed_at) > takeover_ms) => {
                 self.tally.cover("payment taken over from a crashed node");
             }
             _ => {}
         }
-        let taken = before.map_or(at, |(_, taken)| taken);
-        self.orders.insert(order, (event, taken));
+        let placed_at = before.map_or(at, |(_, placed_at)| placed_at);
+        self.orders.insert(order, (event, placed_at));
     }
 
     fn refused(&self, refusal: Refusal) {

@@ -46,25 +46,25 @@ enum ExternalAccount {
     Upp(Msisdn),
 }
 
-fn taken(state: &State) -> BTreeMap<AccountId, ProviderDebits> {
+fn debits(state: &State) -> BTreeMap<AccountId, ProviderDebits> {
     let mut all = BTreeMap::<AccountId, ProviderDebits>::new();
     for payment in state.payments() {
         let (Some(row), Some(account)) = (state.rail_payment(payment.id), payment.account) else { continue };
-        let taken = all.entry(account).or_default();
+        let debits = all.entry(account).or_default();
         match payment.status {
             PaymentStatus::Captured | PaymentStatus::PartlyRefunded | PaymentStatus::Refunded => {
-                taken.gone += payment.amount - payment.refunded;
+                debits.gone += payment.amount - payment.refunded;
             }
-            PaymentStatus::Reserved if row.rail.profile().holds => taken.held += payment.amount,
-            PaymentStatus::Reserved => taken.gone += payment.amount,
+            PaymentStatus::Reserved if row.rail.profile().holds => debits.held += payment.amount,
+            PaymentStatus::Reserved => debits.gone += payment.amount,
             _ => {}
         }
     }
     for row in state.bank_top_ups() {
-        let taken = all.entry(row.bank).or_default();
+        let debits = all.entry(row.bank).or_default();
         match row.status {
-            BankTopUpStatus::Credited => taken.gone += row.amount,
-            BankTopUpStatus::Capturing => taken.held += row.amount,
+            BankTopUpStatus::Credited => debits.gone += row.amount,
+            BankTopUpStatus::Capturing => debits.held += row.amount,
             BankTopUpStatus::Pending | BankTopUpStatus::Refused(_) => {}
         }
     }
@@ -122,14 +122,14 @@ impl Property for Rails {
         for province in &country.plan().provinces {
             let Some(leader) = country.leader(*province) else { continue };
             let seen = country.read(&leader, |state| {
-                let taken = taken(state);
+                let debits = debits(state);
                 let accounts = state.accounts().filter_map(|account| {
                     let link = state.link(account.id)?;
-                    let taken = taken.get(&account.id).copied().unwrap_or_default();
+                    let debits = debits.get(&account.id).copied().unwrap_or_default();
                     let doubt = in_doubt(state, |call| {
                         call.account == account.id || call.msisdn == account.msisdn && call.card.is_some()
                     });
-                    Some((account.msisdn, link.source.clone(), taken, doubt))
+                    Some((account.msisdn, link.source.clone(), debits, doubt))
                 });
                 let open = state.bank_top_ups().find(|row| !row.status.is_final()).map(|row| row.id);
                 let abandoned =
@@ -142,22 +142,22 @@ impl Property for Rails {
                 violations
                     .push(format!("{leader}: a call was left to reconciliation although all systems respond again"));
             }
-            for (msisdn, means, taken, doubt) in accounts {
-                let purse = match means {
+            for (msisdn, means, debits, doubt) in accounts {
+                let external_account = match means {
                     FundingSource::PhoneBill(_) => ExternalAccount::PhoneBill(msisdn),
                     FundingSource::Card(_) => ExternalAccount::Card(msisdn),
                     FundingSource::Upp => ExternalAccount::Upp(msisdn),
                 };
                 // A subscriber whose home province has changed may also have an account there, with the same phone bill
                 // or card.
-                let (sum, doubts) = expected.entry(purse).or_default();
+                let (sum, doubts) = expected.entry(external_account).or_default();
                 *doubts += doubt;
-                sum.gone += taken.gone;
-                sum.held += taken.held;
+                sum.gone += debits.gone;
+                sum.held += debits.held;
             }
         }
-        for (purse, (expected, doubt)) in expected {
-            let found = match purse {
+        for (external_account, (expected, doubt)) in expected {
+            let found = match external_account {
                 ExternalAccount::PhoneBill(msisdn) => country.rails().read_ismp(|book| {
                     let line = book.line(msisdn);
                     let gone = Line::default().credit_fen - line.credit_fen - line.reserved_fen;
@@ -171,7 +171,7 @@ impl Property for Rails {
                 (found.gone - expected.gone).abs().max((found.held - expected.held).abs()) <= doubt
             };
             if !found.is_some_and(agrees) {
-                violations.push(format!("{purse:?}: {expected:?} was paid, but the provider has {found:?}"));
+                violations.push(format!("{external_account:?}: {expected:?} was paid, but the provider has {found:?}"));
             }
         }
         let most = country.rails().read_ismp(mpss_simulators::ismp::IsmpBook::max_queries);

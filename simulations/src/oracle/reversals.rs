@@ -50,17 +50,18 @@ impl Property for Reversals {
                 PostingReason::Reversal(_) => {
                     payment.reversed = Some(line.amount);
                     if line.amount != payment.debited || payment.refunded != Money::ZERO {
-                        let (taken, back) = (payment.debited, line.amount);
+                        let (debited, back) = (payment.debited, line.amount);
                         let refunded = payment.refunded;
-                        violations
-                            .push(format!("{province}: {order} debited {taken}, refunded {refunded}, reversed {back}"));
+                        violations.push(format!(
+                            "{province}: {order} debited {debited}, refunded {refunded}, reversed {back}"
+                        ));
                     }
                 }
                 _ => {
                     payment.refunded += line.amount;
                     if payment.refunded > payment.debited || payment.reversed.is_some() {
-                        let (taken, refunded) = (payment.debited, payment.refunded);
-                        violations.push(format!("{province}: {order} debited {taken} and refunded {refunded}"));
+                        let (debited, refunded) = (payment.debited, payment.refunded);
+                        violations.push(format!("{province}: {order} debited {debited} and refunded {refunded}"));
                     }
                 }
             }

@@ -35,14 +35,15 @@ impl Property for SpWork {
                     let late = |event: &OrderEvent| {
                         matches!(event, OrderEvent::ReversalRequested(_, ReversalReason::DeliveryTimedOut))
                     };
-                    let (taken, too_late) = work.entry(order.sp).or_default();
-                    *taken += 1;
+                    let (accepted, too_late) = work.entry(order.sp).or_default();
+                    *accepted += 1;
                     *too_late += u32::from(order.timeline.iter().any(|entry| late(&entry.event)));
                 }
             });
-            let checked = work.into_iter().filter(|(_, (taken, late))| *taken >= SAMPLE_MIN && late * 4 > *taken);
-            violations.extend(checked.map(|(sp, (taken, late))| {
-                format!("{leader}: SP {sp} accepted {taken} orders, and {late} of them were reversed as late")
+            let checked =
+                work.into_iter().filter(|(_, (accepted, late))| *accepted >= SAMPLE_MIN && late * 4 > *accepted);
+            violations.extend(checked.map(|(sp, (accepted, late))| {
+                format!("{leader}: SP {sp} accepted {accepted} orders, and {late} of them were reversed as late")
             }));
         }
         violations

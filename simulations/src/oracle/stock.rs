@@ -22,7 +22,7 @@ pub(super) struct Stock {
     /// Index of the entry that loaded each product's first cards.
     since: BTreeMap<ProductId, u64>,
     /// Index of the entry that created each order.
-    taken: BTreeMap<OrderId, u64>,
+    placed_at: BTreeMap<OrderId, u64>,
 }
 
 impl Stock {
@@ -72,7 +72,9 @@ impl Stock {
         let terms = state.product(order.product.id)?.terms();
         let since = *self.since.get(&order.product.id)?;
         // In the entry of the first batch, an order may precede or follow it.
-        if terms.application != Application::CardSale || self.taken.get(&id).is_none_or(|taken| *taken <= since) {
+        if terms.application != Application::CardSale
+            || self.placed_at.get(&id).is_none_or(|placed_at| *placed_at <= since)
+        {
             return None;
         }
         let price = order.amount.as_fen() / i64::from(order.quantity);
@@ -112,7 +114,7 @@ impl Property for Stock {
         for record in entry.journal {
             let JournalBody::OrderMoved { order, event } = record.body else { continue };
             if event == OrderEvent::Created {
-                self.taken.insert(order, entry.index);
+                self.placed_at.insert(order, entry.index);
             }
             moved.push(order);
         }

@@ -15,8 +15,8 @@ const CONCURRENT_QUERIES: usize = 16;
 pub async fn delivery_violations(harness: Harness<'_>, sp: &str, serving: &str) -> Vec<String> {
     let orders: Vec<String> = {
         let rows = harness.record.rows();
-        let taken_here = rows.orders.iter().filter(|(_, order)| order.serving == serving && order.sp_accepts);
-        taken_here.map(|(id, _)| id.clone()).collect()
+        let accepted_here = rows.orders.iter().filter(|(_, order)| order.serving == serving && order.sp_accepts);
+        accepted_here.map(|(id, _)| id.clone()).collect()
     };
     let checks = orders.into_iter().map(|id| async move {
         let status = harness.order(serving, &id, 0).await.expect("known").expect_text("status");

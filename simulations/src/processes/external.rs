@@ -85,9 +85,9 @@ impl ExternalSystems<'_> {
         poll::try_until(&format!("the UPP gets a response: {operation} of {number}"), timeout, async || {
             let response = client.send_once(&self.0.simulator_url(Simulator::Upp), &request).await?;
             let status = response.body["status"].as_u64().unwrap_or_default();
-            let heard =
+            let received =
                 NodeResponse { status: status.try_into().unwrap_or_default(), body: response.body["body"].clone() };
-            if response.status == 200 && heard.is_final() { Ok(heard) } else { Err(response.body.to_string()) }
+            if response.status == 200 && received.is_final() { Ok(received) } else { Err(response.body.to_string()) }
         })
         .await
     }

@@ -263,10 +263,10 @@ async fn statements_differ(harness: Harness<'_>, orders: &BTreeMap<String, Value
     }
     let paid_from_wallets = orders.iter().filter(|(id, _)| harness.record.rows().pays_from_wallet(id));
     for (id, order) in paid_from_wallets {
-        let (times, taken) = (debits.remove(id).unwrap_or(0), order["status"] != "declined");
+        let (times, accepted) = (debits.remove(id).unwrap_or(0), order["status"] != "declined");
         // An order that was reversed before its payment arrived was never debited.
         let may_be_none = order["status"] == "reversed";
-        if times > 1 || (times == 0 && taken && !may_be_none) || (times == 1 && !taken) {
+        if times > 1 || (times == 0 && accepted && !may_be_none) || (times == 1 && !accepted) {
             violations.push(with_attempts(
                 harness,
                 id,

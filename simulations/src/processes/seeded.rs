@@ -45,13 +45,13 @@ impl SeededRng {
         z ^ (z >> 31)
     }
 
-    /// Returns a number below `timeout`.
+    /// Returns a number below `bound`.
     ///
     /// # Panics
-    /// Panics if `timeout` is 0.
-    pub fn below(&mut self, timeout: u64) -> u64 {
-        assert!(timeout > 0, "the range is empty");
-        self.bits() % timeout
+    /// Panics if `bound` is 0.
+    pub fn below(&mut self, bound: u64) -> u64 {
+        assert!(bound > 0, "the range is empty");
+        self.bits() % bound
     }
 
     /// Returns an index below `length`.

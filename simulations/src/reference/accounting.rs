@@ -37,6 +37,6 @@ impl Reference {
     pub(super) fn next_offset(&self) -> usize {
         self.reserved_offsets
             .iter()
-            .fold(self.records.len(), |position, taken| position + usize::from(*taken <= position))
+            .fold(self.records.len(), |position, occupied| position + usize::from(*occupied <= position))
     }
 }

@@ -13,10 +13,10 @@ use super::difference::same;
 
 /// Reports each field in which two rows differ.
 macro_rules! differing {
-    ($out:expr, $whose:expr, $expected:expr, $found:expr, [$($field:ident),* $(,)?]) => {
+    ($out:expr, $subject:expr, $expected:expr, $found:expr, [$($field:ident),* $(,)?]) => {
         $(if $expected.$field != $found.$field {
             let (expected, found) = (&$expected.$field, &$found.$field);
-            $out.push(format!("{}: expected {} {expected:?}, found {found:?}", $whose, stringify!($field)));
+            $out.push(format!("{}: expected {} {expected:?}, found {found:?}", $subject, stringify!($field)));
         })*
     };
 }
@@ -66,27 +66,32 @@ impl Reference {
     }
 
     fn compare_subscriber(&self, subscriber: &SubscriberModel, found: &Subscriber, out: &mut Vec<String>) {
-        let who = format!("subscriber {}", found.msisdn);
+        let subject = format!("subscriber {}", found.msisdn);
         let today = day_of(self.now);
         let credential = &found.credential;
-        same(out, format!("{who}: customer code"), &subscriber.customer_code, &found.customer_code.number());
-        same(out, format!("{who}: tier"), &subscriber.tier, &found.tier);
-        same(out, format!("{who}: language"), &subscriber.language, &found.language);
-        same(out, format!("{who}: password version"), &subscriber.version, &credential.version);
+        same(out, format!("{subject}: customer code"), &subscriber.customer_code, &found.customer_code.number());
+        same(out, format!("{subject}: tier"), &subscriber.tier, &found.tier);
+        same(out, format!("{subject}: language"), &subscriber.language, &found.language);
+        same(out, format!("{subject}: password version"), &subscriber.version, &credential.version);
         if subscriber.verifier != credential.verifier {
-            out.push(format!("{who}: the password verifier differs"));
+            out.push(format!("{subject}: the password verifier differs"));
         }
         // Failures of past days and expired locks are irrelevant.
         let violations = subscriber.failures.iter().filter(|at| day_of(**at) == today).count();
         let counted = if credential.failures_day == today { usize::from(credential.failures) } else { 0 };
-        same(out, format!("{who}: wrong passwords today"), &violations, &counted);
+        same(out, format!("{subject}: wrong passwords today"), &violations, &counted);
         let locked = |until: LogTime| (until > self.now).then_some(until);
-        same(out, format!("{who}: locked until"), &locked(subscriber.locked_until), &locked(credential.locked_until));
+        same(
+            out,
+            format!("{subject}: locked until"),
+            &locked(subscriber.locked_until),
+            &locked(credential.locked_until),
+        );
         let mut newest = [None; 3];
         for id in &subscriber.accounts {
             newest[self.wallets[id].kind as usize] = Some(*id);
         }
-        same(out, format!("{who}: accounts"), &newest, &found.accounts);
+        same(out, format!("{subject}: accounts"), &newest, &found.accounts);
     }
 
     fn compare_accounts(&self, state: &State, out: &mut Vec<String>) {

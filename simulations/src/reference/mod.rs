@@ -409,7 +409,7 @@ impl Reference {
         }
     }
 
-    fn has_room(&self) -> bool {
+    fn has_capacity(&self) -> bool {
         self.records.len() < RECORDS_SOFT_MAX
     }
 

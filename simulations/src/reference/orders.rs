@@ -247,7 +247,7 @@ impl Reference {
     /// has started only adds an event.
     pub(super) fn record_deliveries(&mut self, responses: &[(OrderId, bool)]) -> Outcome {
         for &(id, accepted) in responses {
-            if !self.has_room() {
+            if !self.has_capacity() {
                 break;
             }
             let Some(order) = self.orders.get(&id) else { continue };

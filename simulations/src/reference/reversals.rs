@@ -14,7 +14,12 @@ use super::wallet::Movement;
 impl Reference {
     /// Checks, in order: order, earlier reversal, status, completed or pending refunds, revealed cards, used tickets,
     /// shipment, closed draw, reversal window.
-    pub(super) fn reverse_order(&mut self, id: OrderId, reason: ReversalReason, why: &str) -> Result<Outcome, Refusal> {
+    pub(super) fn reverse_order(
+        &mut self,
+        id: OrderId,
+        reason: ReversalReason,
+        note: &str,
+    ) -> Result<Outcome, Refusal> {
         let order = self.sale(id)?;
         let status = order.status();
         if matches!(status, OrderStatus::Reversing | OrderStatus::Reversed) {
@@ -37,7 +42,7 @@ impl Reference {
             }
         }
         self.reverse(id, reason);
-        self.ordered(ManualChange::Reversal(id), "", why);
+        self.ordered(ManualChange::Reversal(id), "", note);
         Ok(Outcome::Order(id))
     }
 

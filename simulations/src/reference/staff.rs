@@ -15,7 +15,7 @@ const APPROVAL_TTL_MS: u64 = 86_400_000;
 #[derive(Debug, Clone)]
 pub(super) struct ApprovalRequest {
     maker: Name,
-    verb: Command,
+    command: Command,
     expires_at: LogTime,
     is_decided: bool,
 }
@@ -68,7 +68,7 @@ impl Reference {
         self.clone().decide(command)?;
         let id: ApprovalId = self.ids.next(self.now, self.province);
         let expires_at = LogTime(self.now.0 + APPROVAL_TTL_MS);
-        self.approvals.insert(id, ApprovalRequest { maker, verb: command.clone(), expires_at, is_decided: false });
+        self.approvals.insert(id, ApprovalRequest { maker, command: command.clone(), expires_at, is_decided: false });
         Ok(Outcome::ApprovalPending(id))
     }
 
@@ -91,8 +91,8 @@ impl Reference {
         }
         if decision.approved {
             self.actor = Some(request.maker);
-            self.decide(&request.verb)?;
-            let returned = match &request.verb {
+            self.decide(&request.command)?;
+            let returned = match &request.command {
                 Command::ReverseOrder(reversal) => Some(reversal.order),
                 Command::RefundOrder(refund) => Some(refund.order),
                 _ => None,

@@ -58,15 +58,15 @@ impl Sale {
     /// Checks that enough valid tickets remain for a refund of `amount`.
     pub(super) fn check_unused(&self, amount: Money) -> Result<(), Refusal> {
         let Some(tickets) = self.tickets() else { return Ok(()) };
-        let good = tickets.iter().filter(|ticket| **ticket == Ticket::Valid).count();
-        let enough = i64::try_from(good).expect("small") * self.price() >= amount.as_fen();
+        let valid = tickets.iter().filter(|ticket| **ticket == Ticket::Valid).count();
+        let enough = i64::try_from(valid).expect("small") * self.price() >= amount.as_fen();
         if enough { Ok(()) } else { self.check_not_used() }
     }
 
     pub(super) fn has_tickets_to_check(&self, now: LogTime) -> bool {
-        let taken = self.timeline.first().map_or(LogTime(0), |entry| entry.at);
-        let good = self.tickets().is_some_and(|tickets| tickets.contains(&Ticket::Valid));
-        good && now.0.saturating_sub(taken.0) <= LIFE_MS
+        let placed_at = self.timeline.first().map_or(LogTime(0), |entry| entry.at);
+        let valid = self.tickets().is_some_and(|tickets| tickets.contains(&Ticket::Valid));
+        valid && now.0.saturating_sub(placed_at.0) <= LIFE_MS
     }
 }
 

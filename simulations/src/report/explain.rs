@@ -190,7 +190,7 @@ impl<'a> Selection<'a> {
     fn of(record: &'a Record, options: &'a ExplainOptions) -> Self {
         let wanted = |operation: &&Operation| {
             options.order.as_ref().is_none_or(|order| operation.order == *order)
-                && options.client.as_ref().is_none_or(|who| operation.client == *who)
+                && options.client.as_ref().is_none_or(|name| operation.client == *name)
         };
         let is_filtered = options.order.is_some() || options.client.is_some();
         let operations: Vec<&Operation> = record.operations.iter().filter(|_| is_filtered).filter(wanted).collect();
@@ -343,9 +343,9 @@ fn write_initial_state(text: &mut String, record: &Record, from_ms: u64, options
     }
     put(text, &coloured(&format!("At {} s already:\n", numbers::clock(from_ms)), "2", options.colour));
     for leader in leaders.values() {
-        let who = if leader.machine.is_empty() { "nobody" } else { &leader.machine };
-        let (province, who) = (sanitized(&leader.province), sanitized(who));
-        put(text, &format!("  province {province}: {who} leads since {} s\n", numbers::clock(leader.from_ms)));
+        let name = if leader.machine.is_empty() { "nobody" } else { &leader.machine };
+        let (province, name) = (sanitized(&leader.province), sanitized(name));
+        put(text, &format!("  province {province}: {name} leads since {} s\n", numbers::clock(leader.from_ms)));
     }
     for fault in faults {
         let (kind, target) = (sanitized(&fault.kind), sanitized(&fault.target));
@@ -392,7 +392,7 @@ mod tests {
     }
 
     #[test]
-    fn explanation_has_verdict_and_events_in_order() {
+    fn explanation_has_result_and_events_in_order() {
         let text = explanation(&ExplainOptions::default());
         assert!(text.starts_with("✕ 违反 VIOLATED  nation seed 7\n"), "{text}");
         assert!(text.contains("rerun    mpss-sim run --seed 7"));
@@ -432,9 +432,9 @@ mod tests {
     #[test]
     fn subscriber_time_and_property_filters_apply() {
         let record = sample::run(7);
-        let who = record.operations[200].client.clone();
-        let text = explanation(&ExplainOptions { client: Some(who.clone()), ..ExplainOptions::default() });
-        let requests = record.operations.iter().filter(|operation| operation.client == who).count();
+        let name = record.operations[200].client.clone();
+        let text = explanation(&ExplainOptions { client: Some(name.clone()), ..ExplainOptions::default() });
+        let requests = record.operations.iter().filter(|operation| operation.client == name).count();
         assert_eq!(text.lines().filter(|line| line.contains("  asks ")).count(), requests);
 
         let text =

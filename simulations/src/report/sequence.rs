@@ -97,14 +97,14 @@ pub(crate) fn sequence(story: &OrderStory, record: &Record, machines: &BTreeMap<
     brackets.retain(|bracket| bracket.last < rows.len());
     let mut height = 8;
     for row in &mut rows {
-        let room = match row.item {
+        let space = match row.item {
             Item::Hop(_) => 31,
             Item::Step(_) => 27,
             Item::Mark(..) => 22,
             Item::Silence(_) => 26,
         };
-        height += room;
-        row.y = height - if matches!(row.item, Item::Hop(_)) { 7 } else { room / 2 };
+        height += space;
+        row.y = height - if matches!(row.item, Item::Hop(_)) { 7 } else { space / 2 };
     }
     let height = height + 16;
     let count = i64::try_from(parties.len()).unwrap_or(1).max(1);
@@ -270,7 +270,7 @@ impl Drawing<'_> {
             let area = Area { x: self.x(index) - self.column / 2 + 8, y: 24, width: self.column - 16, height: 24 };
             let class = match party.province {
                 Some(province) => format!("party p{}", province_colour(province)),
-                None => "party outside".to_owned(),
+                None => "party external".to_owned(),
             };
             drawing.area(&class, area, &party.name);
             let name = match party.name.as_str() {
@@ -370,33 +370,33 @@ impl Drawing<'_> {
         let is_response = hop.what.len() >= 3 && hop.what.bytes().take(3).all(|byte| byte.is_ascii_digit());
         let class = match (transit, is_response) {
             (None, _) => "lost",
-            (_, true) => "answer",
-            (_, false) => "ask",
+            (_, true) => "response",
+            (_, false) => "request",
         };
         drawing.open(&format!("hop {class}"), &title);
         match (direction, transit) {
-            (0, _) => drawing.path("way", &format!("M{from} {}h24v9h-20", y - 9), ""),
+            (0, _) => drawing.path("arrow-line", &format!("M{from} {}h24v9h-20", y - 9), ""),
             (_, Some(_)) => {
-                drawing.path("way", &format!("M{from} {y}H{}", to - direction * 6), "");
+                drawing.path("arrow-line", &format!("M{from} {y}H{}", to - direction * 6), "");
                 drawing.path("tip", &format!("M{to} {y}l{} -4v8z", -direction * 8), "");
             }
             (_, None) => {
                 // Draw the cross in the last gap before the receiver. On another party's lifeline it would suggest that
                 // this party received the message.
                 let end = to - direction * self.column * 4 / 10;
-                drawing.path("way", &format!("M{from} {y}H{}", end - direction * 3), "");
+                drawing.path("arrow-line", &format!("M{from} {y}H{}", end - direction * 3), "");
                 drawing.path("cross-out", &format!("M{} {}l10 10m0 -10l-10 10", end - 5, y - 5), "");
             }
         }
         drawing.dot("begin", (from, y), 2);
-        let room = self.width + MARGIN - 8;
+        let space = self.width + MARGIN - 8;
         let begin = match (direction, transit) {
             (0, _) => from + 28,
             (-1, None) => to + self.column * 4 / 10 + 10,
             _ => from.min(to) + 9,
         };
-        let begin = begin.min(room - text_width(&label)).max(4);
-        drawing.text("say", (begin, y - 5), &truncated(&label, room - begin));
+        let begin = begin.min(space - text_width(&label)).max(4);
+        drawing.text("say", (begin, y - 5), &truncated(&label, space - begin));
         drawing.close();
     }
 
@@ -408,18 +408,18 @@ impl Drawing<'_> {
             Some((province, left, right)) => (format!("p{}", province_colour(province)), left, right),
             None => {
                 let x = self.x_of(&step.province);
-                ("outside".to_owned(), x - self.column / 2 + 4, x + self.column / 2 - 4)
+                ("external".to_owned(), x - self.column / 2 + 4, x + self.column / 2 - 4)
             }
         };
         let mut label = format!("#{} {}", step.index, step.what);
         if row.times > 1 {
             label.push_str(&format!(" ×{}", row.times));
         }
-        let room = (self.width + MARGIN - left - 8).max(40);
-        let width = (right - left - 8).max(text_width(&label) + 14).min(room);
+        let space = (self.width + MARGIN - left - 8).max(40);
+        let width = (right - left - 8).max(text_width(&label) + 14).min(space);
         let title = format!("{} s  {} wrote #{}: {}", numbers::clock(step.at_ms), step.province, step.index, step.what);
         drawing.open("note", &title);
-        drawing.area(&format!("paper {colour}"), Area { x: left + 4, y: row.y - 10, width, height: 20 }, "");
+        drawing.area(&format!("note-box {colour}"), Area { x: left + 4, y: row.y - 10, width, height: 20 }, "");
         drawing.area(&format!("mark {colour}"), Area { x: left + 4, y: row.y - 10, width: 3, height: 20 }, "");
         drawing.text("t ink", (left + 12, row.y + 4), &truncated(&label, width - 12));
         drawing.close();
@@ -459,7 +459,7 @@ mod tests {
         let hops = vec![
             hop(100, "clients", "44-1", "POST /v1/orders", Some(101)),
             hop(101, "44-1", "51-2", "pay", None),
-            hop(900, "44-1", "SP accepts-44", "notice", Some(903)),
+            hop(900, "44-1", "SP accepts-44", "webhook", Some(903)),
             hop(910, "SP accepts-44", "44-1", "200", Some(912)),
         ];
         let steps = vec![
@@ -477,7 +477,7 @@ mod tests {
         };
         // Clients, province 11 (an event but no messages), 44-1, 51-2 and the SP.
         assert_eq!(of("life"), 5);
-        assert_eq!((of("ask"), of("answer"), of("lost"), of("cross-out"), of("note")), (2, 1, 1, 1, 2));
+        assert_eq!((of("request"), of("response"), of("lost"), of("cross-out"), of("note")), (2, 1, 1, 1, 2));
         let head = roxmltree::Document::parse(&drawing.head).unwrap();
         assert_eq!(
             head.descendants()
@@ -492,7 +492,7 @@ mod tests {
     fn repeated_messages_are_drawn_once_with_count() {
         let mut hops: Vec<Hop> = (0..5).map(|n| hop(100 + n * 10, "44-1", "51-1", "pay", None)).collect();
         for n in 0..3 {
-            hops.push(hop(9_000 + n * 10, "44-2", "51-1", "ask", Some(9_001 + n * 10)));
+            hops.push(hop(9_000 + n * 10, "44-2", "51-1", "request", Some(9_001 + n * 10)));
             hops.push(hop(9_005 + n * 10, "51-1", "44-2", "503 busy", Some(9_006 + n * 10)));
         }
         let drawing = drawn(&OrderStory { hops, ..OrderStory::default() });

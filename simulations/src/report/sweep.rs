@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn summary_sums_seeds_and_takes_worst_verdict() {
+    fn summary_sums_seeds_and_takes_worst_result() {
         let mut summary = SweepSummary::new("0.1.0", "nation", "mpss-sim sweep", 0);
         assert_eq!(summary.result(), RunResult::Inconclusive);
         let (one, other) = (sample::run(1), sample::run(2));

@@ -29,7 +29,7 @@ struct Page<'a> {
     seeds_a_cell: usize,
     plots: Vec<Plot>,
     counts: Vec<CountView<'a>>,
-    seen: Vec<SeenView<'a>>,
+    seen: Vec<CoverageView<'a>>,
     never_seen: usize,
 }
 
@@ -51,7 +51,7 @@ struct CountView<'a> {
     a_seed: String,
 }
 
-struct SeenView<'a> {
+struct CoverageView<'a> {
     name: &'a str,
     never: bool,
     times: String,
@@ -82,7 +82,7 @@ pub fn page(summary: &SweepSummary) -> String {
         seen: summary
             .coverage
             .iter()
-            .map(|(name, seen)| SeenView {
+            .map(|(name, seen)| CoverageView {
                 name,
                 never: seen.times == 0,
                 times: numbers::grouped(seen.times),

@@ -125,7 +125,7 @@ fn moments(canvas: &mut Canvas, record: &Record) -> Vec<i64> {
         }
         let x = canvas.time.x(at);
         let label = format!("{name} {} s", numbers::clock(at));
-        let (class, label_x) = if x > PLOT - 180 { ("moment-words end", x - 5) } else { ("moment-words", x + 5) };
+        let (class, label_x) = if x > PLOT - 180 { ("moment-label end", x - 5) } else { ("moment-label", x + 5) };
         canvas.plot.text(class, (label_x, 12 + row * 14), &label);
         lines.push(x);
     }

@@ -34,8 +34,8 @@ pub struct Injection {
 /// order of time.
 #[must_use]
 pub fn injections(scenario: &Scenario, random: &SeededRandom) -> Vec<Injection> {
-    if let Some(strikes) = &scenario.faults.injections {
-        return strikes.clone();
+    if let Some(schedule) = &scenario.faults.injections {
+        return schedule.clone();
     }
     let end_ms = scenario.workload.seconds * 1_000;
     let mut all = Vec::new();

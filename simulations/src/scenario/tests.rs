@@ -43,13 +43,13 @@ fn default_faults_have_valid_targets_and_times() {
 #[test]
 fn added_rule_leaves_crash_count_unchanged() {
     let random = SeededRandom::new(3);
-    let without = |kind: FaultKind, strikes: Vec<Injection>| -> Vec<Injection> {
-        strikes.into_iter().filter(|injection| injection.kind != kind).collect()
+    let without = |kind: FaultKind, schedule: Vec<Injection>| -> Vec<Injection> {
+        schedule.into_iter().filter(|injection| injection.kind != kind).collect()
     };
     let mut fewer = Scenario::default();
     fewer.faults.rules = vec![Rule { every_ms: Some(1), ..Rule::default_for(FaultKind::Cut, 12) }];
     let [usual, fewer] = [Scenario::default(), fewer].map(|scenario| injections(&scenario, &random));
-    let count = |strikes: &[Injection], kind| strikes.iter().filter(|injection| injection.kind == kind).count();
+    let count = |schedule: &[Injection], kind| schedule.iter().filter(|injection| injection.kind == kind).count();
     assert!(count(&fewer, FaultKind::Cut) > 10 * count(&usual, FaultKind::Cut));
     let (usual, fewer) = (without(FaultKind::Cut, usual), without(FaultKind::Cut, fewer));
     assert_eq!(

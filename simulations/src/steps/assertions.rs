@@ -25,12 +25,12 @@ const FIELDS: [(&str, &str); 7] = [
 
 impl StepRunner {
     /// Polls until the step's assertions hold. The error describes the last mismatch.
-    pub(super) async fn wait_for(&self, words: &ParsedStep<'_>) -> Result<(), String> {
+    pub(super) async fn wait_for(&self, step: &ParsedStep<'_>) -> Result<(), String> {
         let clock = self.session.country().clock().clone();
-        let within = words.get("within").map_or(Ok(WITHIN_MS), duration_ms)?;
+        let within = step.get("within").map_or(Ok(WITHIN_MS), duration_ms)?;
         let until = clock.monotonic() + Duration::from_millis(within);
         loop {
-            let seen = self.check(words).await;
+            let seen = self.check(step).await;
             match seen {
                 Ok(()) => return Ok(()),
                 Err(reason) if clock.monotonic() >= until => return Err(format!("within {within} ms: {reason}")),
@@ -39,10 +39,10 @@ impl StepRunner {
         }
     }
 
-    async fn check(&self, words: &ParsedStep<'_>) -> Result<(), String> {
-        let name = words.name(0);
-        let (province, path) = match words.keyword {
-            "see-sms" => return self.check_sms(name, words.name(1)),
+    async fn check(&self, step: &ParsedStep<'_>) -> Result<(), String> {
+        let name = step.name(0);
+        let (province, path) = match step.keyword {
+            "see-sms" => return self.check_sms(name, step.name(1)),
             "account" => {
                 let subscriber = self.subscriber(name)?;
                 (subscriber.home, format!("/v1/accounts/{}", subscriber.account))
@@ -56,7 +56,7 @@ impl StepRunner {
         let (caller, key) = (name.to_owned(), String::new());
         let request = ClientRequest { caller, flow: "look", province, method: "GET", path, key, body: Body::Empty };
         let response = self.session.send(&request).await.ok_or("no response")?;
-        for (key, expected) in &words.values {
+        for (key, expected) in &step.values {
             let field = FIELDS.iter().find_map(|(known, field)| (known == key).then_some(*field)).unwrap_or(key);
             let seen = response.text(field);
             if *key != "within" && seen != *expected {
@@ -66,9 +66,9 @@ impl StepRunner {
         Ok(())
     }
 
-    fn check_sms(&self, name: &str, words: &str) -> Result<(), String> {
+    fn check_sms(&self, name: &str, fragment: &str) -> Result<(), String> {
         let texts = self.session.country().smsc().model.messages_to(&self.subscriber(name)?.msisdn);
-        let is_there = texts.iter().any(|text| text.contains(words));
+        let is_there = texts.iter().any(|text| text.contains(fragment));
         if is_there { Ok(()) } else { Err(format!("{name} received: {texts:#?}")) }
     }
 }

@@ -19,7 +19,7 @@ mod runner;
 mod syntax;
 
 use runner::StepRunner;
-use syntax::{Expected, ParsedStep};
+use syntax::{ExpectedResult, ParsedStep};
 
 /// Default timeout of an assertion, in ms; `within=` overrides it.
 const WITHIN_MS: u64 = 60_000;
@@ -31,7 +31,7 @@ struct Step<'a> {
     line: usize,
     text: &'a str,
     parsed: ParsedStep<'a>,
-    expected: Expected<'a>,
+    expected: ExpectedResult<'a>,
 }
 
 /// Parses steps.
@@ -49,7 +49,7 @@ fn read(text: &str) -> Result<Vec<Step<'_>>, (usize, String)> {
             let (requested, expected) =
                 text.split_once("->").map_or((text, None), |(requested, expected)| (requested, Some(expected)));
             let parsed = ParsedStep::parse(requested.trim()).map_err(|reason| (line, reason))?;
-            let expected = Expected::parse(expected.map(str::trim)).map_err(|reason| (line, reason))?;
+            let expected = ExpectedResult::parse(expected.map(str::trim)).map_err(|reason| (line, reason))?;
             Ok(Step { line, text, parsed, expected })
         })
         .collect()

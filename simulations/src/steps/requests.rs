@@ -5,7 +5,7 @@ use mpss_domain::ProvinceId;
 use serde_json::{Value, json};
 
 use super::runner::{StepRunner, Subscriber};
-use super::syntax::{Expected, ParsedStep, duration_ms};
+use super::syntax::{ExpectedResult, ParsedStep, duration_ms};
 use crate::workload::{Body, ClientRequest, PASSWORD};
 
 /// A password that no subscriber has.
@@ -30,15 +30,15 @@ impl StepRunner {
     pub(super) async fn send(
         &mut self,
         line: usize,
-        words: &ParsedStep<'_>,
-        expected: &Expected<'_>,
+        step: &ParsedStep<'_>,
+        expected: &ExpectedResult<'_>,
     ) -> Result<(), String> {
-        if let Some(name) = words.get("by").filter(|name| USERS.iter().all(|user| user.name != *name)) {
+        if let Some(name) = step.get("by").filter(|name| USERS.iter().all(|user| user.name != *name)) {
             return Err(format!("by={name}: not a built-in user; the reviewers are hua and lin"));
         }
-        let requested = self.request(words)?;
+        let requested = self.request(step)?;
         let request = ClientRequest {
-            caller: words.get("by").unwrap_or(words.name(0)).to_owned(),
+            caller: step.get("by").unwrap_or(step.name(0)).to_owned(),
             flow: "step",
             province: requested.province,
             method: requested.method,
@@ -48,24 +48,24 @@ impl StepRunner {
         };
         let response = self.session.send(&request).await;
         let reported = match &response {
-            None => Expected::Unknown,
-            Some(response) if response.is_success() => Expected::Done,
-            Some(response) => Expected::Refused(response.body["code"].as_str().unwrap_or_default()),
+            None => ExpectedResult::Unknown,
+            Some(response) if response.is_success() => ExpectedResult::Done,
+            Some(response) => ExpectedResult::Refused(response.body["code"].as_str().unwrap_or_default()),
         };
         if reported != *expected {
             let detail = response.as_ref().map(|response| response.text("detail")).unwrap_or_default();
             return Err(format!("expected {expected}, found {reported} {detail}").trim_end().to_owned());
         }
         if let Some(response) = response.filter(|response| response.is_success()) {
-            self.remember(words, &response.body);
+            self.remember(step, &response.body);
         }
         Ok(())
     }
 
-    fn remember(&mut self, words: &ParsedStep<'_>, body: &Value) {
-        let name = words.name(0).to_owned();
+    fn remember(&mut self, step: &ParsedStep<'_>, body: &Value) {
+        let name = step.name(0).to_owned();
         let text = |key: &str| body[key].as_str().unwrap_or_default().to_owned();
-        let key = match words.keyword {
+        let key = match step.keyword {
             "open" => {
                 if let Some(subscriber) = self.subscribers.get_mut(&name) {
                     subscriber.account = text("account_id");
@@ -81,24 +81,24 @@ impl StepRunner {
         self.ids.insert(name, text(key));
     }
 
-    fn request(&mut self, words: &ParsedStep<'_>) -> Result<StepRequest, String> {
-        let name = words.name(0);
-        let password = if words.get("password") == Some("wrong") { WRONG_PASSWORD } else { PASSWORD };
+    fn request(&mut self, step: &ParsedStep<'_>) -> Result<StepRequest, String> {
+        let name = step.name(0);
+        let password = if step.get("password") == Some("wrong") { WRONG_PASSWORD } else { PASSWORD };
         let with = |mut body: Value, keys: &[(&str, &str)]| {
             for (key, field) in keys {
-                if let Some(value) = words.get(key) {
+                if let Some(value) = step.get(key) {
                     body[field] = value.into();
                 }
             }
             body
         };
         let province =
-            |key: &str| words.get(key).map(|code| code.parse::<ProvinceId>().map_err(|error| error.to_string()));
+            |key: &str| step.get(key).map(|code| code.parse::<ProvinceId>().map_err(|error| error.to_string()));
         const LIMITS: [(&str, &str); 2] = [("daily", "daily_limit"), ("per_payment", "per_payment_limit")];
-        Ok(match words.keyword {
+        Ok(match step.keyword {
             "open" => {
                 let subscriber = self.new_subscriber(name, province("in").transpose()?)?;
-                let kind = words.get("kind").unwrap_or("virtual");
+                let kind = step.get("kind").unwrap_or("virtual");
                 let body = json!({ "msisdn": subscriber.msisdn, "kind": kind, "payment_password": password });
                 StepRequest::post(subscriber.home, "/v1/accounts".to_owned(), with(body, &LIMITS))
             }
@@ -106,7 +106,7 @@ impl StepRunner {
                 let Subscriber { home, account, .. } = self.subscriber(name)?;
                 let path = |action: &str| format!("/v1/accounts/{account}{action}");
                 let secret = json!({ "payment_password": password });
-                match words.keyword {
+                match step.keyword {
                     "top-up" => {
                         let body = json!({ "method": "cash" });
                         StepRequest::post(*home, path("/top-ups"), with(body, &[("amount", "amount")]))
@@ -119,7 +119,7 @@ impl StepRunner {
             }
             "admit" => {
                 // The first word of an SP's host name selects its behaviour.
-                let address = format!("http://{}-{name}", words.get("behaviour").unwrap_or("accepts"));
+                let address = format!("http://{}-{name}", step.get("behaviour").unwrap_or("accepts"));
                 let body = json!({ "name": name, "webhook_url": address });
                 StepRequest::post(
                     province("in").transpose()?.unwrap_or(ProvinceId::NATIONAL),
@@ -129,13 +129,13 @@ impl StepRunner {
             }
             "suspend" | "resume" => {
                 let (sp, province) = self.id(name)?;
-                StepRequest::post(province, format!("/v1/sps/{sp}/{}", words.keyword), json!({}))
+                StepRequest::post(province, format!("/v1/sps/{sp}/{}", step.keyword), json!({}))
             }
             "upload" => {
-                let (sp, province) = self.id(words.get("sp").unwrap_or_default())?;
+                let (sp, province) = self.id(step.get("sp").unwrap_or_default())?;
                 let scope = if province.is_national() { "national" } else { "local" };
                 let mut body = json!({ "sp_id": sp, "title": name, "application": "lottery", "scope": scope });
-                if let Some(deadline) = words.get("deadline") {
+                if let Some(deadline) = step.get("deadline") {
                     body["delivery_deadline_ms"] = duration_ms(deadline)?.into();
                 }
                 let fields = ["title", "application", "scope", "price"].map(|field| (field, field));
@@ -145,17 +145,17 @@ impl StepRunner {
             "review" | "publish" | "withdraw" => {
                 let (product, province) = self.id(name)?;
                 let mut body = json!({});
-                if words.keyword == "review" {
-                    let decision = if words.get("reject").is_some() { "reject" } else { "approve" };
+                if step.keyword == "review" {
+                    let decision = if step.get("reject").is_some() { "reject" } else { "approve" };
                     body = with(json!({ "decision": decision }), &[("reject", "reason")]);
                 }
-                StepRequest::post(province, format!("/v1/products/{product}/{}", words.keyword), body)
+                StepRequest::post(province, format!("/v1/products/{product}/{}", step.keyword), body)
             }
             "order" => {
-                let buyer = self.subscriber(words.get("buyer").unwrap_or_default())?;
-                let (product, _) = self.id(words.get("product").unwrap_or_default())?;
+                let buyer = self.subscriber(step.get("buyer").unwrap_or_default())?;
+                let (product, _) = self.id(step.get("product").unwrap_or_default())?;
                 let here = province("in").transpose()?.unwrap_or(buyer.home);
-                let quantity = words.get("quantity").unwrap_or("1");
+                let quantity = step.get("quantity").unwrap_or("1");
                 let quantity: u32 = quantity.parse().map_err(|_| format!("quantity={quantity}: a whole number"))?;
                 let body = json!({
                     "msisdn": buyer.msisdn, "product_id": product, "quantity": quantity, "payment_password": password,
@@ -173,8 +173,8 @@ impl StepRunner {
                 StepRequest::post(province, format!("/v1/orders/{order}/refunds"), body)
             }
             _ => {
-                let payer = self.subscriber(words.get("payer").unwrap_or_default())?;
-                let payee = self.subscriber(words.get("payee").unwrap_or_default())?;
+                let payer = self.subscriber(step.get("payer").unwrap_or_default())?;
+                let payee = self.subscriber(step.get("payee").unwrap_or_default())?;
                 let body = json!({
                     "payer_msisdn": payer.msisdn, "payee_msisdn": payee.msisdn, "payment_password": password,
                 });

@@ -105,7 +105,7 @@ impl<'a> ParsedStep<'a> {
 
 /// Expected result of a step, written after `->`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Expected<'a> {
+pub(super) enum ExpectedResult<'a> {
     /// The request succeeds.
     Done,
     /// The request is refused with this code.
@@ -114,7 +114,7 @@ pub(super) enum Expected<'a> {
     Unknown,
 }
 
-impl std::fmt::Display for Expected<'_> {
+impl std::fmt::Display for ExpectedResult<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Done => f.write_str("ok"),
@@ -124,7 +124,7 @@ impl std::fmt::Display for Expected<'_> {
     }
 }
 
-impl<'a> Expected<'a> {
+impl<'a> ExpectedResult<'a> {
     pub(super) fn parse(text: Option<&'a str>) -> Result<Self, String> {
         match text {
             None | Some("ok") => Ok(Self::Done),
@@ -171,7 +171,7 @@ mod tests {
             let reported = ParsedStep::parse(line).expect_err(line);
             assert!(reported.contains(reason), "{line}: {reported}");
         }
-        assert!(Expected::parse(Some("maybe")).is_err());
+        assert!(ExpectedResult::parse(Some("maybe")).is_err());
     }
 
     #[test]

@@ -12,12 +12,12 @@ use crate::world::SeededRandom;
 
 /// Sends one malformed request and checks the refusal.
 pub(super) async fn send(session: &ApiSession, me: &SimSubscriber, key: &str, random: &SeededRandom) {
-    let good = json!({
+    let valid = json!({
         "msisdn": me.msisdn, "product_id": "G20260105020000000-44-00000", "quantity": 1, "account_kind": "virtual",
         "payment_password": PASSWORD, "channel": "app",
     });
     let with = |name: &str, value: serde_json::Value| {
-        let mut body = good.clone();
+        let mut body = valid.clone();
         body[name] = value;
         Body::Json(body)
     };
@@ -30,7 +30,7 @@ pub(super) async fn send(session: &ApiSession, me: &SimSubscriber, key: &str, ra
         3 => (orders, key, with("channel", json!("pigeon"))),
         4 => (orders, key, Body::Other("application/json", Bytes::from_static(b"{\"msisdn\":"))),
         5 => (orders, key, Body::Other("text/plain", Bytes::from_static(b"buy me something"))),
-        6 => (orders, "", Body::Json(good.clone())),
+        6 => (orders, "", Body::Json(valid.clone())),
         7 => (account, key, Body::Json(json!({ "method": "cash", "amount": "-5.00" }))),
         _ => (account, key, Body::Json(json!({ "method": "cash", "amount": "1.005" }))),
     };

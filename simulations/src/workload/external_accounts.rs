@@ -79,18 +79,18 @@ impl SubscriberWorkload {
             _ => None,
         };
         let mine = self.change(flow, requested, "POST", path(), key, body.clone());
-        let (taken, other) = match &again {
+        let (accepted, other) = match &again {
             Some(again) => tokio::join!(mine, self.change(flow, requested, "POST", path(), again, body.clone())),
             None => (mine.await, None),
         };
-        let Some(taken) = taken else { return };
+        let Some(accepted) = accepted else { return };
         if !mistyped {
-            self.track_password(&taken);
+            self.track_password(&accepted);
         }
-        if !taken.is_success() {
+        if !accepted.is_success() {
             return;
         }
-        let id = taken.text("top_up_id");
+        let id = accepted.text("top_up_id");
         if again.as_deref() == Some(key)
             && let Some(other) = other
             && other.text("top_up_id") != id

@@ -50,14 +50,14 @@ impl SubscriberWorkload {
             }
             _ => None,
         };
-        let taken = if let Some((requested, account)) = other {
+        let accepted = if let Some((requested, account)) = other {
             let again = format!("{key}-again");
             let other = self.change(Flow::Recharge, requested, "POST", into(&account), &again, body.clone());
             tokio::join!(mine, other).0
         } else {
             mine.await
         };
-        let Some(id) = taken.filter(super::ClientResponse::is_success).map(|response| response.text("top_up_id"))
+        let Some(id) = accepted.filter(super::ClientResponse::is_success).map(|response| response.text("top_up_id"))
         else {
             return;
         };

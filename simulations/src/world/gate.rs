@@ -60,18 +60,18 @@ impl Gate {
 
     /// Wraps `task` so that it is not polled while the process is paused.
     #[must_use]
-    pub fn guard(&self, task: BoxFuture<'static, ()>) -> Guarded {
-        Guarded { gate: self.clone(), task }
+    pub fn guard(&self, task: BoxFuture<'static, ()>) -> GuardedTask {
+        GuardedTask { gate: self.clone(), task }
     }
 }
 
 /// A task that is not polled while its process is paused. Created by [`Gate::guard`].
-pub struct Guarded {
+pub struct GuardedTask {
     gate: Gate,
     task: BoxFuture<'static, ()>,
 }
 
-impl Future for Guarded {
+impl Future for GuardedTask {
     type Output = ();
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {

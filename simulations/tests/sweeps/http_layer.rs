@@ -4,12 +4,12 @@
 
 use std::process::{Command, Output};
 
-fn edge(arguments: &[&str]) -> Output {
+fn run_http(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_mpss-sim")).arg("edge").args(arguments).output().expect("the command starts")
 }
 
 fn passes(arguments: &[&str]) -> String {
-    let output = edge(arguments);
+    let output = run_http(arguments);
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     let errors = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(0), "{arguments:?}\n{text}\n{errors}");
@@ -54,7 +54,7 @@ fn same_seed_yields_same_trace() {
 
 #[test]
 fn invalid_seed_range_is_reported_and_inconclusive() {
-    let output = edge(&["--seeds", "7"]);
+    let output = run_http(&["--seeds", "7"]);
     assert_eq!(output.status.code(), Some(2));
     assert!(String::from_utf8_lossy(&output.stderr).contains("\"7\" is neither two numbers"));
 }

@@ -27,7 +27,7 @@ use mpss_simulators::ismp::{IsmpSimulator, Line};
 use mpss_simulators::upp_accounts::{UppAccounts, VirtualAccount};
 
 use crate::broken::{BrokenGateway, GatewayBug};
-use crate::may_be_down::MayBeDown;
+use crate::switchable_link::SwitchableLink;
 
 /// The subscriber's opening balance.
 pub(crate) const MONEY: Money = Money::yuan(500);
@@ -123,19 +123,19 @@ impl Fixture {
                 let ismp = IsmpSimulator::new(1);
                 let line = Line { credit_fen: MONEY.as_fen(), ..Line::default() };
                 ismp.book.lock().set_line(msisdn(), line);
-                let link = MayBeDown { link: ismp.clone(), down: down.clone() };
+                let link = SwitchableLink { link: ismp.clone(), down: down.clone() };
                 (Peer::Ismp(ismp), Some(Arc::new(IsmpRail::new(Arc::new(link)))))
             }
             Rail::Upp => {
                 let upp = UppAccounts::new(1, vec![7; 32]);
                 upp.book.lock().set_account(msisdn(), VirtualAccount { balance_fen: MONEY.as_fen(), reserved_fen: 0 });
-                let link = MayBeDown { link: upp.clone(), down: down.clone() };
+                let link = SwitchableLink { link: upp.clone(), down: down.clone() };
                 (Peer::Upp(upp), Some(Arc::new(UppRail::new(Arc::new(link)))))
             }
             Rail::BankRealTime | Rail::BankPreFreeze => {
                 let bank = BankSimulator::new(1);
                 bank.host.lock().set_card(TOKEN, CardState { balance: MONEY, ..CardState::default() });
-                let link = MayBeDown { link: bank.clone(), down: down.clone() };
+                let link = SwitchableLink { link: bank.clone(), down: down.clone() };
                 let acquirer = Acquirer {
                     institution: Institution::new("00010000").expect("a code"),
                     forwarder: None,
@@ -384,8 +384,8 @@ impl Fixture {
             }
             Peer::Upp(upp) => {
                 let mut book = upp.book.lock();
-                let purse = book.account(msisdn()).expect("it was made");
-                book.set_account(msisdn(), VirtualAccount { balance_fen: purse.balance_fen + 100_000, ..purse });
+                let account = book.account(msisdn()).expect("it was made");
+                book.set_account(msisdn(), VirtualAccount { balance_fen: account.balance_fen + 100_000, ..account });
             }
             Peer::Bank(bank) => {
                 let mut host = bank.host.lock();
@@ -527,13 +527,13 @@ impl Fixture {
         self.settle();
         let open: Vec<_> = self.state.calls().filter(|call| !call.phase.is_final()).map(|call| call.phase).collect();
         ensure(open.is_empty(), || format!("open after a day and a half: {open:?}"))?;
-        let (mut taken, mut held) = (Money::ZERO, Money::ZERO);
+        let (mut paid, mut held) = (Money::ZERO, Money::ZERO);
         for payment in self.state.payments() {
             match payment.status {
                 PaymentStatus::Captured | PaymentStatus::PartlyRefunded | PaymentStatus::Refunded => {
-                    taken += payment.amount - payment.refunded;
+                    paid += payment.amount - payment.refunded;
                 }
-                PaymentStatus::Reserved if self.rail == Rail::BankRealTime => taken += payment.amount,
+                PaymentStatus::Reserved if self.rail == Rail::BankRealTime => paid += payment.amount,
                 PaymentStatus::Reserved => held += payment.amount,
                 PaymentStatus::Pending => return Err("a payment is still pending".into()),
                 _ => {}
@@ -547,14 +547,14 @@ impl Fixture {
             .sum();
         if abandoned == Money::ZERO {
             let gone = self.money - self.spendable() - self.set_aside();
-            ensure(gone == taken, || format!("the peer debited {gone}, but {taken} was paid"))?;
+            ensure(gone == paid, || format!("the peer debited {gone}, but {paid} was paid"))?;
             let aside = self.set_aside();
             ensure(aside == held, || format!("the peer reserves {aside}, but {held} is held"))?;
         }
         if self.is_external() {
             let clearing = -self.books("rail_clearing");
             let suspense = self.books("suspense");
-            let owed = i128::from(taken.as_fen());
+            let owed = i128::from(paid.as_fen());
             ensure(clearing - suspense == owed || abandoned.is_positive(), || {
                 format!("the books claim {clearing} of the peer, {suspense} in suspense, and {owed} was paid")
             })?;

@@ -10,7 +10,7 @@
 mod broken;
 mod cases;
 mod fixture;
-mod may_be_down;
+mod switchable_link;
 mod table;
 
 use broken::GatewayBug;

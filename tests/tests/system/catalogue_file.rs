@@ -90,8 +90,9 @@ impl UploadResult {
     }
 
     fn products(&self) -> BTreeMap<u64, &str> {
-        let taken = self.lines.iter().filter_map(|line| Some((line["line"].as_u64()?, line["product_id"].as_str()?)));
-        taken.collect()
+        let accepted =
+            self.lines.iter().filter_map(|line| Some((line["line"].as_u64()?, line["product_id"].as_str()?)));
+        accepted.collect()
     }
 
     /// Returns `true` if every line has a final result.
@@ -233,9 +234,9 @@ fn kill_leader_during_upload(lines: u64) {
             let (sp, idle) = sps(harness, &name).await;
             let file = file(&sp, &idle, lines);
             let leader = harness.cluster.leader("44").await;
-            let requests = if to_leader { leader.clone() } else { harness.cluster.follower("44").await };
+            let target = if to_leader { leader.clone() } else { harness.cluster.follower("44").await };
             let mut killed = false;
-            let first = send(harness.cluster, &requests, &name, &file, |text| {
+            let first = send(harness.cluster, &target, &name, &file, |text| {
                 // Kill the leader mid-upload, whether it serves the request itself or a follower forwards to it.
                 if text as u64 == lines * 15 / 100 {
                     leader.process.kill();

@@ -172,10 +172,10 @@ async fn start_page_signs_in_each_role_and_kills_a_leader() {
 
     let browser = reqwest::Client::builder().no_proxy().redirect(reqwest::redirect::Policy::none()).build();
     let browser = browser.expect("a client");
-    for (who, is_theirs) in
+    for (role, marker) in
         [("subscriber", "Available balance"), ("seller", "My products"), ("reviewer", "Product review")]
     {
-        let signed_in = browser.post(format!("{page}be/{who}")).send().await.expect("a response");
+        let signed_in = browser.post(format!("{page}be/{role}")).send().await.expect("a response");
         let headers = signed_in.headers();
         let next = headers.get(LOCATION).and_then(|next| next.to_str().ok()).expect("it leads on").to_owned();
         let cookies = headers.get_all(SET_COOKIE).iter().filter_map(|cookie| cookie.to_str().ok()?.split(';').next());
@@ -184,7 +184,7 @@ async fn start_page_signs_in_each_role_and_kills_a_leader() {
         let follower = reqwest::Client::builder().no_proxy().build().expect("a client");
         let theirs = follower.get(next).header(COOKIE, cookies.join("; ")).header(ACCEPT_LANGUAGE, "en");
         let theirs = theirs.send().await.expect("a response").text().await.expect("a page");
-        assert!(theirs.contains(is_theirs), "{who}: {theirs}");
+        assert!(theirs.contains(marker), "{role}: {theirs}");
     }
 
     let observed = async || {

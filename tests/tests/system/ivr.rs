@@ -93,11 +93,11 @@ fn code_in(text: &str) -> Option<String> {
     (digits.len() == 6 && digits.bytes().all(|digit| digit.is_ascii_digit())).then_some(digits)
 }
 
-/// Waits until exactly one SMS to `msisdn` contains `words`.
-async fn wait_for_sms(harness: Harness<'_>, msisdn: &str, words: &str) {
-    poll::until(&format!("an SMS contains {words}"), TIMEOUT, async || {
+/// Waits until exactly one SMS to `msisdn` contains `fragment`.
+async fn wait_for_sms(harness: Harness<'_>, msisdn: &str, fragment: &str) {
+    poll::until(&format!("an SMS contains {fragment}"), TIMEOUT, async || {
         let inbox = harness.cluster.sms_of(msisdn).await.to_string();
-        if inbox.matches(words).count() == 1 { Ok(()) } else { Err(inbox) }
+        if inbox.matches(fragment).count() == 1 { Ok(()) } else { Err(inbox) }
     })
     .await;
 }
@@ -111,13 +111,13 @@ fn call_survives_leader_failure_between_steps() {
         let account = harness.open_with("44", &caller, MONEY).await;
 
         let mut call = Call::new(harness, "c-1", &caller);
-        let (says, response) = call.enter(&[None, Some("1"), Some("1")]).await;
-        assert_eq!(says[..4], ["account_virtual", "status_active", "available", "amount"], "{response}");
+        let (prompts, response) = call.enter(&[None, Some("1"), Some("1")]).await;
+        assert_eq!(prompts[..4], ["account_virtual", "status_active", "available", "amount"], "{response}");
         assert_eq!(response["prompts"][3]["value"], json!(yuan(MONEY)));
 
         // Kill the leader between the password prompt and the input.
-        let (says, _) = call.enter(&[Some("2")]).await;
-        assert_eq!(says, ["enter_password"]);
+        let (prompts, _) = call.enter(&[Some("2")]).await;
+        assert_eq!(prompts, ["enter_password"]);
         let leader = harness.cluster.leader("44").await;
         leader.process.kill();
         let frozen = call.send_step(Some(PASSWORD)).await;
@@ -137,8 +137,8 @@ fn call_survives_leader_failure_between_steps() {
         assert_eq!((refused.status, refused.code()), (422, "account_frozen"), "{}", refused.body);
         assert_eq!(harness.balance("44", &account).await, MONEY);
 
-        let (says, response) = call.enter(&[Some("3"), Some(PASSWORD)]).await;
-        assert_eq!(says[0], "account_unfrozen", "{response}");
+        let (prompts, response) = call.enter(&[Some("3"), Some(PASSWORD)]).await;
+        assert_eq!(prompts[0], "account_unfrozen", "{response}");
         wait_for_sms(harness, &caller, "已冻结").await;
         wait_for_sms(harness, &caller, "已解冻").await;
 
@@ -147,18 +147,18 @@ fn call_survives_leader_failure_between_steps() {
             "channel": "ivr",
         });
         let request = Request::post("/v1/orders", body).with_key("order");
-        let taken =
+        let placed =
             harness.run("44", Job { request, kind: Kind::Purchase { sp_accepts: true } }).await.expect("a response");
         assert_eq!(
-            (taken.status, taken.expect_text("status").as_str()),
+            (placed.status, placed.expect_text("status").as_str()),
             (201, "awaiting_confirmation"),
             "{}",
-            taken.body
+            placed.body
         );
-        let order = taken.expect_text("order_id");
+        let order = placed.expect_text("order_id");
         let code = code_sent_to(harness, &caller).await;
-        let (says, _) = call.enter(&[Some("4"), Some("1")]).await;
-        assert_eq!(says, ["enter_code"]);
+        let (prompts, _) = call.enter(&[Some("4"), Some("1")]).await;
+        assert_eq!(prompts, ["enter_code"]);
         // Kill the leader again, and repeat the step as if its response was lost twice.
         let leader = harness.cluster.leader("44").await;
         leader.process.kill();

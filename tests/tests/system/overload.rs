@@ -81,10 +81,10 @@ fn rate_limit_applies_per_subscriber() {
         }
         let (greedy, modest) = (&numbers[0], &numbers[1]);
         let url = harness.cluster.urls("44").remove(0);
-        let account = |who: &str| harness.record.rows().wallets[who].account_id.clone();
-        let request = |key: String, who: &str| {
+        let account = |msisdn: &str| harness.record.rows().wallets[msisdn].account_id.clone();
+        let request = |key: String, msisdn: &str| {
             let body = serde_json::json!({ "payment_password": "000000", "daily_limit": "1.00" });
-            Request::new("PATCH", format!("/v1/accounts/{}", account(who))).json(body).with_key(key)
+            Request::new("PATCH", format!("/v1/accounts/{}", account(msisdn))).json(body).with_key(key)
         };
         for burst in 0.. {
             assert!(burst < BURSTS_MAX, "no request was rate limited");

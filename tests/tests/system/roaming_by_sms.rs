@@ -47,8 +47,8 @@ async fn code_sent_to(harness: Harness<'_>, msisdn: &str, before: Option<&str>) 
     poll::until("the confirmation SMS arrives", TIMEOUT, async || {
         let inbox = harness.cluster.sms_of(msisdn).await;
         let messages = inbox["sms"].as_array().cloned().unwrap_or_default();
-        let requests = messages.iter().rev().filter_map(|text| code_in(text["text"].as_str()?));
-        requests.filter(|code| Some(code.as_str()) != before).take(1).next().ok_or_else(|| inbox.to_string())
+        let codes = messages.iter().rev().filter_map(|text| code_in(text["text"].as_str()?));
+        codes.filter(|code| Some(code.as_str()) != before).take(1).next().ok_or_else(|| inbox.to_string())
     })
     .await
 }
@@ -76,14 +76,14 @@ fn ordered_on_the_web_in_44_confirmed_by_sms_debited_in_51() {
         let visitor = number_table::subscriber_of("51", &mut SeededRng::new(5).fork("roaming by sms"));
         let account = harness.open_with("51", &visitor, MONEY).await;
 
-        let taken = harness.run("44", on_the_web("order", &visitor, &product)).await.expect("a response");
+        let placed = harness.run("44", on_the_web("order", &visitor, &product)).await.expect("a response");
         assert_eq!(
-            (taken.status, taken.expect_text("status").as_str()),
+            (placed.status, placed.expect_text("status").as_str()),
             (201, "awaiting_confirmation"),
             "{}",
-            taken.body
+            placed.body
         );
-        let order = taken.expect_text("order_id");
+        let order = placed.expect_text("order_id");
         let code = code_sent_to(harness, &visitor, None).await;
         assert_eq!(harness.balance("51", &account).await, MONEY, "no debit before the confirmation");
 
@@ -114,8 +114,8 @@ fn ordered_on_the_web_in_44_confirmed_by_sms_debited_in_51() {
         assert_eq!(due(&serving, "due_from:51", "debit"), Some(json!(yuan(PRICE))), "{serving}");
 
         // The subscriber declines a second order.
-        let taken = harness.run("44", on_the_web("another", &visitor, &product)).await.expect("a response");
-        let refused = taken.expect_text("order_id");
+        let placed = harness.run("44", on_the_web("another", &visitor, &product)).await.expect("a response");
+        let refused = placed.expect_text("order_id");
         let other = code_sent_to(harness, &visitor, Some(&code)).await;
         sends(harness, "no", &visitor, &format!("N{other}")).await;
         until_order(harness, &refused, "declined").await;

@@ -18,14 +18,14 @@ fn cluster_plan() -> Plan {
 
 /// A published product.
 #[derive(Debug)]
-struct OnSale {
+struct PublishedProduct {
     scope: &'static str,
     province: &'static str,
     id: String,
 }
 
 /// Returns why a product is hidden according to the specification, or `None` if it is visible.
-fn hidden(product: &OnSale, home: &str, location: &str) -> Option<&'static str> {
+fn hidden(product: &PublishedProduct, home: &str, location: &str) -> Option<&'static str> {
     match product.scope {
         "national" => None,
         "local" => (home != product.province).then_some("not_home_subscriber"),
@@ -36,7 +36,7 @@ fn hidden(product: &OnSale, home: &str, location: &str) -> Option<&'static str> 
 }
 
 struct Table {
-    products: Vec<OnSale>,
+    products: Vec<PublishedProduct>,
     buyers: Vec<(&'static str, String)>,
 }
 
@@ -46,12 +46,12 @@ async fn set_up(harness: Harness<'_>) -> Table {
         let sp = harness.admit_sp(province, &format!("sp-{province}")).await;
         for scope in ["local", "roaming"] {
             let id = harness.publish(province, &NewProduct::new(&sp, scope, scope, 1)).await;
-            products.push(OnSale { scope, province, id });
+            products.push(PublishedProduct { scope, province, id });
         }
     }
     let sp = harness.admit_sp(NATIONAL, "sp-00").await;
     let id = harness.publish(NATIONAL, &NewProduct::new(&sp, "national", "national", 1)).await;
-    products.push(OnSale { scope: "national", province: NATIONAL, id: id.clone() });
+    products.push(PublishedProduct { scope: "national", province: NATIONAL, id: id.clone() });
     let mut seeded = SeededRng::new(3);
     let mut buyers = Vec::new();
     for home in PROVINCES {
@@ -126,7 +126,8 @@ async fn every_catalogue(harness: Harness<'_>, table: &Table) {
                 let plain = catalogue(harness, &node.url(), &format!("msisdn={buyer}{query}")).await;
                 let explained = catalogue(harness, &node.url(), &format!("msisdn={buyer}{query}&explain=true")).await;
                 // A province shows its own products and the national ones.
-                let shown_here = |product: &&OnSale| product.province == node.province || product.province == NATIONAL;
+                let shown_here =
+                    |product: &&PublishedProduct| product.province == node.province || product.province == NATIONAL;
                 for product in table.products.iter().filter(shown_here) {
                     let expected = hidden(product, home, location);
                     let what = format!(

@@ -224,7 +224,7 @@ async fn send_once(
 /// Reads every order as an auditor and returns the number that are missing or not paid.
 pub(super) async fn missing(urls: &[SocketAddr], connections: u32, orders: &[[u8; ID_BYTES]]) -> std::io::Result<u64> {
     let share = orders.len().div_ceil(connections as usize).max(1);
-    let looks = orders.chunks(share).enumerate().map(|(number, orders)| async move {
+    let lookups = orders.chunks(share).enumerate().map(|(number, orders)| async move {
         let url = urls[number % urls.len()];
         let mut connection = Connection::open(url).await?;
         let mut missing = 0;
@@ -240,7 +240,7 @@ pub(super) async fn missing(urls: &[SocketAddr], connections: u32, orders: &[[u8
         }
         Ok::<u64, std::io::Error>(missing)
     });
-    let counts = futures::future::try_join_all(looks).await?;
+    let counts = futures::future::try_join_all(lookups).await?;
     Ok(counts.into_iter().sum())
 }
 

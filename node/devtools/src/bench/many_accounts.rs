@@ -113,7 +113,7 @@ async fn during_snapshot(
     };
     tokio::select! {
         biased;
-        taken = snapshot => if let Some(error) = taken?["error"].as_str() {
+        outcome = snapshot => if let Some(error) = outcome?["error"].as_str() {
             return Err(Failure::check(format!("no snapshot: {error}")));
         },
         _ = http_load::buy(&request) => return Err(Failure::check("the snapshot takes more than an hour")),

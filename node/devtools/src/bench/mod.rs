@@ -97,12 +97,12 @@ async fn bench(arguments: &BenchArguments, dir: &std::path::Path, printer: &mut 
 
     printer.heading("HTTP API, other request forms");
     let (open, short, batches) = ("open loop at half", "minimal responses", format!("batches of {}", BATCHES.0));
-    let ways = [
+    let variants = [
         (open, RequestStyle::Single, Some(report.half_of_peak())),
         (short, RequestStyle::Minimal, None),
         (&batches, RequestStyle::Batch(BATCHES.0), None),
     ];
-    for (name, style, rate) in ways {
+    for (name, style, rate) in variants {
         report.add(bench.measure_http(name, (style, rate), &many, &loaded, &mut key, &mut proof).await?, printer);
     }
 
@@ -111,8 +111,8 @@ async fn bench(arguments: &BenchArguments, dir: &std::path::Path, printer: &mut 
     report.add(measured, printer);
 
     printer.heading("Reconciliation");
-    let proved = proof.check(&province, arguments.connections, &[&hot, &many], PRICE, printer).await;
-    report.reconciliation_failed(proved.as_ref().err().map(|failure| failure.message.clone()));
+    let reconciled = proof.check(&province, arguments.connections, &[&hot, &many], PRICE, printer).await;
+    report.reconciliation_failed(reconciled.as_ref().err().map(|failure| failure.message.clone()));
     drop(province);
     if !arguments.no_postgres {
         printer.heading("PostgreSQL with two standbys, one function call per purchase");
@@ -139,7 +139,7 @@ async fn bench(arguments: &BenchArguments, dir: &std::path::Path, printer: &mut 
     if let Some(path) = &arguments.json {
         report::write(&report, path)?;
     }
-    proved
+    reconciled
 }
 
 /// Context of all measurements.

@@ -392,8 +392,8 @@ async fn refunds(State(context): State<Context>, Json(query): Json<Refunds>) -> 
 
 async fn snapshot(State(context): State<Context>) -> Json<serde_json::Value> {
     let started = Instant::now();
-    let taken = context.replica.snapshot_now().await;
-    let error = taken.err().map(|error| error.to_string());
+    let outcome = context.replica.snapshot_now().await;
+    let error = outcome.err().map(|error| error.to_string());
     Json(serde_json::json!({ "took_ms": millis(started.elapsed()), "error": error }))
 }
 

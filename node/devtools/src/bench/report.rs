@@ -173,8 +173,8 @@ impl Report {
         let hot = hot.purchases_per_second;
         let cost = many.saturating_sub(hot) * 100 / many.max(1);
         self.hot_sp_cost_percent = Some(cost);
-        let good = cost < HOT_COST_MAX_PERCENT;
-        let result = printer.paint(if good { Paint::Success } else { Paint::Error }, &format!("{cost} %"));
+        let within_limit = cost < HOT_COST_MAX_PERCENT;
+        let result = printer.paint(if within_limit { Paint::Success } else { Paint::Error }, &format!("{cost} %"));
         let faster = if hot > many { " (it is faster: webhooks to one SP share requests)" } else { "" };
         let (hot, many) = (figure(hot), figure(many));
         printer.line(format!("  one hot SP: {hot} against {many} with many: it costs {result}{faster}"));

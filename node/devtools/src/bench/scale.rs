@@ -126,11 +126,11 @@ pub(super) async fn fresh_start(province: &Province, number: u64) -> Result<(u64
     caught_up(province, number, target).await?;
     let node = province.node(number);
     let url = &[bench_url(node)];
-    let taken = province.caller.post(url, "/bench/snapshot", &json!({})).await?;
-    if !taken.is_success() || taken.body["error"].is_string() {
-        return Err(Failure::check(format!("no snapshot: {taken}")));
+    let outcome = province.caller.post(url, "/bench/snapshot", &json!({})).await?;
+    if !outcome.is_success() || outcome.body["error"].is_string() {
+        return Err(Failure::check(format!("no snapshot: {outcome}")));
     }
-    let snapshot = taken.body["took_ms"].as_u64().unwrap_or_default();
+    let snapshot = outcome.body["took_ms"].as_u64().unwrap_or_default();
     let started = millis(province.restart(number).await?);
     caught_up(province, number, target).await?;
     Ok((snapshot, usage_of(node).resident_bytes, started))

@@ -114,7 +114,7 @@ fn binding_handler_of(node: &str, arguments: &BankArguments) -> Result<BindingRe
 
 async fn serve_bank(arguments: &BankArguments, printer: &mut Printer) -> Result<(), Failure> {
     let mut stop = StopSignal::listen()?;
-    let desk = arguments.node.as_deref().map(|node| binding_handler_of(node, arguments)).transpose()?;
+    let bindings = arguments.node.as_deref().map(|node| binding_handler_of(node, arguments)).transpose()?;
     let rails = match &arguments.config {
         Some(path) => {
             let settings = mpss_config::Settings::load(Some(path), std::env::vars());
@@ -127,7 +127,7 @@ async fn serve_bank(arguments: &BankArguments, printer: &mut Printer) -> Result<
     let (listener, address) = bind(arguments.listen, "--listen")?;
     let (bank_listener, bank_address) = bind(arguments.bank_listen, "--bank-listen")?;
     let (end, ended) = watch::channel(false);
-    let router = desk.map_or_else(|| bank.router(), |desk| bank.router().merge(desk.router()));
+    let router = bindings.map_or_else(|| bank.router(), |bindings| bank.router().merge(bindings.router()));
     let served = tokio::spawn(mpss_simulators::serve(listener, router, ended.clone()));
     let spoken = tokio::spawn(mpss_simulators::bank::serve(bank_listener, bank, Arc::new(wire), ended));
     if let Some(path) = &arguments.ready_file {

@@ -179,12 +179,12 @@ mod tests {
 
     #[test]
     fn one_bad_request_fails_a_global_check() {
-        let good = [charge("a", "b", "1", 504), charge("a", "b", "2", 201), charge("c", "b", "3", 201)];
+        let valid = [charge("a", "b", "1", 504), charge("a", "b", "2", 201), charge("c", "b", "3", 201)];
         for check in [signed, nonces, request_ids] {
-            assert!(matches!(check(&good), CaseResult::Passed(_)));
+            assert!(matches!(check(&valid), CaseResult::Passed(_)));
             assert!(matches!(check(&[]), CaseResult::NotObserved(_)));
         }
-        let with = |bad: Exchange| [good.to_vec(), vec![bad]].concat();
+        let with = |bad: Exchange| [valid.to_vec(), vec![bad]].concat();
         assert!(matches!(signed(&with(charge("d", "b", "4", 401))), CaseResult::Failed(_)));
         assert!(matches!(nonces(&with(charge("d", "b", "1", 201))), CaseResult::Failed(_)));
         assert!(matches!(request_ids(&with(charge("a", "c", "4", 201))), CaseResult::Failed(_)));

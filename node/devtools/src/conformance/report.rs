@@ -140,9 +140,9 @@ mod tests {
     #[test]
     fn ready_requires_all_mandatory_cases() {
         let passed = || CaseResult::Passed("seen".into());
-        let good = report(|_| passed());
-        assert!(good.ready);
-        assert_eq!(good.summary(), "ready: 26 of 26 cases passed, 0 failed, 0 not observed");
+        let passing = report(|_| passed());
+        assert!(passing.ready);
+        assert_eq!(passing.summary(), "ready: 26 of 26 cases passed, 0 failed, 0 not observed");
         let should = report(|case| if case.level == Level::Should { CaseResult::Failed("x".into()) } else { passed() });
         assert!(should.ready, "recommended cases do not affect readiness");
         for bad in [CaseResult::Failed("x".into()), CaseResult::NotObserved("x".into())] {

@@ -71,7 +71,7 @@ fn not_observed(reason: impl Into<String>) -> EarlyExit {
 }
 
 /// Evidence for a case that has passed.
-type Passed = Result<String, EarlyExit>;
+type ScenarioResult = Result<String, EarlyExit>;
 
 impl Run {
     /// Starts a run and clears the sandbox's fault profiles.
@@ -225,18 +225,18 @@ impl Run {
         Ok(order)
     }
 
-    async fn accepted(&mut self) -> Passed {
+    async fn accepted(&mut self) -> ScenarioResult {
         let started = Instant::now();
         let order = self.order().await?;
         Ok(format!("{order}, delivered after {} ms", started.elapsed().as_millis()))
     }
 
-    async fn resent(&mut self, variant: &str) -> Passed {
+    async fn resent(&mut self, variant: &str) -> ScenarioResult {
         let order = self.accepted_order().await?;
         self.accepts_resent(&[order], variant).await
     }
 
-    async fn accepts_resent(&mut self, orders: &[String], variant: &str) -> Passed {
+    async fn accepts_resent(&mut self, orders: &[String], variant: &str) -> ScenarioResult {
         let (status, response) = self.client.resend_webhooks(orders, variant).await?;
         self.poll().await?;
         let last = self.exchanges.iter().rev().find(|exchange| exchange.has_webhook("deliver", &orders[0]));
@@ -247,7 +247,7 @@ impl Run {
         }
     }
 
-    async fn response_lost(&mut self) -> Passed {
+    async fn response_lost(&mut self) -> ScenarioResult {
         self.client.set_faults("webhook-faults", json!({ "next": ["response_lost"] })).await?;
         let order = self.order().await?;
         match self.accepts_each("deliver", &order).await? {
@@ -256,12 +256,12 @@ impl Run {
         }
     }
 
-    async fn several(&mut self) -> Passed {
+    async fn several(&mut self) -> ScenarioResult {
         let orders = [self.order().await?, self.order().await?];
         self.accepts_resent(&orders, "again").await
     }
 
-    async fn cancel(&mut self) -> Passed {
+    async fn cancel(&mut self) -> ScenarioResult {
         let order = self.exclusive_order().await?;
         let response = self.client.send(endpoints::reverse_order(&order, "conformance")).await?;
         if !response.is_success() {
@@ -275,7 +275,7 @@ impl Run {
         Err(not_observed(format!("{order} had {times} webhooks")))
     }
 
-    async fn forged(&mut self, variant: &str) -> Passed {
+    async fn forged(&mut self, variant: &str) -> ScenarioResult {
         let order = self.accepted_order().await?;
         let (status, response) = self.client.resend_webhooks(&[order], variant).await?;
         match status {
@@ -313,7 +313,7 @@ impl Run {
         }
     }
 
-    async fn charge(&mut self, from: usize, faults: &[&str], printer: &mut Printer) -> Passed {
+    async fn charge(&mut self, from: usize, faults: &[&str], printer: &mut Printer) -> ScenarioResult {
         self.client.set_faults("request-faults", json!({ "next": faults })).await?;
         self.purchases += 1;
         let (buyer, product) = (&self.buyers[self.purchases % self.buyers.len()], &self.product);
@@ -325,7 +325,7 @@ impl Run {
         Ok(format!("{order}, delivered; {} requests", faults.len() + 1))
     }
 
-    async fn refund(&mut self, printer: &mut Printer) -> Passed {
+    async fn refund(&mut self, printer: &mut Printer) -> ScenarioResult {
         let order = self.exclusive_order().await?;
         let from = self.poll().await?;
         self.client.set_faults("request-faults", json!({ "next": ["response_lost"] })).await?;
@@ -340,7 +340,7 @@ impl Run {
         }
     }
 
-    async fn reversal(&mut self, printer: &mut Printer) -> Passed {
+    async fn reversal(&mut self, printer: &mut Printer) -> ScenarioResult {
         let order = self.exclusive_order().await?;
         let from = self.poll().await?;
         let task = json!({ "task": "reversal", "order_id": order });
@@ -350,7 +350,7 @@ impl Run {
         Ok(format!("{order}, reversed"))
     }
 
-    async fn events(&mut self, from: usize, printer: &mut Printer) -> Passed {
+    async fn events(&mut self, from: usize, printer: &mut Printer) -> ScenarioResult {
         self.client.set_faults("webhook-faults", json!({ "dead": true })).await?;
         let mut orders = Vec::new();
         for _ in 0..MISSED_ORDERS {

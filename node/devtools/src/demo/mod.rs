@@ -206,9 +206,9 @@ async fn run_day(cluster: DemoCluster, printer: &mut Printer) -> Result<(), Fail
         fault = day::run(&mut runner) => fault,
     };
     let mut found: Vec<_> = fault.err().map(|failure| failure.message).into_iter().collect();
-    let is_played = found.is_empty();
+    let steps_passed = found.is_empty();
     found.extend(reconcile::check(&mut runner).await?);
-    if is_played && runner.cluster.fatal().is_none() {
+    if steps_passed && runner.cluster.fatal().is_none() {
         day::day_end::run(&mut runner).await?;
     }
     let mut violations = [runner.violations(), &found].concat();
@@ -218,8 +218,8 @@ async fn run_day(cluster: DemoCluster, printer: &mut Printer) -> Result<(), Fail
     printer.line("");
     let result = if violations.is_empty() {
         let seconds = started.elapsed().as_secs();
-        let good = format!("{steps} steps in {seconds} s, all as expected; the books balance");
-        printer.line(printer.paint(Paint::Success, &good));
+        let summary = format!("{steps} steps in {seconds} s, all as expected; the books balance");
+        printer.line(printer.paint(Paint::Success, &summary));
         Ok(())
     } else {
         let list = violations.iter().map(|what| format!("\n  {what}")).collect::<String>();

@@ -203,20 +203,28 @@ impl<'p> DayRunner<'p> {
     }
 
     /// Reports a step with the expected result.
-    pub(crate) fn report_success(&mut self, who: &str, what: &str, moved: Option<i128>, took: Duration) {
-        self.report("✓", Paint::Success, who, what, moved, Some(took));
+    pub(crate) fn report_success(&mut self, actor: &str, what: &str, moved: Option<i128>, took: Duration) {
+        self.report("✓", Paint::Success, actor, what, moved, Some(took));
     }
 
     /// Reports a step with an unexpected result. The day continues where possible.
-    pub(crate) fn report_failure(&mut self, who: &str, what: impl Into<String>) {
+    pub(crate) fn report_failure(&mut self, actor: &str, what: impl Into<String>) {
         let what = what.into();
-        self.report("✗", Paint::Error, who, &what, None, None);
-        self.violations.push(format!("{who}: {what}"));
+        self.report("✗", Paint::Error, actor, &what, None, None);
+        self.violations.push(format!("{actor}: {what}"));
     }
 
-    fn report(&mut self, mark: &str, paint: Paint, who: &str, what: &str, moved: Option<i128>, took: Option<Duration>) {
+    fn report(
+        &mut self,
+        mark: &str,
+        paint: Paint,
+        actor: &str,
+        what: &str,
+        moved: Option<i128>,
+        took: Option<Duration>,
+    ) {
         // With the amount and the duration, a line has 100 columns.
-        const WHO: usize = 27;
+        const ACTOR: usize = 27;
         const WHAT: usize = 49;
         self.steps += 1;
         let mark = self.printer.paint(paint, mark);
@@ -224,15 +232,15 @@ impl<'p> DayRunner<'p> {
         let took = took.map_or_else(String::new, |took| format!("{} ms", took.as_millis()));
         let mut lines = wrap(what, WHAT).into_iter();
         let first = lines.next().unwrap_or_default();
-        let line = format!("  {mark} {} {} {moved:>9} {took:>8}", pad(who, WHO), pad(&first, WHAT));
+        let line = format!("  {mark} {} {} {moved:>9} {took:>8}", pad(actor, ACTOR), pad(&first, WHAT));
         self.printer.line(line.trim_end());
         for more in lines {
-            self.printer.line(format!("    {} {more}", pad("", WHO)));
+            self.printer.line(format!("    {} {more}", pad("", ACTOR)));
         }
     }
 
     /// Formats a subscriber as `陈静 广东 18912345678`.
-    pub(crate) fn who(subscriber: &DemoSubscriber) -> String {
+    pub(crate) fn actor(subscriber: &DemoSubscriber) -> String {
         format!("{} {} {}", pad(subscriber.name, 4), pad(subscriber.home.name_zh(), 4), subscriber.msisdn)
     }
 
@@ -245,21 +253,21 @@ impl<'p> DayRunner<'p> {
     }
 
     /// Returns the response if it is successful; otherwise reports a failure.
-    pub(crate) fn expect_success(&mut self, who: &str, what: &str, response: Response) -> Option<Response> {
+    pub(crate) fn expect_success(&mut self, actor: &str, what: &str, response: Response) -> Option<Response> {
         if response.is_success() {
             return Some(response);
         }
-        self.report_failure(who, format!("{what}: {response}"));
+        self.report_failure(actor, format!("{what}: {response}"));
         None
     }
 
     /// Checks that the response is the refusal `code`, and reports the result.
-    pub(crate) fn refused(&mut self, who: &str, what: &str, code: &str, response: &Response) {
+    pub(crate) fn refused(&mut self, actor: &str, what: &str, code: &str, response: &Response) {
         if (400..500).contains(&response.status) && response.code() == code {
             let reason = format!("{what} → refused: {code} {}", response.text("detail_zh"));
-            self.report_success(who, &reason, None, response.elapsed);
+            self.report_success(actor, &reason, None, response.elapsed);
         } else {
-            self.report_failure(who, format!("{what}: must be refused as {code}, and is {response}"));
+            self.report_failure(actor, format!("{what}: must be refused as {code}, and is {response}"));
         }
     }
 
@@ -270,23 +278,23 @@ impl<'p> DayRunner<'p> {
         cash: i128,
         limits: Option<(i128, i128)>,
     ) -> Result<(), Failure> {
-        let (who, urls) = (Self::who(subscriber), self.urls(subscriber.home));
+        let (actor, urls) = (Self::actor(subscriber), self.urls(subscriber.home));
         let msisdn = subscriber.msisdn.to_string();
         let mut body = OpenAccountRequest::new(&msisdn, "virtual", PASSWORD);
         (body.per_payment_limit, body.daily_limit) =
             limits.map(|(each, daily)| (yuan(each).into(), yuan(daily).into())).unzip();
         let response = self.caller.send(&urls, &endpoints::open_account(&body)).await?;
-        let Some(response) = self.expect_success(&who, "opens an account", response) else { return Ok(()) };
+        let Some(response) = self.expect_success(&actor, "opens an account", response) else { return Ok(()) };
         let account = response.text("account_id").to_owned();
         let wallet = Wallet { account: account.clone(), home: subscriber.home, balance: 0, sms: 1 };
         self.wallets.insert(subscriber.msisdn, wallet);
         let limits = (response.text("per_payment_limit").to_owned(), response.text("daily_limit").to_owned());
         let topped = self.caller.send(&urls, &endpoints::top_up_in_cash(&account, &yuan(cash))).await?;
         let took = response.elapsed + topped.elapsed;
-        if self.expect_success(&who, "tops up", topped).is_some() {
+        if self.expect_success(&actor, "tops up", topped).is_some() {
             self.moved(subscriber.msisdn, cash, 1);
             let what = format!("opens an account (limits {} / {}), tops up at an agent", limits.0, limits.1);
-            self.report_success(&who, &what, Some(cash), took);
+            self.report_success(&actor, &what, Some(cash), took);
         }
         Ok(())
     }
@@ -302,7 +310,7 @@ impl<'p> DayRunner<'p> {
     }
 
     /// Sends a purchase and returns the response.
-    pub(crate) async fn tries(&self, msisdn: Msisdn, purchase: Purchase<'_>) -> Result<Response, Failure> {
+    pub(crate) async fn try_purchase(&self, msisdn: Msisdn, purchase: Purchase<'_>) -> Result<Response, Failure> {
         Ok(self.caller.send(&self.urls(purchase.place()), &purchase.request(msisdn)).await?)
     }
 
@@ -327,30 +335,35 @@ impl<'p> DayRunner<'p> {
         purchase: Purchase<'_>,
         status: &str,
     ) -> Result<Option<PlacedOrder>, Failure> {
-        let (who, what) = (Self::who(subscriber), format!("buys {}", purchase.describe()));
-        let response = self.tries(subscriber.msisdn, purchase).await?;
-        let Some(response) = self.expect_success(&who, &what, response) else { return Ok(None) };
+        let (actor, what) = (Self::actor(subscriber), format!("buys {}", purchase.describe()));
+        let response = self.try_purchase(subscriber.msisdn, purchase).await?;
+        let Some(response) = self.expect_success(&actor, &what, response) else { return Ok(None) };
         let order = PlacedOrder { id: response.text("order_id").to_owned(), province: purchase.product.province };
         self.orders.push(order.clone());
         self.moved(subscriber.msisdn, -purchase.cost_here(), 1);
         let settled = self.settled(&order).await?;
         let took = response.elapsed + settled.elapsed;
         if settled.text("status") != status {
-            self.report_failure(&who, format!("{what}: must be {status}, and is {settled}"));
+            self.report_failure(&actor, format!("{what}: must be {status}, and is {settled}"));
             return Ok(Some(order));
         }
         if fen(settled.text("amount")) != Some(purchase.cost()) {
-            self.report_failure(&who, format!("{what}: must cost {}: {settled}", yuan(purchase.cost())));
+            self.report_failure(&actor, format!("{what}: must cost {}: {settled}", yuan(purchase.cost())));
         }
         if status == "reversed" {
             self.moved(subscriber.msisdn, purchase.cost_here(), 1);
-            self.report_success(&who, &format!("{what}: paid, not delivered, reversed: money is back"), Some(0), took);
+            self.report_success(
+                &actor,
+                &format!("{what}: paid, not delivered, reversed: money is back"),
+                Some(0),
+                took,
+            );
         } else {
             let paid = if subscriber.home == purchase.product.province { "paid" } else { "debited at home" };
             let home = if subscriber.home == purchase.product.province { "" } else { subscriber.home.name_zh() };
             let space = if home.is_empty() { "" } else { " " };
             let what = format!("{what}: {paid}{space}{home}, delivered");
-            self.report_success(&who, &what, Some(-purchase.cost()), took);
+            self.report_success(&actor, &what, Some(-purchase.cost()), took);
         }
         Ok(Some(order))
     }
@@ -362,8 +375,8 @@ impl<'p> DayRunner<'p> {
         purchase: Purchase<'_>,
         code: &str,
     ) -> Result<(), Failure> {
-        let response = self.tries(subscriber.msisdn, purchase).await?;
-        self.refused(&Self::who(subscriber), &format!("tries {}", purchase.describe()), code, &response);
+        let response = self.try_purchase(subscriber.msisdn, purchase).await?;
+        self.refused(&Self::actor(subscriber), &format!("tries {}", purchase.describe()), code, &response);
         Ok(())
     }
 }

@@ -67,12 +67,12 @@ impl Node {
         let name = format!("{province}-{number}");
         let config = dir.join(format!("{name}.toml"));
         let config_text = config.display().to_string();
-        let mut words: Vec<&str> = match &plan.runner {
+        let mut argv: Vec<&str> = match &plan.runner {
             Runner::Processes(command) => command.iter().map(String::as_str).collect(),
             Runner::Threads => vec![""],
         };
-        words.extend(["--config", config_text.as_str()]);
-        let process = Process::new(&name, Path::new(words[0]), &words[1..], &dir.join(format!("{name}.log")));
+        argv.extend(["--config", config_text.as_str()]);
+        let process = Process::new(&name, Path::new(argv[0]), &argv[1..], &dir.join(format!("{name}.log")));
         let [public, peer, raft, portal, sp, operator, metrics] = [0, 1, 2, 3, 4, 5, 6].map(|n| ports::nth(first, n));
         Self {
             province: province.to_string(),

@@ -122,13 +122,16 @@ impl TrafficLog {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct After {
+pub(super) struct TrafficQuery {
     #[serde(default)]
     after: u64,
 }
 
 /// Lists the exchanges numbered above `after`.
-pub(super) async fn list(State(sandbox): State<Sandbox>, Query(After { after }): Query<After>) -> Json<Value> {
+pub(super) async fn list(
+    State(sandbox): State<Sandbox>,
+    Query(TrafficQuery { after }): Query<TrafficQuery>,
+) -> Json<Value> {
     let inner = sandbox.traffic.0.lock();
     let newer: Vec<_> = inner.exchanges.iter().filter(|exchange| exchange.number > after).collect();
     Json(json!({ "exchanges": newer, "last": inner.last }))
@@ -174,12 +177,12 @@ mod tests {
             let each = |(order, result): &(&str, &str)| json!({ "order_id": order, "result": result });
             json!({ "results": results.iter().map(each).collect::<Vec<_>>() })
         };
-        let good = webhook_exchange("O1", 200, responses(&[("O2", "refused"), ("O1", "accepted")]));
-        assert!(good.accepts("O1") && !good.accepts("O2") && !good.accepts("O3"));
+        let mixed = webhook_exchange("O1", 200, responses(&[("O2", "refused"), ("O1", "accepted")]));
+        assert!(mixed.accepts("O1") && !mixed.accepts("O2") && !mixed.accepts("O3"));
         assert!(
-            good.has_webhook("deliver", "O1")
-                && !good.has_webhook("cancel", "O1")
-                && !good.has_webhook("deliver", "O2")
+            mixed.has_webhook("deliver", "O1")
+                && !mixed.has_webhook("cancel", "O1")
+                && !mixed.has_webhook("deliver", "O2")
         );
         for bad in [
             webhook_exchange("O1", 503, responses(&[("O1", "accepted")])),

@@ -232,26 +232,26 @@ impl BankHost {
                         Transaction::Completion
                     },
                 );
-                let taken = self.open(original, kind, &card)?;
+                let debit = self.open(original, kind, &card)?;
                 // After its business day a transaction can be refunded but not voided.
-                if taken.day != day {
+                if debit.day != day {
                     return Err(code(b"12"));
                 }
-                if taken.amount != amount || taken.refunded.is_positive() {
+                if debit.amount != amount || debit.refunded.is_positive() {
                     return Err(code(b"64"));
                 }
-                taken.cancelled = true;
+                debit.cancelled = true;
                 self.card_mut(&card).balance += amount;
             }
             Transaction::Refund => {
-                let taken = self.debit_of(original, &card)?;
-                if taken.cancelled {
+                let debit = self.debit_of(original, &card)?;
+                if debit.cancelled {
                     return Err(code(b"22"));
                 }
-                if taken.refunded + amount > taken.amount {
+                if debit.refunded + amount > debit.amount {
                     return Err(code(b"64"));
                 }
-                taken.refunded += amount;
+                debit.refunded += amount;
                 self.card_mut(&card).balance += amount;
             }
             Transaction::Payout => self.card_mut(&card).balance += amount,
@@ -459,12 +459,12 @@ mod tests {
             let code = bank.respond(request, None).and_then(|response| response.response_code().ok()?);
             (code.expect("a response code"), BALANCE - bank.card(CARD).balance)
         };
-        let (buy, give_back) = (ProcessingCode::PURCHASE, ProcessingCode::VOID_OR_REFUND);
+        let (buy, refund_code) = (ProcessingCode::PURCHASE, ProcessingCode::VOID_OR_REFUND);
         let purchase = message(MessageType::FinancialRequest, buy, 1, None);
-        let refund = message(MessageType::FinancialAdvice, give_back, 2, Some(&purchase));
+        let refund = message(MessageType::FinancialAdvice, refund_code, 2, Some(&purchase));
         assert_eq!(send(&purchase), (ResponseCode::APPROVED, Money::yuan(5)));
         assert_eq!(send(&refund), (ResponseCode::APPROVED, Money::ZERO));
-        let reversal = message(MessageType::ReversalAdvice, give_back, 3, Some(&refund));
+        let reversal = message(MessageType::ReversalAdvice, refund_code, 3, Some(&refund));
         assert_eq!(send(&reversal), (ResponseCode::NOT_SUPPORTED, Money::ZERO));
 
         let purchase = message(MessageType::FinancialRequest, buy, 4, None);

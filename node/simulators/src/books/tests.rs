@@ -98,8 +98,8 @@ async fn bank_books_transactions_on_reported_settlement_day() {
     reversal.set_original_data(&OriginalData::of(&purchase).expect("its keys"));
     assert!(bank.process(&purchase).is_some_and(|(_, faults)| faults.response_lost));
     assert!(bank.process(&reversal).is_none());
-    let taken = ["debit 000000000001 1000 done", "debit 000000000002 6000 done"];
-    assert_eq!(lines(&router, "bank", day, "").await, taken, "the 0420 was not carried out");
+    let debits = ["debit 000000000001 1000 done", "debit 000000000002 6000 done"];
+    assert_eq!(lines(&router, "bank", day, "").await, debits, "the 0420 was not carried out");
     assert!(lines(&router, "bank", day, "?province=51").await.is_empty());
 
     bank.faults.set_profile_for(CARD, FaultProfile::default());
@@ -113,7 +113,7 @@ async fn bank_books_transactions_on_reported_settlement_day() {
     );
     send(&router, "POST", "/simulator/bank/day-cut", "").await;
     assert_eq!(settles(4, 500), Some(25), "a cut before midnight opens the next day");
-    assert_eq!(lines(&router, "bank", day, "").await, taken);
+    assert_eq!(lines(&router, "bank", day, "").await, debits);
     assert_eq!(send(&router, "GET", "/simulator/books/yesterday", "").await.0, StatusCode::BAD_REQUEST);
 }
 

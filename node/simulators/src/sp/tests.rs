@@ -201,9 +201,9 @@ async fn bill_is_due_until_paid_by_order() {
         serde_json::from_slice::<Value>(&body).expect("JSON")["bill"].clone()
     };
     let for_bill = |id: &str, kind: &str, order: &str| {
-        let mut notice = webhook(id, kind, order, "G1");
-        notice["bill_number"] = json!("E-2026-10-008650");
-        notice
+        let mut body = webhook(id, kind, order, "G1");
+        body["bill_number"] = json!("E-2026-10-008650");
+        body
     };
     let due = json!({ "status": "due", "amount": "86.50", "payer": "李*", "customer": "E" });
     assert_eq!(bill("E-2026-10-008650").await, due);

@@ -97,8 +97,8 @@ impl CdrFiles {
         let takes = |cdr: &Cdr| {
             matches!(cdr.kind, CdrKind::Charge | CdrKind::TransferOut | CdrKind::PayOut | CdrKind::CorrectionDebit)
         };
-        let sum = |taken| {
-            records.iter().filter(|(_, cdr)| takes(cdr) == taken).map(|(_, cdr)| cdr.amount.as_fen()).sum::<i64>()
+        let sum = |is_debit| {
+            records.iter().filter(|(_, cdr)| takes(cdr) == is_debit).map(|(_, cdr)| cdr.amount.as_fen()).sum::<i64>()
         };
         let count = records.len();
         let header = (

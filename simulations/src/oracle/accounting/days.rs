@@ -81,15 +81,15 @@ impl Property for Days {
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
         let Some((province, entry)) = accounted(seen) else { return Vec::new() };
         let today = entry.state.now().business_day();
-        let diary = self.provinces.entry(province).or_insert_with(|| DayHistory {
+        let days = self.provinces.entry(province).or_insert_with(|| DayHistory {
             open: today,
             uncertified: today,
             ..DayHistory::default()
         });
         let mut violations: Vec<String> =
-            entry.journal.iter().filter_map(|record| diary.follow(entry.index, record)).collect();
-        if diary.open != today {
-            violations.push(format!("the entry is dated {today} and leaves {} open", diary.open));
+            entry.journal.iter().filter_map(|record| days.follow(entry.index, record)).collect();
+        if days.open != today {
+            violations.push(format!("the entry is dated {today} and leaves {} open", days.open));
         }
         for record in entry.journal {
             match &record.body {
@@ -99,7 +99,7 @@ impl Property for Days {
                         let debit = i128::from(debit.as_fen());
                         match *account {
                             LedgerAccount::DueTo(peer) | LedgerAccount::DueFrom(peer) => {
-                                *diary.owed.entry((peer, *day)).or_default() += debit;
+                                *days.owed.entry((peer, *day)).or_default() += debit;
                             }
                             _ => *self.nets.entry(*day).or_default() += debit,
                         }
@@ -115,19 +115,19 @@ impl Property for Days {
         let nets = self.nets.iter().filter(|(_, net)| **net != 0);
         let mut violations: Vec<String> =
             nets.map(|(day, net)| format!("the positions of {day} sum to {net} fen")).collect();
-        for (province, diary) in &self.provinces {
-            if diary.uncertified != diary.open {
+        for (province, days) in &self.provinces {
+            if days.uncertified != days.open {
                 let status = |state: &mpss_domain::State| {
-                    state.day(diary.uncertified).map(|day| (day.status, day.report.clone()))
+                    state.day(days.uncertified).map(|day| (day.status, day.report.clone()))
                 };
                 let status =
                     rest.country.leader(*province).and_then(|leader| rest.country.read(&leader, status)).flatten();
-                violations.push(format!("{province}: {} is cut and not certified: {status:?}", diary.uncertified));
+                violations.push(format!("{province}: {} is cut and not certified: {status:?}", days.uncertified));
                 continue;
             }
             // The position of a late province is posted with a later day.
             let mut left = BTreeMap::<ProvinceId, i128>::new();
-            for ((peer, _), owed) in diary.owed.iter().filter(|((_, day), _)| *day < diary.open) {
+            for ((peer, _), owed) in days.owed.iter().filter(|((_, day), _)| *day < days.open) {
                 *left.entry(*peer).or_default() += owed;
             }
             let left = left.into_iter().filter(|(_, owed)| *owed != 0);

@@ -54,8 +54,8 @@ impl StepBarrier {
     /// steps.
     pub(crate) async fn wait_for_all(&self) -> usize {
         let all: usize = self.totals.iter().sum();
-        let mut looked = self.checked.subscribe();
-        looked.wait_for(|looked| *looked == all).await.expect("the barrier exists");
+        let mut checked = self.checked.subscribe();
+        checked.wait_for(|checked| *checked == all).await.expect("the barrier exists");
         self.at_step.get()
     }
 }
@@ -88,8 +88,8 @@ impl BarrierHandle<'_> {
         let all = |arrived: &[usize; WAVES]| *arrived == self.barrier.totals;
         let waited = tokio::time::timeout(STEP_TIMEOUT, arrived.wait_for(all)).await;
         waited.map_err(|_| "other cells did not reach their steps")?.map_err(|error| error.to_string())?;
-        let is_standing = check().await?;
-        self.barrier.at_step.update(|standing| standing + usize::from(is_standing));
+        let is_waiting = check().await?;
+        self.barrier.at_step.update(|waiting| waiting + usize::from(is_waiting));
         self.mark_checked();
         Ok(())
     }
@@ -102,7 +102,7 @@ impl BarrierHandle<'_> {
 
     fn mark_checked(&self) {
         if !self.has_checked.replace(true) {
-            self.barrier.checked.send_modify(|looked| *looked += 1);
+            self.barrier.checked.send_modify(|checked| *checked += 1);
         }
     }
 }

@@ -167,8 +167,8 @@ async fn run_killed_at_steps<'c>(harness: Harness<'_>, shop: &Shop, cells: &'c [
     let barrier = StepBarrier::new(&at_steps);
     let results = at_steps.iter().map(async |cell| (*cell, scenario::at_step(harness, shop, cell, &barrier).await));
     let killing = async {
-        let standing = barrier.wait_for_all().await;
-        println!("{standing} of {} cells are at their steps when the leaders are killed", at_steps.len());
+        let waiting = barrier.wait_for_all().await;
+        println!("{waiting} of {} cells are at their steps when the leaders are killed", at_steps.len());
         let killed = kill_leaders(harness).await;
         shop.waiting_sps_accept(harness).await;
         killed

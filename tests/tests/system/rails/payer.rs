@@ -100,10 +100,10 @@ impl Payer {
         }
     }
 
-    /// Checks that `taken` fen were debited and `held` fen are held.
-    pub(crate) async fn differs(&self, harness: Harness<'_>, taken: i64, held: i64) -> Result<(), String> {
+    /// Checks that `debited` fen were debited and `held` fen are held.
+    pub(crate) async fn differs(&self, harness: Harness<'_>, debited: i64, held: i64) -> Result<(), String> {
         let is = self.balance(harness).await;
-        let expected = ExternalBalance { free: self.first.free - taken - held, held };
+        let expected = ExternalBalance { free: self.first.free - debited - held, held };
         if is == expected {
             return Ok(());
         }

@@ -35,7 +35,7 @@ pub(crate) async fn open(
 pub(crate) async fn top_up(harness: Harness<'_>, cell: &Cell) -> Result<PurchaseResult, String> {
     let Some(rival) = &cell.rival else { return request_top_up(harness, cell, &cell.payer).await };
     let (ours, theirs) = tokio::join!(request_top_up(harness, cell, &cell.payer), request_top_up(harness, cell, rival));
-    let both = [ours?, theirs?].map(|taken| match taken {
+    let both = [ours?, theirs?].map(|result| match result {
         PurchaseResult::Order(id) => id,
         PurchaseResult::Refused(reason) => reason,
     });

@@ -139,10 +139,10 @@ async fn wait_during_call(
     cell: &Cell,
     handle: &BarrierHandle<'_>,
 ) -> Result<String, String> {
-    let standing = handle.wait_at_step(async || at_the_peer(harness, cell).await.map(|()| true));
-    let (taken, stood) = tokio::join!(buy(harness, shop, cell), standing);
-    stood?;
-    taken?.order()
+    let waiting = handle.wait_at_step(async || at_the_peer(harness, cell).await.map(|()| true));
+    let (placed, waited) = tokio::join!(buy(harness, shop, cell), waiting);
+    waited?;
+    placed?.order()
 }
 
 /// Checks that a finished cell is unchanged.

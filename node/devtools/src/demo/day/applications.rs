@@ -15,16 +15,16 @@ const BILL_FEN: i128 = 8_650;
 pub(super) async fn bill(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Result<(), Failure> {
     runner.section("缴费", "Bill payment: looked up at the SP, paid to the fen, once");
     let (local, payee) = (runner.subscribers.local.clone(), runner.subscribers.crowd[0].clone());
-    let (who, urls) = (DayRunner::who(&local), runner.urls(products.power.province));
+    let (actor, urls) = (DayRunner::actor(&local), runner.urls(products.power.province));
     let number = format!("E-2026-10-{BILL_FEN:06}");
-    let requests = runner.caller.send(&urls, &endpoints::bill(&products.power.id, &number)).await?;
-    let Some(requests) = runner.expect_success(&who, "queries a bill", requests) else { return Ok(()) };
-    if (requests.text("status"), fen(requests.text("amount"))) != ("due", Some(BILL_FEN)) {
-        runner.report_failure(&who, format!("bill {number} must be due with {}: {requests}", yuan(BILL_FEN)));
+    let queried = runner.caller.send(&urls, &endpoints::bill(&products.power.id, &number)).await?;
+    let Some(queried) = runner.expect_success(&actor, "queries a bill", queried) else { return Ok(()) };
+    if (queried.text("status"), fen(queried.text("amount"))) != ("due", Some(BILL_FEN)) {
+        runner.report_failure(&actor, format!("bill {number} must be due with {}: {queried}", yuan(BILL_FEN)));
         return Ok(());
     }
-    let what = format!("queries bill {number}: {} due, of {}", requests.text("amount"), requests.text("payer"));
-    runner.report_success(&who, &what, None, requests.elapsed);
+    let what = format!("queries bill {number}: {} due, of {}", queried.text("amount"), queried.text("payer"));
+    runner.report_success(&actor, &what, None, queried.elapsed);
     let paying = Purchase::of(&products.power, 1);
     runner.may_not_buy(&local, paying.bill(&number, BILL_FEN - 1), "price_changed").await?;
     runner.buys(&local, paying.bill(&number, BILL_FEN)).await?;
@@ -35,7 +35,7 @@ pub(super) async fn bill(runner: &mut DayRunner<'_>, products: &DemoProducts) ->
 pub(super) async fn cards(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Result<(), Failure> {
     runner.section("购卡", "PIN cards: sold from the vault, shown to their buyer");
     let (local, other) = (runner.subscribers.local.clone(), runner.subscribers.crowd[0].clone());
-    let (who, urls) = (DayRunner::who(&local), runner.urls(products.game_card.province));
+    let (actor, urls) = (DayRunner::actor(&local), runner.urls(products.game_card.province));
     let card = |number: &str, pin: &str| json!({ "number": number, "pin": pin, "expires": "2099-12-31" });
     let batch = json!({
         "batch_id": "2026-11/001",
@@ -57,21 +57,22 @@ pub(super) async fn cards(runner: &mut DayRunner<'_>, products: &DemoProducts) -
         endpoints::reveal_cards(&order.id, &subscriber.msisdn.to_string())
     };
     let refused = runner.session_of(&other).await?.send(&urls, &by(&other)).await?;
-    runner.refused(&DayRunner::who(&other), "wants to see the card", "order_not_found", &refused);
+    runner.refused(&DayRunner::actor(&other), "wants to see the card", "order_not_found", &refused);
     let buyer = runner.session_of(&local).await?;
     let first = buyer.send(&urls, &by(&local)).await?;
     let again = buyer.send(&urls, &by(&local)).await?;
-    let (Some(first), Some(again)) =
-        (runner.expect_success(&who, "views the card", first), runner.expect_success(&who, "views it again", again))
-    else {
+    let (Some(first), Some(again)) = (
+        runner.expect_success(&actor, "views the card", first),
+        runner.expect_success(&actor, "views it again", again),
+    ) else {
         return Ok(());
     };
     let pin = first.body["cards"][0]["pin"].as_str().unwrap_or_default();
     if pin == "730955118842907716" && first.body["cards"] == again.body["cards"] {
         let what = format!("sees the card: PIN {}…; views it again: the same card", &pin[..6]);
-        runner.report_success(&who, &what, None, first.elapsed + again.elapsed);
+        runner.report_success(&actor, &what, None, first.elapsed + again.elapsed);
     } else {
-        runner.report_failure(&who, format!("must see the card twice: {first} {again}"));
+        runner.report_failure(&actor, format!("must see the card twice: {first} {again}"));
     }
     let response = runner.caller.send(&urls, &endpoints::reverse_order(&order.id, "changed my mind")).await?;
     runner.refused("客服", "wants to reverse it", "card_revealed", &response);
@@ -84,28 +85,28 @@ pub(super) async fn gate(runner: &mut DayRunner<'_>, products: &DemoProducts) ->
     const GATE: &str = "地铁闸机";
     runner.section("付费", "Pay per use: a gate is paid by a one-time code, without number and password");
     let local = runner.subscribers.local.clone();
-    let (who, urls) = (DayRunner::who(&local), runner.urls(products.metro.province));
+    let (actor, urls) = (DayRunner::actor(&local), runner.urls(products.metro.province));
     let Some(account) = runner.wallets.get(&local.msisdn).map(|wallet| wallet.account.clone()) else { return Ok(()) };
     let issued = runner.caller.send(&urls, &endpoints::issue_payment_code(&account, &yuan(AT_MOST), PASSWORD)).await?;
-    let Some(issued) = runner.expect_success(&who, "requests a payment code", issued) else { return Ok(()) };
+    let Some(issued) = runner.expect_success(&actor, "requests a payment code", issued) else { return Ok(()) };
     let code = issued.text("payment_code").to_owned();
     let what =
         format!("requests a payment code: {}…, pays once, at most {}", code.get(..4).unwrap_or(""), yuan(AT_MOST));
-    runner.report_success(&who, &what, None, issued.elapsed);
+    runner.report_success(&actor, &what, None, issued.elapsed);
     let (id, title, price) = (&products.metro.id, products.metro.title, products.metro.price);
     let charge_of = |quantity: u32| json!({ "product_id": id, "quantity": quantity, "payment_code": code });
     let path = "/v1/pay-per-use/orders";
     let above = runner.caller.post(&urls, path, &charge_of(6)).await?;
     runner.refused(GATE, &format!("reads the code, charges {title} ×6"), "amount_above_code", &above);
-    let taken = runner.caller.post(&urls, path, &charge_of(1)).await?;
-    let Some(taken) = runner.expect_success(GATE, "is paid by the code", taken) else { return Ok(()) };
+    let charged = runner.caller.post(&urls, path, &charge_of(1)).await?;
+    let Some(charged) = runner.expect_success(GATE, "is paid by the code", charged) else { return Ok(()) };
     runner.moved(local.msisdn, -price, 1);
-    let order = PlacedOrder { id: taken.text("order_id").to_owned(), province: products.metro.province };
+    let order = PlacedOrder { id: charged.text("order_id").to_owned(), province: products.metro.province };
     runner.orders.push(order.clone());
     let settled = runner.settled(&order).await?;
     if (settled.text("status"), fen(settled.text("amount"))) == ("delivered", Some(price)) {
         let what = format!("reads the code, charges {title}: paid by {}, opens", local.name);
-        runner.report_success(GATE, &what, Some(-price), taken.elapsed + settled.elapsed);
+        runner.report_success(GATE, &what, Some(-price), charged.elapsed + settled.elapsed);
     } else {
         runner.report_failure(GATE, format!("must be paid {} and open: {settled}", yuan(price)));
     }
@@ -118,18 +119,18 @@ pub(super) async fn gate(runner: &mut DayRunner<'_>, products: &DemoProducts) ->
 pub(super) async fn tickets(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Result<(), Failure> {
     runner.section("票务", "Tickets: signed codes, each lets one in once");
     let local = runner.subscribers.local.clone();
-    let (who, urls) = (DayRunner::who(&local), runner.urls(products.run.province));
+    let (actor, urls) = (DayRunner::actor(&local), runner.urls(products.run.province));
     let Some(order) = runner.buys(&local, Purchase::of(&products.run, 2)).await? else { return Ok(()) };
     let request = endpoints::tickets(&order.id, &local.msisdn.to_string());
     let shown = runner.session_of(&local).await?.send(&urls, &request).await?;
-    let Some(shown) = runner.expect_success(&who, "views the tickets", shown) else { return Ok(()) };
+    let Some(shown) = runner.expect_success(&actor, "views the tickets", shown) else { return Ok(()) };
     let codes: Vec<String> =
         list(&shown.body["tickets"]).filter_map(|ticket| ticket["code"].as_str()).map(str::to_owned).collect();
     let [first, second] = codes.as_slice() else {
-        runner.report_failure(&who, format!("must have two tickets: {shown}"));
+        runner.report_failure(&actor, format!("must have two tickets: {shown}"));
         return Ok(());
     };
-    runner.report_success(&who, &format!("has two tickets, the first {first}"), None, shown.elapsed);
+    runner.report_success(&actor, &format!("has two tickets, the first {first}"), None, shown.elapsed);
     let gate = async |runner: &DayRunner<'_>, code: &str| -> Result<Response, Failure> {
         Ok(runner.caller.post(&urls, "/v1/tickets/check", &json!({ "code": code })).await?)
     };

@@ -13,7 +13,7 @@ const PRIZE: i128 = 5_000;
 pub(super) async fn run(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Result<(), Failure> {
     runner.section("派奖", "Prize payout: from the SP's prize pool, once");
     let local = runner.subscribers.local.clone();
-    let (who, urls) = (DayRunner::who(&local), runner.urls(products.lottery.province));
+    let (actor, urls) = (DayRunner::actor(&local), runner.urls(products.lottery.province));
     let Some(bet) = runner.buys(&local, Purchase::of(&products.lottery, 1)).await? else { return Ok(()) };
     let award = |reference: &str| {
         json!({
@@ -31,7 +31,12 @@ pub(super) async fn run(runner: &mut DayRunner<'_>, products: &DemoProducts) -> 
     let first = runner.caller.post(&urls, "/v1/awards", &award("D-1")).await?;
     let Some(first) = runner.expect_success("南粤彩票", "awards the prize", first) else { return Ok(()) };
     runner.moved(local.msisdn, PRIZE, 1);
-    runner.report_success(&who, &format!("wins: prize {} of bet {}", yuan(PRIZE), bet.id), Some(PRIZE), first.elapsed);
+    runner.report_success(
+        &actor,
+        &format!("wins: prize {} of bet {}", yuan(PRIZE), bet.id),
+        Some(PRIZE),
+        first.elapsed,
+    );
     let again = runner.caller.post(&urls, "/v1/awards", &award("D-1")).await?;
     let Some(again) = runner.expect_success("南粤彩票", "awards it again", again) else { return Ok(()) };
     if again.text("award_id") == first.text("award_id") {

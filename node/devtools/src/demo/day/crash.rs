@@ -112,7 +112,7 @@ fn report_purchases(runner: &mut DayRunner<'_>, responses: &[(DemoSubscriber, Re
     let buyers: BTreeSet<_> = responses.iter().map(|(subscriber, _)| subscriber.msisdn).collect();
     let refused: Vec<_> = responses.iter().filter(|(_, response)| !response.is_success()).collect();
     for (subscriber, response) in &refused {
-        runner.report_failure(&DayRunner::who(subscriber), format!("buys 体彩大乐透: {response}"));
+        runner.report_failure(&DayRunner::actor(subscriber), format!("buys 体彩大乐透: {response}"));
     }
     let longest = responses.iter().map(|(_, response)| response.elapsed).max().unwrap_or_default();
     let retried = responses.iter().filter(|(_, response)| response.attempts > 1).count();
@@ -159,7 +159,7 @@ async fn check_exactly_once(
         let id = response.text("order_id").to_owned();
         runner.moved(subscriber.msisdn, -products.lottery.price, 1);
         if !ids.insert(id.clone()) {
-            runner.report_failure(&DayRunner::who(subscriber), format!("order {id} was returned for two requests"));
+            runner.report_failure(&DayRunner::actor(subscriber), format!("order {id} was returned for two requests"));
         }
     }
     let orders: Vec<_> = ids.into_iter().map(|id| PlacedOrder { id, province }).collect();
@@ -167,7 +167,7 @@ async fn check_exactly_once(
     let mut missing = Vec::new();
     let (watching, simulator, sp) = (&*runner, &simulator, &sp);
     for some in orders.chunks(CONCURRENT_READS) {
-        let mut looks: FuturesUnordered<_> = some
+        let mut lookups: FuturesUnordered<_> = some
             .iter()
             .map(|order| async move {
                 let settled = watching.settled(order).await?;
@@ -176,8 +176,8 @@ async fn check_exactly_once(
                 Ok::<_, Failure>((order, settled, exchanges))
             })
             .collect();
-        while let Some(looked) = looks.next().await {
-            let (order, settled, exchanges) = looked?;
+        while let Some(lookup) = lookups.next().await {
+            let (order, settled, exchanges) = lookup?;
             if settled.text("status") != "delivered" {
                 missing.push(format!("order {} was acknowledged and is {settled}", order.id));
             } else if exchanges.body["delivered"] != 1 {

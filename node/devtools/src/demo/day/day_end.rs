@@ -90,18 +90,18 @@ async fn closed(runner: &DayRunner<'_>, day: BusinessDay) -> Result<BTreeMap<Pro
 
 /// Reports why a province has no certificate, with every id that the close names.
 fn print_open(runner: &mut DayRunner<'_>, province: ProvinceId, response: &Value) {
-    let (who, text) = (name(province), |value: &Value| value.as_str().unwrap_or_default().to_owned());
+    let (actor, text) = (name(province), |value: &Value| value.as_str().unwrap_or_default().to_owned());
     for check in each(&response["checks"]).filter(|check| check["ok"] == false) {
-        runner.report_failure(&who, format!("{} fails: {}", text(&check["id"]), text(&check["detail"])));
+        runner.report_failure(&actor, format!("{} fails: {}", text(&check["id"]), text(&check["detail"])));
     }
     for one in each(&response["disagreements"]) {
         runner.report_failure(
-            &who,
+            &actor,
             format!("clearing with {} differs: {}", text(&one["province"]), text(&one["detail"])),
         );
     }
     if response["status"] != "certified" {
-        runner.report_failure(&who, format!("the day stays {}; nothing is signed", text(&response["status"])));
+        runner.report_failure(&actor, format!("the day stays {}; nothing is signed", text(&response["status"])));
     }
 }
 

@@ -21,14 +21,14 @@ const CAPTURE_TIMEOUT: Duration = Duration::from_secs(20);
 pub(super) async fn phone_bill(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Result<(), Failure> {
     runner.section("通信账户", "Communication account: charged to the phone bill by the ISMP");
     let local = runner.subscribers.local.clone();
-    let (who, urls) = (DayRunner::who(&local), runner.urls(local.home));
+    let (actor, urls) = (DayRunner::actor(&local), runner.urls(local.home));
     let request =
         endpoints::open_account(&OpenAccountRequest::new(&local.msisdn.to_string(), "communication", PASSWORD));
     let opened = runner.caller.send(&urls, &request).await?;
-    let Some(opened) = runner.expect_success(&who, "opens a communication account", opened) else { return Ok(()) };
+    let Some(opened) = runner.expect_success(&actor, "opens a communication account", opened) else { return Ok(()) };
     runner.moved(local.msisdn, 0, 1);
     runner.report_success(
-        &who,
+        &actor,
         "opens a communication account; the ISMP confirms that the line is in service",
         None,
         opened.elapsed,
@@ -64,7 +64,7 @@ async fn bind(
     response: &str,
 ) -> Result<bool, Failure> {
     const PATH: &str = "/v1/bank/bindings";
-    let (who, urls) = (DayRunner::who(subscriber), runner.urls(subscriber.home));
+    let (actor, urls) = (DayRunner::actor(subscriber), runner.urls(subscriber.home));
     let token = token_of(subscriber);
     let body = json!({
         "msisdn": subscriber.msisdn.to_string(), "bank": "01020000", "card_token": token,
@@ -72,20 +72,20 @@ async fn bind(
     });
     let started = Instant::now();
     let request = Request::post(PATH, &body).signed(&runner.cluster.secret(Secret::Bank));
-    let requests = runner.caller.send(&urls, &request).await?;
-    if runner.expect_success(&who, "has a card bound by the bank", requests).is_none() {
+    let requested = runner.caller.send(&urls, &request).await?;
+    if runner.expect_success(&actor, "has a card bound by the bank", requested).is_none() {
         return Ok(false);
     }
     let Some(code) = code_of(runner, subscriber).await? else { return Ok(false) };
     let body = json!({ "msisdn": subscriber.msisdn.to_string(), "code": code, "payment_password": PASSWORD });
     let confirmed = runner.caller.post(&urls, "/v1/bindings/confirm", &body).await?;
-    if runner.expect_success(&who, "confirms the card", confirmed).is_none() {
+    if runner.expect_success(&actor, "confirms the card", confirmed).is_none() {
         return Ok(false);
     }
     // One SMS has the code, and one reports the new account.
     runner.moved(subscriber.msisdn, 0, 2);
     let what = format!("a bank binds card ****{} ({response}); confirmed with the SMS code", &token[15..]);
-    runner.report_success(&who, &what, None, started.elapsed());
+    runner.report_success(&actor, &what, None, started.elapsed());
     Ok(true)
 }
 
@@ -104,7 +104,7 @@ async fn code_of(runner: &mut DayRunner<'_>, subscriber: &DemoSubscriber) -> Res
             return Ok(code);
         }
         if started.elapsed() > SMS_TIMEOUT {
-            runner.report_failure(&DayRunner::who(subscriber), format!("no SMS with a code arrived: {messages}"));
+            runner.report_failure(&DayRunner::actor(subscriber), format!("no SMS with a code arrived: {messages}"));
             return Ok(None);
         }
         tokio::time::sleep(POLL_INTERVAL).await;
@@ -120,14 +120,14 @@ fn token_of(subscriber: &DemoSubscriber) -> String {
 async fn external_balance(
     runner: &mut DayRunner<'_>,
     subscriber: &DemoSubscriber,
-    whose: &str,
+    provider: &str,
     name: &str,
 ) -> Result<i128, Failure> {
-    let path = match whose {
+    let path = match provider {
         "ismp" => format!("/simulator/ismp/lines/{}", subscriber.msisdn),
         _ => format!("/simulator/bank/cards/{}", token_of(subscriber)),
     };
-    let url = runner.cluster.simulators().get(whose).cloned().unwrap_or_default();
+    let url = runner.cluster.simulators().get(provider).cloned().unwrap_or_default();
     let response: Response = runner.caller.get(&[url], &path).await?;
     Ok(response.body[name].as_i64().unwrap_or_default().into())
 }
@@ -136,18 +136,18 @@ async fn external_balance(
 async fn wait_for_capture(
     runner: &mut DayRunner<'_>,
     subscriber: &DemoSubscriber,
-    whose: &str,
+    provider: &str,
     name: &str,
     before: i128,
     cost: i128,
 ) -> Result<(), Failure> {
     let started = Instant::now();
-    let who = if whose == "ismp" { "ISMP" } else { "银行" };
+    let actor = if provider == "ismp" { "ISMP" } else { "银行" };
     loop {
-        let now = external_balance(runner, subscriber, whose, name).await?;
+        let now = external_balance(runner, subscriber, provider, name).await?;
         if before - now == cost {
             let what = format!("has {} → {} of {}", yuan(before), yuan(now), subscriber.name);
-            runner.report_success(who, &what, None, started.elapsed());
+            runner.report_success(actor, &what, None, started.elapsed());
             return Ok(());
         }
         // A hold is captured only after the delivery.
@@ -159,7 +159,7 @@ async fn wait_for_capture(
                 yuan(before),
                 yuan(now)
             );
-            runner.report_failure(who, what);
+            runner.report_failure(actor, what);
             return Ok(());
         }
         tokio::time::sleep(POLL_INTERVAL).await;

@@ -53,20 +53,20 @@ pub(super) async fn transfer(runner: &mut DayRunner<'_>) -> Result<(), Failure> 
     const AMOUNT: i128 = 2_500;
     runner.section("手机转账", "Transfer between provinces");
     let (payer, payee) = (runner.subscribers.local.clone(), runner.subscribers.payee.clone());
-    let who = DayRunner::who(&payer);
+    let actor = DayRunner::actor(&payer);
     let request =
         endpoints::make_transfer(&payer.msisdn.to_string(), &payee.msisdn.to_string(), &yuan(AMOUNT), PASSWORD);
     let urls = runner.urls(payer.home);
     let started = Instant::now();
     let response = runner.caller.send(&urls, &request).await?;
-    let Some(response) = runner.expect_success(&who, "sends money", response) else { return Ok(()) };
+    let Some(response) = runner.expect_success(&actor, "sends money", response) else { return Ok(()) };
     loop {
         let now = runner.caller.send(&urls, &endpoints::transfer(response.text("transfer_id"))).await?;
         if now.text("status") == "completed" {
             break;
         }
         if started.elapsed() > ARRIVAL_TIMEOUT || now.text("status") == "returned" {
-            runner.report_failure(&who, format!("sends money: it did not arrive: {now}"));
+            runner.report_failure(&actor, format!("sends money: it did not arrive: {now}"));
             return Ok(());
         }
         tokio::time::sleep(POLL_INTERVAL).await;
@@ -75,7 +75,7 @@ pub(super) async fn transfer(runner: &mut DayRunner<'_>) -> Result<(), Failure> 
     runner.moved(payee.msisdn, AMOUNT, 1);
     let to = format!("sends {} to {} in {}", payee.name, payee.msisdn, payee.home.name_zh());
     runner.report_success(
-        &who,
+        &actor,
         &format!("{to}: debited here, credited there, both notified"),
         Some(-AMOUNT),
         started.elapsed(),
@@ -92,16 +92,17 @@ async fn visible_products(runner: &mut DayRunner<'_>) -> Result<(), Failure> {
         (runner.subscribers.traveller.clone(), "机场贵宾厅", "体彩大乐透"),
     ] {
         let response = runner.caller.send(&urls, &endpoints::catalogue(&subscriber.msisdn.to_string())).await?;
-        let who = DayRunner::who(&subscriber);
-        let Some(response) = runner.expect_success(&who, "views the catalogue", response) else { continue };
+        let actor = DayRunner::actor(&subscriber);
+        let Some(response) = runner.expect_success(&actor, "views the catalogue", response) else { continue };
         let products = response.body["products"].as_array().cloned().unwrap_or_default();
         let shown: Vec<&str> = products.iter().filter_map(|product| product["title"].as_str()).collect();
         if shown.contains(&must) && shown.contains(&"全国话费卡") && !shown.contains(&must_not) {
             let what =
                 format!("sees in {}: {} and {} more, not {must_not}", guangdong.name_zh(), must, shown.len() - 1);
-            runner.report_success(&who, &what, None, response.elapsed);
+            runner.report_success(&actor, &what, None, response.elapsed);
         } else {
-            runner.report_failure(&who, format!("must see {must} and 全国话费卡, and not {must_not}; sees {shown:?}"));
+            runner
+                .report_failure(&actor, format!("must see {must} and 全国话费卡, and not {must_not}; sees {shown:?}"));
         }
     }
     Ok(())

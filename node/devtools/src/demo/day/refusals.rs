@@ -23,7 +23,7 @@ pub(super) async fn run(runner: &mut DayRunner<'_>, products: &DemoProducts) -> 
         [("某人", subscribers.unknown, "unknown_number"), ("某人", subscribers.foreign, "foreign_operator")]
     {
         let stranger = DemoSubscriber { name, msisdn, home: province(44) };
-        let response = runner.tries(msisdn, lottery(1)).await?;
+        let response = runner.try_purchase(msisdn, lottery(1)).await?;
         runner.refused(&format!("{name}      {}", stranger.msisdn), "tries 体彩大乐透", code, &response);
     }
     suspended_sp(runner, products).await?;
@@ -33,16 +33,16 @@ pub(super) async fn run(runner: &mut DayRunner<'_>, products: &DemoProducts) -> 
 async fn wrong_passwords(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Result<(), Failure> {
     let forgetful = runner.subscribers.forgetful.clone();
     let purchase = Purchase::of(&products.lottery, 1);
-    let who = DayRunner::who(&forgetful);
+    let actor = DayRunner::actor(&forgetful);
     for time in 1..=FAILURES_MAX {
-        let response = runner.tries(forgetful.msisdn, purchase.password(WRONG_PASSWORD)).await?;
+        let response = runner.try_purchase(forgetful.msisdn, purchase.password(WRONG_PASSWORD)).await?;
         let what = format!("tries 体彩大乐透, wrong password {time} of {FAILURES_MAX}");
-        runner.refused(&who, &what, "wrong_password", &response);
+        runner.refused(&actor, &what, "wrong_password", &response);
     }
     // The fifth failure locks the password, which is reported by SMS.
     runner.moved(forgetful.msisdn, 0, 1);
-    let response = runner.tries(forgetful.msisdn, purchase).await?;
-    runner.refused(&who, "tries 体彩大乐透, right password", "password_locked", &response);
+    let response = runner.try_purchase(forgetful.msisdn, purchase).await?;
+    runner.refused(&actor, "tries 体彩大乐透, right password", "password_locked", &response);
     Ok(())
 }
 
@@ -58,11 +58,11 @@ async fn suspended_sp(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Re
 /// A repeated idempotency key replays the response for the same content and is refused for other content.
 async fn same_request_twice(runner: &mut DayRunner<'_>, products: &DemoProducts) -> Result<(), Failure> {
     let local = runner.subscribers.local.clone();
-    let (who, urls, key) = (DayRunner::who(&local), runner.urls(products.lottery.province), runner.caller.key());
+    let (actor, urls, key) = (DayRunner::actor(&local), runner.urls(products.lottery.province), runner.caller.key());
     let one = Purchase::of(&products.lottery, 1);
     let request = one.request(local.msisdn).with_key(&key);
     let first = runner.caller.send(&urls, &request).await?;
-    let Some(first) = runner.expect_success(&who, "buys 体彩大乐透", first) else { return Ok(()) };
+    let Some(first) = runner.expect_success(&actor, "buys 体彩大乐透", first) else { return Ok(()) };
     let order =
         crate::demo::runner::PlacedOrder { id: first.text("order_id").to_owned(), province: products.lottery.province };
     runner.orders.push(order.clone());
@@ -71,12 +71,12 @@ async fn same_request_twice(runner: &mut DayRunner<'_>, products: &DemoProducts)
     let again = runner.caller.send(&urls, &request).await?;
     if again.is_success() && again.replayed && again.text("order_id") == order.id {
         let what = "buys 体彩大乐透, sends the same request again: the same order, paid once";
-        runner.report_success(&who, what, Some(-one.cost()), first.elapsed + again.elapsed);
+        runner.report_success(&actor, what, Some(-one.cost()), first.elapsed + again.elapsed);
     } else {
-        runner.report_failure(&who, format!("the same request again must replay {}, but got {again}", order.id));
+        runner.report_failure(&actor, format!("the same request again must replay {}, but got {again}", order.id));
     }
     let other = Purchase::of(&products.lottery, 3).request(local.msisdn).with_key(key);
     let response = runner.caller.send(&urls, &other).await?;
-    runner.refused(&who, "uses that request id for ×3", "duplicate_request", &response);
+    runner.refused(&actor, "uses that request id for ×3", "duplicate_request", &response);
     Ok(())
 }

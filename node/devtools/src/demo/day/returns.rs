@@ -42,12 +42,12 @@ pub(super) async fn refund(
     amount: i128,
     status: &str,
 ) -> Result<(), Failure> {
-    let who = DayRunner::who(buyer);
+    let actor = DayRunner::actor(buyer);
     let urls = runner.urls(order.province);
     let started = std::time::Instant::now();
     let response =
         runner.caller.send(&urls, &endpoints::refund_order(&order.id, &yuan(amount), "buyer request")).await?;
-    if runner.expect_success(&who, "gets a refund", response).is_none() {
+    if runner.expect_success(&actor, "gets a refund", response).is_none() {
         return Ok(());
     }
     let abandon = started + std::time::Duration::from_secs(10);
@@ -57,7 +57,7 @@ pub(super) async fn refund(
             break;
         }
         if std::time::Instant::now() > abandon {
-            runner.report_failure(&who, format!("gets {} back: must be {status}, and is {now}", yuan(amount)));
+            runner.report_failure(&actor, format!("gets {} back: must be {status}, and is {now}", yuan(amount)));
             return Ok(());
         }
         tokio::time::sleep(crate::demo::cluster::POLL_INTERVAL).await;
@@ -66,7 +66,7 @@ pub(super) async fn refund(
     runner.moved(buyer.msisdn, amount, 2);
     let place = order.province;
     let what = format!("gets {} of order {} back from {}", yuan(amount), order.id, place.name_zh());
-    runner.report_success(&who, &what, Some(amount), started.elapsed());
+    runner.report_success(&actor, &what, Some(amount), started.elapsed());
     Ok(())
 }
 
@@ -78,21 +78,21 @@ pub(super) async fn frozen_account(
 ) -> Result<(), Failure> {
     runner.section("账户冻结", "Frozen account: no debits, but refunds are still credited");
     let careful = runner.subscribers.careful.clone();
-    let (who, urls) = (DayRunner::who(&careful), runner.urls(careful.home));
+    let (actor, urls) = (DayRunner::actor(&careful), runner.urls(careful.home));
     let Some(account) = runner.wallets.get(&careful.msisdn).map(|wallet| wallet.account.clone()) else { return Ok(()) };
     let response = runner.caller.send(&urls, &endpoints::freeze_account(&account, PASSWORD, None)).await?;
-    let Some(response) = runner.expect_success(&who, "freezes the account", response) else { return Ok(()) };
+    let Some(response) = runner.expect_success(&actor, "freezes the account", response) else { return Ok(()) };
     runner.moved(careful.msisdn, 0, 1);
-    runner.report_success(&who, "freezes the account", None, response.elapsed);
+    runner.report_success(&actor, "freezes the account", None, response.elapsed);
     let purchase = Purchase::of(&products.phone_card, 1).requested_at(province(51));
     runner.may_not_buy(&careful, purchase, "account_frozen").await?;
     if let Some(order) = card {
         refund(runner, &careful, &order, products.phone_card.price, "refunded").await?;
     }
     let response = runner.caller.send(&urls, &endpoints::unfreeze_account(&account, PASSWORD)).await?;
-    let Some(response) = runner.expect_success(&who, "unfreezes the account", response) else { return Ok(()) };
+    let Some(response) = runner.expect_success(&actor, "unfreezes the account", response) else { return Ok(()) };
     runner.moved(careful.msisdn, 0, 1);
-    runner.report_success(&who, "unfreezes the account", None, response.elapsed);
+    runner.report_success(&actor, "unfreezes the account", None, response.elapsed);
     runner.buys(&careful, purchase).await?;
     Ok(())
 }

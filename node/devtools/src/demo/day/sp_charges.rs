@@ -61,19 +61,19 @@ async fn charge(
     rider: &DemoSubscriber,
     word: char,
 ) -> Result<(), Failure> {
-    let who = DayRunner::who(rider);
+    let actor = DayRunner::actor(rider);
     let started = Instant::now();
     let body = json!({ "msisdn": rider.msisdn.to_string(), "product_id": product.id, "quantity": 1 });
     let before = code(runner, rider, None).await?;
-    let (status, requests) = send(runner, "POST", "/v1/sp/charges", body).await?;
-    if status != 201 || requests["status"] != "awaiting_confirmation" {
-        runner.report_failure(NAME, format!("requests {}: {status} {requests}", yuan(product.price)));
+    let (status, charge_text) = send(runner, "POST", "/v1/sp/charges", body).await?;
+    if status != 201 || charge_text["status"] != "awaiting_confirmation" {
+        runner.report_failure(NAME, format!("requests {}: {status} {charge_text}", yuan(product.price)));
         return Ok(());
     }
     let order =
-        PlacedOrder { id: requests["order_id"].as_str().unwrap_or_default().to_owned(), province: product.province };
+        PlacedOrder { id: charge_text["order_id"].as_str().unwrap_or_default().to_owned(), province: product.province };
     let Some(code) = next_code(runner, rider, before).await? else {
-        runner.report_failure(&who, "received no confirmation request by SMS");
+        runner.report_failure(&actor, "received no confirmation request by SMS");
         return Ok(());
     };
     let path = format!("/simulator/sms/{}/inbound", rider.msisdn);
@@ -82,24 +82,24 @@ async fn charge(
     let (becomes, moved) = if word == 'Y' { ("delivered", -product.price) } else { ("declined", 0) };
     let settled = settled(runner, &order, becomes).await?;
     if settled.text("status") != becomes {
-        runner.report_failure(&who, format!("replies {word}: must be {becomes}, and is {settled}"));
+        runner.report_failure(&actor, format!("replies {word}: must be {becomes}, and is {settled}"));
         return Ok(());
     }
     // One SMS requests the confirmation, and one reports the result.
     runner.moved(rider.msisdn, moved, 2);
-    let requests = format!("is charged by {NAME} with {}", yuan(product.price));
+    let charge_text = format!("is charged by {NAME} with {}", yuan(product.price));
     if word == 'Y' {
         runner.orders.push(order);
         runner.report_success(
-            &who,
-            &format!("{requests}, replies Y and the code: paid, delivered"),
+            &actor,
+            &format!("{charge_text}, replies Y and the code: paid, delivered"),
             Some(moved),
             started.elapsed(),
         );
     } else {
         runner.report_success(
-            &who,
-            &format!("{requests}, replies N and the code: declined"),
+            &actor,
+            &format!("{charge_text}, replies N and the code: declined"),
             Some(0),
             started.elapsed(),
         );

@@ -67,19 +67,19 @@ async fn paid(
     (title, fen): (&str, i128),
     fulfilment: &str,
 ) -> Result<bool, Failure> {
-    let who = DayRunner::who(payer);
+    let actor = DayRunner::actor(payer);
     let request = json!({ "body": payment(payer.msisdn, title, fen), "delivery": { "fulfilment": fulfilment } });
     let response = run(runner, number, "payment", &request).await?;
-    let Some(response) = runner.expect_success(&who, &format!("pays {title} of the UPP"), response) else {
+    let Some(response) = runner.expect_success(&actor, &format!("pays {title} of the UPP"), response) else {
         return Ok(false);
     };
     runner.moved(payer.msisdn, -fen, 1);
     if response.status != 201 {
-        runner.report_failure(&who, format!("must have paid {title} at once: {response}"));
+        runner.report_failure(&actor, format!("must have paid {title} at once: {response}"));
         return Ok(false);
     }
     let what = format!("buys {title} at the UPP, order {number}: debited at home {}", payer.home.name_zh());
-    runner.report_success(&who, &what, Some(-fen), response.elapsed);
+    runner.report_success(&actor, &what, Some(-fen), response.elapsed);
     Ok(true)
 }
 

@@ -30,7 +30,7 @@ mod watch;
 mod workload;
 
 /// Number of purchases shown.
-const DEALS_SHOWN: usize = 10;
+const SALES_SHOWN: usize = 10;
 /// Downtime of a killed leader.
 const AWAY: Duration = Duration::from_secs(10);
 
@@ -42,32 +42,32 @@ pub(super) struct View {
     /// Ledger violations; empty while the ledgers balance.
     wrong: Vec<String>,
     /// Newest first.
-    deals: VecDeque<workload::Deal>,
+    sales: VecDeque<workload::Sale>,
     /// Turnover in fen, by selling province and debited province.
     flows: BTreeMap<(ProvinceId, ProvinceId), i128>,
     /// The latest failover.
-    news: Option<News>,
+    failover: Option<Failover>,
 }
 
 impl View {
-    fn add(&mut self, deal: workload::Deal) {
-        if deal.refused.is_none() {
-            *self.flows.entry((deal.place, deal.home)).or_default() += deal.fen;
+    fn add(&mut self, sale: workload::Sale) {
+        if sale.refused.is_none() {
+            *self.flows.entry((sale.place, sale.home)).or_default() += sale.fen;
         }
-        self.deals.push_front(deal);
-        self.deals.truncate(DEALS_SHOWN);
+        self.sales.push_front(sale);
+        self.sales.truncate(SALES_SHOWN);
     }
 }
 
 /// A failover: the killed leader and its successor.
 #[derive(Debug, Clone)]
-struct News {
+struct Failover {
     killed: String,
     successor: Option<(String, Duration)>,
     back: bool,
 }
 
-pub(super) type Shared = Arc<Mutex<View>>;
+pub(super) type SharedView = Arc<Mutex<View>>;
 
 /// Runs the live demo until a stop signal arrives.
 pub(super) async fn stay(
@@ -78,7 +78,7 @@ pub(super) async fn stay(
 ) -> Result<(), Failure> {
     let caller = development::client(format!("live-{}", std::process::id()));
     let products = shop::open(&cluster, &caller).await?;
-    let view = Shared::default();
+    let view = SharedView::default();
     let (ended, ending) = signal::channel(false);
     let (kills, mut requests) = mpsc::channel(1);
 
@@ -106,7 +106,7 @@ pub(super) async fn stay(
 /// Kills the leader of Guangdong whenever the page requests it, until a stop signal or a fatal error.
 async fn keep(
     cluster: &DemoCluster,
-    view: &Shared,
+    view: &SharedView,
     requests: &mut mpsc::Receiver<()>,
     stop: &mut StopSignal,
 ) -> Result<(), Failure> {
@@ -121,18 +121,18 @@ async fn keep(
                 let leader = cluster.leader(super::guangdong()).await?;
                 leader.kill();
                 let killed = Instant::now();
-                view.lock().news = Some(News { killed: leader.name().to_owned(), successor: None, back: false });
+                view.lock().failover = Some(Failover { killed: leader.name().to_owned(), successor: None, back: false });
                 let successor = cluster.leader(super::guangdong()).await?;
-                if let Some(news) = &mut view.lock().news {
-                    news.successor = Some((successor.name().to_owned(), killed.elapsed()));
+                if let Some(failover) = &mut view.lock().failover {
+                    failover.successor = Some((successor.name().to_owned(), killed.elapsed()));
                 }
                 away = Some((leader, killed));
             }
             () = tokio::time::sleep_until(back_at.into()), if away.is_some() => {
                 if let Some((node, _)) = away.take() {
                     cluster.restart(&node).await?;
-                    if let Some(news) = &mut view.lock().news {
-                        news.back = true;
+                    if let Some(failover) = &mut view.lock().failover {
+                        failover.back = true;
                     }
                 }
             }

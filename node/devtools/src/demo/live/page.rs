@@ -18,7 +18,7 @@ use tokio::sync::mpsc;
 
 use super::super::cluster::{SP_PROVINCE, portals, provinces};
 use super::super::subscribers::{PASSWORD, Subscribers};
-use super::{News, Shared, watch, workload};
+use super::{Failover, SharedView, watch, workload};
 use crate::command_line::{Failure, error_chain};
 use crate::launcher::Cluster;
 
@@ -30,7 +30,7 @@ pub(super) struct Site {
     subscribers: Arc<[(&'static str, String)]>,
     /// Index in `subscribers` of the first one who can still sign in.
     subscriber: Arc<AtomicUsize>,
-    view: Shared,
+    view: SharedView,
     kills: mpsc::Sender<()>,
     http: reqwest::Client,
 }
@@ -46,17 +46,17 @@ struct Start {
     password: &'static str,
     handset: String,
     groups: Vec<(String, watch::Group)>,
-    deals: Vec<Row>,
+    sales: Vec<Row>,
     places: Vec<String>,
     /// For each selling province: its name, and the amount debited in each home province.
     flows: Vec<(String, Vec<String>)>,
     wrong: Vec<String>,
-    news: Option<News>,
+    failover: Option<Failover>,
 }
 
 /// A purchase, formatted for the page.
 struct Row {
-    who: String,
+    buyer: String,
     what: &'static str,
     sold: String,
     debited: String,
@@ -70,12 +70,12 @@ struct PageError {
     /// Whether a portal rejected the credentials.
     refused: bool,
     /// The reason, in English.
-    why: String,
+    message: String,
 }
 
 impl From<String> for PageError {
     fn from(reason: String) -> Self {
-        Self { refused: false, why: reason }
+        Self { refused: false, message: reason }
     }
 }
 
@@ -89,8 +89,8 @@ impl Start {
 impl Site {
     pub(super) fn new(
         cluster: Arc<Cluster>,
-        cast: &Subscribers,
-        view: Shared,
+        subscribers: &Subscribers,
+        view: SharedView,
         kills: mpsc::Sender<()>,
     ) -> Result<Self, Failure> {
         let http = reqwest::Client::builder()
@@ -100,7 +100,7 @@ impl Site {
             .timeout(std::time::Duration::from_secs(10))
             .build()
             .map_err(|error| Failure::start(format!("no HTTP client: {error}")))?;
-        let users = std::iter::once(&cast.local).chain(&cast.crowd);
+        let users = std::iter::once(&subscribers.local).chain(&subscribers.crowd);
         let subscribers = users.map(|subscriber| (subscriber.name, subscriber.msisdn.to_string())).collect();
         Ok(Self { cluster, subscribers, subscriber: Arc::default(), view, kills, http })
     }
@@ -108,7 +108,7 @@ impl Site {
     pub(super) fn router(self) -> Router {
         Router::new()
             .route("/", get(show))
-            .route("/be/{who}", post(be))
+            .route("/be/{role}", post(sign_in_as))
             .route("/kill-leader", post(kill))
             .with_state(self)
     }
@@ -116,14 +116,14 @@ impl Site {
     fn page(&self, zh: bool) -> Start {
         let name = |province: ProvinceId| (if zh { province.name_zh() } else { province.name_en() }).to_owned();
         let view = self.view.lock();
-        let row = |deal: &workload::Deal| Row {
-            who: format!("{} ({})", deal.who, name(deal.home)),
-            what: deal.title,
-            sold: name(deal.place),
-            debited: name(deal.home),
-            amount: yuan(deal.fen),
-            refused: deal.refused.clone(),
-            ms: deal.took.as_millis(),
+        let row = |sale: &workload::Sale| Row {
+            buyer: format!("{} ({})", sale.buyer, name(sale.home)),
+            what: sale.title,
+            sold: name(sale.place),
+            debited: name(sale.home),
+            amount: yuan(sale.fen),
+            refused: sale.refused.clone(),
+            ms: sale.took.as_millis(),
         };
         let homes: Vec<_> = provinces().into_iter().filter(|province| !province.is_national()).collect();
         let debited = |place: ProvinceId| {
@@ -141,11 +141,11 @@ impl Site {
             password: PASSWORD,
             handset: format!("{}/simulator/sms/{}/handset", self.cluster.sms_url(), able[0].1),
             groups: view.groups.iter().map(|(province, group)| (name(*province), group.clone())).collect(),
-            deals: view.deals.iter().map(row).collect(),
+            sales: view.sales.iter().map(row).collect(),
             places: homes.iter().map(|home| name(*home)).collect(),
             flows: sellers.into_iter().map(debited).collect(),
             wrong: view.wrong.clone(),
-            news: view.news.clone(),
+            failover: view.failover.clone(),
         }
     }
 
@@ -159,8 +159,8 @@ impl Site {
                     self.subscriber.store(place, Relaxed);
                     return Ok(response);
                 }
-                Err(PageError { refused: true, why: error }) => reason = error,
-                Err(unable) => return Err(unable.why),
+                Err(PageError { refused: true, message: error }) => reason = error,
+                Err(error) => return Err(error.message),
             }
         }
         Err(reason)
@@ -178,7 +178,7 @@ impl Site {
         for portal in urls(&self.cluster, place) {
             match self.signs_in_at(&portal, path, fields).await {
                 Ok(response) => return Ok(response),
-                Err(unable) => reason = unable,
+                Err(error) => reason = error,
             }
         }
         Err(reason)
@@ -202,7 +202,7 @@ impl Site {
             let status = reply.status();
             return Err(PageError {
                 refused: status.is_client_error(),
-                why: format!("the portal responds with {status}"),
+                message: format!("the portal responds with {status}"),
             });
         };
         let mut response = StatusCode::SEE_OTHER.into_response();
@@ -224,8 +224,8 @@ async fn show(State(site): State<Site>, headers: HeaderMap) -> Response {
     }
 }
 
-async fn be(State(site): State<Site>, Path(who): Path<String>) -> Response {
-    let done = match who.as_str() {
+async fn sign_in_as(State(site): State<Site>, Path(role): Path<String>) -> Response {
+    let done = match role.as_str() {
         "subscriber" => site.signs_in_subscriber().await,
         role => {
             let users = [("seller", "zhu"), ("reviewer", "lin"), ("maker", "cai"), ("checker", "jin")];
@@ -235,7 +235,7 @@ async fn be(State(site): State<Site>, Path(who): Path<String>) -> Response {
             let signed_in = site
                 .signs_in(|cluster, province| cluster.urls(province), "/operator/sign-in", &[("built_in", name)])
                 .await;
-            signed_in.map_err(|unable| unable.why)
+            signed_in.map_err(|error| error.message)
         }
     };
     done.unwrap_or_else(|reason| (StatusCode::BAD_GATEWAY, reason).into_response())

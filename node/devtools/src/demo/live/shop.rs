@@ -10,7 +10,7 @@ use crate::products::put_on_sale;
 
 /// A product that the background purchases buy.
 #[derive(Debug, Clone)]
-pub(super) struct Ware {
+pub(super) struct ShopProduct {
     pub(super) id: String,
     pub(super) title: &'static str,
     /// The province that sells it.
@@ -22,11 +22,11 @@ pub(super) struct Ware {
 }
 
 /// Publishes the merchant's products.
-pub(super) async fn open(cluster: &DemoCluster, caller: &Client) -> Result<Vec<Ware>, Failure> {
+pub(super) async fn open(cluster: &DemoCluster, caller: &Client) -> Result<Vec<ShopProduct>, Failure> {
     let place = ProvinceId::new(SP_PROVINCE).expect("a province of the demo");
     let Some(sp) = cluster.portal_sp() else { return Ok(Vec::new()) };
     let urls = cluster.urls(place);
-    let mut wares = Vec::new();
+    let mut products = Vec::new();
     for (title, application, scope, price) in [
         ("珠江夜游", "ticketing", "local", 980_i128),
         ("早茶点心", "pay_per_use", "local", 680),
@@ -34,7 +34,7 @@ pub(super) async fn open(cluster: &DemoCluster, caller: &Client) -> Result<Vec<W
         ("白云山缆车", "ticketing", "roaming", 1_200),
     ] {
         let id = put_on_sale(caller, &urls, &ProductRequest::new(sp, title, application, scope, yuan(price))).await?;
-        wares.push(Ware { id, title, place, price, for_visitors: scope == "roaming" });
+        products.push(ShopProduct { id, title, place, price, for_visitors: scope == "roaming" });
     }
-    Ok(wares)
+    Ok(products)
 }

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::Shared;
+use super::SharedView;
 use crate::launcher::{Cluster, Ledgers};
 
 /// Polling interval.
 const POLL_INTERVAL: Duration = Duration::from_millis(1_000);
 /// Number of consecutive polls that must find a clearing difference before it is shown, because money moves between the
 /// reads.
-const LOOKS: u32 = 5;
+const MISMATCHES_MAX: u32 = 5;
 
 /// A province's group at the latest poll.
 #[derive(Debug, Clone, Default)]
@@ -22,7 +22,7 @@ pub(super) struct Group {
 }
 
 /// Polls forever.
-pub(super) async fn run(cluster: Arc<Cluster>, view: Shared) {
+pub(super) async fn run(cluster: Arc<Cluster>, view: SharedView) {
     let mut differs = 0;
     loop {
         let ledgers = Ledgers::read(&cluster).await;
@@ -38,7 +38,7 @@ pub(super) async fn run(cluster: Arc<Cluster>, view: Shared) {
         }
         let mut violations = ledgers.permanent_violations();
         differs = if ledgers.clearing.is_empty() { 0 } else { differs + 1 };
-        if differs >= LOOKS {
+        if differs >= MISMATCHES_MAX {
             violations.extend(ledgers.clearing);
         }
         view.lock().wrong = violations;

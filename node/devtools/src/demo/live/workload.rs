@@ -7,8 +7,8 @@ use mpss_api_types::{Client, PlaceOrderRequest, endpoints, yuan};
 use mpss_domain::ProvinceId;
 
 use super::super::subscribers::{DemoSubscriber, PASSWORD, Subscribers};
-use super::Shared;
-use super::shop::Ware;
+use super::SharedView;
+use super::shop::ShopProduct;
 use crate::launcher::Cluster;
 
 /// Interval between two purchases.
@@ -18,8 +18,8 @@ const TOP_UP: i128 = 20_000;
 
 /// One purchase, as the page shows it.
 #[derive(Debug, Clone)]
-pub(super) struct Deal {
-    pub(super) who: &'static str,
+pub(super) struct Sale {
+    pub(super) buyer: &'static str,
     pub(super) home: ProvinceId,
     pub(super) place: ProvinceId,
     pub(super) title: &'static str,
@@ -34,25 +34,25 @@ pub(super) struct Deal {
 pub(super) async fn run(
     cluster: Arc<Cluster>,
     subscribers: Subscribers,
-    wares: Vec<Ware>,
+    products: Vec<ShopProduct>,
     caller: Client,
-    view: Shared,
+    view: SharedView,
 ) {
     let (visitors, locals) = (vec![subscribers.traveller, subscribers.payee], subscribers.crowd);
     for turn in 0_usize.. {
-        let Some(ware) = wares.get(turn % wares.len().max(1)) else { return };
-        let buyers = if ware.for_visitors { &visitors } else { &locals };
+        let Some(product) = products.get(turn % products.len().max(1)) else { return };
+        let buyers = if product.for_visitors { &visitors } else { &locals };
         // Over time, each buyer buys each product.
-        let buyer = &buyers[turn / wares.len() % buyers.len()];
-        let deal = buys(&cluster, &caller, buyer, ware).await;
-        view.lock().add(deal);
+        let buyer = &buyers[turn / products.len() % buyers.len()];
+        let sale = buy(&cluster, &caller, buyer, product).await;
+        view.lock().add(sale);
         tokio::time::sleep(INTERVAL).await;
     }
 }
 
-async fn buys(cluster: &Cluster, caller: &Client, buyer: &DemoSubscriber, ware: &Ware) -> Deal {
-    let purchase = endpoints::place_order(&PlaceOrderRequest::new(&buyer.msisdn.to_string(), &ware.id, PASSWORD));
-    let urls = cluster.urls(ware.place);
+async fn buy(cluster: &Cluster, caller: &Client, buyer: &DemoSubscriber, product: &ShopProduct) -> Sale {
+    let purchase = endpoints::place_order(&PlaceOrderRequest::new(&buyer.msisdn.to_string(), &product.id, PASSWORD));
+    let urls = cluster.urls(product.place);
     let mut response = caller.send(&urls, &purchase).await;
     if response.as_ref().is_ok_and(|response| response.code() == "insufficient_funds") {
         top_up(cluster, caller, buyer).await;
@@ -63,7 +63,15 @@ async fn buys(cluster: &Cluster, caller: &Client, buyer: &DemoSubscriber, ware: 
         Ok(response) => (Some(response.code().to_owned()), response.elapsed),
         Err(failure) => (Some(failure.into()), Duration::ZERO),
     };
-    Deal { who: buyer.name, home: buyer.home, place: ware.place, title: ware.title, fen: ware.price, refused, took }
+    Sale {
+        buyer: buyer.name,
+        home: buyer.home,
+        place: product.place,
+        title: product.title,
+        fen: product.price,
+        refused,
+        took,
+    }
 }
 
 /// Tops up in cash at an agent. A failure shows in the next purchase.

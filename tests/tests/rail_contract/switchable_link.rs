@@ -12,12 +12,12 @@ use mpss_gateways::upp_account::{UppLink, UppRequest, UppResponse};
 use mpss_runtime::BoxFuture;
 
 /// A link that can be down.
-pub(crate) struct MayBeDown<L> {
+pub(crate) struct SwitchableLink<L> {
     pub(crate) link: L,
     pub(crate) down: Arc<AtomicBool>,
 }
 
-impl<L: IsmpLink> IsmpLink for MayBeDown<L> {
+impl<L: IsmpLink> IsmpLink for SwitchableLink<L> {
     fn exchange(&self, request: IsmpRequest, timeout: Duration) -> BoxFuture<'_, Result<IsmpResponse, ExchangeError>> {
         if self.down.load(Ordering::SeqCst) {
             return Box::pin(std::future::ready(Err(ExchangeError::NotSent)));
@@ -26,7 +26,7 @@ impl<L: IsmpLink> IsmpLink for MayBeDown<L> {
     }
 }
 
-impl<L: UppLink> UppLink for MayBeDown<L> {
+impl<L: UppLink> UppLink for SwitchableLink<L> {
     fn exchange(&self, request: UppRequest, timeout: Duration) -> BoxFuture<'_, Result<UppResponse, ExchangeError>> {
         if self.down.load(Ordering::SeqCst) {
             return Box::pin(std::future::ready(Err(ExchangeError::NotSent)));
@@ -35,7 +35,7 @@ impl<L: UppLink> UppLink for MayBeDown<L> {
     }
 }
 
-impl<L: BankLink> BankLink for MayBeDown<L> {
+impl<L: BankLink> BankLink for SwitchableLink<L> {
     fn exchange(&self, request: Message, timeout: Duration) -> BoxFuture<'_, Result<Message, ExchangeError>> {
         if self.down.load(Ordering::SeqCst) {
             return Box::pin(std::future::ready(Err(ExchangeError::NotSent)));
