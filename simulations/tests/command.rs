@@ -75,7 +75,7 @@ fn scenario_is_read_from_a_file() {
 fn scenarios_faults_and_properties_are_listed() {
     assert!(passes(&["scenarios"]).contains("roaming-partition"));
     assert!(passes(&["scenarios", "roaming-partition"]).contains("province_cut"));
-    assert!(passes(&["scenarios", "goods"]).contains("tickets = 420"));
+    assert!(passes(&["scenarios", "products"]).contains("tickets = 420"));
     assert!(passes(&["faults"]).contains("bit_flip_snapshot"));
     let properties = passes(&["properties"]);
     for property in [

@@ -40,7 +40,7 @@ pub(super) enum Command {
     /// Rerun every seed that ever failed, as a regression test
     Pinned(PinnedArguments),
     // No doc comment: it would replace the help text of the argument struct.
-    Edge(super::edge::HttpArguments),
+    Http(super::http::HttpArguments),
     /// List the built-in scenarios, or print one
     Scenarios(ScenariosArguments),
     /// List every kind of fault, with its default rate

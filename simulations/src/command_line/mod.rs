@@ -4,9 +4,9 @@ use std::process::ExitCode;
 
 mod arguments;
 mod child_process;
-mod edge;
 mod exit_code;
 mod explain;
+mod http;
 mod hunt;
 mod mutants;
 mod outputs;
@@ -41,7 +41,7 @@ pub fn run(arguments: Arguments, entropy: Entropy) -> ExitCode {
         Command::Shrink(args) => shrink::run(&args),
         Command::Explain(args) => explain::run(&args),
         Command::Pinned(args) => pinned::run(&args),
-        Command::Edge(args) => args.run(entropy),
+        Command::Http(args) => args.run(entropy),
         Command::Scenarios(args) => text_output::scenarios(args.name.as_deref()),
         Command::Faults => text_output::faults(),
         Command::Properties => text_output::properties(),

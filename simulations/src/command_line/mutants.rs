@@ -43,7 +43,7 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
         | "used-ticket-refunded"
         | "bill-paid-twice"
         | "any-bill-without-password"
-        | "bill-usage-not-restored" => "goods",
+        | "bill-usage-not-restored" => "products",
         "own-clock-trusted" | "incarnations-not-compared" | "isolated-leader-stays" | "corrupt-message-accepted" => {
             "one-wrong-machine"
         }

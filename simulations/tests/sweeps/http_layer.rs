@@ -1,11 +1,11 @@
-//! Tests of `mpss-sim edge`: seeds pass and are reproducible.
+//! Tests of `mpss-sim http`: seeds pass and are reproducible.
 
 #![allow(clippy::expect_used, reason = "a test")]
 
 use std::process::{Command, Output};
 
 fn run_http(arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_mpss-sim")).arg("edge").args(arguments).output().expect("the command starts")
+    Command::new(env!("CARGO_BIN_EXE_mpss-sim")).arg("http").args(arguments).output().expect("the command starts")
 }
 
 fn passes(arguments: &[&str]) -> String {

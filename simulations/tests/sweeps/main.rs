@@ -89,7 +89,7 @@ fn short_runs_with_every_fault_violate_no_property() {
 
 #[test]
 fn cards_and_tickets_are_covered_and_violate_no_property() {
-    let report = passes(&["sweep", "goods", "--seeds", "10..14", "--seconds", "30", "--require", "nothing"]);
+    let report = passes(&["sweep", "products", "--seeds", "10..14", "--seconds", "30", "--require", "nothing"]);
     assert!(report.contains("5 seeds, 0 violations"), "{report}");
     assert_model_compared(&report, 100);
     // The properties are vacuous unless these events occur.

@@ -1,4 +1,4 @@
-//! `mpss-sim edge`: runs one seed of the HTTP layer simulation in this process, or many in child processes.
+//! `mpss-sim http`: runs one seed of the HTTP layer simulation in this process, or many in child processes.
 
 use std::collections::BTreeMap;
 use std::process::Command;
@@ -105,7 +105,7 @@ impl HttpArguments {
             let (code, text) = self.run_in_child(seed)?;
             if code != Some(i32::from(PASSED)) {
                 println!("{text}");
-                println!("again         mpss-sim edge --seed={seed} {}", self.scenario_arguments().join(" "));
+                println!("again         mpss-sim http --seed={seed} {}", self.scenario_arguments().join(" "));
                 return Ok(if code == Some(i32::from(VIOLATED)) { VIOLATED } else { INCONCLUSIVE });
             }
             if self.twice {
@@ -150,7 +150,7 @@ impl HttpArguments {
     fn run_in_child(&self, seed: u64) -> Result<(Option<i32>, String), String> {
         let binary = std::env::current_exe().map_err(|error| error.to_string())?;
         let mut command = Command::new(binary);
-        command.arg("edge").arg(format!("--seed={seed}")).args(self.scenario_arguments());
+        command.arg("http").arg(format!("--seed={seed}")).args(self.scenario_arguments());
         let output = command.output().map_err(|error| error.to_string())?;
         let text = format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
         Ok((output.status.code(), text))
