@@ -190,7 +190,7 @@ pub struct Hop {
     pub at_ms: u64,
     /// Arrival time; `None` if the message was lost.
     pub arrived_ms: Option<u64>,
-    /// Sender: `clients` (the clients), a machine such as `44-1`, `SP accepts-44` or `SMSC`.
+    /// Sender: `clients`, a machine such as `44-1`, `SP accepts-44` or `SMSC`.
     pub from: String,
     /// Receiver, named like the sender.
     pub to: String,

@@ -140,7 +140,7 @@ impl Runner {
             fixtures.subscribers.extend(part.subscribers);
         }
         self.country.trace().log(format!(
-            "{} people, {} products",
+            "{} subscribers, {} products",
             fixtures.subscribers.len(),
             fixtures.products.len()
         ));

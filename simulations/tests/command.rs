@@ -18,7 +18,7 @@ fn run_without_faults_completes_every_request() {
 
 #[test]
 fn run_writes_record_and_report() {
-    let dir = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a directory");
     let file = |name: &str| dir.path().join(name).display().to_string();
     let (record, page) = (file("run.json"), file("run.html"));
     passes(&["run", "leader-deaths", "--seconds", "20", "--seed", "3", "--record", &record, "--html", &page]);
@@ -59,7 +59,7 @@ fn sweep_without_required_coverage_exits_2() {
 
 #[test]
 fn scenario_is_read_from_a_file() {
-    let dir = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a directory");
     let file = dir.path().join("mine.toml").display().to_string();
     std::fs::write(&file, "name = \"mine\"\n[topology]\nprovinces = [\"31\"]\n[workload]\nseconds = 5\n")
         .expect("written");
@@ -117,7 +117,7 @@ fn invalid_option_is_named_and_exits_2() {
 fn failed_step_names_its_line() {
     let report = passes(&["run", "first-steps"]);
     assert_eq!(count(&report, "steps as expected"), 31, "{report}");
-    let dir = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a directory");
     let path = dir.path().join("mine.toml");
     let run = |steps: &str| {
         let text = format!(

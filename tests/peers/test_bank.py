@@ -314,7 +314,7 @@ def expect_completion(buyer):
     expect("field 90 of the completion", completion["90"], "0100" + hold["11"] + hold["7"] + ACQUIRER.zfill(11) + "0" * 11)
 
 
-def unanswered_capture_is_taken_once(buyer):
+def unanswered_capture_debits_once(buyer):
     """(e) The bank processes the completion and does not respond."""
     buyer.bank.inject(buyer.card, "0200", SILENT)
     order = buyer.order_of(buyer.buy())
@@ -408,7 +408,7 @@ CASES = [
     (lost_reversal_is_repeated, "real_time"),
     (unanswered_reversal_is_repeated, "real_time"),
     (hold_is_captured_after_delivery, "pre_freeze"),
-    (unanswered_capture_is_taken_once, "pre_freeze"),
+    (unanswered_capture_debits_once, "pre_freeze"),
     (hold_is_released_if_sp_refuses, "pre_freeze"),
     (void_after_day_cut_becomes_refund, "real_time"),
 ]

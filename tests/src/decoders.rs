@@ -1,5 +1,5 @@
 //! Fuzz targets: every decoder of bytes from disk, network or hand-written files. A decoder may reject its input but
-//! must not panic. `mpss-fuzz` runs them under libFuzzer; `tests/decoders.rs` runs them on the committed seeds and
+//! must not panic. `mpss-fuzz` runs them under libFuzzer; `tests/repository/decoders.rs` runs them on the committed seeds and
 //! random mutations in every build.
 
 use std::path::{Path, PathBuf};

@@ -105,7 +105,9 @@ struct ProfileState {
 
 impl std::fmt::Debug for FaultInjector {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Temper").field("faults", &self.inner.lock().default_profile.profile).finish_non_exhaustive()
+        f.debug_struct("FaultInjector")
+            .field("faults", &self.inner.lock().default_profile.profile)
+            .finish_non_exhaustive()
     }
 }
 

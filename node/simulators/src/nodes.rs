@@ -108,7 +108,7 @@ mod tests {
     fn node(status: StatusCode, end: &tokio::sync::watch::Receiver<bool>) -> String {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
         let url = format!("http://{}/", listener.local_addr().expect("bound"));
-        let router = Router::new().route("/look", get(move || async move { status }));
+        let router = Router::new().route("/status", get(move || async move { status }));
         tokio::spawn(super::super::serve(listener, router, end.clone()));
         url
     }
@@ -120,11 +120,11 @@ mod tests {
             (node(StatusCode::SERVICE_UNAVAILABLE, &ended), node(StatusCode::IM_A_TEAPOT, &ended));
         let dead = "http://127.0.0.1:1".to_owned();
         let nodes = Nodes::new(&[dead.clone(), unavailable.clone(), last], vec![7; 32]).expect("a client");
-        let result = nodes.request("GET", "/look", "", &[]).await;
+        let result = nodes.request("GET", "/status", "", &[]).await;
         assert_eq!((result.status, nodes.last.load(Ordering::Relaxed)), (418, 2), "the third node responds");
-        assert_eq!(nodes.request("GET", "/look", "", &[]).await.status, 418);
+        assert_eq!(nodes.request("GET", "/status", "", &[]).await.status, 418);
         let none = Nodes::new(&[dead, unavailable], vec![7; 32]).expect("a client");
-        assert_eq!(none.request("GET", "/look", "", &[]).await.status, 503, "the last node's response");
+        assert_eq!(none.request("GET", "/status", "", &[]).await.status, 503, "the last node's response");
         let _ = end.send(true);
     }
 }

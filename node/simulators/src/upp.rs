@@ -204,7 +204,7 @@ impl UppSimulator {
             .merge(routes)
     }
 
-    /// Sends one operation on an order `errand.times` times and returns the last response.
+    /// Sends one operation on an order `job.times` times and returns the last response.
     ///
     /// # Errors
     /// Fails if the operation is unknown or the body has no `msisdn`.

@@ -56,7 +56,7 @@ impl FaultCategory {
     }
 }
 
-/// A concrete fault within a [`FaultCategory`] category.
+/// A concrete fault within a [`FaultCategory`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum FaultKind {

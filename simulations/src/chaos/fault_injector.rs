@@ -43,8 +43,8 @@ const EXIT_NOT_STARTED: i32 = 3;
 const EXIT_FATAL: i32 = 4;
 /// Checked properties, each with its source.
 const STOPS_ON_SYNC_ERROR: (&str, &str) = ("a replica whose sync failed stops", "docs/ARCHITECTURE.md, invariant 3");
-const EXITS_CLEANLY_ON_FULL_DISK: (&str, &str) = ("a replica without room ends in good order", "docs/OPERATING.md");
-const NO_DAMAGE: (&str, &str) = ("a full disk is not taken for damage", "docs/decisions/0104-journal-gaps.md");
+const EXITS_CLEANLY_ON_FULL_DISK: (&str, &str) = ("a replica with a full disk exits cleanly", "docs/OPERATING.md");
+const NO_DAMAGE: (&str, &str) = ("a full disk is not treated as corruption", "docs/decisions/0104-journal-gaps.md");
 /// Log messages of a node for a full disk and for a failed sync.
 const NO_SPACE: &str = "No space left on device";
 const IO_ERROR: &str = "Input/output error";
@@ -204,8 +204,8 @@ impl FaultInjector<'_> {
         self.with_report(|report| report.waits.push(wait));
         self.pause(down).await;
         self.restart(&node).await?;
-        let waited = wait
-            .map_or("callers saw no end of it".to_owned(), |wait| format!("callers waited {} ms", wait.as_millis()));
+        let waited =
+            wait.map_or("clients saw no recovery".to_owned(), |wait| format!("callers waited {} ms", wait.as_millis()));
         Ok((node.name().to_owned(), waited, true))
     }
 
@@ -248,14 +248,10 @@ impl FaultInjector<'_> {
         let seen_before = mentions(&node, NO_SPACE);
         let quarantined_before = count_quarantined(&node);
         // The result is ignored, because the log is checked below.
-        let _ = poll::try_until(&format!("{} meets its full disk", node.name()), DISK_FULL_TIMEOUT, async || {
+        let _ = poll::try_until(&format!("{} runs out of disk space", node.name()), DISK_FULL_TIMEOUT, async || {
             disk.fill()?;
             let observed = mentions(&node, NO_SPACE) > seen_before;
-            if observed || !node.process.is_running() {
-                Ok(())
-            } else {
-                Err("it wrote nothing that needed room".to_owned())
-            }
+            if observed || !node.process.is_running() { Ok(()) } else { Err("no write needed more space".to_owned()) }
         })
         .await;
         // The node may keep running: for example, a spare segment can be created later.
@@ -264,14 +260,14 @@ impl FaultInjector<'_> {
             if node.process.is_running() { Err("it runs".to_owned()) } else { Ok(()) }
         })
         .await;
-        let mut detail = "it went on".to_owned();
+        let mut detail = "it kept running".to_owned();
         if ended.is_ok() {
             let status = node.process.wait_for_exit(SIGNAL_TIMEOUT).await;
             if status.code() != Some(EXIT_FATAL) {
                 self.report_violation(
                     &node,
                     EXITS_CLEANLY_ON_FULL_DISK,
-                    format!("{} ended with {status} without room", node.name()),
+                    format!("{} exited with {status} on a full disk", node.name()),
                 );
             }
             detail = format!("it ended: {status}");
@@ -304,15 +300,15 @@ impl FaultInjector<'_> {
             if node.process.is_running() { Err("it runs".to_owned()) } else { Ok(()) }
         });
         if ended.await.is_err() {
-            return ", and started without room".to_owned();
+            return ", and restarted on the full disk".to_owned();
         }
         let status = node.process.wait_for_exit(SIGNAL_TIMEOUT).await;
         self.with_report(|report| report.not_started += 1);
         if ![Some(EXIT_NOT_STARTED), Some(EXIT_FATAL)].contains(&status.code()) {
-            let what = format!("{} was started without room and ended with {status}", node.name());
+            let what = format!("{} was started on a full disk and exited with {status}", node.name());
             self.report_violation(node, EXITS_CLEANLY_ON_FULL_DISK, what);
         }
-        format!(", and did not go on without room when it was started: {status}")
+        format!(", and exited again when restarted on the full disk: {status}")
     }
 
     /// Makes one sync fail. The node must exit by itself.
@@ -337,7 +333,7 @@ impl FaultInjector<'_> {
             return Ok((node.name().to_owned(), "it did not sync".into(), false));
         }
         let stopped = poll::try_until(&format!("{} stops", node.name()), STOP_TIMEOUT, async || {
-            if node.process.is_running() { Err("it goes on") } else { Ok(()) }
+            if node.process.is_running() { Err("it is still running") } else { Ok(()) }
         })
         .await;
         drop(injection);
@@ -357,10 +353,10 @@ impl FaultInjector<'_> {
                 self.report_violation(
                     &node,
                     STOPS_ON_SYNC_ERROR,
-                    format!("{} goes on although a sync failed ({reason})", node.name()),
+                    format!("{} keeps running although a sync failed ({reason})", node.name()),
                 );
                 node.process.kill();
-                format!("sync {nth} of a thread failed and it went on")
+                format!("sync {nth} of a thread failed and it kept running")
             }
         };
         let observed = mentions(&node, IO_ERROR) - seen_before;
@@ -462,7 +458,7 @@ impl FaultInjector<'_> {
     async fn ready(self, node: &Node) -> Result<(), String> {
         poll::try_until(&format!("{} is ready again", node.name()), READY_TIMEOUT, async || {
             if !node.process.is_running() {
-                return Ok(Err(format!("{} ended when it came back\n{}", node.name(), node.process.log_tail())));
+                return Ok(Err(format!("{} exited after its restart\n{}", node.name(), node.process.log_tail())));
             }
             self.is_ready(node).await.map(Ok)
         })

@@ -127,7 +127,7 @@ impl ChaosReport {
         }
     }
 
-    /// Sets the verdict and the reasons for an inconclusive run. A violation takes precedence over those.
+    /// Sets the result and the reasons for an inconclusive run. A violation takes precedence over those.
     pub fn set_result(&mut self) {
         for (name, InjectionCounts { injected, observed }) in &self.injections {
             if *observed == 0 {

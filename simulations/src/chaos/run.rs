@@ -136,7 +136,7 @@ async fn execute(plan: &ChaosPlan) -> Result<ChaosReport, String> {
     let mut violations = watch.found();
     let findings = match counts {
         Ok(()) => {
-            bar.set_message("everything comes to rest");
+            bar.set_message("all pending work completes");
             check_ledgers(harness, &events, ms(history.now()), &mut violations).await
         }
         // A node that does not recover is a product bug, not a failure of the run. Its data cannot be queried.

@@ -50,7 +50,7 @@ pub struct Schedule {
 }
 
 impl Schedule {
-    /// Creates the schedule of the injector `injector`, from those of `kinds` that it is responsible for.
+    /// Creates the schedule of `injector`, from those of `kinds` that it is responsible for.
     #[must_use]
     pub fn new(seed: u64, injector: Injector, kinds: &[FaultKind], provinces: &[String], replicas: u64) -> Self {
         let kinds: Vec<FaultKind> = kinds.iter().copied().filter(|kind| kind.injector() == injector).collect();

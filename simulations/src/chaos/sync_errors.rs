@@ -27,7 +27,7 @@ pub(super) fn check() -> Result<(), String> {
             "fault sync-error: strace cannot be started: {error}. It is the Debian package strace; {REMEDY}"
         )),
         Ok(output) if !output.status.success() => Err(format!(
-            "fault sync-error: strace cannot trace here: {}. It takes the right to trace (CAP_SYS_PTRACE); {REMEDY}",
+            "fault sync-error: strace cannot trace here: {}. It needs CAP_SYS_PTRACE; {REMEDY}",
             String::from_utf8_lossy(&output.stderr).trim()
         )),
         Ok(_) => Ok(()),

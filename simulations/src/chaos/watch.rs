@@ -55,7 +55,7 @@ impl Watch {
                     let at_ms = u64::try_from(history.now().as_millis()).unwrap_or(u64::MAX);
                     let context = tail(&node.process.log(), at_ms);
                     lock(&self.found).push(Violation {
-                        property: "a node ends only when it must".into(),
+                        property: "no node exits unexpectedly".into(),
                         clause: "docs/OPERATING.md".into(),
                         what: format!("{} ended by itself: {status}", node.name()),
                         at_ms,

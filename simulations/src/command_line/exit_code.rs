@@ -9,7 +9,7 @@ pub(super) const VIOLATED: u8 = 1;
 /// Exit code: the run itself failed or did not reach the required coverage. This is not a pass.
 pub(super) const INCONCLUSIVE: u8 = 2;
 
-/// Returns the exit code for a verdict.
+/// Returns the exit code for a result.
 pub(super) const fn of(check_result: RunResult) -> u8 {
     match check_result {
         RunResult::Passed => PASSED,

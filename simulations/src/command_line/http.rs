@@ -25,7 +25,7 @@ const REQUIRED_EVENTS: &[&str] = &[
     "calls between provinces",
     "link condition changes",
     "connections broken in a request",
-    "connections broken in an answer",
+    "connections broken in a response",
     "crashes",
     "crashes with requests in flight",
     "crowds",
@@ -173,7 +173,7 @@ fn format_report(seed: u64, report: &HttpReport) -> String {
         line("VIOLATED", format!("{property}: {what}"));
     }
     if report.violations.is_empty() {
-        line("verdict", "all as it must be".to_owned());
+        line("result", "passed".to_owned());
     }
     text
 }

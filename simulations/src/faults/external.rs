@@ -31,7 +31,7 @@ impl Injector {
                 (rails.link(Peer::Recharge), "recharge platform")
             }
             K::UppLoses | K::UppLate | K::UppTwice | K::UppRefuses => (rails.link(Peer::Upp), "UPP"),
-            _ => (&smsc.link, "SMS centre"),
+            _ => (&smsc.link, "SMSC"),
         };
         let fault = link.inject(profile);
         let span = self.begin_span(injection, name, injection.strength.to_string());

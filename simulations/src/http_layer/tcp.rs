@@ -108,7 +108,7 @@ impl AsyncRead for FaultyStream {
         let before = buffer.filled().len();
         std::task::ready!(self.stream()?.poll_read(context, buffer))?;
         let read = buffer.filled().len() - before;
-        self.carry(read, "connections broken in an answer");
+        self.carry(read, "connections broken in a response");
         if self.stream.is_none() {
             // The bytes of the last read are lost too.
             return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));

@@ -22,7 +22,7 @@ impl Property for Forgeries {
     }
 
     fn clause(&self) -> &'static str {
-        "source §12: a replica or a province acts only in its own name"
+        "source §12: a replica or a province cannot impersonate another"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

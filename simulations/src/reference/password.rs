@@ -16,7 +16,7 @@ impl Reference {
         check_result: PasswordCheck,
     ) -> Result<(), Refusal> {
         let now = self.now;
-        let subscriber = self.subscribers.get_mut(&msisdn).expect("who has an account is a subscriber");
+        let subscriber = self.subscribers.get_mut(&msisdn).expect("every account has a subscriber");
         if now < subscriber.locked_until {
             return Err(Refusal::PasswordLocked(subscriber.locked_until));
         }

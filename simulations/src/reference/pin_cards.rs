@@ -83,7 +83,7 @@ impl Vault {
     }
 
     fn go(&mut self, serial: u64, to: CardState) {
-        self.cards.get_mut(&serial).expect("cards are never taken out").row.state = to;
+        self.cards.get_mut(&serial).expect("cards are never removed").row.state = to;
     }
 }
 
@@ -161,7 +161,7 @@ impl Reference {
     fn restock(&mut self, cards: Vec<u64>) {
         let (today, remembered) = (day_of(self.now), self.now.0.saturating_add(self.policy.retention_ms));
         for serial in cards {
-            let card = self.vault.cards.get_mut(&serial).expect("cards are never taken out");
+            let card = self.vault.cards.get_mut(&serial).expect("cards are never removed");
             if card.row.expires < today {
                 (card.row.state, card.checked_at) = (CardState::Expired, Some(LogTime(remembered)));
             } else {
@@ -172,7 +172,7 @@ impl Reference {
 
     /// Handles a card's timer.
     pub(super) fn expire_card(&mut self, serial: u64, due: LogTime) {
-        let card = self.vault.cards.get_mut(&serial).expect("cards are never taken out");
+        let card = self.vault.cards.get_mut(&serial).expect("cards are never removed");
         // The card was restocked meanwhile and has a later timer.
         if card.checked_at != Some(due) {
             return;
@@ -270,7 +270,7 @@ impl Reference {
     /// Prunes the cards of a pruned order. Their numbers stay reserved until they expire.
     pub(super) fn prune_cards_of(&mut self, id: OrderId) {
         for serial in self.vault.of_order(id) {
-            let card = self.vault.cards.get_mut(&serial).expect("cards are never taken out");
+            let card = self.vault.cards.get_mut(&serial).expect("cards are never removed");
             card.row.pin = EncryptedPin::new(Vec::new());
             card.gone = card.checked_at.is_none();
         }

@@ -85,7 +85,7 @@ impl Reference {
     }
 
     /// Checks, in order: foreign id with matching content, an earlier decision, the id's age, amount, number, payee.
-    /// The first decision is permanent, because the payer's province acts on it.
+    /// The first decision is permanent, because the payer's province relies on it.
     pub(super) fn credit_transfer(
         &mut self,
         id: TransferId,

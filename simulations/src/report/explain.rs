@@ -1,4 +1,4 @@
-//! Terminal explanation of a run: the verdict, the violations, and then all events in order of time.
+//! Terminal explanation of a run: the result, the violations, and then all events in order of time.
 //!
 //! Columns are padded by display width, because Chinese characters take two terminal columns.
 
@@ -56,7 +56,7 @@ impl Kind {
             Self::FaultEnds => "fault ◀",
             Self::Leader => "leader",
             Self::Line => "·",
-            Self::RequestStart => "asks",
+            Self::RequestStart => "sends",
             Self::Step => "wrote",
             Self::Message => "message",
             Self::Lost => "lost ✕",
@@ -305,7 +305,7 @@ fn entries(record: &Record, selection: &Selection<'_>, violations: &[&Violation]
 
 fn ended(operation: &Operation) -> String {
     let duration = numbers::length(operation.took_ms);
-    let attempts = if operation.attempts > 1 { format!(", {} tries", operation.attempts) } else { String::new() };
+    let attempts = if operation.attempts > 1 { format!(", {} attempts", operation.attempts) } else { String::new() };
     match operation.result {
         RequestOutcome::Refused => {
             format!("{} {} after {duration}{attempts}", labels::outcome(operation.result), operation.code)
@@ -343,7 +343,7 @@ fn write_initial_state(text: &mut String, record: &Record, from_ms: u64, options
     }
     put(text, &coloured(&format!("At {} s already:\n", numbers::clock(from_ms)), "2", options.colour));
     for leader in leaders.values() {
-        let name = if leader.machine.is_empty() { "nobody" } else { &leader.machine };
+        let name = if leader.machine.is_empty() { "no machine" } else { &leader.machine };
         let (province, name) = (sanitized(&leader.province), sanitized(name));
         put(text, &format!("  province {province}: {name} leads since {} s\n", numbers::clock(leader.from_ms)));
     }
@@ -421,7 +421,7 @@ mod tests {
         let order = sample::run(7).stories[0].order.clone();
         let text = explanation(&ExplainOptions { order: Some(order.clone()), ..ExplainOptions::default() });
         assert!(
-            text.contains("message") && text.contains("lost ✕") && text.contains("wrote") && text.contains("asks"),
+            text.contains("message") && text.contains("lost ✕") && text.contains("wrote") && text.contains("sends"),
             "{text}"
         );
         assert!(text.contains(" already:\n"), "{text}");
@@ -435,7 +435,7 @@ mod tests {
         let name = record.operations[200].client.clone();
         let text = explanation(&ExplainOptions { client: Some(name.clone()), ..ExplainOptions::default() });
         let requests = record.operations.iter().filter(|operation| operation.client == name).count();
-        assert_eq!(text.lines().filter(|line| line.contains("  asks ")).count(), requests);
+        assert_eq!(text.lines().filter(|line| line.contains("  sends ")).count(), requests);
 
         let text =
             explanation(&ExplainOptions { from_ms: Some(27_000), to_ms: Some(28_000), ..ExplainOptions::default() });

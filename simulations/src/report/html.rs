@@ -40,7 +40,7 @@ struct Page<'a> {
     lines: LinesView<'a>,
 }
 
-/// CSS class, labels and symbol of a verdict.
+/// CSS class, labels and symbol of a result.
 pub(super) struct ResultView {
     pub(super) class: &'static str,
     pub(super) chinese: &'static str,

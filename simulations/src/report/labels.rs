@@ -90,7 +90,7 @@ pub(crate) fn flow_rank(flow: &str) -> usize {
     FLOWS.iter().position(|(name, _)| *name == flow).unwrap_or(FLOWS.len())
 }
 
-/// Returns a verdict's Chinese label, English label, and a symbol that identifies it without colour.
+/// Returns a result's Chinese label, English label, and a symbol that identifies it without colour.
 pub(crate) fn run_result(check_result: RunResult) -> (&'static str, &'static str, &'static str) {
     match check_result {
         RunResult::Passed => ("通过", "passed", "✓"),

@@ -297,7 +297,7 @@ pub(crate) fn run(seed: u64) -> Record {
         });
     }
     lines.push(Line { at_ms: 45_000, what: "all faults are healed".into() });
-    lines.push(Line { at_ms: 58_900, what: "nothing is under way any more: 全部完成".into() });
+    lines.push(Line { at_ms: 58_900, what: "nothing is in flight any more: 全部完成".into() });
     lines.sort_by_key(|line| line.at_ms);
     let counts = [
         ("crashes", 6),

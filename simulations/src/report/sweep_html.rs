@@ -148,7 +148,7 @@ fn tiles(summary: &SweepSummary) -> Vec<Tile> {
     ]
 }
 
-/// Builds one cell of the seed grid, which shows the worst verdict of its seeds.
+/// Builds one cell of the seed grid, which shows the worst result of its seeds.
 fn cell(seeds: &[SeedStats]) -> Cell {
     let any = |check_result| seeds.iter().any(|seed| seed.result == check_result);
     let class = if any(RunResult::Violated) {

@@ -310,6 +310,6 @@ fn province_named(response: &ClientResponse, requested: ProvinceId) -> Option<Pr
 
 impl std::fmt::Debug for ApiSession {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("Street")
+        f.write_str("ApiSession")
     }
 }

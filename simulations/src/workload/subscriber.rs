@@ -349,7 +349,7 @@ impl SubscriberWorkload {
         let (id, status) = (response.text("order_id"), response.text("status"));
         let serving: ProvinceId = id.split('-').nth(1)?.parse().ok()?;
         let trace = self.session.country().trace();
-        trace.log(format!("{key}: order {id} {status} after {} tries", response.attempts));
+        trace.log(format!("{key}: order {id} {status} after {} attempts", response.attempts));
         let acknowledged = AcknowledgedOrder { serving, status, key: key.to_owned() };
         self.session.update_log(|reported| drop(reported.orders.insert(id.clone(), acknowledged)));
         self.bought.push((serving, id.clone()));

@@ -127,7 +127,7 @@ impl Province {
         let reply = self.entry(vec![CommandEnvelope::new(Some(request), command)]).remove(0);
         let after = age > window;
         if after {
-            self.note(if reply.replayed { "again after the window" } else { "forgotten after the window" });
+            self.note(if reply.replayed { "again after the window" } else { "pruned after the window" });
         }
         if !reply.replayed {
             self.sent[position].1 = self.at;
@@ -188,17 +188,17 @@ impl Province {
             Outcome::CardsLoaded(_) => "cards loaded",
             Outcome::CardsRevealed(_) => "cards revealed",
             Outcome::TicketChecked(..) => "ticket checked",
-            Outcome::TopUpAccepted(_) => "top-up taken",
-            Outcome::BindingRequest(_) => "wish",
+            Outcome::TopUpAccepted(_) => "top-up accepted",
+            Outcome::BindingRequest(_) => "binding request",
             Outcome::PaymentCode(_) => "payment code",
             Outcome::Upp(_) => "order of the UPP",
-            Outcome::ConfirmationRequested(_) => "asked",
+            Outcome::ConfirmationRequested(_) => "confirmation requested",
             Outcome::ConfirmationReply(_) => "word",
-            Outcome::InboundSms { .. } => "heard",
+            Outcome::InboundSms { .. } => "inbound SMS",
             Outcome::DeadlineChanged { .. } => "deadline changed",
             Outcome::SpApplication(_) => "application",
             Outcome::SmsAccepted(_) => "texts of an SP",
-            Outcome::ApprovalPending(_) => "an act that waits",
+            Outcome::ApprovalPending(_) => "approval pending",
             Outcome::FileImported { .. }
             | Outcome::Adjustment(_)
             | Outcome::Settlement(_)
@@ -219,7 +219,7 @@ impl Province {
         };
         let ours = named.is_some_and(|order| self.orders.contains(&order));
         if ours && reply.outcome == Outcome::Refused(Refusal::OrderNotFound) {
-            self.note("forgotten row");
+            self.note("pruned row");
         }
         match (&command.command, &reply.outcome) {
             (Command::LoadCards(command::LoadCards { product, lines, .. }), Outcome::CardsLoaded(results)) => {
@@ -236,7 +236,7 @@ impl Province {
             ) => self.products.push(*id),
             (Command::PlaceOrder(purchase), Outcome::Order(id)) => {
                 match purchase.kind {
-                    mpss_domain::PurchaseKind::Shipped(_) => self.note("goods to be sent"),
+                    mpss_domain::PurchaseKind::Shipped(_) => self.note("product to be shipped"),
                     mpss_domain::PurchaseKind::Bill { .. } => self.note("bill"),
                     _ => {}
                 }
@@ -267,9 +267,9 @@ impl Province {
             self.note("paid after the close");
         }
         let what = match &record.body {
-            JournalBody::AccountChanged { change: AccountChange::Unfrozen, .. } if only_time => "thawed by itself",
+            JournalBody::AccountChanged { change: AccountChange::Unfrozen, .. } if only_time => "unfrozen by timer",
             JournalBody::OrderMoved { event: OrderEvent::Shipped, .. } => "shipped",
-            JournalBody::OrderMoved { event: OrderEvent::Received, .. } if only_time => "taken for received",
+            JournalBody::OrderMoved { event: OrderEvent::Received, .. } if only_time => "received by timer",
             JournalBody::OrderMoved { event: OrderEvent::Received, .. } => "received",
             JournalBody::OrderMoved { event: OrderEvent::LatePayment, .. } => "late payment",
             JournalBody::OrderMoved { event: OrderEvent::LateAcceptance, .. } => "late acceptance",

@@ -27,7 +27,7 @@ fn run_without_faults_responds_promptly() {
     let report = passes(&["--seed", "1", "--seconds", "20", "--calm"]);
     assert!(count(&report, "orders placed") > 50, "{report}");
     assert!(count(&report, "responses without faults") > 50, "{report}");
-    for unseen in ["crashes", "partitions", "slow headers", "connections broken in an answer"] {
+    for unseen in ["crashes", "partitions", "slow headers", "connections broken in a response"] {
         assert_eq!(count(&report, unseen), 0, "{unseen}\n{report}");
     }
 }

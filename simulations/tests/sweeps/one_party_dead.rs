@@ -57,7 +57,7 @@ fn assert_flows_continue(record: &Record, flows: &[&str], here: impl Fn(&str) ->
         let meanwhile = record.operations.iter().filter(|one| one.flow == *flow && here(&one.province));
         let meanwhile: Vec<_> = meanwhile.filter(|one| (from..to).contains(&one.at_ms)).collect();
         let done = meanwhile.iter().filter(|one| one.result == RequestOutcome::Done).count();
-        assert!(done > 0, "nobody had {flow} done meanwhile: {meanwhile:#?}");
+        assert!(done > 0, "no {flow} succeeded meanwhile: {meanwhile:#?}");
         let slow: Vec<_> = meanwhile.iter().filter(|one| one.took_ms > RESPONSE_MAX_MS).collect();
         assert!(slow.is_empty(), "{flow}: {slow:#?}");
     }

@@ -23,7 +23,7 @@ fn every_decoder_has_valid_and_invalid_seeds() {
             // A seed's name gives the expected result, so that a decoder that rejects everything fails the test.
             assert_eq!(understood, !name.starts_with("bad"), "{}/{name}", decoder.name);
         }
-        assert!(seeds.iter().any(|(name, _)| !name.starts_with("bad")), "{} has no good seed", decoder.name);
+        assert!(seeds.iter().any(|(name, _)| !name.starts_with("bad")), "{} has no valid seed", decoder.name);
         assert!(seeds.iter().any(|(name, _)| name.starts_with("bad")), "{} has no bad seed", decoder.name);
     }
 }
@@ -33,7 +33,7 @@ fn every_seed_directory_has_a_decoder() {
     let dir = decoders::seed_dir("");
     for entry in std::fs::read_dir(dir).expect("seeds") {
         let name = entry.expect("an entry").file_name().to_string_lossy().into_owned();
-        assert!(decoders::by_name(&name).is_some(), "seeds/{name} is nobody's");
+        assert!(decoders::by_name(&name).is_some(), "seeds/{name} has no decoder");
     }
 }
 

@@ -199,7 +199,7 @@ async fn start_page_signs_in_each_role_and_kills_a_leader() {
         until(what, TIMEOUT, check).await;
     };
     let balanced = "Debits equal credits in each province";
-    shows("people buy, and the books balance", &["sold in", "¥", balanced]).await;
+    shows("subscribers buy, and the books balance", &["sold in", "¥", balanced]).await;
     browser.post(format!("{page}kill-leader")).send().await.expect("a response");
     shows("another leads, and the killed one comes back", &["took over after", "it is back", balanced]).await;
 

@@ -16,7 +16,7 @@ const PORTS: u16 = 24;
 
 /// Runs a command to completion.
 pub(crate) fn run(executable: &Path, arguments: &[&str]) -> Output {
-    Command::new(executable).args(arguments).env("no_proxy", "*").output().expect("the program starts")
+    Command::new(executable).args(arguments).env("no_proxy", "*").output().expect("the binary starts")
 }
 
 /// Returns an `mpss serve` process for the configuration file `config`, not yet started.

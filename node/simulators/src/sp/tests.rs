@@ -241,7 +241,7 @@ async fn webhooks_need_valid_signature_once_keys_are_set() {
     let dir = tempfile::tempdir().expect("a directory");
     let transport = std::sync::Arc::new(mpss_runtime::real::TcpTransport::bind("127.0.0.1:0").await.expect("a port"));
     let spawner = std::sync::Arc::new(mpss_runtime::real::TokioSpawner::new());
-    let env = mpss_runtime::real::env_over(dir.path(), transport, spawner).expect("seams");
+    let env = mpss_runtime::real::env_over(dir.path(), transport, spawner).expect("an environment");
     let webhook = || Webhook {
         webhook_id: "44-7".into(),
         event_number: Some(1),
@@ -273,7 +273,7 @@ async fn webhooks_need_valid_signature_once_keys_are_set() {
         let right = gateway(Some(key(algorithm, 1)));
         // Each retry gets a new signature.
         for _ in 0..2 {
-            assert_eq!(right.notify(&url, vec![webhook()]).await.expect("taken").len(), 1);
+            assert_eq!(right.notify(&url, vec![webhook()]).await.expect("accepted").len(), 1);
         }
         for wrong in [None, Some(key(algorithm, 2)), Some(key(SpKeyAlgorithm::HmacSha256, 1))] {
             let refused = gateway(wrong).notify(&url, vec![webhook()]).await;

@@ -76,8 +76,7 @@ impl HttpResponse {
 
     fn summary(&self) -> String {
         let body: serde_json::Value = serde_json::from_slice(&self.body).unwrap_or_default();
-        let word =
-            ["code", "status", "status", "answer"].iter().find_map(|name| body[*name].as_str()).unwrap_or_default();
+        let word = ["code", "status"].iter().find_map(|name| body[*name].as_str()).unwrap_or_default();
         format!("{} {word}", self.status).trim_end().to_owned()
     }
 }
