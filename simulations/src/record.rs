@@ -91,7 +91,7 @@ pub enum RunResult {
 pub struct Violation {
     /// Name of the property, such as `clearing nets to zero`.
     pub property: String,
-    /// Source of the property, such as `product §5, 6.3.3`.
+    /// Source of the property, such as `source §6.3.3`.
     pub clause: String,
     /// Description of the violation.
     pub what: String,

@@ -90,7 +90,7 @@ async fn execute(plan: &RunPlan) -> Record {
     match set {
         Ok(fixtures) => faults = Some(runner.run_workload(plan, fixtures, schedule).await),
         // No fault has been injected yet, but a failed setup must not count as a pass.
-        Err(reason) => runner.country.oracles().report_violation("setup succeeds", "product §2, §3", reason),
+        Err(reason) => runner.country.oracles().report_violation("setup succeeds", "SPEC.md §2, §3", reason),
     }
     runner.record(plan, faults.as_ref())
 }

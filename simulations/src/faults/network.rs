@@ -84,7 +84,7 @@ impl Injector {
                 let what = format!("{leader} still leads without any response for {ELECTION_MAX:?}");
                 country.oracles().report_violation(
                     "a leader without responses steps down",
-                    "product §8: failover",
+                    "source §10: failover",
                     what,
                 );
                 break;

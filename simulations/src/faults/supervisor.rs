@@ -210,7 +210,7 @@ impl Supervisor {
         if !self.may_have_disk_errors(name) {
             self.country.oracles().report_violation(
                 "a process can restart",
-                "product §8: restart",
+                "OPERATING.md: restart",
                 format!("{name}: {reason}"),
             );
             return false;
@@ -239,7 +239,7 @@ impl Supervisor {
             if !(is_disk_error && self.may_have_disk_errors(&name)) {
                 self.country.oracles().report_violation(
                     "no replica halts",
-                    "product §7: debits equal credits after every command",
+                    "ARCHITECTURE.md: debits equal credits after every command",
                     format!("{name}: {reason}"),
                 );
             } else if reason.contains("EIO") {

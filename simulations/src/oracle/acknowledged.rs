@@ -14,7 +14,7 @@ impl Property for AcknowledgedChanges {
     }
 
     fn clause(&self) -> &'static str {
-        "product §8: an acknowledged purchase survives any one machine"
+        "source §10: an acknowledged purchase survives any one machine"
     }
 
     fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {

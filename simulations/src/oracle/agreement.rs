@@ -17,7 +17,7 @@ impl Property for Agreement {
     }
 
     fn clause(&self) -> &'static str {
-        "product §4: both orders and payments are replicated"
+        "SPEC.md §4: both orders and payments are replicated"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

@@ -47,7 +47,7 @@ impl Property for Awards {
     }
 
     fn clause(&self) -> &'static str {
-        "product §5, 6.4: one award per award id and per winning bet"
+        "source §6.4: one award per award id and per winning bet"
     }
 
     fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {

@@ -74,7 +74,7 @@ impl Property for BillPayers {
     }
 
     fn clause(&self) -> &'static str {
-        "product §3: bill payment, lighter authentication"
+        "SPEC.md §3: bill payment, lighter authentication"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

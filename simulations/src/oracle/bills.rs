@@ -39,7 +39,7 @@ impl Property for Bills {
     }
 
     fn clause(&self) -> &'static str {
-        "product §3: bill query and payment"
+        "SPEC.md §3: bill query and payment"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

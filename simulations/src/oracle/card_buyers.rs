@@ -80,7 +80,7 @@ impl Property for CardBuyers {
     }
 
     fn clause(&self) -> &'static str {
-        "product §3: card sale"
+        "SPEC.md §3: card sale"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

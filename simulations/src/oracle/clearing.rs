@@ -14,7 +14,7 @@ impl Property for Clearing {
     }
 
     fn clause(&self) -> &'static str {
-        "product §5, 6.3.3 and 6.5: due_to and due_from"
+        "source §6.3.3 and 6.5: due_to and due_from"
     }
 
     fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {

@@ -15,7 +15,7 @@ use super::{FinalState, Property};
 use crate::country::Country;
 use crate::tally::Tally;
 
-pub(super) const SAME_REPLIES: (&str, &str) = ("eviction changes no result", "product §4: idempotency; decision 0113");
+pub(super) const SAME_REPLIES: (&str, &str) = ("eviction changes no result", "SPEC.md §4: idempotency; decision 0113");
 
 /// The shadow states of all provinces. Cheap to clone.
 #[derive(Clone)]
@@ -123,7 +123,7 @@ impl Property for ColdRowsOnDisk {
     }
 
     fn clause(&self) -> &'static str {
-        "product §8: an acknowledged purchase survives any one machine"
+        "source §10: an acknowledged purchase survives any one machine"
     }
 
     fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {

@@ -61,7 +61,7 @@ impl Property for DebitsAtHome {
     }
 
     fn clause(&self) -> &'static str {
-        "product §1: the home province debits"
+        "SPEC.md §1: the home province debits"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

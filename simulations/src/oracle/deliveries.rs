@@ -14,7 +14,7 @@ impl Property for Deliveries {
     }
 
     fn clause(&self) -> &'static str {
-        "product §5, 6.3.1 steps 3 and 4"
+        "source §6.3.1 steps 3 and 4"
     }
 
     fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {

@@ -44,7 +44,7 @@ impl Property for Durability {
     }
 
     fn clause(&self) -> &'static str {
-        "product §4: an acknowledged purchase survives any one machine"
+        "SPEC.md §4: an acknowledged purchase survives any one machine"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

@@ -1,4 +1,4 @@
-//! A province's Raft group consists of exactly its machines, all of them voters (product §8: replace a dead node). A
+//! A province's Raft group consists of exactly its machines, all of them voters (OPERATING.md: replace a dead node). A
 //! lost replica that remained a member would be sent entries forever.
 
 use super::{FinalState, Property};
@@ -12,7 +12,7 @@ impl Property for Group {
     }
 
     fn clause(&self) -> &'static str {
-        "product §8: replace a dead node"
+        "OPERATING.md: replace a dead node"
     }
 
     fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {

@@ -23,7 +23,7 @@ impl Property for LateDebits {
     }
 
     fn clause(&self) -> &'static str {
-        "product §4: a late response has no effect"
+        "SPEC.md §4: a late response has no effect"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

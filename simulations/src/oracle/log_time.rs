@@ -16,7 +16,7 @@ impl Property for LogTimes {
     }
 
     fn clause(&self) -> &'static str {
-        "product §4: idempotency; deadlines are log time"
+        "SPEC.md §4: idempotency; deadlines are log time"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

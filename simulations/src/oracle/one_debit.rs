@@ -19,7 +19,7 @@ impl Property for OneDebit {
     }
 
     fn clause(&self) -> &'static str {
-        "product §4: idempotency"
+        "SPEC.md §4: idempotency"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

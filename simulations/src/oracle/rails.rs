@@ -82,7 +82,7 @@ impl Property for Rails {
     }
 
     fn clause(&self) -> &'static str {
-        "product §4: a timeout is unknown, never failed"
+        "SPEC.md §4: a timeout is unknown, never failed"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

@@ -29,7 +29,7 @@ impl Property for Recharges {
     }
 
     fn clause(&self) -> &'static str {
-        "product §2: topping up by recharge card"
+        "SPEC.md §2: topping up by recharge card"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

@@ -30,7 +30,7 @@ impl Property for Replay {
     }
 
     fn clause(&self) -> &'static str {
-        "product §1 to §5"
+        "SPEC.md §1 to §5"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

@@ -28,7 +28,7 @@ impl Property for Reversals {
     }
 
     fn clause(&self) -> &'static str {
-        "product §5, 6.5: exactly once, despite duplicated, late or reordered messages"
+        "source §6.5: exactly once, despite duplicated, late or reordered messages"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

@@ -20,7 +20,7 @@ impl Property for SpWork {
     }
 
     fn clause(&self) -> &'static str {
-        "product §5, 6.3.1 steps 3 and 4: delivered by the deadline, or reversed"
+        "source §6.3.1 steps 3 and 4: delivered by the deadline, or reversed"
     }
 
     fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {

@@ -95,7 +95,7 @@ impl Property for Stock {
     }
 
     fn clause(&self) -> &'static str {
-        "product §3: out of stock is a refusal before any debit; §4: limits are enforced in the state machine"
+        "SPEC.md §3: out of stock is a refusal before any debit; §4: limits are enforced in the state machine"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

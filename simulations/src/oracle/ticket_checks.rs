@@ -56,7 +56,7 @@ impl Property for TicketChecks {
     }
 
     fn clause(&self) -> &'static str {
-        "product §3: ticketing"
+        "SPEC.md §3: ticketing"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

@@ -20,7 +20,7 @@ impl Property for Upp {
     }
 
     fn clause(&self) -> &'static str {
-        "product §5, 6.3.4 and 6.5.4: payment for the UPP, and its reversal"
+        "source §6.3.4 and 6.5.4: payment for the UPP, and its reversal"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

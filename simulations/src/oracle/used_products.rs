@@ -60,7 +60,7 @@ impl Property for UsedProducts {
     }
 
     fn clause(&self) -> &'static str {
-        "product §3: card sale, ticketing"
+        "SPEC.md §3: card sale, ticketing"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

@@ -1,5 +1,5 @@
 //! The state version changes at one log index and never decreases. Once every replica's binary supports the newest
-//! version, that version becomes active (product §7).
+//! version, that version becomes active (decision 0106).
 
 use std::collections::BTreeMap;
 
@@ -22,7 +22,7 @@ impl Property for Versions {
     }
 
     fn clause(&self) -> &'static str {
-        "product §7: the same log, the same state"
+        "ARCHITECTURE.md: the same log, the same state"
     }
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {

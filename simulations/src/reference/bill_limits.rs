@@ -1,4 +1,5 @@
-//! Limits of bill payments, including password-free ones (product §3), computed as sums over all active bill payments.
+//! Limits of bill payments, including password-free ones (`docs/SPEC.md` §3), computed as sums over all active bill
+//! payments.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Admission control for overloaded SPs (product §5, 6.3.1). The model does not estimate throughput; it only requires
+//! Admission control for overloaded SPs (source §6.3.1). The model does not estimate throughput; it only requires
 //! that no order is refused while few are waiting.
 
 use mpss_domain::{Command, OrderStatus, ProductId};

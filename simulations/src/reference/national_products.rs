@@ -1,4 +1,5 @@
-//! A province's copy of the national products (product §3): a list of changes, which is replayed for every query.
+//! A province's copy of the national products (`docs/SPEC.md` §3): a list of changes, which is replayed for every
+//! query.
 
 use std::collections::BTreeMap;
 

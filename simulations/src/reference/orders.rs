@@ -1,4 +1,4 @@
-//! Orders in their serving province. All of an order's status is derived from its timeline (product §4).
+//! Orders in their serving province. All of an order's status is derived from its timeline (`docs/SPEC.md` §4).
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Payments in the home province for orders placed elsewhere (product §5, 6.3.3). A payment id debits at most once and
+//! Payments in the home province for orders placed elsewhere (source §6.3.3). A payment id debits at most once and
 //! never after its reversal, even if messages are duplicated, late or reordered.
 
 use mpss_domain::base::ids::IssuedId;

@@ -1,4 +1,4 @@
-//! Data retention (product §7): final rows are kept for the retention period, and rows that other provinces may refer
+//! Data retention: final rows are kept for the retention period, and rows that other provinces may refer
 //! to for thirty days more.
 //!
 //! The specification does not say at which tick a row is pruned. The model prunes a row that *may* be pruned when the

@@ -1,5 +1,5 @@
-//! Purchases (购买; product §4, §5; source §4.2, §6.3). Refusals are checked in this order: request id, quantity and
-//! amount, number, product, SP, scope, stock, bill, recipient, draw; then in the home province: account, password,
+//! Purchases (购买; `docs/SPEC.md` §4, §5; source §4.2, §6.3). Refusals are checked in this order: request id, quantity
+//! and amount, number, product, SP, scope, stock, bill, recipient, draw; then in the home province: account, password,
 //! status, limits, funds.
 
 use std::collections::BTreeMap;

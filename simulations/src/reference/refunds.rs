@@ -1,5 +1,5 @@
 //! Refunds (退款): separate transactions that return part or all of a payment to its account, in total never more than
-//! was paid (product §4, §5 6.5).
+//! was paid (source §6.5).
 
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::state::journal::{ManualChange, PostingReason};

@@ -1,5 +1,5 @@
-//! Idempotency (product §4): a repeated request gets the same reply within the duplicate window, or for as long as its
-//! order is retained.
+//! Idempotency (`docs/SPEC.md` §4): a repeated request gets the same reply within the duplicate window, or for as long
+//! as its order is retained.
 //!
 //! The specification lets a reply outlive the window by up to [`GRAIN_MS`]. In that period the model follows the real
 //! state machine.

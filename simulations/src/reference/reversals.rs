@@ -1,4 +1,4 @@
-//! Reversals (冲正), which undo an order completely and permanently (product §4, §5 6.5).
+//! Reversals (冲正), which undo an order completely and permanently (source §6.5).
 
 use mpss_domain::orders::{OrderEvent, ReversalReason};
 use mpss_domain::state::journal::{ManualChange, PostingReason};

@@ -1,4 +1,4 @@
-//! Policy data: limits and windows (product §1, §2).
+//! Policy data: limits and windows (`docs/SPEC.md` §1, §2).
 
 use mpss_domain::accounts::Limits;
 use mpss_domain::accounts::Tier;

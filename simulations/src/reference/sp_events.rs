@@ -1,4 +1,4 @@
-//! Numbered events of SPs (product §6 "SP direct"): each change of an order that the SP must handle or book, numbered
+//! Numbered events of SPs (decision 0401): each change of an order that the SP must handle or book, numbered
 //! from 1.
 
 use mpss_domain::orders::OrderEvent;

@@ -1,4 +1,4 @@
-//! Staff requests and maker-checker (product §9.1.1).
+//! Staff requests and maker-checker (source §9.1.1).
 //!
 //! The model assumes that callers have the permission, and does not check users, tokens or audit records.
 

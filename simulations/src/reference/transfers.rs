@@ -1,5 +1,5 @@
-//! Transfers between subscribers (手机转账; product §3). The payer's province debits and forwards; the payee's province
-//! credits or refuses permanently; a refused transfer is returned.
+//! Transfers between subscribers (手机转账; `docs/SPEC.md` §3). The payer's province debits and forwards; the payee's
+//! province credits or refuses permanently; a refused transfer is returned.
 
 use mpss_domain::accounts::transfer::IncomingTransfer;
 use mpss_domain::base::ids::IssuedId;

@@ -1,5 +1,5 @@
 //! Wallets. The balance and the daily usage are sums over a list of movements, each of which is one balanced set of
-//! postings (product §7).
+//! postings.
 
 use mpss_domain::Account;
 use mpss_domain::state::journal::{JournalBody, PostingReason, StatementLine};

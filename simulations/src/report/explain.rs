@@ -396,7 +396,7 @@ mod tests {
         let text = explanation(&ExplainOptions::default());
         assert!(text.starts_with("✕ 违反 VIOLATED  nation seed 7\n"), "{text}");
         assert!(text.contains("rerun    mpss-sim run --seed 7"));
-        assert!(text.contains("✕ clearing nets to zero  (product §5, 6.3.3)"));
+        assert!(text.contains("✕ clearing nets to zero  (source §6.3.3)"));
         assert!(text.contains("广东 Guangdong 44"));
         let times: Vec<u64> =
             text.lines().filter_map(|line| line.split_whitespace().next()?.replace('.', "").parse().ok()).collect();

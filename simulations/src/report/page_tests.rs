@@ -129,7 +129,7 @@ fn violation_is_shown_with_clause_and_history() {
     let document = parsed(&page);
     assert_eq!(count(&document, "violation"), 2);
     let content = text_of(&first(&document, "violation"));
-    for part in ["clearing nets to zero", "product §5, 6.3.3", "1 260.00", "44-1 begins"] {
+    for part in ["clearing nets to zero", "source §6.3.3", "1 260.00", "44-1 begins"] {
         assert!(content.contains(part), "{part} in {content}");
     }
     assert!(page.contains("<h1><span lang=\"zh\">违反</span> VIOLATED</h1>"));

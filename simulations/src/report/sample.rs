@@ -359,14 +359,14 @@ pub(crate) fn violated(seed: u64) -> Record {
     record.violations = vec![
         Violation {
             property: "clearing nets to zero".into(),
-            clause: "product §5, 6.3.3".into(),
+            clause: "source §6.3.3".into(),
             what: "province 11 says it owes 44 1 240.00, province 44 says it is owed 1 260.00".into(),
             at_ms: 58_900,
             context,
         },
         Violation {
             property: "an acknowledged purchase is there".into(),
-            clause: "product §3, 4.1".into(),
+            clause: "SPEC.md §3, 4.1".into(),
             what: "order G20261123000118-11 was acknowledged at 29.246 s and 44 knows no payment of it".into(),
             at_ms: 58_950,
             context: Vec::new(),

@@ -1,5 +1,5 @@
-//! Product file uploads (product §3, source §6.2). Exactly the planted errors are refused, by line and column, and a
-//! repeated upload creates no duplicates, on any node and across a leader failure.
+//! Product file uploads (`docs/SPEC.md` §3, source §6.2). Exactly the planted errors are refused, by line and column,
+//! and a repeated upload creates no duplicates, on any node and across a leader failure.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

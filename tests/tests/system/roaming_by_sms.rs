@@ -1,5 +1,5 @@
 //! A roaming subscriber orders on the web without a payment password and confirms by SMS. The order is placed in 44 and
-//! debited in 51 (product §5, 6.3.1 step 1 and 6.3.3).
+//! debited in 51 (source §6.3.1 step 1 and 6.3.3).
 
 #![allow(clippy::print_stdout, reason = "the test prints a summary")]
 

@@ -1,5 +1,5 @@
-//! Product visibility (product §1): every combination of home province, location and scope, in the catalogue and in
-//! orders, against an independent statement of the rule.
+//! Product visibility (`docs/SPEC.md` §1): every combination of home province, location and scope, in the catalogue and
+//! in orders, against an independent statement of the rule.
 
 use mpss_api_types::{Request, Response};
 use mpss_tests::fixture::{TIMEOUT, plan, with_cluster};

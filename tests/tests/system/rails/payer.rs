@@ -131,7 +131,7 @@ async fn open_external(harness: Harness<'_>, home: &str, msisdn: &str, kind: &st
     harness.send_ok(home, &request.with_key(format!("open-{msisdn}"))).await.expect_text("account_id")
 }
 
-/// Binds a card at the bank's request and confirms it with the SMS code (product §5, 6.1.2).
+/// Binds a card at the bank's request and confirms it with the SMS code (source §6.1.2).
 async fn bind(harness: Harness<'_>, home: &str, msisdn: &str, mode: &str) -> (String, Option<ExternalAccount>) {
     const PATH: &str = "/v1/bank/bindings";
     let token = format!("62{msisdn:0>17}");

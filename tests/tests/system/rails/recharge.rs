@@ -1,5 +1,5 @@
-//! Top-ups by recharge card (product §2). The card is reserved and then used once, and one account is credited with its
-//! value.
+//! Top-ups by recharge card (`docs/SPEC.md` §2). The card is reserved and then used once, and one account is credited
+//! with its value.
 
 use mpss_api_types::{Request, endpoints};
 use mpss_tests::harness::{Harness, province_of};

@@ -1,4 +1,4 @@
-//! UPP orders (product §5, 6.3.4 and 6.5.4): requested at the national platform, paid in the home province, and
+//! UPP orders (source §6.3.4 and 6.5.4): requested at the national platform, paid in the home province, and
 //! delivered and confirmed by the UPP.
 
 use mpss_tests::external::NodeResponse;
