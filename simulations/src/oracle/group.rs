@@ -1,4 +1,4 @@
-//! A province's Raft group consists of exactly its machines, all of them voters (OPERATING.md: replace a dead node). A
+//! A province's Raft group consists of exactly its machines, all of them voters (`docs/OPERATING.md`). A
 //! lost replica that remained a member would be sent entries forever.
 
 use super::{FinalState, Property};
