@@ -92,7 +92,20 @@ async fn execute(plan: &RunPlan) -> Record {
         // No fault has been injected yet, but a failed setup must not count as a pass.
         Err(reason) => runner.country.oracles().report_violation("setup succeeds", "SPEC.md §2, §3", reason),
     }
+    if !runner.country.oracles().is_violated()
+        && let Some(reason) = model_shortfall(&plan.scenario, &runner.country.tally().counts())
+    {
+        runner.country.oracles().report_violation("the reference model covers the run", SIMULATOR, reason);
+    }
     runner.record(plan, faults.as_ref())
+}
+
+/// Returns the reason if the reference model compared less of the log than `scenario` requires.
+fn model_shortfall(scenario: &Scenario, counts: &BTreeMap<String, u64>) -> Option<String> {
+    if !counts.contains_key("model entries compared") {
+        return Some("the model compared no log entry".to_owned());
+    }
+    counts.keys().find(|name| scenario.is_fully_modelled() && name.starts_with("model stopped at ")).cloned()
 }
 
 impl Runner {
@@ -409,4 +422,22 @@ async fn set_up_province(
         fixtures.subscribers = create_subscribers(session, &number_plan(), province, subscribers).await?;
     }
     Ok(fixtures)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn model_may_stop_only_in_a_partly_modelled_scenario() {
+        let (full, mut partial) = (Scenario::default(), Scenario::default());
+        partial.workload.weights.card = 1;
+        let mut counts = BTreeMap::new();
+        assert!(model_shortfall(&partial, &counts).is_some());
+        counts.insert("model entries compared".to_owned(), 9);
+        assert_eq!(model_shortfall(&full, &counts), None);
+        counts.insert("model stopped at BindCard".to_owned(), 1);
+        assert_eq!(model_shortfall(&full, &counts).as_deref(), Some("model stopped at BindCard"));
+        assert_eq!(model_shortfall(&partial, &counts), None);
+    }
 }

@@ -294,6 +294,16 @@ impl Scenario {
         self.calendar.midnights_ms.iter().copied().filter(|ms| *ms < self.workload.seconds * 1_000).collect()
     }
 
+    /// Returns `true` if the reference model must compare every log entry. That is so unless the scenario uses external
+    /// rails, awards, payment codes or the finance workload, which the model does not implement.
+    #[must_use]
+    pub fn is_fully_modelled(&self) -> bool {
+        let FlowWeights { bill, card, award, recharge, upp, codes, bank_top_up, .. } = self.workload.weights;
+        [bill, card, award, recharge, upp, codes, bank_top_up] == [0; 7]
+            && self.topology.upp_accounts.is_empty()
+            && self.midnights_ms().is_empty()
+    }
+
     /// Returns the total number of machines, including the national platform's.
     #[must_use]
     pub fn machines(&self) -> u64 {
