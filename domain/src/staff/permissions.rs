@@ -5,6 +5,7 @@
 
 use super::Role::{self, *};
 use CallerType::*;
+use Flag::*;
 
 /// A type of caller that has no role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,6 +32,17 @@ impl CallerType {
     }
 }
 
+/// A special treatment of a permission.
+#[derive(Debug, PartialEq, Eq)]
+enum Flag {
+    /// Tokens cannot have the permission. For approvals and the creation of credentials.
+    UsersOnly,
+    /// A read is written to the audit log before it is served. For personal data and the audit log itself.
+    AuditedRead,
+    /// The rule runs at once, and opens an approval request itself if the amount reaches a configured threshold.
+    FromThreshold,
+}
+
 /// A row of the permission table.
 #[derive(Debug)]
 pub struct PermissionRule {
@@ -42,6 +54,7 @@ pub struct PermissionRule {
     pub checkers: &'static [Role],
     /// Caller types without a role that may perform the operation.
     pub caller_types: &'static [CallerType],
+    flags: &'static [Flag],
     /// Title in Chinese.
     pub zh: &'static str,
     /// Title in English.
@@ -49,7 +62,7 @@ pub struct PermissionRule {
 }
 
 macro_rules! permissions {
-    ($($permission:ident $name:literal $makers:tt => $checkers:tt $caller_types:tt $zh:literal $en:literal;)*) => {
+    ($($permission:ident $name:literal $makers:tt => $checkers:tt $caller_types:tt $flags:tt $zh:literal $en:literal;)*) => {
         /// A permission.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
         pub enum Permission { $(#[doc = $en] $permission,)* }
@@ -62,7 +75,7 @@ macro_rules! permissions {
             #[must_use]
             pub const fn rule(self) -> &'static PermissionRule {
                 match self {
-                    $(Self::$permission => &PermissionRule { name: $name, makers: &$makers, checkers: &$checkers, caller_types: &$caller_types, zh: $zh, en: $en },)*
+                    $(Self::$permission => &PermissionRule { name: $name, makers: &$makers, checkers: &$checkers, caller_types: &$caller_types, flags: &$flags, zh: $zh, en: $en },)*
                 }
             }
         }
@@ -72,117 +85,110 @@ macro_rules! permissions {
 const EVERY_ROLE: [Role; 9] = Role::ALL;
 
 permissions! {
-    HealthRead "health.read" [] => [] [Anonymous] "健康检查" "Probe health";
-    DocsRead "docs.read" [] => [] [Anonymous] "查看接口文档" "Read the API documentation and public keys";
-    CatalogueRead "catalogue.read" [] => [] [Anonymous] "查看商品目录" "Read catalogue, bills, draws and number plan";
-    AccountUse "account.use" [] => [] [Anonymous] "凭支付密码或验证码交易" "Use an account, by payment password or code";
-    TicketCheck "ticket.check" [] => [] [Anonymous] "验票" "Check a ticket, by its code";
-    AccountOpen "account.open" [] => [] [Subscriber, Channel] "开户" "Open an account";
-    CashTopUp "account.top_up_cash" [] => [] [Agent] "现金充值" "Top up in cash, within the daily limit";
-    OwnUse "own.use" [] => [] [Subscriber] "查看本人卡密与票券" "Read own PINs, tickets and bank balance; confirm receipt; link a card";
-    PartnerCall "partner.call" [] => [] [Partner] "合作方调用" "Call as SP, bank, UPP, SMSC or voice gateway";
+    // Variant "name" [makers] => [checkers] [caller types] [flags] "Chinese title" "English title"
+    HealthRead "health.read" [] => [] [Anonymous] [] "健康检查" "Probe health";
+    DocsRead "docs.read" [] => [] [Anonymous] [] "查看接口文档" "Read the API documentation and public keys";
+    CatalogueRead "catalogue.read" [] => [] [Anonymous] [] "查看商品目录" "Read catalogue, bills, draws and number plan";
+    AccountUse "account.use" [] => [] [Anonymous] [] "凭支付密码或验证码交易" "Use an account, by payment password or code";
+    TicketCheck "ticket.check" [] => [] [Anonymous] [] "验票" "Check a ticket, by its code";
+    AccountOpen "account.open" [] => [] [Subscriber, Channel] [] "开户" "Open an account";
+    CashTopUp "account.top_up_cash" [] => [] [Agent] [] "现金充值" "Top up in cash, within the daily limit";
+    OwnUse "own.use" [] => [] [Subscriber] [] "查看本人卡密与票券" "Read own PINs, tickets and bank balance; confirm receipt; link a card";
+    PartnerCall "partner.call" [] => [] [Partner] [] "合作方调用" "Call as SP, bank, UPP, SMSC or voice gateway";
 
-    SubscriberRead "subscriber.read" [Service1, Service2, Finance, Auditor] => [] [Subscriber] "查询用户" "Read a subscriber";
-    SubscriberTier "subscriber.tier" [Service1, Service2] => [] [] "登记实名等级" "Record a real-name tier";
-    OrderRead "order.read" [Service1, Service2, Finance, Auditor, Sp] => [] [Subscriber] "查询订单" "Read an order";
-    OrderReverse "order.reverse" [Service1, Service2] => [Service2] [] "冲正" "Reverse an order";
-    OrderRefund "order.refund" [Service1, Service2] => [Service2] [] "退款" "Refund an order";
-    OrderSettleDelivery "order.settle_delivery" [Service2] => [Operator] [] "代商户确认发货" "Record delivery for an unresponsive SP";
-    OwnOrder "order.serve" [Sp] => [] [] "商户处理订单" "Deliver, ship, reverse or refund an SP's own order";
+    SubscriberRead "subscriber.read" [Service1, Service2, Finance, Auditor] => [] [Subscriber] [AuditedRead] "查询用户" "Read a subscriber";
+    SubscriberTier "subscriber.tier" [Service1, Service2] => [] [] [] "登记实名等级" "Record a real-name tier";
+    OrderRead "order.read" [Service1, Service2, Finance, Auditor, Sp] => [] [Subscriber] [AuditedRead] "查询订单" "Read an order";
+    OrderReverse "order.reverse" [Service1, Service2] => [Service2] [] [] "冲正" "Reverse an order";
+    OrderRefund "order.refund" [Service1, Service2] => [Service2] [] [] "退款" "Refund an order";
+    OrderSettleDelivery "order.settle_delivery" [Service2] => [Operator] [] [] "代商户确认发货" "Record delivery for an unresponsive SP";
+    OwnOrder "order.serve" [Sp] => [] [] [] "商户处理订单" "Deliver, ship, reverse or refund an SP's own order";
 
-    ProductRead "product.read" [Operator, National, Security, Reviewer, Service1, Service2, Finance, Auditor] => [] [] "查看商户与商品" "List SPs and products";
-    SpRead "sp.read" EVERY_ROLE => [] [] "查看商户详情" "Read an SP, its keys, a product, its stock";
-    ProductUpload "product.upload" [Reviewer, Sp] => [] [] "上传商品" "Upload or change a product";
-    ProductReview "product.review" [Reviewer] => [] [] "审核商品" "Review another user's upload";
-    ProductPublish "product.publish" [Reviewer, Sp] => [] [] "上架商品" "Publish a product";
-    ProductWithdraw "product.withdraw" [Reviewer, Sp] => [] [] "下架商品" "Withdraw a product";
-    ProductDelete "product.delete" [Reviewer, Sp] => [] [] "删除商品" "Delete a product";
-    DrawSet "draw.set" [Reviewer, Sp] => [] [] "设置期次" "Set a lottery's draw";
-    DrawCancel "draw.cancel" [Reviewer, Sp] => [Finance] [] "取消期次并退款" "Cancel a draw and return its bets";
-    CardsLoad "cards.load" [Reviewer, Sp] => [] [] "导入卡密" "Load PIN cards";
+    ProductRead "product.read" [Operator, National, Security, Reviewer, Service1, Service2, Finance, Auditor] => [] [] [] "查看商户与商品" "List SPs and products";
+    SpRead "sp.read" EVERY_ROLE => [] [] [] "查看商户详情" "Read an SP, its keys, a product, its stock";
+    ProductUpload "product.upload" [Reviewer, Sp] => [] [] [] "上传商品" "Upload or change a product";
+    ProductReview "product.review" [Reviewer] => [] [] [UsersOnly] "审核商品" "Review another user's upload";
+    ProductPublish "product.publish" [Reviewer, Sp] => [] [] [] "上架商品" "Publish a product";
+    ProductWithdraw "product.withdraw" [Reviewer, Sp] => [] [] [] "下架商品" "Withdraw a product";
+    ProductDelete "product.delete" [Reviewer, Sp] => [] [] [] "删除商品" "Delete a product";
+    DrawSet "draw.set" [Reviewer, Sp] => [] [] [] "设置期次" "Set a lottery's draw";
+    DrawCancel "draw.cancel" [Reviewer, Sp] => [Finance] [] [] "取消期次并退款" "Cancel a draw and return its bets";
+    CardsLoad "cards.load" [Reviewer, Sp] => [] [] [] "导入卡密" "Load PIN cards";
 
-    ApplicationRead "sp_application.read" [Operator, Reviewer, Finance, Auditor] => [] [] "查看入网申请" "Read SP applications";
-    SpEnter "sp.enter" [Reviewer, Operator] => [] [] "录入入网申请" "Enter an SP's application";
-    SpAdmit "sp.admit" [Reviewer] => [] [] "审核入网申请" "Decide an application that another user entered";
-    SpAdd "sp.add" [Reviewer, Operator] => [Reviewer] [] "直接新增商户" "Add an SP without an application";
-    SpDocument "sp.document" [Reviewer, Operator] => [Reviewer] [] "更新商户证照" "Renew an SP's document";
-    SpSuspend "sp.suspend" [Reviewer, Operator, Service2] => [] [] "暂停商户" "Suspend an SP";
-    SpResume "sp.resume" [Reviewer] => [Operator] [] "恢复商户" "Resume an SP";
-    SpKeySet "sp_key.set" [Sp, Reviewer] => [Security] [] "设置商户密钥" "Set an SP's key";
-    SpKeyRevoke "sp_key.revoke" [Sp, Reviewer, Security] => [] [] "停用商户密钥" "Revoke an SP's key";
+    ApplicationRead "sp_application.read" [Operator, Reviewer, Finance, Auditor] => [] [] [AuditedRead] "查看入网申请" "Read SP applications";
+    SpEnter "sp.enter" [Reviewer, Operator] => [] [] [] "录入入网申请" "Enter an SP's application";
+    SpAdmit "sp.admit" [Reviewer] => [] [] [UsersOnly] "审核入网申请" "Decide an application that another user entered";
+    SpAdd "sp.add" [Reviewer, Operator] => [Reviewer] [] [] "直接新增商户" "Add an SP without an application";
+    SpDocument "sp.document" [Reviewer, Operator] => [Reviewer] [] [] "更新商户证照" "Renew an SP's document";
+    SpSuspend "sp.suspend" [Reviewer, Operator, Service2] => [] [] [] "暂停商户" "Suspend an SP";
+    SpResume "sp.resume" [Reviewer] => [Operator] [] [] "恢复商户" "Resume an SP";
+    SpKeySet "sp_key.set" [Sp, Reviewer] => [Security] [] [] "设置商户密钥" "Set an SP's key";
+    SpKeyRevoke "sp_key.revoke" [Sp, Reviewer, Security] => [] [] [] "停用商户密钥" "Revoke an SP's key";
 
-    AwardRead "award.read" [Finance, Auditor, Sp] => [] [] "查看派奖与奖池" "Read an award or a prize pool";
-    PoolIn "prize_pool.in" [Finance] => [] [] "奖池注资" "Fund a prize pool";
-    PoolOut "prize_pool.out" [Finance] => [Finance] [] "奖池提款" "Withdraw from a prize pool";
-    AwardRequest "award.request" [Finance, Sp] => [Finance] [] "申请派奖" "Award a prize (approval from a threshold)";
-    BooksRead "books.read" [Operator, National, Finance, Auditor] => [] [] "查看账务与策略" "Read trial balance, clearing and policies";
-    PolicySet "policy.set" [Operator, Finance] => [Finance] [] "修改策略" "Set a policy";
+    AwardRead "award.read" [Finance, Auditor, Sp] => [] [] [AuditedRead] "查看派奖与奖池" "Read an award or a prize pool";
+    PoolIn "prize_pool.in" [Finance] => [] [] [] "奖池注资" "Fund a prize pool";
+    PoolOut "prize_pool.out" [Finance] => [Finance] [] [] "奖池提款" "Withdraw from a prize pool";
+    AwardRequest "award.request" [Finance, Sp] => [Finance] [] [FromThreshold] "申请派奖" "Award a prize (approval from a threshold)";
+    BooksRead "books.read" [Operator, National, Finance, Auditor] => [] [] [] "查看账务与策略" "Read trial balance, clearing and policies";
+    PolicySet "policy.set" [Operator, Finance] => [Finance] [] [] "修改策略" "Set a policy";
 
-    PlanInstall "number_plan.install" [Operator, National] => [Operator, National] [] "更新号段表" "Install a number plan";
-    NumberPort "number.port" [Operator, National] => [Operator, National] [] "携号转网" "Port a number";
-    GroupRead "group.read" [Operator, National, Auditor] => [] [Replica] "查看集群" "Read the group's status";
-    MetricsRead "metrics.read" [Operator, National, Auditor] => [] [] "读取监控指标" "Read metrics";
-    LeaderTransfer "leader.transfer" [Operator] => [] [Replica] "切换主节点" "Transfer leadership";
-    GroupChange "group.change" [Operator] => [Operator, Security] [Replica] "变更集群成员" "Change the group's members";
-    CaInstall "ca.install" [] => [] [Replica] "更新省级证书" "Install a certificate chain or a new CA at a node";
-    SecretRotate "secret.rotate" [] => [] [Replica] "轮换密钥" "Re-encrypt the vault with the active key";
+    PlanInstall "number_plan.install" [Operator, National] => [Operator, National] [] [] "更新号段表" "Install a number plan";
+    NumberPort "number.port" [Operator, National] => [Operator, National] [] [] "携号转网" "Port a number";
+    GroupRead "group.read" [Operator, National, Auditor] => [] [Replica] [] "查看集群" "Read the group's status";
+    MetricsRead "metrics.read" [Operator, National, Auditor] => [] [] [] "读取监控指标" "Read metrics";
+    LeaderTransfer "leader.transfer" [Operator] => [] [Replica] [] "切换主节点" "Transfer leadership";
+    GroupChange "group.change" [Operator] => [Operator, Security] [Replica] [] "变更集群成员" "Change the group's members";
+    CaInstall "ca.install" [] => [] [Replica] [] "更新省级证书" "Install a certificate chain or a new CA at a node";
+    SecretRotate "secret.rotate" [] => [] [Replica] [] "轮换密钥" "Re-encrypt the vault with the active key";
 
-    SignIn "user.sign_in" [] => [] [Anonymous] "登录" "Sign in, or enrol by invitation";
-    SignOut "user.sign_out" EVERY_ROLE => [] [] "退出登录" "Sign out everywhere";
-    UserRead "user.read" [Security, Operator, Auditor] => [] [] "查看人员与令牌" "List users, tokens and channels";
-    UserAdd "user.add" [Security] => [Security] [] "新增人员" "Add a user";
-    UserRole "user.role" [Security] => [Security] [] "变更角色" "Set a user's roles";
-    UserFactor "user.factor" [Security] => [Security] [] "重置登录凭据" "Reinvite a user, even a suspended one";
-    UserSuspend "user.suspend" [Security, Operator] => [] [] "停用人员" "Suspend a user";
-    UserRecover "user.recover" [] => [] [Replica] "紧急恢复登录" "Invite the first two users; from two nodes, reinvite any user";
-    TokenCreate "token.create" EVERY_ROLE => [] [] "创建令牌" "Create a token with one's own roles";
-    TokenRevoke "token.revoke" [Security, Operator] => [] [] "吊销令牌" "Revoke a token";
-    ChannelSet "channel.set" [Operator] => [Security] [] "设置渠道" "Set a channel, with a new token";
-    ChannelRevoke "channel.revoke" [Security, Operator] => [] [] "停用渠道" "Revoke a channel";
-    ApprovalRead "approval.read" EVERY_ROLE => [] [] "查看复核事项" "Read approval requests that one has made or may approve";
-    ApprovalDecide "approval.decide" EVERY_ROLE => [] [] "复核" "Approve or reject by this table; withdraw one's own";
-    AuditRead "audit.read" [Auditor] => [] [] "查看审计日志" "Read the audit log";
-    ResetWitness "audit.reset_witness" [Security] => [Security] [] "重新见证他省审计日志" "Reset the witnessed audit log of a restored province";
-    AuditExport "audit.export" [Auditor] => [] [] "导出审计日志" "Read the audit log's checkpoints";
+    SignIn "user.sign_in" [] => [] [Anonymous] [] "登录" "Sign in, or enrol by invitation";
+    SignOut "user.sign_out" EVERY_ROLE => [] [] [UsersOnly] "退出登录" "Sign out everywhere";
+    UserRead "user.read" [Security, Operator, Auditor] => [] [] [] "查看人员与令牌" "List users, tokens and channels";
+    UserAdd "user.add" [Security] => [Security] [] [UsersOnly] "新增人员" "Add a user";
+    UserRole "user.role" [Security] => [Security] [] [UsersOnly] "变更角色" "Set a user's roles";
+    UserFactor "user.factor" [Security] => [Security] [] [UsersOnly] "重置登录凭据" "Reinvite a user, even a suspended one";
+    UserSuspend "user.suspend" [Security, Operator] => [] [] [] "停用人员" "Suspend a user";
+    UserRecover "user.recover" [] => [] [Replica] [] "紧急恢复登录" "Invite the first two users; from two nodes, reinvite any user";
+    TokenCreate "token.create" EVERY_ROLE => [] [] [UsersOnly] "创建令牌" "Create a token with one's own roles";
+    TokenRevoke "token.revoke" [Security, Operator] => [] [] [] "吊销令牌" "Revoke a token";
+    ChannelSet "channel.set" [Operator] => [Security] [] [UsersOnly] "设置渠道" "Set a channel, with a new token";
+    ChannelRevoke "channel.revoke" [Security, Operator] => [] [] [] "停用渠道" "Revoke a channel";
+    ApprovalRead "approval.read" EVERY_ROLE => [] [] [] "查看复核事项" "Read approval requests that one has made or may approve";
+    ApprovalDecide "approval.decide" EVERY_ROLE => [] [] [UsersOnly] "复核" "Approve or reject by this table; withdraw one's own";
+    AuditRead "audit.read" [Auditor] => [] [] [AuditedRead] "查看审计日志" "Read the audit log";
+    ResetWitness "audit.reset_witness" [Security] => [Security] [] [] "重新见证他省审计日志" "Reset the witnessed audit log of a restored province";
+    AuditExport "audit.export" [Auditor] => [] [] [AuditedRead] "导出审计日志" "Read the audit log's checkpoints";
 
-    AccountingRead "accounting.read" [Operator, Finance, Auditor] => [] [] "查看对账与结算" "Read runs, differences, suspense, terms, settlements and reports";
-    DayRead "day.read" [Operator, National, Finance, Auditor] => [] [] "查看轧账" "Read days, certificates, positions and custody";
-    CdrRead "cdr.read" [Finance, Auditor] => [] [] "读取话单" "List and fetch CDR files";
-    CdrClose "cdr.close" [Finance] => [] [] "截断话单文件" "Close the open CDR file now";
-    CdrReceipt "cdr.receipt" [Finance] => [] [] "提交话单回执" "Submit billing's receipt for a CDR file";
-    ReconUpload "recon.upload" [Finance, Sp] => [] [] "上传对账文件" "Upload a counterparty's file";
-    ReconAdjust "recon.adjust" [Finance] => [Finance] [] "差错处理" "Resolve differences or reverse an adjustment (approval from a threshold)";
-    AgreementSet "agreement.set" [Operator, Finance] => [Finance] [] "修改协议与费率" "Change an agreement, a fee plan, a layout, a payout account or the accounting policy";
-    SettlementCreate "settlement.create" [Finance] => [Finance] [] "生成结算单" "Create a settlement (approval from a threshold)";
-    PayoutRelease "payout.release" [Finance] => [] [] "出款" "Instruct payouts, read their file with its account numbers, record the bank's result";
-    SpOwn "sp.own" [Sp] => [] [] "查看本商户结算" "Read an SP's own statements and settlements";
+    AccountingRead "accounting.read" [Operator, Finance, Auditor] => [] [] [] "查看对账与结算" "Read runs, differences, suspense, terms, settlements and reports";
+    DayRead "day.read" [Operator, National, Finance, Auditor] => [] [] [] "查看轧账" "Read days, certificates, positions and custody";
+    CdrRead "cdr.read" [Finance, Auditor] => [] [] [] "读取话单" "List and fetch CDR files";
+    CdrClose "cdr.close" [Finance] => [] [] [] "截断话单文件" "Close the open CDR file now";
+    CdrReceipt "cdr.receipt" [Finance] => [] [] [] "提交话单回执" "Submit billing's receipt for a CDR file";
+    ReconUpload "recon.upload" [Finance, Sp] => [] [] [] "上传对账文件" "Upload a counterparty's file";
+    ReconAdjust "recon.adjust" [Finance] => [Finance] [] [FromThreshold] "差错处理" "Resolve differences or reverse an adjustment (approval from a threshold)";
+    AgreementSet "agreement.set" [Operator, Finance] => [Finance] [] [] "修改协议与费率" "Change an agreement, a fee plan, a layout, a payout account or the accounting policy";
+    SettlementCreate "settlement.create" [Finance] => [Finance] [] [FromThreshold] "生成结算单" "Create a settlement (approval from a threshold)";
+    PayoutRelease "payout.release" [Finance] => [] [] [AuditedRead] "出款" "Instruct payouts, read their file with its account numbers, record the bank's result";
+    SpOwn "sp.own" [Sp] => [] [] [] "查看本商户结算" "Read an SP's own statements and settlements";
 }
 
 impl Permission {
-    /// Returns `true` if a command with this permission is stored and runs only on approval. For the exceptions listed
-    /// here, the rule runs at once and opens an approval request itself if the amount reaches a configured threshold.
+    /// Returns `true` if a command with this permission is stored and runs only on approval, whatever its amount.
     #[must_use]
-    pub const fn always_needs_approval(self) -> bool {
-        !self.rule().checkers.is_empty()
-            && !matches!(self, Self::AwardRequest | Self::ReconAdjust | Self::SettlementCreate)
+    pub fn always_needs_approval(self) -> bool {
+        !self.rule().checkers.is_empty() && !self.rule().flags.contains(&FromThreshold)
     }
 
-    /// Returns `true` if tokens cannot have this permission: approvals, and the creation of credentials.
+    /// Returns `true` if tokens cannot have this permission.
     #[must_use]
-    pub const fn needs_user(self) -> bool {
-        use Permission::*;
-        matches!(self, ProductReview | SpAdmit | ApprovalDecide | SignOut)
-            || matches!(self, UserAdd | UserRole | UserFactor | TokenCreate | ChannelSet)
+    pub fn needs_user(self) -> bool {
+        self.rule().flags.contains(&UsersOnly)
     }
 
     /// Returns `true` if a read with this permission is written to the audit log before it is served.
     #[must_use]
-    pub const fn is_audited_read(self) -> bool {
-        use Permission::*;
-        matches!(
-            self,
-            SubscriberRead | OrderRead | AwardRead | ApplicationRead | AuditRead | AuditExport | PayoutRelease
-        )
+    pub fn is_audited_read(self) -> bool {
+        self.rule().flags.contains(&AuditedRead)
     }
 
     /// Returns the permission with this stable name.
