@@ -302,6 +302,7 @@ impl Scenario {
         [bill, card, award, recharge, upp, codes, bank_top_up] == [0; 7]
             && self.topology.upp_accounts.is_empty()
             && self.midnights_ms().is_empty()
+            && self.steps.split_whitespace().all(|word| !word.starts_with("kind=") || word == "kind=virtual")
     }
 
     /// Returns the total number of machines, including the national platform's.
