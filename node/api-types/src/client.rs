@@ -201,12 +201,12 @@ impl Client {
         response.map_err(ClientError::Unknown)
     }
 
-    /// Reads one node's own view of `path`, in one attempt. The node does not forward the request to its leader.
+    /// Reads one node's own view, in one attempt. The node does not forward the request to its leader.
     ///
     /// # Errors
     /// [`ClientError::Unknown`] if there is no complete response within `timeout`.
-    pub async fn probe(&self, node: &str, path: &str, timeout: Duration) -> Result<Response, ClientError> {
-        self.with_attempt_timeout(timeout).send_once(node, &Request::get(path).header("mpss-to-leader", "1")).await
+    pub async fn probe(&self, node: &str, request: Request, timeout: Duration) -> Result<Response, ClientError> {
+        self.with_attempt_timeout(timeout).send_once(node, &request.header("mpss-to-leader", "1")).await
     }
 
     fn keyed<T>(&self, request: &Request<T>) -> Request {

@@ -1,4 +1,4 @@
-//! Typed requests, one function for each endpoint that a Rust client uses. Amounts are in yuan.
+//! Requests to the endpoints that Rust clients share; [`Request`] has constructors for the others. Amounts are in yuan.
 
 use crate::*;
 
@@ -201,4 +201,34 @@ pub fn sp_applications(status: &str) -> Request<ApplicationListResponse> {
 /// Lists the delivery status of the SMS to a number.
 pub fn sms_list(msisdn: &str) -> Request<SmsListResponse> {
     Request::at("GET", &["sms"]).query(&[("msisdn", msisdn)])
+}
+
+/// Reads the status and the members of the node's Raft group.
+pub fn cluster() -> Request {
+    Request::at("GET", &["cluster"])
+}
+
+/// Changes the members or the leader of the node's Raft group.
+pub fn change_members(change: &serde_json::Value) -> Request {
+    Request::at("POST", &["cluster", "members"]).json(change)
+}
+
+/// Lists the key versions and certificates of a node.
+pub fn node_keys() -> Request {
+    Request::at("GET", &["cluster", "keys"])
+}
+
+/// Reads the province's trial balance.
+pub fn trial_balance() -> Request {
+    Request::at("GET", &["trial-balance"])
+}
+
+/// Checks that a node is running.
+pub fn health() -> Request {
+    Request::get("/healthz")
+}
+
+/// Checks that a node is ready for requests.
+pub fn readiness() -> Request {
+    Request::get("/readyz")
 }

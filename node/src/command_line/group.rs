@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use mpss_api_types::{Client, Request, Response};
+use mpss_api_types::{Client, Request, Response, endpoints};
 use mpss_config::Settings;
 use serde_json::Value;
 
@@ -38,7 +38,7 @@ impl Group {
         let (client, own) = (Self::client(settings)?, format!("http://{}", settings.listen.public));
         let members = |url: &String| {
             let cluster = client
-                .get_once(url, "/v1/cluster")
+                .get_once(url, endpoints::cluster())
                 .ok()
                 .filter(|cluster| cluster["province"] == settings.node.province)?;
             let replicas = cluster["replicas"].as_array().filter(|replicas| !replicas.is_empty())?;
@@ -57,13 +57,13 @@ impl Group {
     }
 
     /// Sends one `GET`, without retrying.
-    pub(super) fn get_once(&self, url: &str, path: &str) -> Result<Value, Failure> {
-        body_of(self.runtime.block_on(self.client.probe(url, path, self.timeout))?)
+    pub(super) fn get_once(&self, url: &str, request: Request) -> Result<Value, Failure> {
+        body_of(self.runtime.block_on(self.client.probe(url, request, self.timeout))?)
     }
 
     /// Sends a request to a running node, and retries until its outcome is known.
     pub(super) fn send(&self, url: &str, request: &Request) -> Result<Value, Failure> {
-        self.get_once(url, "/healthz")?;
+        self.get_once(url, endpoints::health())?;
         body_of(self.runtime.block_on(self.client.send(&[url.to_owned()], request))?)
     }
 }

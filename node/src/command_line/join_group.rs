@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use mpss_api_types::Request;
+use mpss_api_types::endpoints;
 use mpss_config::Settings;
 use mpss_tls::directory::{read, write};
 use serde_json::json;
@@ -22,9 +22,9 @@ pub(super) fn run(arguments: &JoinGroupArguments, printer: &mut Printer) -> Resu
     let template = settings_of(&arguments.template)?;
     let group = Group::of(&template)?;
     let mut staying = group.nodes.iter().filter(|(number, _)| Some(**number) != arguments.replace).map(|(_, url)| url);
-    let via = staying.find(|url| group.get_once(url, "/readyz").is_ok());
+    let via = staying.find(|url| group.get_once(url, endpoints::readiness()).is_ok());
     let via = via.ok_or_else(|| Failure::check("no member is ready: a group without a majority cannot be joined"))?;
-    let cluster = || group.send(via, &Request::get("/v1/cluster"));
+    let cluster = || group.send(via, &endpoints::cluster());
     if !arguments.config.exists() {
         if let Some(number) = arguments.replace.filter(|number| !group.nodes.contains_key(number)) {
             return Err(Failure::usage(format!("--replace {number}: the members are {:?}", group.nodes.keys())));
@@ -48,10 +48,10 @@ pub(super) fn run(arguments: &JoinGroupArguments, printer: &mut Printer) -> Resu
     }
     printer.line(format!("waiting for replica {number} to be started here: systemctl start mpss"));
     printer.flush();
-    while group.get_once(&url, "/healthz").is_err() {
+    while group.get_once(&url, endpoints::health()).is_err() {
         std::thread::sleep(POLL_INTERVAL);
     }
-    let change = |body: serde_json::Value| group.send(via, &Request::post("/v1/cluster/members", body));
+    let change = |body: serde_json::Value| group.send(via, &endpoints::change_members(&body));
     let members = |cluster: serde_json::Value| cluster["replicas"].as_array().cloned().unwrap_or_default();
     let voters = || {
         Ok::<BTreeSet<_>, Failure>(

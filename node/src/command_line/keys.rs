@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mpss_api_types::Request;
+use mpss_api_types::{Request, endpoints};
 use serde::Deserialize;
 
 use super::arguments::KeysSubcommand;
@@ -42,7 +42,7 @@ pub(super) fn run(command: &KeysSubcommand, printer: &mut Printer) -> Result<(),
     let (KeysSubcommand::List { config } | KeysSubcommand::Rotate { config, .. }) = command;
     let (group, mut nodes, mut silent) = (Group::of(&settings_of(config)?)?, Nodes::new(), Ok(()));
     for (number, url) in &group.nodes {
-        match group.get_once(url, "/v1/cluster/keys") {
+        match group.get_once(url, endpoints::node_keys()) {
             Ok(mut body) => {
                 drop(nodes.insert(*number, serde_json::from_value(body["keys"].take()).unwrap_or_default()))
             }

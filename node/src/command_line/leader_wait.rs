@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use mpss_api_types::Client;
+use mpss_api_types::{Client, endpoints};
 use mpss_cluster::Replica;
 use mpss_config::Settings;
 
@@ -53,7 +53,7 @@ pub(super) fn others(settings: &Settings, status: &mpss_cluster::ReplicaStatus) 
 
 /// Probes a node. Returns why it cannot be the expected member, or `None` if it is.
 async fn probe(client: &Client, settings: &Settings, node: u64, url: &str) -> Option<String> {
-    let Ok(response) = client.probe(url, "/v1/cluster", PROBE_TIMEOUT).await else {
+    let Ok(response) = client.probe(url, endpoints::cluster(), PROBE_TIMEOUT).await else {
         return Some(format!("node {node} at {url} is unreachable"));
     };
     let (own, province) = (response.body["reported_by"].as_u64()?, response.text("province").to_owned());

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use mpss_api_types::Client;
+use mpss_api_types::{Client, endpoints};
 use mpss_cluster::Replica;
 use mpss_config::Settings;
 use mpss_secrets::fingerprints;
@@ -62,7 +62,7 @@ async fn of_group(
     urls: BTreeMap<u64, String>,
 ) -> BTreeMap<u64, BTreeMap<String, String>> {
     let probes = urls.into_iter().map(|(node, url)| async move {
-        let response = client.probe(&url, "/v1/cluster", PROBE_TIMEOUT).await.ok()?;
+        let response = client.probe(&url, endpoints::cluster(), PROBE_TIMEOUT).await.ok()?;
         let is_of_group = response.text("province") == settings.node.province && response.body["leader"].is_u64();
         let secrets = response.body["secrets"].as_object().filter(|_| is_of_group)?;
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();

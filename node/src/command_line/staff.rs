@@ -48,7 +48,7 @@ impl OperatorClient {
         self.send(&Request::get(path))
     }
 
-    fn send(&self, request: &Request) -> Result<Value, Failure> {
+    pub(super) fn send(&self, request: &Request) -> Result<Value, Failure> {
         body_of(self.runtime.block_on(self.client.send(std::slice::from_ref(&self.url), request))?)
     }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use mpss_api_types::Client;
+use mpss_api_types::{Client, endpoints};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -120,9 +120,9 @@ async fn poll_all(arguments: &StatusArguments, client: &Client) -> Vec<NodeStatu
 /// Polls one node. `expected` identifies it if it is unreachable.
 async fn poll_node(client: &Client, url: &str, expected: Option<&(String, u64)>, timeout: Duration) -> NodeStatus {
     let (cluster, ready, books) = tokio::join!(
-        client.probe(url, "/v1/cluster", timeout),
-        client.probe(url, "/readyz", timeout),
-        client.probe(url, "/v1/trial-balance", timeout),
+        client.probe(url, endpoints::cluster(), timeout),
+        client.probe(url, endpoints::readiness(), timeout),
+        client.probe(url, endpoints::trial_balance(), timeout),
     );
     let mut node_status = match cluster {
         Ok(response) if response.is_success() => read_cluster(&response.body),

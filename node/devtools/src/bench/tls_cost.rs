@@ -3,6 +3,8 @@
 
 use std::path::Path;
 
+use mpss_api_types::endpoints;
+
 use super::http1::RequestStyle;
 use super::latency::figure;
 use super::processes::Province;
@@ -52,7 +54,7 @@ async fn lead_at_first_node(home: &Province) -> Result<(), Failure> {
     let (leader, first) = (home.leader().await?, home.nodes[0].number);
     if leader.number != first {
         let transfer = serde_json::json!({ "change": "transfer_leadership", "node": first });
-        home.caller.post(&[leader.url()], "/v1/cluster/members", &transfer).await?;
+        home.caller.send(&[leader.url()], &endpoints::change_members(&transfer)).await?;
     }
     Ok(())
 }

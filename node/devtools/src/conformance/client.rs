@@ -29,7 +29,7 @@ impl SandboxClient {
 
     /// Returns the description of the sandbox: its SP, product and subscribers.
     pub(super) async fn sandbox(&self) -> Result<Value, Failure> {
-        let found = self.client.probe(&self.url, "/sandbox", REQUEST_TIMEOUT).await;
+        let found = self.client.probe(&self.url, Request::get("/sandbox"), REQUEST_TIMEOUT).await;
         let found = found.map_err(|reason| Failure::usage(format!("--sandbox {}: {reason}", self.url)))?;
         if found.is_success() && found.body["sp_id"].is_string() {
             Ok(found.body)

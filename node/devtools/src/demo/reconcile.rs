@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use mpss_api_types::{fen, yuan};
+use mpss_api_types::{endpoints, fen, yuan};
 use mpss_domain::ProvinceId;
 
 use super::cluster::POLL_INTERVAL;
@@ -77,8 +77,7 @@ pub(crate) async fn check(runner: &mut DayRunner<'_>) -> Result<Vec<String>, Fai
 async fn observe(runner: &DayRunner<'_>) -> Result<Observation, Failure> {
     let mut observation = Observation { ledgers: Ledgers::read(&runner.cluster).await, ..Observation::default() };
     for (msisdn, wallet) in &runner.wallets {
-        let path = format!("/v1/accounts/{}", wallet.account);
-        let response = runner.caller.get(&runner.urls(wallet.home), &path).await?;
+        let response = runner.caller.send(&runner.urls(wallet.home), &endpoints::account(&wallet.account)).await?;
         if fen(response.text("balance")) != Some(wallet.balance) {
             let (must, is) = (yuan(wallet.balance), response.text("balance"));
             observation.accounts.push(format!("{msisdn} has a balance of {is}, expected {must}"));
@@ -93,7 +92,7 @@ async fn observe(runner: &DayRunner<'_>) -> Result<Observation, Failure> {
     }
     for order in &runner.orders {
         const FINAL: [&str; 4] = ["delivered", "reversed", "partly_refunded", "refunded"];
-        let response = runner.caller.get(&runner.urls(order.province), &format!("/v1/orders/{}", order.id)).await?;
+        let response = runner.caller.send(&runner.urls(order.province), &endpoints::order(&order.id)).await?;
         if !FINAL.contains(&response.text("status")) {
             observation.orders.push(format!("order {} is {response}", order.id));
         }

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use futures::StreamExt;
 use mpss_api::development::BuiltInUsers;
-use mpss_api_types::Client;
+use mpss_api_types::{Client, Request, endpoints};
 use mpss_core::staff::built_in::AUDITOR;
 use mpss_domain::ProvinceId;
 use mpss_node::command_line::Failure;
@@ -157,19 +157,20 @@ impl Cluster {
         let is_production = self.plan.mode == Mode::Production;
         // The public listener may demand a client certificate.
         let url = if is_production { format!("http://{}", node.metrics) } else { node.url() };
-        self.wait_for_success(node, &self.probes, &url, "/readyz").await?;
+        self.wait_for_success(node, &self.probes, &url, endpoints::readiness()).await?;
         // In production mode, readiness does not cover the users that `mpss test-node` creates. The auditor is the last
         // of them.
         if is_production && self.plan.runner != Runner::Threads {
-            self.wait_for_success(node, &self.probes.with_token(AUDITOR.token), &node.url(), "/v1/cluster").await?;
+            self.wait_for_success(node, &self.probes.with_token(AUDITOR.token), &node.url(), endpoints::cluster())
+                .await?;
         }
         Ok(())
     }
 
-    async fn wait_for_success(&self, node: &Node, client: &Client, url: &str, path: &str) -> Result<(), Failure> {
+    async fn wait_for_success(&self, node: &Node, client: &Client, url: &str, request: Request) -> Result<(), Failure> {
         let (deadline, mut backoff) = (Instant::now() + READY_TIMEOUT, Backoff::default());
         loop {
-            let reason = match client.probe(url, path, PROBE_TIMEOUT).await {
+            let reason = match client.probe(url, request.clone(), PROBE_TIMEOUT).await {
                 Ok(response) if response.is_success() => return Ok(()),
                 Ok(response) => response.to_string(),
                 Err(error) => error.to_string(),
@@ -179,7 +180,7 @@ impl Cluster {
             }
             if !node.is_running() || Instant::now() > deadline {
                 let log = node.process.pid().map(|_| node.process.log_tail()).unwrap_or_default();
-                return Err(Failure::start(format!("node {} is not ready: {path}: {reason}\n{log}", node.name())));
+                return Err(Failure::start(format!("node {} is not ready: {request:?}: {reason}\n{log}", node.name())));
             }
             backoff.wait().await;
         }
@@ -204,12 +205,13 @@ impl Cluster {
 
     /// Returns `true` if `node` runs and reports that it is the leader.
     pub async fn is_leader(&self, node: &Node) -> bool {
-        node.is_running() && self.probe(node, "/v1/cluster").await.is_ok_and(|status| status["leader"] == node.number)
+        node.is_running()
+            && self.probe(node, endpoints::cluster()).await.is_ok_and(|status| status["leader"] == node.number)
     }
 
-    /// Reads one node's own view of `path`, in one attempt.
-    pub(super) async fn probe(&self, node: &Node, path: &str) -> Result<serde_json::Value, String> {
-        let response = self.probes.probe(&node.url(), path, PROBE_TIMEOUT).await?;
+    /// Reads one node's own view, in one attempt.
+    pub(super) async fn probe(&self, node: &Node, request: Request) -> Result<serde_json::Value, String> {
+        let response = self.probes.probe(&node.url(), request, PROBE_TIMEOUT).await?;
         if response.is_success() { Ok(response.body) } else { Err(response.to_string()) }
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use mpss_api_types::yuan;
+use mpss_api_types::{endpoints, yuan};
 use mpss_domain::ProvinceId;
 use mpss_node::command_line::TrialBalance;
 
@@ -35,7 +35,7 @@ impl Ledgers {
         let (mut nodes, mut reads) = (cluster.nodes(), Vec::new());
         nodes.retain(|node| node.is_running());
         for node in &nodes {
-            reads.push(cluster.probe(node, "/v1/trial-balance"));
+            reads.push(cluster.probe(node, endpoints::trial_balance()));
         }
         let bodies = futures::future::join_all(reads).await;
         let replicas = nodes.iter().zip(bodies).map(|(node, body)| {

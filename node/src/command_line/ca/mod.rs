@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use jiff::Timestamp;
+use mpss_api_types::endpoints;
 use mpss_tls::{Certificate, ClientKind, DAY, TlsError, directory};
 
 use super::arguments::staff::OperatorArguments;
@@ -45,12 +46,12 @@ pub(super) fn run(subcommand: &CaSubcommand, printer: &mut Printer) -> Result<()
 }
 
 fn of_node(url: Option<&str>, config: &Path) -> Result<Vec<Certificate>, Failure> {
-    const PATH: &str = "/v1/cluster/keys";
+    let request = endpoints::node_keys();
     let body = if url.is_some() && std::env::var_os("MPSS_TOKEN").is_some() {
-        OperatorClient::of(&OperatorArguments { url: url.map(str::to_owned) })?.get(PATH)?
+        OperatorClient::of(&OperatorArguments { url: url.map(str::to_owned) })?.send(&request)?
     } else {
         let settings = settings_of(config)?;
-        Group::client(&settings)?.get_once(url.unwrap_or(&format!("http://{}", settings.listen.public)), PATH)?
+        Group::client(&settings)?.get_once(url.unwrap_or(&format!("http://{}", settings.listen.public)), request)?
     };
     Certificate::all_in(body["certificates"].as_str().unwrap_or_default())
         .map_err(|_| Failure::check("the node has no tls.dir"))

@@ -25,17 +25,12 @@ pub(super) struct Journal {
     cursor: Option<String>,
 }
 
-/// Sends a `GET` and returns the body of a successful response.
-pub(super) async fn get(client: &Client, urls: &[String], path: &str) -> Result<Value, Failure> {
-    Ok(client.call(urls, &Request::get(path)).await?)
-}
-
 pub(super) fn unreadable_response(message: &str) -> Failure {
     Failure::check(format!("the node's {message} cannot be read"))
 }
 
 async fn books(client: &Client, urls: &[String]) -> Result<TrialBalance, Failure> {
-    TrialBalance::read(&get(client, urls, "/v1/trial-balance").await?)
+    TrialBalance::read(&client.call(urls, &endpoints::trial_balance()).await?)
         .ok_or_else(|| unreadable_response("trial balance"))
 }
 
@@ -56,7 +51,7 @@ impl Journal {
         loop {
             let cursor = self.cursor.as_ref().map(|cursor| format!("&cursor={cursor}")).unwrap_or_default();
             let path = format!("/v1/clearing-postings?from={}{cursor}", self.from);
-            let page = get(&self.client, &self.urls, &path).await?;
+            let page = self.client.call(&self.urls, &Request::get(path)).await?;
             let (next, reached) = self.read_page(&page, &mut on_item).ok_or_else(|| unreadable_response("postings"))?;
             progress.set_message(format!("{}: log entry {reached} of {end}", self.urls[0]));
             let has_moved = self.cursor.replace(next) != self.cursor;

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use indicatif::ProgressBar;
 use jiff::{SignedDuration, Timestamp};
-use mpss_api_types::yuan;
+use mpss_api_types::{endpoints, yuan};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{OrderId, ProvinceId};
 use serde_json::Value;
@@ -56,7 +56,7 @@ pub(super) fn run(arguments: &ClearingArguments, printer: &mut Printer) -> Resul
 async fn compare(arguments: &ClearingArguments, progress: &ProgressBar) -> Result<(ProvinceId, Comparisons), Failure> {
     let client = super::staff_link::client(&arguments.url, None)?;
     let urls = vec![arguments.url.trim_end_matches('/').to_owned()];
-    let cluster = journal::get(&client, &urls, "/v1/cluster").await?;
+    let cluster = client.call(&urls, &endpoints::cluster()).await?;
     let (here, connected) = provinces(&cluster).ok_or_else(|| journal::unreadable_response("list of provinces"))?;
     let since = arguments.since.unwrap_or_default();
     let from = since.checked_sub(LOOK_BACK).unwrap_or_default().max(Timestamp::UNIX_EPOCH);

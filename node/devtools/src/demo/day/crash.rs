@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use futures::stream::{FuturesUnordered, StreamExt};
-use mpss_api_types::{Client, OrderResponse, Request, Response};
+use mpss_api_types::{Client, OrderResponse, Request, Response, endpoints};
 use tokio::sync::watch;
 
 use super::demo_products::{DemoProducts, province};
@@ -130,7 +130,7 @@ fn report_purchases(runner: &mut DayRunner<'_>, responses: &[(DemoSubscriber, Re
 async fn caught_up(runner: &mut DayRunner<'_>, restarted: &str, leader: &str) -> Result<(), Failure> {
     let abandon = Instant::now() + CATCH_UP_TIMEOUT;
     loop {
-        let position = async |url: &str| runner.caller.probe(url, "/v1/trial-balance", POLL_TIMEOUT).await;
+        let position = async |url: &str| runner.caller.probe(url, endpoints::trial_balance(), POLL_TIMEOUT).await;
         let (target, own) = (position(leader).await, position(restarted).await);
         let index = |response: &Response| response.body["log_index"].as_u64();
         if let (Ok(target), Ok(own)) = (&target, &own)
