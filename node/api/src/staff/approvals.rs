@@ -56,9 +56,9 @@ pub struct ApprovalResponse {
     /// While pending: the values that the operation would change.
     pub changes: Vec<ApprovalChange>,
     /// While pending: the postings that it would make in this province, except those that depend on another system's
-    /// response.
+    /// response. Empty for users of an SP.
     pub postings: Vec<ApprovalPosting>,
-    /// While pending: the SMS that it would send.
+    /// While pending: the SMS that it would send. Empty for users of an SP.
     pub sms: Vec<String>,
     /// The error code with which an approval by the caller would be refused now.
     pub refusal: Option<String>,
@@ -123,7 +123,10 @@ impl ApprovalResponse {
         let mut decision = state.check_decision(row, caller, true);
         if row.status == ApprovalStatus::Pending {
             body.changes = ApprovalChange::between([&case.before, &case.after]);
-            decision = decision.and(body.add_preview(state, row));
+            // The preview reveals a subscriber's balance and kind of account, which an SP may not read.
+            if caller.sp.is_none() {
+                decision = decision.and(body.add_preview(state, row));
+            }
         }
         Self { refusal: decision.err().map(|refusal| refusal.code().to_owned()), ..body }
     }

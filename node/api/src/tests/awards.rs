@@ -119,6 +119,27 @@ async fn large_prize_is_taxed_and_needs_approval() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn pending_award_hides_winner_balance_from_sp_user() {
+    let (api, sp, product) = lottery_setup().await;
+    api.account(1, 10).await;
+    let order = api.bet(1, &product, "bet").await;
+    api.fund(&sp, "100.00").await.is(200);
+    let rules = json!({
+        "version": 1, "tax_free_up_to": "100.00", "tax_ppm": 200_000, "approval_from": "20.00",
+        "fallback": ["communication", "virtual"],
+    });
+    api.execute(TestRequest::change("PUT", "/v1/award-policy", "rules", &rules)).await.is(200);
+    mpss_core::staff::built_in::add_sp_user(&api.node.context, sp.parse().unwrap()).await.unwrap();
+    api.post_as("dev-sp", "/v1/awards", "award", award(&sp, &order, "L-1", "30.00")).await.is(201);
+
+    let for_checker = api.execute(TestRequest::get("/v1/approvals").token("dev-finance")).await.is(200).json();
+    assert!(for_checker[0]["sms"].to_string().contains("39.00"), "{for_checker}");
+    let for_sp = api.execute(TestRequest::get("/v1/approvals").token("dev-sp")).await.is(200).json();
+    assert_eq!(for_sp[0]["changes"], for_checker[0]["changes"]);
+    assert_eq!((&for_sp[0]["sms"], &for_sp[0]["postings"]), (&json!([]), &json!([])));
+}
+
+#[tokio::test(start_paused = true)]
 async fn award_file_is_imported_by_line_and_is_idempotent() {
     let (api, sp, product) = lottery_setup().await;
     api.account(1, 10).await;
