@@ -3,7 +3,6 @@
 use mpss_api::{ApiProblem, ApprovalResponse};
 use mpss_api_types::Request;
 use mpss_domain::staff::Permission;
-use mpss_domain::{AdjustmentId, SettlementId};
 use serde::de::IgnoredAny;
 use serde_json::json;
 
@@ -78,8 +77,12 @@ fn title<'a>(request: &PageRequest, approval: &'a ApprovalResponse) -> &'a str {
 /// Returns the page of the adjustment or settlement that awaits this approval.
 fn finance_page(approval: &ApprovalResponse) -> Option<String> {
     let id = approval.about.first()?;
-    let adjustment = id.parse::<AdjustmentId>().map(|_| ADJUSTMENTS);
-    let pages = adjustment.or_else(|_| id.parse::<SettlementId>().map(|_| SETTLEMENTS)).ok()?;
+    // The format of the subject proves nothing: for other permissions it can be a name that the maker chose.
+    let pages = match Permission::from_name(&approval.permission)? {
+        Permission::ReconAdjust => ADJUSTMENTS,
+        Permission::SettlementCreate => SETTLEMENTS,
+        _ => return None,
+    };
     Some(format!("{pages}/{id}"))
 }
 

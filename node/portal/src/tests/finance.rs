@@ -202,6 +202,19 @@ async fn difference_shows_both_sides_and_resolution_needs_checker() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn request_named_like_a_settlement_is_excluded_from_bulk_approval() {
+    let (site, _) = staff::site().await;
+    let names = ["N20260101120000000-44-00001", "N20260101120000000-44-00002"];
+    for name in names {
+        let admit = Command::AdmitSp(command::AdmitSp { name: name.to_owned(), webhook_url: "http://tea".to_owned() });
+        site.node.propose(mpss_domain::CommandEnvelope::staff(Actor::User("hua".parse().unwrap()), admit)).await;
+    }
+    let mut checker = site.staff_user("lin").await;
+    let shown = checker.assert_contains(QUEUE, &[names[0], names[1], "value=\"approve\""]).await;
+    assert!(!shown.contains("Approve all") && !shown.contains("/finance/settlements/N"), "{shown}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn difference_csv_import_reports_each_row() {
     let fixture = Box::pin(Fixture::open()).await;
     let mut maker = fixture.site.staff_user("cai").await;
