@@ -112,13 +112,6 @@ impl TcpBankLink {
     pub fn is_open(&self) -> bool {
         self.shared.open.borrow().is_some()
     }
-
-    /// Waits until the connection is signed on.
-    pub async fn wait_open(&self) {
-        let mut open = self.shared.open.subscribe();
-        // Cannot fail: `self` owns the sender.
-        let _ = open.wait_for(Option::is_some).await;
-    }
 }
 
 impl Shared {

@@ -68,12 +68,6 @@ pub enum WireError {
 }
 
 impl Wire {
-    /// Creates a wire format without a MAC.
-    #[must_use]
-    pub const fn plain(framing: Framing, coding: Coding) -> Self {
-        Self { framing, coding, mac: None }
-    }
-
     /// Builds the wire format from settings that were validated on loading.
     ///
     /// # Errors

@@ -79,21 +79,16 @@ pub mod number {
     pub const TERMINAL: u8 = 41;
     pub const MERCHANT: u8 = 42;
     pub const MERCHANT_NAME: u8 = 43;
-    pub const ADDITIONAL_DATA: u8 = 48;
     pub const CURRENCY: u8 = 49;
     pub const PIN_BLOCK: u8 = 52;
     pub const SECURITY_CONTROL: u8 = 53;
     pub const ADDITIONAL_AMOUNTS: u8 = 54;
     pub const REASON: u8 = 60;
-    pub const CARDHOLDER_AUTHENTICATION: u8 = 61;
     pub const MAC: u8 = 64;
     pub const NETWORK_CODE: u8 = 70;
     pub const ORIGINAL_DATA: u8 = 90;
     pub const KEY: u8 = 96;
     pub const RECEIVER: u8 = 100;
-    pub const FROM_ACCOUNT: u8 = 102;
-    pub const TO_ACCOUNT: u8 = 103;
-    pub const SWITCH_DATA: u8 = 121;
     pub const SECOND_MAC: u8 = 128;
 }
 

@@ -266,11 +266,6 @@ impl Message {
         self.read(number::EXPIRY, "invalid month", YearMonth::parse)
     }
 
-    /// Sets the card's expiry date (field 14).
-    pub fn set_expiry(&mut self, month: YearMonth) {
-        self.put(number::EXPIRY, month);
-    }
-
     /// Returns the settlement date (field 15).
     ///
     /// # Errors
@@ -282,18 +277,6 @@ impl Message {
     /// Sets the settlement date (field 15).
     pub fn set_settlement_date(&mut self, date: MonthDay) {
         self.put(number::SETTLEMENT_DATE, date);
-    }
-
-    /// Returns the merchant category code (field 18).
-    #[must_use]
-    pub fn merchant_category(&self) -> Option<&str> {
-        self.text(number::MERCHANT_CATEGORY)
-    }
-
-    /// Returns the point of service entry mode (field 22).
-    #[must_use]
-    pub fn entry_mode(&self) -> Option<&str> {
-        self.text(number::ENTRY_MODE)
     }
 
     /// Returns the point of service condition code (field 25).
@@ -349,56 +332,14 @@ impl Message {
         self.put(number::RESPONSE_CODE, code);
     }
 
-    /// Returns the terminal id (field 41).
-    #[must_use]
-    pub fn terminal(&self) -> Option<&str> {
-        self.text(number::TERMINAL)
-    }
-
-    /// Returns the merchant id (field 42).
-    #[must_use]
-    pub fn merchant(&self) -> Option<&str> {
-        self.text(number::MERCHANT)
-    }
-
-    /// Returns the merchant name and location (field 43), which may be GBK.
-    #[must_use]
-    pub fn merchant_name(&self) -> Option<&[u8]> {
-        self.get(number::MERCHANT_NAME)
-    }
-
-    /// Returns the private additional data (field 48).
-    #[must_use]
-    pub fn additional_data(&self) -> Option<&[u8]> {
-        self.get(number::ADDITIONAL_DATA)
-    }
-
-    /// Returns the currency code (field 49); 156 is yuan.
-    #[must_use]
-    pub fn currency(&self) -> Option<&str> {
-        self.text(number::CURRENCY)
-    }
-
     /// Sets the currency code (field 49) to yuan.
     pub fn set_currency_yuan(&mut self) {
         self.put(number::CURRENCY, "156");
     }
 
-    /// Returns the encrypted PIN block (field 52).
-    #[must_use]
-    pub fn pin_block(&self) -> Option<[u8; 8]> {
-        self.eight_bytes(number::PIN_BLOCK)
-    }
-
     /// Sets the encrypted PIN block (field 52).
     pub fn set_pin_block(&mut self, block: [u8; 8]) {
         self.fields.insert(number::PIN_BLOCK, block.to_vec());
-    }
-
-    /// Returns the security control information (field 53).
-    #[must_use]
-    pub fn security_control(&self) -> Option<&str> {
-        self.text(number::SECURITY_CONTROL)
     }
 
     /// Returns the balances in field 54.
@@ -436,12 +377,6 @@ impl Message {
         self.put(number::REASON, reason);
     }
 
-    /// Returns the cardholder authentication information (field 61).
-    #[must_use]
-    pub fn cardholder_authentication(&self) -> Option<&[u8]> {
-        self.get(number::CARDHOLDER_AUTHENTICATION)
-    }
-
     /// Returns the network management code (field 70).
     ///
     /// # Errors
@@ -477,24 +412,6 @@ impl Message {
     /// Sets the receiving institution (field 100).
     pub fn set_receiver(&mut self, institution: &Institution) {
         self.put(number::RECEIVER, institution.digits());
-    }
-
-    /// Returns the debited account (field 102).
-    #[must_use]
-    pub fn from_account(&self) -> Option<&[u8]> {
-        self.get(number::FROM_ACCOUNT)
-    }
-
-    /// Returns the credited account (field 103).
-    #[must_use]
-    pub fn to_account(&self) -> Option<&[u8]> {
-        self.get(number::TO_ACCOUNT)
-    }
-
-    /// Returns the data reserved for the switch (field 121).
-    #[must_use]
-    pub fn switch_data(&self) -> Option<&[u8]> {
-        self.get(number::SWITCH_DATA)
     }
 
     /// Returns the MAC: field 128 if present, otherwise field 64.

@@ -20,25 +20,12 @@ impl ProcessingCode {
     pub const PAYOUT: Self = Self(*b"290000");
     /// Balance query.
     pub const BALANCE: Self = Self(*b"300000");
-    /// Account verification.
-    pub const ACCOUNT_VERIFICATION: Self = Self(*b"330000");
-    /// Creation of a direct debit mandate (建立委托).
-    pub const ENTRUST: Self = Self(*b"890000");
-    /// Cancellation of a direct debit mandate (解除委托).
-    pub const ENTRUST_CANCEL: Self = Self(*b"920000");
 
     /// Parses a processing code. Returns `None` unless it is six digits.
     #[must_use]
     pub fn new(digits: &[u8]) -> Option<Self> {
         let digits: [u8; 6] = digits.try_into().ok()?;
         digits.iter().all(u8::is_ascii_digit).then_some(Self(digits))
-    }
-
-    /// Returns the code with the type of the debited account set to `kind`, or `None` if `kind` is above 9.
-    #[must_use]
-    pub fn from_account(mut self, kind: u8) -> Option<Self> {
-        self.0[2] = char::from_digit(kind.into(), 10)? as u8;
-        Some(self)
     }
 
     /// Returns the two digits of the transaction type.
@@ -128,21 +115,6 @@ impl Transaction {
             _ => return None,
         })
     }
-
-    /// Returns `true` if the transaction is reversed when no response arrives. Queries move no funds, and advices are
-    /// repeated until acknowledged, so neither is reversed.
-    #[must_use]
-    pub const fn is_reversed_on_timeout(self) -> bool {
-        matches!(
-            self,
-            Self::Purchase
-                | Self::PurchaseVoid
-                | Self::PreAuthorization
-                | Self::PreAuthorizationVoid
-                | Self::Completion
-                | Self::CompletionVoid
-        )
-    }
 }
 
 #[cfg(test)]
@@ -177,11 +149,5 @@ mod tests {
             let actual = Transaction::of(kind, processing, Access::of_condition(condition));
             assert_eq!(actual, expected, "{kind} {processing} {condition}");
         }
-    }
-
-    #[test]
-    fn from_account_sets_third_digit() {
-        assert_eq!(ProcessingCode::PURCHASE.from_account(3).expect("a digit").to_string(), "003000");
-        assert_eq!(ProcessingCode::PURCHASE.from_account(10), None);
     }
 }

@@ -104,12 +104,6 @@ impl ReversalReason {
     pub fn from_digits(digits: &[u8]) -> Option<Self> {
         Self::ALL.into_iter().find(|reason| reason.digits().as_bytes() == digits)
     }
-
-    /// Returns `true` if the reversal may be for less than the original amount.
-    #[must_use]
-    pub const fn is_partial(self) -> bool {
-        matches!(self, Self::Partial | Self::TerminalPartial)
-    }
 }
 
 impl fmt::Display for ReversalReason {
