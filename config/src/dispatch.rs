@@ -43,28 +43,4 @@ impl DispatchSettings {
     pub const fn attempt_timeout(&self) -> Duration {
         Duration::from_millis(self.attempt_timeout_ms)
     }
-
-    /// Returns [`Self::payment_timeout_ms`] as a duration.
-    #[must_use]
-    pub const fn payment_timeout(&self) -> Duration {
-        Duration::from_millis(self.payment_timeout_ms)
-    }
-
-    /// Returns [`Self::backoff_min_ms`] as a duration.
-    #[must_use]
-    pub const fn backoff_min(&self) -> Duration {
-        Duration::from_millis(self.backoff_min_ms)
-    }
-
-    /// Returns [`Self::backoff_max_ms`] as a duration.
-    #[must_use]
-    pub const fn backoff_max(&self) -> Duration {
-        Duration::from_millis(self.backoff_max_ms)
-    }
-
-    /// Returns [`Self::circuit_open_ms`] as a duration.
-    #[must_use]
-    pub const fn circuit_open(&self) -> Duration {
-        Duration::from_millis(self.circuit_open_ms)
-    }
 }

@@ -61,12 +61,6 @@ pub struct HttpSettings {
 }
 
 impl HttpSettings {
-    /// Returns [`Self::header_timeout_ms`] as a duration.
-    #[must_use]
-    pub const fn header_timeout(&self) -> Duration {
-        Duration::from_millis(self.header_timeout_ms)
-    }
-
     /// Returns [`Self::request_timeout_ms`] as a duration.
     #[must_use]
     pub const fn request_timeout(&self) -> Duration {

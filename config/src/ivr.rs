@@ -1,7 +1,5 @@
 //! IVR (interactive voice response) interface, and the gateways that may use it.
 
-use std::time::Duration;
-
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
@@ -58,12 +56,6 @@ impl IvrSettings {
     pub fn state_key_bytes(&self) -> Option<Zeroizing<Vec<u8>>> {
         let key = || Zeroizing::new(hex::decode(&self.state_key).expect("loaded settings have a key in hex"));
         (!self.state_key.is_empty()).then(key)
-    }
-
-    /// Returns [`Self::call_lifetime_ms`] as a duration.
-    #[must_use]
-    pub const fn call_lifetime(&self) -> Duration {
-        Duration::from_millis(self.call_lifetime_ms)
     }
 }
 

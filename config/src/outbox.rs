@@ -72,16 +72,4 @@ impl OutboxSettings {
     pub const fn request_timeout(&self) -> Duration {
         Duration::from_millis(self.request_timeout_ms)
     }
-
-    /// Returns [`Self::backoff_min_ms`] as a duration.
-    #[must_use]
-    pub const fn backoff_min(&self) -> Duration {
-        Duration::from_millis(self.backoff_min_ms)
-    }
-
-    /// Returns [`Self::backoff_max_ms`] as a duration.
-    #[must_use]
-    pub const fn backoff_max(&self) -> Duration {
-        Duration::from_millis(self.backoff_max_ms)
-    }
 }

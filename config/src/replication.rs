@@ -1,7 +1,5 @@
 //! Replication inside the province.
 
-use std::time::Duration;
-
 use mpss_domain::StateVersion;
 use serde::Deserialize;
 
@@ -51,36 +49,4 @@ pub struct ReplicationSettings {
     pub digest_interval_entries: u64,
     /// The newest state version that this node supports; by default that of this release.
     pub state_version_max: u16,
-}
-
-impl ReplicationSettings {
-    /// Returns [`Self::heartbeat_ms`] as a duration.
-    #[must_use]
-    pub const fn heartbeat(&self) -> Duration {
-        Duration::from_millis(self.heartbeat_ms)
-    }
-
-    /// Returns [`Self::election_min_ms`] as a duration.
-    #[must_use]
-    pub const fn election_min(&self) -> Duration {
-        Duration::from_millis(self.election_min_ms)
-    }
-
-    /// Returns [`Self::election_max_ms`] as a duration.
-    #[must_use]
-    pub const fn election_max(&self) -> Duration {
-        Duration::from_millis(self.election_max_ms)
-    }
-
-    /// Returns [`Self::propose_timeout_ms`] as a duration.
-    #[must_use]
-    pub const fn propose_timeout(&self) -> Duration {
-        Duration::from_millis(self.propose_timeout_ms)
-    }
-
-    /// Returns [`Self::snapshot_interval_ms`] as a duration.
-    #[must_use]
-    pub const fn snapshot_interval(&self) -> Duration {
-        Duration::from_millis(self.snapshot_interval_ms)
-    }
 }

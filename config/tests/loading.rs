@@ -65,7 +65,7 @@ fn defaults_have_the_documented_values() {
     assert!(settings.initial_members.is_empty() && settings.provinces.is_empty() && outbox.sms_url.is_empty());
     assert_eq!((settings.number_plan.file.as_str(), settings.number_plan.epoch), ("", 1));
     assert_eq!((settings.telemetry.log.as_str(), settings.telemetry.format.as_str()), ("info,openraft=error", "text"));
-    assert_eq!(settings.replication.heartbeat().as_millis(), 80);
+    assert_eq!(settings.replication.heartbeat_ms, 80);
 }
 
 #[test]
