@@ -43,7 +43,7 @@ impl JournalStore {
     }
 
     /// Returns up to `limit` records of a stream from number `from` on, and the reason why the result ends. Numbers
-    /// start at 1. Blocks; [`crate::Replica::read_stream`] does not.
+    /// start at 1. Blocks.
     ///
     /// # Errors
     /// [`JournalError`] if the store fails or an indexed record is missing.

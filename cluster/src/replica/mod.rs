@@ -16,8 +16,7 @@ use crate::backup::BackupOptions;
 use crate::blobs::BlobStore;
 use crate::codec;
 use crate::errors::{ProposeError, ReadError, StartError};
-use crate::journal::streams::StreamPart;
-use crate::journal::{JournalError, JournalStore};
+use crate::journal::JournalStore;
 use crate::network::wire::{Kind, ReadIndexResponse};
 use crate::options::ReplicaOptions;
 use crate::replica_status::{ReplicaStatus, Role};
@@ -260,17 +259,6 @@ impl Replica {
     #[must_use]
     pub fn journal_store(&self) -> &JournalStore {
         &self.inner.journal_store
-    }
-
-    /// Runs [`JournalStore::stream_part`] on a dedicated thread.
-    ///
-    /// # Errors
-    /// As for [`JournalStore::stream_part`]; also [`JournalError::Store`] if the replica has stopped.
-    pub async fn read_stream(&self, stream: u64, from: u64, limit: usize) -> Result<StreamPart, JournalError> {
-        let journal_store = self.journal_store().clone();
-        let read =
-            self.inner.scope.on_dedicated("stream", async move { journal_store.stream_part(stream, from, limit) });
-        read.await.ok_or_else(|| JournalError::Store(Box::new(ReadError::Stopped)))?
     }
 
     /// Returns the blob store, for files that are too large for the log.

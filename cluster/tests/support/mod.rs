@@ -150,11 +150,6 @@ impl TcpGroup {
         leader_of(self.nodes.iter().map(|(node, running)| (*node, &running.replica))).await
     }
 
-    pub async fn follower(&self) -> u64 {
-        let leader = self.leader().await;
-        *self.nodes.keys().find(|node| **node != leader).expect("there are others")
-    }
-
     pub fn fatal(&self, node: u64) -> Option<String> {
         self.nodes[&node].fatal.lock().clone()
     }

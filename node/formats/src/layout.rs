@@ -37,12 +37,6 @@ impl Layout {
         "mt940"
     ];
 
-    /// Returns the canonical CSV layout (accounting 3.2), for counterparties without a format of their own.
-    #[must_use]
-    pub const fn canonical() -> Self {
-        Self { format: Format::Canonical }
-    }
-
     /// Returns the built-in layout called `name`, if any.
     #[must_use]
     pub fn built_in(name: &str) -> Option<Self> {

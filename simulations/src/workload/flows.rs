@@ -31,9 +31,6 @@ macro_rules! flows {
         }
 
         impl FlowWeights {
-            /// All weights zero.
-            pub const NONE: Self = Self { $($word: 0,)* };
-
             /// Returns the weight of one flow.
             #[must_use]
             pub const fn weight(&self, flow: Flow) -> u32 {
