@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use mpss_domain::accounts::Tier;
 use mpss_domain::fulfilment::lottery::awards::PrizeStatus;
 use mpss_domain::orders::ReversalReason;
-use mpss_domain::products::{Application, Terms};
+use mpss_domain::products::Application;
 use mpss_domain::rails::call::{CallReport, CallResult};
 use mpss_domain::rails::funding::{Billing, FundingSource};
 use mpss_domain::{
@@ -206,22 +206,7 @@ impl Fixture {
 }
 
 fn bet_product(world: &mut World, sp: SpId) -> ProductId {
-    let terms = Terms {
-        sp,
-        title: "bet".into(),
-        application: Application::Lottery,
-        scope: Scope::Local,
-        price: Money::yuan(2),
-        delivery_deadline_ms: 60_000,
-    };
-    let Outcome::Product(product) =
-        world.submit(Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms }))
-    else {
-        panic!("not uploaded")
-    };
-    world.submit(Command::ReviewProduct(command::ReviewProduct { product, rejected: None }));
-    world.submit(Command::PublishProduct(command::PublishProduct { product }));
-    product
+    world.publish_as(sp, Application::Lottery, Scope::Local, Money::yuan(2))
 }
 
 proptest! {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use mpss_domain::fulfilment::bills::Bill;
 use mpss_domain::orders::ReversalReason;
-use mpss_domain::products::{Application, Terms};
+use mpss_domain::products::Application;
 use mpss_domain::{
     Channel, Command, CommandEnvelope, Money, OrderId, OrderStatus, Outcome, ProductId, Purchase, RefundId, Refusal,
     Scope,
@@ -77,15 +77,8 @@ impl Fixture {
             world.top_up(account, 1_000);
         }
         let sp = world.admit();
-        let products = [Scope::Local, Scope::Roaming].map(|scope| {
-            let (title, application, price) = ("power".into(), Application::BillPayment, Money::yuan(10));
-            let terms = Terms { sp, title, application, scope, price, delivery_deadline_ms: 60_000 };
-            let upload = Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
-            let Outcome::Product(product) = world.submit(upload) else { panic!("not uploaded") };
-            world.submit(Command::ReviewProduct(command::ReviewProduct { product, rejected: None }));
-            world.submit(Command::PublishProduct(command::PublishProduct { product }));
-            product
-        });
+        let products = [Scope::Local, Scope::Roaming]
+            .map(|scope| world.publish_as(sp, Application::BillPayment, scope, Money::yuan(10)));
         Self { world, products, placed: Vec::new(), refunds: BTreeMap::new() }
     }
 

@@ -9,7 +9,7 @@ use mpss_domain::accounts::Tier;
 use mpss_domain::base::encrypted::EncryptedPin;
 use mpss_domain::fulfilment::pin_cards::card::{CardLine, CardState, NewCard};
 use mpss_domain::orders::ReversalReason;
-use mpss_domain::products::{Application, Terms};
+use mpss_domain::products::Application;
 use mpss_domain::rails::call::{CallReport, CallResult};
 use mpss_domain::rails::funding::{Billing, FundingSource};
 use mpss_domain::{
@@ -36,19 +36,7 @@ impl World {
     /// Publishes a card sale product of a new SP.
     pub(crate) fn publish_cards(&mut self, scope: Scope) -> ProductId {
         let sp = self.admit();
-        let (title, application) = ("cards".into(), Application::CardSale);
-        let terms = Terms { sp, title, application, scope, price: PRICE, delivery_deadline_ms: 60_000 };
-        let Outcome::Product(product) =
-            self.submit(Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms }))
-        else {
-            panic!("not uploaded")
-        };
-        self.submit(Command::ReviewProduct(command::ReviewProduct { product, rejected: None }));
-        assert_eq!(
-            self.submit(Command::PublishProduct(command::PublishProduct { product })),
-            Outcome::Product(product)
-        );
-        product
+        self.publish_as(sp, Application::CardSale, scope, PRICE)
     }
 }
 

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use mpss_domain::fulfilment::tickets::{Ticket, TicketId};
 use mpss_domain::orders::ReversalReason;
-use mpss_domain::products::{Application, Terms};
+use mpss_domain::products::Application;
 use mpss_domain::{
     Channel, Command, CommandEnvelope, LogTime, Money, OrderId, Outcome, ProductId, RefundId, Refusal, Request, Scope,
 };
@@ -83,15 +83,8 @@ impl Fixture {
         let account = world.open(msisdn(44, 0), None);
         world.top_up(account, 1_000);
         let sp = world.admit();
-        let products = [Scope::Local, Scope::Roaming].map(|scope| {
-            let (title, application, price) = ("seat".into(), Application::Ticketing, Money::fen(PRICE));
-            let terms = Terms { sp, title, application, scope, price, delivery_deadline_ms: 60_000 };
-            let upload = Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
-            let Outcome::Product(product) = world.submit(upload) else { panic!("not uploaded") };
-            world.submit(Command::ReviewProduct(command::ReviewProduct { product, rejected: None }));
-            world.submit(Command::PublishProduct(command::PublishProduct { product }));
-            product
-        });
+        let products = [Scope::Local, Scope::Roaming]
+            .map(|scope| world.publish_as(sp, Application::Ticketing, scope, Money::fen(PRICE)));
         Self { world, products, sent: Vec::new(), sales: Vec::new(), let_in: BTreeMap::new() }
     }
 
