@@ -221,7 +221,7 @@ impl Charging<'_> {
 }
 
 /// Returns the SHA-256 of length-prefixed `parts`.
-fn digest(parts: &[&[u8]]) -> [u8; 32] {
+pub(super) fn digest(parts: &[&[u8]]) -> [u8; 32] {
     let mut digest = Sha256::new();
     for part in parts {
         digest.update((part.len() as u64).to_be_bytes());

@@ -15,7 +15,6 @@ use mpss_gateways::isag_sps::IsagSp;
 use mpss_gateways::parlay_x::DeliveryStatus;
 use mpss_gateways::parlay_x::names::{Interface, Namespaces};
 use mpss_gateways::soap::{Element, in_envelope};
-use sha2::{Digest, Sha256};
 
 use super::IsagParts;
 use super::fault::{Code, Fault, unknown};
@@ -219,10 +218,5 @@ fn success_response(
 
 /// Returns the first 16 bytes of the SHA-256 of length-prefixed `parts`.
 pub(super) fn digest(parts: &[&[u8]]) -> u128 {
-    let mut digest = Sha256::new();
-    for part in parts {
-        digest.update((part.len() as u64).to_be_bytes());
-        digest.update(part);
-    }
-    u128::from_be_bytes(digest.finalize()[..16].try_into().expect("SHA-256 has 32 bytes"))
+    u128::from_be_bytes(super::charging::digest(parts)[..16].try_into().expect("SHA-256 has 32 bytes"))
 }
