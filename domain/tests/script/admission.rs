@@ -3,7 +3,7 @@
 //! ```text
 //! apply lotto by=lucy licence=2027-12-31 permit=2027-01-31 [account=open]
 //! decide lotto grade=b by=rita        admits lotto as an SP; or reject="no licence"
-//! renew lotto document=trade_permit until=2028-01-31 by=lucy checked=rita
+//! renew lotto document=trade_permit until=2028-01-31 by=lucy
 //! grades version=1 a=1000.00 b=100.00 c=10.00
 //! see-application lotto status=admitted grade=b documents=2
 //! due 30d are="trade_permit:lotto"
