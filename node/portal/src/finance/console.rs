@@ -136,7 +136,7 @@ impl<'a> Console<'a> {
             page.note(self.t("该事项由您提交，须由他人复核。", "You submitted this, so another user must approve it."));
         }
         let label = self.t("查看复核申请", "Open the approval request");
-        page.links(vec![Cell::text(label).link(format!("{PENDING_APPROVALS}#{}", row.id))]);
+        page.links(vec![Cell::text(label).link(format!("{PENDING_APPROVALS}?id={}", row.id))]);
     }
 
     /// Streams a file from the API as an attachment called `name`.

@@ -3,6 +3,7 @@
 use mpss_api::{ApiProblem, ApprovalResponse};
 use mpss_api_types::Request;
 use mpss_domain::staff::Permission;
+use mpss_domain::{Command, Money, State};
 use serde::de::IgnoredAny;
 use serde_json::json;
 
@@ -17,11 +18,23 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     render(&request, None).await
 }
 
+/// Returns the request named by `?id=` if it is pending and the user may read it, and otherwise a page of the queue.
+async fn pending(request: &PageRequest) -> Result<Vec<ApprovalResponse>, ApiProblem> {
+    if let Some(id) = request.query.non_empty("id") {
+        let found = request.api().call(Request::<ApprovalResponse>::at("GET", &["approvals", id])).await;
+        if let Ok(approval) = found
+            && approval.status == "waiting"
+        {
+            return Ok(vec![approval]);
+        }
+    }
+    let after = request.query.non_empty("after").map(|after| ("after", after));
+    request.api().call(Request::at("GET", &["approvals"]).query(after.as_slice())).await
+}
+
 async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
     request.staff_name().ok_or_else(|| request.not_signed_in())?;
-    let after = request.query.non_empty("after").map(|after| ("after", after));
-    let approvals: Vec<ApprovalResponse> =
-        request.or_error_page(request.api().call(Request::at("GET", &["approvals"]).query(after.as_slice())).await)?;
+    let approvals = request.or_error_page(pending(request).await)?;
     let decided: Option<ApprovalResponse> = match request.query.non_empty("decided") {
         Some(id) => request.or_error_page(request.api().call(Request::at("GET", &["approvals", id])).await)?,
         None => None,
@@ -42,7 +55,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
         page.empty_state(request.t("暂无待复核事项。", "Nothing is awaiting approval."));
     }
     let is_of_terms = |approval: &ApprovalResponse| approval.permission == Permission::AgreementSet.rule().name;
-    let console = match approvals.iter().any(is_of_terms) {
+    let console = match approvals.iter().any(|approval| is_of_terms(approval) || finance_page(approval).is_some()) {
         true => Console::open(request, Permission::AccountingRead).await.ok(),
         false => None,
     };
@@ -51,13 +64,16 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
         page.card(&approval.approval_id, |page| add_request(request, console, page, approval));
     }
     // The form carries the ids, so that requests made after rendering are not approved.
-    let routine = approvals.iter().filter(|approval| approval.refusal.is_none() && finance_page(approval).is_some());
-    let ids: Vec<_> = routine.map(|approval| &approval.approval_id).collect();
+    let (ids, amounts): (Vec<&String>, Vec<Money>) = approvals
+        .iter()
+        .filter(|approval| approval.refusal.is_none())
+        .filter_map(|approval| Some((&approval.approval_id, finance_amount(&console.as_ref()?.state, approval)?)))
+        .unzip();
     if ids.len() > 1 {
-        let count = ids.len();
+        let (count, total) = (ids.len(), Cell::money(amounts.into_iter().sum()).plain_text());
         let label = request.t(
-            format!("通过本页全部 {count} 项调账和结算单"),
-            format!("Approve all {count} adjustments and settlements on this page"),
+            format!("通过本页全部 {count} 项调账和结算单，合计 {total}"),
+            format!("Approve all {count} adjustments and settlements on this page: {total}"),
         );
         page.form(Form::post(PENDING_APPROVALS).hidden("id", ids).approving(&label));
     }
@@ -86,6 +102,26 @@ fn finance_page(approval: &ApprovalResponse) -> Option<String> {
     Some(format!("{pages}/{id}"))
 }
 
+/// Returns the amount of the adjustment or settlement that awaits this approval.
+fn finance_amount(state: &State, approval: &ApprovalResponse) -> Option<Money> {
+    let id = approval.about.first()?;
+    match Permission::from_name(&approval.permission)? {
+        Permission::ReconAdjust => Some(state.adjustment(id.parse().ok()?)?.fen()),
+        Permission::SettlementCreate => state.settlement(id.parse().ok()?).map(|row| row.payout + row.expected),
+        _ => None,
+    }
+}
+
+/// Returns the name of the counterparty whose terms the request changes.
+fn counterparty_name(console: &Console<'_>, approval: &ApprovalResponse) -> Option<String> {
+    match console.state.approval_request(approval.approval_id.parse().ok()?)?.command()? {
+        Command::SetAgreement(agreement) => Some(console.party(&agreement.counterparty)),
+        Command::SetFeePlan(plan) => Some(console.sp_name(plan.sp)),
+        Command::SetPayoutAccount(account) => Some(console.party(&account.counterparty)),
+        _ => None,
+    }
+}
+
 /// Adds one approval request: its changes, postings and SMS messages, and the decision forms. With a `console`, the
 /// changes are formatted as terms of an agreement.
 fn add_request(
@@ -95,13 +131,15 @@ fn add_request(
     approval: &ApprovalResponse,
 ) {
     page.heading(title(request, approval));
+    let about = approval.about.join(" · ");
+    let subject = match console.and_then(|console| counterparty_name(console, approval)) {
+        Some(name) => Cell::text(name).caption(about),
+        None => Cell::text(about),
+    };
     let mut facts = vec![
         (request.t("发起人", "Requested by"), Cell::text(&approval.maker)),
         (request.t("事由", "Reason"), Cell::text(&approval.reason)),
-        (
-            request.t("操作对象", "Subject"),
-            finance_page(approval).into_iter().fold(Cell::text(approval.about.join(" · ")), Cell::link),
-        ),
+        (request.t("操作对象", "Subject"), finance_page(approval).into_iter().fold(subject, Cell::link)),
     ];
     for posting in &approval.postings {
         let side = if posting.amount.starts_with('-') { request.t("贷", "Credit") } else { request.t("借", "Debit") };

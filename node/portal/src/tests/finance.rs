@@ -35,10 +35,10 @@ impl Fixture {
 
         let usual = Agreement::default_for(counterparty.clone(), day);
         let terms = Agreement { authority: Authority::Theirs, approval_from: Money::yuan(2), ..usual };
+        let shown = site.agree(terms).await;
+        assert!(shown.contains(">first<"), "the merchant's name: {shown}");
         assert!(
-            site.agree(terms)
-                .await
-                .contains("Approval threshold</th><td></td><td data-head=\"Proposed\"><div><span class=\"sum\">¥2.00")
+            shown.contains("Approval threshold</th><td></td><td data-head=\"Proposed\"><div><span class=\"sum\">¥2.00")
         );
 
         let product = site.upload(sp, "tea <b>", "zhu").await;
@@ -180,7 +180,7 @@ async fn difference_shows_both_sides_and_resolution_needs_checker() {
     let (adjustment, again) = (maker.post(&page, &sent).await.location, maker.post(&page, &sent).await.location);
     assert_eq!((fixture.read(|state| state.adjustments().count()), &again), (1, &adjustment), "sent twice, made once");
     let request = &fixture.site.pending_requests()[0];
-    maker.assert_contains(&adjustment, &["another user must approve", &format!("{QUEUE}#{request}")]).await;
+    maker.assert_contains(&adjustment, &["another user must approve", &format!("{QUEUE}?id={request}")]).await;
     assert!(!maker.assert_contains(QUEUE, &["value=\"reject\""]).await.contains("value=\"approve\""));
     let refused = maker.approve(request).await;
     assert!(refused.text.contains("data-code=\"decided_by_maker\""), "{}", refused.text);
@@ -195,7 +195,9 @@ async fn difference_shows_both_sides_and_resolution_needs_checker() {
     maker.submit(&adjustment, &format!("{adjustment}/reversal"), &[("note", "it was right")]).await;
     let balance = format!("/finance/settlements/with/{}", encoded(&fixture.counterparty.to_string()));
     maker.submit(&balance, &balance, &[("upto_day", &fixture.day.to_string())]).await;
-    checker.assert_contains(QUEUE, &["Approve all 2 "]).await;
+    let payout: Money = fixture.read(|state| state.settlements().map(|row| row.payout).sum());
+    let total = format!("on this page: ¥{}", payout + Money::fen(250));
+    checker.assert_contains(QUEUE, &["Approve all 2 ", &total]).await;
     let requests = fixture.site.pending_requests();
     checker.submit(QUEUE, QUEUE, &[("id", &requests[0]), ("id", &requests[1])]).await;
     assert_eq!((fixture.suspense(), fixture.site.pending_requests().len()), (-220, 0));
@@ -212,6 +214,19 @@ async fn request_named_like_a_settlement_is_excluded_from_bulk_approval() {
     let mut checker = site.staff_user("lin").await;
     let shown = checker.assert_contains(QUEUE, &[names[0], names[1], "value=\"approve\""]).await;
     assert!(!shown.contains("Approve all") && !shown.contains("/finance/settlements/N"), "{shown}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn approval_request_beyond_the_first_page_opens_by_id() {
+    let (site, _) = staff::site().await;
+    for number in 0..=mpss_api::ApprovalResponse::PAGE {
+        let admit =
+            Command::AdmitSp(command::AdmitSp { name: format!("tea{number}"), webhook_url: "http://tea".to_owned() });
+        site.node.propose(mpss_domain::CommandEnvelope::staff(Actor::User("hua".parse().unwrap()), admit)).await;
+    }
+    let (mut checker, last) = (site.staff_user("lin").await, site.pending_requests().pop().unwrap());
+    assert!(!checker.assert_contains(QUEUE, &[]).await.contains(&last));
+    checker.assert_contains(&format!("{QUEUE}?id={last}"), &[&format!("{QUEUE}/{last}"), "value=\"approve\""]).await;
 }
 
 #[tokio::test(start_paused = true)]
