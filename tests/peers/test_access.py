@@ -254,7 +254,7 @@ def test_refund_needs_a_second_user_and_is_paid_once(staff):
         expect("100 approvals", collections.Counter(threads.map(approve, range(100))), {(200, None): 1, (422, "approval_decided"): 99})
     expect("refunded", staff.refunded(order), "60.00")
     lines = map(json.loads, demo.request_as("shen", f"GET /v1/audit?msisdn={staff.buyer[0]}")["lines"])
-    found = [(line["outcome"], line["who"], line["checker"]) for line in lines if line["action"] == "order.refund"]
+    found = [(line["outcome"], line["actor"], line["checker"]) for line in lines if line["action"] == "order.refund"]
     expect("audit records", found, [("requested", "mei", None), ("done", "mei", "chen")])
     approvals = demo.request_as("mei", f"GET /v1/orders/{order}")["approvals"]
     expect("maker and checker in the order", [(one["maker"], one["checker"]) for one in approvals], [("mei", "chen")])

@@ -26,7 +26,7 @@ pub struct AuditEvent {
     /// Stable name of the audit action.
     pub action: String,
     /// The caller, or [`UNKNOWN`].
-    pub who: String,
+    pub actor: String,
     /// The operation, row id and client address.
     pub about: Vec<String>,
     /// The subscriber concerned.
@@ -39,7 +39,7 @@ pub struct AuditEvent {
 
 pub(crate) fn record_audit_events(state: &mut State, command: &RecordAuditEvents) -> Outcome {
     let mut more = command.more;
-    for (index, AuditEvent { action, who, about, customer, reason, refused }) in
+    for (index, AuditEvent { action, actor, about, customer, reason, refused }) in
         command.events.iter().cloned().enumerate()
     {
         // A read is submitted alone, so it is always recorded.
@@ -54,13 +54,13 @@ pub(crate) fn record_audit_events(state: &mut State, command: &RecordAuditEvents
         } else {
             AuditOutcome::Requested
         };
-        let record = AuditRecord { action, who, about, customer, reason, ..AuditRecord::default() };
+        let record = AuditRecord { action, actor, about, customer, reason, ..AuditRecord::default() };
         append(state, record, refused.as_deref().map_or(passed, AuditOutcome::Refused));
     }
     if more > 0 {
         let record = AuditRecord {
             action: "more".to_owned(),
-            who: UNKNOWN.to_owned(),
+            actor: UNKNOWN.to_owned(),
             after: more.into(),
             ..AuditRecord::default()
         };

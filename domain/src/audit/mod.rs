@@ -19,7 +19,7 @@ use tree::Tree;
 pub const RECORDS: u64 = u64::MAX - 1;
 /// The journal stream of checkpoints.
 pub const CHECKPOINTS: u64 = u64::MAX - 2;
-/// The `who` of an unauthenticated caller. It is not a valid staff user name.
+/// The `actor` of an unauthenticated caller. It is not a valid staff user name.
 pub const UNKNOWN: &str = "?";
 /// Prefix of the actions that are node events rather than requests: `node.start`, `node.stop`.
 pub const NODE_EVENT: &str = "node.";

@@ -18,7 +18,7 @@ const CHINA_MS: u64 = 28_800_000;
 #[derive(Default)]
 pub(crate) struct AuditRecord {
     pub(crate) action: String,
-    pub(crate) who: String,
+    pub(crate) actor: String,
     pub(crate) checker: Option<String>,
     pub(crate) about: Vec<String>,
     pub(crate) customer: Option<Msisdn>,
@@ -28,8 +28,8 @@ pub(crate) struct AuditRecord {
 }
 
 impl AuditRecord {
-    pub(crate) fn new(permission: Permission, who: impl ToString) -> Self {
-        Self { action: permission.rule().name.to_owned(), who: who.to_string(), ..Self::default() }
+    pub(crate) fn new(permission: Permission, actor: impl ToString) -> Self {
+        Self { action: permission.rule().name.to_owned(), actor: actor.to_string(), ..Self::default() }
     }
 
     pub(crate) fn about(mut self, row: impl ToString) -> Self {
@@ -100,7 +100,7 @@ pub(crate) fn append(state: &mut State, mut record: AuditRecord, outcome: AuditO
         "at": state.now.plus_ms(CHINA_MS).to_string().replace('Z', "+08:00"),
         "before": record.before, "code": code, "log_index": state.index, "n": number, "outcome": outcome,
         "province": state.province.to_string(), "reason": Some(record.reason).filter(|reason| !reason.is_empty()),
-        "checker": record.checker, "who": record.who, "work_order": null,
+        "checker": record.checker, "actor": record.actor, "work_order": null,
     });
     // Key order would otherwise depend on a Cargo feature.
     object.sort_all_objects();

@@ -98,10 +98,11 @@ pub(super) fn schedule_removal(state: &mut State, row: &ApprovalRequest) {
 }
 
 fn record_expiry(state: &mut State, row: &ApprovalRequest) {
-    let (permission, who, reason) = (row.permission.clone(), row.maker.to_string(), row.reason.clone());
+    let (permission, actor, reason) = (row.permission.clone(), row.maker.to_string(), row.reason.clone());
     record::append(
         state,
-        AuditRecord { action: permission, who, reason, customer: row.customer, ..AuditRecord::default() }.about(row.id),
+        AuditRecord { action: permission, actor, reason, customer: row.customer, ..AuditRecord::default() }
+            .about(row.id),
         AuditOutcome::Expired,
     );
 }

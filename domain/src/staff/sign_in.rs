@@ -71,7 +71,7 @@ pub enum SignInResult {
 pub(crate) fn sign_in(state: &mut State, command: &SignIn) -> Result<Outcome, Refusal> {
     let known = state.staff_user(command.name).cloned();
     // An unknown name is not logged: it may be a password typed into the wrong field.
-    let who = known.as_ref().map_or_else(|| UNKNOWN.to_owned(), |_| command.name.to_string());
+    let actor = known.as_ref().map_or_else(|| UNKNOWN.to_owned(), |_| command.name.to_string());
     let result = known.ok_or("unknown name").and_then(|mut user| {
         // The lockout prevents guessing; the identity provider has its own.
         if state.now < user.locked_until && command.result != SignInResult::Company {
@@ -86,8 +86,10 @@ pub(crate) fn sign_in(state: &mut State, command: &SignIn) -> Result<Outcome, Re
         result
     });
     let (Ok(reason) | Err(reason)) = result;
-    let line =
-        AuditRecord { reason: reason.to_owned(), ..AuditRecord::new(Permission::SignIn, who).about(&command.address) };
+    let line = AuditRecord {
+        reason: reason.to_owned(),
+        ..AuditRecord::new(Permission::SignIn, actor).about(&command.address)
+    };
     record::record(state, line, result.map(|_| Outcome::Done).map_err(|_| Refusal::SignInRefused))
 }
 

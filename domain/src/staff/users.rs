@@ -153,7 +153,7 @@ pub(crate) fn recover_user(state: &mut State, command: &RecoverUser) -> Result<O
         Some(StaffUser { recovery: Some((first, at)), .. })
             if first != command.node && state.now.ms_since(at) <= RECOVERY_MS =>
         {
-            line.checker = Some(std::mem::replace(&mut line.who, format!("node:{first}")));
+            line.checker = Some(std::mem::replace(&mut line.actor, format!("node:{first}")));
             Ok(UserChange::Invite(command.invitation))
         }
         Some(user) => {

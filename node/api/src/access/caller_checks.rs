@@ -32,14 +32,14 @@ impl ApiParts {
         about: String,
         customer: Option<Msisdn>,
     ) -> Result<(), Problem> {
-        let who = match &call.caller.identity {
+        let actor = match &call.caller.identity {
             CallerIdentity::Staff(principal, _) => principal.to_string(),
             CallerIdentity::Replica(number) => format!("node:{number}"),
             _ => return Ok(()),
         };
         let note = AuditEvent {
             action: permission.rule().name.to_owned(),
-            who,
+            actor,
             about: vec![about],
             customer,
             reason: String::new(),

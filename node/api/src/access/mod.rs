@@ -215,13 +215,13 @@ impl AccessCheck<'_> {
     }
 
     fn audit_event(&self, caller: &Caller) -> AuditEvent {
-        let (who, reason) = match &caller.identity {
+        let (actor, reason) = match &caller.identity {
             CallerIdentity::Staff(principal, reason) => (principal.to_string(), reason.clone()),
             _ => (UNKNOWN.to_owned(), String::new()),
         };
         let (permission, about) =
             (self.operation.permissions[0].rule().name.to_owned(), vec![self.operation.id.clone()]);
-        AuditEvent { action: permission, who, about, customer: None, reason, refused: None }
+        AuditEvent { action: permission, actor, about, customer: None, reason, refused: None }
     }
 
     fn address(&self) -> Option<IpAddr> {

@@ -64,7 +64,7 @@ async fn repeated_request_returns_its_result_only_after_a_second_user_approves()
     let log = api.get("/v1/audit").await.is(200).json();
     let mut lines = log["lines"].as_array().unwrap().iter().filter_map(Value::as_str);
     assert!(
-        lines.any(|line| ["sp.add", r#""who":"hua""#, r#""checker":"lin""#].iter().all(|part| line.contains(part)))
+        lines.any(|line| ["sp.add", r#""actor":"hua""#, r#""checker":"lin""#].iter().all(|part| line.contains(part)))
     );
 }
 

@@ -31,10 +31,10 @@ impl StaffAuth {
 
     /// Queues a refusal for the audit log. For [`UNKNOWN`] callers, the note's rows include the caller's address.
     pub fn audit_refusal(&self, note: AuditEvent) {
-        metrics::counter!("mpss_callers_refused_total", "authenticated" => if note.who == UNKNOWN { "no" } else { "yes" })
+        metrics::counter!("mpss_callers_refused_total", "authenticated" => if note.actor == UNKNOWN { "no" } else { "yes" })
             .increment(1);
         self.enqueue(|all| {
-            if all.events.iter().filter(|known| known.who == note.who).count() < PER_CALLER_MAX {
+            if all.events.iter().filter(|known| known.actor == note.actor).count() < PER_CALLER_MAX {
                 all.events.push(note);
             } else {
                 all.more += 1;

@@ -196,7 +196,7 @@ pub(super) async fn theirs(request: PageRequest) -> PageResult {
         let (permission, about) = (Permission::PayoutRelease.rule().name.to_owned(), vec![run.id.to_string()]);
         let note = AuditEvent {
             action: permission,
-            who: principal.to_string(),
+            actor: principal.to_string(),
             about,
             customer: None,
             reason: String::new(),
