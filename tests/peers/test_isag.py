@@ -59,7 +59,7 @@ class SoapWebhookEndpoint:
                 body = self.rfile.read(int(self.headers["content-length"]))
                 orders = re.findall(rb"<n:orderIdentifier>([^<]+)<", body)
                 results = b"".join(
-                    b"<answer><result>accepted</result><orderIdentifier>%s</orderIdentifier></answer>" % order
+                    b"<deliveryResult><result>accepted</result><orderIdentifier>%s</orderIdentifier></deliveryResult>" % order
                     for order in orders
                 )
                 with lock:
@@ -523,13 +523,13 @@ def test_sp_simulator_delivers_repeated_webhook_once(shop):
     client = zeep.Client(page)
     service = client.create_service(f"{{{WEBHOOK_NAMESPACE}}}DeliveryNotificationBinding", f"http://{shop.province.sp}/sps/zeep/isag")
     webhook = {
-        "noticeIdentifier": "44-1", "kind": "deliver", "orderIdentifier": "O20261127120000000-44-00001", "title": "一张票",
+        "notificationIdentifier": "44-1", "kind": "deliver", "orderIdentifier": "O20261127120000000-44-00001", "title": "一张票",
         "productIdentifier": "G20261127110000000-44-00001", "application": "lottery", "quantity": 1, "amount": "2.00",
         "servingProvince": "44", "endUserMasked": "189****0001", "deliverBy": "2026-11-27T12:01:00Z",
     }
     header = {"NotifySOAPHeader": {"spId": NUMBER}}
     for _ in range(2):
-        response = service.notifyDelivery(notice=[webhook], _soapheaders=header)
+        response = service.notifyDelivery(notification=[webhook], _soapheaders=header)
         results = [(one.orderIdentifier, one.result) for one in response]
         expect("the response", results, [(webhook["orderIdentifier"], "accepted")])
     status, seen = shop.province.request_once(shop.province.sp, "GET", f"/simulator/sps/zeep/orders/{webhook['orderIdentifier']}")

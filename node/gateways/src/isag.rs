@@ -87,14 +87,14 @@ fn message(sp: &IsagSp, webhooks: &[Webhook]) -> String {
     in_envelope(Some(&header), |body| {
         body.element(&format!("n:{NOTIFY}"), &[("xmlns:n", WEBHOOK_NAMESPACE)], |xml| {
             for webhook in webhooks {
-                xml.element("n:notice", &[], |xml| write_webhook(xml, webhook));
+                xml.element("n:notification", &[], |xml| write_webhook(xml, webhook));
             }
         });
     })
 }
 
 fn write_webhook(xml: &mut XmlWriter, webhook: &Webhook) {
-    xml.leaf("n:noticeIdentifier", &webhook.webhook_id);
+    xml.leaf("n:notificationIdentifier", &webhook.webhook_id);
     xml.leaf_of("n:eventNumber", webhook.event_number.map(|number| number.to_string()).as_deref());
     xml.leaf(
         "n:kind",
@@ -130,7 +130,7 @@ fn parse_response(bytes: &[u8]) -> Result<Vec<WebhookResult>, NoResponse> {
         return Err(NoResponse::SoapError(crate::soap::SoapError::Shape("not a response to a delivery notification")));
     }
     let text_of = |response: &Element, name| response.child(name).and_then(Element::trimmed_text).map(str::to_owned);
-    let results = body.children_named("answer").filter_map(|response| {
+    let results = body.children_named("deliveryResult").filter_map(|response| {
         Some(WebhookResult { order_id: text_of(response, "orderIdentifier")?, result: text_of(response, "result")? })
     });
     Ok(results.collect())
@@ -182,15 +182,16 @@ mod tests {
             <ctcc:NotifySOAPHeader xmlns:ctcc=\"http://www.chinatelecom.com.cn/schema/ctcc/common/v2_1\">\
             <spRevId>35100123</spRevId><spRevpassword>DCC8CD117CCE4A8E77F0F5DCB0FE5B1B</spRevpassword>\
             <spId>35100123</spId><transactionId>44-7</transactionId></ctcc:NotifySOAPHeader></soapenv:Header><soapenv:Body>\
-            <n:notifyDelivery xmlns:n=\"urn:mpss:isag:delivery_notification:v1\"><n:notice>\
-            <n:noticeIdentifier>44-7</n:noticeIdentifier><n:eventNumber>12</n:eventNumber><n:kind>deliver</n:kind>\
+            <n:notifyDelivery xmlns:n=\"urn:mpss:isag:delivery_notification:v1\"><n:notification>\
+            <n:notificationIdentifier>44-7</n:notificationIdentifier><n:eventNumber>12</n:eventNumber>\
+            <n:kind>deliver</n:kind>\
             <n:orderIdentifier>O20261127120000000-44-00001</n:orderIdentifier>\
             <n:productIdentifier>G20261127110000000-44-00001</n:productIdentifier>\
             <n:title>a &lt;ticket&gt; &amp; more</n:title><n:application>lottery</n:application>\
             <n:quantity>2</n:quantity><n:amount>4.00</n:amount><n:drawIdentifier>2026-131</n:drawIdentifier>\
             <n:servingProvince>44</n:servingProvince><n:endUserMasked>189****0001</n:endUserMasked>\
             <n:deliverBy>2026-11-27T12:01:00.000Z</n:deliverBy>\
-            </n:notice></n:notifyDelivery></soapenv:Body></soapenv:Envelope>\n";
+            </n:notification></n:notifyDelivery></soapenv:Body></soapenv:Envelope>\n";
         assert_eq!(message(&sp(), &[webhook()]), golden);
     }
 
@@ -198,8 +199,9 @@ mod tests {
     fn response_is_parsed_by_local_names_and_other_bodies_fail() {
         let envelope =
             |body: &str| format!("<e:Envelope xmlns:e='{ENVELOPE}'><e:Body>{body}</e:Body></e:Envelope>").into_bytes();
-        let response = "<x:notifyDeliveryResponse xmlns:x='urn:other'><answer><result>accepted</result>\
-                        <x:orderIdentifier> O1 </x:orderIdentifier></answer><answer><result>refused</result></answer>\
+        let response = "<x:notifyDeliveryResponse xmlns:x='urn:other'><deliveryResult><result>accepted</result>\
+                        <x:orderIdentifier> O1 </x:orderIdentifier></deliveryResult>\
+                        <deliveryResult><result>refused</result></deliveryResult>\
                         </x:notifyDeliveryResponse>";
         let expected = [WebhookResult { order_id: "O1".into(), result: "accepted".into() }];
         assert_eq!(parse_response(&envelope(response)).expect("a response"), expected);

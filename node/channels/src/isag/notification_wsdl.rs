@@ -14,7 +14,7 @@ pub(super) const INTERFACE: &str = "DeliveryNotification";
 type Field = (&'static str, &'static str, &'static str);
 
 const NOTIFICATION_FIELDS: &[Field] = &[
-    ("noticeIdentifier", "xsd:string", "1"),
+    ("notificationIdentifier", "xsd:string", "1"),
     ("eventNumber", "xsd:unsignedLong", "0"),
     ("kind", "n:Kind", "1"),
     ("orderIdentifier", "xsd:string", "1"),
@@ -55,10 +55,10 @@ pub(super) fn wsdl_document(services: &str) -> String {
                     choice(schema, "Kind", ["deliver", "cancel"]);
                     choice(schema, "Result", ["accepted", "refused"]);
                     record(schema, "Recipient", RECIPIENT_FIELDS);
-                    record(schema, "Notice", NOTIFICATION_FIELDS);
-                    record(schema, "Answer", RESPONSE_FIELDS);
-                    list(schema, NOTIFY, ("notice", "n:Notice", "1"));
-                    list(schema, &response, ("answer", "n:Answer", "0"));
+                    record(schema, "Notification", NOTIFICATION_FIELDS);
+                    record(schema, "DeliveryResult", RESPONSE_FIELDS);
+                    list(schema, NOTIFY, ("notification", "n:Notification", "1"));
+                    list(schema, &response, ("deliveryResult", "n:DeliveryResult", "0"));
                 });
             });
             let head = format!("head:{NOTIFY_HEADER}");

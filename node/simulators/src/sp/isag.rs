@@ -46,7 +46,7 @@ fn parse_webhooks(message: &[u8]) -> Option<Vec<Webhook>> {
             _ => return None,
         };
         Some(Webhook {
-            webhook_id: text(webhook, "noticeIdentifier")?,
+            webhook_id: text(webhook, "notificationIdentifier")?,
             kind,
             order_id: text(webhook, "orderIdentifier")?,
             sp_id: String::new(),
@@ -55,14 +55,14 @@ fn parse_webhooks(message: &[u8]) -> Option<Vec<Webhook>> {
             bill_number: text(webhook, "billNumber"),
         })
     };
-    body.children_named("notice").map(read).collect()
+    body.children_named("notification").map(read).collect()
 }
 
 fn encode_response(plan: &Plan) -> String {
     in_envelope(None, |body| {
         body.element(&format!("n:{NOTIFY}Response"), &[("xmlns:n", WEBHOOK_NAMESPACE)], |inside| {
             for response in &plan.results {
-                inside.element("n:answer", &[], |one| {
+                inside.element("n:deliveryResult", &[], |one| {
                     one.leaf("n:orderIdentifier", &response.order_id);
                     one.leaf("n:result", response.result);
                 });

@@ -64,8 +64,8 @@ async fn soap_webhooks_behave_like_json() {
     let simulator = SpSimulator::new();
     let webhook = |id: &str, kind: &str| {
         format!(
-            "<n:notice><n:noticeIdentifier>{id}</n:noticeIdentifier><n:kind>{kind}</n:kind><n:orderIdentifier>{ORDER}\
-             </n:orderIdentifier><n:productIdentifier>G1</n:productIdentifier></n:notice>"
+            "<n:notification><n:notificationIdentifier>{id}</n:notificationIdentifier><n:kind>{kind}</n:kind>\
+             <n:orderIdentifier>{ORDER}</n:orderIdentifier><n:productIdentifier>G1</n:productIdentifier></n:notification>"
         )
     };
     let notify = async |webhooks: String| {
@@ -89,7 +89,7 @@ async fn soap_webhooks_behave_like_json() {
     assert!(notify(webhook("44-10", "deliver")).await.1.contains("garbage"));
     let seen = simulator.order("lotto", ORDER).expect("the order");
     assert_eq!((seen.deliver_webhooks, seen.delivered, seen.cancelled), (3, 1, true));
-    for wrong in [webhook("44-11", "perhaps"), webhook("", "deliver"), "<n:notice/>".to_owned()] {
+    for wrong in [webhook("44-11", "perhaps"), webhook("", "deliver"), "<n:notification/>".to_owned()] {
         assert_eq!(notify(wrong).await.0, StatusCode::INTERNAL_SERVER_ERROR);
     }
 }
