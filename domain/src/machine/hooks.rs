@@ -122,7 +122,7 @@ pub(crate) fn fire(state: &mut State, timer: Timer) {
         TimerKind::ReceiptDue(order) => shipping::steps::receipt_due(state, order),
         TimerKind::CardExpiry(card) => pin_cards::reservation::on_card_timer(state, timer, card),
         TimerKind::DrawCancelled(cancellation) => cancellation::return_bets(state, timer, cancellation),
-        TimerKind::ApprovalExpiry(permission) => requests::on_approval_timer(state, timer, permission),
+        TimerKind::ApprovalExpiry(id) => requests::on_approval_timer(state, timer, id),
         TimerKind::Unfreeze(account) => freeze_account::unfreeze_due(state, timer, account),
         TimerKind::AfterDayCut(day) => accounting::retention::after_day_cut(state, timer, day),
         TimerKind::ReserveRelease(party) => accounting::settlement::settle::release_reserve(state, timer, party),

@@ -98,11 +98,10 @@ pub(super) fn schedule_removal(state: &mut State, row: &ApprovalRequest) {
 }
 
 fn record_expiry(state: &mut State, row: &ApprovalRequest) {
-    let (permission, actor, reason) = (row.permission.clone(), row.maker.to_string(), row.reason.clone());
+    let (action, actor, reason) = (row.permission.clone(), row.maker.to_string(), row.reason.clone());
     record::append(
         state,
-        AuditRecord { action: permission, actor, reason, customer: row.customer, ..AuditRecord::default() }
-            .about(row.id),
+        AuditRecord { action, actor, reason, customer: row.customer, ..AuditRecord::default() }.about(row.id),
         AuditOutcome::Expired,
     );
 }
@@ -182,7 +181,7 @@ impl State {
     /// Returns the approved requests that changed an order.
     pub fn approvals_of(&self, order: OrderId) -> impl Iterator<Item = (ApprovalId, Approval)> {
         let rows = self.staff.approvals.iter_from((order, ApprovalId::from_bits(0)));
-        rows.take_while(move |((of, _), _)| *of == order).map(|((_, permission), row)| (*permission, *row))
+        rows.take_while(move |((of, _), _)| *of == order).map(|((_, id), row)| (*id, *row))
     }
 }
 

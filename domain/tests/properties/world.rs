@@ -86,18 +86,15 @@ impl World {
     }
 
     /// Decides an approval request as a finance user, who is added on first use.
-    pub(crate) fn decide(&mut self, permission: ApprovalId, approved: bool) -> Outcome {
+    pub(crate) fn decide(&mut self, approval: ApprovalId, approved: bool) -> Outcome {
         let name = "checker".parse().expect("a name");
         if self.state.staff_user(name).is_none() {
             let grant = Grant { roles: vec![Role::Finance], company_account: Some("1".into()), ..Grant::default() };
             let change = UserChange::Add(grant, [1; 32]);
             self.submit(Command::ChangeUser(Box::new(command::ChangeUser { name, change })));
         }
-        let decision = Command::DecideApproval(Box::new(command::DecideApproval {
-            approval: permission,
-            approved,
-            reason: String::new(),
-        }));
+        let decision =
+            Command::DecideApproval(Box::new(command::DecideApproval { approval, approved, reason: String::new() }));
         self.batch(vec![CommandEnvelope::staff(Actor::User(name), decision)]).replies.remove(0).outcome
     }
 

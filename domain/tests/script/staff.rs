@@ -43,8 +43,8 @@ pub(super) fn origin(step: &ScriptStep<'_>, command: &Command) -> Result<Option<
 
 /// Returns the decision on an approval request. `None` stands for a request that does not exist.
 pub(super) fn decision(request: Option<ApprovalId>, approved: bool) -> Command {
-    let permission = request.unwrap_or(ApprovalId::from_bits(1));
-    Command::DecideApproval(Box::new(DecideApproval { approval: permission, approved, reason: String::new() }))
+    let approval = request.unwrap_or(ApprovalId::from_bits(1));
+    Command::DecideApproval(Box::new(DecideApproval { approval, approved, reason: String::new() }))
 }
 
 impl Runner {

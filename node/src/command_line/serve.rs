@@ -136,13 +136,13 @@ async fn serve(
 
 /// Writes the audit record of a start or stop, with the binary's version. Retries until it succeeds.
 async fn audit_event(context: Context, event: &str) {
-    let (permission, actor) = (format!("{NODE_EVENT}{event}"), format!("node:{}", context.number));
+    let (action, actor) = (format!("{NODE_EVENT}{event}"), format!("node:{}", context.number));
     let about = vec![
         format!("mpss:{}", env!("CARGO_PKG_VERSION")),
         format!("auth:{:?}", context.settings.auth.mode).to_lowercase(),
     ];
     let (note, staff) = (
-        AuditEvent { action: permission, actor, about, customer: None, reason: String::new(), refused: None },
+        AuditEvent { action, actor, about, customer: None, reason: String::new(), refused: None },
         StaffAuth::new(context),
     );
     while staff.audit_before(note.clone()).await.is_err() {

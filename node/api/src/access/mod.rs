@@ -219,9 +219,8 @@ impl AccessCheck<'_> {
             CallerIdentity::Staff(principal, reason) => (principal.to_string(), reason.clone()),
             _ => (UNKNOWN.to_owned(), String::new()),
         };
-        let (permission, about) =
-            (self.operation.permissions[0].rule().name.to_owned(), vec![self.operation.id.clone()]);
-        AuditEvent { action: permission, actor, about, customer: None, reason, refused: None }
+        let (action, about) = (self.operation.permissions[0].rule().name.to_owned(), vec![self.operation.id.clone()]);
+        AuditEvent { action, actor, about, customer: None, reason, refused: None }
     }
 
     fn address(&self) -> Option<IpAddr> {

@@ -119,7 +119,7 @@ impl Layout {
         nodes: &[Arc<Node>],
         routes: Routes<'_>,
     ) -> Result<(), Failure> {
-        let mut values = self.sms_settings(plan, dir, node);
+        let mut values = self.string_settings(plan, dir, node);
         let scheme = if plan.mode == Mode::Plaintext { "http" } else { "https" };
         let mut peer_urls = BTreeMap::<&str, Vec<String>>::new();
         let mut lines = vec![format!("node.number = {}", node.number)];
@@ -144,7 +144,7 @@ impl Layout {
     }
 
     /// Returns the settings of `node` whose values are strings.
-    fn sms_settings(&self, plan: &Plan, dir: &Path, node: &Node) -> Vec<(&'static str, String)> {
+    fn string_settings(&self, plan: &Plan, dir: &Path, node: &Node) -> Vec<(&'static str, String)> {
         let province = &node.province;
         let shared = |secret| hex::encode(self.secret(secret));
         let own = |key: &'static str| (key, hex::encode(self.derive(&format!("{key} {province}"))));
