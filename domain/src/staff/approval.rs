@@ -4,7 +4,7 @@ use crate::accounting::balancing::adjust;
 use crate::accounting::settlement::settle;
 use crate::audit::record::{self, AuditOutcome, AuditRecord};
 use crate::base::encoding;
-use crate::base::ids::EffectId;
+use crate::base::ids::{ApprovalId, EffectId};
 use crate::base::refusal::Refusal;
 use crate::cold::{Pin, pins};
 use crate::fulfilment::lottery::awards::request as awards;
@@ -154,13 +154,24 @@ fn decide(state: &mut State, actor: Actor, decision: &DecideApproval) -> Result<
 /// Runs the stored command, or completes or releases the pending row.
 fn apply_decision(state: &mut State, row: &ApprovalRequest, checker: Name, approved: bool) -> Result<Outcome, Refusal> {
     match row.pending {
-        ApprovalSubject::Command(ref command) if approved => return decode(command).decide(state),
+        ApprovalSubject::Command(ref command) if approved => return run_stored_command(state, row.id, command),
         ApprovalSubject::Command(_) => {}
         ApprovalSubject::Award(id) => awards::decide_award(state, id, checker, approved)?,
         ApprovalSubject::Adjustment(id) => adjust::decide_adjustment(state, id, checker, approved)?,
         ApprovalSubject::Settlement(id) => settle::decide_settlement(state, id, checker, approved)?,
     }
     Ok(Outcome::Done)
+}
+
+/// Runs an approved command and stores its outcome for the maker.
+fn run_stored_command(state: &mut State, id: ApprovalId, command: &[u8]) -> Result<Outcome, Refusal> {
+    let outcome = decode(command).decide(state)?;
+    let mut encoded = Vec::new();
+    encoding::encode_onto(&outcome, &mut encoded);
+    if let Some(row) = state.staff.requests.get_mut(&id) {
+        row.result = Some((encoded.into(), state.index));
+    }
+    Ok(outcome)
 }
 
 fn decode(command: &[u8]) -> Command {
@@ -202,6 +213,13 @@ impl ApprovalRequest {
     #[must_use]
     pub fn command(&self) -> Option<Command> {
         if let ApprovalSubject::Command(command) = &self.pending { Some(decode(command)) } else { None }
+    }
+
+    /// Returns the outcome of the command and the log index at which it ran, or `None` if it has not run.
+    #[must_use]
+    pub fn result(&self) -> Option<(Outcome, u64)> {
+        let (outcome, index) = self.result.as_ref()?;
+        Some((encoding::decode_prefix(outcome).ok()?.0, *index))
     }
 }
 

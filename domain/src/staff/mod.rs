@@ -267,6 +267,8 @@ pub struct ApprovalRequest {
     customer: Option<Msisdn>,
     /// The amount returned to the subscriber, in fen.
     returned: Money,
+    /// The outcome of the approved command, encoded like the command, and the log index at which it ran.
+    result: Option<(Arc<[u8]>, u64)>,
 }
 
 /// The subject of an approval request.

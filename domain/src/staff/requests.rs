@@ -81,6 +81,7 @@ pub(super) fn open_for(state: &mut State, pending: ApprovalSubject, case: &Case,
         permission: case.permission.rule().name.to_owned(),
         customer: case.customer,
         returned: case.returned,
+        result: None,
     };
     state.entry.digest.feed(&row);
     state.staff.requests.insert(id, row);

@@ -69,6 +69,20 @@ async fn repeated_request_returns_its_result_only_after_a_second_user_approves()
 }
 
 #[tokio::test(start_paused = true)]
+async fn equal_requests_approved_together_each_return_their_own_result() {
+    let api = TestApi::open().await;
+    let request =
+        |key| api.post_as("dev-reviewer", "/v1/sps", key, json!({"name": "tea", "webhook_url": "http://tea"}));
+    let decision = async |key| format!("{}/decision", request(key).await.is(202).header("location").unwrap());
+    let (first, second) = (decision("a").await, decision("b").await);
+    let approve = |path, key| api.post_as("dev-reviewer-2", path, key, json!({"approved": true}));
+    let (first, second) = tokio::join!(approve(&first, "c"), approve(&second, "d"));
+    first.is(200);
+    second.is(200);
+    assert_ne!(request("a").await.is(201).header("location"), request("b").await.is(201).header("location"));
+}
+
+#[tokio::test(start_paused = true)]
 async fn built_in_credentials_are_invalid_in_production_on_the_same_state() {
     let test_api = TestApi::open().await;
     test_api.execute(TestRequest::get("/v1/approvals").token("dev-finance")).await.is(200);
