@@ -41,8 +41,10 @@ pub(crate) fn execute(state: &mut State, actor: Actor, reason: &str, command: &C
     }
     let principal = state.principal_of(actor, state.now);
     let mut case = command.case(state).ok_or(Refusal::NotPermitted)?;
-    // Users of an SP handle its orders without a checker.
-    if case.order.is_some() && principal.as_ref().is_some_and(|principal| principal.sp.is_some()) {
+    // Users of an SP deliver, reverse and refund its orders without a checker.
+    let is_open_to_sp =
+        matches!(case.permission, Permission::OrderSettleDelivery | Permission::OrderReverse | Permission::OrderRefund);
+    if is_open_to_sp && case.order.is_some() && principal.as_ref().is_some_and(|principal| principal.sp.is_some()) {
         case.permission = Permission::OwnOrder;
     }
     let caller = principal.as_ref().map_or_else(|| actor.to_string(), Principal::to_string);
