@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 
 use super::clocks::Clocks;
 use super::config::{self, Layout, Routes, Secret, Simulator};
-use super::credentials::{self, ProductionLink};
+use super::credentials::{self, Issuer, ProductionLink};
 use super::node::Node;
 use super::plan::{Mode, Plan, Runner};
 use super::poll::Backoff;
@@ -281,7 +281,7 @@ impl Cluster {
     /// Panics if there is no such user or channel.
     #[must_use]
     pub fn credential(&self, province: ProvinceId, token: &str) -> String {
-        credentials::credential(province, &self.secret(Secret::Pepper(province)), token).expect("a built-in token")
+        Issuer::real(province, &self.secret(Secret::Pepper(province))).credential(token).expect("a built-in token")
     }
 
     /// Returns an HTTP client and the base URL for the operator listener of `node`, in production mode.

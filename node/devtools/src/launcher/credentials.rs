@@ -1,13 +1,14 @@
 //! Credentials of the built-in users and channels for a cluster in production mode.
 //!
 //! The nodes accept no `dev-…` token in that mode. [`provision`] creates the same users and channels in the state, and
-//! [`ProductionLink`] replaces each such token with a real credential: an encrypted session for a staff user, a token
+//! [`Issuer`] replaces each such token with a real credential: an encrypted session for a staff user, a token
 //! for a channel. Both are derived from the province's password pepper, so no sign-in is needed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpss_api::Listener;
 use mpss_api::development::authorization;
 use mpss_core::context::Context;
 use mpss_core::staff::built_in::{self, AGENT, CHANNEL, Channel, USERS};
@@ -15,8 +16,8 @@ use mpss_core::staff::{Session, SessionHolder};
 use mpss_domain::{CommandEnvelope, ProvinceId};
 use mpss_routing::http::{NoReply, NodeLink};
 use mpss_routing::{PeerCall, PeerReply};
-use mpss_runtime::BoxFuture;
 use mpss_runtime::real::OsRandom;
+use mpss_runtime::{BoxFuture, Random};
 use mpss_secrets::staff_keys::{StaffKeys, digest, token_from};
 use parking_lot::Mutex;
 
@@ -26,7 +27,7 @@ use super::node::Node;
 const BACKOFF: Duration = Duration::from_millis(100);
 
 /// Creates the built-in users and channels in the province of a node in production mode, unless they exist.
-pub(crate) async fn provision(context: Context) {
+pub async fn provision(context: Context) {
     let (_, pepper) = context.settings.password.pepper_keys().remove(0);
     for channel in [CHANNEL, AGENT] {
         let token = digest(&channel_token(context.province, &pepper, channel));
@@ -47,16 +48,63 @@ fn channel_token(province: ProvinceId, pepper: &[u8], channel: Channel) -> Strin
     token_from(province, &hex::encode(&digest(&format!("{} {}", hex::encode(pepper), channel.name))[..16]))
 }
 
-/// Returns the production credential of the built-in user or channel with the development token `token`.
-pub(super) fn credential(province: ProvinceId, pepper: &[u8], token: &str) -> Option<String> {
-    if let Some(channel) = [CHANNEL, AGENT].into_iter().find(|channel| channel.token == token) {
-        return Some(channel_token(province, pepper, channel));
+/// The source of the credentials that one province accepts after [`provision`].
+pub struct Issuer<'a> {
+    /// The province.
+    pub province: ProvinceId,
+    /// Version 1 of its password pepper.
+    pub pepper: &'a [u8],
+    /// Start of the sessions, in ms since the Unix epoch.
+    pub now_ms: u64,
+    /// Source of the nonces that encrypt the sessions.
+    pub random: &'a dyn Random,
+}
+
+impl<'a> Issuer<'a> {
+    /// Creates an issuer with the time and randomness of the operating system.
+    pub(super) fn real(province: ProvinceId, pepper: &'a [u8]) -> Self {
+        Self { province, pepper, now_ms: jiff::Timestamp::now().as_millisecond().cast_unsigned(), random: &OsRandom }
     }
-    let user = USERS.into_iter().find(|user| user.token == token)?;
-    // The highest log index counts as later than the user's last sign-out.
-    let holder = SessionHolder::User(user.name.to_owned(), u64::MAX);
-    let session = Session::new(holder, jiff::Timestamp::now().as_millisecond().cast_unsigned());
-    Some(session.encrypt(province, &StaffKeys::new(&[(1, pepper.to_vec().into())]), &OsRandom))
+
+    /// Returns the production credential of the built-in user or channel with the development token `token`.
+    pub(super) fn credential(&self, token: &str) -> Option<String> {
+        if let Some(channel) = [CHANNEL, AGENT].into_iter().find(|channel| channel.token == token) {
+            return Some(channel_token(self.province, self.pepper, channel));
+        }
+        let user = USERS.into_iter().find(|user| user.token == token)?;
+        // The highest log index counts as later than the user's last sign-out.
+        let session = Session::new(SessionHolder::User(user.name.to_owned(), u64::MAX), self.now_ms);
+        Some(session.encrypt(self.province, &StaffKeys::new(&[(1, self.pepper.to_vec().into())]), self.random))
+    }
+
+    /// Replaces the development token in `call`, if any, with the real credential. Returns the caller's listener.
+    pub fn authenticate(&self, call: &mut PeerCall) -> Listener {
+        if is_signed(call) {
+            return Listener::Sp;
+        }
+        let token = bearer(call).unwrap_or_default();
+        let listener = if USERS.iter().any(|user| user.token == token) { Listener::Operator } else { Listener::Public };
+        if let Some(credential) = self.credential(token) {
+            call.headers.retain(|(name, _)| !name.eq_ignore_ascii_case("authorization"));
+            call.headers.push(authorization(&credential));
+        }
+        listener
+    }
+}
+
+impl std::fmt::Debug for Issuer<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Issuer").field("province", &self.province).finish_non_exhaustive()
+    }
+}
+
+fn bearer(call: &PeerCall) -> Option<&str> {
+    call.header("authorization")?.strip_prefix("Bearer ")
+}
+
+/// Returns `true` if a partner has signed `call`, with a shared key or with its own.
+fn is_signed(call: &PeerCall) -> bool {
+    call.header("mpss-signature").is_some() || call.header("signature").is_some()
 }
 
 /// A link that sends each request for a node over TLS to the listener of its caller type.
@@ -76,16 +124,14 @@ impl ProductionLink {
             return url.to_owned();
         };
         let province = node.province_id();
-        let bearer = call.header("authorization").and_then(|value| value.strip_prefix("Bearer "));
-        let token = bearer.unwrap_or(CHANNEL.token).to_owned();
-        if call.header("mpss-signature").is_some() {
-            return tls_url(province, node.sp.port());
+        if bearer(call).is_none() && !is_signed(call) {
+            call.headers.push(authorization(CHANNEL.token));
         }
-        if let Some(credential) = credential(province, &self.peppers[&province], &token) {
-            call.headers.retain(|(name, _)| !name.eq_ignore_ascii_case("authorization"));
-            call.headers.push(authorization(&credential));
-        }
-        let listener = if USERS.iter().any(|user| user.token == token) { node.operator } else { node.public };
+        let listener = match Issuer::real(province, &self.peppers[&province]).authenticate(call) {
+            Listener::Sp => node.sp,
+            Listener::Operator => node.operator,
+            _ => node.public,
+        };
         tls_url(province, listener.port())
     }
 }

@@ -13,7 +13,7 @@
 pub(crate) mod clocks;
 mod cluster;
 mod config;
-pub(crate) mod credentials;
+pub mod credentials;
 mod data_dir;
 mod ledgers;
 mod node;
