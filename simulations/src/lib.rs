@@ -12,6 +12,7 @@
 //!
 //! [`processes`] runs a deployment of real processes on real sockets, for behaviour that cannot be simulated.
 
+mod access;
 pub mod chaos;
 pub mod command_line;
 pub mod country;

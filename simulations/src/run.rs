@@ -4,10 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpss_devtools::launcher::credentials;
 use mpss_domain::products::Application;
 use mpss_domain::{ProvinceId, State};
 use mpss_runtime::Clock;
 
+use crate::access;
 use crate::country::{Country, CountryPlan, number_plan};
 use crate::faults::{Faults, Supervisor};
 use crate::oracle::{FinalState, all_properties, is_idle};
@@ -16,7 +18,7 @@ use crate::scenario::{FaultKind, Injection, Scenario, Target, injections};
 use crate::steps;
 use crate::stories;
 use crate::workload::{
-    ApiSession, FinanceWorkload, Fixtures, Flow, FlowWeights, SimProduct, WorkloadOptions, create_product,
+    ApiSession, CLIENT_HOST, FinanceWorkload, Fixtures, Flow, FlowWeights, SimProduct, WorkloadOptions, create_product,
     create_subscribers, first_batch, load_cards, run_subscriber,
 };
 use crate::world::SeededRandom;
@@ -354,7 +356,22 @@ fn upgraded(injection: &Injection) -> Option<ProvinceId> {
     }
 }
 
-/// Creates the products and subscribers of a province.
+/// Creates the built-in users and channels of a province, and checks that its nodes refuse their development tokens.
+async fn set_up_access(country: &Country, province: ProvinceId) -> Result<(), String> {
+    let leader = country.leader(province).and_then(|leader| country.context(&leader));
+    let leader = leader.ok_or_else(|| format!("{province} has no leader"))?;
+    tokio::time::timeout(READY_TIMEOUT, credentials::provision(leader))
+        .await
+        .map_err(|_| format!("{province} has no staff users within {READY_TIMEOUT:?}"))?;
+    let link = country.network().link(CLIENT_HOST);
+    for name in country.names_of(province) {
+        access::check_development_tokens_refused(&*link, &name).await?;
+        country.tally().count("nodes that refused development tokens");
+    }
+    Ok(())
+}
+
+/// Creates the staff, products and subscribers of a province.
 async fn set_up_province(
     session: &ApiSession,
     province: ProvinceId,
@@ -362,6 +379,7 @@ async fn set_up_province(
     weights: &FlowWeights,
     staff: Option<FinanceWorkload>,
 ) -> Result<Fixtures, String> {
+    set_up_access(session.country(), province).await?;
     let mut fixtures = Fixtures::default();
     let product: &[(&str, &'static str)] = if province.is_national() {
         &[("accepts-national", "national"), ("slow-national", "national"), ("refuses-national", "national")]

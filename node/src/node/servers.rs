@@ -26,8 +26,8 @@ pub struct Services {
     pub peer: Router,
     /// The subscriber portal, if configured.
     pub portal: Option<Router>,
-    /// The routers for partners, staff and monitoring.
-    restricted: Vec<(Listener, Router)>,
+    /// The routers for partners, staff and monitoring; empty in development mode.
+    pub restricted: Vec<(Listener, Router)>,
     in_flight: [InFlight; 3],
 }
 

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use mpss_api::Listener;
 use mpss_core::{context::Context, external::ExternalSystems};
 use mpss_domain::{NumberPlan, ProvinceId, State, StateVersion};
 use mpss_node::node::Node;
@@ -13,6 +14,7 @@ use mpss_runtime::{Env, NodeName, Random};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
+use crate::access;
 use crate::external::{SimRails, SimSmsc, SimSps};
 use crate::oracle::{Monitor, Observation, Oracles, PropertyFactory, ReplicaTraffic};
 use crate::tally::Tally;
@@ -433,8 +435,10 @@ impl Country {
         };
         match started {
             Ok((node, services)) => {
-                self.network().listen_http(&format!("{name}:80"), spawner.clone(), services.public);
-                self.network().listen_http(&format!("{name}:81"), spawner.clone(), services.peer);
+                let routers = [(Listener::Public, services.public), (Listener::Forwarded, services.peer)];
+                for (listener, router) in routers.into_iter().chain(services.restricted) {
+                    self.network().listen_http(&format!("{name}:{}", access::port(listener)), spawner.clone(), router);
+                }
                 self.set(name, Process::On { node: Box::new(node), spawner });
                 Ok(())
             }

@@ -2,12 +2,12 @@
 
 use std::fmt::Write as _;
 
-use mpss_api::development::UNLIMITED_CALLERS;
 use mpss_config::Settings;
 use mpss_domain::ProvinceId;
 use mpss_routing::http::ProvinceUrls;
 
 use super::{Country, Machine, name_of};
+use crate::access;
 use crate::external::{UPP_KEY, VAULT_KEY};
 
 /// Base URLs of the nodes of a province.
@@ -36,12 +36,9 @@ pub(super) fn of(country: &Country, name: &str, machine: &Machine) -> Settings {
     line(format!("journal.hot_ms = {}", country.plan().hot_ms));
     // A quarter of the default, so that an unanswered SMS is resolved within a run.
     line("smpp.receipt_wait_ms = 15000".to_owned());
-    line("auth.mode = \"development\"".to_owned());
-    UNLIMITED_CALLERS.into_iter().for_each(|limit| line(limit.to_owned()));
-    line(format!("password.peppers.1 = \"{}\"", "5a".repeat(32)));
+    access::settings(machine.province).into_iter().for_each(&mut line);
     line(format!("password_encryption.keys.1 = \"{:02x}{}\"", machine.province.code(), "4d".repeat(31)));
     line(format!("accounting.sign_key = \"{:02x}{}\"", machine.province.code(), "7e".repeat(31)));
-    line(format!("audit.key = \"{:02x}{}\"", machine.province.code(), "a7".repeat(31)));
     line("audit.checkpoint_ms = 15000".to_owned());
     line(format!("vault.key = \"{}\"", hex(&VAULT_KEY)));
     if country.plan().upp_accounts.contains(&machine.province) {

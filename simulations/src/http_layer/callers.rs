@@ -17,7 +17,6 @@ use serde_json::{Value, json};
 use super::clock::{ms, now};
 use super::context::RunContext;
 use super::http::Http;
-use super::machine::{PUBLIC_PORT, name_of};
 use super::request_outcome::{self, RequestOutcome};
 use crate::workload::{PASSWORD, SimProduct, SimSubscriber};
 use crate::world::SeededRandom;
@@ -93,7 +92,6 @@ impl Caller {
         body: &Value,
         policy: RetryPolicy,
     ) -> RequestResult {
-        let url = format!("http://{}:{PUBLIC_PORT}", name_of(province));
         let headers = [("content-type", "application/json"), ("idempotency-key", key)];
         let headers = headers.map(|(name, value)| (name.to_owned(), value.to_owned()));
         let (calm, start) = (self.context.fault_free_mark(now()), now());
@@ -103,7 +101,7 @@ impl Caller {
             short_timeout |= timeout < RESPONSE_TIME_MAX;
             let (method, body) = ("POST".to_owned(), Bytes::from(body.to_string()));
             let call = PeerCall { method, path: path.to_owned(), headers: headers.to_vec(), body };
-            let request_outcome = match request_outcome::of(self.http.send(&url, call, timeout).await) {
+            let request_outcome = match request_outcome::of(self.http.send(province, call, timeout).await) {
                 Ok(request_outcome) => request_outcome,
                 Err(what) => {
                     self.context.violated("unambiguous outcome", format!("{key}: {what}"));

@@ -9,12 +9,16 @@ use hyper_util::client::legacy::Client;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use mpss_api::development;
 use mpss_api_types::Response;
+use mpss_domain::ProvinceId;
 use mpss_routing::http::{NoReply, NodeLink, REPLY_BYTES_MAX};
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::BoxFuture;
 
+use super::clock::wall_ms;
 use super::context::RunContext;
+use super::machine::name_of;
 use super::tcp::Connector;
+use crate::access;
 
 /// Idle timeout of pooled connections; the same as in production.
 const IDLE_MAX: Duration = Duration::from_secs(3);
@@ -35,12 +39,15 @@ impl Http {
         Self { client: builder.build(Connector(context.clone())), context }
     }
 
-    /// Sends a request to the node at `url` as the built-in users, with `timeout` for each step.
+    /// Sends a request to the node of `province` as the built-in users, with `timeout` for each step.
     ///
     /// # Errors
     /// Returns an error if a step gets no complete response.
-    pub async fn send(&self, url: &str, call: PeerCall, timeout: Duration) -> Result<Response, NoReply> {
-        let transport = move |call: PeerCall| async move { self.request(url, &call, timeout).await };
+    pub async fn send(&self, province: ProvinceId, call: PeerCall, timeout: Duration) -> Result<Response, NoReply> {
+        let transport = move |mut call: PeerCall| async move {
+            let listener = access::issuer(province, wall_ms(), &*self.context.random).authenticate(&mut call);
+            self.request(&access::url(&name_of(province), listener), &call, timeout).await
+        };
         development::send(call, transport).await.map(Response::from)
     }
 
@@ -70,7 +77,7 @@ impl Http {
     }
 }
 
-/// A province's link to the other provinces.
+/// A link that sends requests unchanged, as a province does to the others.
 #[derive(Debug)]
 pub struct Link(pub Http);
 
@@ -83,7 +90,9 @@ impl NodeLink for Link {
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
         Box::pin(async move {
             let reply = self.0.request(url, call, timeout).await?;
-            self.0.context.count("calls between provinces");
+            if call.path.starts_with("/peer/") {
+                self.0.context.count("calls between provinces");
+            }
             Ok(reply)
         })
     }

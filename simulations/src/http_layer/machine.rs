@@ -1,37 +1,43 @@
 //! A province's machine on the simulated network: a disk that survives crashes, and a production node behind the
 //! production listeners.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use mpss_api::development::UNLIMITED_CALLERS;
+use mpss_api::Listener::{Forwarded, Operator, Public};
+use mpss_cluster::{AppliedEntry, ApplyObserver};
 use mpss_config::Settings;
 use mpss_core::{context::Context, external::ExternalSystems};
-use mpss_domain::{ProvinceId, State};
+use mpss_devtools::launcher::credentials;
+use mpss_domain::cold::ColdRef;
+use mpss_domain::{OrderId, PaymentId, ProvinceId, State};
 use mpss_http::{ServeOptions, serve_on};
 use mpss_node::node::{Node, Services};
 use mpss_routing::HttpPeers;
 use mpss_routing::http::ProvinceUrls;
 use mpss_runtime::memory::Device;
 use mpss_runtime::transport::ServeGuard;
-use mpss_runtime::{BoxFuture, CallError, Env, Handler, Spawner, Transport};
+use mpss_runtime::{BoxFuture, CallError, Env, Handler, NodeName, Spawner, Transport};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
+use super::MISBEHAVING_HOST;
 use super::clock::{HostClock, now};
 use super::context::RunContext;
 use super::http::{Http, Link};
 use super::spawner::HostSpawner;
 use super::tcp::Listener;
+use crate::access;
 use crate::external::{SimSmsc, SimSps};
 
 /// Port of the public API.
-pub const PUBLIC_PORT: u16 = 80;
+pub const PUBLIC_PORT: u16 = access::port(Public);
 /// Port of the inter-province API.
-pub const PEER_PORT: u16 = 81;
+pub const PEER_PORT: u16 = access::port(Forwarded);
 /// Connection limit of a listener; low enough for clients to reach it.
 pub const CONNECTIONS_MAX: usize = 40;
 /// Limit of requests in flight.
@@ -63,6 +69,21 @@ struct MachineState {
     changes: AtomicU64,
     /// End of the disk stall, in ms since the start of the run.
     stalled_until_ms: AtomicU64,
+    /// All orders that were ever in memory.
+    orders: Mutex<BTreeSet<OrderId>>,
+    /// All payments that were ever in memory.
+    payments: Mutex<BTreeSet<PaymentId>>,
+}
+
+impl ApplyObserver for MachineState {
+    fn applied(&self, entry: &AppliedEntry<'_>) {
+        self.installed(entry.state);
+    }
+
+    fn installed(&self, state: &State) {
+        self.orders.lock().extend(state.orders().map(|order| order.id));
+        self.payments.lock().extend(state.payments().map(|payment| payment.id));
+    }
 }
 
 /// A running process.
@@ -71,6 +92,7 @@ struct RunningProcess {
     services: Services,
     callers: HostSpawner,
     provinces: HostSpawner,
+    staff: HostSpawner,
     stop: watch::Sender<bool>,
 }
 
@@ -81,8 +103,18 @@ pub struct ListenerLoad {
     pub callers: usize,
     /// Number of connections to the inter-province API.
     pub provinces: usize,
+    /// Number of connections to the operator listener.
+    pub staff: usize,
     /// Number of requests in flight, for each separate limit.
     pub requests: [usize; 3],
+}
+
+impl ListenerLoad {
+    /// Returns the number of connections to all listeners.
+    #[must_use]
+    pub const fn connections(&self) -> usize {
+        self.callers + self.provinces + self.staff
+    }
 }
 
 /// Returns the host name of a province's machine.
@@ -96,6 +128,7 @@ impl Machine {
     #[must_use]
     pub fn new(province: ProvinceId, context: RunContext) -> Self {
         let device = Device::default();
+        device.set_store_substitute();
         let shared = Arc::new(MachineState::default());
         let random = context.random.named(&format!("disk {province}"));
         let stall = Arc::clone(&shared);
@@ -112,7 +145,10 @@ impl Machine {
     /// # Errors
     /// Fails if the node does not start or hits a fatal error.
     pub async fn run(self, provinces: Vec<ProvinceId>, sps: Arc<SimSps>, smsc: Arc<SimSmsc>) -> turmoil::Result {
-        let (public, peer) = (Listener::bind(PUBLIC_PORT).await?, Listener::bind(PEER_PORT).await?);
+        let others: Vec<_> = provinces.iter().copied().filter(|other| *other != self.province).collect();
+        let public = Listener::bind(PUBLIC_PORT, BTreeMap::new()).await?;
+        let peer = Listener::bind(PEER_PORT, certificates(&others)).await?;
+        let operator = Listener::bind(access::port(Operator), BTreeMap::new()).await?;
         let clock = Arc::new(HostClock::for_current_host());
         let start = self.shared.changes.fetch_add(1, Ordering::Relaxed);
         let env = Env {
@@ -122,7 +158,6 @@ impl Machine {
             disk: self.device.open(),
             transport: Arc::new(NoPeers),
         };
-        let others: Vec<_> = provinces.iter().copied().filter(|other| *other != self.province).collect();
         let link = Arc::new(Link(Http::new(self.context.clone())));
         let urls = others.iter().map(|other| (*other, urls(*other))).collect();
         let external = ExternalSystems {
@@ -133,14 +168,19 @@ impl Machine {
             smsc: None,
             sps: sps.gateway(&self.name),
             rails: mpss_core::external::Rails::default(),
-            observer: None,
+            observer: Some(self.shared.clone()),
         };
         let settings = self.settings(&others);
         let (node, services) = Node::start_without_sockets(settings, env.clone(), external).await?;
+        env.spawner.spawn("built-in users", Box::pin(credentials::provision(node.context().clone())));
+        let (_, for_staff) =
+            services.restricted.iter().find(|(listener, _)| *listener == Operator).ok_or("no operator listener")?;
         let (shutdown_sender, closing) = watch::channel(false);
         let mut listeners = Vec::new();
         let mut spawners = Vec::new();
-        for (listener, router) in [(public, services.public.clone()), (peer, services.peer.clone())] {
+        for (listener, router) in
+            [(public, services.public.clone()), (peer, services.peer.clone()), (operator, for_staff.clone())]
+        {
             let spawner = HostSpawner::default();
             // A closing listener waits longer than the request timeout, so every request in flight completes.
             let options = ServeOptions { idle_timeout: IDLE_MAX, ..ServeOptions::new(&node.context().settings.http) };
@@ -149,8 +189,8 @@ impl Machine {
             spawners.push(spawner);
         }
         let (stop, mut stopped) = watch::channel(false);
-        let [callers, provinces] = [spawners.remove(0), spawners.remove(0)];
-        let running = RunningProcess { context: node.context().clone(), services, callers, provinces, stop };
+        let [callers, provinces, staff] = [spawners.remove(0), spawners.remove(0), spawners.remove(0)];
+        let running = RunningProcess { context: node.context().clone(), services, callers, provinces, staff, stop };
         *self.shared.running.lock() = Some(running);
         self.context.log(now(), &format!("{} is up", self.name));
         tokio::select! {
@@ -163,7 +203,7 @@ impl Machine {
             listener.await?;
         }
         node.shutdown().await;
-        if let Some(held) = self.load().filter(|held| held.callers + held.provinces > 0) {
+        if let Some(held) = self.load().filter(|held| held.connections() > 0) {
             self.context.violated("listeners close", format!("{}: {held:?} after the listeners closed", self.name));
         }
         self.mark_exited();
@@ -202,12 +242,25 @@ impl Machine {
         self.shared.running.lock().as_ref().map(|running| running.context.replica.read(query))
     }
 
+    /// Returns the replicated state with all evicted orders and payments read back from disk.
+    ///
+    /// # Errors
+    /// Fails if no process is running or a row is not on disk.
+    pub fn state_with_cold_rows(&self) -> Result<State, String> {
+        let mut rows: Vec<ColdRef> = self.shared.orders.lock().iter().copied().map(ColdRef::from).collect();
+        rows.extend(self.shared.payments.lock().iter().copied().map(ColdRef::from));
+        let running = self.shared.running.lock();
+        let replica = &running.as_ref().ok_or("no process is running")?.context.replica;
+        replica.view().with_cold_rows(&rows, replica.journal_store()).map_err(|error| error.to_string())
+    }
+
     /// Returns the connections and requests at the listeners, or `None` if no process is running.
     #[must_use]
     pub fn load(&self) -> Option<ListenerLoad> {
         self.shared.running.lock().as_ref().map(|running| ListenerLoad {
             callers: running.callers.running("connection"),
             provinces: running.provinces.running("connection"),
+            staff: running.staff.running("connection"),
             requests: running.services.requests_in_flight(),
         })
     }
@@ -237,9 +290,8 @@ impl Machine {
         line(format!("http.body_bytes_max = {BODY_BYTES_MAX}"));
         line(format!("http.header_timeout_ms = {}", HEADER_TIMEOUT.as_millis()));
         line("http.request_timeout_ms = 6000".to_owned());
-        line("auth.mode = \"development\"".to_owned());
-        UNLIMITED_CALLERS.into_iter().for_each(|limit| line(limit.to_owned()));
-        line(format!("password.peppers.1 = \"{}\"", "5a".repeat(32)));
+        line("journal.hot_ms = 3000".to_owned());
+        access::settings(self.province).into_iter().for_each(&mut line);
         line(format!("password_encryption.keys.1 = \"{}\"", "4d".repeat(32)));
         line("initial_members.1.raft_address = \"127.0.0.1:82\"".to_owned());
         line(format!("initial_members.1.public_url = \"http://{}:{PUBLIC_PORT}\"", self.name));
@@ -254,6 +306,14 @@ impl std::fmt::Debug for Machine {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(&self.name)
     }
+}
+
+/// Returns the node identity of each host that may call the inter-province API. The misbehaving clients have the
+/// certificate of the first of the `others` that is not the national platform.
+fn certificates(others: &[ProvinceId]) -> BTreeMap<String, NodeName> {
+    let stolen = others.iter().find(|other| !other.is_national()).map(|other| (MISBEHAVING_HOST.to_owned(), other));
+    let hosts = others.iter().map(|other| (name_of(*other), other)).chain(stolen);
+    hosts.map(|(host, province)| (host, NodeName { province: province.code(), number: 1 })).collect()
 }
 
 fn urls(province: ProvinceId) -> ProvinceUrls {

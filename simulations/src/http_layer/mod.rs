@@ -29,11 +29,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use mpss_domain::ProvinceId;
+use mpss_core::staff::built_in;
+use mpss_domain::{ProvinceId, State};
 use mpss_routing::{national_plan, subscribers_of};
 use parking_lot::Mutex;
 use turmoil::Sim;
 
+use crate::access;
 use crate::external::{LinkFaults, SimSmsc, SimSps};
 use crate::oracle::Monitor;
 use crate::workload::{SimProduct, SimSubscriber};
@@ -42,8 +44,8 @@ use callers::{Caller, OutcomeLog};
 use clock::ms;
 use context::RunContext;
 use faults::Faults;
-use http::Http;
-use machine::{HEADER_TIMEOUT, IDLE_MAX, Machine};
+use http::{Http, Link};
+use machine::{HEADER_TIMEOUT, IDLE_MAX, Machine, name_of};
 use misbehaving_clients::MisbehavingClient;
 
 /// Hosts of well-behaved clients.
@@ -218,8 +220,13 @@ fn set_up(
     outcome_log: &OutcomeLog,
 ) -> Result<Fixtures, Violation> {
     let starting = || {
-        let is_starting = |machine: &&Machine| machine.read(|state| state.plan().epoch > 0) != Some(true);
-        machines.iter().filter(is_starting).map(|machine| format!("{} has no number plan", machine.name)).collect()
+        let is_ready = |state: &State| state.plan().epoch > 0 && built_in::is_provisioned(state);
+        let is_starting = |machine: &&Machine| machine.read(is_ready) != Some(true);
+        machines
+            .iter()
+            .filter(is_starting)
+            .map(|machine| format!("{} has no number plan or staff", machine.name))
+            .collect()
     };
     wait(sim, READY_MAX, "ready", starting)?;
     let fixtures = Arc::new(Mutex::new(None));
@@ -231,6 +238,8 @@ fn set_up(
         let mut fixtures = Fixtures::default();
         let numbers = national_plan();
         for province in provinces {
+            access::check_development_tokens_refused(&Link(caller.http.clone()), &name_of(province)).await?;
+            caller.context.count("nodes that refused development tokens");
             if province.is_national() {
                 fixtures.products.push(caller.publish_product(province, "national").await?);
                 continue;

@@ -23,7 +23,7 @@ pub fn open(machines: &[Machine]) -> Vec<String> {
 #[must_use]
 pub fn leaked(machines: &[Machine]) -> Vec<String> {
     let held = machines.iter().filter_map(|machine| Some((&machine.name, machine.load()?)));
-    held.filter(|(_, held)| held.callers + held.provinces > 0 || held.requests != [0; 3])
+    held.filter(|(_, held)| held.connections() > 0 || held.requests != [0; 3])
         .map(|(name, held)| format!("{name}: {held:?}"))
         .collect()
 }
@@ -32,7 +32,7 @@ pub fn leaked(machines: &[Machine]) -> Vec<String> {
 pub fn check_limits(machines: &[Machine], full: &mut BTreeSet<ProvinceId>, context: &RunContext) {
     for machine in machines {
         let Some(held) = machine.load() else { continue };
-        if held.callers > CONNECTIONS_MAX || held.provinces > CONNECTIONS_MAX {
+        if held.callers.max(held.provinces).max(held.staff) > CONNECTIONS_MAX {
             context.violated("connections are bounded", format!("{}: {held:?}", machine.name));
         }
         if held.requests.iter().any(|requests| *requests > IN_FLIGHT_MAX) {
@@ -48,7 +48,7 @@ pub fn check_limits(machines: &[Machine], full: &mut BTreeSet<ProvinceId>, conte
 
 /// Checks balances and orders against the responses that clients received.
 pub fn check_final_state(machines: &[Machine], outcome_log: &OutcomeLog, context: &RunContext) {
-    let country = Country::collect_from(machines);
+    let country = Country::collect_from(machines, context);
     country.one_effect(outcome_log, context);
     country.atomicity(context);
     country.wallets(outcome_log, context);
@@ -74,12 +74,16 @@ struct Country {
 }
 
 impl Country {
-    fn collect_from(machines: &[Machine]) -> Self {
+    fn collect_from(machines: &[Machine], context: &RunContext) -> Self {
         let mut country = Self::default();
         for machine in machines {
-            let result = machine.read(|state| country.read(machine.province, state));
-            if result.is_none() {
-                country.unbalanced.push(format!("{} is down", machine.name));
+            match machine.state_with_cold_rows() {
+                Ok(state) => {
+                    let in_memory = machine.read(|state| state.orders().count()).unwrap_or_default();
+                    context.count_many("orders evicted", (state.orders().count() - in_memory) as u64);
+                    country.read(machine.province, &state);
+                }
+                Err(reason) => country.unbalanced.push(format!("{}: {reason}", machine.name)),
             }
         }
         country

@@ -1,5 +1,6 @@
 //! Simulated TCP: a listener for nodes, a connector for HTTP clients, and connections that break in mid-transfer.
 
+use std::collections::BTreeMap;
 use std::future::Future;
 use std::io;
 use std::pin::Pin;
@@ -10,24 +11,31 @@ use hyper_util::client::legacy::connect::{Connected, Connection};
 use hyper_util::rt::TokioIo;
 use mpss_http::{Accept, RemoteEnd};
 use mpss_routing::http::CONNECT_TIMEOUT;
+use mpss_runtime::NodeName;
+use mpss_runtime::real::handshake::PeerIdentity;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use turmoil::net::{TcpListener, TcpStream};
 
+use super::MISBEHAVING_HOST;
 use super::context::RunContext;
+use crate::access::address_of;
 
 /// Maximum number of bytes that a faulty connection carries before it breaks.
 const BREAKS_AFTER_MAX: u64 = 4_000;
 
 /// A listener on the simulated network.
-pub struct Listener(TcpListener);
+pub struct Listener {
+    socket: TcpListener,
+    certificates: BTreeMap<String, NodeName>,
+}
 
 impl Listener {
-    /// Listens on a port of the current host.
+    /// Listens on a port of the current host. `certificates` has the identity that each host would prove with TLS.
     ///
     /// # Errors
     /// Fails if the port is in use.
-    pub async fn bind(port: u16) -> io::Result<Self> {
-        TcpListener::bind(("0.0.0.0", port)).await.map(Self)
+    pub async fn bind(port: u16, certificates: BTreeMap<String, NodeName>) -> io::Result<Self> {
+        TcpListener::bind(("0.0.0.0", port)).await.map(|socket| Self { socket, certificates })
     }
 }
 
@@ -35,13 +43,18 @@ impl Accept for Listener {
     type Stream = TcpStream;
 
     async fn accept(&mut self) -> io::Result<(TcpStream, RemoteEnd)> {
-        self.0.accept().await.map(|(stream, _)| (stream, RemoteEnd::default()))
+        let (stream, from) = self.socket.accept().await?;
+        let host = turmoil::reverse_lookup(from.ip()).unwrap_or_default();
+        let certified = self.certificates.get(&host).copied().map(PeerIdentity::Node);
+        // Attacks come from many addresses, so that they get past the limits per address and reach those of the listener.
+        let client = if host == MISBEHAVING_HOST { from.to_string() } else { host };
+        Ok((stream, RemoteEnd { address: Some(address_of(&client)), certified }))
     }
 }
 
 impl std::fmt::Debug for Listener {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_tuple("Listener").field(&self.0.local_addr().ok()).finish()
+        f.debug_tuple("Listener").field(&self.socket.local_addr().ok()).finish()
     }
 }
 

@@ -17,6 +17,7 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::{Ack, ClientLog, sp_signing};
+use crate::access;
 use crate::country::{Country, name_of};
 use crate::record::{Operation, RequestOutcome};
 use crate::world::SeededRandom;
@@ -203,8 +204,12 @@ impl ApiSession {
             let signature = Signature::draw(self.country.clock().wall_ms() / 1_000, &*self.random);
             sp_signing::sign(&mut call, node, sp, &signature);
         }
-        let (link, url) = (&self.country.network().link(CLIENT_HOST), &format!("http://{node}:80"));
-        let transport = move |call| async move { link.send(url, &call, ATTEMPT_TIMEOUT).await };
+        let link = &self.country.network().client_link(CLIENT_HOST, &request.caller);
+        let transport = move |mut call: PeerCall| async move {
+            let now_ms = self.country.clock().real_ms();
+            let listener = access::issuer(request.province, now_ms, &*self.random).authenticate(&mut call);
+            link.send(&access::url(node, listener), &call, ATTEMPT_TIMEOUT).await
+        };
         let login = self.logins.lock().get(&request.caller).map(|login| (login.password, login.session.clone()));
         let Some((password, session)) =
             login.filter(|_| development::accepts_subscriber_session(&call.method, &call.path))

@@ -30,7 +30,7 @@ pub(super) fn sign(call: &mut PeerCall, host: &str, sp: &str, signature: &Signat
     }
     let message = Message {
         method: &call.method,
-        scheme: "http",
+        scheme: "https",
         authority: host,
         path: &call.path,
         query: None,

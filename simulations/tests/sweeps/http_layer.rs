@@ -27,6 +27,7 @@ fn run_without_faults_responds_promptly() {
     let report = passes(&["--seed", "1", "--seconds", "20", "--calm"]);
     assert!(count(&report, "orders placed") > 50, "{report}");
     assert!(count(&report, "responses without faults") > 50, "{report}");
+    assert_eq!(count(&report, "nodes that refused development tokens"), 3, "{report}");
     for unseen in ["crashes", "partitions", "slow headers", "connections broken in a response"] {
         assert_eq!(count(&report, unseen), 0, "{unseen}\n{report}");
     }
@@ -36,7 +37,8 @@ fn run_without_faults_responds_promptly() {
 fn misbehaving_clients_and_faults_violate_no_property() {
     let report = passes(&["--seeds", "1..3", "--seconds", "40"]);
     assert!(report.contains("3 seeds, 0 violations"), "{report}");
-    for seen in ["crashes", "outcomes unknown", "slow headers", "pipelined requests", "orders placed"] {
+    for seen in ["crashes", "outcomes unknown", "slow headers", "pipelined requests", "orders placed", "orders evicted"]
+    {
         assert!(count(&report, seen) > 0, "{seen}\n{report}");
     }
 }

@@ -18,6 +18,7 @@ fn sweep(scenario: &str, last: u64, model_percent_min: u64) {
 /// Asserts that the sweep exercised what a production configuration turns on.
 fn assert_production_features_ran(report: &str) {
     for counter in [
+        "nodes that refused development tokens",
         "requests signed by SPs",
         "audit records",
         "blocks evicted",

@@ -8,6 +8,7 @@ use axum::body::Body;
 use axum::http::{Request, Response};
 use bytes::Bytes;
 use http_body_util::BodyExt;
+use mpss_http::accept::RemoteAddress;
 use mpss_routing::http::{NoReply, NodeLink};
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::{BoxFuture, Clock, Spawner};
@@ -15,12 +16,15 @@ use tokio::sync::oneshot;
 use tower::ServiceExt;
 
 use super::{Network, Outcome, Transit, machine};
+use crate::access::address_of;
 use crate::record::Hop;
 use crate::world::SimSpawner;
 
 /// An HTTP request.
 #[derive(Debug, Clone)]
 pub struct HttpRequest {
+    /// IP address of the sender.
+    pub source: RemoteAddress,
     /// Method, such as `GET` or `POST`.
     pub method: String,
     /// Path and query.
@@ -33,7 +37,8 @@ pub struct HttpRequest {
 
 impl HttpRequest {
     fn request(&self) -> Request<Body> {
-        let mut request = Request::builder().method(self.method.as_str()).uri(self.path.as_str());
+        let mut request =
+            Request::builder().method(self.method.as_str()).uri(self.path.as_str()).extension(self.source);
         for (name, value) in &self.headers {
             request = request.header(name, value);
         }
@@ -82,6 +87,12 @@ impl HttpResponse {
 }
 
 impl Network {
+    /// Returns the HTTP client of `client`, which shares the network faults of `machine` but has its own IP address.
+    #[must_use]
+    pub fn client_link(&self, machine: &str, client: &str) -> Arc<dyn NodeLink> {
+        Arc::new(SimLink { network: self.clone(), machine: machine.to_owned(), source: address_of(client) })
+    }
+
     /// Sends an HTTP request from the machine `from` to the server at `address`, with the timeout `deadline`.
     ///
     /// # Errors
@@ -188,13 +199,10 @@ impl Network {
     }
 }
 
-pub(super) fn link(network: &Network, machine: &str) -> Arc<dyn NodeLink> {
-    Arc::new(SimLink { network: network.clone(), machine: machine.to_owned() })
-}
-
 struct SimLink {
     network: Network,
     machine: String,
+    source: RemoteAddress,
 }
 
 impl NodeLink for SimLink {
@@ -206,6 +214,7 @@ impl NodeLink for SimLink {
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
         let address = url.trim_start_matches("http://").trim_end_matches('/');
         let request = HttpRequest {
+            source: self.source,
             method: call.method.clone(),
             path: call.path.clone(),
             headers: call.headers.clone(),

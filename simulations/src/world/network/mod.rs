@@ -172,7 +172,7 @@ impl Network {
     /// Returns the inter-province HTTP client for `machine`.
     #[must_use]
     pub fn link(&self, machine: &str) -> Arc<dyn NodeLink> {
-        http::link(self, machine)
+        self.client_link(machine, machine)
     }
 
     /// Serves `router` at `address`. Requests run as tasks of `spawner`, so they end with its process.
