@@ -38,7 +38,7 @@ def test_documented_commands_set_up_and_change_a_nation(request, mpss):
     Path("passphrase").write_text("correct horse battery staple\n")
     run(f"ca init --nation 中国电信 {ROOT_OPTIONS}")
     for code in CODES:
-        run(f"init {code} --province {code} --port {port} --nodes {','.join(hosts[code])} --national {hosts['00'][0]}")
+        run(f"init {code} --province {code} --port {port} --hosts {','.join(hosts[code])} --national {hosts['00'][0]}")
         Path(f"{code}.csr").write_text(Path(f"{code}/tls/{code}.csr").read_text())
     root = run(f"ca sign {' '.join(code + '.csr' for code in CODES)} {ROOT_OPTIONS}").split()[-1]
     for code in CODES:

@@ -40,7 +40,7 @@ def test_documented_commands_set_up_users_and_authentication(request, mpss):
         listeners[1].request_ok(f"POST /v1/approvals/{pending.split()[0]}/decision", bao["MPSS_TOKEN"], {"approved": True})
         return secret, listeners[1].request_ok(f"GET /v1/approvals/{pending.split()[0]}", bao["MPSS_TOKEN"])["approver_code"]
 
-    run(f"init 44 --province 44 --port {port} --nodes {','.join(hosts)}")
+    run(f"init 44 --province 44 --port {port} --hosts {','.join(hosts)}")
     own = "req -x509 -newkey rsa:2048 -nodes -keyout server.key -out server.crt -subj /CN=pay -addext subjectAltName=DNS:pay.example.com"
     processes.run("openssl", *own.split())
     Path("44/tls/server.pem").write_text(Path("server.crt").read_text() + Path("server.key").read_text())

@@ -12,7 +12,7 @@ pub(crate) struct Twins {
     warm: State,
     cold: State,
     disk: Disk,
-    /// Number of proofs needed so far.
+    /// Number of proofs supplied so far to reload evicted rows into `cold`.
     pub(crate) recalled: usize,
 }
 

@@ -122,7 +122,7 @@ error_codes! {
     /// The lottery has had no draw.
     DrawNotFound = 156 "draw_not_found" 404 never "This lottery has no draw" "该彩票没有期次";
     /// A province sends a request on behalf of another province, or uses an id that another province issued.
-    NotYourProvince = 157 "not_your_province" 403 never "The certificate belongs to another province" "证书与请求所属省份不符";
+    NotYourProvince = 157 "not_your_province" 403 never "The credential belongs to another province" "凭证与请求所属省份不符";
     /// The caller exceeded its rate limit. Not applied.
     TooManyRequests = 160 "too_many_requests" 429 retry "Too many requests" "请求过于频繁，请稍后再试";
     /// The node is overloaded. Not applied.

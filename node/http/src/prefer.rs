@@ -10,7 +10,7 @@ pub const PREFER: HeaderName = HeaderName::from_static("prefer");
 /// Maximum wait that `Prefer: wait=N` can request. Such a request's timeout is extended by this much.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(60);
 
-/// Returns the values of the preference `expected`.
+/// Returns the value of each `name=value` pair in the `Prefer` headers whose name is `expected`, ignoring case.
 pub fn preferences<'a>(headers: &'a HeaderMap, expected: &'static str) -> impl Iterator<Item = &'a str> {
     let all = headers
         .get_all(PREFER)

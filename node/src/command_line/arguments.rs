@@ -44,7 +44,7 @@ pub struct Arguments {
 pub enum Subcommand {
     /// Write the configuration and secrets of a new three-node province
     ///
-    /// For this machine, or with --hosts for three machines. Prints the next steps, up to the first sale.
+    /// For this machine, or with --hosts for three machines. Prints the next steps.
     Init(InitArguments),
     /// Create, sign, show and revoke the national and provincial certificate authorities (CAs)
     #[command(subcommand)]

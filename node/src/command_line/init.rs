@@ -146,7 +146,7 @@ fn print_next_steps(arguments: &InitArguments, nodes: &[Addresses], printer: &mu
     if arguments.hosts.is_empty() {
         let _ = writeln!(text, "Start them:\n\n  for n in 1 2 3; do mpss serve --config {dir}/node-$n.toml & done\n");
     } else {
-        text.push_str("Copy each file to its host, and tls/ to /etc/mpss/tls on all of them, readable by the\nnode's user alone; start there:\n\n");
+        text.push_str("Copy each file to its host, and tls/ to /etc/mpss/tls on all of them, readable by the\nnode's user only. Then start each node:\n\n");
         for node in nodes {
             let _ = writeln!(text, "  {}: mpss serve --config node-{}.toml", node.host, node.number);
         }

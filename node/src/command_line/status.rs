@@ -288,10 +288,10 @@ fn row(node: &NodeStatus, all: &[NodeStatus]) -> Vec<(String, Option<Paint>)> {
     ]
 }
 
-/// Formats the active state version and the supported range: `1 of 1 to 2`.
+/// Formats the active state version and the supported range: `1 (supports 1-2)`.
 fn state_version(node: &NodeStatus) -> String {
     match (node.state_version, node.state_versions) {
-        (Some(active), Some((oldest, newest))) => format!("{active} of {oldest} to {newest}"),
+        (Some(active), Some((oldest, newest))) => format!("{active} (supports {oldest}-{newest})"),
         (Some(active), None) => active.to_string(),
         (None, _) => "unknown".to_owned(),
     }
@@ -351,7 +351,7 @@ mod tests {
             "reported_by": 1, "state_version": 1,
             "replicas": [{ "node": 1, "oldest_state_version": 1, "newest_state_version": 2 }],
         });
-        assert_eq!(state_version(&read_cluster(&body)), "1 of 1 to 2");
+        assert_eq!(state_version(&read_cluster(&body)), "1 (supports 1-2)");
     }
 
     #[test]

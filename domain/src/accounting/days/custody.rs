@@ -115,7 +115,8 @@ fn expected_from(state: &State, party: &Party, day: BusinessDay) -> Vec<(Busines
     unpaid.map(|row| (row.from_day, row.due_on, row.expected)).collect()
 }
 
-/// Returns up to two receivables: the amount overdue on `day`, and the rest, which includes the carried amount.
+/// Returns what `party` owes as up to two receivables: the amount that is not overdue on `day`, including the balance
+/// carried to its next settlement, and then the overdue amount.
 fn owed_by(
     party: &Party,
     day: BusinessDay,

@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 /// 二次确认, a subscriber's reply to a purchase confirmation. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Confirm {
-    /// The number that replies.
+    /// The phone number that sent the reply.
     pub msisdn: Msisdn,
     /// The confirmation code as the subscriber sent it back: six digits.
     pub code: u32,

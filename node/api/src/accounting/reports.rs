@@ -30,7 +30,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["from", "to", "account"])?;
     let report = Report::named(call.param("name")).ok_or_else(|| {
         let names: Vec<_> = REPORTS.iter().map(|report| report.name).collect();
-        Problem::field(ErrorCode::InvalidChoice, "name", format!("one of: {}", names.join(", ")))
+        Problem::field(ErrorCode::InvalidChoice, "name", format!("must be one of: {}", names.join(", ")))
     })?;
     let account = if report.name == "journal" { query.required("account")? } else { "" }.to_owned();
     let state = rows::newest(&api).await?;

@@ -87,7 +87,7 @@ const fn status(suspended: bool) -> &'static str {
 
 /// Admit an SP.
 ///
-/// Applies to this province.
+/// Admits the SP in this province once a second user approves.
 #[utoipa::path(
     post, path = "/v1/sps", tag = "catalogue", operation_id = "admit_sp",
     request_body = AdmitSpRequest<'_>,

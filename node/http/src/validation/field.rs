@@ -63,7 +63,7 @@ pub fn time(field: &'static str, text: &str) -> Result<LogTime, Problem> {
 pub fn choice<T: Copy>(field: &'static str, text: &str, choices: &[(&'static str, T)]) -> Result<T, Problem> {
     choices.iter().find(|(name, _)| *name == text).map(|(_, value)| *value).ok_or_else(|| {
         let choices: Vec<&str> = choices.iter().map(|(name, _)| *name).collect();
-        Problem::field(ErrorCode::InvalidChoice, field, format!("one of: {}", choices.join(", ")))
+        Problem::field(ErrorCode::InvalidChoice, field, format!("must be one of: {}", choices.join(", ")))
     })
 }
 

@@ -193,9 +193,9 @@ pub(super) async fn theirs(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::PayoutRelease).await?;
     let (run, file) = console.lookup(|state, id| state.run(id).and_then(|run| Some((run, run.file()?))))?;
     if let Some(principal) = &request.principal {
-        let (permission, about) = (Permission::PayoutRelease.rule().name.to_owned(), vec![run.id.to_string()]);
+        let (action, about) = (Permission::PayoutRelease.rule().name.to_owned(), vec![run.id.to_string()]);
         let note = AuditEvent {
-            action: permission,
+            action,
             actor: principal.to_string(),
             about,
             customer: None,

@@ -146,8 +146,13 @@ fn add_request(
         facts.push((side, Cell::yuan(posting.amount.trim_start_matches('-')).caption(&posting.account)));
     }
     facts.extend(approval.sms.iter().map(|text| (request.t("短信", "SMS"), Cell::text(text))));
-    facts.extend(approval.expires_at.iter().map(|at| (request.t("有效期至", "Expires"), Cell::timestamp(at))));
-    facts.push((request.t("申请编号", "Request ID"), Cell::text(&approval.approval_id)));
+    facts.extend(
+        approval
+            .expires_at
+            .iter()
+            .map(|at| (request.t("有效期至（北京时间）", "Expires (UTC+8)"), Cell::timestamp(at))),
+    );
+    facts.push((request.t("申请编号", "Approval ID"), Cell::text(&approval.approval_id)));
     page.facts(facts);
     if !approval.changes.is_empty() {
         let headings = [request.t("字段", "Field"), request.t("变更前", "Current"), request.t("变更后", "Proposed")];

@@ -110,7 +110,7 @@ pub enum UserSubcommand {
     },
     /// List all staff users
     List,
-    /// On a node, without signing in: invite one of the first two security officers
+    /// On a node, without signing in: invite one of the first two security officers, or a locked-out user
     ///
     /// If run on two nodes within ten minutes, it issues a new invitation for any user who is locked out.
     #[command(visible_alias = "first")]

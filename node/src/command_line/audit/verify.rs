@@ -61,12 +61,12 @@ pub(super) fn verify(dir: &Path, trusted: &[VerifierKey]) -> Result<String, Stri
     let witnesses: Vec<_> =
         trusted.iter().filter(|key| key.province != head.province).map(|key| key.province.to_string()).collect();
     let signers = if witnesses.is_empty() {
-        "but signed only by the province itself; use --witness to require a cosignature".to_owned()
+        "but signed only by the province itself; use `mpss audit verify --witness` to require a cosignature".to_owned()
     } else {
         format!("cosigned by {}", witnesses.join(", "))
     };
     Ok(format!(
-        "{count} records of province {} (numbers {first} to {}), {from} to {to}, complete, {signers}",
+        "{count} records of province {} (numbers {first} to {}), {from} to {to}, complete up to the signed checkpoint, {signers}",
         head.province, head.size
     ))
 }

@@ -71,7 +71,8 @@ fn show(certificates: &[Certificate], self_renewing: usize, printer: &mut Printe
 
 fn describe(certificate: &Certificate, printer: &mut Printer) {
     let Certificate { subject, issuer, fingerprint, .. } = certificate;
-    printer.line(format!("{subject}, by {issuer}, until {}\n  SHA-256 {fingerprint}", last_day(certificate)));
+    printer
+        .line(format!("{subject}, issued by {issuer}, valid until {}\n  SHA-256 {fingerprint}", last_day(certificate)));
 }
 
 /// Returns the expiry date in UTC.
