@@ -113,7 +113,7 @@ pub struct InitArguments {
     pub province: ProvinceId,
 
     /// Host of each node; by default all three run on this machine
-    #[arg(long, visible_alias = "nodes", value_name = "HOST", value_delimiter = ',')]
+    #[arg(long, value_name = "HOST", value_delimiter = ',')]
     pub hosts: Vec<String>,
 
     /// Hosts of the national platform, whose directory lists all provinces; it is assumed to use the same ports
