@@ -3,6 +3,7 @@
 //! The handlers in `mpss-api` use the same types, and their documentation is published in the OpenAPI document. Types
 //! that no Rust client needs stay with their handlers.
 
+mod accounting;
 mod accounts;
 mod amount;
 mod attempts;
@@ -17,6 +18,7 @@ mod sms;
 mod sps;
 mod strings;
 
+pub use accounting::*;
 pub use accounts::*;
 pub use amount::{expect_fen, fen, yuan};
 pub use attempts::AttemptLog;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::extract::State;
+use mpss_api_types::MatchProgress;
 use mpss_core::accounting::local_state::Phase;
 use mpss_core::request_error::RequestError;
 use mpss_core::wait_for_state::wait_for_state;
@@ -96,28 +97,17 @@ struct ImportedFileInfo {
     imported_at: String,
 }
 
-/// Progress of the matching.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = ReconciliationProgress)]
-struct MatchProgress {
-    /// `waiting` (for the file or its turn), `reading` (our entries), `matching`, `recording` (the result) or `done`.
-    #[schema(example = "done")]
-    phase: &'static str,
-    /// Lines, or parts of the result, that are done in this phase.
-    done: u64,
-    /// Total number of lines or parts in this phase.
-    of: u64,
-}
-
 impl RunResponse {
     fn of(api: &ApiState, state: &ProvinceState, run: &Run) -> Self {
         let (status, lines) = (status_of(api, state, run), run.file().map_or(0, |file| file.lines));
         let progress = match (api.context.accounting.progress_of(run.id), status) {
             (_, RunStatus::Matched | RunStatus::Differs | RunStatus::Closed) => {
-                MatchProgress { phase: "done", done: lines, of: lines }
+                MatchProgress { phase: "done".to_owned(), done: lines, of: lines }
             }
-            (Some(progress), _) => MatchProgress { phase: progress.phase.name(), done: progress.done, of: progress.of },
-            (None, _) => MatchProgress { phase: "waiting", done: 0, of: lines },
+            (Some(progress), _) => {
+                MatchProgress { phase: progress.phase.name().to_owned(), done: progress.done, of: progress.of }
+            }
+            (None, _) => MatchProgress { phase: "waiting".to_owned(), done: 0, of: lines },
         };
         let (counts, result) = (state.run_counts(run), run.result.as_deref());
         Self {

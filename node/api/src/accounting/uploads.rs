@@ -6,6 +6,7 @@ use axum::extract::{FromRequest, Request, State};
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_ENCODING, CONTENT_LENGTH};
 use http_body_util::BodyExt;
+use mpss_api_types::{FileCheckResponse, FileImportResponse, FileParseError, FileSums};
 use mpss_cluster::blobs::{BlobError, StagedBlob};
 use mpss_core::accounting::import::{FileMetadata, ImportError, PendingImport, not_stored};
 use mpss_core::caller::CallerRequest;
@@ -41,81 +42,29 @@ pub(super) fn day_of(text: &str) -> Result<BusinessDay, Problem> {
     text.parse().map_err(|_| Problem::field(ErrorCode::InvalidTime, "day", "a day is written as 2026-11-23"))
 }
 
-/// Result of importing a file.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = ReconciliationFileImported)]
-struct ImportResponse {
-    /// The run of its counterparty and day.
-    #[schema(example = "X20261124020000000-44-00001")]
-    run_id: String,
-    /// Version of that day's file, counting from 1.
-    version: u32,
-    /// True if the same bytes were imported before. The newest version remains current.
-    repeated: bool,
-}
-
-/// Result of checking a file without importing it.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = ReconciliationFileChecked)]
-struct CheckResponse {
-    /// Number of its lines, without the total.
-    lines: u64,
-    /// Sums of its completed lines.
-    sums: FileSums,
-    /// The first 100 parse errors.
-    unreadable: Vec<ParseError>,
-    /// Error code with which the import would be refused; null if it would succeed.
-    #[schema(example = "file_incomplete")]
-    refusal: Option<&'static str>,
-}
-
-/// Unsigned sums of a file.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = ReconciliationFileSums)]
-struct FileSums {
-    /// Amounts, in fen.
-    amount_fen: u64,
-    /// Fees, in fen.
-    fee_fen: u64,
-}
-
-/// A parse error in a file.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = ReconciliationFileFault)]
-struct ParseError {
-    /// The line; the header is 1, and 0 is the file as a whole.
-    line: u64,
-    /// The column's name; may be empty.
-    column: String,
-    /// Description of the error.
-    reason: String,
-}
-
 /// The body of a 200 response.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(untagged)]
 #[schema(as = ReconciliationFileResult)]
 enum UploadResponse {
-    Repeated(ImportResponse),
-    Checked(CheckResponse),
+    Repeated(FileImportResponse),
+    Checked(FileCheckResponse),
 }
 
-impl From<CheckReport> for CheckResponse {
-    fn from(CheckReport { summary, mut unreadable, faults, refusal }: CheckReport) -> Self {
-        let mut code = None;
-        if let Some(ImportError::At(refusal, fault)) = refusal.map(ImportError::from) {
-            code = Some(refusal.code());
-            if faults < 100 && !unreadable.contains(&fault) {
-                unreadable.push(fault);
-            }
+fn check_response(CheckReport { summary, mut unreadable, faults, refusal }: CheckReport) -> FileCheckResponse {
+    let mut code = None;
+    if let Some(ImportError::At(refusal, fault)) = refusal.map(ImportError::from) {
+        code = Some(refusal.code().to_owned());
+        if faults < 100 && !unreadable.contains(&fault) {
+            unreadable.push(fault);
         }
-        let position = |Fault { line, column, reason }| ParseError { line, column, reason };
-        Self {
-            lines: summary.lines,
-            sums: FileSums { amount_fen: summary.sum_fen, fee_fen: summary.fee_fen },
-            unreadable: unreadable.into_iter().map(position).collect(),
-            refusal: code,
-        }
+    }
+    let position = |Fault { line, column, reason }| FileParseError { line, column, reason };
+    FileCheckResponse {
+        lines: summary.lines,
+        sums: FileSums { amount_fen: summary.sum_fen, fee_fen: summary.fee_fen },
+        unreadable: unreadable.into_iter().map(position).collect(),
+        refusal: code,
     }
 }
 
@@ -134,7 +83,7 @@ impl From<CheckReport> for CheckResponse {
     ),
     request_body(content = String, content_type = "text/csv"),
     responses(
-        (status = 202, description = "Imported; matching has started", body = ImportResponse),
+        (status = 202, description = "Imported; matching has started", body = FileImportResponse),
         (status = 200, description = "The same bytes again, or the result of a check", body = UploadResponse),
     ),
 )]
@@ -164,7 +113,7 @@ async fn send(State(api): State<ApiState>, request: Request) -> HandlerResult {
     ),
     request_body(content = String, content_type = "text/csv"),
     responses(
-        (status = 202, description = "Imported; matching has started", body = ImportResponse),
+        (status = 202, description = "Imported; matching has started", body = FileImportResponse),
         (status = 200, description = "The same bytes again, or the result of a check", body = UploadResponse),
     ),
 )]
@@ -205,13 +154,14 @@ async fn import(
         )?;
     let blob = store_blob(api, body).await?;
     if is_check {
-        return Ok(response::found(&UploadResponse::Checked(pending_import.check(&api.context, blob).await?.into())));
+        let report = pending_import.check(&api.context, blob).await?;
+        return Ok(response::found(&UploadResponse::Checked(check_response(report))));
     }
     let reply = pending_import.import(&api.context, &request_of_file(call, blob.id())?, blob).await?;
     let Outcome::FileImported { run, version, repeated } = reply.outcome else {
         return Err(ErrorCode::Internal.into());
     };
-    let body = ImportResponse { run_id: run.to_string(), version, repeated };
+    let body = FileImportResponse { run_id: run.to_string(), version, repeated };
     Ok(if repeated {
         response::changed(StatusCode::OK, &UploadResponse::Repeated(body), &reply)
     } else {

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use mpss_api::ApiProblem;
+use mpss_api_types::AdjustmentSummary;
 use mpss_domain::accounting::balancing::{Adjustment, AdjustmentStatus};
 use mpss_domain::staff::Permission;
-use serde::Deserialize;
 use serde_json::json;
 
 use super::console::Console;
@@ -13,11 +13,6 @@ use super::labels::Labelled;
 use crate::builder::{Cell, Field, Form, Table};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::{ADJUSTMENTS, DIFFERENCES};
-
-#[derive(Deserialize)]
-struct ReversalResponse {
-    adjustment_id: String,
-}
 
 /// Summarizes the resolutions in an adjustment.
 fn title(console: &Console<'_>, row: &Adjustment) -> String {
@@ -133,7 +128,7 @@ pub(super) async fn reverse(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::ReconAdjust).await?;
     match console.change(&["adjustments", request.id(), "reversal"], json!({ "note": request.form.get("note") })).await
     {
-        Ok(ReversalResponse { adjustment_id }) => Ok(request.redirect(&format!("{ADJUSTMENTS}/{adjustment_id}"))),
+        Ok(AdjustmentSummary { adjustment_id, .. }) => Ok(request.redirect(&format!("{ADJUSTMENTS}/{adjustment_id}"))),
         Err(problem) => render(&console, Some(&problem)),
     }
 }

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use axum::response::Response;
 use mpss_api::ApiProblem;
+use mpss_api_types::{AdjustmentSummary, DifferenceFileResult};
 use mpss_core::accounting::differences::{Filter, resolutions_of};
 use mpss_domain::Money;
 use mpss_domain::accounting::balancing::{Difference, DifferenceStatus, Resolution, Side};
 use mpss_domain::accounting::reconciliation::Class;
 use mpss_domain::staff::Permission;
 use mpss_http::percent::encoded;
-use serde::Deserialize;
 use serde_json::json;
 
 use super::console::{Console, selected_ids};
@@ -22,29 +22,6 @@ use crate::routes::{ADJUSTMENTS, DIFFERENCES};
 
 /// Query parameters of the filter; the API uses the same names.
 const FILTER: [&str; 5] = ["run_id", "counterparty", "day", "class", "status"];
-
-#[derive(Deserialize)]
-struct AdjustmentResponse {
-    adjustment_id: String,
-}
-
-/// API response to an uploaded file of resolutions.
-#[derive(Deserialize)]
-struct ImportResponse {
-    accepted: u64,
-    refused: u64,
-    skipped: u64,
-    lines: Vec<ImportedRow>,
-}
-
-#[derive(Deserialize)]
-struct ImportedRow {
-    line: u64,
-    difference_id: Option<String>,
-    adjustment_id: Option<String>,
-    status: Option<String>,
-    refused: Option<String>,
-}
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     Ok(render(&Console::open(&request, Permission::AccountingRead).await?, None))
@@ -208,7 +185,7 @@ pub(super) async fn adjust(console: &Console<'_>, ids: &[&str]) -> Result<Respon
     if let Some(sp) = form.non_empty("sp_id").filter(|_| form.get("resolution") == Resolution::ChargeSp.name()) {
         body["sp_id"] = sp.into();
     }
-    let AdjustmentResponse { adjustment_id } = console.change(&["adjustments"], body).await?;
+    let AdjustmentSummary { adjustment_id, .. } = console.change(&["adjustments"], body).await?;
     Ok(console.request.redirect(&format!("{ADJUSTMENTS}/{adjustment_id}")))
 }
 
@@ -230,7 +207,7 @@ pub(super) async fn file(request: PageRequest) -> PageResult {
 pub(super) async fn upload_file(mut request: PageRequest) -> PageResult {
     let file = request.upload.take();
     let console = Console::open(&request, Permission::ReconAdjust).await?;
-    let ImportResponse { accepted, refused, skipped, lines } =
+    let DifferenceFileResult { accepted, refused, skipped, lines, .. } =
         match upload::forward(&console, file, &["difference-files"], &[]).await {
             Ok(response) => response,
             Err(problem) => return Ok(render(&console, Some(&problem))),
@@ -245,7 +222,7 @@ pub(super) async fn upload_file(mut request: PageRequest) -> PageResult {
     let mut table =
         Table::new([console.t("行", "Line"), console.t("差错编号", "Difference ID"), console.t("结果", "Result")]);
     for line in lines {
-        let status = line.status.as_deref().and_then(mpss_domain::accounting::balancing::AdjustmentStatus::from_name);
+        let status = mpss_domain::accounting::balancing::AdjustmentStatus::from_name(&line.status);
         let result = match (line.refused, line.adjustment_id.zip(status)) {
             (Some(code), _) => {
                 Cell::badge(console.t("未受理", "Rejected"), Tone::Bad).caption(page.layout.error_message(&code))

@@ -1,29 +1,14 @@
 //! Imports or validates an uploaded reconciliation file (`docs/ACCOUNTING.md` §3.4).
 
+use mpss_api_types::{FileCheckResponse, FileImportResponse, FileParseError};
 use mpss_domain::staff::Permission;
-use serde::Deserialize;
 
 use super::console::Console;
 use super::overview;
-use super::upload::{UploadResponse, form, forward};
+use super::upload::{form, forward};
 use crate::builder::{Cell, Table};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::{OVERVIEW, RUNS};
-
-/// API response to a validation-only upload.
-#[derive(Deserialize)]
-struct ValidationResponse {
-    lines: u64,
-    unreadable: Vec<RowError>,
-    refusal: Option<String>,
-}
-
-#[derive(Deserialize)]
-struct RowError {
-    line: u64,
-    column: String,
-    reason: String,
-}
 
 pub(super) async fn upload(mut request: PageRequest) -> PageResult {
     let upload = request.upload.take();
@@ -35,7 +20,7 @@ pub(super) async fn upload(mut request: PageRequest) -> PageResult {
     let result = if request.form.non_empty("check").is_some() {
         forward(&console, upload, &path, &fields).await.map(|checked| render_validation(&console, checked))
     } else {
-        forward(&console, upload, &path, &fields).await.map(|UploadResponse { run_id, repeated }| {
+        forward(&console, upload, &path, &fields).await.map(|FileImportResponse { run_id, repeated, .. }| {
             request.redirect(&format!("{RUNS}/{run_id}{}", if repeated { "?repeated=true" } else { "" }))
         })
     };
@@ -44,7 +29,7 @@ pub(super) async fn upload(mut request: PageRequest) -> PageResult {
 
 fn render_validation(
     console: &Console<'_>,
-    ValidationResponse { lines, unreadable, refusal }: ValidationResponse,
+    FileCheckResponse { lines, unreadable, refusal, .. }: FileCheckResponse,
 ) -> axum::response::Response {
     let mut page = console.page(console.t("文件校验结果", "Validation result"), OVERVIEW);
     page.note(&console.t(
@@ -55,7 +40,7 @@ fn render_validation(
         page.warning(&page.layout.error_message(&code));
     }
     let mut errors = Table::new([console.t("行", "Line"), console.t("列", "Column"), console.t("原因", "Reason")]);
-    for RowError { line, column, reason } in unreadable {
+    for FileParseError { line, column, reason } in unreadable {
         errors.row([Cell::text(line), Cell::text(column), Cell::text(reason)]);
     }
     page.table_or(errors, console.t("所有记录格式正确。", "All records are well-formed."));

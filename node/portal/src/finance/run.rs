@@ -7,7 +7,7 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::IntoResponse;
 use data_encoding::HEXLOWER;
 use mpss_api::ApiProblem;
-use mpss_api_types::Request;
+use mpss_api_types::{MatchProgress, Request};
 use mpss_domain::Money;
 use mpss_domain::accounting::reconciliation::{Class, Run, RunStatus};
 use mpss_domain::audit::events::AuditEvent;
@@ -27,14 +27,7 @@ const CHUNK_BYTES: u64 = 256 << 10;
 /// Progress of a run, which only the API reports.
 #[derive(Deserialize)]
 struct RunResponse {
-    progress: Option<Progress>,
-}
-
-#[derive(Deserialize)]
-struct Progress {
-    phase: String,
-    done: u64,
-    of: u64,
+    progress: Option<MatchProgress>,
 }
 
 /// Returns the status badge of a run, distinguishing an overdue file from a pending one.

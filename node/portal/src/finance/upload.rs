@@ -5,20 +5,12 @@ use mpss_api_types::Request;
 use mpss_domain::accounting::Counterparty;
 use mpss_formats::Layout;
 use mpss_http::ErrorCode;
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use super::console::Console;
 use crate::builder::{Field, Form, PageBuilder};
 use crate::lang::Lang;
 use crate::upload::Upload;
-
-/// API response to an imported file.
-#[derive(Deserialize)]
-pub(crate) struct UploadResponse {
-    pub(super) run_id: String,
-    pub(crate) repeated: bool,
-}
 
 pub(super) fn form(console: &Console<'_>) -> Form {
     use Counterparty::{Agent, Bank, Custody, Ismp, Recharge, Sp, Upp, UppAccounts};

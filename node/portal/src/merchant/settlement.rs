@@ -2,6 +2,7 @@
 
 use axum::response::Response;
 use mpss_api::ApiProblem;
+use mpss_api_types::FileImportResponse;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::reconciliation::RunStatus;
 use mpss_domain::accounting::settlement::Settlement;
@@ -10,8 +11,7 @@ use mpss_domain::{BusinessDay, OrderId, SpId, State};
 
 use crate::builder::{Cell, Chart, Field, Form, PageBuilder, ROWS, Table};
 use crate::finance::console::Console;
-use crate::finance::upload::{self, UploadResponse};
-use crate::finance::{agreements, balance, differences, run, statement};
+use crate::finance::{agreements, balance, differences, run, statement, upload};
 use crate::request::{ErrorPage, PageRequest, PageResult};
 use crate::routes::SETTLEMENT;
 
@@ -108,7 +108,7 @@ pub(super) async fn upload_file(mut request: PageRequest) -> PageResult {
     let (console, sp) = open(&request).await?;
     let counterparty = Counterparty::Sp(sp).to_string();
     Ok(match upload::forward(&console, file, &["reconciliations", &counterparty, "files"], &["day"]).await {
-        Ok(UploadResponse { repeated: true, .. }) => request.redirect(&format!("{SETTLEMENT}?repeated=true")),
+        Ok(FileImportResponse { repeated: true, .. }) => request.redirect(&format!("{SETTLEMENT}?repeated=true")),
         Ok(_) => request.redirect(SETTLEMENT),
         Err(problem) => render(&console, sp, Some(&problem)),
     })

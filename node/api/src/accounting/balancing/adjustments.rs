@@ -1,6 +1,7 @@
 //! Adjustments (调账), their approval and their reversal (accounting 4.3).
 
 use axum::extract::State;
+use mpss_api_types::AdjustmentSummary;
 use mpss_core::caller::CallerRequest;
 use mpss_domain::accounting::balancing::{Adjustment, AdjustmentStatus, DECISIONS_MAX, Decision, Resolution};
 use mpss_domain::command::{Adjust, ReverseAdjustment};
@@ -44,37 +45,18 @@ struct AdjustRequest {
     sp_id: Option<String>,
 }
 
-/// Status of an adjustment after a request.
-#[derive(Debug, Serialize, ToSchema)]
-pub(super) struct AdjustmentSummary {
-    /// Id of the adjustment.
-    #[schema(example = "J20260101120000000-44-00001")]
-    pub(super) adjustment_id: String,
-    /// `proposed` (pending approval), `posted`, `refused` or `reversed`.
-    #[schema(example = "proposed")]
-    pub(super) status: &'static str,
-    /// Sum of the absolute amounts of its items, in fen.
-    fen: i64,
-    /// The approval request, if a checker is needed. It is decided at `POST /v1/approvals/{id}/decision`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "M20260101120000000-44-00001")]
-    approval_id: Option<String>,
+fn summary(row: &Adjustment, status: AdjustmentStatus) -> AdjustmentSummary {
+    AdjustmentSummary {
+        adjustment_id: row.id.to_string(),
+        status: status.name().to_owned(),
+        fen: row.fen().as_fen(),
+        approval_id: row.approval.map(|id| id.to_string()),
+    }
 }
 
-impl AdjustmentSummary {
-    fn of(row: &Adjustment, status: AdjustmentStatus) -> Self {
-        Self {
-            adjustment_id: row.id.to_string(),
-            status: status.name(),
-            fen: row.fen().as_fen(),
-            approval_id: row.approval.map(|id| id.to_string()),
-        }
-    }
-
-    /// Returns the status at creation, so that a repeated request gets the first response.
-    pub(super) fn at_creation(row: &Adjustment) -> Self {
-        Self::of(row, if row.approval.is_some() { AdjustmentStatus::Proposed } else { AdjustmentStatus::Posted })
-    }
+/// Returns the status at creation, so that a repeated request gets the first response.
+pub(super) fn summary_at_creation(row: &Adjustment) -> AdjustmentSummary {
+    summary(row, if row.approval.is_some() { AdjustmentStatus::Proposed } else { AdjustmentStatus::Posted })
 }
 
 /// An adjustment.
@@ -122,7 +104,7 @@ impl<'a> AdjustmentResponse<'a> {
             item_fen: item.as_fen(),
         });
         Self {
-            summary: AdjustmentSummary::of(row, row.status),
+            summary: summary(row, row.status),
             decisions: decisions.collect(),
             by: &row.by,
             decided_by: &row.decided_by,
@@ -152,7 +134,7 @@ pub(super) async fn propose_adjustment(
 }
 
 fn created_response((row, reply): (Adjustment, Reply)) -> axum::response::Response {
-    response::created(&AdjustmentSummary::at_creation(&row), &reply, &format!("/v1/adjustments/{}", row.id))
+    response::created(&summary_at_creation(&row), &reply, &format!("/v1/adjustments/{}", row.id))
 }
 
 /// Resolve differences.

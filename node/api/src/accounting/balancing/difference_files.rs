@@ -6,17 +6,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
+use mpss_api_types::{AdjustmentSummary, DifferenceFileResult, DifferenceLine};
 use mpss_domain::accounting::balancing::{DECISIONS_MAX, Decision, Resolution};
 use mpss_domain::command::Adjust;
 use mpss_domain::{Command, Refusal, State as ProvinceState};
 use mpss_http::validation::csv_file::{self, CsvFile};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
-use serde::Serialize;
 use sha2::{Digest, Sha256};
-use utoipa::ToSchema;
 
-use super::adjustments::{self, AdjustmentSummary};
+use super::adjustments;
 use crate::access::{Route, route};
 use crate::accounting::rows;
 use crate::api_request::{ApiRequest, HandlerResult};
@@ -28,45 +27,6 @@ pub(super) fn routes() -> Vec<Route> {
 
 /// Maximum number of lines in a file.
 const LINES_MAX: usize = 20_000;
-
-/// Result of a file of resolutions.
-#[derive(Debug, Default, Serialize, ToSchema)]
-struct DifferenceFileResult {
-    /// Number of lines that are in an adjustment.
-    accepted: usize,
-    /// Number of refused lines.
-    refused: usize,
-    /// Number of lines without a resolution. They have no result.
-    skipped: usize,
-    /// One adjustment for every 500 lines with a resolution, unless all of them were refused.
-    adjustments: Vec<AdjustmentSummary>,
-    /// Result of each line with a resolution, in file order.
-    lines: Vec<DifferenceLine>,
-}
-
-/// Result of one line.
-#[derive(Debug, Default, Serialize, ToSchema)]
-struct DifferenceLine {
-    /// Line number; the header is line 1.
-    #[schema(example = 2)]
-    line: u64,
-    /// Id of the difference, if the line could be parsed.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    difference_id: Option<String>,
-    /// Id of the adjustment that contains the line.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    adjustment_id: Option<String>,
-    /// `posted`, `proposed` (pending approval) or `refused`.
-    #[schema(example = "posted")]
-    status: &'static str,
-    /// Error code, if the line was refused.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "resolution_not_allowed")]
-    refused: Option<&'static str>,
-    /// The invalid column and the reason.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    detail: Option<String>,
-}
 
 /// A line number and the decision on that line.
 type Line = (u64, Result<Decision, Problem>);
@@ -149,7 +109,7 @@ async fn send(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
                 }
                 Err(problem) => return Err(problem),
             };
-        let summary = created.as_ref().ok().map(AdjustmentSummary::at_creation);
+        let summary = created.as_ref().ok().map(adjustments::summary_at_creation);
         let decided = created.iter().flat_map(|row| &row.decisions);
         let mut decided: BTreeMap<_, _> = decided.map(|(decision, _)| (decision.difference, decision)).collect();
         for (line, decision) in lines {
@@ -164,7 +124,7 @@ async fn send(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
                     Err(created.as_ref().err().cloned().unwrap_or_else(|| Refusal::DifferenceInvalidStatus.into()))
                 }
             });
-            result.lines.push(DifferenceLine { line: *line, difference_id, ..DifferenceLine::of(accepted) });
+            result.lines.push(DifferenceLine { line: *line, difference_id, ..line_result(accepted) });
         }
         result.adjustments.extend(summary);
     }
@@ -173,17 +133,17 @@ async fn send(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     Ok(last.map_or_else(|| response::found(&result), |reply| response::changed(StatusCode::OK, &result, &reply)))
 }
 
-impl DifferenceLine {
-    fn of(accepted: Result<&AdjustmentSummary, Problem>) -> Self {
-        match accepted {
-            Ok(summary) => {
-                Self { adjustment_id: Some(summary.adjustment_id.clone()), status: summary.status, ..Self::default() }
-            }
-            Err(problem) => {
-                let detail =
-                    problem.field_name().zip(problem.detail_text()).map(|(name, what)| format!("{name}: {what}"));
-                Self { status: "refused", refused: Some(problem.code()), detail, ..Self::default() }
-            }
+fn line_result(accepted: Result<&AdjustmentSummary, Problem>) -> DifferenceLine {
+    match accepted {
+        Ok(summary) => DifferenceLine {
+            adjustment_id: Some(summary.adjustment_id.clone()),
+            status: summary.status.clone(),
+            ..DifferenceLine::default()
+        },
+        Err(problem) => {
+            let detail = problem.field_name().zip(problem.detail_text()).map(|(name, what)| format!("{name}: {what}"));
+            let refused = Some(problem.code().to_owned());
+            DifferenceLine { status: "refused".to_owned(), refused, detail, ..DifferenceLine::default() }
         }
     }
 }

@@ -1,0 +1,123 @@
+//! Reconciliation files, and adjustments of differences.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// Result of importing a file.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = ReconciliationFileImported)]
+pub struct FileImportResponse {
+    /// The run of its counterparty and day.
+    #[schema(example = "X20261124020000000-44-00001")]
+    pub run_id: String,
+    /// Version of that day's file, counting from 1.
+    pub version: u32,
+    /// True if the same bytes were imported before. The newest version remains current.
+    pub repeated: bool,
+}
+
+/// Result of checking a file without importing it.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = ReconciliationFileChecked)]
+pub struct FileCheckResponse {
+    /// Number of its lines, without the total.
+    pub lines: u64,
+    /// Sums of its completed lines.
+    pub sums: FileSums,
+    /// The first 100 parse errors.
+    pub unreadable: Vec<FileParseError>,
+    /// Error code with which the import would be refused; null if it would succeed.
+    #[schema(example = "file_incomplete")]
+    pub refusal: Option<String>,
+}
+
+/// Unsigned sums of a file.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = ReconciliationFileSums)]
+pub struct FileSums {
+    /// Amounts, in fen.
+    pub amount_fen: u64,
+    /// Fees, in fen.
+    pub fee_fen: u64,
+}
+
+/// A parse error in a file.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = ReconciliationFileFault)]
+pub struct FileParseError {
+    /// The line; the header is 1, and 0 is the file as a whole.
+    pub line: u64,
+    /// The column's name; may be empty.
+    pub column: String,
+    /// Description of the error.
+    pub reason: String,
+}
+
+/// Progress of the matching.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = ReconciliationProgress)]
+pub struct MatchProgress {
+    /// `waiting` (for the file or its turn), `reading` (our entries), `matching`, `recording` (the result) or `done`.
+    #[schema(example = "done")]
+    pub phase: String,
+    /// Lines, or parts of the result, that are done in this phase.
+    pub done: u64,
+    /// Total number of lines or parts in this phase.
+    pub of: u64,
+}
+
+/// Status of an adjustment after a request.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct AdjustmentSummary {
+    /// Id of the adjustment.
+    #[schema(example = "J20260101120000000-44-00001")]
+    pub adjustment_id: String,
+    /// `proposed` (pending approval), `posted`, `refused` or `reversed`.
+    #[schema(example = "proposed")]
+    pub status: String,
+    /// Sum of the absolute amounts of its items, in fen.
+    pub fen: i64,
+    /// The approval request, if a checker is needed. It is decided at `POST /v1/approvals/{id}/decision`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "M20260101120000000-44-00001")]
+    pub approval_id: Option<String>,
+}
+
+/// Result of a file of resolutions.
+#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+pub struct DifferenceFileResult {
+    /// Number of lines that are in an adjustment.
+    pub accepted: usize,
+    /// Number of refused lines.
+    pub refused: usize,
+    /// Number of lines without a resolution. They have no result.
+    pub skipped: usize,
+    /// One adjustment for every 500 lines with a resolution, unless all of them were refused.
+    pub adjustments: Vec<AdjustmentSummary>,
+    /// Result of each line with a resolution, in file order.
+    pub lines: Vec<DifferenceLine>,
+}
+
+/// Result of one line.
+#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+pub struct DifferenceLine {
+    /// Line number; the header is line 1.
+    #[schema(example = 2)]
+    pub line: u64,
+    /// Id of the difference, if the line could be parsed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub difference_id: Option<String>,
+    /// Id of the adjustment that contains the line.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub adjustment_id: Option<String>,
+    /// `posted`, `proposed` (pending approval) or `refused`.
+    #[schema(example = "posted")]
+    pub status: String,
+    /// Error code, if the line was refused.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "resolution_not_allowed")]
+    pub refused: Option<String>,
+    /// The invalid column and the reason.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub detail: Option<String>,
+}
