@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpss_api_types::endpoints;
 use mpss_core::staff::built_in;
 use mpss_domain::ProvinceId;
 use mpss_node::command_line::secret_files::write_private;
@@ -133,8 +134,8 @@ impl DemoCluster {
         if self.portal_sp().is_some() {
             return Ok(());
         }
-        let body = json!({ "name": "珠江商户", "webhook_url": format!("{}/sps/portal/webhooks", self.sp_url()) });
-        let response = self.new_client("portal").post(&self.urls(SP_PROVINCE), "/v1/sps", &body).await?;
+        let admit = endpoints::admit_sp("珠江商户", &format!("{}/sps/portal/webhooks", self.sp_url()));
+        let response = self.new_client("portal").send(&self.urls(SP_PROVINCE), &admit).await?;
         if !response.is_success() {
             return Err(Failure::start(format!("the portal's SP is not admitted: {response}")));
         }
