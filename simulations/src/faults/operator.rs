@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use mpss_api_types::endpoints;
 use mpss_domain::number_plan::NumberRange;
 use mpss_domain::{Msisdn, NumberPlan, ProvinceId, StateVersion};
 use mpss_routing::plan_file::render_plan;
@@ -246,15 +247,7 @@ pub(super) async fn replace(country: &Country, session: &ApiSession, supervisor:
 }
 
 async fn voters_without(session: &ApiSession, province: ProvinceId, old: u64, new: u64) -> Option<Vec<u64>> {
-    let request = ClientRequest {
-        caller: "operator".to_owned(),
-        flow: "show_cluster",
-        province,
-        method: "GET",
-        path: "/v1/cluster".to_owned(),
-        key: String::new(),
-        body: Body::Empty,
-    };
+    let request = ClientRequest::new("operator", "show_cluster", province, "", &endpoints::cluster());
     let response = session.send_with_timeout(&request, REQUEST_TIMEOUT).await.filter(ClientResponse::is_success)?;
     let replicas = response.body["replicas"].as_array()?;
     let votes =
@@ -265,15 +258,7 @@ async fn voters_without(session: &ApiSession, province: ProvinceId, old: u64, ne
 }
 
 async fn change_group(session: &ApiSession, province: ProvinceId, key: &str, body: Value) -> Option<ClientResponse> {
-    let request = ClientRequest {
-        caller: "operator".to_owned(),
-        flow: "change_group",
-        province,
-        method: "POST",
-        path: "/v1/cluster/members".to_owned(),
-        key: key.to_owned(),
-        body: Body::Json(body),
-    };
+    let request = ClientRequest::new("operator", "change_group", province, key, &endpoints::change_members(&body));
     session.send_with_timeout(&request, REQUEST_TIMEOUT).await
 }
 

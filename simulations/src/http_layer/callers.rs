@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use mpss_api_types::Response;
+use mpss_api_types::{
+    OpenAccountRequest, OrderResponse, PlaceOrderRequest, ProductRequest, Request, Response, endpoints,
+};
 use mpss_domain::products::Application;
 use mpss_domain::{Money, ProvinceId};
-use mpss_routing::PeerCall;
 use mpss_runtime::Random;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -83,24 +83,21 @@ pub struct Caller {
 }
 
 impl Caller {
-    /// Sends a `POST` request to a province and retries it according to the policy.
-    pub async fn send(
+    /// Sends a request to a province and retries it according to the policy.
+    pub async fn send<T>(
         &self,
         province: ProvinceId,
-        path: &str,
         key: &str,
-        body: &Value,
+        request: &Request<T>,
         policy: RetryPolicy,
     ) -> RequestResult {
-        let headers = [("content-type", "application/json"), ("idempotency-key", key)];
-        let headers = headers.map(|(name, value)| (name.to_owned(), value.to_owned()));
+        let request = request.clone().with_key(key);
         let (calm, start) = (self.context.fault_free_mark(now()), now());
         let (mut unknown, mut short_timeout) = (false, false);
         for attempts in 1_u32.. {
             let timeout = Duration::from_millis(*self.random.pick(&[250, 2_000, 20_000, 20_000]));
             short_timeout |= timeout < RESPONSE_TIME_MAX;
-            let (method, body) = ("POST".to_owned(), Bytes::from(body.to_string()));
-            let call = PeerCall { method, path: path.to_owned(), headers: headers.to_vec(), body };
+            let call = request.message(0);
             let request_outcome = match request_outcome::of(self.http.send(province, call, timeout).await) {
                 Ok(request_outcome) => request_outcome,
                 Err(what) => {
@@ -172,16 +169,15 @@ impl Caller {
     ///
     /// # Errors
     /// Fails unless the status is 2xx.
-    pub async fn send_expecting_success(
+    pub async fn send_expecting_success<T>(
         &self,
         province: ProvinceId,
-        path: &str,
         key: &str,
-        body: Value,
+        request: &Request<T>,
     ) -> Result<Value, String> {
-        match self.send(province, path, key, &body, RetryPolicy::UntilFinal).await {
+        match self.send(province, key, request, RetryPolicy::UntilFinal).await {
             RequestResult::Response(reply) if reply.status < 300 => Ok(reply.body),
-            ended => Err(format!("{province} {path}: {ended:?}")),
+            ended => Err(format!("{province} {}: {ended:?}", request.path)),
         }
     }
 
@@ -191,24 +187,16 @@ impl Caller {
     /// Fails if a step is refused.
     pub async fn publish_product(&self, province: ProvinceId, scope: &'static str) -> Result<SimProduct, String> {
         let what = format!("{province}-{scope}");
-        let sp = json!({ "name": what, "webhook_url": "http://sp" });
-        let sp = self.send_expecting_success(province, "/v1/sps", &format!("sp-{what}"), sp).await?;
-        let terms = json!({
-            "sp_id": sp["sp_id"], "title": what, "application": "lottery", "scope": scope,
-            "price": Money::fen(PRICE).to_string(), "delivery_deadline_ms": 10_000,
-        });
-        let product = self.send_expecting_success(province, "/v1/products", &format!("up-{what}"), terms).await?;
+        let admit = endpoints::admit_sp(&what, "http://sp");
+        let sp = self.send_expecting_success(province, &format!("sp-{what}"), &admit).await?;
+        let sp = sp["sp_id"].as_str().unwrap_or_default();
+        let terms = ProductRequest::new(sp, &what, "lottery", scope, Money::fen(PRICE).to_string());
+        let upload = endpoints::upload_product(&ProductRequest { delivery_deadline_ms: Some(10_000), ..terms });
+        let product = self.send_expecting_success(province, &format!("up-{what}"), &upload).await?;
         let product = product["product_id"].as_str().unwrap_or_default().to_owned();
-        let review = json!({ "decision": "approve" });
-        self.send_expecting_success(province, &format!("/v1/products/{product}/review"), &format!("r-{what}"), review)
-            .await?;
-        self.send_expecting_success(
-            province,
-            &format!("/v1/products/{product}/publish"),
-            &format!("p-{what}"),
-            json!({}),
-        )
-        .await?;
+        self.send_expecting_success(province, &format!("r-{what}"), &endpoints::approve_product(&product)).await?;
+        let publish = endpoints::publish_product(&product).json(json!({}));
+        self.send_expecting_success(province, &format!("p-{what}"), &publish).await?;
         Ok(SimProduct { product, province, scope, application: Application::Lottery, draws: false })
     }
 
@@ -222,13 +210,11 @@ impl Caller {
         msisdn: &str,
         outcome_log: &OutcomeLog,
     ) -> Result<SimSubscriber, String> {
-        let open = json!({ "msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD });
-        let account = self.send_expecting_success(home, "/v1/accounts", &format!("open-{msisdn}"), open).await?;
+        let open = endpoints::open_account(&OpenAccountRequest::new(msisdn, "virtual", PASSWORD));
+        let account = self.send_expecting_success(home, &format!("open-{msisdn}"), &open).await?;
         let account = account["account_id"].as_str().unwrap_or_default().to_owned();
-        let amount = Money::fen(ENDOWMENT).to_string();
-        let top_up = json!({ "method": "cash", "amount": amount });
-        self.send_expecting_success(home, &format!("/v1/accounts/{account}/top-ups"), &format!("top-{msisdn}"), top_up)
-            .await?;
+        let top_up = endpoints::top_up_in_cash(&account, &Money::fen(ENDOWMENT).to_string());
+        self.send_expecting_success(home, &format!("top-{msisdn}"), &top_up).await?;
         let subscriber = SimSubscriber { msisdn: msisdn.to_owned(), home, account };
         outcome_log.lock().insert(msisdn.to_owned(), (subscriber.clone(), KnownOutcomes::default()));
         Ok(subscriber)
@@ -264,8 +250,8 @@ impl Caller {
                 75..90 => self.transfer(&subscriber, self.random.pick(&others), &key, policy, &outcome_log).await,
                 _ if !bought.is_empty() => {
                     let (province, order) = self.random.pick(&bought).clone();
-                    let path = format!("/v1/orders/{order}/reversal");
-                    self.send(province, &path, &key, &json!({ "reason": "requested by the buyer" }), policy).await;
+                    let reversal = endpoints::reverse_order(&order, "requested by the buyer");
+                    self.send(province, &key, &reversal, policy).await;
                     self.context.count("reversals requested");
                 }
                 _ => {}
@@ -282,13 +268,13 @@ impl Caller {
         policy: RetryPolicy,
         outcome_log: &OutcomeLog,
     ) -> Option<(ProvinceId, String)> {
-        let body = purchase(subscriber, products);
+        let request = purchase(subscriber, products);
         // National products are ordered in the home province, all others in the province that sells them.
         let province = if products.scope == "national" { subscriber.home } else { products.province };
-        let order = record_order(self.send(province, "/v1/orders", key, &body, policy).await, subscriber, outcome_log)?;
+        let order = record_order(self.send(province, key, &request, policy).await, subscriber, outcome_log)?;
         self.context.count("orders placed");
         if self.random.chance(100_000) {
-            let again = self.send(province, "/v1/orders", key, &body, RetryPolicy::UntilFinal).await;
+            let again = self.send(province, key, &request, RetryPolicy::UntilFinal).await;
             let again = record_order(again, subscriber, outcome_log);
             self.context.count("orders requested twice");
             if again.as_deref() != Some(order.as_str()) {
@@ -309,11 +295,8 @@ impl Caller {
         if payee.msisdn == subscriber.msisdn {
             return;
         }
-        let body = json!({
-            "payer_msisdn": subscriber.msisdn, "payee_msisdn": payee.msisdn, "amount": "1.00",
-            "payment_password": PASSWORD,
-        });
-        let ended = self.send(subscriber.home, "/v1/transfers", key, &body, policy).await;
+        let request = endpoints::make_transfer(&subscriber.msisdn, &payee.msisdn, "1.00", PASSWORD);
+        let ended = self.send(subscriber.home, key, &request, policy).await;
         let mut outcome_log = outcome_log.lock();
         let Some((_, outcomes)) = outcome_log.get_mut(&subscriber.msisdn) else { return };
         match ended {
@@ -328,13 +311,10 @@ impl Caller {
     }
 }
 
-/// Returns the request body of a purchase.
-#[must_use]
-pub fn purchase(subscriber: &SimSubscriber, products: &SimProduct) -> Value {
-    json!({
-        "msisdn": subscriber.msisdn, "product_id": products.product, "quantity": 1, "account_kind": "virtual",
-        "payment_password": PASSWORD, "channel": "app",
-    })
+/// Returns the request for a purchase.
+pub fn purchase(subscriber: &SimSubscriber, products: &SimProduct) -> Request<OrderResponse> {
+    let body = PlaceOrderRequest::new(&subscriber.msisdn, &products.product, PASSWORD);
+    endpoints::place_order(&body).with_field("account_kind", "virtual")
 }
 
 /// Records the outcome of a purchase and returns the order id, even if it was declined.

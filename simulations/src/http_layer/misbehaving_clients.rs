@@ -471,7 +471,8 @@ impl MisbehavingClient {
 
     fn purchase(&self, machine: &Machine, key: &str) -> (Vec<u8>, Vec<u8>) {
         let (subscriber, products) = &self.identities[&machine.province];
-        encode_post("/v1/orders", key, "", &purchase(subscriber, products))
+        let call = purchase(subscriber, products).message(0);
+        encode_post(&call.path, key, "", &serde_json::from_slice::<Value>(&call.body).expect("a JSON body"))
     }
 
     /// Records the outcome of a raw purchase and returns its order id.
@@ -496,8 +497,8 @@ impl MisbehavingClient {
     /// Like `settle`, and checks that the order is the one that earlier responses named.
     async fn settle_as(&self, machine: &Machine, key: &str, before: &[Option<String>]) {
         let (subscriber, products) = &self.identities[&machine.province];
-        let body = purchase(subscriber, products);
-        let ended = self.caller.send(machine.province, "/v1/orders", key, &body, RetryPolicy::UntilFinal).await;
+        let request = purchase(subscriber, products);
+        let ended = self.caller.send(machine.province, key, &request, RetryPolicy::UntilFinal).await;
         let order = record_order(ended, subscriber, &self.outcomes);
         if before.iter().flatten().any(|before| Some(before) != order.as_ref()) {
             self.caller.context.violated("exactly once", format!("{key}: {before:?}, then {order:?}"));

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::StreamExt;
-use mpss_api_types::{Request, expect_fen, yuan};
+use mpss_api_types::{endpoints, expect_fen, yuan};
 use mpss_devtools::launcher::Ledgers;
 use serde_json::Value;
 
@@ -162,7 +162,7 @@ async fn all_transfers(harness: Harness<'_>, violations: &mut Vec<String>) -> BT
     let mut responses = Vec::new();
     for (id, sent) in transfers {
         let response = poll::try_until(&format!("transfer {id} is final"), IDLE_TIMEOUT, async || {
-            let response = harness.send(&sent.province, &Request::get(format!("/v1/transfers/{id}"))).await?;
+            let response = harness.send(&sent.province, &endpoints::transfer(&id)).await?;
             if response.status != 200 {
                 return Ok(Err(format!("acknowledged but missing: {id}: {} {}", response.status, response.body)));
             }
@@ -298,9 +298,8 @@ pub async fn statement(harness: Harness<'_>, province: &str, account: &str) -> (
     const PAGES_MAX: usize = 10_000;
     let (mut entries, mut cursor) = (Vec::new(), None::<String>);
     for _ in 0..PAGES_MAX {
-        let query = cursor.map(|cursor| format!("?cursor={cursor}")).unwrap_or_default();
-        let page =
-            harness.send_ok(province, &Request::get(format!("/v1/accounts/{account}/statement{query}"))).await.body;
+        let query = cursor.as_deref().map(|cursor| ("cursor", cursor));
+        let page = harness.send_ok(province, &endpoints::statement(account).query(query.as_slice())).await.body;
         entries.extend(page["entries"].as_array().expect("entries").iter().cloned());
         cursor = page["next_cursor"].as_str().map(str::to_owned);
         if cursor.is_none() {

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use mpss_api_types::{Request, endpoints};
 use mpss_runtime::Clock;
 
 use super::WITHIN_MS;
 use super::runner::StepRunner;
 use super::syntax::{ParsedStep, duration_ms};
-use crate::workload::{Body, ClientRequest};
+use crate::workload::ClientRequest;
 
 /// Interval between polls.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -41,20 +42,21 @@ impl StepRunner {
 
     async fn check(&self, step: &ParsedStep<'_>) -> Result<(), String> {
         let name = step.name(0);
-        let (province, path) = match step.keyword {
+        let (province, request): (_, Request) = match step.keyword {
             "see-sms" => return self.check_sms(name, step.name(1)),
             "account" => {
                 let subscriber = self.subscriber(name)?;
-                (subscriber.home, format!("/v1/accounts/{}", subscriber.account))
+                (subscriber.home, endpoints::account(&subscriber.account).cast())
             }
             command => {
                 let (id, province) = self.id(name)?;
-                let what = if command == "see-order" { "orders" } else { "transfers" };
-                (province, format!("/v1/{what}/{id}"))
+                (
+                    province,
+                    if command == "see-order" { endpoints::order(&id).cast() } else { endpoints::transfer(&id).cast() },
+                )
             }
         };
-        let (caller, key) = (name.to_owned(), String::new());
-        let request = ClientRequest { caller, flow: "look", province, method: "GET", path, key, body: Body::Empty };
+        let request = ClientRequest::new(name, "look", province, "", &request);
         let response = self.session.send(&request).await.ok_or("no response")?;
         for (key, expected) in &step.values {
             let field = FIELDS.iter().find_map(|(known, field)| (known == key).then_some(*field)).unwrap_or(key);

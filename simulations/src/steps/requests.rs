@@ -1,29 +1,19 @@
 //! Steps that send one request to the public API.
 
+use mpss_api_types::{
+    ChangeAccountRequest, OpenAccountRequest, PlaceOrderRequest, ProductRequest, Request, ReviewProductRequest, Str,
+    endpoints,
+};
 use mpss_core::staff::built_in::USERS;
 use mpss_domain::ProvinceId;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::runner::{StepRunner, Subscriber};
 use super::syntax::{ExpectedResult, ParsedStep, duration_ms};
-use crate::workload::{Body, ClientRequest, PASSWORD};
+use crate::workload::{ClientRequest, PASSWORD};
 
 /// A password that no subscriber has.
 const WRONG_PASSWORD: &str = "135792";
-
-/// A request, before it is sent.
-struct StepRequest {
-    province: ProvinceId,
-    method: &'static str,
-    path: String,
-    body: Value,
-}
-
-impl StepRequest {
-    fn post(province: ProvinceId, path: String, body: Value) -> Self {
-        Self { province, method: "POST", path, body }
-    }
-}
 
 impl StepRunner {
     /// Sends the step's request and compares the response with the expectation.
@@ -36,16 +26,9 @@ impl StepRunner {
         if let Some(name) = step.get("by").filter(|name| USERS.iter().all(|user| user.name != *name)) {
             return Err(format!("by={name}: not a built-in user; the reviewers are hua and lin"));
         }
-        let requested = self.request(step)?;
-        let request = ClientRequest {
-            caller: step.get("by").unwrap_or(step.name(0)).to_owned(),
-            flow: "step",
-            province: requested.province,
-            method: requested.method,
-            path: requested.path,
-            key: format!("step-{line}"),
-            body: Body::Json(requested.body),
-        };
+        let (province, request) = self.request(step)?;
+        let caller = step.get("by").unwrap_or(step.name(0));
+        let request = ClientRequest::new(caller, "step", province, &format!("step-{line}"), &request);
         let response = self.session.send(&request).await;
         let reported = match &response {
             None => ExpectedResult::Unknown,
@@ -81,104 +64,96 @@ impl StepRunner {
         self.ids.insert(name, text(key));
     }
 
-    fn request(&mut self, step: &ParsedStep<'_>) -> Result<StepRequest, String> {
+    fn request(&mut self, step: &ParsedStep<'_>) -> Result<(ProvinceId, Request), String> {
         let name = step.name(0);
         let password = if step.get("password") == Some("wrong") { WRONG_PASSWORD } else { PASSWORD };
-        let with = |mut body: Value, keys: &[(&str, &str)]| {
-            for (key, field) in keys {
-                if let Some(value) = step.get(key) {
-                    body[field] = value.into();
-                }
-            }
-            body
-        };
+        let required = |key: &str| step.get(key).unwrap_or_default();
         let province =
             |key: &str| step.get(key).map(|code| code.parse::<ProvinceId>().map_err(|error| error.to_string()));
-        const LIMITS: [(&str, &str); 2] = [("daily", "daily_limit"), ("per_payment", "per_payment_limit")];
+        let [daily_limit, per_payment_limit] = ["daily", "per_payment"].map(|key| step.get(key).map(Str::from));
         Ok(match step.keyword {
             "open" => {
                 let subscriber = self.new_subscriber(name, province("in").transpose()?)?;
-                let kind = step.get("kind").unwrap_or("virtual");
-                let body = json!({ "msisdn": subscriber.msisdn, "kind": kind, "payment_password": password });
-                StepRequest::post(subscriber.home, "/v1/accounts".to_owned(), with(body, &LIMITS))
+                let body = OpenAccountRequest::new(&subscriber.msisdn, step.get("kind").unwrap_or("virtual"), password);
+                let body = OpenAccountRequest { daily_limit, per_payment_limit, ..body };
+                (subscriber.home, endpoints::open_account(&body).cast())
             }
             "top-up" | "freeze" | "unfreeze" | "close" | "change" => {
                 let Subscriber { home, account, .. } = self.subscriber(name)?;
-                let path = |action: &str| format!("/v1/accounts/{account}{action}");
-                let secret = json!({ "payment_password": password });
-                match step.keyword {
-                    "top-up" => {
-                        let body = json!({ "method": "cash" });
-                        StepRequest::post(*home, path("/top-ups"), with(body, &[("amount", "amount")]))
+                let request = match step.keyword {
+                    "top-up" => endpoints::top_up_in_cash(account, required("amount")),
+                    "freeze" => endpoints::freeze_account(account, password, None).cast(),
+                    "unfreeze" => endpoints::unfreeze_account(account, password).cast(),
+                    "close" => endpoints::close_account(account, password).cast(),
+                    _ => {
+                        let body = ChangeAccountRequest {
+                            payment_password: password.into(),
+                            new_payment_password: None,
+                            daily_limit,
+                            per_payment_limit,
+                        };
+                        endpoints::change_account(account, &body).cast()
                     }
-                    "change" => {
-                        StepRequest { province: *home, method: "PATCH", path: path(""), body: with(secret, &LIMITS) }
-                    }
-                    command => StepRequest::post(*home, path(&format!("/{command}")), secret),
-                }
+                };
+                (*home, request)
             }
             "admit" => {
                 // The first word of an SP's host name selects its behaviour.
                 let address = format!("http://{}-{name}", step.get("behaviour").unwrap_or("accepts"));
-                let body = json!({ "name": name, "webhook_url": address });
-                StepRequest::post(
-                    province("in").transpose()?.unwrap_or(ProvinceId::NATIONAL),
-                    "/v1/sps".to_owned(),
-                    body,
-                )
+                (province("in").transpose()?.unwrap_or(ProvinceId::NATIONAL), endpoints::admit_sp(name, &address))
             }
             "suspend" | "resume" => {
                 let (sp, province) = self.id(name)?;
-                StepRequest::post(province, format!("/v1/sps/{sp}/{}", step.keyword), json!({}))
+                (province, Request::at("POST", &["sps", &sp, step.keyword]))
             }
             "upload" => {
-                let (sp, province) = self.id(step.get("sp").unwrap_or_default())?;
-                let scope = if province.is_national() { "national" } else { "local" };
-                let mut body = json!({ "sp_id": sp, "title": name, "application": "lottery", "scope": scope });
+                let (sp, province) = self.id(required("sp"))?;
+                let scope = step.get("scope").unwrap_or(if province.is_national() { "national" } else { "local" });
+                let title = step.get("title").unwrap_or(name);
+                let application = step.get("application").unwrap_or("lottery");
+                let body = ProductRequest::new(&sp, title, application, scope, required("price"));
+                let mut request = endpoints::upload_product(&body);
                 if let Some(deadline) = step.get("deadline") {
-                    body["delivery_deadline_ms"] = duration_ms(deadline)?.into();
+                    request = request.with_field("delivery_deadline_ms", duration_ms(deadline)?);
                 }
-                let fields = ["title", "application", "scope", "price"].map(|field| (field, field));
-                let body = with(body, &fields);
-                StepRequest::post(province, "/v1/products".to_owned(), body)
+                (province, request.cast())
             }
             "review" | "publish" | "withdraw" => {
                 let (product, province) = self.id(name)?;
-                let mut body = json!({});
-                if step.keyword == "review" {
-                    let decision = if step.get("reject").is_some() { "reject" } else { "approve" };
-                    body = with(json!({ "decision": decision }), &[("reject", "reason")]);
-                }
-                StepRequest::post(province, format!("/v1/products/{product}/{}", step.keyword), body)
+                let request = match (step.keyword, step.get("reject")) {
+                    ("publish", _) => endpoints::publish_product(&product),
+                    ("withdraw", _) => endpoints::withdraw_product(&product),
+                    (_, None) => endpoints::approve_product(&product),
+                    (_, Some(reason)) => {
+                        let body = ReviewProductRequest { decision: "reject".into(), reason: Some(reason.into()) };
+                        Request::post(format!("/v1/products/{product}/review"), body)
+                    }
+                };
+                (province, request)
             }
             "order" => {
-                let buyer = self.subscriber(step.get("buyer").unwrap_or_default())?;
-                let (product, _) = self.id(step.get("product").unwrap_or_default())?;
+                let buyer = self.subscriber(required("buyer"))?;
+                let (product, _) = self.id(required("product"))?;
                 let here = province("in").transpose()?.unwrap_or(buyer.home);
                 let quantity = step.get("quantity").unwrap_or("1");
-                let quantity: u32 = quantity.parse().map_err(|_| format!("quantity={quantity}: a whole number"))?;
-                let body = json!({
-                    "msisdn": buyer.msisdn, "product_id": product, "quantity": quantity, "payment_password": password,
-                    "channel": "app", "location": here.to_string(),
-                });
-                StepRequest::post(here, "/v1/orders".to_owned(), with(body, &[("account", "account_kind")]))
+                let mut body = PlaceOrderRequest::new(&buyer.msisdn, &product, password);
+                body.quantity = quantity.parse().map_err(|_| format!("quantity={quantity}: a whole number"))?;
+                body.location = Some(here.to_string().into());
+                body.account_kind = step.get("account").map(Str::from);
+                (here, endpoints::place_order(&body).cast())
             }
             "reverse" => {
                 let (order, province) = self.id(name)?;
-                StepRequest::post(province, format!("/v1/orders/{order}/reversal"), json!({ "reason": "a step" }))
+                (province, endpoints::reverse_order(&order, "a step"))
             }
             "refund" => {
                 let (order, province) = self.id(name)?;
-                let body = with(json!({ "reason": "a step" }), &[("amount", "amount")]);
-                StepRequest::post(province, format!("/v1/orders/{order}/refunds"), body)
+                (province, endpoints::refund_order(&order, required("amount"), "a step"))
             }
             _ => {
-                let payer = self.subscriber(step.get("payer").unwrap_or_default())?;
-                let payee = self.subscriber(step.get("payee").unwrap_or_default())?;
-                let body = json!({
-                    "payer_msisdn": payer.msisdn, "payee_msisdn": payee.msisdn, "payment_password": password,
-                });
-                StepRequest::post(payer.home, "/v1/transfers".to_owned(), with(body, &[("amount", "amount")]))
+                let (payer, payee) = (self.subscriber(required("payer"))?, self.subscriber(required("payee"))?);
+                let transfer = endpoints::make_transfer(&payer.msisdn, &payee.msisdn, required("amount"), password);
+                (payer.home, transfer.cast())
             }
         })
     }

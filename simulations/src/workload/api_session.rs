@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use mpss_api::development;
+use mpss_api_types::Request;
 use mpss_core::staff::built_in::USERS;
 use mpss_domain::ProvinceId;
 use mpss_routing::http::NoReply;
@@ -48,6 +49,21 @@ pub struct ClientRequest {
     pub key: String,
     /// The body.
     pub body: Body,
+}
+
+impl ClientRequest {
+    /// Takes the method, the path and the JSON body, if any, from `request`.
+    pub(crate) fn new<T>(
+        caller: &str,
+        flow: &'static str,
+        province: ProvinceId,
+        key: &str,
+        request: &Request<T>,
+    ) -> Self {
+        let PeerCall { path, body, .. } = request.message(0);
+        let body = serde_json::from_slice(&body).map_or(Body::Empty, Body::Json);
+        Self { caller: caller.to_owned(), flow, province, method: request.method, path, key: key.to_owned(), body }
+    }
 }
 
 /// Body of a request.

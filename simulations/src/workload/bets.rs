@@ -22,8 +22,8 @@ impl SubscriberWorkload {
         let lottery = self.product_matching(|product| product.draws, scope, random);
         if !random.chance(OPEN_PPM) {
             let requested = if scope == Flow::National { self.location } else { lottery.province };
-            let body = self.order(&lottery, *random.pick(&[1, 1, 2]));
-            self.place_order(Flow::Bets, requested, key, &body).await;
+            let purchase = self.order(&lottery, *random.pick(&[1, 1, 2]));
+            self.place_order(Flow::Bets, requested, key, &purchase).await;
             return;
         }
         let now = self.session.country().calendar().now_in(lottery.province).0 - BEGIN_MS.unsigned_abs();

@@ -1,11 +1,11 @@
 //! Bill payments: subscribers query the amount due and pay it, sometimes concurrently for the same bill, without a
 //! query, or with a wrong amount. Some payments are reversed or refunded.
 
+use mpss_api_types::{PlaceOrderRequest, endpoints};
 use mpss_core::amount::yuan;
 use mpss_domain::products::Application;
 use mpss_runtime::Random;
 use mpss_simulators::sp::amount_due;
-use serde_json::json;
 
 use super::cards::PurchasedOrder;
 use super::fixtures::PRICE;
@@ -45,29 +45,28 @@ impl SubscriberWorkload {
         let number = format!("F{}-{number}-{fen}", number % FAMILIES);
         let due = amount_due(&number).map_or(1, i64::from);
         if random.chance(700_000) {
-            let path = format!("/v1/products/{}/bill?number={number}", product.product);
-            self.get(Flow::Bills, requested, path).await;
+            self.get(Flow::Bills, requested, &endpoints::bill(&product.product, &number)).await;
         }
         // Occasionally, a wrong amount.
         let amount = if random.chance(60_000) { due + 1 } else { due };
-        let mut body = self.order(&product, 1);
-        body["bill_number"] = json!(number);
-        body["bill_amount"] = json!(yuan(amount));
-        if random.chance(NO_PASSWORD_PPM) {
-            body.as_object_mut().expect("an order").remove("payment_password");
-        }
+        let purchase = endpoints::place_order(&PlaceOrderRequest {
+            bill_number: Some(number.into()),
+            bill_amount: Some(yuan(amount).into()),
+            payment_password: (!random.chance(NO_PASSWORD_PPM)).then(|| self.password.into()),
+            ..self.order_body(&product)
+        });
         // Two concurrent payments of the same bill.
         let paid = if random.chance(150_000) {
             let again = format!("{key}-again");
-            let other = self.change(Flow::Bills, requested, "POST", "/v1/orders".to_owned(), &again, body.clone());
-            let first = self.change(Flow::Bills, requested, "POST", "/v1/orders".to_owned(), key, body.clone());
+            let other = self.send(Flow::Bills, requested, &again, &purchase);
+            let first = self.send(Flow::Bills, requested, key, &purchase);
             let (first, other) = tokio::join!(first, other);
             let responses = [(key, first), (again.as_str(), other)];
             let orders =
                 responses.map(|(key, response)| response.and_then(|response| self.record_order(key, &response)));
             orders.into_iter().flatten().collect()
         } else {
-            Vec::from_iter(self.place_order(Flow::Bills, requested, key, &body).await)
+            Vec::from_iter(self.place_order(Flow::Bills, requested, key, &purchase).await)
         };
         let bought = |order| (PurchasedOrder { serving: product.province, order, quantity: 1 }, due);
         self.bills.extend(paid.into_iter().map(bought));

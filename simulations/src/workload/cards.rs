@@ -1,10 +1,11 @@
 //! PIN cards: buyers reveal their cards, sometimes twice or concurrently. Other subscribers try to reveal them too, and
 //! some orders are refunded before or after the reveal.
 
+use mpss_api_types::endpoints;
 use mpss_domain::ProvinceId;
 use mpss_domain::products::Application;
 use mpss_runtime::Random;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::Reveal;
 use super::api_session::ClientResponse;
@@ -73,8 +74,7 @@ impl SubscriberWorkload {
     /// Requests the cards of an order as the subscriber `by`, in the serving province or another one.
     async fn reveal_cards(&self, bought: &PurchasedOrder, by: &str, key: &str, random: &SeededRandom) {
         let requested = if random.chance(300_000) { self.home_or_here(random) } else { bought.serving };
-        let path = format!("/v1/orders/{}/cards", bought.order);
-        let response = self.change(Flow::Cards, requested, "POST", path, key, json!({ "msisdn": by })).await;
+        let response = self.send(Flow::Cards, requested, key, &endpoints::reveal_cards(&bought.order, by)).await;
         let Some(response) = response.filter(ClientResponse::is_success) else { return };
         let part = |card: &Value| ["number", "pin", "expires"].map(|name| card[name].as_str().unwrap_or("").to_owned());
         let cards = response.body["cards"].as_array().map(|cards| cards.iter().map(part).collect());

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use mpss_api_types::endpoints;
 use mpss_core::amount::yuan;
 use mpss_domain::ProvinceId;
 use mpss_domain::products::Application;
@@ -22,13 +23,9 @@ impl SubscriberWorkload {
     pub(super) async fn pay_by_code(&mut self, key: &str, random: &SeededRandom) {
         // Occasionally, a code for less than the price.
         let amount = if random.chance(60_000) { PRICE / 2 } else { PRICE * 2 };
-        let body = json!({ "payment_password": self.password, "amount": yuan(amount) });
-        let path = format!("/v1/accounts/{}/payment-codes", self.me.account);
+        let issue = endpoints::issue_payment_code(&self.me.account, &yuan(amount), self.password);
         let requested = self.home_or_here(random);
-        let Some(response) = self.change(Flow::Codes, requested, "POST", path, &format!("{key}-code"), body).await
-        else {
-            return;
-        };
+        let Some(response) = self.send(Flow::Codes, requested, &format!("{key}-code"), &issue).await else { return };
         self.track_password(&response);
         let code = response.text("payment_code");
         if code.is_empty() {

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use mpss_api_types::endpoints;
 use mpss_domain::{OrderStatus, ProvinceId};
 use mpss_runtime::{Clock, Random};
-use serde_json::json;
 
 use super::Flow;
-use super::api_session::{ApiSession, Body, ClientRequest};
+use super::api_session::{ApiSession, ClientRequest};
 use crate::world::SeededRandom;
 
 /// Interval between polls, and their maximum number.
@@ -31,15 +31,8 @@ impl CustomerService {
             let Some(order) = self.paying() else { continue };
             // A random delay varies the race with the payment.
             clock.sleep(Duration::from_millis(random.below(20))).await;
-            let request = ClientRequest {
-                caller: "service desk".to_owned(),
-                flow: Flow::Impatient.name(),
-                province: self.serving,
-                method: "POST",
-                path: format!("/v1/orders/{order}/reversal"),
-                key: format!("{key}-desk"),
-                body: Body::Json(json!({ "reason": "buyer called" })),
-            };
+            let (key, reversal) = (format!("{key}-desk"), endpoints::reverse_order(&order, "buyer called"));
+            let request = ClientRequest::new("service desk", Flow::Impatient.name(), self.serving, &key, &reversal);
             self.session.send(&request).await;
             return;
         }

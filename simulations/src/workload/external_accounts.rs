@@ -1,6 +1,7 @@
 //! Payments by phone bill and bank card, and top-ups by bank card. The subscriber first opens the account, or confirms
 //! the card's binding with a code from an SMS.
 
+use mpss_api_types::{OpenAccountRequest, TopUpRequest, endpoints};
 use mpss_core::amount::yuan;
 use mpss_domain::Msisdn;
 use mpss_runtime::Random;
@@ -23,10 +24,9 @@ impl SubscriberWorkload {
             self.has_external[usize::from(is_card)] = if is_card {
                 self.bind_card(key, random).await
             } else {
-                let body =
-                    json!({ "msisdn": self.me.msisdn, "kind": "communication", "payment_password": self.password });
-                let key = format!("{key}-open");
-                let response = self.change(flow, self.me.home, "POST", "/v1/accounts".to_owned(), &key, body).await;
+                let open =
+                    endpoints::open_account(&OpenAccountRequest::new(&self.me.msisdn, "communication", self.password));
+                let response = self.send(flow, self.me.home, &format!("{key}-open"), &open).await;
                 response.is_some_and(|response| self.is_opened(&response))
             };
             return;
@@ -41,12 +41,12 @@ impl SubscriberWorkload {
         }
         let product = self.product(scope, random);
         let requested = if scope == Flow::National { self.location } else { product.province };
-        let mut body = self.order(&product, 1);
-        body["account_kind"] = json!(if is_card { "bank" } else { "communication" });
-        let first = self.place_order(flow, requested, key, &body).await;
+        let kind = if is_card { "bank" } else { "communication" };
+        let purchase = self.order(&product, 1).with_field("account_kind", kind);
+        let first = self.place_order(flow, requested, key, &purchase).await;
         if random.chance(self.rules.twice)
             && let Some(first) = first
-            && let Some(again) = self.change(flow, requested, "POST", "/v1/orders".to_owned(), key, body).await
+            && let Some(again) = self.send(flow, requested, key, &purchase).await
             && again.text("order_id") != first
         {
             let what = format!("request {key}: first order {first}, then {} {}", again.status, again.body);
@@ -68,9 +68,10 @@ impl SubscriberWorkload {
         let mistyped = random.chance(40_000);
         let password = if mistyped { "135792" } else { self.password };
         let amount = yuan(i64::try_from(random.between(100, 5_000)).unwrap_or(100));
-        let body = json!({ "method": "bank_card", "amount": amount, "payment_password": password });
+        let (amount, payment_password) = (Some(amount.into()), Some(password.into()));
+        let body = TopUpRequest { method: "bank_card".into(), amount, card_pin: None, payment_password };
         let (flow, requested) = (Flow::BankTopUp, self.home_or_here(random));
-        let path = || format!("/v1/accounts/{}/top-ups", self.me.account);
+        let top_up = endpoints::top_up_by_card(&self.me.account, &body);
         let again = match random.below(10) {
             // From two phones at once.
             0 | 1 => Some(format!("{key}-again")),
@@ -78,9 +79,9 @@ impl SubscriberWorkload {
             2 => Some(key.to_owned()),
             _ => None,
         };
-        let mine = self.change(flow, requested, "POST", path(), key, body.clone());
+        let mine = self.send(flow, requested, key, &top_up);
         let (accepted, other) = match &again {
-            Some(again) => tokio::join!(mine, self.change(flow, requested, "POST", path(), again, body.clone())),
+            Some(again) => tokio::join!(mine, self.send(flow, requested, again, &top_up)),
             None => (mine.await, None),
         };
         let Some(accepted) = accepted else { return };
@@ -99,7 +100,7 @@ impl SubscriberWorkload {
             self.session.update_log(|reported| reported.contradictions.push(what));
         }
         if random.chance(500_000) {
-            self.get(flow, requested, format!("/v1/top-ups/{id}")).await;
+            self.get(flow, requested, &endpoints::top_up(&id)).await;
         }
     }
 

@@ -1,12 +1,12 @@
 //! Test data of a run: products on sale, and subscribers by province.
 
+use mpss_api_types::{OpenAccountRequest, ProductRequest, Request, endpoints};
 use mpss_core::amount::yuan;
 use mpss_domain::products::Application;
 use mpss_domain::{NumberPlan, ProvinceId};
 use mpss_routing::subscribers_of;
-use serde_json::{Value, json};
 
-use super::api_session::{ApiSession, Body, ClientRequest, ClientResponse};
+use super::api_session::{ApiSession, ClientRequest, ClientResponse};
 use super::sp_signing;
 
 /// Initial payment password of all subscribers.
@@ -16,7 +16,7 @@ pub(super) const PRICE: i64 = 200;
 /// Opening balance of every subscriber, in fen.
 const OPENING_BALANCE: i64 = 20_000;
 /// Time in which an SP must respond, in ms.
-const DELIVERY_DEADLINE_MS: u64 = 10_000;
+const DELIVERY_DEADLINE_MS: u32 = 10_000;
 
 /// A product on sale.
 #[derive(Debug, Clone)]
@@ -53,23 +53,14 @@ pub struct Fixtures {
     pub subscribers: Vec<SimSubscriber>,
 }
 
-async fn post_expecting_success(
+async fn post_expecting_success<T>(
     session: &ApiSession,
     province: ProvinceId,
-    path: &str,
     key: &str,
-    body: Value,
+    request: &Request<T>,
 ) -> Result<ClientResponse, String> {
-    let request = ClientRequest {
-        caller: "operator".to_owned(),
-        flow: "set_up",
-        province,
-        method: "POST",
-        path: path.to_owned(),
-        key: key.to_owned(),
-        body: Body::Json(body),
-    };
-    let response = session.send(&request).await;
+    let path = &request.path;
+    let response = session.send(&ClientRequest::new("operator", "set_up", province, key, request)).await;
     let response = response.ok_or_else(|| format!("{province} {path}: no response during setup"))?;
     if response.is_success() {
         Ok(response)
@@ -89,40 +80,16 @@ pub async fn create_product(
     scope: &'static str,
     application: Application,
 ) -> Result<SimProduct, String> {
-    let sp = json!({ "name": name, "webhook_url": format!("http://{name}") });
-    let sp =
-        post_expecting_success(session, province, "/v1/sps", &format!("sp-{province}-{name}"), sp).await?.text("sp_id");
-    post_expecting_success(
-        session,
-        province,
-        &format!("/v1/sps/{sp}/keys"),
-        &format!("key-{sp}"),
-        sp_signing::key_request(&sp),
-    )
-    .await?;
-    let terms = json!({
-        "sp_id": sp, "title": name, "application": application.name(), "scope": scope, "price": yuan(PRICE),
-        "delivery_deadline_ms": DELIVERY_DEADLINE_MS,
-    });
-    let key = format!("up-{province}-{name}");
-    let product = post_expecting_success(session, province, "/v1/products", &key, terms).await?.text("product_id");
-    let review = json!({ "decision": "approve" });
-    post_expecting_success(
-        session,
-        province,
-        &format!("/v1/products/{product}/review"),
-        &format!("r-{product}"),
-        review,
-    )
-    .await?;
-    post_expecting_success(
-        session,
-        province,
-        &format!("/v1/products/{product}/publish"),
-        &format!("p-{product}"),
-        json!({}),
-    )
-    .await?;
+    let admit = endpoints::admit_sp(name, &format!("http://{name}"));
+    let sp = post_expecting_success(session, province, &format!("sp-{province}-{name}"), &admit).await?.text("sp_id");
+    let set_key = Request::post(format!("/v1/sps/{sp}/keys"), sp_signing::key_request(&sp));
+    post_expecting_success(session, province, &format!("key-{sp}"), &set_key).await?;
+    let mut terms = ProductRequest::new(&sp, name, application.name(), scope, yuan(PRICE));
+    terms.delivery_deadline_ms = Some(DELIVERY_DEADLINE_MS);
+    let (key, upload) = (format!("up-{province}-{name}"), endpoints::upload_product(&terms));
+    let product = post_expecting_success(session, province, &key, &upload).await?.text("product_id");
+    post_expecting_success(session, province, &format!("r-{product}"), &endpoints::approve_product(&product)).await?;
+    post_expecting_success(session, province, &format!("p-{product}"), &endpoints::publish_product(&product)).await?;
     Ok(SimProduct { product, province, scope, application, draws: false })
 }
 
@@ -143,20 +110,11 @@ pub async fn create_subscribers(
             session.country().rails().upp().open_account(msisdn);
         }
         let msisdn = msisdn.to_string();
-        let open = json!({ "msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD });
-        let account = post_expecting_success(session, home, "/v1/accounts", &format!("open-{msisdn}"), open)
-            .await?
-            .text("account_id");
+        let open = endpoints::open_account(&OpenAccountRequest::new(&msisdn, "virtual", PASSWORD));
+        let account = post_expecting_success(session, home, &format!("open-{msisdn}"), &open).await?.text("account_id");
         if !at_upp {
-            let top_up = json!({ "method": "cash", "amount": yuan(OPENING_BALANCE) });
-            post_expecting_success(
-                session,
-                home,
-                &format!("/v1/accounts/{account}/top-ups"),
-                &format!("top-{msisdn}"),
-                top_up,
-            )
-            .await?;
+            let top_up = endpoints::top_up_in_cash(&account, &yuan(OPENING_BALANCE));
+            post_expecting_success(session, home, &format!("top-{msisdn}"), &top_up).await?;
         }
         created.push(SimSubscriber { msisdn, home, account });
     }

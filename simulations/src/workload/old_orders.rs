@@ -1,8 +1,8 @@
 //! Flows that use evicted rows: repeating an old request, and proposing a wrong proof for an old order.
 
+use mpss_api_types::endpoints;
 use mpss_domain::cold::{Proof, Recall};
 use mpss_domain::{Command, CommandEnvelope, OrderId};
-use serde_json::json;
 
 use super::subscriber::SubscriberWorkload;
 use super::{Flow, proposals};
@@ -18,9 +18,8 @@ impl SubscriberWorkload {
         if self.placed.is_empty() {
             return;
         }
-        let (requested, key, body, first) = random.pick(&self.placed).clone();
-        let Some(again) = self.change(Flow::Repeat, requested, "POST", "/v1/orders".to_owned(), &key, body).await
-        else {
+        let (requested, key, purchase, first) = random.pick(&self.placed).clone();
+        let Some(again) = self.send(Flow::Repeat, requested, &key, &purchase).await else {
             return;
         };
         if again.is_success() && again.text("order_id") != first {
@@ -57,7 +56,6 @@ impl SubscriberWorkload {
                 proposals::propose(&country, serving, &recall, random).await;
             }
         }
-        let body = json!({ "amount": "0.01", "reason": "buyer asked" });
-        self.change(Flow::Forgery, serving, "POST", format!("/v1/orders/{order}/refunds"), key, body).await;
+        self.send(Flow::Forgery, serving, key, &endpoints::refund_order(&order, "0.01", "buyer asked")).await;
     }
 }

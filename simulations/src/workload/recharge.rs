@@ -1,8 +1,8 @@
 //! Recharge cards (充值卡). Most are new and used once; some are submitted concurrently, reused, taken from another
 //! subscriber, or mistyped.
 
+use mpss_api_types::{TopUpRequest, endpoints};
 use mpss_runtime::Random;
-use serde_json::json;
 
 use super::flows::Flow;
 use super::subscriber::SubscriberWorkload;
@@ -37,10 +37,11 @@ impl SubscriberWorkload {
                 fresh
             }
         };
-        let body = json!({ "method": "recharge_card", "card_pin": pin });
-        let into = |account: &str| format!("/v1/accounts/{account}/top-ups");
+        let card_pin = Some(pin.as_str().into());
+        let body = TopUpRequest { method: "recharge_card".into(), card_pin, ..TopUpRequest::default() };
+        let top_up = endpoints::top_up_by_card(&self.me.account, &body);
         let requested = self.home_or_here(random);
-        let mine = self.change(Flow::Recharge, requested, "POST", into(&self.me.account), key, body.clone());
+        let mine = self.send(Flow::Recharge, requested, key, &top_up);
         // Some try one card from two phones, or into two accounts.
         let other = match random.below(10) {
             0 => Some((requested, self.me.account.clone())),
@@ -51,8 +52,8 @@ impl SubscriberWorkload {
             _ => None,
         };
         let accepted = if let Some((requested, account)) = other {
-            let again = format!("{key}-again");
-            let other = self.change(Flow::Recharge, requested, "POST", into(&account), &again, body.clone());
+            let (again, top_up) = (format!("{key}-again"), endpoints::top_up_by_card(&account, &body));
+            let other = self.send(Flow::Recharge, requested, &again, &top_up);
             tokio::join!(mine, other).0
         } else {
             mine.await
@@ -62,7 +63,7 @@ impl SubscriberWorkload {
             return;
         };
         if random.chance(500_000) {
-            self.get(Flow::Recharge, requested, format!("/v1/top-ups/{id}")).await;
+            self.get(Flow::Recharge, requested, &endpoints::top_up(&id)).await;
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Shipped products (购物). Shipments are reported, sometimes twice or with another carrier. Receipts are confirmed,
 //! sometimes early or by another subscriber. Some orders are returned during or after shipment.
 
+use mpss_api_types::endpoints;
 use mpss_domain::products::Application;
 use mpss_runtime::Random;
 use serde_json::json;
@@ -57,7 +58,6 @@ impl SubscriberWorkload {
 
     /// Confirms the receipt of an order as the subscriber `by`.
     async fn receive(&self, bought: &PurchasedOrder, by: &str, key: &str) {
-        let path = format!("/v1/orders/{}/receipt", bought.order);
-        self.change(Flow::Shopping, bought.serving, "POST", path, key, json!({ "msisdn": by })).await;
+        self.send(Flow::Shopping, bought.serving, key, &endpoints::confirm_receipt(&bought.order, by)).await;
     }
 }

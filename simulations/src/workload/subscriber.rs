@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use mpss_api_types::{ChangeAccountRequest, OrderResponse, PlaceOrderRequest, Request, endpoints};
 use mpss_core::amount::yuan;
 use mpss_domain::ProvinceId;
 use mpss_domain::products::Application;
@@ -59,14 +60,14 @@ pub(super) struct SubscriberWorkload {
     pub(super) password: &'static str,
     /// Orders that may be reversed or refunded.
     pub(super) bought: Vec<(ProvinceId, String)>,
-    /// Province, idempotency key, body and order id of each successful purchase.
-    pub(super) placed: Vec<(ProvinceId, String, Value, String)>,
+    /// Province, idempotency key, request and order id of each successful purchase.
+    pub(super) placed: Vec<(ProvinceId, String, Request<OrderResponse>, String)>,
     /// Proofs collected for the subscriber's evicted orders.
     pub(super) proofs: Vec<mpss_domain::cold::Proof>,
     /// SP of each order.
     sold_by: BTreeMap<String, String>,
-    /// Province, idempotency key and body of the last purchase.
-    last: Option<(ProvinceId, String, Value)>,
+    /// Province, idempotency key and request of the last purchase.
+    last: Option<(ProvinceId, String, Request<OrderResponse>)>,
     /// Whether the subscriber has a phone bill account, and a bank account.
     pub(super) has_external: [bool; 2],
     /// Id of the card binding at the bank.
@@ -141,38 +142,32 @@ impl SubscriberWorkload {
             Flow::Impatient => self.buy_and_cancel(key, random).await,
             Flow::Transfer => self.send_money(key, random).await,
             Flow::Balance => self.read_balance(random).await,
-            Flow::Statement => {
-                self.get(flow, self.me.home, format!("/v1/accounts/{}/statement", self.me.account)).await
-            }
+            Flow::Statement => self.get(flow, self.me.home, &endpoints::statement(&self.me.account)).await,
             Flow::Catalogue => {
-                let path = format!("/v1/catalogue?msisdn={}&location={}", self.me.msisdn, self.location);
-                self.get(flow, self.location, path).await;
+                let catalogue =
+                    endpoints::catalogue(&self.me.msisdn).query(&[("location", self.location.to_string().as_str())]);
+                self.get(flow, self.location, &catalogue).await;
             }
             Flow::TopUp => {
                 let amount = yuan(i64::try_from(random.between(100, 5_000)).unwrap_or(100));
-                let body = json!({ "method": "cash", "amount": amount });
-                let path = format!("/v1/accounts/{}/top-ups", self.me.account);
-                self.change(flow, self.me.home, "POST", path, key, body).await;
+                self.send(flow, self.me.home, key, &endpoints::top_up_in_cash(&self.me.account, &amount)).await;
             }
             Flow::Limits => self.set_limits(key, random).await,
             Flow::Password => self.set_password(key).await,
             Flow::WrongPassword => {
-                let body = json!({
-                    "msisdn": self.me.msisdn, "product_id": self.product(Flow::Local, random).product, "quantity": 1,
-                    "account_kind": "virtual", "payment_password": "135792", "channel": "app",
-                });
+                let product = self.product(Flow::Local, random).product;
+                let purchase = endpoints::place_order(&PlaceOrderRequest::new(&self.me.msisdn, &product, "135792"))
+                    .with_field("account_kind", "virtual");
                 // Some keep guessing until the password is locked.
                 let attempts = if random.chance(200_000) { GUESSES } else { 1 };
                 for guess in 0..attempts {
                     let key = format!("{key}-{guess}");
-                    self.change(flow, self.me.home, "POST", "/v1/orders".to_owned(), &key, body.clone()).await;
+                    self.send(flow, self.me.home, &key, &purchase).await;
                 }
             }
             Flow::Freeze => self.freeze(key, random).await,
             Flow::Unfreeze => {
-                let body = json!({ "payment_password": self.password });
-                let path = format!("/v1/accounts/{}/unfreeze", self.me.account);
-                self.change(flow, self.me.home, "POST", path, key, body).await;
+                self.send(flow, self.me.home, key, &endpoints::unfreeze_account(&self.me.account, self.password)).await;
             }
             Flow::Reversal => self.return_order(flow, key, random).await,
             Flow::Refund => self.return_order(flow, key, random).await,
@@ -222,8 +217,19 @@ impl SubscriberWorkload {
         self.session.send(&self.request(flow, province, method, path, key, Body::Json(body))).await
     }
 
-    pub(super) async fn get(&self, flow: Flow, province: ProvinceId, path: String) {
-        self.session.send(&self.request(flow, province, "GET", path, "", Body::Empty)).await;
+    pub(super) async fn send<T>(
+        &self,
+        flow: Flow,
+        province: ProvinceId,
+        key: &str,
+        request: &Request<T>,
+    ) -> Option<ClientResponse> {
+        self.session.set_password(&self.me.msisdn, self.password);
+        self.session.send(&ClientRequest::new(&self.me.msisdn, flow.name(), province, key, request)).await
+    }
+
+    pub(super) async fn get<T>(&self, flow: Flow, province: ProvinceId, request: &Request<T>) {
+        self.send(flow, province, "", request).await;
     }
 
     /// Picks the province for an account request: usually the home province, sometimes the current one.
@@ -268,15 +274,18 @@ impl SubscriberWorkload {
         if hot { fits[0].clone() } else { other.clone() }
     }
 
-    pub(super) fn order(&self, product: &SimProduct, quantity: u32) -> Value {
-        let mut order = json!({
-            "msisdn": self.me.msisdn, "product_id": product.product, "quantity": quantity, "account_kind": "virtual",
-            "payment_password": self.password, "channel": "app", "location": self.location.to_string(),
-        });
+    pub(super) fn order(&self, product: &SimProduct, quantity: u32) -> Request<OrderResponse> {
+        endpoints::place_order(&PlaceOrderRequest { quantity, ..self.order_body(product) })
+    }
+
+    pub(super) fn order_body<'a>(&'a self, product: &'a SimProduct) -> PlaceOrderRequest<'a> {
+        let mut order = PlaceOrderRequest::new(&self.me.msisdn, &product.product, self.password);
+        order.account_kind = Some("virtual".into());
+        order.location = Some(self.location.to_string().into());
         if product.application == Application::Shopping {
-            order["recipient_name"] = json!("王小明");
-            order["recipient_phone"] = json!(self.me.msisdn);
-            order["recipient_address"] = json!("人民路 1 号");
+            order.recipient_name = Some("王小明".into());
+            order.recipient_phone = Some(self.me.msisdn.as_str().into());
+            order.recipient_address = Some("人民路 1 号".into());
         }
         order
     }
@@ -289,12 +298,12 @@ impl SubscriberWorkload {
         let product = self.product(flow, random);
         // National products are ordered in the current province, all others in the selling province.
         let requested = if flow == Flow::National { self.location } else { product.province };
-        let body = self.order(&product, if random.chance(100_000) { 3 } else { 1 });
-        let Some(first) = self.place_order(flow, requested, key, &body).await else { return };
-        self.last = Some((requested, key.to_owned(), body.clone()));
+        let purchase = self.order(&product, if random.chance(100_000) { 3 } else { 1 });
+        let Some(first) = self.place_order(flow, requested, key, &purchase).await else { return };
+        self.last = Some((requested, key.to_owned(), purchase.clone()));
         // Occasionally, a duplicate request.
         if random.chance(self.rules.twice)
-            && let Some(again) = self.change(flow, requested, "POST", "/v1/orders".to_owned(), key, body).await
+            && let Some(again) = self.send(flow, requested, key, &purchase).await
             && again.text("order_id") != first
         {
             let what = format!("request {key}: first order {first}, then {} {}", again.status, again.body);
@@ -316,10 +325,10 @@ impl SubscriberWorkload {
         }
         let product = self.product_of(application, scope, random);
         let requested = if scope == Flow::National { self.location } else { product.province };
-        let body = self.order(&product, quantity);
-        let order = self.place_order(flow, requested, key, &body).await?;
+        let purchase = self.order(&product, quantity);
+        let order = self.place_order(flow, requested, key, &purchase).await?;
         if random.chance(self.rules.twice)
-            && let Some(again) = self.change(flow, requested, "POST", "/v1/orders".to_owned(), key, body).await
+            && let Some(again) = self.send(flow, requested, key, &purchase).await
             && again.text("order_id") != order
         {
             let what = format!("request {key}: first order {order}, then {} {}", again.status, again.body);
@@ -333,12 +342,12 @@ impl SubscriberWorkload {
         flow: Flow,
         requested: ProvinceId,
         key: &str,
-        body: &Value,
+        purchase: &Request<OrderResponse>,
     ) -> Option<String> {
-        let response = self.change(flow, requested, "POST", "/v1/orders".to_owned(), key, body.clone()).await?;
+        let response = self.send(flow, requested, key, purchase).await?;
         self.track_password(&response);
         let order = self.record_order(key, &response)?;
-        self.placed.push((requested, key.to_owned(), body.clone(), order.clone()));
+        self.placed.push((requested, key.to_owned(), purchase.clone(), order.clone()));
         Some(order)
     }
 
@@ -361,11 +370,9 @@ impl SubscriberWorkload {
     /// Makes concurrent purchases, under which limits and balances must hold.
     async fn race(&mut self, key: &str, random: &SeededRandom) {
         let product = self.product(Flow::Local, random);
-        let body = self.order(&product, u32::try_from(random.between(1, 5)).unwrap_or(1));
+        let purchase = self.order(&product, u32::try_from(random.between(1, 5)).unwrap_or(1));
         let keys: Vec<String> = (0..RACERS).map(|racer| format!("{key}-{racer}")).collect();
-        let requests = keys
-            .iter()
-            .map(|key| self.change(Flow::Racing, product.province, "POST", "/v1/orders".to_owned(), key, body.clone()));
+        let requests = keys.iter().map(|key| self.send(Flow::Racing, product.province, key, &purchase));
         let responses = join_all(requests).await;
         for (key, response) in keys.iter().zip(responses) {
             if let Some(response) = response {
@@ -380,26 +387,23 @@ impl SubscriberWorkload {
             self.travel(random);
         }
         let product = self.product(Flow::Roaming, random);
-        let body = self.order(&product, 1);
+        let purchase = self.order(&product, 1);
         let staff = CustomerService {
             session: self.session.clone(),
             msisdn: self.me.msisdn.clone(),
             serving: product.province,
         };
         let calls = staff.reverse_unpaid_order(key, random);
-        let (_, ()) = tokio::join!(self.place_order(Flow::Impatient, product.province, key, &body), calls);
+        let (_, ()) = tokio::join!(self.place_order(Flow::Impatient, product.province, key, &purchase), calls);
     }
 
     async fn send_money(&mut self, key: &str, random: &SeededRandom) {
         let payee = random.pick(&self.fixtures.subscribers).msisdn.clone();
         // Occasionally, a number without an account.
         let payee = if random.chance(60_000) { format!("{}000", &payee[..8]) } else { payee };
-        let body = json!({
-            "payer_msisdn": self.me.msisdn, "payee_msisdn": payee, "amount": yuan(PRICE / 2),
-            "payment_password": self.password,
-        });
+        let transfer = endpoints::make_transfer(&self.me.msisdn, &payee, &yuan(PRICE / 2), self.password);
         let requested = self.home_or_here(random);
-        let response = self.change(Flow::Transfer, requested, "POST", "/v1/transfers".to_owned(), key, body).await;
+        let response = self.send(Flow::Transfer, requested, key, &transfer).await;
         let Some(response) = response else { return };
         self.track_password(&response);
         if response.is_success() {
@@ -414,12 +418,8 @@ impl SubscriberWorkload {
 
     async fn read_balance(&mut self, random: &SeededRandom) {
         let requested = self.home_or_here(random);
-        let path = format!("/v1/accounts/{}", self.me.account);
-        let Some(response) =
-            self.session.send(&self.request(Flow::Balance, requested, "GET", path, "", Body::Empty)).await
-        else {
-            return;
-        };
+        let account = endpoints::account(&self.me.account);
+        let Some(response) = self.send(Flow::Balance, requested, "", &account).await else { return };
         let Some(index) = response.body["log_index"].as_u64().filter(|_| response.is_success()) else { return };
         let read = BalanceRead {
             caller: self.me.msisdn.clone(),
@@ -435,22 +435,25 @@ impl SubscriberWorkload {
 
     async fn set_limits(&mut self, key: &str, random: &SeededRandom) {
         let daily = i64::try_from(random.between(10, 100)).unwrap_or(10) * 100;
-        let per_payment = daily.min(2_000);
-        let body = json!({
-            "payment_password": self.password, "daily_limit": yuan(daily), "per_payment_limit": yuan(per_payment),
-        });
-        let path = format!("/v1/accounts/{}", self.me.account);
+        let body = ChangeAccountRequest {
+            payment_password: self.password.into(),
+            new_payment_password: None,
+            daily_limit: Some(yuan(daily).into()),
+            per_payment_limit: Some(yuan(daily.min(2_000)).into()),
+        };
+        let change = endpoints::change_account(&self.me.account, &body);
         let requested = self.home_or_here(random);
-        if let Some(response) = self.change(Flow::Limits, requested, "PATCH", path, key, body).await {
+        if let Some(response) = self.send(Flow::Limits, requested, key, &change).await {
             self.track_password(&response);
         }
     }
 
     async fn set_password(&mut self, key: &str) {
         let new = if self.password == PASSWORD { OTHER_PASSWORD } else { PASSWORD };
-        let body = json!({ "payment_password": self.password, "new_payment_password": new });
-        let path = format!("/v1/accounts/{}", self.me.account);
-        let response = self.change(Flow::Password, self.me.home, "PATCH", path, key, body).await;
+        let (payment_password, new_payment_password) = (self.password.into(), Some(new.into()));
+        let body = ChangeAccountRequest { payment_password, new_payment_password, ..ChangeAccountRequest::default() };
+        let change = endpoints::change_account(&self.me.account, &body);
+        let response = self.send(Flow::Password, self.me.home, key, &change).await;
         if response.is_some_and(|response| response.is_success()) {
             self.password = new;
         }
@@ -464,14 +467,12 @@ impl SubscriberWorkload {
     }
 
     async fn freeze(&mut self, key: &str, random: &SeededRandom) {
-        let mut body = json!({ "payment_password": self.password });
-        if random.chance(800_000) {
-            let until = self.session.country().calendar().now_in(self.me.home).0 - BEGIN_MS.unsigned_abs()
-                + random.between(2_000, 15_000);
-            body["until"] = json!(rfc3339(until));
-        }
-        let path = format!("/v1/accounts/{}/freeze", self.me.account);
-        self.change(Flow::Freeze, self.me.home, "POST", path, key, body).await;
+        let until = random.chance(800_000).then(|| {
+            let now = self.session.country().calendar().now_in(self.me.home).0 - BEGIN_MS.unsigned_abs();
+            rfc3339(now + random.between(2_000, 15_000))
+        });
+        let freeze = endpoints::freeze_account(&self.me.account, self.password, until);
+        self.send(Flow::Freeze, self.me.home, key, &freeze).await;
     }
 
     async fn return_order(&mut self, flow: Flow, key: &str, random: &SeededRandom) {
@@ -556,9 +557,9 @@ impl SubscriberWorkload {
 
     /// Reuses an idempotency key with other content, which must be refused.
     async fn conflict(&mut self) {
-        let Some((requested, key, mut body)) = self.last.clone() else { return };
-        body["quantity"] = json!(7);
-        let response = self.change(Flow::Conflict, requested, "POST", "/v1/orders".to_owned(), &key, body).await;
+        let Some((requested, key, purchase)) = self.last.clone() else { return };
+        let purchase = purchase.with_field("quantity", 7);
+        let response = self.send(Flow::Conflict, requested, &key, &purchase).await;
         let Some(response) = response else { return };
         if response.text("code") != "duplicate_request" {
             let what = format!("request {key} was sent with other content: {} {}", response.status, response.body);
