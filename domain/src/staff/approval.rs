@@ -255,7 +255,9 @@ impl State {
             return Err(Refusal::ConflictOfInterest);
         }
         let case = row.case(self);
-        if row.by.is_some_and(|actor| check_maker(self.principal_of(actor, self.now), &case) != Ok(row.maker)) {
+        // A request that does not expire may outlive its maker's token. Revocation and loss of a role still count.
+        let token_time = if row.expires_at.is_some() { self.now } else { row.at };
+        if row.by.is_some_and(|actor| check_maker(self.principal_of(actor, token_time), &case) != Ok(row.maker)) {
             return Err(Refusal::MakerLostPermission);
         }
         check_no_conflict_of_interest(checker, &case)

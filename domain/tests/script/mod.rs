@@ -327,9 +327,8 @@ impl Runner {
             }
             "submit" | "sms-accepted" | "sms-not-accepted" | "refused" | "unknown" | "receipt" | "inbound-sms"
             | "reply" => self.sms_command(step)?,
-            "user" | "roles" | "suspend-user" | "enrol" | "log-in" | "recover" | "agent" | "revoke-token" => {
-                self.user_command(step)?
-            }
+            "user" | "roles" | "suspend-user" | "enrol" | "log-in" | "recover" | "agent" | "script-token"
+            | "revoke-token" => self.user_command(step)?,
             "checker" | "approval-policy" | "witness" | "reset-witness" => self.approval_command(step)?,
             "plan" => self.plan_command(step)?,
             "port" => Command::PortNumber(command::PortNumber {

@@ -4,7 +4,7 @@
 //! ```text
 //! user mei roles=service_1,reviewer [phone=alice]     roles mei roles=finance     suspend-user mei
 //! enrol mei     log-in mei code=5     recover mei node=1
-//! agent counter limit=100.00     revoke-token counter
+//! agent counter limit=100.00     script-token nightly user=mei roles=finance     revoke-token counter
 //! checker r1 by=chen [no]     approval-policy version=1 finance=10.00 ttl=1h
 //! witness 51 lines=abc     reset-witness 51
 //! ```
@@ -34,7 +34,7 @@ pub(super) fn origin(step: &ScriptStep<'_>, command: &Command) -> Result<Option<
     let name = match (command, step.get("staff"), step.get("token")) {
         (Command::DecideApproval(_), ..) => return Ok(staff(Actor::User(named(step.need("by")?)?))),
         (_, Some(user), _) => return Ok(staff(Actor::User(named(user)?))),
-        (Command::TopUpCash(_), _, Some(token)) => return Ok(staff(Actor::Token(named(token)?))),
+        (_, _, Some(token)) => return Ok(staff(Actor::Token(named(token)?))),
         (Command::TopUpCash(_), ..) => Some("agent"),
         _ => step.get("by"),
     };
@@ -80,6 +80,13 @@ impl Runner {
                     days: 90,
                 }))
             }
+            "script-token" => Command::CreateToken(Box::new(CreateToken {
+                name,
+                digest: [3; 32],
+                holder: Holder::Script { maker: named(step.need("user")?)?, roles: grant.roles },
+                from: Vec::new(),
+                days: 1,
+            })),
             _ => Command::RevokeToken(RevokeToken { name }),
         })
     }
