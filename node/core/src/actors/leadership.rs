@@ -36,8 +36,30 @@ impl LeadershipTerm {
 
     /// Returns `true` while this replica, to its own knowledge, is still the leader in this term.
     pub(crate) fn is_current(&self) -> bool {
-        let status = self.status.borrow();
+        self.is_current_in(&self.status.borrow())
+    }
+
+    fn is_current_in(&self, status: &ReplicaStatus) -> bool {
         status.role == Role::Leader && status.term == self.term
+    }
+
+    /// Waits until this replica has applied all entries of earlier terms. Returns `false` if the term ends or the
+    /// replica stops first.
+    pub(crate) async fn catch_up(&self) -> bool {
+        let mut changes = self.status.clone();
+        loop {
+            let ended = async { drop(changes.wait_for(|status| !self.is_current_in(status)).await) };
+            tokio::select! {
+                biased;
+                () = ended => return false,
+                read = self.replica.read_linearizable(|_| ()) => match read {
+                    Ok(()) => return true,
+                    Err(ReadError::Stopped) => return false,
+                    // The read has already waited for its timeout, so no backoff is needed.
+                    Err(ReadError::Unavailable) => {}
+                },
+            }
+        }
     }
 
     /// Returns the Raft term number.

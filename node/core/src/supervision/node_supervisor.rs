@@ -1,4 +1,4 @@
-//! The root supervisor. Keeps the Raft watcher and the replica's workers running, and runs the leader's actors exactly
+//! The root supervisor. Keeps the Raft watcher and the replica's workers running, and runs the leader's actors only
 //! while this replica is the leader. Repeated failures are fatal to the node.
 
 use std::sync::Arc;
@@ -23,7 +23,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Message to the root supervisor.
 pub(crate) enum NodeMessage {
-    /// This replica has become the leader, or is not the leader (`None`).
+    /// This replica is the leader and has applied the entries of earlier terms; `None` otherwise.
     Leads(Option<LeadershipTerm>),
 }
 

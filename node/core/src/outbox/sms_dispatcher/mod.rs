@@ -192,14 +192,7 @@ fn listen(context: &Context, smsc: &Arc<dyn SmscClient>, myself: &ActorRef<Dispa
     let (inbound, to) = (smsc.clone(), myself.clone());
     let inbound = async move { while to.send_message(DispatcherMessage::Received(inbound.next().await)).is_ok() {} };
     let (mut open, to) = (smsc.connected_since(), myself.clone());
-    let (replica, clock) = (context.replica.clone(), context.env.clock.clone());
-    let backoff = Duration::from_millis(context.settings.outbox.backoff_min_ms);
     let connection = async move {
-        // Sending starts with the first report, so the previous leader's entries must be applied before it. Otherwise
-        // the dispatcher would mistake that leader's record of a submission for its own, and submit the part again.
-        while replica.read_linearizable(|_| ()).await.is_err() {
-            clock.sleep_until(clock.monotonic() + backoff).await;
-        }
         loop {
             let since = *open.borrow_and_update();
             if to.send_message(DispatcherMessage::Connection(since)).is_err() || open.changed().await.is_err() {
