@@ -10,7 +10,7 @@
 
 use mpss_domain::command;
 use mpss_domain::rails::call::{CallReport, CallResult, Phase, Subject};
-use mpss_domain::{CallId, Command, RailName, Reply, State};
+use mpss_domain::{CallId, Command, EffectId, RailName, Reply, State};
 use mpss_gateways::rail::RailRequest;
 
 use super::steps::{RetryReason, Step};
@@ -23,9 +23,13 @@ impl Step<'_> {
     ///
     /// # Errors
     /// Fails if the attempt could not be recorded. The current or next leader retries.
-    pub(super) async fn call(&self, id: CallId) -> Result<(), RetryReason> {
+    pub(super) async fn call(&self, row: EffectId, id: CallId) -> Result<(), RetryReason> {
         let begun = self.leadership.record(Command::BeginCalls(command::BeginCalls { calls: vec![id] })).await?;
         let query = |state: &State| {
+            // Beginning an attempt replaces the row. If it remains, the phase is that of an earlier attempt.
+            if state.effect(row).is_some() {
+                return None;
+            }
             let call = state.call(id)?.clone();
             let pin = match call.subject {
                 Subject::Recharge(top_up) => state.recharge(top_up).map(|row| row.pin.clone()),
@@ -39,6 +43,10 @@ impl Step<'_> {
             Phase::Querying => true,
             _ => return Ok(()),
         };
+        // A former leader's command is forwarded to its successor, which may have begun the same attempt.
+        if !self.leadership.is_current() {
+            return Err(RecordError::TermEnded.into());
+        }
         let rail = request.call.rail;
         let response = match self.context.rails.of(rail) {
             Some(gateway) if is_query => gateway.query(&request).await,

@@ -92,7 +92,7 @@ pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, row: &E
         Effect::CreditTransfer { transfer, payee_home } => driver.credit(transfer, payee_home).await,
         Effect::CapturePayment { order, home } => driver.capture(order, home).await,
         Effect::CreditAward { award, home } => driver.credit_award(award, home).await,
-        Effect::Call { call, .. } => driver.call(call).await,
+        Effect::Call { call, .. } => driver.call(row.id, call).await,
         Effect::NotifyBank { binding } => driver.notify_bank(row.id, binding).await,
         Effect::RequestBinding { binding_request } => driver.send_binding_request(row.id, binding_request).await,
         Effect::NotifyUpp { payment, number, result: end } => {
