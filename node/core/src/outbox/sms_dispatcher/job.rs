@@ -309,9 +309,9 @@ impl DispatcherState {
         }
     }
 
-    /// Returns `true` if an update of this SMS is being written to the log, so that its status is not yet known.
+    /// Returns `true` if an update of this SMS is queued or being written to the log, so that its status may change.
     fn is_being_recorded(&self, text: EffectId) -> bool {
-        self.recording.is_some() && self.in_record.0.iter().any(|updates| updates.sms == text)
+        self.updates.iter().chain(&self.in_record.0).any(|updates| updates.sms == text)
     }
 
     /// Handles the result of a submission.
