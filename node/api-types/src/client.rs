@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use mpss_routing::http::{NoReply, NodeLink};
+use mpss_routing::http::{NoReply, NodeLink, sockets_of};
 use mpss_runtime::Clock;
 use mpss_runtime::real::TokioClock;
 use serde::de::DeserializeOwned;
@@ -73,6 +73,14 @@ impl Client {
     pub fn new(key_prefix: impl Into<String>, link: Arc<dyn NodeLink>) -> Self {
         let (key_prefix, keys) = (key_prefix.into(), Arc::new(AtomicU64::new(1)));
         Self { link, key_prefix, keys, token: None, attempt_timeout: ATTEMPT_TIMEOUT, log: None }
+    }
+
+    /// Like [`Client::new`], over sockets with the TLS and connection settings of `http`.
+    ///
+    /// # Panics
+    /// Panics if `http` is configured with a TLS library other than reqwest's.
+    pub fn with_http(key_prefix: impl Into<String>, http: reqwest::ClientBuilder) -> Self {
+        Self::new(key_prefix, sockets_of(http, Box::new(|_| {})))
     }
 
     /// Returns a client that sends this bearer token.

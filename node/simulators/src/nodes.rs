@@ -1,16 +1,13 @@
-//! HTTP client with which a simulated peer sends signed requests to nodes.
+//! Signed requests from a simulated external system to nodes, sent with the API [`Client`].
 
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::Duration;
 
+use mpss_api_types::{Client, Request};
 use mpss_secrets::shared_key_signature::signed;
 use serde::Serialize;
 use serde_json::Value;
 
 use super::signed::SharedKey;
-
-/// Timeout of a request to a node.
-const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A node's response.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -32,7 +29,7 @@ impl NodeResponse {
 /// A set of interchangeable nodes.
 #[derive(Debug)]
 pub(super) struct Nodes {
-    client: reqwest::Client,
+    client: Client,
     urls: Vec<String>,
     /// Index of the node that last gave a final response.
     last: AtomicUsize,
@@ -41,22 +38,14 @@ pub(super) struct Nodes {
 
 impl Nodes {
     /// Creates a client for the nodes at `urls` that signs requests with `key`.
-    ///
-    /// # Errors
-    /// Fails if the HTTP client cannot be built.
-    pub(super) fn new(urls: &[String], key: Vec<u8>) -> Result<Self, reqwest::Error> {
+    pub(super) fn new(urls: &[String], key: Vec<u8>) -> Self {
         Self::with_http(reqwest::Client::builder().tls_certs_only([]), urls, key)
     }
 
     /// Like [`Nodes::new`], with the TLS settings of `http`.
-    pub(super) fn with_http(
-        http: reqwest::ClientBuilder,
-        urls: &[String],
-        key: Vec<u8>,
-    ) -> Result<Self, reqwest::Error> {
-        let client = http.no_proxy().tcp_nodelay(true).timeout(TIMEOUT).build()?;
-        let urls = urls.iter().map(|url| url.trim_end_matches('/').to_owned()).collect();
-        Ok(Self { client, urls, last: AtomicUsize::new(0), key: SharedKey::new(key) })
+    pub(super) fn with_http(http: reqwest::ClientBuilder, urls: &[String], key: Vec<u8>) -> Self {
+        let client = Client::with_http("simulator", http.no_proxy().tcp_nodelay(true));
+        Self { client, urls: urls.to_vec(), last: AtomicUsize::new(0), key: SharedKey::new(key) }
     }
 
     /// Returns the HMAC key of its requests.
@@ -66,7 +55,7 @@ impl Nodes {
 
     /// Tries the nodes in turn, starting with the last successful one, until one gives a final response. Otherwise
     /// returns the last result.
-    pub(super) async fn request(&self, method: &str, target: &str, key: &str, body: &[u8]) -> NodeResponse {
+    pub(super) async fn request(&self, method: &'static str, target: &str, key: &str, body: &[u8]) -> NodeResponse {
         let (from, count) = (self.last.load(Ordering::Relaxed), self.urls.len());
         let mut result = NodeResponse { status: 0, body: Value::Null };
         for index in (from..from + count).map(|index| index % count) {
@@ -79,20 +68,17 @@ impl Nodes {
         result
     }
 
-    async fn send_to(&self, url: &str, method: &str, target: &str, key: &str, body: Vec<u8>) -> NodeResponse {
+    async fn send_to(&self, url: &str, method: &'static str, target: &str, key: &str, body: Vec<u8>) -> NodeResponse {
+        // `Request::signed` would use the machine's clock.
         let signature = signed(&self.key.bytes, self.key.now_ms(), method, target, &body);
-        let url = format!("{url}{target}");
-        let request = if method == "GET" {
-            self.client.get(url)
-        } else {
-            let post = self.client.post(url).header("content-type", "application/json");
-            post.header("idempotency-key", key).body(body)
-        };
-        let Ok(response) = request.header("mpss-signature", signature).send().await else {
-            return NodeResponse { status: 0, body: Value::Null };
-        };
-        let status = response.status().as_u16();
-        NodeResponse { status, body: response.json().await.unwrap_or(Value::Null) }
+        let mut request = Request::new(method, target).header("mpss-signature", signature);
+        if method != "GET" {
+            request = request.with_key(key).body("application/json", body);
+        }
+        match self.client.send_once(url, &request).await {
+            Ok(response) => NodeResponse { status: response.status, body: response.body },
+            Err(_) => NodeResponse { status: 0, body: Value::Null },
+        }
     }
 }
 
@@ -119,11 +105,11 @@ mod tests {
         let (unavailable, last) =
             (node(StatusCode::SERVICE_UNAVAILABLE, &ended), node(StatusCode::IM_A_TEAPOT, &ended));
         let dead = "http://127.0.0.1:1".to_owned();
-        let nodes = Nodes::new(&[dead.clone(), unavailable.clone(), last], vec![7; 32]).expect("a client");
+        let nodes = Nodes::new(&[dead.clone(), unavailable.clone(), last], vec![7; 32]);
         let result = nodes.request("GET", "/status", "", &[]).await;
         assert_eq!((result.status, nodes.last.load(Ordering::Relaxed)), (418, 2), "the third node responds");
         assert_eq!(nodes.request("GET", "/status", "", &[]).await.status, 418);
-        let none = Nodes::new(&[dead, unavailable], vec![7; 32]).expect("a client");
+        let none = Nodes::new(&[dead, unavailable], vec![7; 32]);
         assert_eq!(none.request("GET", "/status", "", &[]).await.status, 503, "the last node's response");
         let _ = end.send(true);
     }

@@ -194,12 +194,10 @@ impl SmsSimulator {
     }
 
     /// Delivers inbound SMS to the nodes at `urls`, signed with `key`.
-    ///
-    /// # Errors
-    /// Fails if the HTTP client cannot be built.
-    pub fn with_nodes(mut self, urls: &[String], key: Vec<u8>) -> Result<Self, reqwest::Error> {
-        self.nodes = Some(Arc::new(Nodes::new(urls, key)?));
-        Ok(self)
+    #[must_use]
+    pub fn with_nodes(mut self, urls: &[String], key: Vec<u8>) -> Self {
+        self.nodes = Some(Arc::new(Nodes::new(urls, key)));
+        self
     }
 
     /// Returns a receiver of each distinct SMS from now on. It replaces any earlier receiver.

@@ -155,26 +155,17 @@ pub struct UppSimulator {
 
 impl UppSimulator {
     /// Creates a UPP that sends requests to the nodes at `urls`, with failover, and signs them with `key`.
-    ///
-    /// # Errors
-    /// Fails if the HTTP client cannot be built.
-    pub fn new(seed: u64, urls: &[String], key: Vec<u8>) -> Result<Self, reqwest::Error> {
+    #[must_use]
+    pub fn new(seed: u64, urls: &[String], key: Vec<u8>) -> Self {
         Self::with_http(reqwest::Client::builder().tls_certs_only([]), seed, urls, key)
     }
 
     /// Like [`UppSimulator::new`], with the TLS settings of `http`.
-    ///
-    /// # Errors
-    /// Fails if the HTTP client cannot be built.
-    pub fn with_http(
-        http: reqwest::ClientBuilder,
-        seed: u64,
-        urls: &[String],
-        key: Vec<u8>,
-    ) -> Result<Self, reqwest::Error> {
+    #[must_use]
+    pub fn with_http(http: reqwest::ClientBuilder, seed: u64, urls: &[String], key: Vec<u8>) -> Self {
         let accounts = UppAccounts::new(seed, key.clone());
-        let nodes = Nodes::with_http(http, urls, key)?;
-        Ok(Self { book: Arc::default(), faults: Arc::new(FaultInjector::new(seed)), accounts, nodes: Arc::new(nodes) })
+        let nodes = Nodes::with_http(http, urls, key);
+        Self { book: Arc::default(), faults: Arc::new(FaultInjector::new(seed)), accounts, nodes: Arc::new(nodes) }
     }
 
     /// Uses `clock` to date ledger entries and signatures.

@@ -33,9 +33,8 @@ impl BindingFixture {
         test_node.context.rails.bank_webhooks = Some(Arc::new(webhooks.unwrap()));
         test_node.home = Home::new(test_node.context.clone());
         let actors = test_node.actors().await;
-        let bank = BindingRequestSimulator::new(&node_url, KEY.to_vec())
-            .unwrap()
-            .with_clock(test_node.context.env.clock.clone());
+        let bank =
+            BindingRequestSimulator::new(&node_url, KEY.to_vec()).with_clock(test_node.context.env.clock.clone());
         let api = TestApi::with_node(test_node, |_| {});
         let (end, ended) = tokio::sync::watch::channel(false);
         tokio::spawn(mpss_simulators::serve(node, api.router.clone(), ended.clone()));

@@ -44,8 +44,7 @@ impl UppFixture {
         test_node.context.rails.upp = Some(Arc::new(UppRail::new(Arc::new(accounts))));
         test_node.home = Home::new(test_node.context.clone());
         let actors = test_node.actors().await;
-        let upp =
-            UppSimulator::new(1, &[node_url], KEY.to_vec()).unwrap().with_clock(test_node.context.env.clock.clone());
+        let upp = UppSimulator::new(1, &[node_url], KEY.to_vec()).with_clock(test_node.context.env.clock.clone());
         let api = TestApi::with_node(test_node, |_| {});
         let (end, ended) = tokio::sync::watch::channel(false);
         tokio::spawn(mpss_simulators::serve(node, api.router.clone(), ended.clone()));

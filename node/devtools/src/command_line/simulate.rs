@@ -53,8 +53,7 @@ fn sms_of(arguments: &SmsArguments) -> Result<SmsSimulator, Failure> {
     let key = key.ok_or_else(|| {
         Failure::usage("--config: outbox.sms_inbound_key is empty; the SMSC needs it to sign requests".to_owned())
     })?;
-    let smsc = SmsSimulator::new().with_nodes(&arguments.node, key.to_vec());
-    smsc.map_err(|error| Failure::start(error.to_string()))
+    Ok(SmsSimulator::new().with_nodes(&arguments.node, key.to_vec()))
 }
 
 /// Creates the UPP simulator, which signs its requests with the key in `--config`.
@@ -65,8 +64,7 @@ fn upp_of(arguments: &UppArguments) -> Result<UppSimulator, Failure> {
     let key = key.ok_or_else(|| {
         Failure::usage("--config: upp.inbound_key is empty; the UPP needs it to sign requests".to_owned())
     })?;
-    let upp = UppSimulator::new(arguments.seed, &arguments.node, key.to_vec());
-    upp.map_err(|error| Failure::start(error.to_string()))
+    Ok(UppSimulator::new(arguments.seed, &arguments.node, key.to_vec()))
 }
 
 fn bind(listen: SocketAddr, flag: &str) -> Result<(std::net::TcpListener, SocketAddr), Failure> {
@@ -109,7 +107,7 @@ fn binding_handler_of(node: &str, arguments: &BankArguments) -> Result<BindingRe
         ));
     }
     let key = hex::decode(&rails.bank_inbound_key).expect("loaded settings have a key in hex");
-    BindingRequestSimulator::new(node, key).map_err(|error| Failure::start(error.to_string()))
+    Ok(BindingRequestSimulator::new(node, key))
 }
 
 async fn serve_bank(arguments: &BankArguments, printer: &mut Printer) -> Result<(), Failure> {

@@ -98,11 +98,9 @@ pub struct BindingRequestSimulator {
 
 impl BindingRequestSimulator {
     /// Creates a handler that sends its decisions to the node at `url`, signed with `key`.
-    ///
-    /// # Errors
-    /// Fails if the HTTP client cannot be built.
-    pub fn new(url: &str, key: Vec<u8>) -> Result<Self, reqwest::Error> {
-        Ok(Self { book: Arc::default(), nodes: Arc::new(Nodes::new(&[url.to_owned()], key)?) })
+    #[must_use]
+    pub fn new(url: &str, key: Vec<u8>) -> Self {
+        Self { book: Arc::default(), nodes: Arc::new(Nodes::new(&[url.to_owned()], key)) }
     }
 
     /// Uses `clock` instead of the system clock to create and verify signatures.

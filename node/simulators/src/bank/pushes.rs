@@ -36,17 +36,14 @@ struct Push {
 
 impl TopUpSimulator {
     /// Creates the endpoint for `bank`, which reaches each province at the given URLs and signs with `key`.
-    ///
-    /// # Errors
-    /// Fails if the HTTP client cannot be built.
+    #[must_use]
     pub fn new(
         bank: &BankSimulator,
         provinces: impl IntoIterator<Item = (ProvinceId, Vec<String>)>,
         key: &[u8],
-    ) -> Result<Self, reqwest::Error> {
-        let provinces = provinces.into_iter().map(|(province, urls)| Ok((province, Nodes::new(&urls, key.to_vec())?)));
-        let provinces = Arc::new(provinces.collect::<Result<_, reqwest::Error>>()?);
-        Ok(Self { host: bank.host.clone(), provinces, booked: Arc::default() })
+    ) -> Self {
+        let provinces = provinces.into_iter().map(|(province, urls)| (province, Nodes::new(&urls, key.to_vec())));
+        Self { host: bank.host.clone(), provinces: Arc::new(provinces.collect()), booked: Arc::default() }
     }
 
     /// Returns the route `POST /simulator/bank/top-ups?province=`, where `province` is the subscriber's home.
