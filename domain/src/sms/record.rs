@@ -24,8 +24,8 @@ pub(crate) fn record_sms_results(
     state: &mut State,
     RecordSmsResults { updates, receipts }: &RecordSmsResults,
 ) -> Outcome {
-    for SmsUpdate { sms, part, update: updates } in updates {
-        match updates {
+    for SmsUpdate { sms, part, update } in updates {
+        match update {
             PartUpdate::Submitting { parts } => submit_part(state, *sms, *part, *parts),
             PartUpdate::Accepted { message } => sms::parts::part_accepted(state, *sms, *part, message),
             PartUpdate::NotAccepted => sms::parts::part_not_accepted(state, *sms, *part, PartStatus::Waiting, None),

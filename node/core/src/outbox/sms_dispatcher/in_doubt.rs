@@ -40,8 +40,8 @@ impl DispatcherState {
                 next = Some(due);
             }
         }
-        for (to, text, part, doubt) in expired {
-            self.resolve_doubt(to, (text, part), doubt, myself);
+        for (to, sms, part, doubt) in expired {
+            self.resolve_doubt(to, (sms, part), doubt, myself);
         }
         if let Some(next) = next {
             self.timer.set(&self.context.env, next, myself, DispatcherMessage::Timer);
@@ -51,17 +51,17 @@ impl DispatcherState {
     fn resolve_doubt(
         &mut self,
         to: Msisdn,
-        (text, part): (EffectId, u8),
+        (sms, part): (EffectId, u8),
         doubt: Doubt,
         myself: &ActorRef<DispatcherMessage>,
     ) {
         if doubt.is_unknown_to_smsc {
-            self.settle(to, (text, part), PartUpdate::NotAccepted);
+            self.settle(to, (sms, part), PartUpdate::NotAccepted);
             return;
         }
-        let source = self.source_of(text, part);
+        let source = self.source_of(sms, part);
         let (sent_at, alone) = self.context.replica.read(|state| {
-            let sent_at = match state.sms_record(text).and_then(|text| text.parts.get(usize::from(part))) {
+            let sent_at = match state.sms_record(sms).and_then(|record| record.parts.get(usize::from(part))) {
                 Some(part) => match part.status {
                     PartStatus::Submitted(at) => Some(at),
                     _ => None,
@@ -80,16 +80,16 @@ impl DispatcherState {
         let wall = LogTime(self.context.env.clock.wall_ms());
         if wall.ms_since(sent_at) >= self.context.settings.smpp.give_up_ms {
             tracing::warn!(?to, "the status of an SMS cannot be determined");
-            self.settle(to, (text, part), PartUpdate::Unknown);
+            self.settle(to, (sms, part), PartUpdate::Unknown);
             return;
         }
-        if self.features == (SubmissionFormat::WholeSms { deduplicates: true }) {
+        if self.format == (SubmissionFormat::WholeSms { deduplicates: true }) {
             self.set_doubt(to, renewed);
             self.submit(to, true, myself);
             self.schedule_doubt_check(myself);
             return;
         }
-        if !alone || doubt.unsupported || self.features != SubmissionFormat::Segments {
+        if !alone || doubt.unsupported || self.format != SubmissionFormat::Segments {
             // Cancelling is unsupported, or would also cancel another message from the same sender number.
             self.set_doubt(to, renewed);
             self.schedule_doubt_check(myself);
@@ -97,12 +97,12 @@ impl DispatcherState {
         }
         let report = CompletionGuard::new(
             myself.clone(),
-            DispatcherMessage::Cancelled(to, text, part, Err(ExchangeError::Unknown)),
+            DispatcherMessage::Cancelled(to, sms, part, Err(ExchangeError::Unknown)),
         );
         let smsc = self.smsc.clone();
         let work = async move {
             let result = smsc.cancel(source, to).await;
-            report.send(DispatcherMessage::Cancelled(to, text, part, result));
+            report.send(DispatcherMessage::Cancelled(to, sms, part, result));
         };
         let task = Task::start(&self.context.env, "cancel_sm", Box::pin(work));
         if let Some(job) = self.jobs.get_mut(&to) {
@@ -112,9 +112,9 @@ impl DispatcherState {
 
     /// Returns `true` if no other message from `source` to `to` is in flight.
     fn is_alone(&self, state: &State, to: Msisdn, source: &str) -> bool {
-        state.sms_records_of(to).all(|text| {
-            (0_u8..).zip(&text.parts).all(|(at, part)| {
-                !matches!(part.status, PartStatus::Accepted(_)) || self.source_of(text.id, at) != source
+        state.sms_records_of(to).all(|record| {
+            (0_u8..).zip(&record.parts).all(|(at, part)| {
+                !matches!(part.status, PartStatus::Accepted(_)) || self.source_of(record.id, at) != source
             })
         })
     }
@@ -123,25 +123,25 @@ impl DispatcherState {
     pub(super) fn cancelled(
         &mut self,
         to: Msisdn,
-        (text, part): (EffectId, u8),
+        (sms, part): (EffectId, u8),
         result: Result<CancelResult, ExchangeError>,
     ) {
         let now = self.now();
-        let Some(job) = self.jobs.get(&to).filter(|job| (job.sms, job.part) == (text, part)) else { return };
+        let Some(job) = self.jobs.get(&to).filter(|job| (job.sms, job.part) == (sms, part)) else { return };
         let Phase::Cancelling(_, doubt) = &job.phase else { return };
         let doubt = Doubt { since: now, ..*doubt };
         match result {
-            Ok(CancelResult::Deleted) => self.settle(to, (text, part), PartUpdate::NotAccepted),
+            Ok(CancelResult::Deleted) => self.settle(to, (sms, part), PartUpdate::NotAccepted),
             Ok(CancelResult::NotFound) => self.set_doubt(to, Doubt { is_unknown_to_smsc: true, ..doubt }),
             Ok(CancelResult::Unsupported) => self.set_doubt(to, Doubt { unsupported: true, ..doubt }),
             Err(_) => self.set_doubt(to, doubt),
         }
     }
 
-    fn settle(&mut self, to: Msisdn, (sms, part): (EffectId, u8), updates: PartUpdate) {
+    fn settle(&mut self, to: Msisdn, (sms, part): (EffectId, u8), update: PartUpdate) {
         if let Some(job) = self.jobs.get_mut(&to) {
             job.phase = Phase::Recording;
-            self.updates.push(SmsUpdate { sms, part, update: updates });
+            self.updates.push(SmsUpdate { sms, part, update });
         }
     }
 

@@ -85,13 +85,13 @@ pub(super) enum MessageParts {
 }
 
 impl MessageParts {
-    fn of(row: &EffectRow, features: SubmissionFormat, alphabet: Alphabet, province: ProvinceId) -> Option<Self> {
+    fn of(row: &EffectRow, format: SubmissionFormat, alphabet: Alphabet, province: ProvinceId) -> Option<Self> {
         let Effect::Sms { to, language, content } = &row.effect else { return None };
-        let commands = content.render(*language);
-        Some(match features {
-            SubmissionFormat::Segments => Self::Split(segment(&commands, alphabet, row.id.0.to_le_bytes()[0])),
+        let text = content.render(*language);
+        Some(match format {
+            SubmissionFormat::Segments => Self::Split(segment(&text, alphabet, row.id.0.to_le_bytes()[0])),
             SubmissionFormat::WholeSms { .. } => {
-                Self::Whole(WholeSms { to: *to, text: commands, name: message_name(province, row.at, row.id) })
+                Self::Whole(WholeSms { to: *to, text, name: message_name(province, row.at, row.id) })
             }
         })
     }
@@ -99,7 +99,7 @@ impl MessageParts {
     /// Returns the number of submissions that the SMS needs.
     fn count(&self) -> u8 {
         match self {
-            Self::Split(cut) => u8::try_from(cut.messages.len()).expect("bounded"),
+            Self::Split(segments) => u8::try_from(segments.messages.len()).expect("bounded"),
             Self::Whole(_) => 1,
         }
     }
@@ -119,12 +119,12 @@ fn job_status(state: &State, id: EffectId) -> JobStatus {
     if state.effect(id).is_none() {
         return JobStatus::Finished;
     }
-    let Some(text) = state.sms_record(id) else { return JobStatus::Next(0) };
-    if text.status != SmsStatus::Sending {
+    let Some(record) = state.sms_record(id) else { return JobStatus::Next(0) };
+    if record.status != SmsStatus::Sending {
         return JobStatus::Finished;
     }
     let at = |is: fn(&PartStatus) -> bool| {
-        let index = text.parts.iter().position(|part| is(&part.status));
+        let index = record.parts.iter().position(|part| is(&part.status));
         index.map(|index| u8::try_from(index).expect("bounded"))
     };
     at(|part| matches!(part, PartStatus::Submitted(_)))
@@ -135,13 +135,13 @@ fn job_status(state: &State, id: EffectId) -> JobStatus {
 
 impl DispatcherState {
     /// Returns the sender number of a part.
-    pub(super) fn source_of(&self, text: EffectId, part: u8) -> String {
+    pub(super) fn source_of(&self, sms: EffectId, part: u8) -> String {
         let smpp = &self.context.settings.smpp;
         let digits = usize::from(smpp.source_extension_digits);
         if digits == 0 {
             return smpp.source.clone();
         }
-        let extension = (text.0 + u64::from(part)) % 10_u64.pow(u32::from(smpp.source_extension_digits));
+        let extension = (sms.0 + u64::from(part)) % 10_u64.pow(u32::from(smpp.source_extension_digits));
         format!("{}{extension:0digits$}", smpp.source)
     }
 
@@ -201,8 +201,7 @@ impl DispatcherState {
                 continue;
             };
             let found = self.context.replica.read(|state| state.effect(id).cloned());
-            let parts =
-                found.and_then(|row| MessageParts::of(&row, self.features, self.alphabet, self.context.province));
+            let parts = found.and_then(|row| MessageParts::of(&row, self.format, self.alphabet, self.context.province));
             let Some(parts) = parts else {
                 self.queues.done(to, [id]);
                 continue;
@@ -218,8 +217,8 @@ impl DispatcherState {
         for to in held.collect::<Vec<_>>() {
             self.mark_next_part(to);
         }
-        let requested = self.jobs.iter().filter(|(_, job)| matches!(job.phase, Phase::Marking)).map(|(to, _)| *to);
-        for to in requested.collect::<Vec<_>>() {
+        let marking = self.jobs.iter().filter(|(_, job)| matches!(job.phase, Phase::Marking)).map(|(to, _)| *to);
+        for to in marking.collect::<Vec<_>>() {
             self.submit_if_marked(to, myself);
         }
     }
@@ -248,7 +247,7 @@ impl DispatcherState {
     pub(super) fn sync_job(&mut self, to: Msisdn) {
         let Some(job) = self.jobs.get_mut(&to) else { return };
         // Wait until the job's queued updates are recorded.
-        if self.updates.iter().any(|updates| updates.sms == job.sms) {
+        if self.updates.iter().any(|update| update.sms == job.sms) {
             return;
         }
         let status = self.context.replica.read(|state| job_status(state, job.sms));
@@ -275,33 +274,33 @@ impl DispatcherState {
     /// Submits a part that is logged as sent. `is_retry` is `true` if an earlier response was lost.
     pub(super) fn submit(&mut self, to: Msisdn, is_retry: bool, myself: &ActorRef<DispatcherMessage>) {
         let Some(job) = self.jobs.get(&to) else { return };
-        let (text, part) = (job.sms, job.part);
-        let (requested, attempts) = self
+        let (sms, part) = (job.sms, job.part);
+        let (marked, attempts) = self
             .context
             .replica
-            .read(|state| (state.submitted_part(to), state.sms_record(text).map_or(0, |text| text.attempts)));
-        if requested != Some((text, part)) || !self.leadership.is_current() {
+            .read(|state| (state.submitted_part(to), state.sms_record(sms).map_or(0, |record| record.attempts)));
+        if marked != Some((sms, part)) || !self.leadership.is_current() {
             return;
         }
-        let handed = match &job.parts {
+        let submission = match &job.parts {
             MessageParts::Whole(whole) => Submission::WholeSms(whole.clone()),
-            MessageParts::Split(cut) => Submission::Message(ShortMessage {
-                source: self.source_of(text, part),
+            MessageParts::Split(segments) => Submission::Message(ShortMessage {
+                source: self.source_of(sms, part),
                 to,
-                coding: cut.coding,
-                bytes: cut.messages.get(usize::from(part)).cloned().unwrap_or_default(),
-                is_part: cut.is_concatenated(),
-                reference: reference_of(text, part, attempts),
+                coding: segments.coding,
+                bytes: segments.messages.get(usize::from(part)).cloned().unwrap_or_default(),
+                is_part: segments.is_concatenated(),
+                reference: reference_of(sms, part, attempts),
             }),
         };
         let report = CompletionGuard::new(
             myself.clone(),
-            DispatcherMessage::Submitted(to, text, part, Err(ExchangeError::Unknown)),
+            DispatcherMessage::Submitted(to, sms, part, Err(ExchangeError::Unknown)),
         );
         let smsc = self.smsc.clone();
         let work = async move {
-            let result = smsc.submit(handed).await;
-            report.send(DispatcherMessage::Submitted(to, text, part, result));
+            let result = smsc.submit(submission).await;
+            report.send(DispatcherMessage::Submitted(to, sms, part, result));
         };
         let task = Task::start(&self.context.env, "SMS submission", Box::pin(work));
         if let Some(job) = self.jobs.get_mut(&to) {
@@ -310,8 +309,8 @@ impl DispatcherState {
     }
 
     /// Returns `true` if an update of this SMS is queued or being written to the log, so that its status may change.
-    fn is_being_recorded(&self, text: EffectId) -> bool {
-        self.updates.iter().chain(&self.in_record.0).any(|updates| updates.sms == text)
+    fn is_being_recorded(&self, sms: EffectId) -> bool {
+        self.updates.iter().chain(&self.in_record.0).any(|update| update.sms == sms)
     }
 
     /// Handles the result of a submission.
@@ -341,7 +340,7 @@ impl DispatcherState {
             return;
         }
         job.phase = Phase::Recording;
-        let updates = match result {
+        let update = match result {
             Ok(SubmitResult::Accepted(message)) => {
                 self.busy = 0;
                 PartUpdate::Accepted { message }
@@ -356,7 +355,7 @@ impl DispatcherState {
                 PartUpdate::NotAccepted
             }
         };
-        self.updates.push(SmsUpdate { sms, part, update: updates });
+        self.updates.push(SmsUpdate { sms, part, update });
     }
 
     /// Completes a job, so that the recipient's next SMS can be sent.

@@ -80,7 +80,7 @@ pub(crate) struct DispatcherState {
     context: Context,
     leadership: LeadershipTerm,
     smsc: Arc<dyn SmscClient>,
-    commands: Arc<SmsCommands>,
+    inbound_handler: Arc<SmsCommands>,
     wakeup: Wakeup,
     timer: Timer,
     queues: KeyedQueues<Msisdn>,
@@ -107,7 +107,7 @@ pub(crate) struct DispatcherState {
     querying: Option<Task>,
     query_from: Duration,
     alphabet: Alphabet,
-    features: SubmissionFormat,
+    format: SubmissionFormat,
     _listening: [Task; 2],
 }
 
@@ -132,8 +132,8 @@ impl Actor for SmsDispatcher {
         };
         let alphabet = if context.settings.smpp.alphabet == "ucs2" { Alphabet::Ucs2 } else { Alphabet::Gsm };
         Ok(DispatcherState {
-            commands: Arc::new(SmsCommands::new(context.clone())),
-            features: smsc.format(),
+            inbound_handler: Arc::new(SmsCommands::new(context.clone())),
+            format: smsc.format(),
             leadership,
             smsc,
             wakeup,
@@ -173,8 +173,8 @@ impl Actor for SmsDispatcher {
             DispatcherMessage::Timer => dispatcher.timer.clear(),
             DispatcherMessage::Connection(since) => dispatcher.open_since = since,
             DispatcherMessage::Recorded(recorded) => dispatcher.recorded(recorded),
-            DispatcherMessage::Submitted(to, text, part, result) => dispatcher.submitted(to, (text, part), result),
-            DispatcherMessage::Cancelled(to, text, part, result) => dispatcher.cancelled(to, (text, part), result),
+            DispatcherMessage::Submitted(to, sms, part, result) => dispatcher.submitted(to, (sms, part), result),
+            DispatcherMessage::Cancelled(to, sms, part, result) => dispatcher.cancelled(to, (sms, part), result),
             DispatcherMessage::Queried(found) => {
                 dispatcher.querying = None;
                 dispatcher.receipts.extend(found.into_iter().map(|receipt| (receipt, None)));
@@ -322,9 +322,9 @@ impl DispatcherState {
                 let report = CompletionGuard::new(myself.clone(), DispatcherMessage::InboundDone(number));
                 // This node authenticated itself when it connected. The SMSC has presented no credential.
                 let by_smpp = CallerRequest::without_id(Caller::new(CallerIdentity::Smsc, AuthMethod::Unauthenticated));
-                let processor = self.commands.clone();
+                let handler = self.inbound_handler.clone();
                 let work = async move {
-                    if processor.receive(by_smpp, from, &text).await.is_ok() {
+                    if handler.receive(by_smpp, from, &text).await.is_ok() {
                         acknowledge.done();
                     } else {
                         acknowledge.later();

@@ -34,9 +34,9 @@ impl DispatcherState {
         let found: Vec<_> = self.context.replica.read(|state| {
             let late = state.awaited_parts().take_while(|(since, ..)| wall.ms_since(*since) >= overdue_ms);
             let named = late.filter_map(|(_, id, at)| {
-                let text = state.sms_record(id)?;
-                let message = text.parts.get(usize::from(at))?.message.clone()?;
-                Some((id, at, text.to, message))
+                let record = state.sms_record(id)?;
+                let message = record.parts.get(usize::from(at))?.message.clone()?;
+                Some((id, at, record.to, message))
             });
             named.take(QUERIES_MAX).collect()
         });

@@ -31,12 +31,12 @@ impl Fixture {
         Self::with_smsc(SubmissionFormat::Segments, numbers, next).await
     }
 
-    async fn with_smsc(features: SubmissionFormat, numbers: u64, next: &[SubmitFault]) -> Self {
+    async fn with_smsc(format: SubmissionFormat, numbers: u64, next: &[SubmitFault]) -> Self {
         let node = TestNode::start().await;
         for last in 1..=numbers {
             node.open(local(last), Money::ZERO).await;
         }
-        let smsc = SmscAccount::new(features);
+        let smsc = SmscAccount::new(format);
         smsc.state.lock().script.extend(next);
         // A status query must not make up for a receipt that the dispatcher mishandles.
         smsc.state.lock().queries_lost = true;
@@ -74,7 +74,7 @@ impl Fixture {
 
     async fn wait_for_status(&self, last: u64, status: SmsStatus) {
         let query = move |state: &State| {
-            state.sms_records_of(local(last)).last().filter(|text| text.status == status).map(|_| ())
+            state.sms_records_of(local(last)).last().filter(|record| record.status == status).map(|_| ())
         };
         self.node.until(status.name(), query).await;
     }
@@ -232,12 +232,12 @@ async fn unsplit_sms_has_a_name_that_identifies_it() {
         fixture.wait_for_status(last, SmsStatus::Sent).await;
     }
     for message in fixture.messages() {
-        let Submission::WholeSms(text) = &message.submission else { panic!("{message:?}") };
-        assert!(text.text.starts_with("【移动支付】") && text.text.contains("已开通"), "{}", text.text);
-        let (province, decided, id) = parse_message_name(&text.name).unwrap();
+        let Submission::WholeSms(sms) = &message.submission else { panic!("{message:?}") };
+        assert!(sms.text.starts_with("【移动支付】") && sms.text.contains("已开通"), "{}", sms.text);
+        let (province, decided, id) = parse_message_name(&sms.name).unwrap();
         assert_eq!(province, fixture.node.context.province);
         let seen = fixture.node.context.replica.read(move |state| state.sms_record(id).cloned()).unwrap();
-        assert_eq!((seen.to, seen.at, seen.parts.len()), (text.to, decided, 1));
+        assert_eq!((seen.to, seen.at, seen.parts.len()), (sms.to, decided, 1));
     }
     fixture.check_invariants();
 }
