@@ -173,7 +173,7 @@ permissions! {
 }
 
 impl Permission {
-    /// Returns `true` if a command with this permission is stored and runs only on approval, whatever its amount.
+    /// Returns `true` if every command with this permission requires approval, with no amount threshold.
     #[must_use]
     pub fn always_needs_approval(self) -> bool {
         !self.rule().checkers.is_empty() && !self.rule().flags.contains(&FromThreshold)
