@@ -74,16 +74,16 @@ pub(super) async fn admit(
     if response.status() == StatusCode::UNAUTHORIZED && listener != Some(Listener::Sp) {
         response.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
     }
-    response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    response.headers_mut().insert(CACHE_CONTROL, const { HeaderValue::from_static("no-store") });
     with_browser_headers(response).await
 }
 
 /// Adds headers that make browsers require TLS, refuse to frame the response and disable their legacy XSS filter.
 pub async fn with_browser_headers(mut response: Response) -> Response {
-    let headers = [(STRICT_TRANSPORT_SECURITY, "max-age=31536000"), (X_FRAME_OPTIONS, "DENY"), (X_XSS_PROTECTION, "0")];
-    for (name, value) in headers {
-        response.headers_mut().insert(name, HeaderValue::from_static(value));
-    }
+    let headers = response.headers_mut();
+    headers.insert(STRICT_TRANSPORT_SECURITY, const { HeaderValue::from_static("max-age=31536000") });
+    headers.insert(X_FRAME_OPTIONS, const { HeaderValue::from_static("DENY") });
+    headers.insert(X_XSS_PROTECTION, const { HeaderValue::from_static("0") });
     response
 }
 
