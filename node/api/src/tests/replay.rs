@@ -90,6 +90,27 @@ async fn every_change_is_replayed_later() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn cash_request_repeated_by_another_agent_is_refused() {
+    let api = TestApi::open().await;
+    let terms = json!({"daily_limit": "100.00", "days": 1});
+    let create = TestRequest::change("PUT", "/v1/channels/kiosk", "create", &terms).token("dev-operator");
+    let created = api.execute(create).await.is(202).json();
+    let decision = format!("/v1/approvals/{}/decision", created["approval_id"].as_str().unwrap());
+    api.post_as("dev-security", &decision, "approve", json!({"approved": true})).await.is(200);
+    let other_agent = created["secret"].as_str().unwrap();
+
+    let account = api.account(1, 0).await;
+    for (step, status, body) in [
+        ("top-ups", 201, json!({"method": "cash", "amount": "50.00"})),
+        ("close", 200, json!({"payment_password": TEST_PASSWORD, "pay_out": true})),
+    ] {
+        let path = format!("/v1/accounts/{account}/{step}");
+        api.post_as("dev-agent", &path, step, body.clone()).await.is(status);
+        api.post_as(other_agent, &path, step, body).await.problem(422, "duplicate_request");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn product_and_policy_changes_are_replayed() {
     let api = TestApi::open().await;
     let admit = json!({"name": "sp", "webhook_url": "http://127.0.0.1:9/"});
