@@ -168,6 +168,12 @@ pub fn approve_product(id: &str) -> Request {
     Request::at("POST", &["products", id, "review"]).json(body)
 }
 
+/// Rejects a product that is in review.
+pub fn reject_product(id: &str, reason: &str) -> Request {
+    let body = ReviewProductRequest { decision: "reject".into(), reason: Some(reason.into()) };
+    Request::at("POST", &["products", id, "review"]).json(body)
+}
+
 /// Puts an approved product on sale.
 pub fn publish_product(id: &str) -> Request {
     Request::at("POST", &["products", id, "publish"])
@@ -221,6 +227,51 @@ pub fn node_keys() -> Request {
 /// Reads the province's trial balance.
 pub fn trial_balance() -> Request {
     Request::at("GET", &["trial-balance"])
+}
+
+/// Lists the accounting days.
+pub fn accounting_days() -> Request {
+    Request::at("GET", &["accounting", "days"])
+}
+
+/// Reads an accounting day.
+pub fn accounting_day(day: &str) -> Request {
+    Request::at("GET", &["accounting", "days", day])
+}
+
+/// Reads the certificate of a closed day.
+pub fn day_certificate(day: &str) -> Request {
+    Request::at("GET", &["accounting", "days", day, "certificate"])
+}
+
+/// Reads the net positions of a day.
+pub fn positions(day: &str) -> Request {
+    Request::at("GET", &["positions", day])
+}
+
+/// Reads a reconciliation run.
+pub fn reconciliation(run: &str) -> Request {
+    Request::at("GET", &["reconciliations", run])
+}
+
+/// Lists the province's public keys.
+pub fn platform_keys() -> Request {
+    Request::at("GET", &["keys"])
+}
+
+/// Re-encrypts the next part of the vault.
+pub fn reencrypt() -> Request {
+    Request::at("POST", &["cluster", "reencrypt"])
+}
+
+/// Lists the staff users.
+pub fn users() -> Request {
+    Request::at("GET", &["users"])
+}
+
+/// Lists the API tokens.
+pub fn tokens() -> Request {
+    Request::at("GET", &["tokens"])
 }
 
 /// Checks that a node is running.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mpss_api_types::{Request, endpoints};
+use mpss_api_types::endpoints;
 use serde::Deserialize;
 
 use super::arguments::KeysSubcommand;
@@ -119,7 +119,7 @@ fn reencrypt(group: &Group, printer: &mut Printer) -> Result<(), Failure> {
     let url = group.nodes.values().next().expect("a group has members");
     let mut total = 0;
     loop {
-        let page = group.send(url, &Request::new("POST", "/v1/cluster/reencrypt"))?;
+        let page = group.send(url, &endpoints::reencrypt())?;
         let [node_status, reencrypted, unreadable, waiting] =
             ["seen", "reencrypted", "unreadable", "waiting"].map(|name| page[name].as_u64().unwrap_or(0));
         if unreadable > 0 {

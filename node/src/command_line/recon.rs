@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
-use mpss_api_types::{Client, Request, yuan};
+use mpss_api_types::{Client, Request, endpoints, yuan};
 use mpss_core::accounting::inbox::parse_name;
 use mpss_domain::BusinessDay;
 use mpss_domain::accounting::Counterparty;
@@ -80,7 +80,7 @@ fn in_yuan(fen: &Value) -> String {
 async fn follow(client: &Client, url: &str, run: &str, bar: &ProgressBar) -> Result<Value, Failure> {
     bar.set_style(ProgressStyle::with_template("{msg:9} {wide_bar} {pos}/{len}").expect("a valid template"));
     loop {
-        let response = client.get(&[url.to_owned()], &format!("/v1/reconciliations/{run}")).await?;
+        let response = client.send(&[url.to_owned()], &endpoints::reconciliation(run)).await?;
         if !response.is_success() {
             return Err(Failure::check(format!("the file was imported, but run {run} cannot be read: {response}")));
         }

@@ -3,7 +3,7 @@
 use std::io::IsTerminal;
 use std::path::Path;
 
-use mpss_api_types::{Client, Request};
+use mpss_api_types::{Client, Request, endpoints};
 use mpss_config::AuthMode;
 use mpss_config::Settings;
 use mpss_domain::ProvinceId;
@@ -159,7 +159,7 @@ fn user(operator: &OperatorArguments, action: &UserSubcommand, printer: &mut Pri
         UserSubcommand::List => {
             let columns =
                 ["/name", "/status", "/grant/roles", "/grant/sp_id", "/grant/msisdn", "/grant/company_account"];
-            printer.table(&table(&operator.get("/v1/users")?, &columns));
+            printer.table(&table(&operator.send(&endpoints::users())?, &columns));
             return Ok(());
         }
     };
@@ -188,7 +188,7 @@ fn token(operator: &OperatorClient, action: &TokenSubcommand, printer: &mut Prin
         }
         TokenSubcommand::List => {
             let columns = ["/name", "/valid", "/maker", "/roles", "/daily_limit", "/from", "/until", "/used_at"];
-            printer.table(&table(&operator.get("/v1/tokens")?, &columns));
+            printer.table(&table(&operator.send(&endpoints::tokens())?, &columns));
             return Ok(());
         }
     };

@@ -1,8 +1,7 @@
 //! Steps that send one request to the public API.
 
 use mpss_api_types::{
-    ChangeAccountRequest, OpenAccountRequest, PlaceOrderRequest, ProductRequest, Request, ReviewProductRequest, Str,
-    endpoints,
+    ChangeAccountRequest, OpenAccountRequest, PlaceOrderRequest, ProductRequest, Request, Str, endpoints,
 };
 use mpss_core::staff::built_in::USERS;
 use mpss_domain::ProvinceId;
@@ -124,10 +123,7 @@ impl StepRunner {
                     ("publish", _) => endpoints::publish_product(&product),
                     ("withdraw", _) => endpoints::withdraw_product(&product),
                     (_, None) => endpoints::approve_product(&product),
-                    (_, Some(reason)) => {
-                        let body = ReviewProductRequest { decision: "reject".into(), reason: Some(reason.into()) };
-                        Request::post(format!("/v1/products/{product}/review"), body)
-                    }
+                    (_, Some(reason)) => endpoints::reject_product(&product, reason),
                 };
                 (province, request)
             }

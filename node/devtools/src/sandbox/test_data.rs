@@ -81,7 +81,7 @@ pub(super) async fn create(caller: &Client, nodes: &[String], url: &str) -> Resu
         subscribers.insert(response, those);
     }
     must("the SP's bank account", payout_account::enter(caller, nodes, &sp).await?)?;
-    let shown = done(Request::get("/v1/keys")).await?.body;
+    let shown = done(endpoints::platform_keys()).await?.body;
     // An SP needs only the keys that sign webhooks.
     let platform_keys =
         shown["keys"].as_array().into_iter().flatten().filter(|key| key["status"] != "certifies").cloned().collect();

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use mpss_api_types::yuan;
+use mpss_api_types::{endpoints, yuan};
 use mpss_domain::{BusinessDay, ProvinceId};
 use serde_json::{Value, json};
 
@@ -20,7 +20,7 @@ const STILL: Duration = Duration::from_secs(2);
 /// Advances the clock past midnight, so this must be the last scenario of the day.
 pub(crate) async fn run(runner: &mut DayRunner<'_>) -> Result<(), Failure> {
     let national = runner.urls(ProvinceId::NATIONAL);
-    let days = runner.caller.get(&national, "/v1/accounting/days").await?;
+    let days = runner.caller.send(&national, &endpoints::accounting_days()).await?;
     let Some(day) = days.body["days"][0]["day"].as_str().and_then(|day| day.parse::<BusinessDay>().ok()) else {
         return Ok(());
     };
@@ -37,13 +37,15 @@ pub(crate) async fn run(runner: &mut DayRunner<'_>) -> Result<(), Failure> {
         return Ok(());
     }
     let took = started.elapsed();
-    let positions = runner.caller.get(&national, &format!("/v1/positions/{day}")).await?;
+    let positions = runner.caller.send(&national, &endpoints::positions(&day.to_string())).await?;
     let (mut certificates, mut keys, mut sum) = (Vec::new(), Vec::new(), 0);
     for province in provinces() {
         let urls = runner.urls(province);
-        let certificate = runner.caller.get(&urls, &format!("/v1/accounting/days/{day}/certificate")).await?;
+        let certificate = runner.caller.send(&urls, &endpoints::day_certificate(&day.to_string())).await?;
         certificates.push(certificate.body.to_string().into_bytes());
-        keys.extend(verify_close::keys_in(runner.caller.get(&urls, "/v1/keys").await?.body.to_string().as_bytes()));
+        keys.extend(verify_close::keys_in(
+            runner.caller.send(&urls, &endpoints::platform_keys()).await?.body.to_string().as_bytes(),
+        ));
         let net = each(&positions.body["nets"]).find(|net| net["province"] == province.to_string().as_str());
         let net = net.and_then(|net| net["net_fen"].as_i64()).map(i128::from);
         sum += net.unwrap_or_default();
@@ -72,7 +74,8 @@ async fn closed(runner: &DayRunner<'_>, day: BusinessDay) -> Result<BTreeMap<Pro
     loop {
         let mut days = BTreeMap::new();
         for province in provinces() {
-            let response = runner.caller.get(&runner.urls(province), &format!("/v1/accounting/days/{day}")).await?;
+            let response =
+                runner.caller.send(&runner.urls(province), &endpoints::accounting_day(&day.to_string())).await?;
             days.insert(province, response.body);
         }
         if days != before {
