@@ -96,8 +96,8 @@ impl Drop for PortalSettings {
 pub(crate) fn check(checked: &mut CheckedValues) {
     let is_set = |checked: &CheckedValues, key: &str| checked.text(key).is_some_and(|text| !text.is_empty());
     if is_set(checked, "portal.listen") && checked.text("portal.session_key").is_some_and(str::is_empty) {
-        let what = "must be set where portal.listen is, the same on all nodes of a province";
-        checked.add_secret("portal.session_key", what.to_owned());
+        let message = "must be set where portal.listen is, the same on all nodes of a province";
+        checked.add_secret("portal.session_key", message.to_owned());
     }
     if let (Some(idle), Some(whole)) = (checked.number("portal.idle_ms"), checked.number("portal.session_ms"))
         && idle > whole

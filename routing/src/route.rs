@@ -52,8 +52,8 @@ pub fn route(
     scope: Scope,
     location: ProvinceId,
 ) -> Result<Route, Refusal> {
-    let belonging = plan.home_of(msisdn, at)?;
-    let (home, epoch) = (belonging.home, belonging.epoch);
+    let number_info = plan.home_of(msisdn, at)?;
+    let (home, epoch) = (number_info.home, number_info.epoch);
     mpss_domain::number_plan::visibility::visible(scope, serving, home, location).map_err(Refusal::NotVisible)?;
     Ok(if serving.is_national() {
         Route::National { home, epoch }

@@ -258,7 +258,7 @@ pub fn refusal_to_wire(refusal: Refusal) -> (u16, Option<String>) {
         | Refusal::TicketUsed(at)
         | Refusal::RechargeLocked(at)
         | Refusal::PaymentCodesLocked(at) => Some(at.0.to_string()),
-        Refusal::NotVisible(because) => Some(because.name().to_owned()),
+        Refusal::NotVisible(reason) => Some(reason.name().to_owned()),
         _ => None,
     };
     (refusal.number(), detail)
@@ -276,7 +276,7 @@ pub fn refusal_from_wire(number: u16, detail: Option<&str>) -> Option<Refusal> {
     }
     if number == Refusal::NotVisible(HiddenReason::NotVisiting).number() {
         let name = detail?;
-        return HIDDEN_BECAUSE.into_iter().find(|because| because.name() == name).map(Refusal::NotVisible);
+        return HIDDEN_BECAUSE.into_iter().find(|reason| reason.name() == name).map(Refusal::NotVisible);
     }
     if detail.is_some() {
         return None;

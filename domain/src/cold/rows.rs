@@ -71,14 +71,14 @@ macro_rules! evicted_rows {
             $($name($row),)*
         }
 
-        fn gather_by_id(state: &mut State, ids: Ids, how: Row, to: &mut impl FnMut(EvictedRow)) {
-            $(if let Some(row) = evicted_rows!(@how how $($stays)?).of(&mut state.$($table).+, &ids.$id) {
+        fn gather_by_id(state: &mut State, ids: Ids, mode: Row, to: &mut impl FnMut(EvictedRow)) {
+            $(if let Some(row) = evicted_rows!(@mode mode $($stays)?).of(&mut state.$($table).+, &ids.$id) {
                 to(EvictedRow::$name(row));
             })*
         }
 
-        fn put(state: &mut State, ids: Ids, piece: EvictedRow) {
-            match piece {
+        fn put(state: &mut State, ids: Ids, evicted: EvictedRow) {
+            match evicted {
                 EvictedRow::CallPointer(key, serial) => drop(state.cold.call_pointers.insert(ids.order.bits(), (key, serial))),
                 EvictedRow::Call(call) => drop(state.rails.calls.insert(call.id, call)),
                 EvictedRow::ResponseDay(bits, day) => drop(state.accounting.clearing.response_days.insert(bits, day)),
@@ -88,8 +88,8 @@ macro_rules! evicted_rows {
             }
         }
     };
-    (@how $how:ident stays) => { Row::Stays };
-    (@how $how:ident) => { $how };
+    (@mode $mode:ident stays) => { Row::Stays };
+    (@mode $mode:ident) => { $mode };
 }
 
 // Every table with a row per order or payment. Rows marked `stays` also remain in memory, because a rule scans them.
@@ -108,18 +108,18 @@ evicted_rows! {
     Draw(Draw) by order in lottery.draws.of_order, stays;
 }
 
-pub(super) fn append(piece: &EvictedRow, to: &mut Vec<u8>) {
-    encoding::encode_onto(piece, to);
+pub(super) fn append(evicted: &EvictedRow, to: &mut Vec<u8>) {
+    encoding::encode_onto(evicted, to);
 }
 
 /// Appends the encoded rows of `key` to `to`. The store covers all calls up to the key `passed`, or will by the time
 /// this row is in it.
-pub(super) fn write(state: &mut State, key: u64, how: Row, passed: u64, to: &mut Vec<u8>) {
+pub(super) fn write(state: &mut State, key: u64, mode: Row, passed: u64, to: &mut Vec<u8>) {
     let ids = Ids::of(state, key);
     let (mut calls, mut events, mut sales, mut bill) = (Vec::new(), Vec::new(), None, None);
-    gather_by_id(state, ids, how, &mut |piece| {
-        append(&piece, to);
-        match piece {
+    gather_by_id(state, ids, mode, &mut |evicted| {
+        append(&evicted, to);
+        match evicted {
             EvictedRow::Order(order) => sales = Some((order.sp, sales_of(&order))),
             EvictedRow::RailPayment(row) => calls = row.calls,
             EvictedRow::Bill(row) => bill = Some(row.number),
@@ -131,24 +131,24 @@ pub(super) fn write(state: &mut State, key: u64, how: Row, passed: u64, to: &mut
         }
     });
     for id in calls {
-        let Some(call) = how.of(&mut state.rails.calls, &id) else { continue };
-        if how == Row::Leaves && id.bits() > passed {
+        let Some(call) = mode.of(&mut state.rails.calls, &id) else { continue };
+        if mode == Row::Leaves && id.bits() > passed {
             state.cold.call_pointers.insert(id.bits(), (key, call.keys.serial));
         }
         append(&EvictedRow::Call(call), to);
     }
     for bits in events {
-        if let Some(day) = how.of(&mut state.accounting.clearing.response_days, &bits) {
+        if let Some(day) = mode.of(&mut state.accounting.clearing.response_days, &bits) {
             append(&EvictedRow::ResponseDay(bits, day), to);
         }
     }
-    for (request, response) in of_order(&mut state.requests.by_order, (ids.order, 0), how) {
+    for (request, response) in of_order(&mut state.requests.by_order, (ids.order, 0), mode) {
         append(&EvictedRow::Reply(request, response), to);
     }
-    for (approval, row) in of_order(&mut state.staff.approvals, (ids.order, ApprovalId::from_bits(0)), how) {
+    for (approval, row) in of_order(&mut state.staff.approvals, (ids.order, ApprovalId::from_bits(0)), mode) {
         append(&EvictedRow::Approval(approval, row), to);
     }
-    if how == Row::Leaves {
+    if mode == Row::Leaves {
         state.cold.pins.remove(&key);
         if let Some((sp, one)) = sales {
             let sum = state.cold.sales.get_or_insert_with((time_of(key).business_day(), sp), Sales::default);
@@ -164,13 +164,13 @@ pub(super) fn write(state: &mut State, key: u64, how: Row, passed: u64, to: &mut
 fn of_order<K: Ord + Copy, V: Clone, const LEAF: usize>(
     table: &mut Table<(OrderId, K), V, LEAF>,
     first: (OrderId, K),
-    how: Row,
+    mode: Row,
 ) -> Vec<(K, V)> {
     if table.is_empty() {
         return Vec::new();
     }
     let keys: Vec<_> = table.iter_from(first).map(|(key, _)| *key).take_while(|key| key.0 == first.0).collect();
-    keys.into_iter().filter_map(|key| Some((key.1, how.of(table, &key)?))).collect()
+    keys.into_iter().filter_map(|key| Some((key.1, mode.of(table, &key)?))).collect()
 }
 
 /// Restores the rows that [`write`] encoded. Returns `false` if there was at most a pointer.
@@ -181,15 +181,15 @@ pub(super) fn restore(state: &mut State, key: u64, mut bytes: &[u8]) -> bool {
     let (ids, mut has_rows) = (Ids::of(state, key), false);
     state.cold.paid_bills.remove(&ids.order);
     while !bytes.is_empty() {
-        let (piece, read) = encoding::decode_prefix(bytes).expect("the encoding of evicted rows is stable");
+        let (evicted, read) = encoding::decode_prefix(bytes).expect("the encoding of evicted rows is stable");
         bytes = &bytes[read..];
-        has_rows |= !matches!(piece, EvictedRow::CallPointer(..));
-        if let EvictedRow::Order(order) = &piece
+        has_rows |= !matches!(evicted, EvictedRow::CallPointer(..));
+        if let EvictedRow::Order(order) = &evicted
             && let Some(sum) = state.cold.sales.get_mut(&(time_of(key).business_day(), order.sp))
         {
             (sum.orders, sum.sold) = (sum.orders.saturating_sub(1), sum.sold - sales_of(order).sold);
         }
-        put(state, ids, piece);
+        put(state, ids, evicted);
     }
     has_rows
 }

@@ -61,9 +61,9 @@ impl Books {
         assert!(sum == 0, "broken invariant: debits and credits of a posting differ by {sum} fen: {postings:?}");
     }
 
-    /// Records that the balance in an account row changed by `by`.
-    pub(crate) fn wallet_changed(&mut self, by: Money) {
-        self.wallets_total += i128::from(by.as_fen());
+    /// Records that the balance in an account row changed by `delta`.
+    pub(crate) fn wallet_changed(&mut self, delta: Money) {
+        self.wallets_total += i128::from(delta.as_fen());
     }
 
     /// Checks that debits equal credits and that the wallets match the ledger.

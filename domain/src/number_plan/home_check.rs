@@ -14,12 +14,12 @@ pub(crate) fn check_home(state: &State, msisdn: Msisdn, home: ProvinceId, epoch:
     if state.number_plan.active.epoch == 0 || epoch > state.number_plan.active.epoch {
         return Ok(());
     }
-    let belonging = state.number_plan.active.home_of(msisdn, state.now)?;
+    let number_info = state.number_plan.active.home_of(msisdn, state.now)?;
     #[cfg(feature = "mutants")]
     if state.is_mutant(crate::base::mutant::Mutant::DebitAtWrongProvince) {
         return Ok(());
     }
-    if belonging.home == home { Ok(()) } else { Err(Refusal::NotHome) }
+    if number_info.home == home { Ok(()) } else { Err(Refusal::NotHome) }
 }
 
 /// Checks that this province is the number's home under its own plan. The national platform is never a home.

@@ -122,8 +122,8 @@ impl NumberPlan {
     /// [`Refusal::UnknownNumber`] if no range contains the number, [`Refusal::ForeignOperator`] if another operator
     /// serves it.
     pub fn home_of(&self, msisdn: Msisdn, at: LogTime) -> Result<NumberInfo, Refusal> {
-        let belonging = self.lookup(msisdn, at).ok_or(Refusal::UnknownNumber)?;
-        if belonging.operator == Operator::ChinaTelecom { Ok(belonging) } else { Err(Refusal::ForeignOperator) }
+        let number_info = self.lookup(msisdn, at).ok_or(Refusal::UnknownNumber)?;
+        if number_info.operator == Operator::ChinaTelecom { Ok(number_info) } else { Err(Refusal::ForeignOperator) }
     }
 }
 

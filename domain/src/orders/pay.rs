@@ -46,8 +46,8 @@ fn outcome_of(status: PaymentStatus, account: AccountId) -> Outcome {
 
 /// Returns the reply to a repeated payment id whose purchase confirmation is still open.
 fn replay_confirmation(open: &Confirmation, request: &PayRequest) -> Result<Outcome, Refusal> {
-    let same = (open.order, open.msisdn, open.amount) == (request.order, request.msisdn, request.amount);
-    if same && open.account == request.account {
+    let same_content = (open.order, open.msisdn, open.amount) == (request.order, request.msisdn, request.amount);
+    if same_content && open.account == request.account {
         Ok(Outcome::ConfirmationRequested(open.payment))
     } else {
         Err(Refusal::PaymentMismatch)
@@ -55,23 +55,23 @@ fn replay_confirmation(open: &Confirmation, request: &PayRequest) -> Result<Outc
 }
 
 /// Returns the reply to a repeated payment id.
-fn replay_payment(known: &Payment, request: &PayRequest) -> Result<Outcome, Refusal> {
-    let same_account = match (request.account, known.account) {
+fn replay_payment(stored: &Payment, request: &PayRequest) -> Result<Outcome, Refusal> {
+    let same_account = match (request.account, stored.account) {
         (AccountSelector::Id(requested), Some(used)) => requested == used,
         _ => true,
     };
-    let same = known.order == Some(request.order)
-        && known.msisdn == Some(request.msisdn)
-        && known.amount == request.amount
+    let same_content = stored.order == Some(request.order)
+        && stored.msisdn == Some(request.msisdn)
+        && stored.amount == request.amount
         && same_account;
     // The tombstone of a reversal that arrived before its payment has no content to compare.
-    if known.order.is_some() && !same {
+    if stored.order.is_some() && !same_content {
         return Err(Refusal::PaymentMismatch);
     }
-    match known.status {
+    match stored.status {
         PaymentStatus::Declined(refusal) => Err(refusal),
         PaymentStatus::Reversed | PaymentStatus::Released | PaymentStatus::Reversing => Err(Refusal::AlreadyReversed),
-        status => Ok(outcome_of(status, known.account.expect("an accepted payment has an account"))),
+        status => Ok(outcome_of(status, stored.account.expect("an accepted payment has an account"))),
     }
 }
 
@@ -91,10 +91,10 @@ pub(crate) fn pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Re
         #[cfg(feature = "mutants")]
         Some(_) if state.mutant == Some(crate::base::mutant::Mutant::DoubleDebitOnRetry) => {}
         #[cfg(feature = "mutants")]
-        Some(known)
-            if known.status == PaymentStatus::Reversed
+        Some(stored)
+            if stored.status == PaymentStatus::Reversed
                 && state.is_mutant(crate::base::mutant::Mutant::LateDebitRevives) => {}
-        Some(known) => return replay_payment(known, request),
+        Some(stored) => return replay_payment(stored, request),
         None => {}
     }
     if let Some(open) = state.confirmation(request.payment) {
@@ -108,7 +108,7 @@ pub(crate) fn pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Re
             state.orders.payments.insert(request.payment, declined(state, request, refusal));
             Err(refusal)
         }
-        decided => decided,
+        result => result,
     }
 }
 
@@ -288,8 +288,8 @@ pub(crate) fn refund_payment(
     if payment.serving == state.province {
         return Err(Refusal::PaymentMismatch);
     }
-    if let Some((_, known)) = payment.refunds.iter().find(|(known, _)| *known == refund) {
-        return if *known == amount { Ok(Outcome::Refunded) } else { Err(Refusal::PaymentMismatch) };
+    if let Some((_, stored_amount)) = payment.refunds.iter().find(|(stored_id, _)| *stored_id == refund) {
+        return if *stored_amount == amount { Ok(Outcome::Refunded) } else { Err(Refusal::PaymentMismatch) };
     }
     if matches!(payment.status, PaymentStatus::Reversed | PaymentStatus::Reversing | PaymentStatus::Released) {
         return Err(Refusal::AlreadyReversed);

@@ -172,7 +172,7 @@ fn place_local_for_confirmation(
     let id = order.id;
     orders::progress::order_event(state, &mut order, OrderEvent::Created);
     orders::progress::order_event(state, &mut order, OrderEvent::ConfirmationRequested);
-    let row = Confirmation {
+    let pending = Confirmation {
         payment: order.payment,
         order: id,
         serving: state.province,
@@ -188,7 +188,7 @@ fn place_local_for_confirmation(
     };
     let merchant = state.sp(order.sp).expect("the purchase checks have looked up the SP").name.clone();
     state.orders.by_id.insert(id, order);
-    confirmation::request::request_confirmation(state, row, &merchant);
+    confirmation::request::request_confirmation(state, pending, &merchant);
     Ok(Outcome::Order(id))
 }
 
@@ -254,7 +254,7 @@ fn new_order(state: &mut State, purchase: &Purchase, quote: &Quote) -> Order {
     match &purchase.kind {
         PurchaseKind::Plain | PurchaseKind::Code(_) | PurchaseKind::Confirmed(_) => {}
         PurchaseKind::Bill { bill, .. } => bills::queries::hold_bill(state, &order, **bill),
-        PurchaseKind::Shipped(to) => shipping::order_hooks::create_shipment(state, &order, to),
+        PurchaseKind::Shipped(recipient) => shipping::order_hooks::create_shipment(state, &order, recipient),
     }
     order
 }

@@ -80,8 +80,8 @@ pub(crate) fn refund_order(
     if amount > order.refundable() {
         return Err(Refusal::RefundExceedsPaid);
     }
-    let price = order.amount.as_fen() / i64::from(order.quantity);
-    if pin_cards::reservation::is_from_vault(state, id) && amount.as_fen() % price != 0 {
+    let unit_price = order.amount.as_fen() / i64::from(order.quantity);
+    if pin_cards::reservation::is_from_vault(state, id) && amount.as_fen() % unit_price != 0 {
         return Err(Refusal::WholeUnitsOnly);
     }
     tickets::issue::check_tickets_to_refund(state, order, amount)?;
@@ -101,8 +101,8 @@ pub(crate) fn begin_refund(state: &mut State, id: OrderId, amount: Money) -> Ref
             refund_to_account(state, order.payment, refund, amount, LedgerAccount::SpPayable(order.sp));
             orders::progress::order_event(state, order, OrderEvent::Refunded(refund, amount));
         } else {
-            let forward = Effect::RefundPayment { order: order.id, refund, amount, home: order.home };
-            let effect = state.add_effect(forward);
+            let request = Effect::RefundPayment { order: order.id, refund, amount, home: order.home };
+            let effect = state.add_effect(request);
             state.orders.refund_effects.insert(refund, effect);
         }
     });
@@ -130,7 +130,7 @@ pub(crate) fn record_refund(
 ) -> Result<Outcome, Refusal> {
     let order = state.order(id).ok_or(Refusal::OrderNotFound)?;
     let requested = order.timeline.iter().find_map(|entry| match entry.event {
-        OrderEvent::RefundRequested(known, amount) if known == refund => Some(amount),
+        OrderEvent::RefundRequested(requested_id, amount) if requested_id == refund => Some(amount),
         _ => None,
     });
     let amount = requested.ok_or(Refusal::WrongOrderStatus)?;

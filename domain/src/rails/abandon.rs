@@ -57,12 +57,12 @@ pub(crate) fn reverse_external(state: &mut State, id: PaymentId, reversal: Rever
     payment_calls::uncount_payment(state, id, amount);
     let reason = PostingReason::Reversal(order);
     if before != PaymentStatus::Pending {
-        let how = if before == PaymentStatus::Reserved {
+        let change = if before == PaymentStatus::Reserved {
             PayableChange::Released
         } else {
             PayableChange::Reversed(AnyId::of(reversal))
         };
-        accounting::payment_moved(state, id, row.against, how, amount);
+        accounting::payment_moved(state, id, row.against, change, amount);
     }
     match before {
         PaymentStatus::Pending => {

@@ -155,8 +155,8 @@ fn payment_made(state: &mut State, id: PaymentId, status: PaymentStatus, debit: 
         amount,
         -amount,
     );
-    let how = if status == PaymentStatus::Reserved { PayableChange::Held } else { PayableChange::Debited };
-    accounting::payment_moved(state, id, row.against, how, amount);
+    let change = if status == PaymentStatus::Reserved { PayableChange::Held } else { PayableChange::Debited };
+    accounting::payment_moved(state, id, row.against, change, amount);
     if status == PaymentStatus::Reserved {
         payment_calls::set_hold_timeout(state, id);
     }

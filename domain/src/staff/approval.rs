@@ -153,7 +153,7 @@ fn decide(state: &mut State, actor: Actor, decision: &DecideApproval) -> Result<
     Ok(Outcome::Done)
 }
 
-/// Runs the stored command, or completes or releases the pending row.
+/// Runs the stored command if approved, or applies the decision to the pending award, adjustment or settlement.
 fn apply_decision(state: &mut State, row: &ApprovalRequest, checker: Name, approved: bool) -> Result<Outcome, Refusal> {
     match row.pending {
         ApprovalSubject::Command(ref command) if approved => return run_stored_command(state, row.id, command),
@@ -205,7 +205,7 @@ impl ApprovalRequest {
             ApprovalSubject::Adjustment(id) => state.adjustment(id).map(|row| adjust::approval_case(state, row)),
             ApprovalSubject::Settlement(id) => state.settlement(id).map(settle::approval_case),
         };
-        // The row of a decided request may have been pruned.
+        // The award, adjustment or settlement of a decided request may have been pruned.
         case.unwrap_or_else(|| {
             Case::new(Permission::from_name(&self.permission).unwrap_or(Permission::ApprovalDecide), self.id)
         })

@@ -49,12 +49,12 @@ pub(super) fn complete_return(state: &mut State, case: &CallCase, order: Option<
         false => events::record_of_call(state, call, case.subject),
     });
     let kind = state.account(call.account).expect("accounts are never removed").kind;
-    let text = match (order, case.subject) {
+    let content = match (order, case.subject) {
         (Some(order), Subject::Payment(_)) => SmsContent::ReversedExternal { order, amount, kind },
         (Some(order), _) => SmsContent::RefundedExternal { order, amount, kind },
         (None, _) => SmsContent::AdjustmentRefunded { amount, kind },
     };
-    notify::notify(state, call.msisdn, text);
+    notify::notify(state, call.msisdn, content);
     end_reversal(state, case);
 }
 

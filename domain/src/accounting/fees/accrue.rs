@@ -32,7 +32,7 @@ impl State {
     /// Returns the fee charged when an order was delivered, in fen.
     #[must_use]
     pub fn fee_of(&self, order: OrderId) -> Money {
-        self.accounting.fees.applied.get(&order).map_or(Money::ZERO, |priced| priced.fee)
+        self.accounting.fees.applied.get(&order).map_or(Money::ZERO, |applied_fee| applied_fee.fee)
     }
 }
 
@@ -70,7 +70,7 @@ pub(crate) fn sold(state: &mut State, order: &Order) {
     party.pending -= order.amount;
     #[cfg(feature = "mutants")]
     let today = if state.is_mutant(crate::base::mutant::Mutant::FeeByTomorrowsPlan) { today.next() } else { today };
-    let priced = active_plan(state.fee_plans(order.sp), today).map(|(index, plan)| {
+    let applied_fee = active_plan(state.fee_plans(order.sp), today).map(|(index, plan)| {
         let rule = state.terms_of(order).and_then(|terms| plan.rule_for(order.product.id, terms.application));
         AppliedFee {
             fee: rule.map_or(Money::ZERO, |rule| rule.fee(order.amount, before)),
@@ -78,15 +78,15 @@ pub(crate) fn sold(state: &mut State, order: &Order) {
             refund_fee: rule.and_then(|rule| rule.refund_fee).unwrap_or(plan.refund_fee),
         }
     });
-    let fee = priced.map_or(Money::ZERO, |priced| priced.fee);
+    let fee = applied_fee.map_or(Money::ZERO, |applied_fee| applied_fee.fee);
     let sale = ClearingEntry {
         fee,
         ..write_entry(state, order, order.sp, ClearingKind::Sale, AnyId::of(order.id), order.amount)
     };
     write::write(state, sale);
-    if let Some(priced) = priced {
-        state.accounting.fees.applied.insert(order.id, priced);
-        share(state, order, priced, AnyId::of(order.id), (Money::ZERO, order.amount - fee));
+    if let Some(applied_fee) = applied_fee {
+        state.accounting.fees.applied.insert(order.id, applied_fee);
+        share(state, order, applied_fee, AnyId::of(order.id), (Money::ZERO, order.amount - fee));
     }
 }
 
@@ -95,27 +95,27 @@ pub(crate) fn sold(state: &mut State, order: &Order) {
 pub(crate) fn returned(state: &mut State, order: &Order, kind: ClearingKind, id: AnyId, amount: Money) {
     write::party_mut(state, &Counterparty::Sp(order.sp)).pending += amount;
     let left = if kind == ClearingKind::Reversal { Money::ZERO } else { order.amount - order.refunded };
-    let priced = state.accounting.fees.applied.get(&order.id).copied();
+    let applied_fee = state.accounting.fees.applied.get(&order.id).copied();
     // A reversal always returns the whole fee, regardless of the plan's rule for refunds.
-    let kept = |left: Money| match priced {
+    let kept = |left: Money| match applied_fee {
         Some(AppliedFee { fee, refund_fee: RefundFee::Kept, .. }) if kind == ClearingKind::Refund => fee,
         Some(AppliedFee { fee, .. }) => part_of(fee, left.as_fen().into(), order.amount.as_fen().into()),
         None => Money::ZERO,
     };
-    let back = ClearingEntry {
+    let return_entry = ClearingEntry {
         fee: kept(left + amount) - kept(left),
         ..write_entry(state, order, order.sp, kind, id, amount)
     };
-    write::write(state, back);
-    if let Some(priced) = priced {
+    write::write(state, return_entry);
+    if let Some(applied_fee) = applied_fee {
         let shared = |left: Money| (left - kept(left)).max(Money::ZERO);
-        share(state, order, priced, id, (shared(left + amount), shared(left)));
+        share(state, order, applied_fee, id, (shared(left + amount), shared(left)));
     }
 }
 
 /// Changes each SP's revenue share from its part of `before` to its part of `after`.
-fn share(state: &mut State, order: &Order, priced: AppliedFee, id: AnyId, (before, after): (Money, Money)) {
-    let plan = &state.fee_plans(order.sp)[priced.plan as usize];
+fn share(state: &mut State, order: &Order, applied_fee: AppliedFee, id: AnyId, (before, after): (Money, Money)) {
+    let plan = &state.fee_plans(order.sp)[applied_fee.plan as usize];
     let parts = plan.divide(before).into_iter().zip(plan.divide(after));
     let moves = plan.shares.iter().zip(parts).map(|((sp, _), (had, has))| (*sp, has - had));
     let mut moves: Vec<_> = moves.filter(|(sp, _)| *sp != order.sp).collect();

@@ -17,7 +17,7 @@ pub(super) fn match_entries(state: &State, run: &Run, mut entries: Vec<(Clearing
     entries.sort_by(|(_, one), (_, other)| {
         (&one.status, &one.their_id, one.line).cmp(&(&other.status, &other.their_id, other.line))
     });
-    let mut met = BTreeSet::new();
+    let mut matched = BTreeSet::new();
     let mut keys = BTreeSet::new();
     let is_free = |by: Option<RunId>| by.is_none_or(|by| by == run.id);
     let debited: BTreeSet<_> =
@@ -50,7 +50,7 @@ pub(super) fn match_entries(state: &State, run: &Run, mut entries: Vec<(Clearing
             let ours = payout_side(payout.reference, payout.amount);
             if is_unbooked {
                 (Class::StatusDiffers, moved, Some(ours))
-            } else if !is_free(by) || !met.insert(event) {
+            } else if !is_free(by) || !matched.insert(event) {
                 (Class::RepeatedLine, moved, None)
             } else if entry.amount == payout.amount || !is_debited {
                 (Class::Matched, Money::ZERO, None)
@@ -59,7 +59,7 @@ pub(super) fn match_entries(state: &State, run: &Run, mut entries: Vec<(Clearing
             }
         } else {
             let awaited = state.expected_movements().filter(|row| {
-                row.amount == moved && is_free(row.matched_in) && !met.contains(&CustodyMatch::Moved(row.entry))
+                row.amount == moved && is_free(row.matched_in) && !matched.contains(&CustodyMatch::Moved(row.entry))
             });
             // Prefer a match by settlement id, then by payer name, then an item with no payer name configured.
             let named = awaited.filter_map(|row| {
@@ -74,7 +74,7 @@ pub(super) fn match_entries(state: &State, run: &Run, mut entries: Vec<(Clearing
             });
             match named.min() {
                 Some((_, line)) => {
-                    met.insert(CustodyMatch::Moved(line));
+                    matched.insert(CustodyMatch::Moved(line));
                     (Class::Matched, Money::ZERO, None)
                 }
                 None if kind == ClearingKind::Payout && !entry.our_id.is_empty() => (Class::UnknownOrder, moved, None),
@@ -87,15 +87,15 @@ pub(super) fn match_entries(state: &State, run: &Run, mut entries: Vec<(Clearing
         }
         findings.add(&key, FoundDifference { key: 0, class, ours, theirs: Some(entry), fen, about: None });
     }
-    classify_ours(state, run, &met, findings);
-    findings.all.extend(met.into_iter().map(Finding::Custody));
+    classify_ours(state, run, &matched, findings);
+    findings.all.extend(matched.into_iter().map(Finding::Custody));
 }
 
 /// Counts waiting items, and reports a difference for each item that only an earlier version of this statement had.
-fn classify_ours(state: &State, run: &Run, met: &BTreeSet<CustodyMatch>, findings: &mut Findings) {
+fn classify_ours(state: &State, run: &Run, matched: &BTreeSet<CustodyMatch>, findings: &mut Findings) {
     let mut classify =
         |event: CustodyMatch, by: Option<RunId>, waits: bool, side: &dyn Fn() -> Side, moved: Money| match by {
-            _ if met.contains(&event) => {}
+            _ if matched.contains(&event) => {}
             Some(by) if by == run.id => findings.add(
                 &event,
                 FoundDifference { fen: -moved, ..FoundDifference::ours(ClearingKind::Payout, side(), None) },

@@ -181,9 +181,10 @@ impl<'a> Matcher<'a> {
             _ => None,
         };
         let ours = index.map(|index| self.ours.entries[index]);
-        let apart = |side: &Side| ours.map(|ours| ((side.amount - ours.amount).abs(), (side.fee - ours.fee()).abs()));
+        let distance =
+            |side: &Side| ours.map(|ours| ((side.amount - ours.amount).abs(), (side.fee - ours.fee()).abs()));
         sides.sort_by_cached_key(|side| {
-            (!side.is_done(), apart(side), side.amount, side.fee, side.time, side.their_id.clone(), side.line)
+            (!side.is_done(), distance(side), side.amount, side.fee, side.time, side.their_id.clone(), side.line)
         });
         let is_free = ours.is_none_or(|ours| self.is_free(&ours));
         for (ordinal, side) in (u64::from(!is_free)..).zip(sides) {
@@ -270,7 +271,7 @@ impl<'a> Matcher<'a> {
     /// `wait_files`.
     fn expiring(&self) -> Vec<BusinessDay> {
         let (today, wait) = (self.run.day, self.terms.files_to_wait());
-        let is_in = |day: u32| day == today.0 || self.others.iter().any(|(known, _)| known.0 == day);
+        let has_statement = |day: u32| day == today.0 || self.others.iter().any(|(known, _)| known.0 == day);
         // If `wait_files` was changed, the last file may have been matched without ending the wait.
         let is_left = |last: u32| {
             self.state.run_of(&self.run.counterparty, BusinessDay(last)).is_some_and(|run| !self.state.is_to_match(run))
@@ -280,7 +281,7 @@ impl<'a> Matcher<'a> {
             let last = day.0 + wait;
             today < self.state.open_day()
                 && (last == today.0 || last < today.0 && is_left(last))
-                && (day.0..=last).all(is_in)
+                && (day.0..=last).all(has_statement)
                 && !self.others.iter().any(|(_, result)| result.expires.contains(day))
         })
         .collect()
@@ -289,10 +290,10 @@ impl<'a> Matcher<'a> {
     /// Classifies our entries that the file does not list, and returns the sets of those that it does.
     fn classify_ours(&mut self, repeated: &[u64]) -> MatchResult {
         let (today, expires) = (self.run.day, self.expiring());
-        let mut took = BTreeMap::<BusinessDay, Count>::new();
+        let mut taken_by_day = BTreeMap::<BusinessDay, Count>::new();
         for ours in self.ours.entries.iter().filter(|ours| ours.is_expected()) {
             if ours.matched && ours.day() != today {
-                took.entry(ours.day()).or_default().add(ours.amount);
+                taken_by_day.entry(ours.day()).or_default().add(ours.amount);
             }
             if !ours.matched && ours.day() == today {
                 self.findings.count(Class::Waiting, ours.amount);
@@ -320,7 +321,7 @@ impl<'a> Matcher<'a> {
             depends: select(&|ours| {
                 expires.contains(&ours.day()) || ours.day() != today && (ours.matched || is_repeated(ours))
             }),
-            from_other_days: took.into_iter().collect(),
+            from_other_days: taken_by_day.into_iter().collect(),
             expires,
             ..MatchResult::default()
         }

@@ -59,9 +59,7 @@ pub(crate) fn record_match(state: &mut State, command: &RecordMatch) -> Result<O
     for finding in &command.findings {
         let changed = match finding {
             Finding::Differs(found) => Some(differs(state, &run, found, parks)),
-            Finding::Doubt(id, password_check, theirs) => {
-                record_doubt_outcome(state, &run, *id, *password_check, theirs.clone())
-            }
+            Finding::Doubt(id, outcome, theirs) => record_doubt_outcome(state, &run, *id, *outcome, theirs.clone()),
             Finding::Gone(id) => {
                 gone(state, *id);
                 adjust::write_off_tolerated(state, *id);
@@ -150,7 +148,7 @@ fn record_doubt_outcome(
     state: &mut State,
     run: &Run,
     id: DifferenceId,
-    password_check: DoubtOutcome,
+    outcome: DoubtOutcome,
     theirs: Option<Box<Side>>,
 ) -> Option<DifferenceId> {
     let row = state.difference(id)?;
@@ -162,11 +160,11 @@ fn record_doubt_outcome(
         if let Some((case, theirs)) = row.case.as_mut().zip(theirs.as_ref()) {
             case.call.reference.clone_from(&theirs.their_id);
         }
-        (row.run, row.doubt_outcome, row.theirs) = (Some(run.id), password_check, theirs);
+        (row.run, row.doubt_outcome, row.theirs) = (Some(run.id), outcome, theirs);
     });
     if is_booked {
         // The call was booked from their file, which they may have corrected since.
-        suspense::park(state, id, if password_check == DoubtOutcome::Done { Money::ZERO } else { fen });
+        suspense::park(state, id, if outcome == DoubtOutcome::Done { Money::ZERO } else { fen });
     }
     Some(id)
 }

@@ -61,11 +61,11 @@ fn apply_outcome(state: &mut State, reference: u64, is_paid: bool) {
 }
 
 /// Records that the statement of `run` lists an expected entry; idempotent.
-pub(crate) fn record_custody_match(state: &mut State, run: RunId, met: CustodyMatch) {
+pub(crate) fn record_custody_match(state: &mut State, run: RunId, custody_match: CustodyMatch) {
     let rows = &mut state.accounting.settlements;
-    match met {
+    match custody_match {
         CustodyMatch::Paid(reference) | CustodyMatch::Returned(reference) => {
-            let is_paid = met == CustodyMatch::Paid(reference);
+            let is_paid = custody_match == CustodyMatch::Paid(reference);
             let Some(payout) = rows.payouts.get_mut(&reference) else { return };
             *(if is_paid { &mut payout.paid_in } else { &mut payout.returned_in }) = Some(run);
             apply_outcome(state, reference, is_paid);

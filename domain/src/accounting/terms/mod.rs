@@ -299,9 +299,9 @@ impl AccountingPolicy {
     #[must_use]
     pub fn pay_day(&self, terms: &SettleTerms, day: BusinessDay) -> BusinessDay {
         let end = terms.period.end_of(day);
-        let works =
+        let is_working_day =
             |day: &BusinessDay| self.working_days.contains(day) || day.weekday() <= 5 && !self.holidays.contains(day);
-        (end.0 + 1..).map(BusinessDay).filter(works).take(usize::from(terms.delay_days)).last().unwrap_or(end)
+        (end.0 + 1..).map(BusinessDay).filter(is_working_day).take(usize::from(terms.delay_days)).last().unwrap_or(end)
     }
 }
 

@@ -60,8 +60,8 @@ pub(crate) fn update_cards(state: &mut State, order: &Order, event: OrderEvent) 
             let vault = &mut state.pin_cards;
             if let Some(cards) = vault.assigned.get_mut(&order.id) {
                 // The refund was validated to cover whole cards. The last cards are returned first.
-                let back = usize::try_from(amount.as_fen() / price).expect("no refund exceeds its order");
-                let kept = cards.len().checked_sub(back).expect("no more cards are refunded than were sold");
+                let refunded_cards = usize::try_from(amount.as_fen() / price).expect("no refund exceeds its order");
+                let kept = cards.len().checked_sub(refunded_cards).expect("no more cards are refunded than were sold");
                 let cards = cards.split_off(kept);
                 restock(state, &cards);
             }

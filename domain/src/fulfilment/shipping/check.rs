@@ -10,9 +10,9 @@ use crate::state::timer::{Timer, TimerKind};
 pub(crate) fn check_shipments(state: &State) -> Result<(), String> {
     for (id, row) in state.shipping.rows.iter() {
         let order = state.order(*id).ok_or_else(|| format!("{id} has a shipment but was pruned"))?;
-        let happened = |event| order.timeline.iter().find(|entry| entry.event == event).map(|entry| entry.at);
+        let time_of = |event| order.timeline.iter().find(|entry| entry.event == event).map(|entry| entry.at);
         let recorded = (row.sent.as_ref().map(|sent| sent.at), row.received_at);
-        let events = (happened(OrderEvent::Shipped), happened(OrderEvent::Received));
+        let events = (time_of(OrderEvent::Shipped), time_of(OrderEvent::Received));
         if recorded != events {
             return Err(format!("{id} was shipped and received at {recorded:?}, its events say {events:?}"));
         }

@@ -20,16 +20,16 @@ pub(crate) fn check_tickets(state: &State) -> Result<(), String> {
             return Err(format!("the timeline of {id} does not record {checked} checks"));
         }
         let price = order.amount.as_fen() / i64::from(order.quantity);
-        let given = (order.refunded + order.refund_pending).as_fen();
+        let refunded_fen = (order.refunded + order.refund_pending).as_fen();
         let matches_order = match order.status {
             OrderStatus::Delivered | OrderStatus::PartlyRefunded | OrderStatus::Refunded => {
-                reversed == 0 && refunded as i64 * price == given
+                reversed == 0 && refunded as i64 * price == refunded_fen
             }
             OrderStatus::Reversing | OrderStatus::Reversed => reversed == tickets.len(),
             _ => false,
         };
         if !matches_order {
-            return Err(format!("{id} is {:?} with {given} fen refunded and has {tickets:?}", order.status));
+            return Err(format!("{id} is {:?} with {refunded_fen} fen refunded and has {tickets:?}", order.status));
         }
     }
     Ok(())

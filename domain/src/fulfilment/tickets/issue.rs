@@ -29,8 +29,8 @@ pub(crate) fn update_tickets(state: &mut State, order: &Order, event: OrderEvent
             });
         }
         OrderEvent::RefundDeclined(refund, _) => change_tickets(state, order.id, |tickets| {
-            let back = tickets.iter_mut().filter(|ticket| **ticket == Ticket::Refunded(refund));
-            back.for_each(|ticket| *ticket = Ticket::Valid);
+            let refunded = tickets.iter_mut().filter(|ticket| **ticket == Ticket::Refunded(refund));
+            refunded.for_each(|ticket| *ticket = Ticket::Valid);
         }),
         OrderEvent::ReversalRequested(..) => {
             change_tickets(state, order.id, |tickets| tickets.fill(Ticket::Reversed));

@@ -151,12 +151,12 @@ pub(crate) fn accept_prize(state: &mut State, command: &CreditAward) -> Result<(
     {
         let (order, amount) = (command.order, command.amount);
         let is_full = state.prize_wait_reason(command.award) == Some(PrizeWaitReason::ForBalanceLimit);
-        let text = if is_full {
+        let content = if is_full {
             SmsContent::AwardTooLarge { order, amount }
         } else {
             SmsContent::AwardWaiting { order, amount }
         };
-        sms::notify::notify(state, command.msisdn, text);
+        sms::notify::notify(state, command.msisdn, content);
     }
     Ok(())
 }
