@@ -264,9 +264,9 @@ mod tests {
             log.holds(LogPosition { index: 6, term: 3, node: 2 })
                 && !log.holds(LogPosition { index: 6, term: 3, node: 1 })
         );
-        let mut cut = Vec::new();
-        record::put(&mut cut, &header(record::Kind::Truncate, 5, 4), &[]);
-        log.written(&name, &cut);
+        let mut truncation = Vec::new();
+        record::put(&mut truncation, &header(record::Kind::Truncate, 5, 4), &[]);
+        log.written(&name, &truncation);
         assert!(
             log.holds(LogPosition { index: 4, term: 3, node: 2 })
                 && !log.holds(LogPosition { index: 5, term: 3, node: 2 })

@@ -117,25 +117,25 @@ impl Machine {
             && to > self.supported_versions.range.newest
         {
             // Stop before applying any of the entry: the new version has different rules.
-            let what =
+            let detail =
                 self.supported_versions.unsupported_message(&format!("the log requires {to} at entry {index}"), to);
-            return Err(io::Error::other(self.refuse(what)));
+            return Err(io::Error::other(self.refuse(detail)));
         }
         let applied = std::panic::catch_unwind(AssertUnwindSafe(|| self.shared.state.write().apply(index, &batch)));
         let applied = applied.map_err(|panic| {
-            let what = panic
+            let detail = panic
                 .downcast_ref::<String>()
                 .map(String::as_str)
                 .or_else(|| panic.downcast_ref::<&str>().copied())
                 .unwrap_or("panic");
-            io::Error::other(self.refuse(format!("entry {index} broke an invariant: {what}")))
+            io::Error::other(self.refuse(format!("entry {index} broke an invariant: {detail}")))
         })?;
         if let Some(diverged) = applied.diverged {
-            let what = format!(
+            let detail = format!(
                 "diverged from the leader at entry {}: {:032x} there, {:032x} here",
                 diverged.index, diverged.leader, diverged.ours
             );
-            return Err(io::Error::other(self.refuse(what)));
+            return Err(io::Error::other(self.refuse(detail)));
         }
         assert_eq!(applied.replies.len(), batch.commands.len(), "each command has its reply");
         if let Some(observer) = &self.observer {

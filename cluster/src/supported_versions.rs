@@ -20,17 +20,17 @@ impl SupportedVersions {
         Self::up_to(StateVersion::NEWEST)
     }
 
-    /// Returns the error message, with the remedy, for a `version` that `what` requires and this replica does not
+    /// Returns the error message, with the remedy, for a `version` that `subject` requires and this replica does not
     /// execute.
-    pub(crate) fn unsupported_message(self, what: &str, version: StateVersion) -> String {
+    pub(crate) fn unsupported_message(self, subject: &str, version: StateVersion) -> String {
         let (here, supported) = (self.range, VersionRange::SUPPORTED);
         if supported.contains(version) {
             return format!(
-                "this replica supports state versions {here}; {what}: raise its state_version_max; the binary \
+                "this replica supports state versions {here}; {subject}: raise its state_version_max; the binary \
                  supports {supported}"
             );
         }
         let which = if version > supported.newest { "the newer" } else { "an older" };
-        format!("this binary supports state versions {here}; {what}: install {which} binary")
+        format!("this binary supports state versions {here}; {subject}: install {which} binary")
     }
 }

@@ -136,7 +136,7 @@ impl Source {
             }
             let mut parts = JournalReader::open(&self.disk, &name).await.map_err(io())?;
             while let Some(mut part) = parts.next().map_err(|what| BackupError::Damaged { file: name.clone(), what })? {
-                part.cut(upto);
+                part.truncate(upto);
                 if part.after < part.upto {
                     take(part)?;
                 }
@@ -244,7 +244,7 @@ pub(super) fn commands(entry: &SavedEntry) -> Result<Option<mpss_domain::Batch>,
 
 impl JournalPart {
     /// Drops the rows after entry `upto`.
-    fn cut(&mut self, upto: u64) {
+    fn truncate(&mut self, upto: u64) {
         self.upto = self.upto.min(upto);
         self.rows.retain(|(key, _)| RowKey::from_number(*key).index() <= upto);
     }

@@ -213,18 +213,18 @@ async fn truncated_log_is_rejected_or_recovers_a_prefix() {
     let names = segments(&device);
     let last = names.last().unwrap();
     let ends = device.edit("log", last, |bytes| record_ends(bytes));
-    for cut in (0..*ends.last().unwrap()).step_by(4) {
+    for length in (0..*ends.last().unwrap()).step_by(4) {
         let copy = device.copy();
-        copy.edit("log", last, |bytes| bytes[cut..].fill(0));
+        copy.edit("log", last, |bytes| bytes[length..].fill(0));
         match outcome(&copy).await {
             Err(StartError::Damaged { .. }) => {}
-            Err(other) => panic!("cut at {cut}: {other}"),
+            Err(other) => panic!("cut at {length}: {other}"),
             Ok((suspect_log, left)) => {
-                assert!(original[..left.len()] == left, "cut at {cut}");
+                assert!(original[..left.len()] == left, "cut at {length}");
                 // Only a cut at a record boundary leaves no trace, and such a loss of synced data is undetectable.
                 let end = *copy.edit("log", last, |bytes| record_ends(bytes)).last().unwrap();
                 let bare = copy.edit("log", last, |bytes| bytes[end..].iter().all(|byte| *byte == 0));
-                assert!(suspect_log || bare, "cut at {cut}");
+                assert!(suspect_log || bare, "cut at {length}");
             }
         }
     }
@@ -318,14 +318,14 @@ async fn recycled_segments_never_yield_stale_records() {
     let device = Device::default();
     let mut running = open(&device).await.unwrap();
     running.store.save_vote(&vote(1)).await.unwrap();
-    let mut most = 0;
+    let mut peak = 0;
     for index in 0..200 {
         append(&mut running.store, vec![entry(1, index, 700)]).await;
         if index % 5 == 4 {
             running.store.purge(log_id(1, 1, index)).await.unwrap();
             running.store.flush().await.unwrap();
         }
-        most = most.max(device.names("log").len());
+        peak = peak.max(device.names("log").len());
         // Recovery after a crash at any point yields exactly the unpurged entries.
         if index % 23 == 0 {
             let copy = device.copy();
@@ -335,7 +335,7 @@ async fn recycled_segments_never_yield_stale_records() {
             assert_eq!((suspect_log, found), (false, expected(1, first..index + 1)), "{index}");
         }
     }
-    assert!(most <= 7, "{most} files for a log of 140 kB in segments of 16 kB");
+    assert!(peak <= 7, "{peak} files for a log of 140 kB in segments of 16 kB");
     let epoch = segments(&device).last().and_then(|name| segment::segment_epoch(name)).unwrap();
     assert!(epoch > 8, "segments were used again: epoch {epoch}");
 }

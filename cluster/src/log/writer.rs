@@ -202,7 +202,7 @@ impl Writer {
         };
         let failed = result.as_ref().err().map(|error| (error.kind(), error.to_string()));
         for done in waiting {
-            done.complete(failed.clone().map_or(Ok(()), |(kind, what)| Err(io::Error::new(kind, what))));
+            done.complete(failed.clone().map_or(Ok(()), |(kind, detail)| Err(io::Error::new(kind, detail))));
         }
         if purges
             && result.is_ok()
@@ -306,9 +306,9 @@ impl Writer {
     }
 
     /// Stops all further writes and reports a fatal error.
-    fn fail(&self, what: &str, error: io::Error) -> io::Error {
+    fn fail(&self, operation: &str, error: io::Error) -> io::Error {
         self.failed.store(true, Ordering::Release);
-        self.fatal.report(format!("{what} failed: {error}"));
+        self.fatal.report(format!("{operation} failed: {error}"));
         error
     }
 }

@@ -70,8 +70,8 @@ impl Link {
         let link = self.clone();
         Box::pin(async move {
             let bytes = sent.await.map_err(|error| match error {
-                CallError::Unreachable(what) => LinkError::Unreachable(what),
-                CallError::Unknown(what) => LinkError::Unknown(what),
+                CallError::Unreachable(reason) => LinkError::Unreachable(reason),
+                CallError::Unknown(reason) => LinkError::Unknown(reason),
             })?;
             link.check_response(to, &bytes)
         })

@@ -452,7 +452,7 @@ pub(crate) fn encode_append(
 
 /// Decodes an append without copying its payloads.
 pub(crate) fn decode_append(mut body: Bytes) -> Result<(AppendHead, Vec<RaftEntry>), CodecError> {
-    let malformed = |what: &str| CodecError::Malformed(what.to_owned());
+    let malformed = |detail: &str| CodecError::Malformed(detail.to_owned());
     let (head, used) = codec::decode_part::<AppendHead>(&body)?;
     body.advance(used);
     if head.entries.len() > APPEND_ENTRIES_MAX {
@@ -502,7 +502,7 @@ pub(crate) fn encode_propose(envelope: &Envelope, deadline_ms: u32, commands: &[
 
 /// Decodes the timeout and the forwarded commands, which stay encoded.
 pub(crate) fn decode_propose(mut body: Bytes) -> Result<(u32, Vec<Bytes>), CodecError> {
-    let malformed = |what: &str| CodecError::Malformed(what.to_owned());
+    let malformed = |detail: &str| CodecError::Malformed(detail.to_owned());
     if body.len() < 8 {
         return Err(malformed("cut off"));
     }

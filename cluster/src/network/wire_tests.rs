@@ -44,8 +44,8 @@ fn truncated_message_is_rejected() {
     let propose = encode_propose(&envelope(Kind::Propose), 9, &[b"one".as_slice(), b"two"]);
     for request in [append, propose] {
         assert!(fuzz_request(&request));
-        for cut in 0..request.len() {
-            assert!(!fuzz_request(&request[..cut]), "cut at {cut}");
+        for length in 0..request.len() {
+            assert!(!fuzz_request(&request[..length]), "cut at {length}");
         }
     }
 }

@@ -281,9 +281,9 @@ async fn snapshot_keeps_version_and_older_binary_rejects_it() {
     assert_eq!(same.content_digest(), state.content_digest());
 
     let refused = read(SupportedVersions::up_to(StateVersion::FIRST)).await.map(|_| ()).unwrap_err();
-    let what =
+    let expected =
         format!("{name} cannot be used: this replica supports state versions 1 to 1; the snapshot is of version");
-    assert!(matches!(&refused, StartError::Foreign(message) if message.starts_with(&what)), "{refused}");
+    assert!(matches!(&refused, StartError::Foreign(message) if message.starts_with(&expected)), "{refused}");
 }
 
 #[tokio::test]
@@ -298,8 +298,8 @@ async fn snapshot_of_newer_version_is_not_treated_as_corrupt() {
     let device = device_with(&file).await;
     let opened = SnapshotStore::open(snapshot_dir(&device).await, province(44), SupportedVersions::everything()).await;
     let refused = opened.map(|_| ()).unwrap_err();
-    let what = format!("the snapshot is of version {next}: install the newer binary");
-    assert!(matches!(&refused, StartError::Foreign(message) if message.ends_with(&what)), "{refused}");
+    let expected = format!("the snapshot is of version {next}: install the newer binary");
+    assert!(matches!(&refused, StartError::Foreign(message) if message.ends_with(&expected)), "{refused}");
 
     // A snapshot from the leader fails in the same way, instead of being requested again.
     let (store, _) =
@@ -309,5 +309,5 @@ async fn snapshot_of_newer_version_is_not_treated_as_corrupt() {
     let vote = VoteRow { term: 1, node: 1, committed: true };
     let position = ChunkPosition { vote, transfer: 1, offset: 0, file_bytes: file.len() as u64 };
     let error = Receiver::new(Arc::new(store)).take(position, &file).await.map(|_| ()).unwrap_err();
-    assert!(error.to_string().ends_with(&what), "{error}");
+    assert!(error.to_string().ends_with(&expected), "{error}");
 }

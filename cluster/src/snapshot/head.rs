@@ -20,8 +20,8 @@ pub(crate) fn is_other_version(error: &io::Error) -> bool {
     error.get_ref().is_some_and(|inner| inner.is::<OtherVersion>())
 }
 
-pub(super) fn corrupt(what: impl Into<String>) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, what.into())
+pub(super) fn corrupt(detail: impl Into<String>) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, detail.into())
 }
 
 /// Decodes the header at the start of `bytes`.

@@ -241,10 +241,10 @@ async fn unauthenticated_connection_above_address_limit_is_closed() {
     let server =
         open(hello(), |options| (options.address_connections_max, options.idle_timeout) = (1, Duration::MAX)).await;
     let (mut one, mut other) = (connect(&server).await, connect(&server).await);
-    let stays = tokio::select! {
+    let stays_open = tokio::select! {
         () = closed(&mut one) => &mut other,
         () = closed(&mut other) => &mut one,
     };
-    stays.write_all(GET).await.unwrap();
-    assert!(read_until(stays, "hello").await.starts_with("HTTP/1.1 200"));
+    stays_open.write_all(GET).await.unwrap();
+    assert!(read_until(stays_open, "hello").await.starts_with("HTTP/1.1 200"));
 }

@@ -457,8 +457,8 @@ mod tests {
                 Err(DecryptError),
                 "byte {at} is modified"
             );
-            let cut = encrypted.as_bytes()[..at].to_vec();
-            assert_eq!(open(&cipher, 1, "88880001", &EncryptedPin::new(cut)), Err(DecryptError), "cut at {at}");
+            let truncated = encrypted.as_bytes()[..at].to_vec();
+            assert_eq!(open(&cipher, 1, "88880001", &EncryptedPin::new(truncated)), Err(DecryptError), "cut at {at}");
         }
         let again = cipher.encrypt_card_pin(product(1), number("88880001"), &pin("730955118842907716"), &random);
         assert_ne!(again, encrypted, "equal PINs do not look equal");

@@ -113,9 +113,9 @@ mod tests {
         assert_eq!(CodeDigits::parse(drawn.reveal()), Some(drawn.clone()));
         assert_eq!(format!("{drawn:?}"), "CodeDigits(******)");
         for at in 0..LENGTH {
-            let mut slip = drawn.reveal().as_bytes().to_vec();
-            slip[at] = b'0' + (slip[at] - b'0' + 1) % 10;
-            assert_eq!(CodeDigits::parse(std::str::from_utf8(&slip).expect("digits")), None, "digit {at} is another");
+            let mut typo = drawn.reveal().as_bytes().to_vec();
+            typo[at] = b'0' + (typo[at] - b'0' + 1) % 10;
+            assert_eq!(CodeDigits::parse(std::str::from_utf8(&typo).expect("digits")), None, "digit {at} is another");
         }
     }
 

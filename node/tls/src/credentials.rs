@@ -147,8 +147,8 @@ impl Credentials {
         match (&mut response, &old.chain) {
             (Some(new), Some(old)) if new.root.fingerprint == old.root.fingerprint => new.adopt_if_newer(&old.revoked),
             (_, Some(_)) => {
-                let what = "missing or has a different root; restart the node to leave its national network";
-                return Err(TlsError::new(what).in_file(&self.dir.chain));
+                let reason = "missing or has a different root; restart the node to leave its national network";
+                return Err(TlsError::new(reason).in_file(&self.dir.chain));
             }
             (_, None) => {}
         }

@@ -145,7 +145,7 @@ pub fn handle_input(call_state: CallState, digits: &str, options: MenuOptions) -
         return InputResult::CallStep(retry(call_state, PromptPart::Say(Sentence::NothingEntered), options));
     }
     let language = call_state.language;
-    let go = |position| InputResult::CallStep(prompt(Vec::new(), language, position, options));
+    let go_to = |position| InputResult::CallStep(prompt(Vec::new(), language, position, options));
     match (call_state.position, digits) {
         (MenuPosition::Language, "1") => {
             InputResult::CallStep(prompt(Vec::new(), Language::Chinese, MenuPosition::Menu, options))
@@ -154,19 +154,19 @@ pub fn handle_input(call_state: CallState, digits: &str, options: MenuOptions) -
             InputResult::CallStep(prompt(Vec::new(), Language::English, MenuPosition::Menu, options))
         }
         (MenuPosition::Menu, "1") => InputResult::Run(CallOperation::Balance),
-        (MenuPosition::Menu, "2") => go(MenuPosition::Password(AccountAction::Freeze)),
-        (MenuPosition::Menu, "3") => go(MenuPosition::Password(AccountAction::Unfreeze)),
-        (MenuPosition::Menu, "4") => go(MenuPosition::Decision),
-        (MenuPosition::Menu, "9") => go(MenuPosition::Menu),
+        (MenuPosition::Menu, "2") => go_to(MenuPosition::Password(AccountAction::Freeze)),
+        (MenuPosition::Menu, "3") => go_to(MenuPosition::Password(AccountAction::Unfreeze)),
+        (MenuPosition::Menu, "4") => go_to(MenuPosition::Decision),
+        (MenuPosition::Menu, "9") => go_to(MenuPosition::Menu),
         (MenuPosition::Menu, "0") if options.operator => InputResult::CallStep(CallStep {
             prompts: vec![PromptPart::Say(Sentence::PutThrough)],
             language,
             action: NextAction::Transfer,
         }),
-        (MenuPosition::Decision, "1") => go(MenuPosition::Code { agreed: true }),
-        (MenuPosition::Decision, "2") => go(MenuPosition::Code { agreed: false }),
+        (MenuPosition::Decision, "1") => go_to(MenuPosition::Code { agreed: true }),
+        (MenuPosition::Decision, "2") => go_to(MenuPosition::Code { agreed: false }),
         (MenuPosition::Decision | MenuPosition::Password(_) | MenuPosition::Code { .. }, BACK) => {
-            go(MenuPosition::Menu)
+            go_to(MenuPosition::Menu)
         }
         (MenuPosition::Password(action), digits) => match PaymentPassword::parse(digits) {
             Some(password) => InputResult::Run(CallOperation::Account(action, password)),

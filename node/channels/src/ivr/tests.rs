@@ -252,9 +252,9 @@ proptest! {
     ) {
         let (steps, done) = run_call(&keys, 60);
         prop_assert!(steps <= 60, "{steps}");
-        let knows = |secret: &str| keys.iter().any(|entry| entry.strip_suffix('#').unwrap_or(entry) == secret);
+        let was_entered = |secret: &str| keys.iter().any(|entry| entry.strip_suffix('#').unwrap_or(entry) == secret);
         for operation in done {
-            prop_assert!(knows(if matches!(operation, "freeze" | "unfreeze") { RIGHT } else { "000042" }), "{operation}");
+            prop_assert!(was_entered(if matches!(operation, "freeze" | "unfreeze") { RIGHT } else { "000042" }), "{operation}");
         }
     }
 

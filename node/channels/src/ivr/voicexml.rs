@@ -46,12 +46,12 @@ pub fn write(next: &CallStep, data: &FormData<'_>) -> String {
             (NextAction::Transfer, _) => {
                 let to = format!("tel:{}", data.operator);
                 xml.element("form", &[], |xml| {
-                    xml.element("transfer", &[("dest", &to), ("bridge", "false")], |xml| say(xml, next));
+                    xml.element("transfer", &[("dest", &to), ("bridge", "false")], |xml| write_prompts(xml, next));
                 });
             }
             _ => xml.element("form", &[], |xml| {
                 xml.element("block", &[], |xml| {
-                    say(xml, next);
+                    write_prompts(xml, next);
                     xml.empty("disconnect", &[]);
                 });
             }),
@@ -79,7 +79,7 @@ fn collect(xml: &mut XmlWriter, next: &CallStep, data: &FormData<'_>, state: &st
             xml.empty("property", &[("name", "termchar"), ("value", "#")]);
             xml.empty("property", &[("name", "timeout"), ("value", &timeout)]);
             grammar(xml, digits_max);
-            say(xml, next);
+            write_prompts(xml, next);
             for event in ["noinput", "nomatch"] {
                 xml.element(event, &[], |xml| {
                     xml.empty("assign", &[("name", "digits"), ("expr", if event == "noinput" { "''" } else { "'?'" })]);
@@ -113,7 +113,7 @@ fn submit(xml: &mut XmlWriter, path: &str) {
     xml.empty("submit", &[("next", path), ("method", "post"), ("namelist", FIELDS)]);
 }
 
-fn say(xml: &mut XmlWriter, next: &CallStep) {
+fn write_prompts(xml: &mut XmlWriter, next: &CallStep) {
     xml.element("prompt", &[], |xml| {
         for part in &next.prompts {
             let text = part.text(next.language);

@@ -159,8 +159,8 @@ async fn refusal_returns_200_with_its_details() {
     let (_, locked) = peer.post(PAYMENTS, &peer.payment(300)).await;
     assert_eq!(locked["result"]["number"], json!(Refusal::PasswordLocked(LogTime(0)).number()));
     assert!(locked["result"]["detail"].as_str().unwrap().parse::<u64>().unwrap() > 1_000_000_000_000);
-    let (_, much) = peer.post(PAYMENTS, &peer.payment(1_000_000_000)).await;
-    assert_eq!(much["result"]["kind"], "refused");
+    let (_, over_limit) = peer.post(PAYMENTS, &peer.payment(1_000_000_000)).await;
+    assert_eq!(over_limit["result"]["kind"], "refused");
     assert_eq!(peer.balance(), 1_000);
 }
 
@@ -316,8 +316,8 @@ async fn payment_code_identifies_its_owner_and_pays_once() {
     let used = json!({"kind": "refused", "number": Refusal::PaymentCodeUsed.number()});
     assert_eq!(peer.post(PAYMENTS, &peer.payment_by(&code, 100)).await.1["result"], used);
     assert_eq!(peer.code_owner(&code).await, used);
-    let much = peer.post(PAYMENTS, &peer.payment_by(&peer.code(5).await, 501)).await.1;
-    assert_eq!(much["result"]["number"], Refusal::AmountAboveCode.number());
+    let over_limit = peer.post(PAYMENTS, &peer.payment_by(&peer.code(5).await, 501)).await.1;
+    assert_eq!(over_limit["result"]["number"], Refusal::AmountAboveCode.number());
     assert_eq!(peer.balance(), 700);
 }
 

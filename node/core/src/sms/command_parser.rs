@@ -220,8 +220,8 @@ fn kind_of(word: &str) -> Option<AccountKind> {
 
 /// Parses a PIN, or a phone number directly followed by a PIN.
 fn top_up(digits: &str) -> Option<SmsCommand> {
-    let glued = digits.len() == 11 + GLUED_PIN_DIGITS && digits.is_ascii();
-    let payee = digits.get(..11).filter(|_| glued).and_then(|number| number.parse::<Msisdn>().ok());
+    let has_pin_suffix = digits.len() == 11 + GLUED_PIN_DIGITS && digits.is_ascii();
+    let payee = digits.get(..11).filter(|_| has_pin_suffix).and_then(|number| number.parse::<Msisdn>().ok());
     let pin = if payee.is_some() { &digits[11..] } else { digits };
     Some(SmsCommand::TopUp { payee, pin: CardPin::parse_recharge(pin)? })
 }

@@ -151,7 +151,7 @@ fn entry(text: &str) -> Option<Booking<'_>> {
         amount_fen: parse_amount(amount)?,
         day: Some(day),
         reference: reference.trim(),
-        bank_reference: Some(bank_reference.trim()).filter(|it| *it != "NONREF").unwrap_or(""),
+        bank_reference: Some(bank_reference.trim()).filter(|value| *value != "NONREF").unwrap_or(""),
         ..Booking::default()
     })
 }

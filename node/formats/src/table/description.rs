@@ -177,8 +177,8 @@ impl Table {
             within("pairs.when", of_all(&pairs.when))?;
             within("pairs.key", pairs.key.clone())?;
             within("pairs.original", pairs.original.clone())?;
-            let alike = !pairs.key.is_empty() && pairs.key.len() == pairs.original.len();
-            require(alike, "pairs.original", "must have as many columns as key, at least one")?;
+            let same_length = !pairs.key.is_empty() && pairs.key.len() == pairs.original.len();
+            require(same_length, "pairs.original", "must have as many columns as key, at least one")?;
         }
         let Some(totals) = &self.totals else {
             return require(self.summary_name().is_none(), "totals", "is needed to read zip.summary");

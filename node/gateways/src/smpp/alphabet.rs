@@ -145,12 +145,12 @@ mod tests {
 
     #[test]
     fn message_class_and_bom_do_not_affect_decoding() {
-        let (big, little) = (b"\x4f\x59\x98\x9d", b"\xff\xfe\x59\x4f\x9d\x98");
+        let (big_endian, little_endian) = (b"\x4f\x59\x98\x9d", b"\xff\xfe\x59\x4f\x9d\x98");
         for coding in [0x08, 0x18, 0x19, 0x1b] {
-            assert_eq!(read(coding, big), "余额", "{coding:#x}");
-            assert_eq!(read(coding, &[b"\xfe\xff".as_slice(), big].concat()), "余额", "{coding:#x}");
+            assert_eq!(read(coding, big_endian), "余额", "{coding:#x}");
+            assert_eq!(read(coding, &[b"\xfe\xff".as_slice(), big_endian].concat()), "余额", "{coding:#x}");
         }
-        assert_eq!(read(coding::UCS2, little), "余额");
+        assert_eq!(read(coding::UCS2, little_endian), "余额");
         for coding in [0x10, 0x12, 0xf0, 0xf1] {
             assert_eq!(read(coding, b"\x00YE"), "@YE", "{coding:#x}");
         }

@@ -190,7 +190,7 @@ mod tests {
         let mut ucs2 = deliver("8618900000001", 4, "");
         let units: Vec<u8> = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
         ucs2.set_short_message(OctetString::from_slice(&units).expect("short"));
-        for (what, deliver) in [
+        for (case, deliver) in [
             ("the coding of the message", coded),
             ("a space after the colon", deliver("8618900000001", 4, &text.replace(':', ": "))),
             ("line breaks", deliver("8618900000001", 4, &text.replace(' ', "\r\n"))),
@@ -204,9 +204,9 @@ mod tests {
             match parse_event(&deliver, "86") {
                 Some(SmscEvent::Receipt(receipt)) => {
                     let expected = ("a1", 18_900_000_001, ReceiptStatus::Delivered);
-                    assert_eq!((receipt.message.as_str(), receipt.to.number(), receipt.status), expected, "{what}");
+                    assert_eq!((receipt.message.as_str(), receipt.to.number(), receipt.status), expected, "{case}");
                 }
-                other => panic!("{what}: {other:?}"),
+                other => panic!("{case}: {other:?}"),
             }
         }
     }

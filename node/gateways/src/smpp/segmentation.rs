@@ -91,9 +91,9 @@ mod tests {
     use super::super::alphabet::read;
     use super::*;
 
-    fn joined(cut: &Segments) -> String {
-        let skip = if cut.is_concatenated() { 6 } else { 0 };
-        cut.messages.iter().map(|message| read(cut.coding, &message[skip..])).collect()
+    fn joined(segmented: &Segments) -> String {
+        let skip = if segmented.is_concatenated() { 6 } else { 0 };
+        segmented.messages.iter().map(|message| read(segmented.coding, &message[skip..])).collect()
     }
 
     #[test]
@@ -112,9 +112,9 @@ mod tests {
             ("😀", 36, 8, vec![138, 18]),
         ] {
             let text = character.repeat(count);
-            let cut = segment(&text, Alphabet::Gsm, 7);
-            assert_eq!(cut.messages.iter().map(Vec::len).collect::<Vec<_>>(), sizes, "{count} of {character}");
-            assert_eq!((cut.coding, joined(&cut)), (coding, text));
+            let segmented = segment(&text, Alphabet::Gsm, 7);
+            assert_eq!(segmented.messages.iter().map(Vec::len).collect::<Vec<_>>(), sizes, "{count} of {character}");
+            assert_eq!((segmented.coding, joined(&segmented)), (coding, text));
         }
         let two = segment(&"a".repeat(161), Alphabet::Ucs2, 9);
         assert_eq!(two.coding, 8);
@@ -126,19 +126,19 @@ mod tests {
 
     #[test]
     fn segment_count_is_capped() {
-        let cut = segment(&"元".repeat(2_000), Alphabet::Gsm, 0);
-        assert_eq!(cut.messages.len(), usize::from(PARTS_MAX));
+        let segmented = segment(&"元".repeat(2_000), Alphabet::Gsm, 0);
+        assert_eq!(segmented.messages.len(), usize::from(PARTS_MAX));
     }
 
     proptest! {
         #[test]
         fn segments_reassemble_to_original(text in "[a-z€元😀\\[]{0,400}", ucs2_only in any::<bool>()) {
             let alphabet = if ucs2_only { Alphabet::Ucs2 } else { Alphabet::Gsm };
-            let cut = segment(&text, alphabet, 1);
-            prop_assert!(cut.messages.iter().all(|message| message.len() <= 160));
-            prop_assert!(cut.coding == 0 || cut.messages.iter().all(|message| message.len() <= 140));
-            if cut.messages.len() < usize::from(PARTS_MAX) {
-                prop_assert_eq!(joined(&cut), text);
+            let segmented = segment(&text, alphabet, 1);
+            prop_assert!(segmented.messages.iter().all(|message| message.len() <= 160));
+            prop_assert!(segmented.coding == 0 || segmented.messages.iter().all(|message| message.len() <= 140));
+            if segmented.messages.len() < usize::from(PARTS_MAX) {
+                prop_assert_eq!(joined(&segmented), text);
             }
         }
     }

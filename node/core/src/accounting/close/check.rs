@@ -35,13 +35,13 @@ impl Stage for CheckStage {
     async fn step(&mut self, closer: &Closer) -> Result<StepOutcome, StageError> {
         let (env, journal) = (&closer.context.env, closer.context.replica.journal_store().clone());
         let (state, started) = (closer.read(State::clone), env.clock.monotonic());
-        let cut: Vec<_> = state.days().filter(|row| row.status == DayStatus::Cut).collect();
-        if cut.is_empty() {
+        let cut_days: Vec<_> = state.days().filter(|row| row.status == DayStatus::Cut).collect();
+        if cut_days.is_empty() {
             self.failed.clear();
             return Ok(StepOutcome::Idle);
         }
         let due_at = |row: &&Day| self.failed.get(&row.cut.day).map_or(Duration::ZERO, |(_, next)| *next);
-        let row = cut.into_iter().min_by_key(due_at).filter(|row| due_at(row) <= started);
+        let row = cut_days.into_iter().min_by_key(due_at).filter(|row| due_at(row) <= started);
         let row = row.ok_or(StageError::Waiting("a day-end check failed"))?;
         is_ready(&state, row, &journal)?;
 

@@ -66,8 +66,8 @@ impl Stage for NetStage {
         let next = context.province.is_national().then(|| closer.read(State::next_to_net)).flatten();
         let Some(day) = next else { return Ok(StepOutcome::Idle) };
         self.waiting_since = self.waiting_since.split_off(&day);
-        for cut in day.0..closer.read(State::open_day).0 {
-            self.waiting_since.entry(BusinessDay(cut)).or_insert_with(|| clock.monotonic());
+        for cut_day in day.0..closer.read(State::open_day).0 {
+            self.waiting_since.entry(BusinessDay(cut_day)).or_insert_with(|| clock.monotonic());
         }
         let has_waited = self.waiting_since.get(&day).is_some_and(|since| clock.monotonic() >= *since + GRACE_PERIOD);
 

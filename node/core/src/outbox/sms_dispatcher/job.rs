@@ -166,10 +166,10 @@ impl DispatcherState {
                 break;
             }
             // Round robin, so that low numbers cannot starve the others.
-            let after = self.ready.range((Bound::Excluded(self.turn), Bound::Unbounded)).next();
+            let after = self.ready.range((Bound::Excluded(self.cursor), Bound::Unbounded)).next();
             let Some(to) = after.or_else(|| self.ready.first()).copied() else { break };
             self.ready.remove(&to);
-            self.turn = to;
+            self.cursor = to;
             // A recipient with an active job becomes ready again when that job finishes.
             if !self.jobs.contains_key(&to) && self.create_job(to) {
                 capacity -= 1;

@@ -87,7 +87,7 @@ pub(crate) struct DispatcherState {
     /// Recipients that may have a pending message.
     ready: BTreeSet<Msisdn>,
     /// The recipient that was served last.
-    turn: Msisdn,
+    cursor: Msisdn,
     jobs: BTreeMap<Msisdn, Job>,
     updates: Vec<SmsUpdate>,
     receipts: Vec<(Receipt, Option<AckHandle>)>,
@@ -140,7 +140,7 @@ impl Actor for SmsDispatcher {
             timer: Timer::default(),
             queues: KeyedQueues::new(),
             ready: BTreeSet::new(),
-            turn: Msisdn::new(10_000_000_000).expect("the lowest number"),
+            cursor: Msisdn::new(10_000_000_000).expect("the lowest number"),
             jobs: BTreeMap::new(),
             updates: Vec::new(),
             receipts: Vec::new(),
