@@ -83,7 +83,7 @@ impl Incarnations {
         own.push(u64::from_le_bytes(number));
         own.drain(..own.len().saturating_sub(INCARNATIONS_MAX));
         let others = PeerIncarnations { known: others, persisted_at: Duration::ZERO };
-        let starts = Self {
+        let incarnations = Self {
             disk: disk.clone(),
             clock: clock.clone(),
             own,
@@ -91,9 +91,9 @@ impl Incarnations {
             unconfirmed: watch::Sender::default(),
             peer_blocked: Notify::new(),
         };
-        let written = starts.persist(&*starts.others.lock().await).await;
+        let written = incarnations.persist(&*incarnations.others.lock().await).await;
         written.map_err(|source| StartError::Io { what: "noting this start".to_owned(), source })?;
-        Ok(starts)
+        Ok(incarnations)
     }
 
     async fn persist(&self, others: &PeerIncarnations) -> io::Result<()> {

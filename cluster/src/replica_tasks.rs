@@ -473,13 +473,13 @@ impl StorageOpener {
             return Err(StartError::Damaged { file: vote_file::FILE.to_owned(), offset: 0, what });
         }
         let journal_store = opening::open(&env).await?;
-        let starts = Incarnations::open(&env).await?;
+        let incarnations = Incarnations::open(&env).await?;
         let blob_dir = BlobDir::open(disk, options.segment_bytes.saturating_mul(RESERVE_SEGMENTS)).await.map_err(io)?;
         Ok(OpenedStorage {
             blob_dir,
             disk: identity.disk,
             disks: Arc::new(disks),
-            incarnations: Arc::new(starts),
+            incarnations: Arc::new(incarnations),
             disk_changes,
             log,
             log_disk,

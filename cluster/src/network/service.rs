@@ -322,7 +322,7 @@ impl Service {
         if crate::mutant::Mutant::IncarnationsNotCompared.is_planted() {
             return Ok(IncarnationResponse::Known);
         }
-        let starts = self.link.incarnations.clone();
+        let incarnations = self.link.incarnations.clone();
         let (member, had) = {
             let status = self.status.borrow();
             // Uncommitted entries may legitimately be gone.
@@ -330,7 +330,7 @@ impl Service {
             (status.member(from).cloned(), had)
         };
         if let Some(member) = member
-            && !starts.knows(from, query.incarnation).await
+            && !incarnations.knows(from, query.incarnation).await
         {
             let here = self.link.call::<_, CurrentIncarnationResponse>(
                 from,
@@ -347,7 +347,7 @@ impl Service {
         }
         let result = self
             .scope
-            .on_dedicated("incarnations", async move { starts.handle_announcement(from, &query, had).await })
+            .on_dedicated("incarnations", async move { incarnations.handle_announcement(from, &query, had).await })
             .await;
         result.ok_or(Refusal::Stopped)?.map_err(|error| {
             self.link.fatal.report(format!("recording the incarnation of replica {from} failed: {error}"));

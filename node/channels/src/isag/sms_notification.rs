@@ -205,10 +205,10 @@ impl IsagParts {
         let receipt_status = status.receipt_status();
         for _ in 0..RECORD_ATTEMPTS_MAX {
             let read = move |state: &State| {
-                let text = state.sms_record(id).filter(|text| text.at == decided)?;
-                let part = text.parts.first()?;
-                let reference = reference_of(id, 0, text.attempts);
-                Some((text.to, part.status, part.message.clone(), reference))
+                let sms = state.sms_record(id).filter(|sms| sms.at == decided)?;
+                let part = sms.parts.first()?;
+                let reference = reference_of(id, 0, sms.attempts);
+                Some((sms.to, part.status, part.message.clone(), reference))
             };
             let found = replica.read_linearizable(read).await.map_err(RequestError::from)?;
             // The SMS is unknown or has been pruned.

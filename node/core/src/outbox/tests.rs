@@ -41,7 +41,7 @@ async fn every_sms_is_sent_once_in_order_and_in_batches() {
     assert_eq!((sent.len(), node.smsc.totals().repetitions), (20, 0));
     assert!(node.smsc.totals().requests <= 6, "four at a time");
     let numbers: Vec<u64> =
-        sent.iter().map(|text| text.message_id.strip_prefix("44-").unwrap().parse().unwrap()).collect();
+        sent.iter().map(|sms| sms.message_id.strip_prefix("44-").unwrap().parse().unwrap()).collect();
     assert!(numbers.windows(2).all(|pair| pair[0] < pair[1]), "{numbers:?}");
     assert!(sent[0].text.contains("已开通") && sent[1].text.contains("充值"), "{sent:?}");
 }

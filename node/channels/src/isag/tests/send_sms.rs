@@ -121,19 +121,16 @@ async fn delivery_status_is_visible_only_to_the_sending_sp() {
     let [first, second] = fixture.waiting().iter().map(|(id, ..)| *id).collect::<Vec<_>>()[..] else { panic!("two") };
     let update_of = |sms, update| SmsUpdate { sms, part: 0, update };
     let accepted = PartUpdate::Accepted { message: "m1".into() };
-    let update = vec![update_of(first, PartUpdate::Submitting { parts: 1 }), update_of(first, accepted)];
-    fixture
-        .node
-        .propose(Command::RecordSmsResults(command::RecordSmsResults { updates: update, receipts: Vec::new() }))
-        .await;
+    let updates = vec![update_of(first, PartUpdate::Submitting { parts: 1 }), update_of(first, accepted)];
+    fixture.node.propose(Command::RecordSmsResults(command::RecordSmsResults { updates, receipts: Vec::new() })).await;
     assert_eq!(fixture.statuses(&identifier).await, expected("DeliveredToNetwork", "MessageWaiting"));
     let status = ReceiptStatus::Delivered;
     let receipts = vec![Receipt { to: local(1), message: "m1".into(), reference: None, status }];
-    let update = vec![
+    let updates = vec![
         update_of(second, PartUpdate::Submitting { parts: 1 }),
         update_of(second, PartUpdate::Refused { reason: "069".into() }),
     ];
-    fixture.node.propose(Command::RecordSmsResults(command::RecordSmsResults { updates: update, receipts })).await;
+    fixture.node.propose(Command::RecordSmsResults(command::RecordSmsResults { updates, receipts })).await;
     assert_eq!(fixture.statuses(&identifier).await, expected("DeliveredToTerminal", "DeliveryImpossible"));
     // Without delivery receipts, acceptance by the SMSC is the final status.
     let identifier = fixture.sends("T-2", &[&one], "商").await;

@@ -75,14 +75,12 @@ impl Fixture {
     }
 
     async fn record(&self, sms: EffectId, update: PartUpdate) {
-        let update = vec![SmsUpdate { sms, part: 0, update }];
-        self.node
-            .propose(Command::RecordSmsResults(command::RecordSmsResults { updates: update, receipts: Vec::new() }))
-            .await;
+        let updates = vec![SmsUpdate { sms, part: 0, update }];
+        self.node.propose(Command::RecordSmsResults(command::RecordSmsResults { updates, receipts: Vec::new() })).await;
     }
 
-    fn sms_status(&self, text: EffectId) -> SmsStatus {
-        self.node.context.replica.read(|state| state.sms_record(text).unwrap().status)
+    fn sms_status(&self, sms: EffectId) -> SmsStatus {
+        self.node.context.replica.read(|state| state.sms_record(sms).unwrap().status)
     }
 
     fn count(&self) -> usize {
