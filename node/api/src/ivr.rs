@@ -190,9 +190,9 @@ pub(crate) async fn step(State(api): State<ApiState>, call: ApiRequest) -> Handl
         parse_json(&json, gateway, call.param("call"))?
     };
     api.admit(parsed.of.caller.number())?;
-    let stepped = api.step(&key, &parsed).await?;
-    metrics::counter!("mpss_ivr_steps_total", "next" => next_name(stepped.next.action)).increment(1);
-    Ok(api.step_response(&call, &key, &parsed, &stepped))
+    let step_result = api.step(&key, &parsed).await?;
+    metrics::counter!("mpss_ivr_steps_total", "next" => next_name(step_result.next.action)).increment(1);
+    Ok(api.step_response(&call, &key, &parsed, &step_result))
 }
 
 impl ApiParts {
@@ -218,8 +218,14 @@ impl ApiParts {
         Ok(self.calls.step(&request.of, details, request.digits).await?)
     }
 
-    fn step_response(&self, call: &ApiRequest, key: &[u8], request: &ParsedStep<'_>, stepped: &StepResult) -> Response {
-        let (next, settings) = (&stepped.next, &self.context.settings.ivr);
+    fn step_response(
+        &self,
+        call: &ApiRequest,
+        key: &[u8],
+        request: &ParsedStep<'_>,
+        step_result: &StepResult,
+    ) -> Response {
+        let (next, settings) = (&step_result.next, &self.context.settings.ivr);
         let state = match next.action {
             NextAction::Collect(details) => {
                 let of = StepId { step: request.of.step.saturating_add(1), ..request.of };
@@ -227,8 +233,8 @@ impl ApiParts {
             }
             NextAction::Transfer | NextAction::HangUp => None,
         };
-        let wants = call.headers().get(ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
-        let mut response = if wants.to_ascii_lowercase().contains(voicexml::MEDIA_TYPE) {
+        let accept_header = call.headers().get(ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
+        let mut response = if accept_header.to_ascii_lowercase().contains(voicexml::MEDIA_TYPE) {
             let page = FormData {
                 step: &request.of,
                 started_at: request.started_at,
@@ -247,7 +253,7 @@ impl ApiParts {
                 step: request.of.step,
                 next: next_name(next.action),
                 language: language_tag(next.language),
-                prompts: next.prompts.iter().map(|part| prompt_info(part, stepped)).collect(),
+                prompts: next.prompts.iter().map(|part| prompt_info(part, step_result)).collect(),
                 collect: match next.action {
                     NextAction::Collect(details) => Some(collect_info(details, settings.entry_timeout_ms)),
                     NextAction::Transfer | NextAction::HangUp => None,
@@ -256,7 +262,7 @@ impl ApiParts {
                 state: state.as_deref(),
             })
         };
-        if let Some(reply) = &stepped.reply {
+        if let Some(reply) = &step_result.reply {
             response.headers_mut().insert(LOG_INDEX, HeaderValue::from(reply.index));
             if reply.replayed {
                 response.headers_mut().insert(REPLAYED, HeaderValue::from_static("true"));
@@ -345,8 +351,8 @@ impl<'a> Fields<'a> {
     }
 }
 
-fn prompt_info(part: &PromptPart, stepped: &StepResult) -> PromptInfo {
-    PromptInfo { id: part.id(), kind: part.kind(), text: part.text(stepped.next.language), value: part.value() }
+fn prompt_info(part: &PromptPart, step_result: &StepResult) -> PromptInfo {
+    PromptInfo { id: part.id(), kind: part.kind(), text: part.text(step_result.next.language), value: part.value() }
 }
 
 fn collect_info(details: CallState, timeout_ms: u64) -> CollectInfo {

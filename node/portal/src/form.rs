@@ -114,7 +114,7 @@ mod tests {
 
     #[test]
     fn phone_numbers_are_normalized() {
-        for (given, meant) in [
+        for (given, expected) in [
             ("18922001100", "18922001100"),
             ("189+2200+1100", "18922001100"),
             ("189-2200-1100", "18922001100"),
@@ -127,13 +127,13 @@ mod tests {
             ("somebody", "somebody"),
             ("0086", "0086"),
         ] {
-            assert_eq!(Fields::read(&format!("msisdn={given}")).number("msisdn"), meant, "{given}");
+            assert_eq!(Fields::read(&format!("msisdn={given}")).number("msisdn"), expected, "{given}");
         }
     }
 
     #[test]
     fn digits_and_amounts_are_normalized() {
-        for (name, given, meant) in [
+        for (name, given, expected) in [
             ("card_pin", "1234 5678-9012", "123456789012"),
             ("payment_password", "４８２９１３", "482913"),
             ("code", "Y898417", "898417"),
@@ -145,7 +145,7 @@ mod tests {
             ("amount", "1,5", "1,5"),
             ("reason", "1 2", "1 2"),
         ] {
-            assert_eq!(normalize(name, given.to_owned()), meant, "{name} {given}");
+            assert_eq!(normalize(name, given.to_owned()), expected, "{name} {given}");
         }
     }
 

@@ -105,8 +105,8 @@ impl Layout {
         if let Some((path, _)) = self.finance.first().filter(|_| !is_at_finance) {
             all.push((path, self.t("财务", "Finance")));
         }
-        let leads = |path: &str| self.here == path || self.here.starts_with(&format!("{path}/"));
-        let here = all.iter().map(|(path, _)| *path).filter(|path| leads(path)).max_by_key(|path| path.len());
+        let matches_current = |path: &str| self.here == path || self.here.starts_with(&format!("{path}/"));
+        let here = all.iter().map(|(path, _)| *path).filter(|path| matches_current(path)).max_by_key(|path| path.len());
         all.into_iter().map(|(path, name)| NavItem { path, name, is_current: here == Some(path) }).collect()
     }
 

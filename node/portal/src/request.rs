@@ -513,13 +513,13 @@ impl PortalParts {
     /// The name includes the province, because cookies ignore ports and two provinces may share a host.
     fn cookie_name(&self, cookie: Cookie) -> String {
         let prefix = if self.secure() { "__Host-" } else { "" };
-        let what = match cookie {
+        let suffix = match cookie {
             Cookie::Guest => "guest",
             Cookie::Subscriber => "subscriber",
             Cookie::Buyer => "buyer",
             Cookie::Staff => "staff",
         };
-        format!("{prefix}mpss-{}-{what}", self.context.province)
+        format!("{prefix}mpss-{}-{suffix}", self.context.province)
     }
 
     /// Returns true if cookies need TLS. Such a cookie has another name, and a session is encrypted for its cookie

@@ -35,14 +35,14 @@ pub(crate) async fn read(content_type: &str, body: Body, bytes_max: usize) -> Op
 
     // The parser buffers input until it finds a boundary. To bound memory it gets only the head until it has found the
     // file.
-    let (go_on, is_at_file) = oneshot::channel::<()>();
+    let (at_file_sender, is_at_file) = oneshot::channel::<()>();
     let pieces = stream::iter([Ok(head.into())]).chain(is_at_file.map(|_| rest).flatten_stream());
     let (mut parts, mut fields) = (Multipart::new(pieces, boundary), Vec::new());
     while fields.len() < FIELDS_MAX {
         let part = parts.next_field().now_or_never()?.ok()??;
         let name = part.name()?.to_owned();
         if name == FILE {
-            go_on.send(()).ok()?;
+            at_file_sender.send(()).ok()?;
             return Some((fields.into_iter().collect(), Upload(part)));
         }
         fields.push((name, part.text().now_or_never()?.ok()?));

@@ -158,8 +158,9 @@ impl AccessCheck<'_> {
 
     async fn staff_user(&self, token: &str) -> Result<(Principal, Option<String>), Problem> {
         let session = self.api.staff.open_session(token).ok_or(INVALID)?;
-        let SessionHolder::User(name, begun) = &session.of else { return Err(INVALID.into()) };
-        let principal = self.read_credential(|state| principal_in_session(state, name.parse().ok()?, *begun)).await?;
+        let SessionHolder::User(name, session_index) = &session.of else { return Err(INVALID.into()) };
+        let principal =
+            self.read_credential(|state| principal_in_session(state, name.parse().ok()?, *session_index)).await?;
         Ok((principal, Some(self.api.staff.renew_session(session))))
     }
 

@@ -25,7 +25,7 @@ pub(super) async fn after(api: &ApiParts, reply: &Reply) -> Result<State, Proble
 }
 
 pub(super) fn day(name: &'static str, text: &str) -> Result<BusinessDay, Problem> {
-    text.parse().map_err(|IdError(what)| Problem::field(ErrorCode::InvalidTime, name, what))
+    text.parse().map_err(|IdError(reason)| Problem::field(ErrorCode::InvalidTime, name, reason))
 }
 
 /// Returns the element of `all` whose name is `text`.
@@ -33,9 +33,9 @@ pub(super) fn by_name<T: Copy>(
     name: &'static str,
     text: &str,
     all: &[T],
-    word_of: fn(T) -> &'static str,
+    name_of: fn(T) -> &'static str,
 ) -> Result<T, Problem> {
-    field::choice(name, text, &all.iter().map(|one| (word_of(*one), *one)).collect::<Vec<_>>())
+    field::choice(name, text, &all.iter().map(|one| (name_of(*one), *one)).collect::<Vec<_>>())
 }
 
 /// Parses an optional query parameter.

@@ -43,8 +43,8 @@ fn may_have_order(reply: &PeerReply) -> bool {
     match reply.status {
         200..300 => body.order_id.is_some(),
         _ => {
-            let nothing_there = [Refusal::NotHome.code(), Refusal::UppOrderNotFound.code()];
-            body.code.is_none_or(|code| !nothing_there.contains(&code))
+            let not_found_codes = [Refusal::NotHome.code(), Refusal::UppOrderNotFound.code()];
+            body.code.is_none_or(|code| !not_found_codes.contains(&code))
         }
     }
 }

@@ -64,13 +64,13 @@ async fn line_is_the_same_request_alone_and_in_any_batch() {
     let api = TestApi::open().await;
     let product = api.product(Scope::Local).await;
     api.account(1, 10).await;
-    let alone = api.post("/v1/orders", "one", purchase(1, &product)).await.is(201).json();
+    let single_order = api.post("/v1/orders", "one", purchase(1, &product)).await.is(201).json();
     let response =
         api.post(PATH, "k", batch(["one", "two"].map(|id| (id, purchase(1, &product))))).await.is(200).json();
     let [one, two] = [&response["results"][0], &response["results"][1]];
     assert_eq!(
         (&one["accepted"]["order_id"], &one["replayed"], &two["replayed"]),
-        (&alone["order_id"], &json!(true), &Value::Null)
+        (&single_order["order_id"], &json!(true), &Value::Null)
     );
 
     let short = api

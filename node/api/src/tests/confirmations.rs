@@ -91,7 +91,7 @@ async fn invalid_confirmation_names_the_field() {
     let api = TestApi::open().await;
     api.account(1, 10).await;
     let product = api.product(Scope::Local).await;
-    for (field, value, blamed, code) in [
+    for (field, value, expected_field, code) in [
         ("payment_password", json!(TEST_PASSWORD), "confirm_by_sms", "conflicting_fields"),
         ("bill_number", json!("E-1"), "bill_amount", "missing_field"),
         ("confirm_by_sms", json!("yes"), "confirm_by_sms", "wrong_type"),
@@ -100,7 +100,7 @@ async fn invalid_confirmation_names_the_field() {
         let mut body = without_password(1, &product);
         body[field] = value;
         let response = api.post("/v1/orders", "bad", body).await;
-        assert_eq!(response.problem(400, code).as_deref(), Some(blamed));
+        assert_eq!(response.problem(400, code).as_deref(), Some(expected_field));
     }
     for (field, value, code) in [
         ("code", json!("12345"), "invalid_value"),

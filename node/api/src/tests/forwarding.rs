@@ -94,7 +94,7 @@ async fn forwarded_request_is_not_forwarded_again() {
 #[tokio::test(start_paused = true)]
 async fn not_done_and_unknown_are_distinguished() {
     let api = TestApi::open().await;
-    for (error, sure) in [
+    for (error, is_outcome_known) in [
         (PeerError::NotConnected as fn(ProvinceId) -> PeerError, true),
         (PeerError::Unreachable, true),
         (PeerError::Unknown, false),
@@ -103,7 +103,7 @@ async fn not_done_and_unknown_are_distinguished() {
         for (request, _) in foreign_requests() {
             let (is_read, path) = (request.method == "GET", request.path.clone());
             let response = api.execute(request).await;
-            if sure || is_read {
+            if is_outcome_known || is_read {
                 assert_eq!((response.status.as_u16(), response.header("mpss-not-done")), (503, Some("1")), "{path}");
                 assert!(response.header("retry-after").is_some());
             } else {

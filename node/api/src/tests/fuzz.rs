@@ -168,8 +168,8 @@ fn check(response: &TestResponse, is_read: bool) -> Result<(), TestCaseError> {
     prop_assert_eq!(response.header("content-type"), Some("application/problem+json"));
     let body = response.json();
     prop_assert!(body["code"].is_string() && body["number"].is_u64() && body["title"].is_string(), "{}", body);
-    let blamed = ["wrong_type", "malformed_json", "nothing_to_change", "unsupported_media_type"];
-    if status == 400 && !blamed.contains(&body["code"].as_str().unwrap()) {
+    let codes_without_field = ["wrong_type", "malformed_json", "nothing_to_change", "unsupported_media_type"];
+    if status == 400 && !codes_without_field.contains(&body["code"].as_str().unwrap()) {
         prop_assert!(body["field"].is_string(), "no field: {}", body);
     }
     Ok(())

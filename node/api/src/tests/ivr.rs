@@ -173,9 +173,9 @@ async fn repeated_step_gets_same_response_and_has_no_effect() {
     assert_eq!(api.account_is(1), AccountStatus::Frozen { until: None });
     assert_eq!(api.sms_count(|text| matches!(text, SmsContent::AccountFrozen { .. })), 1);
     // Another node, the next step, and the last one once more.
-    let beside = api.second_node(|_| {});
+    let other_node = api.second_node(|_| {});
     let request = api.signed_step(&call.path(), &call.body(Some("1")), &KEY);
-    assert_eq!(execute(&beside, request).await.is(200).json()["prompts"][1]["id"], "status_frozen");
+    assert_eq!(execute(&other_node, request).await.is(200).json()["prompts"][1]["id"], "status_frozen");
 }
 
 #[tokio::test(start_paused = true)]

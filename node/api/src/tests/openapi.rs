@@ -127,10 +127,10 @@ fn every_operation_describes_its_parameters_responses_and_problems() {
         document["tags"].as_array().unwrap().iter().map(|tag| tag["name"].clone().to_string()).collect();
     let mut ids = BTreeSet::new();
     for (path, method, operation) in operations(&document) {
-        let what = format!("{method} {path}");
-        assert!(ids.insert(operation["operationId"].to_string()), "{what}: its id is used twice");
-        assert!(operation["summary"].as_str().is_some_and(|text| !text.is_empty()), "{what}: no summary");
-        assert!(operation["tags"].as_array().unwrap().iter().all(|tag| tags.contains(&tag.to_string())), "{what}");
+        let endpoint = format!("{method} {path}");
+        assert!(ids.insert(operation["operationId"].to_string()), "{endpoint}: its id is used twice");
+        assert!(operation["summary"].as_str().is_some_and(|text| !text.is_empty()), "{endpoint}: no summary");
+        assert!(operation["tags"].as_array().unwrap().iter().all(|tag| tags.contains(&tag.to_string())), "{endpoint}");
         let parameters = operation["parameters"].as_array().cloned().unwrap_or_default();
         let placeholders: BTreeSet<_> =
             path.split('{').skip(1).map(|rest| rest.split('}').next().unwrap().to_owned()).collect();
@@ -141,19 +141,19 @@ fn every_operation_describes_its_parameters_responses_and_problems() {
             .iter()
             .map(|parameter| parameter["name"].as_str().unwrap().to_owned())
             .collect();
-        assert_eq!(placeholders, in_path, "{what}");
+        assert_eq!(placeholders, in_path, "{endpoint}");
         for parameter in &parameters {
-            assert!(parameter["description"].as_str().is_some_and(|text| !text.is_empty()), "{what}: {parameter}");
-            assert!(parameter["schema"].is_object(), "{what}: {parameter}");
-            assert!(parameter["in"] != "path" || parameter["required"] == true, "{what}: {parameter}");
+            assert!(parameter["description"].as_str().is_some_and(|text| !text.is_empty()), "{endpoint}: {parameter}");
+            assert!(parameter["schema"].is_object(), "{endpoint}: {parameter}");
+            assert!(parameter["in"] != "path" || parameter["required"] == true, "{endpoint}: {parameter}");
         }
         let change = method != "get";
         let key = parameters.iter().find(|parameter| parameter["name"] == "Idempotency-Key");
         let is_own_key =
             ["send_reconciliation_file", "send_cdr_receipt"].iter().any(|id| operation["operationId"] == *id);
-        assert_eq!(key.map(|key| key["required"] == true), change.then_some(!is_own_key), "{what}");
+        assert_eq!(key.map(|key| key["required"] == true), change.then_some(!is_own_key), "{endpoint}");
         let responses = operation["responses"].as_object().unwrap();
-        assert!(responses.keys().any(|status| status.starts_with('2')), "{what}");
+        assert!(responses.keys().any(|status| status.starts_with('2')), "{endpoint}");
         let wanted: &[&str] = match (path.starts_with("/v1/"), change) {
             (true, true) => &["400", "405", "408", "413", "415", "422", "429", "500", "503", "504"],
             (true, false) => &["400", "405", "422", "429", "500", "503"],
@@ -161,19 +161,19 @@ fn every_operation_describes_its_parameters_responses_and_problems() {
         };
         for status in wanted {
             let schema = &responses[*status]["content"]["application/problem+json"]["schema"]["$ref"];
-            assert_eq!(schema, "#/components/schemas/Problem", "{what} {status}");
+            assert_eq!(schema, "#/components/schemas/Problem", "{endpoint} {status}");
         }
         for (status, response) in responses {
-            assert!(response["description"].as_str().is_some_and(|text| !text.is_empty()), "{what} {status}");
+            assert!(response["description"].as_str().is_some_and(|text| !text.is_empty()), "{endpoint} {status}");
             if change && status.starts_with('2') {
                 let headers = response["headers"].as_object().unwrap();
                 assert!(
                     headers.contains_key("Mpss-Log-Index") && headers.contains_key("Idempotent-Replayed"),
-                    "{what}"
+                    "{endpoint}"
                 );
             }
             if matches!(status.as_str(), "429" | "503") {
-                assert!(response["headers"]["Retry-After"].is_object(), "{what} {status}");
+                assert!(response["headers"]["Retry-After"].is_object(), "{endpoint} {status}");
             }
         }
     }
@@ -201,8 +201,8 @@ fn every_reference_resolves_and_every_field_is_described() {
     // Only a bill payment and a top-up may omit the password.
     let with_password = schemas.iter().filter(|(_, schema)| schema["properties"]["payment_password"].is_object());
     for (name, schema) in with_password {
-        let may_go_without = ["PlaceOrder", "TopUpAccount"].contains(&name.as_str());
-        assert_eq!(needs(schema, "payment_password"), !may_go_without, "{name}");
+        let is_optional = ["PlaceOrder", "TopUpAccount"].contains(&name.as_str());
+        assert_eq!(needs(schema, "payment_password"), !is_optional, "{name}");
     }
     assert_eq!(order["additionalProperties"], false);
     assert_eq!(order["properties"]["payment_password"]["format"], "password");
@@ -230,8 +230,8 @@ fn fields_are_described(name: &str, schema: &Value) {
         let mut forms = property["oneOf"].as_array().into_iter().flatten().chain([property]);
         let described = forms.any(|form| form["description"].as_str().is_some_and(|text| !text.is_empty()));
         assert!(described || property.get("$ref").is_some(), "{name}.{field} is not described");
-        let shaped = ["type", "$ref", "oneOf", "allOf", "anyOf"].iter().any(|key| property.get(*key).is_some());
-        assert!(shaped, "{name}.{field} has no type");
+        let has_type = ["type", "$ref", "oneOf", "allOf", "anyOf"].iter().any(|key| property.get(*key).is_some());
+        assert!(has_type, "{name}.{field} has no type");
         // Money is never a number.
         let money = ["amount", "price", "balance", "limit", "refunded", "debit", "credit"];
         if money.iter().any(|value| field.contains(value)) && property["type"] == "number" {

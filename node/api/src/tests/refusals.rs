@@ -342,9 +342,9 @@ async fn business_refusals_have_code_and_details() {
     let response = api.post("/v1/orders", "1", purchase(1, &roaming)).await;
     response.problem(422, "not_visible");
     assert_eq!(response.json()["because"], "visitors_only");
-    let mut much = purchase(1, &product);
-    much["quantity"] = json!(3);
-    api.post("/v1/orders", "2", much).await.problem(422, "insufficient_funds");
+    let mut too_expensive = purchase(1, &product);
+    too_expensive["quantity"] = json!(3);
+    api.post("/v1/orders", "2", too_expensive).await.problem(422, "insufficient_funds");
     let open = json!({"msisdn": local(1).to_string(), "kind": "virtual", "payment_password": TEST_PASSWORD});
     api.post("/v1/accounts", "3", open).await.problem(422, "account_exists");
     let open = json!({"msisdn": local(2).to_string(), "kind": "bank", "payment_password": TEST_PASSWORD});

@@ -288,9 +288,9 @@ async fn waiting_read_returns_when_order_is_final() {
     let waited = waited.is(200);
     assert_eq!(waited.json()["status"], "delivered");
     assert_eq!(waited.header("preference-applied"), Some("wait=30"));
-    let began = tokio::time::Instant::now();
+    let started_at = tokio::time::Instant::now();
     api.execute(TestRequest::get(path).header("prefer", "wait=30")).await.is(200);
-    assert!(began.elapsed() < Duration::from_secs(10), "a final order is not waited for");
+    assert!(started_at.elapsed() < Duration::from_secs(10), "a final order is not waited for");
 }
 
 #[tokio::test(start_paused = true)]
@@ -319,11 +319,11 @@ async fn transfer_moves_money_between_subscribers() {
         );
     }
     // A payee of another province: debited here, and credited there by the driver.
-    let abroad = json!({
+    let cross_province = json!({
         "payer_msisdn": local(1).to_string(), "payee_msisdn": visitor(1).to_string(), "amount": "1.00",
         "payment_password": TEST_PASSWORD,
     });
-    let response = api.post("/v1/transfers", "abroad", abroad).await.is(201).json();
+    let response = api.post("/v1/transfers", "abroad", cross_province).await.is(201).json();
     assert_eq!(response["payee_home"], "51");
 }
 

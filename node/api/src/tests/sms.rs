@@ -85,11 +85,12 @@ async fn delivery_status_of_each_sms_is_listed() {
         rows.find(|row| matches!(row.effect, Effect::Sms { to, .. } if to == local(2))).map(|row| row.id)
     };
     let sms = api.node.context.replica.read(find).unwrap();
-    let say = |update: PartUpdate| SmsUpdate { sms, part: 0, update };
-    let update = vec![say(PartUpdate::Submitting { parts: 1 }), say(PartUpdate::Accepted { message: "m1".into() })];
-    api.node
-        .propose(Command::RecordSmsResults(command::RecordSmsResults { updates: update, receipts: Vec::new() }))
-        .await;
+    let first_part = |update: PartUpdate| SmsUpdate { sms, part: 0, update };
+    let updates = vec![
+        first_part(PartUpdate::Submitting { parts: 1 }),
+        first_part(PartUpdate::Accepted { message: "m1".into() }),
+    ];
+    api.node.propose(Command::RecordSmsResults(command::RecordSmsResults { updates, receipts: Vec::new() })).await;
     let listed = api.get(&path).await.is(200).json();
     let row = &listed["sms"][0];
     assert_eq!((&row["status"], &row["attempts"]), (&json!("sent"), &json!(1)));

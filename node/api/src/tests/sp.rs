@@ -193,7 +193,7 @@ async fn sp_manages_its_own_orders_with_every_algorithm() {
         let partner = api.partner(algorithm, 10 + position as u8).await;
         let (first, second) =
             (api.bought(&partner, &format!("a{position}")).await, api.bought(&partner, &format!("b{position}")).await);
-        let path = |order: &str, what: &str| format!("/v1/sp/orders/{order}{what}");
+        let path = |order: &str, suffix: &str| format!("/v1/sp/orders/{order}{suffix}");
         let shown = api.as_sp(&partner, TestRequest::get(path(&first, ""))).await.is(200).json();
         assert_eq!((&shown["status"], &shown["amount"]), (&json!("delivering"), &json!("1.00")));
         assert!(shown["msisdn_masked"].as_str().unwrap().contains('*') && shown.get("msisdn").is_none(), "{shown}");
@@ -295,10 +295,10 @@ async fn each_signature_error_is_named_and_has_no_effect() {
     api.execute(signed.clone()).await.is(200);
     api.execute(signed.clone()).await.problem(401, "signature_replayed");
     // Another node recognizes the request and gives the same response.
-    let beside = api.second_node(|_| {});
-    let response = execute(&beside, signed.clone()).await.is(200);
+    let other_node = api.second_node(|_| {});
+    let response = execute(&other_node, signed.clone()).await.is(200);
     assert_eq!(response.header("idempotent-replayed"), Some("true"));
-    execute(&beside, signed).await.problem(401, "signature_replayed");
+    execute(&other_node, signed).await.problem(401, "signature_replayed");
 
     // Each key is valid only in its period, and not after revocation.
     let mut later = key_request("k5", &private(SpKeyAlgorithm::Ed25519, 8));

@@ -32,7 +32,7 @@ async fn sp_is_admitted_by_a_checker_and_its_account_number_stays_hidden() {
     assert_eq!((&shown["status"], &shown["settlement_account_last_four"]), (&json!("in_review"), &json!("8812")));
     assert_eq!(shown["documents"][0], application()["documents"][1]);
 
-    for (field, value, code, blamed) in [
+    for (field, value, code, expected_field) in [
         ("settlement_account", json!("1234567"), "invalid_value", "settlement_account"),
         (
             "documents",
@@ -50,7 +50,7 @@ async fn sp_is_admitted_by_a_checker_and_its_account_number_stays_hidden() {
         let mut wrong = application();
         wrong[field] = value;
         let response = api.post("/v1/sp-applications", "wrong", wrong).await;
-        assert_eq!(response.problem(400, code).as_deref(), Some(blamed));
+        assert_eq!(response.problem(400, code).as_deref(), Some(expected_field));
     }
     let review = format!("{path}/review");
     let decide = async |key: &str, body: Value| api.post(&review, key, body).await;

@@ -28,9 +28,9 @@ async fn sp_charges_for_its_own_products_under_its_own_keys() {
         outcomes(&api.as_sp(&other, request()).await),
         ["product_not_found", "product_not_found", "awaiting_confirmation"]
     );
-    let alone =
+    let single_order =
         api.as_sp(&partner, TestRequest::post("/v1/sp/charges", "a", &charge(1, &partner.product))).await.is(201);
-    assert_eq!(alone.json()["order_id"], response.json()["results"][0]["accepted"]["order_id"]);
+    assert_eq!(single_order.json()["order_id"], response.json()["results"][0]["accepted"]["order_id"]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -89,9 +89,9 @@ impl UppFixture {
     }
 
     /// Waits until the UPP's record of an order satisfies `is`.
-    async fn until(&self, number: &str, what: &str, is: impl Fn(&UppOrderRecord) -> bool) -> UppOrderRecord {
+    async fn until(&self, number: &str, description: &str, is: impl Fn(&UppOrderRecord) -> bool) -> UppOrderRecord {
         let known = || self.upp.book.lock().order(number).cloned().filter(|known| is(known));
-        eventually(what, || known().is_some()).await;
+        eventually(description, || known().is_some()).await;
         known().unwrap()
     }
 }
@@ -125,8 +125,8 @@ async fn upp_order_is_paid_once_refunded_and_reversed_by_its_number() {
         let refunded = here.about("N1", "refund", 1, json!({"refund_number": "R1", "amount_fen": 500})).await;
         assert_eq!((refunded.status, &refunded.body["refunded_fen"]), (200, &json!(500)), "{refunded:?}");
     }
-    let much = here.about("N1", "refund", 1, json!({"refund_number": "R2", "amount_fen": 1_501})).await;
-    assert_eq!((much.status, &much.body["code"]), (422, &json!("refund_exceeds_paid")), "{much:?}");
+    let excessive = here.about("N1", "refund", 1, json!({"refund_number": "R2", "amount_fen": 1_501})).await;
+    assert_eq!((excessive.status, &excessive.body["code"]), (422, &json!("refund_exceeds_paid")), "{excessive:?}");
     let back = json!({"reversal_number": "V1", "reason": "the SP refused"});
     let late = here.about("N1", "reversal", 1, back.clone()).await;
     assert_eq!((late.status, &late.body["code"]), (422, &json!("partly_refunded")), "{late:?}");
@@ -140,8 +140,8 @@ async fn upp_order_is_paid_once_refunded_and_reversed_by_its_number() {
     let shown = here.about("N2", "query", 1, json!({})).await;
     assert_eq!((shown.status, &shown.body["reversal_number"]), (200, &json!("V1")), "{shown:?}");
     // With another subscriber's number it is not found.
-    let elses = here.about("N2", "query", 2, json!({})).await;
-    assert_eq!((elses.status, &elses.body["code"]), (404, &json!("upp_order_not_found")), "{elses:?}");
+    let foreign = here.about("N2", "query", 2, json!({})).await;
+    assert_eq!((foreign.status, &foreign.body["code"]), (404, &json!("upp_order_not_found")), "{foreign:?}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -258,7 +258,7 @@ async fn simulated_upp_follows_its_delivery_scenario() {
     }
     assert_eq!(here.upp.faults.profile_for("N5").next, [], "its first notification was lost");
     let unknown = here.upp.run("N1", "no-such-operation", UppJob::once(payment(1, "virtual", 1))).await;
-    assert!(unknown.is_err_and(|what| what.contains("reversal")));
+    assert!(unknown.is_err_and(|reason| reason.contains("reversal")));
 }
 
 #[tokio::test(start_paused = true)]

@@ -122,12 +122,12 @@ impl Chart {
             });
         }
 
-        let (what, newest) = (names.join(" / "), newest.unwrap_or_else(|| "—".to_owned()));
+        let (series_names, newest) = (names.join(" / "), newest.unwrap_or_else(|| "—".to_owned()));
         let ticks = (axis.low / axis.step..=axis.high / axis.step).map(|steps| steps * axis.step);
         Self {
             summary: lang.t(
-                format!("{what}，近 {days} 天。最新：{newest}"),
-                format!("{what} over {days} days. Latest: {newest}"),
+                format!("{series_names}，近 {days} 天。最新：{newest}"),
+                format!("{series_names} over {days} days. Latest: {newest}"),
             ),
             unit,
             names,

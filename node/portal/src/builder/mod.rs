@@ -195,9 +195,9 @@ impl<'a> PageBuilder<'a> {
     }
 
     /// Adds a progress bar and makes the page reload itself.
-    pub(crate) fn progress(&mut self, label: String, done_of: Option<(u64, u64)>) {
+    pub(crate) fn progress(&mut self, label: String, done_and_total: Option<(u64, u64)>) {
         self.layout.refresh = true;
-        self.blocks.push(Block::Progress(label, done_of));
+        self.blocks.push(Block::Progress(label, done_and_total));
     }
 
     /// Returns the requested page of `items`, and the argument for [`PageBuilder::pagination`].

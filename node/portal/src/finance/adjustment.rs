@@ -94,7 +94,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
     ]);
     for (decision, item) in &row.decisions {
         let known = console.state.difference(decision.difference);
-        let what = known.map_or_else(
+        let difference_cell = known.map_or_else(
             || Cell::text(decision.difference),
             |known| {
                 let about = format!("{} · {}", console.party(&known.counterparty), known.day);
@@ -103,7 +103,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
         );
         let sp = decision.sp.map_or_else(String::new, |sp| format!(" · {}", console.sp_name(sp)));
         let resolution = Cell::text(format!("{}{sp}", decision.resolution.label(lang))).caption(&decision.note);
-        decisions.row([what, resolution, super::suspense::with_side(console, *item)]);
+        decisions.row([difference_cell, resolution, super::suspense::with_side(console, *item)]);
     }
     page.table(decisions);
 

@@ -224,9 +224,10 @@ pub(crate) fn add_fee_plans(console: &Console<'_>, page: &mut PageBuilder<'_>, s
         Some(plan) => add_fee_plan(console, page, plan),
         None => page.empty_state(console.t("不收取手续费。", "No fees are charged.")),
     }
-    let coming = console.state.fee_plans(sp).iter().map(|plan| plan.valid_from).filter(|from| *from > console.today());
+    let future_start_days =
+        console.state.fee_plans(sp).iter().map(|plan| plan.valid_from).filter(|from| *from > console.today());
     // Of two plans with the same start date, the later one applies.
-    for from in coming.collect::<std::collections::BTreeSet<_>>() {
+    for from in future_start_days.collect::<std::collections::BTreeSet<_>>() {
         page.heading(&console.t(format!("自 {from} 起的费率"), format!("Fees from {from}")));
         console.state.fee_plan_on(sp, from).into_iter().for_each(|plan| add_fee_plan(console, page, plan));
     }

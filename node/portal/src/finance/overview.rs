@@ -70,8 +70,8 @@ fn add_alarms(console: &Console<'_>, page: &mut PageBuilder<'_>) {
         };
         let about: Vec<_> = same.iter().take(3).map(|alarm| alarm_subject(console, alarm)).collect();
         let more = if same.len() > about.len() { " …" } else { "" };
-        let what = Cell::text(code.label(console.lang)).caption(about.join(" · ") + more);
-        (path.into_iter().fold(what, Cell::link), Cell::badge(&same.len().to_string(), Tone::Bad))
+        let alarm_cell = Cell::text(code.label(console.lang)).caption(about.join(" · ") + more);
+        (path.into_iter().fold(alarm_cell, Cell::link), Cell::badge(&same.len().to_string(), Tone::Bad))
     };
     if !all.is_empty() {
         page.heading(console.t("告警", "Alerts"));
@@ -126,13 +126,13 @@ fn add_tasks(console: &Console<'_>, page: &mut PageBuilder<'_>, makers: &[String
         ),
     ];
     let (mut mine, mut others) = (Vec::new(), Vec::new());
-    for (permission, what, path, count) in lines.into_iter().filter(|(.., count)| *count > 0) {
+    for (permission, task_label, path, count) in lines.into_iter().filter(|(.., count)| *count > 0) {
         let (list, tone) = if permission.is_some_and(|permission| console.request.can(permission)) {
             (&mut mine, Tone::Warn)
         } else {
             (&mut others, Tone::Plain)
         };
-        list.push((Cell::text(what).link(path), Cell::badge(&count.to_string(), tone)));
+        list.push((Cell::text(task_label).link(path), Cell::badge(&count.to_string(), tone)));
     }
 
     if console.request.can(Permission::ReconAdjust) {

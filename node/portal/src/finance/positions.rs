@@ -62,8 +62,8 @@ pub(super) fn show(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &Day)
     }
     let mut disagreements =
         Table::new([console.t("对方省", "Province"), console.t("交易及处理", "Transaction and resolution")]);
-    for (peer, what) in row.disagreements.iter().take(ROWS) {
-        disagreements.row([Cell::text(name(peer)), Cell::text(what)]);
+    for (peer, description) in row.disagreements.iter().take(ROWS) {
+        disagreements.row([Cell::text(name(peer)), Cell::text(description)]);
     }
     let all = row.disagreements.len();
     page.section(

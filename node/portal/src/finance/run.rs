@@ -98,14 +98,15 @@ async fn add_progress(console: &Console<'_>, page: &mut PageBuilder<'_>) {
         Some("recording") => console.t("正在记录结果", "Recording the result"),
         _ => console.t("正在对账", "Matching"),
     };
-    let done_of = progress.map(|progress| (progress.done, progress.of));
-    let part = done_of.map_or_else(String::new, |(done, of)| format!(" {}%", done.min(of).saturating_mul(100) / of));
+    let done_and_total = progress.map(|progress| (progress.done, progress.of));
+    let part =
+        done_and_total.map_or_else(String::new, |(done, of)| format!(" {}%", done.min(of).saturating_mul(100) / of));
     page.progress(
         console.t(
             format!("{phase}{part}，本页会自动刷新。"),
             format!("{phase}{part}. This page refreshes automatically."),
         ),
-        done_of,
+        done_and_total,
     );
 }
 

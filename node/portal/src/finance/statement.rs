@@ -104,8 +104,8 @@ pub(crate) fn head<'a>(console: &Console<'a>, row: &Settlement) -> PageBuilder<'
 fn sum(console: &Console<'_>, row: &Settlement) -> Vec<(&'static str, Cell)> {
     // Amounts are stored as payables. A channel's are negated so that collections are positive.
     let collects = !row.counterparty.is_seller();
-    let turned = |amount: Money| if collects { -amount } else { amount };
-    let fees = if matches!(row.counterparty, Counterparty::Sp(_)) { -row.sums.fees } else { turned(row.sums.fees) };
+    let with_sign = |amount: Money| if collects { -amount } else { amount };
+    let fees = if matches!(row.counterparty, Counterparty::Sp(_)) { -row.sums.fees } else { with_sign(row.sums.fees) };
     let reserve = if row.reserve.is_negative() {
         console.t("准备金转出", "Reserve released")
     } else {
@@ -120,9 +120,9 @@ fn sum(console: &Console<'_>, row: &Settlement) -> Vec<(&'static str, Cell)> {
         (console.t("交易额", "Gross"), row.sums.sales),
         (console.t("退款与冲正", "Refunds and reversals"), -row.sums.returns),
         (console.t("手续费", "Fees"), fees),
-        (console.t("上期结转与调账", "Brought forward and adjustments"), turned(row.carried_in)),
+        (console.t("上期结转与调账", "Brought forward and adjustments"), with_sign(row.carried_in)),
         (reserve, -row.reserve),
-        (carried, turned(-row.carried)),
+        (carried, with_sign(-row.carried)),
     ];
     let last = if row.expected.is_positive() {
         console.t("＝ 应收金额", "= Receivable")
@@ -158,22 +158,22 @@ pub(crate) async fn add_lines(
         console.request.or_error_page(rows.map_err(ApiProblem::from))?
     {
         let kind = entry.kind.label(console.lang);
-        let what = Cell::text(if title.is_empty() { kind.to_owned() } else { format!("{kind} · {title}") });
+        let description = Cell::text(if title.is_empty() { kind.to_owned() } else { format!("{kind} · {title}") });
         // A revenue share may come from another merchant's order.
         let is_share = matches!(entry.kind, ClearingKind::ShareIn | ClearingKind::ShareOut);
-        let is_there = |id: &OrderId| match console.state.order(*id) {
+        let order_exists = |id: &OrderId| match console.state.order(*id) {
             Some(order) => console.request.own_sp().is_none_or(|own| own == order.sp),
             None => console.state.may_be_cold((*id).into()) && (!is_share || console.request.own_sp().is_none()),
         };
         let link = order
-            .filter(|id| is_there(id) && console.request.can(Permission::OrderRead))
+            .filter(|id| order_exists(id) && console.request.can(Permission::OrderRead))
             .map(|id| format!("{orders}/{id}"));
         let id = order.map(|id| id.to_string()).or(entry.ours.map(|id| id.to_string())).unwrap_or(entry.theirs);
         let earlier = earlier.and_then(|id| console.state.settlement(id));
         let earlier =
             earlier.map(|row| format!("{} {}", console.t("原结算周期", "originally settled in"), period(console, row)));
         table.row([
-            link.into_iter().fold(what, Cell::link).caption(id),
+            link.into_iter().fold(description, Cell::link).caption(id),
             Cell::time(at).caption(earlier.unwrap_or_default()),
             Cell::money(entry.kind.signed(entry.amount)),
             Cell::money_if_any(-entry.kind.signed(entry.fee)),

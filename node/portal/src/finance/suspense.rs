@@ -70,9 +70,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     ]);
     for row in rows {
         let is_old = row.age_days(today) > state.terms_on(&row.counterparty, today).suspense_days.into();
-        let [what, .., status] = super::differences::cells(&console, row);
+        let [difference_cell, .., status] = super::differences::cells(&console, row);
         table.row([
-            what.link(format!("{DIFFERENCES}/{}", row.id)).caption(row.day),
+            difference_cell.link(format!("{DIFFERENCES}/{}", row.id)).caption(row.day),
             Cell::text(console.party(&row.counterparty)),
             Cell::count(row.age_days(today)).highlighted(is_old),
             Cell::money(row.item),
@@ -102,8 +102,8 @@ fn ageing(console: &Console<'_>) -> Table {
         })
     };
 
-    let firsts = [0].into_iter().chain(AGE_BANDS.map(|last| last + 1));
-    let bands = firsts
+    let band_starts = [0].into_iter().chain(AGE_BANDS.map(|last| last + 1));
+    let bands = band_starts
         .zip(AGE_BANDS)
         .map(|(first, last)| console.t(format!("{first}–{last} 天"), format!("{first}–{last} days")));
     let oldest = AGE_BANDS[AGE_BANDS.len() - 1];

@@ -65,7 +65,7 @@ fn add_sales(request: &PageRequest, page: &mut PageBuilder<'_>, state: &State, s
 fn add_reconciliation(console: &Console<'_>, page: &mut PageBuilder<'_>, counterparty: &Counterparty) {
     let mut table = Table::new(differences::headings(console));
     for row in console.state.open_differences().filter(|row| row.counterparty == *counterparty).take(ROWS) {
-        let [what, rest @ ..] = differences::cells(console, row);
+        let [difference_cell, rest @ ..] = differences::cells(console, row);
         let sides = row.theirs.iter().chain(&row.ours).flat_map(|side| [&side.our_id, &side.their_id]);
         let id = sides.into_iter().find(|id| !id.is_empty()).map_or("", String::as_str);
         // An uploaded file may name another merchant's order.
@@ -75,8 +75,9 @@ fn add_reconciliation(console: &Console<'_>, page: &mut PageBuilder<'_>, counter
                 .order(*id)
                 .map_or(console.state.may_be_cold((*id).into()), |order| Counterparty::Sp(order.sp) == *counterparty)
         };
-        let what = row.order.filter(is_own).map(|id| format!("/sp/orders/{id}")).into_iter().fold(what, Cell::link);
-        table.row([what.caption(format!("{} · {id}", row.day))].into_iter().chain(rest));
+        let difference_cell =
+            row.order.filter(is_own).map(|id| format!("/sp/orders/{id}")).into_iter().fold(difference_cell, Cell::link);
+        table.row([difference_cell.caption(format!("{} · {id}", row.day))].into_iter().chain(rest));
     }
     page.section(console.t("待核查差错", "Differences to review"), table);
 

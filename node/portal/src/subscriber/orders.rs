@@ -59,21 +59,21 @@ async fn purchases(
     msisdn: Msisdn,
     before: Option<&str>,
 ) -> Result<(Vec<StatementEntry>, Option<String>), ApiProblem> {
-    let (mut found, mut seen_to) = (Vec::new(), None::<String>);
+    let (mut found, mut scanned_to) = (Vec::new(), None::<String>);
     for account in request.accounts_of(msisdn).await? {
         let mut query = vec![("limit", LINES)];
         query.extend(before.map(|before| ("to", before)));
         let page = request.api().call(endpoints::statement(&account.account_id).query(&query)).await?;
         // If an account has more entries, the merged list is complete only down to its oldest fetched entry.
         let oldest = page.entries.first().filter(|_| page.next_cursor.is_some()).map(|entry| entry.at.clone());
-        seen_to = seen_to.max(oldest);
+        scanned_to = scanned_to.max(oldest);
         found.extend(page.entries.into_iter().filter(|entry| entry.kind == "purchase"));
     }
-    found.retain(|entry| seen_to.as_ref().is_none_or(|seen_to| entry.at >= *seen_to));
+    found.retain(|entry| scanned_to.as_ref().is_none_or(|scanned_to| entry.at >= *scanned_to));
     // Timestamps share one format and zone, so they sort as strings.
     found.sort_by(|one, other| other.at.cmp(&one.at));
     let more = found.len() > ROWS;
     found.truncate(ROWS);
-    let earlier = if more { found.last().map(|entry| entry.at.clone()) } else { seen_to };
+    let earlier = if more { found.last().map(|entry| entry.at.clone()) } else { scanned_to };
     Ok((found, earlier))
 }

@@ -64,10 +64,10 @@ impl Fixture {
     fn file(&self, amounts: [u32; 3]) -> String {
         let (day, mut text) = (self.day, "line,kind,our_id,their_id,time,amount_fen,fee_fen,status,day\n".to_owned());
         let sales = self.orders.iter().zip(amounts).map(|(order, fen)| (format!("sale,{order}"), fen));
-        for (place, (what, fen)) in
+        for (index, (columns, fen)) in
             sales.chain([(format!("total,{}", self.counterparty), amounts.iter().sum())]).enumerate()
         {
-            text += &format!("{},{what},,{day}T01:00:00+08:00,{fen},0,done,{day}\n", place + 1);
+            text += &format!("{},{columns},,{day}T01:00:00+08:00,{fen},0,done,{day}\n", index + 1);
         }
         text
     }

@@ -65,17 +65,17 @@ async fn session_is_invalid_after_timeout_key_change_or_password_change() {
     let session = keys.decrypt(&cookie, &value).unwrap();
     let now = session.used_ms;
     let identity = || Identity::Subscriber { msisdn: local(1).number(), password: 1 };
-    for (used, begun, valid) in [
+    for (used, started_at, valid) in [
         (now, now, true),
         (now - settings.idle_ms + 5_000, now - settings.idle_ms + 5_000, true),
         (now - settings.idle_ms - 1, now - settings.idle_ms - 1, false),
         (now, now - settings.session_ms - 1, false),
     ] {
-        let mut old = Session::begin(identity(), begun, &OsRandom);
+        let mut old = Session::begin(identity(), started_at, &OsRandom);
         old.used_ms = used;
         browser.cookies.insert(cookie.clone(), keys.encrypt(&cookie, &old, &OsRandom));
         let response = browser.get("/accounts").await;
-        assert_eq!(response.status.is_success(), valid, "{used} {begun}: {}", response.text);
+        assert_eq!(response.status.is_success(), valid, "{used} {started_at}: {}", response.text);
     }
     let forged = SessionKeys::new(&[0x8e; 32]).encrypt(&cookie, &session, &OsRandom);
     let moved = keys.encrypt("mpss-44-guest", &session, &OsRandom);
@@ -133,14 +133,17 @@ async fn pages_have_no_scripts_or_external_resources() {
             let text = &response.text;
             assert!(text.starts_with("<!DOCTYPE html>") && text.contains(&format!("<html lang=\"{tag}\">")), "{path}");
             assert_eq!(text.matches("<h1>").count(), 1, "{path}");
-            for (found, what) in [
+            for (found, violation) in [
                 (text.contains("<script"), "a script"),
                 (text.contains(" style="), "an inline style"),
                 (text.contains("javascript:") || text.contains(" onclick=") || text.contains(" onload="), "a handler"),
                 (text.contains("http://") || text.contains("https://"), "something from elsewhere"),
                 (text.contains("width="), "a fixed width"),
             ] {
-                assert!(!found || what == "a fixed width" && text.contains("width=device-width"), "{path} has {what}");
+                assert!(
+                    !found || violation == "a fixed width" && text.contains("width=device-width"),
+                    "{path} has {violation}"
+                );
             }
         }
     }

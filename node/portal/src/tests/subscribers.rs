@@ -67,8 +67,8 @@ async fn checkout_error_marks_field_and_keeps_input() {
         response.text
     );
     assert!(!response.text.contains("864207"), "a password is never shown again");
-    let much = [("quantity", "60"), ("how", "password"), ("payment_password", TEST_PASSWORD)];
-    browser.submit(&page, &path, &much).await.assert_error(422, "insufficient_funds");
+    let too_expensive = [("quantity", "60"), ("how", "password"), ("payment_password", TEST_PASSWORD)];
+    browser.submit(&page, &path, &too_expensive).await.assert_error(422, "insufficient_funds");
 }
 
 #[tokio::test(start_paused = true)]

@@ -141,7 +141,8 @@ fn line_result(accepted: Result<&AdjustmentSummary, Problem>) -> DifferenceLine 
             ..DifferenceLine::default()
         },
         Err(problem) => {
-            let detail = problem.field_name().zip(problem.detail_text()).map(|(name, what)| format!("{name}: {what}"));
+            let detail =
+                problem.field_name().zip(problem.detail_text()).map(|(name, reason)| format!("{name}: {reason}"));
             let refused = Some(problem.code().to_owned());
             DifferenceLine { status: "refused".to_owned(), refused, detail, ..DifferenceLine::default() }
         }

@@ -31,8 +31,8 @@ impl Rate {
                 .filter(|ppm| ppm.fract().is_zero())
                 .and_then(|ppm| ppm.to_i64()),
         };
-        let what = "parts per million, or per cent with at most four places, such as \"0.60 %\"";
-        let ppm = ppm.ok_or_else(|| Problem::field(ErrorCode::InvalidValue, name, what))?;
+        let expected = "parts per million, or per cent with at most four places, such as \"0.60 %\"";
+        let ppm = ppm.ok_or_else(|| Problem::field(ErrorCode::InvalidValue, name, expected))?;
         Ok(u32::try_from(ppm).unwrap_or(u32::MAX))
     }
 }

@@ -70,10 +70,10 @@ async fn large_adjustment_and_its_reversal_each_need_approval() {
     assert_eq!(api.suspense().await, 0);
     assert_eq!(api.execute(request).await.bytes, created.bytes);
 
-    let undoing = api.execute(change("POST", &format!("{path}/reversal"), json!({})).token(CHECKER)).await.is(201);
-    assert_eq!((undoing.text("status").as_str(), api.suspense().await), ("proposed", json!(0)));
-    api.decide(&undoing.json(), true, CHECKER).await.problem(422, "decided_by_maker");
-    api.decide(&undoing.json(), true, MAKER).await.is(200);
+    let reversal = api.execute(change("POST", &format!("{path}/reversal"), json!({})).token(CHECKER)).await.is(201);
+    assert_eq!((reversal.text("status").as_str(), api.suspense().await), ("proposed", json!(0)));
+    api.decide(&reversal.json(), true, CHECKER).await.problem(422, "decided_by_maker");
+    api.decide(&reversal.json(), true, MAKER).await.is(200);
     assert_eq!(api.suspense().await, 100_000);
     let all = api.get("/v1/adjustments").await.json();
     let names = [0, 1].map(|position| ["status", "by", "decided_by"].map(|field| &all["adjustments"][position][field]));
