@@ -478,3 +478,100 @@ pub struct NumberLookupResponse {
     /// The plan's epoch.
     pub epoch: u64,
 }
+
+/// A subscriber's credentials.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = BeginSession)]
+pub struct SessionRequest<'a> {
+    /// The subscriber's phone number.
+    #[schema(example = "18912345678")]
+    pub msisdn: String,
+    /// The payment password: six digits.
+    #[serde(borrow)]
+    #[schema(value_type = String, format = Password, pattern = "^[0-9]{6}$", example = "482913")]
+    pub payment_password: Secret<'a>,
+}
+
+/// A request to bind a card.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = BindCard)]
+pub struct BankBindRequest<'a> {
+    /// The subscriber's number.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "18912345678")]
+    pub msisdn: Str<'a>,
+    /// The bank's institution code: 8 to 11 digits.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "01020000")]
+    pub bank: Str<'a>,
+    /// The token that the bank issued for the card, never the card number: 13 to 19 digits.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "6200000000000000001")]
+    pub card_token: Str<'a>,
+    /// The last four digits of the card, for display to the subscriber.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "1234")]
+    pub card_last_four: Str<'a>,
+    /// `real_time` or `pre_freeze`.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "pre_freeze")]
+    pub mode: Str<'a>,
+    /// True if the bank has verified that the phone number belongs to the card holder.
+    pub holder_checked: bool,
+    /// The subscriber's binding request that this responds to, if any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "Q20260101120000000-44-00001")]
+    pub binding_request_id: Option<Str<'a>>,
+}
+
+/// A subscriber's confirmation of a card binding.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = ConfirmBinding)]
+pub struct ConfirmBindingRequest<'a> {
+    /// The subscriber's number.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "18912345678")]
+    pub msisdn: Str<'a>,
+    /// The six-digit code from the SMS.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, pattern = "^[0-9]{6}$", example = "042042")]
+    pub code: Secret<'a>,
+    /// Six digits: the subscriber's payment password, or a new one if there is none yet.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
+    pub payment_password: Secret<'a>,
+    /// The daily spending limit, in yuan. Defaults to the policy's maximum.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "500.00")]
+    pub daily_limit: Option<Str<'a>>,
+    /// The limit per payment, in yuan. Defaults to the policy's maximum.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "200.00")]
+    pub per_payment_limit: Option<Str<'a>>,
+}
+
+/// The new card.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = ChangeCard)]
+pub struct ChangeCardRequest<'a> {
+    /// The bank's institution code: 8 to 11 digits.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "01020000")]
+    pub bank: Str<'a>,
+    /// The token that the bank issued for the card, never the card number: 13 to 19 digits.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "6200000000000000002")]
+    pub card_token: Str<'a>,
+    /// The last four digits of the card, for display to the subscriber.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "5678")]
+    pub card_last_four: Str<'a>,
+    /// `real_time` or `pre_freeze`.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "pre_freeze")]
+    pub mode: Str<'a>,
+}

@@ -40,6 +40,12 @@ pub fn statement(account: &str) -> Request<StatementResponse> {
     Request::at("GET", &["accounts", account, "statement"])
 }
 
+/// Signs a subscriber in.
+pub fn create_session(msisdn: &str, password: &str) -> Request {
+    let body = SessionRequest { msisdn: msisdn.into(), payment_password: password.into() };
+    Request::at("POST", &["sessions"]).json(body)
+}
+
 /// Reads a subscriber and their accounts.
 pub fn subscriber(msisdn: &str) -> Request<SubscriberResponse> {
     Request::at("GET", &["subscribers", msisdn])
@@ -89,6 +95,52 @@ pub fn binding_request(id: &str) -> Request<BindingRequestResponse> {
     Request::at("GET", &["bindings", id])
 }
 
+/// Binds a card, subject to the confirmation of the subscriber. The bank must sign the request.
+pub fn bank_bind_card(body: &BankBindRequest<'_>) -> Request {
+    Request::at("POST", &["bank", "bindings"]).json(body)
+}
+
+/// Replaces the card of a binding. The bank must sign the request.
+pub fn bank_change_card(binding: &str, body: &ChangeCardRequest<'_>) -> Request {
+    Request::at("PUT", &["bank", "bindings", binding, "card"]).json(body)
+}
+
+/// Confirms a binding with the code sent by SMS. The account gets the default limits.
+pub fn confirm_binding(msisdn: &str, code: &str, password: &str) -> Request {
+    let body = ConfirmBindingRequest {
+        msisdn: msisdn.into(),
+        code: code.into(),
+        payment_password: password.into(),
+        daily_limit: None,
+        per_payment_limit: None,
+    };
+    Request::at("POST", &["bindings", "confirm"]).json(body)
+}
+
+/// Pays an order of the UPP. The UPP must sign this and the other `upp_` requests.
+pub fn upp_pay(body: &PayUppRequest<'_>) -> Request {
+    Request::at("POST", &["upp", "payments"]).json(body)
+}
+
+/// Confirms the delivery of an order of the UPP.
+pub fn upp_confirm(order: &str, msisdn: &str) -> Request {
+    let body = ConfirmUppRequest { msisdn: msisdn.into() };
+    Request::at("POST", &["upp", "payments", order, "confirmation"]).json(body)
+}
+
+/// Reverses an order of the UPP.
+pub fn upp_reverse(order: &str, msisdn: &str, reversal_number: &str, reason: &str) -> Request {
+    let body =
+        ReverseUppRequest { msisdn: msisdn.into(), reversal_number: reversal_number.into(), reason: reason.into() };
+    Request::at("POST", &["upp", "payments", order, "reversal"]).json(body)
+}
+
+/// Refunds `amount_fen` fen of an order of the UPP.
+pub fn upp_refund(order: &str, msisdn: &str, refund_number: &str, amount_fen: i64) -> Request {
+    let body = RefundUppRequest { msisdn: msisdn.into(), refund_number: refund_number.into(), amount_fen };
+    Request::at("POST", &["upp", "payments", order, "refunds"]).json(body)
+}
+
 /// Issues a one-time payment code for at most `amount`.
 pub fn issue_payment_code(account: &str, amount: &str, password: &str) -> Request<PaymentCodeResponse> {
     let body = PaymentCodeRequest { payment_password: password.into(), amount: amount.into() };
@@ -98,6 +150,17 @@ pub fn issue_payment_code(account: &str, amount: &str, password: &str) -> Reques
 /// Places an order.
 pub fn place_order(body: &PlaceOrderRequest<'_>) -> Request<OrderResponse> {
     Request::at("POST", &["orders"]).json(body)
+}
+
+/// Places an order with a payment code. `location` defaults to the province of the node.
+pub fn place_order_by_code(product: &str, quantity: u32, code: &str, location: Option<&str>) -> Request<OrderResponse> {
+    let body = OrderByCodeRequest {
+        product_id: product.into(),
+        quantity,
+        payment_code: code.into(),
+        location: location.map(Str::from),
+    };
+    Request::at("POST", &["pay-per-use", "orders"]).json(body)
 }
 
 /// Reads an order.
@@ -122,9 +185,56 @@ pub fn refund_order(id: &str, amount: &str, reason: &str) -> Request {
     Request::at("POST", &["orders", id, "refunds"]).json(body)
 }
 
+/// Requests a payment from the stored-value account, to be confirmed by SMS. The SP must sign the request.
+pub fn sp_request_charge(msisdn: &str, product: &str, quantity: u32) -> Request {
+    let body = SpChargeRequest {
+        msisdn: msisdn.into(),
+        product_id: product.into(),
+        quantity,
+        account_kind: None,
+        location: None,
+        reserve: false,
+    };
+    Request::at("POST", &["sp", "charges"]).json(body)
+}
+
+/// Reverses an order. Its SP must sign the request.
+pub fn sp_reverse_order(id: &str, reason: &str) -> Request {
+    let body = SpReversalRequest { reason: reason.into() };
+    Request::at("POST", &["sp", "orders", id, "reversal"]).json(body)
+}
+
+/// Refunds `amount` of an order. Its SP must sign the request.
+pub fn sp_refund_order(id: &str, amount: &str, reason: &str) -> Request {
+    let body = RefundOrderRequest { amount: amount.into(), reason: reason.into() };
+    Request::at("POST", &["sp", "orders", id, "refunds"]).json(body)
+}
+
+/// Reads a page of events with numbers above `after`. The SP must sign the request.
+pub fn sp_events(after: u64) -> Request {
+    Request::at("GET", &["sp", "events"]).query(&[("after", after.to_string().as_str())])
+}
+
+/// Records the shipment of an order.
+pub fn record_shipment(order: &str, carrier: &str, tracking_number: &str) -> Request<OrderResponse> {
+    let body = ShipmentRequest { carrier: carrier.into(), tracking_number: tracking_number.into() };
+    Request::at("POST", &["orders", order, "shipment"]).json(body)
+}
+
 /// Confirms that the buyer has received a shipment.
 pub fn confirm_receipt(order: &str, buyer: &str) -> Request<OrderResponse> {
     Request::at("POST", &["orders", order, "receipt"]).json(ReceiptRequest { msisdn: buyer.into() })
+}
+
+/// Loads a batch of prepaid cards.
+pub fn load_cards(product: &str, batch_id: &str, cards: Vec<CardToLoad<'_>>) -> Request {
+    let body = LoadCardsRequest { batch_id: batch_id.into(), cards };
+    Request::at("POST", &["products", product, "cards"]).json(body)
+}
+
+/// Counts the prepaid cards of a product by status.
+pub fn stock(product: &str) -> Request {
+    Request::at("GET", &["products", product, "stock"])
 }
 
 /// Reveals the prepaid cards of an order, after which it cannot be reversed.
@@ -135,6 +245,34 @@ pub fn reveal_cards(order: &str, buyer: &str) -> Request<CardsResponse> {
 /// Reads the tickets of an order.
 pub fn tickets(order: &str, buyer: &str) -> Request<TicketsResponse> {
     Request::at("GET", &["orders", order, "tickets"]).query(&[("msisdn", buyer)])
+}
+
+/// Checks a ticket at a gate and marks it as used.
+pub fn check_ticket(code: &str) -> Request {
+    let body = CheckTicketRequest { code: code.into() };
+    Request::at("POST", &["tickets", "check"]).json(body)
+}
+
+/// Opens a draw of a lottery, or moves its closing time (RFC 3339).
+pub fn set_draw(product: &str, draw_id: &str, closes_at: &str) -> Request {
+    let body = DrawRequest { draw_id: draw_id.into(), closes_at: closes_at.into() };
+    Request::at("PUT", &["products", product, "draw"]).json(body)
+}
+
+/// Pays `amount` into the prize pool of an SP.
+pub fn fund_prize_pool(sp: &str, amount: &str) -> Request {
+    let body = MovePoolRequest { amount: amount.into(), direction: "in".into() };
+    Request::at("POST", &["sps", sp, "prize-pool"]).json(body)
+}
+
+/// Awards a prize for a bet.
+pub fn request_award(body: &CreateAwardRequest<'_>) -> Request {
+    Request::at("POST", &["awards"]).json(body)
+}
+
+/// Replaces the province's award policy.
+pub fn set_award_policy(body: &AwardPolicyDocument<'_>) -> Request {
+    Request::at("PUT", &["award-policy"]).json(body)
 }
 
 /// Looks up a bill.

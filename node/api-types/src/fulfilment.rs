@@ -1,4 +1,4 @@
-//! Bills, prepaid cards, tickets, payment codes and receipts.
+//! Bills, prepaid cards, tickets, payment codes, shipments, draws and awards.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -159,4 +159,172 @@ pub struct RevealedCard {
     /// Expiry date: the last valid day, in China.
     #[schema(format = Date, example = "2027-12-31")]
     pub expires: String,
+}
+
+/// A purchase with a payment code.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = PlaceOrderByCode)]
+pub struct OrderByCodeRequest<'a> {
+    /// Id of a product of application `pay_per_use`.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "G20260101120000000-44-00001")]
+    pub product_id: Str<'a>,
+    /// Quantity.
+    #[schema(minimum = 1, maximum = 1000, example = 1)]
+    pub quantity: u32,
+    /// The buyer's payment code: 18 digits, of which the last is a check digit.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{18}$", example = "514401234567890124")]
+    pub payment_code: Secret<'a>,
+    /// The province where the machine is. Defaults to the province of the receiving node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "44")]
+    pub location: Option<Str<'a>>,
+}
+
+/// A batch of cards.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = LoadCards)]
+pub struct LoadCardsRequest<'a> {
+    /// The SP's id of the batch: 1 to 32 printable ASCII characters without spaces. Loading the same batch again has no
+    /// effect.
+    #[serde(borrow)]
+    #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "2026-11-23/001")]
+    pub batch_id: Str<'a>,
+    /// The cards, at most 500. An invalid card is reported in its own result.
+    #[serde(borrow)]
+    #[schema(max_items = 500)]
+    pub cards: Vec<CardToLoad<'a>>,
+}
+
+/// A card to load.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = CardToLoad)]
+pub struct CardToLoad<'a> {
+    /// The card number: 8 to 24 digits, unique among the SP's cards.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "8888123456789012")]
+    pub number: Str<'a>,
+    /// The PIN: 4 to 32 digits and letters.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, example = "730955118842907716")]
+    pub pin: Secret<'a>,
+    /// The last valid day, in China Standard Time.
+    #[serde(borrow)]
+    #[schema(value_type = String, format = Date, example = "2027-12-31")]
+    pub expires: Str<'a>,
+}
+
+/// A ticket code scanned at a gate.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = CheckTicket)]
+pub struct CheckTicketRequest<'a> {
+    /// The code, with or without hyphens.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "03D8-T8GA-0001-3000-2W5E-YC3M-6Z0R-Q7BK")]
+    pub code: Str<'a>,
+}
+
+/// Shipment details of an order.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = RecordShipment)]
+pub struct ShipmentRequest<'a> {
+    /// The carrier's name.
+    #[serde(borrow)]
+    #[schema(value_type = String, max_length = 64, example = "顺丰")]
+    pub carrier: Str<'a>,
+    /// The carrier's tracking number.
+    #[serde(borrow)]
+    #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "SF1020304050607")]
+    pub tracking_number: Str<'a>,
+}
+
+/// A request to open a draw.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SetDraw)]
+pub struct DrawRequest<'a> {
+    /// The SP's id of the draw.
+    #[serde(borrow)]
+    #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "26130")]
+    pub draw_id: Str<'a>,
+    /// The time from which bets are refused.
+    #[serde(borrow)]
+    #[schema(value_type = String, format = DateTime)]
+    pub closes_at: Str<'a>,
+}
+
+/// A deposit into a prize pool, or a withdrawal.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = MovePool)]
+pub struct MovePoolRequest<'a> {
+    /// Amount in yuan.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "50000.00")]
+    pub amount: Str<'a>,
+    /// `in` or `out`.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "in")]
+    pub direction: Str<'a>,
+}
+
+/// A request to award a prize.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = CreateAward)]
+pub struct CreateAwardRequest<'a> {
+    /// The SP that awards the prize.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "S20260101120000000-44-00001")]
+    pub sp_id: Str<'a>,
+    /// The SP's reference for the award.
+    #[serde(borrow)]
+    #[schema(value_type = String, max_length = 64, example = "26330-000017")]
+    pub reference: Str<'a>,
+    /// The order of the bet.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "O20260101120000000-44-00001")]
+    pub order_id: Str<'a>,
+    /// The winner's number.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "18912345678")]
+    pub msisdn: Str<'a>,
+    /// The prize before tax, in yuan.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "20.00")]
+    pub prize: Str<'a>,
+    /// Kind of account to credit: `virtual`, `communication` or `bank`.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "virtual")]
+    pub account_kind: Str<'a>,
+}
+
+/// The award policy of a province.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = AwardPolicy)]
+pub struct AwardPolicyDocument<'a> {
+    /// The policy version. Must increase with each change; the built-in default is 0.
+    pub version: u64,
+    /// The largest tax-free prize, in yuan. A larger prize is taxed in full.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "10000.00")]
+    pub tax_free_up_to: Str<'a>,
+    /// The tax rate in parts per million, at most 50 %.
+    #[schema(maximum = 500_000, example = 200_000)]
+    pub tax_ppm: u32,
+    /// The smallest prize that needs a second user's approval, in yuan.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "10000.00")]
+    pub approval_from: Str<'a>,
+    /// The account kinds to try, in order, if the winner has no account of the requested kind.
+    #[serde(borrow)]
+    #[schema(value_type = Vec<String>, max_items = 3, example = json!(["virtual", "communication", "bank"]))]
+    pub fallback: Vec<Str<'a>>,
 }

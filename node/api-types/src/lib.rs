@@ -17,6 +17,7 @@ mod response;
 mod sms;
 mod sps;
 mod strings;
+mod upp;
 
 pub use accounting::*;
 pub use accounts::*;
@@ -31,3 +32,4 @@ pub use response::Response;
 pub use sms::*;
 pub use sps::*;
 pub use strings::{Secret, Str, Text};
+pub use upp::*;

@@ -386,3 +386,43 @@ pub struct RailCallInfo {
     #[schema(format = DateTime)]
     pub deadline: String,
 }
+
+/// A purchase of the SP's own product that the SP initiates for a subscriber.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SpCreateCharge)]
+pub struct SpChargeRequest<'a> {
+    /// The payer's number.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "18912345678")]
+    pub msisdn: Str<'a>,
+    /// Id of the product.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "G20260101120000000-44-00001")]
+    pub product_id: Str<'a>,
+    /// Quantity.
+    #[schema(minimum = 1, maximum = 1000, example = 1)]
+    pub quantity: u32,
+    /// Kind of account to debit: `virtual` (when not given), `communication` or `bank`.
+    #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "virtual")]
+    pub account_kind: Option<Str<'a>>,
+    /// The subscriber's current province. Defaults to the province of the receiving node.
+    #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "44")]
+    pub location: Option<Str<'a>>,
+    /// If true, the amount is only reserved until the SP captures it.
+    #[serde(default)]
+    pub reserve: bool,
+}
+
+/// An SP's request to reverse an order.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SpReverseOrder)]
+pub struct SpReversalRequest<'a> {
+    /// The reason, for the record.
+    #[serde(borrow)]
+    #[schema(value_type = String, max_length = 200, example = "sold out")]
+    pub reason: Str<'a>,
+}

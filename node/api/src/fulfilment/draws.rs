@@ -2,6 +2,7 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use mpss_api_types::DrawRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::DrawId;
 use mpss_domain::fulfilment::lottery::Draw;
@@ -22,21 +23,6 @@ pub(crate) fn routes() -> Vec<Route> {
         route!(show, CatalogueRead).forward_by_id::<ProductId>(),
         route!(cancel, DrawCancel).forward_by_id::<ProductId>().unmasked(),
     ]
-}
-
-/// A request to open a draw.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = SetDraw)]
-pub(crate) struct DrawRequest<'a> {
-    /// The SP's id of the draw.
-    #[serde(borrow)]
-    #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "26130")]
-    draw_id: Str<'a>,
-    /// The time from which bets are refused.
-    #[serde(borrow)]
-    #[schema(value_type = String, format = DateTime)]
-    closes_at: Str<'a>,
 }
 
 /// A draw.

@@ -3,18 +3,15 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
-use mpss_api_types::{OrderResponse, PaymentCodeRequest, PaymentCodeResponse};
+use mpss_api_types::{OrderByCodeRequest, OrderResponse, PaymentCodeRequest, PaymentCodeResponse};
 use mpss_core::home::IssueCode;
 use mpss_core::serving::OrderByCode;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{AccountId, Outcome, ProductId};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field::{self, QUANTITY_MAX};
-use mpss_http::validation::json::{Secret, Str};
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::code_digits::CodeDigits;
-use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 use crate::access::{Route, route};
 use crate::api_request::{ApiRequest, HandlerResult};
@@ -65,28 +62,6 @@ pub(crate) async fn issue(State(api): State<ApiState>, call: ApiRequest) -> Hand
         log_index: reply.index,
     };
     Ok(response::changed(StatusCode::CREATED, &body, &reply))
-}
-
-/// A purchase with a payment code.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = PlaceOrderByCode)]
-pub(crate) struct OrderByCodeRequest<'a> {
-    /// Id of a product of application `pay_per_use`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    product_id: Str<'a>,
-    /// Quantity.
-    #[schema(minimum = 1, maximum = 1000, example = 1)]
-    quantity: u32,
-    /// The buyer's payment code: 18 digits, of which the last is a check digit.
-    #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{18}$", example = "514401234567890124")]
-    payment_code: Secret<'a>,
-    /// The province where the machine is. Defaults to the province of the receiving node.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "44")]
-    location: Option<Str<'a>>,
 }
 
 /// Place an order paid by a payment code.

@@ -4,15 +4,14 @@
 use axum::extract::State;
 use axum::http::header::CACHE_CONTROL;
 use axum::http::{HeaderValue, StatusCode};
-use mpss_api_types::{CardsResponse, RevealCardsRequest, RevealedCard};
+use mpss_api_types::{CardToLoad, CardsResponse, LoadCardsRequest, RevealCardsRequest, RevealedCard};
 use mpss_core::request_error::RequestError;
 use mpss_domain::fulfilment::pin_cards::card::{CardLine, CardNumber, CardResult, NewCard};
 use mpss_domain::{Command, OrderId, Outcome, ProductId, Refusal, State as ProvinceState, command};
 use mpss_http::validation::field::{self, AsString};
-use mpss_http::validation::json::{Secret, Str};
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::card_cipher::{CardCipher, CardPin};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
@@ -28,55 +27,18 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-/// A batch of cards.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = LoadCards)]
-pub(crate) struct LoadCardsRequest<'a> {
-    /// The SP's id of the batch: 1 to 32 printable ASCII characters without spaces. Loading the same batch again has no
-    /// effect.
-    #[serde(borrow)]
-    #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "2026-11-23/001")]
-    batch_id: Str<'a>,
-    /// The cards, at most 500. An invalid card is reported in its own result.
-    #[serde(borrow)]
-    #[schema(max_items = 500)]
-    cards: Vec<CardToLoad<'a>>,
+fn card_number(card: &CardToLoad<'_>) -> Option<CardNumber> {
+    card.number.as_str().parse().ok()
 }
 
-/// A card to load.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = CardToLoad)]
-pub(crate) struct CardToLoad<'a> {
-    /// The card number: 8 to 24 digits, unique among the SP's cards.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "8888123456789012")]
-    number: Str<'a>,
-    /// The PIN: 4 to 32 digits and letters.
-    #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, example = "730955118842907716")]
-    pin: Secret<'a>,
-    /// The last valid day, in China Standard Time.
-    #[serde(borrow)]
-    #[schema(value_type = String, format = Date, example = "2027-12-31")]
-    expires: Str<'a>,
-}
-
-impl CardToLoad<'_> {
-    fn number(&self) -> Option<CardNumber> {
-        self.number.as_str().parse().ok()
-    }
-
-    /// Returns the card with its PIN encrypted, or [`CardLine::Malformed`].
-    fn encrypt(&self, product: ProductId, cipher: &CardCipher, api: &ApiParts) -> CardLine {
-        let (number, expires) = (self.number(), self.expires.as_str().parse().ok());
-        let (Some(number), Some(expires), Some(pin)) = (number, expires, CardPin::parse(self.pin.reveal())) else {
-            return CardLine::Malformed;
-        };
-        let pin = cipher.encrypt_card_pin(product, number, &pin, &*api.context.env.random);
-        CardLine::Card(NewCard { number, pin, expires })
-    }
+/// Returns the card with its PIN encrypted, or [`CardLine::Malformed`].
+fn encrypt(card: &CardToLoad<'_>, product: ProductId, cipher: &CardCipher, api: &ApiParts) -> CardLine {
+    let (number, expires) = (card_number(card), card.expires.as_str().parse().ok());
+    let (Some(number), Some(expires), Some(pin)) = (number, expires, CardPin::parse(card.pin.reveal())) else {
+        return CardLine::Malformed;
+    };
+    let pin = cipher.encrypt_card_pin(product, number, &pin, &*api.context.env.random);
+    CardLine::Card(NewCard { number, pin, expires })
 }
 
 /// Result of loading a batch of cards.
@@ -129,7 +91,7 @@ pub(crate) async fn load(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let cipher = api.card_cipher()?;
     let parts = input.cards.iter().flat_map(|card| [card.number.as_str(), card.pin.reveal(), card.expires.as_str()]);
     let content = cipher.digest(parts);
-    let lines = input.cards.iter().map(|card| card.encrypt(id, cipher, &api)).collect();
+    let lines = input.cards.iter().map(|card| encrypt(card, id, cipher, &api)).collect();
     let command = Command::LoadCards(command::LoadCards { product: id, batch, content, lines });
     // The request id covers the digest, because PINs must not be stored in plaintext.
     let reply =
@@ -138,7 +100,7 @@ pub(crate) async fn load(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let results: Vec<_> = (input.cards.iter().zip(results).enumerate())
         .map(|(at, (card, result))| CardLoadResult {
             line: at + 1,
-            number: card.number().map(CardNumber::masked),
+            number: card_number(card).map(CardNumber::masked),
             result: result.name(),
         })
         .collect();

@@ -2,7 +2,7 @@
 //! confirms receipt.
 
 use axum::extract::State;
-use mpss_api_types::{OrderResponse, OrderShipment, ReceiptRequest};
+use mpss_api_types::{OrderResponse, OrderShipment, ReceiptRequest, ShipmentRequest};
 use mpss_domain::base::ids::TrackingNumber;
 use mpss_domain::fulfilment::shipping;
 use mpss_domain::fulfilment::shipping::{Dispatch, Recipient, Shipment};
@@ -11,8 +11,6 @@ use mpss_http::validation::field;
 use mpss_http::validation::json::Str;
 use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem};
-use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 use crate::access::{Route, route};
 use crate::api_request::{ApiRequest, HandlerResult};
@@ -57,21 +55,6 @@ pub(crate) fn recipient(
         phone: part("recipient_phone", phone, shipping::PHONE_CHARS_MAX)?,
         address: part("recipient_address", address, shipping::ADDRESS_CHARS_MAX)?,
     }))
-}
-
-/// Shipment details of an order.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = RecordShipment)]
-pub(crate) struct ShipmentRequest<'a> {
-    /// The carrier's name.
-    #[serde(borrow)]
-    #[schema(value_type = String, max_length = 64, example = "顺丰")]
-    carrier: Str<'a>,
-    /// The carrier's tracking number.
-    #[serde(borrow)]
-    #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "SF1020304050607")]
-    tracking_number: Str<'a>,
 }
 
 /// Report the shipment of an order.

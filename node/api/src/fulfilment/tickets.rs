@@ -3,17 +3,16 @@
 use axum::extract::State;
 use axum::http::header::CACHE_CONTROL;
 use axum::http::{HeaderValue, StatusCode};
-use mpss_api_types::{IssuedTicket, TicketsResponse};
+use mpss_api_types::{CheckTicketRequest, IssuedTicket, TicketsResponse};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::fulfilment::tickets::{Ticket, TicketId};
 use mpss_domain::{Command, LogTime, OrderId, Outcome, Refusal, State as ProvinceState, command};
 use mpss_http::validation::field::{self, AsString};
-use mpss_http::validation::json::Str;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::ticket_signer::TicketSigner;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
@@ -66,17 +65,6 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let mut response = response::found(&TicketsResponse { order_id: id.to_string(), tickets, log_index });
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     Ok(response)
-}
-
-/// A ticket code scanned at a gate.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = CheckTicket)]
-pub(crate) struct CheckTicketRequest<'a> {
-    /// The code, with or without hyphens.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "03D8-T8GA-0001-3000-2W5E-YC3M-6Z0R-Q7BK")]
-    code: Str<'a>,
 }
 
 /// A ticket that passed validation.

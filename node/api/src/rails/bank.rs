@@ -3,6 +3,7 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use mpss_api_types::{BankBindRequest, ConfirmBindingRequest};
 use mpss_core::amount::Yuan;
 use mpss_core::home::ConfirmBinding;
 use mpss_core::request_error::RequestError;
@@ -10,7 +11,7 @@ use mpss_domain::rails::funding::{Binding, BindingStatus, Card};
 use mpss_domain::{AccountId, BindingId, BindingRequestId, Msisdn, Outcome, Refusal, State as ProvinceState, TopUpId};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field::{self, AsString};
-use mpss_http::validation::json::{Secret, Str};
+use mpss_http::validation::json::Str;
 use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem, response};
 use serde::{Deserialize, Serialize};
@@ -33,39 +34,6 @@ pub(crate) fn routes() -> Vec<Route> {
         route!(push, Credential::Bank),
         route!(confirm, AccountUse),
     ]
-}
-
-/// A request to bind a card.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = BindCard)]
-pub(crate) struct BankBindRequest<'a> {
-    /// The subscriber's number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Str<'a>,
-    /// The bank's institution code: 8 to 11 digits.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "01020000")]
-    bank: Str<'a>,
-    /// The token that the bank issued for the card, never the card number: 13 to 19 digits.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "6200000000000000001")]
-    card_token: Str<'a>,
-    /// The last four digits of the card, for display to the subscriber.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "1234")]
-    card_last_four: Str<'a>,
-    /// `real_time` or `pre_freeze`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "pre_freeze")]
-    mode: Str<'a>,
-    /// True if the bank has verified that the phone number belongs to the card holder.
-    holder_checked: bool,
-    /// The subscriber's binding request that this responds to, if any.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "Q20260101120000000-44-00001")]
-    binding_request_id: Option<Str<'a>>,
 }
 
 const MODES: [(&str, bool); 2] = [("real_time", false), ("pre_freeze", true)];
@@ -347,33 +315,6 @@ async fn account_on(api: &ApiState, binding: BindingId) -> Result<AccountId, Pro
         Some(BindingStatus::Active(account)) => Ok(account),
         _ => Err(Problem::refused(Refusal::BindingNotFound).for_path_resource()),
     }
-}
-
-/// A subscriber's confirmation of a card binding.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = ConfirmBinding)]
-pub(crate) struct ConfirmBindingRequest<'a> {
-    /// The subscriber's number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Str<'a>,
-    /// The six-digit code from the SMS.
-    #[serde(borrow)]
-    #[schema(value_type = String, required = true, pattern = "^[0-9]{6}$", example = "042042")]
-    code: Secret<'a>,
-    /// Six digits: the subscriber's payment password, or a new one if there is none yet.
-    #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
-    payment_password: Secret<'a>,
-    /// The daily spending limit, in yuan. Defaults to the policy's maximum.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "500.00")]
-    daily_limit: Option<Str<'a>>,
-    /// The limit per payment, in yuan. Defaults to the policy's maximum.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "200.00")]
-    per_payment_limit: Option<Str<'a>>,
 }
 
 /// Confirm a card binding.

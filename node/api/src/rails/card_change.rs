@@ -2,11 +2,11 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use mpss_api_types::ChangeCardRequest;
 use mpss_domain::BindingId;
 use mpss_http::response;
 use mpss_http::validation::field::AsString;
-use mpss_http::validation::json::Str;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::bank::card;
@@ -18,29 +18,6 @@ use crate::errors::of_path;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(change, Credential::Bank).forward_by_id::<BindingId>()]
-}
-
-/// The new card.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = ChangeCard)]
-pub(crate) struct ChangeCardRequest<'a> {
-    /// The bank's institution code: 8 to 11 digits.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "01020000")]
-    bank: Str<'a>,
-    /// The token that the bank issued for the card, never the card number: 13 to 19 digits.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "6200000000000000002")]
-    card_token: Str<'a>,
-    /// The last four digits of the card, for display to the subscriber.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "5678")]
-    card_last_four: Str<'a>,
-    /// `real_time` or `pre_freeze`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "pre_freeze")]
-    mode: Str<'a>,
 }
 
 /// Replace the card of a binding (银行资料变更).

@@ -10,6 +10,7 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use mpss_api_types::{ConfirmUppRequest, PayUppRequest, RefundUppRequest, ReverseUppRequest};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::rails::upp::{PayUpp, UppView};
@@ -18,10 +19,9 @@ use mpss_domain::{
     State as ProvinceState, UppNumber, command,
 };
 use mpss_http::validation::field::{self, AsString};
-use mpss_http::validation::json::{Secret, Str};
 use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem, response};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::access::credential::Credential;
@@ -67,36 +67,6 @@ fn number(name: &'static str, text: &str) -> Result<UppNumber, Problem> {
 
 fn fen(name: &'static str, amount: i64) -> Result<Money, Problem> {
     field::within(name, amount, 1..=Money::REQUEST_MAX.as_fen()).map(Money::fen)
-}
-
-/// A payment request of the UPP.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = PayUppOrder)]
-pub(crate) struct PayUppRequest<'a> {
-    /// The UPP's order number, identical in every retry.
-    #[serde(borrow)]
-    #[schema(value_type = String, pattern = "^[A-Za-z0-9._-]{1,32}$", example = "UPP202601010000001")]
-    order_number: Str<'a>,
-    /// The payer's number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Str<'a>,
-    /// Kind of account to debit: `virtual`, `communication` or `bank`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "virtual")]
-    account_kind: Str<'a>,
-    /// Amount in fen.
-    #[schema(minimum = 1, maximum = 1_000_000_000, example = 2000)]
-    amount_fen: i64,
-    /// Title of the purchase, for the SMS to the subscriber.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "机票")]
-    title: Str<'a>,
-    /// The payer's payment password.
-    #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
-    payment_password: Secret<'a>,
 }
 
 /// An order of the UPP.
@@ -239,25 +209,6 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     Ok(response::found(&UppOrderResponse::new(&view, index)))
 }
 
-/// A request of the UPP to reverse its order.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = ReverseUppOrder)]
-pub(crate) struct ReverseUppRequest<'a> {
-    /// The payer's phone number, which determines the home province.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Str<'a>,
-    /// The UPP's number of the reversal, identical in every retry.
-    #[serde(borrow)]
-    #[schema(value_type = String, pattern = "^[A-Za-z0-9._-]{1,32}$", example = "REV202601010000001")]
-    reversal_number: Str<'a>,
-    /// The reason.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "SP refused")]
-    reason: Str<'a>,
-}
-
 /// Reverse an order of the UPP (冲正).
 ///
 /// An order that has not arrived yet can be reversed too, and can then never be paid. Called by the UPP.
@@ -283,24 +234,6 @@ pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> Ha
     api.change_upp(&call, call.request(key, &input), (order, msisdn), command).await
 }
 
-/// A request of the UPP to refund its order.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = RefundUppOrder)]
-pub(crate) struct RefundUppRequest<'a> {
-    /// The payer's phone number, which determines the home province.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Str<'a>,
-    /// The UPP's number of the refund, identical in every retry.
-    #[serde(borrow)]
-    #[schema(value_type = String, pattern = "^[A-Za-z0-9._-]{1,32}$", example = "REF202601010000001")]
-    refund_number: Str<'a>,
-    /// Amount in fen.
-    #[schema(minimum = 1, maximum = 1_000_000_000, example = 500)]
-    amount_fen: i64,
-}
-
 /// Refund an order of the UPP (退款).
 ///
 /// In whole or in part. Called by the UPP.
@@ -324,17 +257,6 @@ pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Han
         amount: fen("amount_fen", input.amount_fen)?,
     });
     api.change_upp(&call, call.request(key, &input), (order, msisdn), command).await
-}
-
-/// The UPP's confirmation of delivery.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = ConfirmUppOrder)]
-pub(crate) struct ConfirmUppRequest<'a> {
-    /// The payer's phone number, which determines the home province.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Str<'a>,
 }
 
 /// Confirm the delivery of an order of the UPP.

@@ -1,6 +1,7 @@
 //! Batches of charges and awards.
 
 use axum::extract::State;
+use mpss_api_types::SpChargeRequest;
 use mpss_core::caller::CallerRequest;
 use mpss_core::serving::ChargeRequest;
 use mpss_domain::{Command, Msisdn, Outcome, command};
@@ -8,7 +9,7 @@ use mpss_http::validation::field::AsString;
 use mpss_http::{ErrorCode, Problem};
 
 use super::awards::SpAwardRequest;
-use super::charges::SpChargeRequest;
+use super::charges;
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
 use crate::api_request::{ApiRequest, HandlerResult};
@@ -57,7 +58,7 @@ impl BatchKind for Charges {
 
     fn read(api: &ApiState, line: &Line<'_>) -> Result<(Msisdn, Self::Input), Problem> {
         let input: SpChargeRequest<'_> = line.json()?;
-        let charge = input.validate(line.sp()?, api.here())?;
+        let charge = charges::validate(&input, line.sp()?, api.here())?;
         api.admit(charge.msisdn.number())?;
         Ok((charge.msisdn, (line.request(&input), charge)))
     }

@@ -3,10 +3,10 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use mpss_api_types::SpChargeRequest;
 use mpss_core::serving::ChargeRequest;
 use mpss_domain::{AccountKind, AccountSelector, Channel, Outcome, ProvinceId, SpId};
 use mpss_http::validation::field::{self, QUANTITY_MAX};
-use mpss_http::validation::json::Str;
 use mpss_http::{Problem, response};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -23,54 +23,23 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(create, Credential::Sp), route!(charge, Credential::Sp)]
 }
 
-/// A purchase of the SP's own product that the SP initiates for a subscriber.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = SpCreateCharge)]
-pub(crate) struct SpChargeRequest<'a> {
-    /// The payer's number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Str<'a>,
-    /// Id of the product.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    product_id: Str<'a>,
-    /// Quantity.
-    #[schema(minimum = 1, maximum = 1000, example = 1)]
-    quantity: u32,
-    /// Kind of account to debit: `virtual` (when not given), `communication` or `bank`.
-    #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "virtual")]
-    account_kind: Option<Str<'a>>,
-    /// The subscriber's current province. Defaults to the province of the receiving node.
-    #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "44")]
-    location: Option<Str<'a>>,
-    /// If true, the amount is only reserved until the SP captures it.
-    #[serde(default)]
-    reserve: bool,
-}
-
-impl SpChargeRequest<'_> {
-    pub(super) fn validate(&self, sp: SpId, here: ProvinceId) -> Result<ChargeRequest, Problem> {
-        let kind = self
-            .account_kind
-            .as_ref()
-            .map_or(Ok(AccountKind::StoredValue), |kind| field::account_kind("account_kind", kind.as_str()))?;
-        let location =
-            (self.location.as_ref()).map_or(Ok(here), |province| field::province("location", province.as_str()))?;
-        Ok(ChargeRequest {
-            sp,
-            product: field::id("product_id", self.product_id.as_str())?,
-            msisdn: field::msisdn("msisdn", self.msisdn.as_str())?,
-            quantity: field::within("quantity", self.quantity, 1..=QUANTITY_MAX)?,
-            account: AccountSelector::Kind(kind),
-            channel: Channel::Web,
-            location,
-            reserve: self.reserve,
-        })
-    }
+pub(super) fn validate(input: &SpChargeRequest<'_>, sp: SpId, here: ProvinceId) -> Result<ChargeRequest, Problem> {
+    let kind = input
+        .account_kind
+        .as_ref()
+        .map_or(Ok(AccountKind::StoredValue), |kind| field::account_kind("account_kind", kind.as_str()))?;
+    let location =
+        (input.location.as_ref()).map_or(Ok(here), |province| field::province("location", province.as_str()))?;
+    Ok(ChargeRequest {
+        sp,
+        product: field::id("product_id", input.product_id.as_str())?,
+        msisdn: field::msisdn("msisdn", input.msisdn.as_str())?,
+        quantity: field::within("quantity", input.quantity, 1..=QUANTITY_MAX)?,
+        account: AccountSelector::Kind(kind),
+        channel: Channel::Web,
+        location,
+        reserve: input.reserve,
+    })
 }
 
 /// Request a payment from a subscriber (二次确认).
@@ -86,7 +55,7 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
     let sp = call.sp()?;
     let key = own_key(sp, &call)?;
     let input: SpChargeRequest<'_> = call.json()?;
-    let charge = input.validate(sp, api.here())?;
+    let charge = validate(&input, sp, api.here())?;
     api.admit(charge.msisdn.number())?;
     let reply = api.serving.request_charge(call.request(key, &input), charge).await?;
     let Outcome::Order(id) = reply.outcome else { return Err(unexpected(&reply)) };

@@ -2,16 +2,15 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
-use mpss_api_types::RefundOrderRequest;
+use mpss_api_types::{RefundOrderRequest, SpReversalRequest};
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::{Command, Outcome, Refusal, command};
 use mpss_domain::{OrderId, Reply};
 use mpss_http::prefer::requested_wait;
 use mpss_http::validation::amount::amount;
-use mpss_http::validation::json::Str;
 use mpss_http::validation::{field, text};
 use mpss_http::{Problem, response};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::order_response::{SpOrderResponse, SpOrderSnapshot};
@@ -69,17 +68,6 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
         preference_applied(&mut response, wait);
     }
     Ok(response)
-}
-
-/// An SP's request to reverse an order.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = SpReverseOrder)]
-pub(crate) struct SpReversalRequest<'a> {
-    /// The reason, for the record.
-    #[serde(borrow)]
-    #[schema(value_type = String, max_length = 200, example = "sold out")]
-    reason: Str<'a>,
 }
 
 /// Reverse an order of the SP (冲正).

@@ -2,6 +2,7 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use mpss_api_types::SessionRequest;
 use mpss_core::caller::{CallerIdentity, CallerRequest};
 use mpss_core::staff::{Session, SessionHolder};
 use mpss_domain::Command;
@@ -20,19 +21,6 @@ use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![route!(begin, AccountUse), route!(show, OwnUse), route!(sign_in, SignIn), route!(sign_out, SignOut)]
-}
-
-/// A subscriber's credentials.
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-struct BeginSession<'a> {
-    /// The subscriber's phone number.
-    #[schema(example = "18912345678")]
-    msisdn: String,
-    /// The payment password: six digits.
-    #[serde(borrow)]
-    #[schema(value_type = String, format = Password, pattern = "^[0-9]{6}$", example = "482913")]
-    payment_password: Secret<'a>,
 }
 
 /// A new session.
@@ -55,12 +43,12 @@ impl NewSession {
 /// The session can read the subscriber's own accounts, orders, PINs and tickets in any province. Moving money still
 /// requires the payment password. Each request counts as a new attempt, even with the same idempotency key.
 #[utoipa::path(
-    post, path = "/v1/sessions", tag = "accounts", operation_id = "create_session", request_body = BeginSession<'_>,
+    post, path = "/v1/sessions", tag = "accounts", operation_id = "create_session", request_body = SessionRequest<'_>,
     responses((status = 200, description = "The session", body = NewSession)),
 )]
 async fn begin(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.key()?;
-    let body: BeginSession<'_> = call.json()?;
+    let body: SessionRequest<'_> = call.json()?;
     let msisdn = field::msisdn("msisdn", &body.msisdn)?;
     let password = field::password("payment_password", body.payment_password.reveal())?;
     api.admit(msisdn.number())?;

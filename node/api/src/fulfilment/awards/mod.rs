@@ -4,6 +4,7 @@
 //! each line has its own result, and an interrupted upload is repeated in full.
 
 use axum::extract::State;
+use mpss_api_types::CreateAwardRequest;
 use mpss_core::amount::Yuan;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
@@ -11,11 +12,10 @@ use mpss_domain::fulfilment::lottery::awards::{Award, AwardStatus};
 use mpss_domain::{AwardId, Command, LogTime, Msisdn, OrderId, Outcome, ProvinceId, Refusal, SpId, command};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field::{self, AsString};
-use mpss_http::validation::json::Str;
 use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::sp_digest::sp_digest;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
@@ -30,37 +30,6 @@ pub(crate) mod prizes;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(create, AwardRequest).unmasked(), route!(show, AwardRead).forward_by_id::<AwardId>()]
-}
-
-/// A request to award a prize.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = CreateAward)]
-pub(crate) struct CreateAwardRequest<'a> {
-    /// The SP that awards the prize.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "S20260101120000000-44-00001")]
-    sp_id: Str<'a>,
-    /// The SP's reference for the award.
-    #[serde(borrow)]
-    #[schema(value_type = String, max_length = 64, example = "26330-000017")]
-    reference: Str<'a>,
-    /// The order of the bet.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "O20260101120000000-44-00001")]
-    order_id: Str<'a>,
-    /// The winner's number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Str<'a>,
-    /// The prize before tax, in yuan.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "20.00")]
-    prize: Str<'a>,
-    /// Kind of account to credit: `virtual`, `communication` or `bank`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "virtual")]
-    account_kind: Str<'a>,
 }
 
 /// An award.

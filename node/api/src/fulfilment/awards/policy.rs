@@ -2,6 +2,7 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use mpss_api_types::AwardPolicyDocument;
 use mpss_core::request_error::RequestError;
 use mpss_domain::fulfilment::lottery::awards::AwardPolicy;
 use mpss_domain::{AccountKind, Command, Money};
@@ -9,7 +10,7 @@ use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
 use mpss_http::validation::json::Str;
 use mpss_http::{ErrorCode, Problem, response};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
@@ -18,30 +19,6 @@ use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(show, BooksRead), route!(set, PolicySet)]
-}
-
-/// The award policy of a province.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = AwardPolicy)]
-pub(crate) struct AwardPolicyDocument<'a> {
-    /// The policy version. Must increase with each change; the built-in default is 0.
-    version: u64,
-    /// The largest tax-free prize, in yuan. A larger prize is taxed in full.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "10000.00")]
-    tax_free_up_to: Str<'a>,
-    /// The tax rate in parts per million, at most 50 %.
-    #[schema(maximum = 500_000, example = 200_000)]
-    tax_ppm: u32,
-    /// The smallest prize that needs a second user's approval, in yuan.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "10000.00")]
-    approval_from: Str<'a>,
-    /// The account kinds to try, in order, if the winner has no account of the requested kind.
-    #[serde(borrow)]
-    #[schema(value_type = Vec<String>, max_items = 3, example = json!(["virtual", "communication", "bank"]))]
-    fallback: Vec<Str<'a>>,
 }
 
 /// Get the award policy.

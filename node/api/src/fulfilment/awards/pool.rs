@@ -2,14 +2,14 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use mpss_api_types::MovePoolRequest;
 use mpss_core::amount::Yuan;
 use mpss_core::request_error::RequestError;
 use mpss_domain::{Command, Outcome, Refusal, SpId, command};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field::{self, AsString};
-use mpss_http::validation::json::Str;
 use mpss_http::{Problem, response};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
@@ -19,21 +19,6 @@ use crate::errors::unexpected;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(show, AwardRead).forward_by_id::<SpId>(), route!(move_money, PoolIn | PoolOut).forward_by_id::<SpId>()]
-}
-
-/// A deposit into a prize pool, or a withdrawal.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = MovePool)]
-pub(crate) struct MovePoolRequest<'a> {
-    /// Amount in yuan.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "50000.00")]
-    amount: Str<'a>,
-    /// `in` or `out`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "in")]
-    direction: Str<'a>,
 }
 
 /// A prize pool.
