@@ -9,7 +9,6 @@ use mpss_api_types::{
     Client, OpenAccountRequest, OrderResponse, PlaceOrderRequest, Request, Response, endpoints, fen, yuan,
 };
 use mpss_domain::{Msisdn, ProvinceId};
-use serde_json::json;
 
 use super::cluster::DemoCluster;
 use super::subscribers::{DemoSubscriber, PASSWORD, Subscribers};
@@ -301,8 +300,8 @@ impl<'p> DayRunner<'p> {
 
     /// Signs a subscriber in and returns a client with the session.
     pub(crate) async fn session_of(&self, subscriber: &DemoSubscriber) -> Result<Client, Failure> {
-        let body = json!({ "msisdn": subscriber.msisdn.to_string(), "payment_password": PASSWORD });
-        let session = self.caller.post(&self.urls(subscriber.home), "/v1/sessions", &body).await?;
+        let request = endpoints::create_session(&subscriber.msisdn.to_string(), PASSWORD);
+        let session = self.caller.send(&self.urls(subscriber.home), &request).await?;
         if !session.is_success() {
             return Err(Failure::check(format!("{} cannot sign in: {session}", subscriber.name)));
         }

@@ -1,7 +1,7 @@
 //! Applications with their own rules: bills, PIN cards, payment codes and tickets.
 
-use mpss_api_types::{Response, endpoints, fen, yuan};
-use serde_json::{Value, json};
+use mpss_api_types::{CardToLoad, Response, endpoints, fen, yuan};
+use serde_json::Value;
 
 use super::demo_products::DemoProducts;
 use crate::command_line::Failure;
@@ -36,12 +36,14 @@ pub(super) async fn cards(runner: &mut DayRunner<'_>, products: &DemoProducts) -
     runner.section("购卡", "PIN cards: sold from the vault, shown to their buyer");
     let (local, other) = (runner.subscribers.local.clone(), runner.subscribers.crowd[0].clone());
     let (actor, urls) = (DayRunner::actor(&local), runner.urls(products.game_card.province));
-    let card = |number: &str, pin: &str| json!({ "number": number, "pin": pin, "expires": "2099-12-31" });
-    let batch = json!({
-        "batch_id": "2026-11/001",
-        "cards": [card("8888000000000001", "730955118842907716"), card("8888000000000001", "1234")],
-    });
-    let loaded = runner.caller.post(&urls, &format!("/v1/products/{}/cards", products.game_card.id), &batch).await?;
+    let card = |pin: &'static str| CardToLoad {
+        number: "8888000000000001".into(),
+        pin: pin.into(),
+        expires: "2099-12-31".into(),
+    };
+    let load =
+        endpoints::load_cards(&products.game_card.id, "2026-11/001", vec![card("730955118842907716"), card("1234")]);
+    let loaded = runner.caller.send(&urls, &load).await?;
     let Some(loaded) = runner.expect_success("游戏世界", "loads cards", loaded) else { return Ok(()) };
     let results: Vec<&str> = list(&loaded.body["results"]).filter_map(|line| line["result"].as_str()).collect();
     runner.report_success(
@@ -94,11 +96,10 @@ pub(super) async fn gate(runner: &mut DayRunner<'_>, products: &DemoProducts) ->
         format!("requests a payment code: {}…, pays once, at most {}", code.get(..4).unwrap_or(""), yuan(AT_MOST));
     runner.report_success(&actor, &what, None, issued.elapsed);
     let (id, title, price) = (&products.metro.id, products.metro.title, products.metro.price);
-    let charge_of = |quantity: u32| json!({ "product_id": id, "quantity": quantity, "payment_code": code });
-    let path = "/v1/pay-per-use/orders";
-    let above = runner.caller.post(&urls, path, &charge_of(6)).await?;
+    let charge_of = |quantity: u32| endpoints::place_order_by_code(id, quantity, &code, None);
+    let above = runner.caller.send(&urls, &charge_of(6)).await?;
     runner.refused(GATE, &format!("reads the code, charges {title} ×6"), "amount_above_code", &above);
-    let charged = runner.caller.post(&urls, path, &charge_of(1)).await?;
+    let charged = runner.caller.send(&urls, &charge_of(1)).await?;
     let Some(charged) = runner.expect_success(GATE, "is paid by the code", charged) else { return Ok(()) };
     runner.moved(local.msisdn, -price, 1);
     let order = PlacedOrder { id: charged.text("order_id").to_owned(), province: products.metro.province };
@@ -110,7 +111,7 @@ pub(super) async fn gate(runner: &mut DayRunner<'_>, products: &DemoProducts) ->
     } else {
         runner.report_failure(GATE, format!("must be paid {} and open: {settled}", yuan(price)));
     }
-    let again = runner.caller.post(&urls, path, &charge_of(1)).await?;
+    let again = runner.caller.send(&urls, &charge_of(1)).await?;
     runner.refused(GATE, "reads the code again", "payment_code_used", &again);
     Ok(())
 }
@@ -132,7 +133,7 @@ pub(super) async fn tickets(runner: &mut DayRunner<'_>, products: &DemoProducts)
     };
     runner.report_success(&actor, &format!("has two tickets, the first {first}"), None, shown.elapsed);
     let gate = async |runner: &DayRunner<'_>, code: &str| -> Result<Response, Failure> {
-        Ok(runner.caller.post(&urls, "/v1/tickets/check", &json!({ "code": code })).await?)
+        Ok(runner.caller.send(&urls, &endpoints::check_ticket(code)).await?)
     };
     let checked = gate(runner, first).await?;
     let Some(checked) = runner.expect_success("剧院门口", "checks the first ticket", checked) else {

@@ -2,8 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use mpss_api_types::{OpenAccountRequest, Request, Response, endpoints, yuan};
-use serde_json::json;
+use mpss_api_types::{BankBindRequest, OpenAccountRequest, Response, endpoints, yuan};
 
 use super::demo_products::{DemoProducts, province};
 use crate::command_line::Failure;
@@ -63,22 +62,26 @@ async fn bind(
     mode: &str,
     response: &str,
 ) -> Result<bool, Failure> {
-    const PATH: &str = "/v1/bank/bindings";
     let (actor, urls) = (DayRunner::actor(subscriber), runner.urls(subscriber.home));
     let token = token_of(subscriber);
-    let body = json!({
-        "msisdn": subscriber.msisdn.to_string(), "bank": "01020000", "card_token": token,
-        "card_last_four": &token[15..], "mode": mode, "holder_checked": true,
-    });
+    let body = BankBindRequest {
+        msisdn: subscriber.msisdn.to_string().into(),
+        bank: "01020000".into(),
+        card_token: token.as_str().into(),
+        card_last_four: token[15..].into(),
+        mode: mode.into(),
+        holder_checked: true,
+        binding_request_id: None,
+    };
     let started = Instant::now();
-    let request = Request::post(PATH, &body).signed(&runner.cluster.secret(Secret::Bank));
+    let request = endpoints::bank_bind_card(&body).signed(&runner.cluster.secret(Secret::Bank));
     let requested = runner.caller.send(&urls, &request).await?;
     if runner.expect_success(&actor, "has a card bound by the bank", requested).is_none() {
         return Ok(false);
     }
     let Some(code) = code_of(runner, subscriber).await? else { return Ok(false) };
-    let body = json!({ "msisdn": subscriber.msisdn.to_string(), "code": code, "payment_password": PASSWORD });
-    let confirmed = runner.caller.post(&urls, "/v1/bindings/confirm", &body).await?;
+    let request = endpoints::confirm_binding(&subscriber.msisdn.to_string(), &code, PASSWORD);
+    let confirmed = runner.caller.send(&urls, &request).await?;
     if runner.expect_success(&actor, "confirms the card", confirmed).is_none() {
         return Ok(false);
     }

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use mpss_api_types::{Response, yuan};
+use mpss_api_types::{Request, Response, endpoints, yuan};
 use mpss_simulators::sms::code_in;
 use serde_json::{Value, json};
 
@@ -46,9 +46,11 @@ async fn register_key(runner: &mut DayRunner<'_>, product: &Product) -> Result<b
 }
 
 /// Makes the simulated SP send a request to a node. Returns the status and the body of the response.
-async fn send(runner: &mut DayRunner<'_>, method: &str, path: &str, body: Value) -> Result<(u64, Value), Failure> {
+async fn send(runner: &mut DayRunner<'_>, request: Request) -> Result<(u64, Value), Failure> {
     let node = runner.urls(province(44)).remove(0);
     let request_id = runner.caller.key();
+    let body: Value = serde_json::from_slice(&request.message(0).body).unwrap_or_default();
+    let Request { method, path, .. } = request;
     let request = json!({ "node": node, "method": method, "path": path, "request_id": request_id, "body": body });
     let url = format!("/simulator/sps/{}/requests", runner.of_day(SP));
     let response = runner.caller.post(&[runner.cluster.sp_url()], &url, &request).await?;
@@ -63,9 +65,9 @@ async fn charge(
 ) -> Result<(), Failure> {
     let actor = DayRunner::actor(rider);
     let started = Instant::now();
-    let body = json!({ "msisdn": rider.msisdn.to_string(), "product_id": product.id, "quantity": 1 });
+    let request = endpoints::sp_request_charge(&rider.msisdn.to_string(), &product.id, 1);
     let before = code(runner, rider, None).await?;
-    let (status, charge_text) = send(runner, "POST", "/v1/sp/charges", body).await?;
+    let (status, charge_text) = send(runner, request).await?;
     if status != 201 || charge_text["status"] != "awaiting_confirmation" {
         runner.report_failure(NAME, format!("requests {}: {status} {charge_text}", yuan(product.price)));
         return Ok(());
@@ -148,8 +150,8 @@ async fn events(runner: &mut DayRunner<'_>) -> Result<(), Failure> {
     let (mut read, mut last) = (Vec::new(), 0);
     // A page ends at the last event that the node has, so the SP continues after the last number it has read.
     while started.elapsed() < TIMEOUT && (last == 0 || (read.len() as u64) < last) {
-        let path = format!("/v1/sp/events?after={}", read.last().copied().unwrap_or_default());
-        let (status, page) = send(runner, "GET", &path, json!(null)).await?;
+        let request = endpoints::sp_events(read.last().copied().unwrap_or_default());
+        let (status, page) = send(runner, request).await?;
         if status != 200 {
             runner.report_failure(NAME, format!("reads its events: {status} {page}"));
             return Ok(());
