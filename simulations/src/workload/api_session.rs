@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use mpss_api::development;
-use mpss_api_types::Request;
+use mpss_api_types::{Request, endpoints};
 use mpss_core::staff::built_in::USERS;
 use mpss_domain::ProvinceId;
 use mpss_routing::http::NoReply;
@@ -15,7 +15,7 @@ use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::Clock;
 use mpss_secrets::message_signature::Signature;
 use parking_lot::Mutex;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::{Ack, ClientLog, sp_signing};
 use crate::access;
@@ -52,7 +52,7 @@ pub struct ClientRequest {
 }
 
 impl ClientRequest {
-    /// Takes the method, the path and the JSON body, if any, from `request`.
+    /// Takes the method, the path, the body and the signing key, if any, from `request`.
     pub(crate) fn new<T>(
         caller: &str,
         flow: &'static str,
@@ -60,9 +60,23 @@ impl ClientRequest {
         key: &str,
         request: &Request<T>,
     ) -> Self {
-        let PeerCall { path, body, .. } = request.message(0);
-        let body = serde_json::from_slice(&body).map_or(Body::Empty, Body::Json);
+        let message = request.message(0);
+        let body = match (message.header("content-type"), message.header("mpss-signature")) {
+            (None, None) => Body::Empty,
+            (Some("application/json"), None) => {
+                serde_json::from_slice(&message.body).map_or_else(|_| Body::Prepared(request.cast()), Body::Json)
+            }
+            _ => Body::Prepared(request.cast()),
+        };
+        let path = message.path;
         Self { caller: caller.to_owned(), flow, province, method: request.method, path, key: key.to_owned(), body }
+    }
+
+    /// Has the SP with this id sign the request, which must have a JSON body.
+    pub(super) fn signed_by_sp(mut self, sp: &str) -> Self {
+        let Body::Json(body) = self.body else { panic!("{} has no JSON body", self.path) };
+        self.body = Body::FromSp(sp.to_owned(), body);
+        self
     }
 }
 
@@ -73,8 +87,8 @@ pub enum Body {
     Empty,
     /// JSON.
     Json(Value),
-    /// JSON, signed with this shared key.
-    Signed(&'static [u8], Value),
+    /// A request that is sent as it is, because it is signed with a shared key or its body is not JSON.
+    Prepared(Request),
     /// JSON, signed by the SP with this id.
     FromSp(String, Value),
     /// Raw bytes, with their media type.
@@ -196,26 +210,17 @@ impl ApiSession {
     }
 
     async fn attempt(&self, node: &str, request: &ClientRequest) -> Result<PeerReply, NoReply> {
-        let (media, body) = match &request.body {
-            Body::Empty => ("application/json", Bytes::new()),
-            Body::Json(value) | Body::Signed(_, value) | Body::FromSp(_, value) => {
-                ("application/json", Bytes::from(value.to_string()))
-            }
-            Body::Other(media, bytes) => (*media, bytes.clone()),
+        let bare = Request::new(request.method, &request.path);
+        let mut prepared = match &request.body {
+            Body::Empty => bare.body("application/json", Bytes::new()),
+            Body::Json(value) | Body::FromSp(_, value) => bare.json(value),
+            Body::Other(media, bytes) => bare.body(media, bytes.clone()),
+            Body::Prepared(prepared) => prepared.clone(),
         };
-        let mut headers = vec![("content-type".to_owned(), media.to_owned())];
-        if !request.key.is_empty() {
-            headers.push(("idempotency-key".to_owned(), request.key.clone()));
-        }
-        if let Body::Signed(key, _) = request.body {
-            let at = BEGIN_MS.unsigned_abs() + self.country.clock().elapsed_ms();
-            let signature = mpss_secrets::shared_key_signature::signed(key, at, request.method, &request.path, &body);
-            headers.push(("mpss-signature".to_owned(), signature));
-        }
-        let (method, path) = (request.method.to_owned(), request.path.clone());
+        prepared.key = (!request.key.is_empty()).then(|| request.key.clone());
+        let mut call = prepared.message(BEGIN_MS.unsigned_abs() + self.country.clock().elapsed_ms());
         let user = USERS.iter().find(|user| user.name == request.caller);
-        headers.extend(user.map(|user| development::authorization(user.token)));
-        let mut call = PeerCall { method, path, headers, body };
+        call.headers.extend(user.map(|user| development::authorization(user.token)));
         if let Body::FromSp(sp, _) = &request.body {
             let signature = Signature::draw(self.country.clock().wall_ms() / 1_000, &*self.random);
             sp_signing::sign(&mut call, node, sp, &signature);
@@ -244,7 +249,8 @@ impl ApiSession {
                 return Ok(reply);
             }
         }
-        let signed_in = transport(sign_in(&request.caller, password)).await?;
+        let sign_in = endpoints::create_session(&request.caller, password).with_key("sign-in");
+        let signed_in = transport(sign_in.message(0)).await?;
         let body: Value = serde_json::from_slice(&signed_in.body).unwrap_or_default();
         let Some(session) = body["token"].as_str() else { return Ok(signed_in) };
         self.logins.lock().entry(request.caller.clone()).or_default().session = Some(session.to_owned());
@@ -305,17 +311,6 @@ impl ApiSession {
             attempts,
             order: response.map(|response| response.text("order_id")).unwrap_or_default(),
         });
-    }
-}
-
-/// The request that begins a subscriber's session.
-fn sign_in(msisdn: &str, password: &str) -> PeerCall {
-    let headers = [("content-type", "application/json"), ("idempotency-key", "sign-in")];
-    PeerCall {
-        method: "POST".to_owned(),
-        path: "/v1/sessions".to_owned(),
-        headers: headers.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec(),
-        body: json!({ "msisdn": msisdn, "payment_password": password }).to_string().into(),
     }
 }
 

@@ -1,8 +1,8 @@
 //! Lottery bets (期次): the SP opens draws that close within seconds and moves their closing times. Subscribers bet
 //! until the close, and slightly after.
 
+use mpss_api_types::endpoints;
 use mpss_runtime::Random;
-use serde_json::json;
 
 use super::flows::Flow;
 use super::subscriber::{SubscriberWorkload, rfc3339};
@@ -29,8 +29,7 @@ impl SubscriberWorkload {
         let now = self.session.country().calendar().now_in(lottery.province).0 - BEGIN_MS.unsigned_abs();
         // Occasionally, a closing time in the past.
         let closes = if random.chance(50_000) { now / 2 } else { now + random.between(CLOSES_MS.0, CLOSES_MS.1) };
-        let body = json!({ "draw_id": format!("26{:03}", random.below(DRAWS)), "closes_at": rfc3339(closes) });
-        let path = format!("/v1/products/{}/draw", lottery.product);
-        self.change(Flow::Bets, lottery.province, "PUT", path, key, body).await;
+        let draw = endpoints::set_draw(&lottery.product, &format!("26{:03}", random.below(DRAWS)), &rfc3339(closes));
+        self.send(Flow::Bets, lottery.province, key, &draw).await;
     }
 }

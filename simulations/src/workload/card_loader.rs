@@ -3,11 +3,10 @@
 
 use std::time::Duration;
 
-use mpss_domain::ProvinceId;
+use mpss_api_types::{CardToLoad, Request, endpoints};
 use mpss_runtime::{Clock, Random};
-use serde_json::{Value, json};
 
-use super::api_session::{ApiSession, Body, ClientRequest, ClientResponse};
+use super::api_session::{ApiSession, ClientRequest, ClientResponse};
 use super::fixtures::SimProduct;
 use super::flows::Flow;
 use super::subscriber::WorkloadOptions;
@@ -28,6 +27,13 @@ pub fn pin_of(number: &str) -> String {
     format!("{:018}", xxhash_rust::xxh3::xxh3_64(number.as_bytes()) % 1_000_000_000_000_000_000)
 }
 
+/// A line of a batch.
+struct Card {
+    number: String,
+    pin: String,
+    expires: &'static str,
+}
+
 /// Loads the cards of one product.
 struct CardLoader<'a> {
     session: &'a ApiSession,
@@ -41,8 +47,8 @@ struct CardLoader<'a> {
 /// Returns an error if the batch is refused or gets no response.
 pub async fn first_batch(session: &ApiSession, product: &SimProduct) -> Result<(), String> {
     let clerk = CardLoader::of(session, product);
-    let cards = (0..CARDS_MAX).map(|position| clerk.card(0, position)).collect();
-    let Some(response) = clerk.load("B0", cards, &format!("{}-first", clerk.name)).await else {
+    let cards: Vec<Card> = (0..CARDS_MAX).map(|position| clerk.card(0, position)).collect();
+    let Some(response) = clerk.load("B0", &cards, &format!("{}-first", clerk.name)).await else {
         return Err(format!("{}: no response to its first batch during setup", clerk.name));
     };
     let refused = !response.is_success() && response.text("code") != "upgrade_in_progress";
@@ -80,20 +86,20 @@ impl<'a> CardLoader<'a> {
         // The stock is lowest just before a load.
         self.count().await;
         let (batch, key) = (format!("B{turn}"), format!("{}-{turn}", self.name));
-        let mut cards: Vec<Value> =
+        let mut cards: Vec<Card> =
             (0..random.between(2, CARDS_MAX)).map(|position| self.card(turn, position)).collect();
         if random.chance(300_000) {
             cards.push(self.card(random.below(turn), 0));
         }
         if random.chance(200_000) {
-            cards.push(json!({ "number": "88", "pin": "1", "expires": "never" }));
-            cards.push(json!({ "number": self.number(turn, NUMBERS - 1), "pin": "7309", "expires": "2026-01-04" }));
+            cards.push(Card { number: "88".into(), pin: "1".into(), expires: "never" });
+            cards.push(Card { number: self.number(turn, NUMBERS - 1), pin: "7309".into(), expires: "2026-01-04" });
         }
         let again = format!("{key}-again");
         let (first, second) = match random.below(4) {
-            0 => tokio::join!(self.load(&batch, cards.clone(), &key), self.load(&batch, cards.clone(), &again)),
-            1 => (self.load(&batch, cards.clone(), &key).await, self.load(&batch, cards.clone(), &again).await),
-            _ => (self.load(&batch, cards.clone(), &key).await, None),
+            0 => tokio::join!(self.load(&batch, &cards, &key), self.load(&batch, &cards, &again)),
+            1 => (self.load(&batch, &cards, &key).await, self.load(&batch, &cards, &again).await),
+            _ => (self.load(&batch, &cards, &key).await, None),
         };
         let responses = [first, second].map(|response| response.filter(ClientResponse::is_success));
         if let [Some(first), Some(second)] = &responses
@@ -103,7 +109,7 @@ impl<'a> CardLoader<'a> {
         }
         if responses[0].is_some() && random.chance(300_000) {
             cards.pop();
-            let other = self.load(&batch, cards, &format!("{key}-other")).await;
+            let other = self.load(&batch, &cards, &format!("{key}-other")).await;
             if let Some(other) = other.filter(|other| other.text("code") != "batch_mismatch") {
                 let (status, body) = (other.status, other.body);
                 self.contradiction(format!("{batch} was accepted with other content: {status} {body}"));
@@ -118,21 +124,28 @@ impl<'a> CardLoader<'a> {
         format!("88{}{scope:02}{:08}", self.product.province, batch * NUMBERS + position)
     }
 
-    fn card(&self, batch: u64, position: u64) -> Value {
+    fn card(&self, batch: u64, position: u64) -> Card {
         let number = self.number(batch, position);
         let last_day = EXPIRY_DATES[usize::try_from((batch + position) % 3).unwrap_or(0)];
-        json!({ "number": number, "pin": pin_of(&number), "expires": last_day })
+        Card { pin: pin_of(&number), number, expires: last_day }
     }
 
-    async fn load(&self, batch: &str, cards: Vec<Value>, key: &str) -> Option<ClientResponse> {
-        let body = Body::Json(json!({ "batch_id": batch, "cards": cards }));
-        self.send("POST", format!("/v1/products/{}/cards", self.product.product), key, body).await
+    async fn load(&self, batch: &str, cards: &[Card], key: &str) -> Option<ClientResponse> {
+        let cards = cards
+            .iter()
+            .map(|card| CardToLoad {
+                number: card.number.as_str().into(),
+                pin: card.pin.as_str().into(),
+                expires: card.expires.into(),
+            })
+            .collect();
+        self.send(key, &endpoints::load_cards(&self.product.product, batch, cards)).await
     }
 
     /// Checks that the reported stock adds up.
     async fn count(&self) {
-        let path = format!("/v1/products/{}/stock", self.product.product);
-        let Some(response) = self.send("GET", path, "", Body::Empty).await.filter(ClientResponse::is_success) else {
+        let stock = endpoints::stock(&self.product.product);
+        let Some(response) = self.send("", &stock).await.filter(ClientResponse::is_success) else {
             return;
         };
         let count = |name: &str| response.body[name].as_u64().unwrap_or_default();
@@ -145,10 +158,8 @@ impl<'a> CardLoader<'a> {
         }
     }
 
-    async fn send(&self, method: &'static str, path: String, key: &str, body: Body) -> Option<ClientResponse> {
-        let (caller, flow, province): (_, _, ProvinceId) =
-            (self.name.clone(), Flow::Cards.name(), self.product.province);
-        let request = ClientRequest { caller, flow, province, method, path, key: key.to_owned(), body };
+    async fn send(&self, key: &str, request: &Request) -> Option<ClientResponse> {
+        let request = ClientRequest::new(&self.name, Flow::Cards.name(), self.product.province, key, request);
         self.session.send(&request).await
     }
 

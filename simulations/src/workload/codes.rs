@@ -8,7 +8,6 @@ use mpss_core::amount::yuan;
 use mpss_domain::ProvinceId;
 use mpss_domain::products::Application;
 use mpss_runtime::{Clock, Random};
-use serde_json::json;
 
 use super::ClientResponse;
 use super::fixtures::{PRICE, SimProduct};
@@ -76,10 +75,8 @@ impl SubscriberWorkload {
     /// Presents a code at a terminal, which calls its serving province.
     async fn at_machine(&self, product: &SimProduct, code: &str, key: &str) -> Option<ClientResponse> {
         let location = if product.province == ProvinceId::NATIONAL { self.location } else { product.province };
-        let body = json!({
-            "product_id": product.product, "quantity": 1, "payment_code": code, "location": location.to_string(),
-        });
-        self.change(Flow::Codes, product.province, "POST", "/v1/pay-per-use/orders".to_owned(), key, body).await
+        let purchase = endpoints::place_order_by_code(&product.product, 1, code, Some(&location.to_string()));
+        self.send(Flow::Codes, product.province, key, &purchase).await
     }
 }
 

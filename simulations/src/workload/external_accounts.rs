@@ -1,13 +1,12 @@
 //! Payments by phone bill and bank card, and top-ups by bank card. The subscriber first opens the account, or confirms
 //! the card's binding with a code from an SMS.
 
-use mpss_api_types::{OpenAccountRequest, TopUpRequest, endpoints};
+use mpss_api_types::{BankBindRequest, ChangeCardRequest, OpenAccountRequest, TopUpRequest, endpoints};
 use mpss_core::amount::yuan;
 use mpss_domain::Msisdn;
 use mpss_runtime::Random;
-use serde_json::json;
 
-use super::api_session::{Body, ClientResponse};
+use super::api_session::ClientResponse;
 use super::flows::Flow;
 use super::subscriber::SubscriberWorkload;
 use crate::external::{BANK_KEY, token_of};
@@ -114,13 +113,19 @@ impl SubscriberWorkload {
     async fn bind_card(&mut self, key: &str, random: &SeededRandom) -> bool {
         let msisdn: Msisdn = self.me.msisdn.parse().expect("a number");
         let mode = if random.chance(500_000) { "real_time" } else { "pre_freeze" };
-        let body = json!({
-            "msisdn": self.me.msisdn, "bank": "01020000", "card_token": token_of(msisdn, 0), "card_last_four": "0001",
-            "mode": mode, "holder_checked": true,
-        });
-        let (path, bind) = ("/v1/bank/bindings".to_owned(), format!("{key}-bind"));
-        let request = self.request(Flow::Card, self.me.home, "POST", path, &bind, Body::Signed(BANK_KEY, body));
-        let Some(response) = self.session.send(&request).await else { return false };
+        let body = BankBindRequest {
+            msisdn: self.me.msisdn.as_str().into(),
+            bank: "01020000".into(),
+            card_token: token_of(msisdn, 0).into(),
+            card_last_four: "0001".into(),
+            mode: mode.into(),
+            holder_checked: true,
+            binding_request_id: None,
+        };
+        let bind = endpoints::bank_bind_card(&body).signed(BANK_KEY);
+        let Some(response) = self.send(Flow::Card, self.me.home, &format!("{key}-bind"), &bind).await else {
+            return false;
+        };
         if !response.is_success() {
             return response.text("code") == "account_exists";
         }
@@ -134,11 +139,8 @@ impl SubscriberWorkload {
         let Some(code) = code else { return false };
         // Some mistype it.
         let code = if random.chance(100_000) { (code + 1) % 1_000_000 } else { code };
-        let body = json!({
-            "msisdn": self.me.msisdn, "code": format!("{code:06}"), "payment_password": self.password,
-        });
-        let (path, confirm) = ("/v1/bindings/confirm".to_owned(), format!("{key}-confirm"));
-        let response = self.change(Flow::Card, self.me.home, "POST", path, &confirm, body).await;
+        let confirm = endpoints::confirm_binding(&self.me.msisdn, &format!("{code:06}"), self.password);
+        let response = self.send(Flow::Card, self.me.home, &format!("{key}-confirm"), &confirm).await;
         response.is_some_and(|response| self.is_opened(&response))
     }
 
@@ -147,12 +149,9 @@ impl SubscriberWorkload {
         let Some(binding) = &self.binding else { return };
         let msisdn: Msisdn = self.me.msisdn.parse().expect("a number");
         let mode = if random.chance(500_000) { "real_time" } else { "pre_freeze" };
-        let body = json!({
-            "bank": "01020000", "card_token": self.session.country().rails().replace_card(msisdn), "card_last_four": "0002",
-            "mode": mode,
-        });
-        let path = format!("/v1/bank/bindings/{binding}/card");
-        let request = self.request(Flow::Card, self.me.home, "PUT", path, key, Body::Signed(BANK_KEY, body));
-        self.session.send(&request).await;
+        let card_token = self.session.country().rails().replace_card(msisdn).into();
+        let body =
+            ChangeCardRequest { bank: "01020000".into(), card_token, card_last_four: "0002".into(), mode: mode.into() };
+        self.send(Flow::Card, self.me.home, key, &endpoints::bank_change_card(binding, &body).signed(BANK_KEY)).await;
     }
 }

@@ -4,7 +4,6 @@
 use mpss_api_types::endpoints;
 use mpss_domain::products::Application;
 use mpss_runtime::Random;
-use serde_json::json;
 
 use super::cards::PurchasedOrder;
 use super::flows::Flow;
@@ -51,9 +50,8 @@ impl SubscriberWorkload {
     /// Reports the shipment of an order.
     async fn ship(&self, bought: &PurchasedOrder, carrier: &str, key: &str) {
         let tracking = format!("T{}", &bought.order[1..12]);
-        let body = json!({ "carrier": carrier, "tracking_number": tracking });
-        let path = format!("/v1/orders/{}/shipment", bought.order);
-        self.change(Flow::Shopping, bought.serving, "POST", path, key, body).await;
+        let shipment = endpoints::record_shipment(&bought.order, carrier, &tracking);
+        self.send(Flow::Shopping, bought.serving, key, &shipment).await;
     }
 
     /// Confirms the receipt of an order as the subscriber `by`.

@@ -6,15 +6,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use mpss_api_types::{ChangeAccountRequest, OrderResponse, PlaceOrderRequest, Request, endpoints};
+use mpss_api_types::{
+    AwardPolicyDocument, ChangeAccountRequest, CreateAwardRequest, OrderResponse, PlaceOrderRequest, Request, endpoints,
+};
 use mpss_core::amount::yuan;
 use mpss_domain::ProvinceId;
 use mpss_domain::products::Application;
 use mpss_runtime::{Clock, Random};
-use serde_json::{Value, json};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::api_session::{ApiSession, Body, ClientRequest, ClientResponse};
+use super::api_session::{ApiSession, ClientRequest, ClientResponse};
 use super::cards::PurchasedOrder;
 use super::customer_service::CustomerService;
 use super::fixtures::{Fixtures, PASSWORD, PRICE, SimProduct, SimSubscriber};
@@ -191,30 +192,9 @@ impl SubscriberWorkload {
         }
     }
 
-    pub(super) fn request(
-        &self,
-        flow: Flow,
-        province: ProvinceId,
-        method: &'static str,
-        path: String,
-        key: &str,
-        body: Body,
-    ) -> ClientRequest {
-        let caller = self.me.msisdn.clone();
-        self.session.set_password(&caller, self.password);
-        ClientRequest { caller, flow: flow.name(), province, method, path, key: key.to_owned(), body }
-    }
-
-    pub(super) async fn change(
-        &self,
-        flow: Flow,
-        province: ProvinceId,
-        method: &'static str,
-        path: String,
-        key: &str,
-        body: Value,
-    ) -> Option<ClientResponse> {
-        self.session.send(&self.request(flow, province, method, path, key, Body::Json(body))).await
+    fn request<T>(&self, flow: Flow, province: ProvinceId, key: &str, request: &Request<T>) -> ClientRequest {
+        self.session.set_password(&self.me.msisdn, self.password);
+        ClientRequest::new(&self.me.msisdn, flow.name(), province, key, request)
     }
 
     pub(super) async fn send<T>(
@@ -224,8 +204,7 @@ impl SubscriberWorkload {
         key: &str,
         request: &Request<T>,
     ) -> Option<ClientResponse> {
-        self.session.set_password(&self.me.msisdn, self.password);
-        self.session.send(&ClientRequest::new(&self.me.msisdn, flow.name(), province, key, request)).await
+        self.session.send(&self.request(flow, province, key, request)).await
     }
 
     pub(super) async fn get<T>(&self, flow: Flow, province: ProvinceId, request: &Request<T>) {
@@ -493,15 +472,17 @@ impl SubscriberWorkload {
         fen: Option<i64>,
         key: &str,
     ) -> Option<ClientResponse> {
-        let (action, body) = match fen {
-            None => ("reversal", json!({ "reason": "buyer asked" })),
-            Some(fen) => ("refunds", json!({ "amount": yuan(fen), "reason": "buyer asked" })),
+        let reason = "buyer asked";
+        let (by_staff, by_sp) = match fen.map(yuan) {
+            None => (endpoints::reverse_order(order, reason), endpoints::sp_reverse_order(order, reason)),
+            Some(amount) => {
+                (endpoints::refund_order(order, &amount, reason), endpoints::sp_refund_order(order, &amount, reason))
+            }
         };
         let Some(sp) = self.sold_by.get(order).filter(|_| xxh3_64(key.as_bytes()).is_multiple_of(2)) else {
-            return self.change(flow, serving, "POST", format!("/v1/orders/{order}/{action}"), key, body).await;
+            return self.send(flow, serving, key, &by_staff).await;
         };
-        let (path, body) = (format!("/v1/sp/orders/{order}/{action}"), Body::FromSp(sp.clone(), body));
-        let response = self.session.send(&self.request(flow, serving, "POST", path, key, body)).await?;
+        let response = self.session.send(&self.request(flow, serving, key, &by_sp).signed_by_sp(sp)).await?;
         if response.is_success() {
             self.session.country().tally().count("requests signed by SPs");
         }
@@ -517,38 +498,41 @@ impl SubscriberWorkload {
         let sp = self.sold_by[&order].clone();
         let kind = *random.pick(&["virtual", "virtual", "communication", "bank"]);
         let prize = yuan(i64::try_from(random.between(1, PRIZE_MAX.unsigned_abs())).unwrap_or(1));
-        let body = |reference: &str| {
-            json!({
-                "sp_id": sp, "reference": reference, "order_id": order, "msisdn": self.me.msisdn, "prize": prize,
-                "account_kind": kind,
+        let award = |reference: &str| {
+            endpoints::request_award(&CreateAwardRequest {
+                sp_id: sp.as_str().into(),
+                reference: reference.into(),
+                order_id: order.as_str().into(),
+                msisdn: self.me.msisdn.as_str().into(),
+                prize: prize.as_str().into(),
+                account_kind: kind.into(),
             })
         };
         // Sets a policy under which some prizes are taxed and large ones need approval.
         if random.chance(200_000) {
-            let rules = json!({
-                "version": 1, "tax_free_up_to": yuan(PRIZE_MAX / 2), "tax_ppm": 200_000,
-                "approval_from": yuan(PRIZE_MAX * 3 / 4), "fallback": ["virtual", "communication", "bank"],
+            let policy = endpoints::set_award_policy(&AwardPolicyDocument {
+                version: 1,
+                tax_free_up_to: yuan(PRIZE_MAX / 2).into(),
+                tax_ppm: 200_000,
+                approval_from: yuan(PRIZE_MAX * 3 / 4).into(),
+                fallback: vec!["virtual".into(), "communication".into(), "bank".into()],
             });
-            let (path, key) = ("/v1/award-policy".to_owned(), format!("award-policy-{serving}"));
-            self.change(Flow::Award, serving, "PUT", path, &key, rules).await;
+            self.send(Flow::Award, serving, &format!("award-policy-{serving}"), &policy).await;
         }
-        let path = || "/v1/awards".to_owned();
-        let mut requested = self.change(Flow::Award, serving, "POST", path(), key, body(key)).await;
+        let mut requested = self.send(Flow::Award, serving, key, &award(key)).await;
         if requested.as_ref().is_some_and(|response| response.text("code") == "pool_too_small") {
-            let fund = json!({ "amount": yuan(FUND), "direction": "in" });
-            let pool = format!("/v1/sps/{sp}/prize-pool");
-            self.change(Flow::Award, serving, "POST", pool, &format!("{key}-fund"), fund).await;
-            requested = self.change(Flow::Award, serving, "POST", path(), &format!("{key}-again"), body(key)).await;
+            let fund = endpoints::fund_prize_pool(&sp, &yuan(FUND));
+            self.send(Flow::Award, serving, &format!("{key}-fund"), &fund).await;
+            requested = self.send(Flow::Award, serving, &format!("{key}-again"), &award(key)).await;
         }
         // The same award again, or the same bet under another reference.
         if random.chance(self.rules.twice * 3) {
             let number = if random.chance(500_000) { key.to_owned() } else { format!("{key}-b") };
-            self.change(Flow::Award, serving, "POST", path(), &format!("{key}-twice"), body(&number)).await;
+            self.send(Flow::Award, serving, &format!("{key}-twice"), &award(&number)).await;
         }
         if let Some(award) = requested.filter(|response| response.text("status") == "awaiting_approval") {
-            let path = format!("/v1/approvals/{}/decision", award.text("approval_id"));
-            let word = json!({ "approved": random.chance(800_000) });
-            self.change(Flow::Award, serving, "POST", path, &format!("{key}-word"), word).await;
+            let decision = endpoints::decide_approval(&award.text("approval_id"), random.chance(800_000));
+            self.send(Flow::Award, serving, &format!("{key}-word"), &decision).await;
         }
         if random.chance(200_000) {
             self.return_order(Flow::Reversal, &format!("{key}-back"), random).await;

@@ -3,11 +3,11 @@
 
 use std::time::Duration;
 
+use mpss_api_types::{PayUppRequest, Request, endpoints};
 use mpss_domain::{Money, ProvinceId};
 use mpss_runtime::{Clock, Random};
-use serde_json::{Value, json};
 
-use super::api_session::{Body, ClientResponse};
+use super::api_session::ClientResponse;
 use super::flows::Flow;
 use super::subscriber::SubscriberWorkload;
 use crate::external::{UPP_KEY, UppPaymentStatus};
@@ -47,10 +47,14 @@ impl SubscriberWorkload {
             1 if self.has_external[1] => "bank",
             _ => "virtual",
         };
-        let order = json!({
-            "order_number": number, "msisdn": self.me.msisdn, "account_kind": kind, "amount_fen": fen, "title": "机票",
-            "payment_password": self.password,
-        });
+        let order = PayUppRequest {
+            order_number: number.as_str().into(),
+            msisdn: self.me.msisdn.as_str().into(),
+            account_kind: kind.into(),
+            amount_fen: fen,
+            title: "机票".into(),
+            payment_password: self.password.into(),
+        };
         self.session.country().rails().upp().add_order(&number, &self.me.msisdn, Money::fen(fen));
         let requested = self.upp_province(random);
         let outcome = match random.below(20) {
@@ -93,25 +97,18 @@ impl SubscriberWorkload {
         }
     }
 
-    async fn pay(&self, requested: ProvinceId, key: &str, order: &Value) {
-        let body = Body::Signed(UPP_KEY, order.clone());
-        let request = self.request(Flow::Upp, requested, "POST", "/v1/upp/payments".to_owned(), key, body);
-        let Some(response) = self.session.send(&request).await else { return };
-        let number = order["order_number"].as_str().unwrap_or_default();
+    async fn pay(&self, requested: ProvinceId, key: &str, order: &PayUppRequest<'_>) {
+        let request = endpoints::upp_pay(order).signed(UPP_KEY);
+        let Some(response) = self.send(Flow::Upp, requested, key, &request).await else { return };
+        let number = order.order_number.as_str();
         self.session.country().rails().upp().record_status(number, webhook_status(&response));
     }
 
     /// Retries until the response is final.
-    async fn poll_until_final(
-        &self,
-        requested: ProvinceId,
-        path: String,
-        key: &str,
-        body: Value,
-    ) -> Option<ClientResponse> {
-        let request = self.request(Flow::Upp, requested, "POST", path, key, Body::Signed(UPP_KEY, body));
+    async fn poll_until_final(&self, requested: ProvinceId, key: &str, request: Request) -> Option<ClientResponse> {
+        let request = request.signed(UPP_KEY);
         for _ in 0..ROUNDS {
-            let response = self.session.send(&request).await;
+            let response = self.send(Flow::Upp, requested, key, &request).await;
             if response.as_ref().is_some_and(|response| response.is_success() || response.body["retryable"] != true) {
                 return response;
             }
@@ -121,11 +118,8 @@ impl SubscriberWorkload {
     }
 
     async fn undo(&self, requested: ProvinceId, number: &str, key: &str) {
-        let body = json!({
-            "msisdn": self.me.msisdn, "reversal_number": format!("R-{key}"), "reason": "nobody said anything",
-        });
-        let path = format!("/v1/upp/payments/{number}/reversal");
-        let reported = self.poll_until_final(requested, path, &format!("{key}-undo"), body).await;
+        let request = endpoints::upp_reverse(number, &self.me.msisdn, &format!("R-{key}"), "nobody said anything");
+        let reported = self.poll_until_final(requested, &format!("{key}-undo"), request).await;
         // A refused reversal means that no payment exists or ever will.
         let received = reported.map_or(UppPaymentStatus::Requested, |reported| {
             if reported.is_success() { UppPaymentStatus::Reversed } else { UppPaymentStatus::Declined }
@@ -147,15 +141,13 @@ impl SubscriberWorkload {
             UppOutcome::Refused => self.undo(requested, number, key).await,
             UppOutcome::NoResponse => {}
             UppOutcome::Delivered | UppOutcome::Returned(_) => {
-                let path = format!("/v1/upp/payments/{number}/confirmation");
-                let body = json!({ "msisdn": self.me.msisdn });
-                self.poll_until_final(requested, path, &format!("{key}-delivered"), body).await;
+                let request = endpoints::upp_confirm(number, &self.me.msisdn);
+                self.poll_until_final(requested, &format!("{key}-delivered"), request).await;
             }
         }
         let UppOutcome::Returned(fen) = outcome else { return };
-        let body = json!({ "msisdn": self.me.msisdn, "refund_number": format!("F-{key}"), "amount_fen": fen });
-        let path = format!("/v1/upp/payments/{number}/refunds");
-        let reported = self.poll_until_final(requested, path, &format!("{key}-back"), body).await;
+        let request = endpoints::upp_refund(number, &self.me.msisdn, &format!("F-{key}"), fen);
+        let reported = self.poll_until_final(requested, &format!("{key}-back"), request).await;
         if reported.is_some_and(|response| response.is_success()) {
             self.session.country().rails().upp().record_refund(number, Money::fen(fen));
         }
