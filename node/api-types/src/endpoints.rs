@@ -185,6 +185,11 @@ pub fn refund_order(id: &str, amount: &str, reason: &str) -> Request {
     Request::at("POST", &["orders", id, "refunds"]).json(body)
 }
 
+/// Approves or rejects an approval request, without a reason.
+pub fn decide_approval(id: &str, approved: bool) -> Request {
+    Request::at("POST", &["approvals", id, "decision"]).json(ApprovalDecision { approved, reason: None })
+}
+
 /// Requests a payment from the stored-value account, to be confirmed by SMS. The SP must sign the request.
 pub fn sp_request_charge(msisdn: &str, product: &str, quantity: u32) -> Request {
     let body = SpChargeRequest {

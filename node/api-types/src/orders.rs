@@ -426,3 +426,14 @@ pub struct SpReversalRequest<'a> {
     #[schema(value_type = String, max_length = 200, example = "sold out")]
     pub reason: Str<'a>,
 }
+
+/// The checker's decision.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ApprovalDecision {
+    /// True approves and executes the request. False rejects it, or withdraws the caller's own.
+    pub approved: bool,
+    /// The reason for a rejection.
+    #[schema(max_length = 200, example = "wrong order")]
+    pub reason: Option<String>,
+}

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::extract::State;
-use mpss_api_types::OrderApproval;
+use mpss_api_types::{ApprovalDecision, OrderApproval};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_domain::staff::requests::{DecideApproval, PermitGroupChange};
@@ -227,17 +227,6 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         body.approver_code = Some(api.staff.approver_code(invitation));
     }
     Ok(response::found(&body))
-}
-
-/// The checker's decision.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-struct ApprovalDecision {
-    /// True approves and executes the request. False rejects it, or withdraws the caller's own.
-    approved: bool,
-    /// The reason for a rejection.
-    #[schema(max_length = 200, example = "wrong order")]
-    reason: Option<String>,
 }
 
 /// Approve or reject an approval request.
