@@ -367,6 +367,11 @@ pub fn node_keys() -> Request {
     Request::at("GET", &["cluster", "keys"])
 }
 
+/// Installs a CA certificate chain on a node, with the private key if that is new. Both are in PEM.
+pub fn install_ca(chain: &str, key: Option<&str>) -> Request {
+    Request::at("PUT", &["cluster", "ca"]).json(InstallCa { chain: chain.to_owned(), key: key.map(str::to_owned) })
+}
+
 /// Reads the province's trial balance.
 pub fn trial_balance() -> Request {
     Request::at("GET", &["trial-balance"])
@@ -412,9 +417,59 @@ pub fn users() -> Request {
     Request::at("GET", &["users"])
 }
 
+/// Adds a staff user.
+pub fn add_user(name: &str, body: &UserRoles) -> Request {
+    Request::at("POST", &["users", name]).json(body)
+}
+
+/// Replaces the roles of a staff user.
+pub fn set_roles(name: &str, body: &UserRoles) -> Request {
+    Request::at("PUT", &["users", name]).json(body)
+}
+
+/// Invites a staff user again.
+pub fn invite_user(name: &str) -> Request {
+    Request::at("POST", &["users", name, "invitation"])
+}
+
+/// Suspends a staff user.
+pub fn suspend_user(name: &str) -> Request {
+    Request::at("POST", &["users", name, "suspend"])
+}
+
+/// Recovers a staff user's access. The caller must be the node itself.
+pub fn recover_user(name: &str) -> Request {
+    Request::at("POST", &["users", name, "recovery"])
+}
+
 /// Lists the API tokens.
 pub fn tokens() -> Request {
     Request::at("GET", &["tokens"])
+}
+
+/// Creates a token for a script.
+pub fn create_token(name: &str, body: &TokenTerms) -> Request {
+    Request::at("PUT", &["tokens", name]).json(body)
+}
+
+/// Configures a channel and replaces its token.
+pub fn set_channel(name: &str, body: &ChannelTerms) -> Request {
+    Request::at("PUT", &["channels", name]).json(body)
+}
+
+/// Revokes the token of a script or a channel.
+pub fn revoke_token(name: &str) -> Request {
+    Request::at("POST", &["tokens", name, "revoke"])
+}
+
+/// Reads the audit records that follow number `after`, optionally only those about one subscriber.
+pub fn audit_records(after: u64, msisdn: Option<&str>) -> Request<AuditPage> {
+    Request::at("GET", &["audit"]).query(&[("after", &after.to_string())]).optional_query("msisdn", msisdn)
+}
+
+/// Reads the audit checkpoints that follow number `after`.
+pub fn audit_checkpoints(after: u64) -> Request<Vec<AuditCheckpoint>> {
+    Request::at("GET", &["audit-checkpoints"]).query(&[("after", &after.to_string())])
 }
 
 /// Checks that a node is running.

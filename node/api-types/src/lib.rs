@@ -16,6 +16,7 @@ mod request;
 mod response;
 mod sms;
 mod sps;
+mod staff;
 mod strings;
 mod upp;
 
@@ -31,5 +32,6 @@ pub use request::{Request, encoded};
 pub use response::Response;
 pub use sms::*;
 pub use sps::*;
+pub use staff::*;
 pub use strings::{Secret, Str, Text};
 pub use upp::*;

@@ -74,6 +74,11 @@ impl<T> Request<T> {
         self
     }
 
+    /// Appends a query parameter if it has a value.
+    pub(crate) fn optional_query(self, name: &str, value: Option<&str>) -> Self {
+        self.query(value.map(|value| (name, value)).as_slice())
+    }
+
     /// Sets the idempotency key.
     pub fn with_key(self, key: impl Into<String>) -> Self {
         Self { key: Some(key.into()), ..self }

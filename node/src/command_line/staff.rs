@@ -3,11 +3,12 @@
 use std::io::IsTerminal;
 use std::path::Path;
 
-use mpss_api_types::{Client, Request, endpoints};
+use mpss_api_types::{ChannelTerms, Client, Request, TokenTerms, UserRoles, endpoints};
 use mpss_config::AuthMode;
 use mpss_config::Settings;
 use mpss_domain::ProvinceId;
 use mpss_domain::staff::{Permission, Role};
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::arguments::staff::{GrantArguments, OperatorArguments, StaffSubcommand, TokenSubcommand, UserSubcommand};
@@ -44,8 +45,9 @@ impl OperatorClient {
         Ok(Self { url: url.trim_end_matches('/').to_owned(), client, runtime: client_runtime()? })
     }
 
-    pub(super) fn get(&self, path: &str) -> Result<Value, Failure> {
-        self.send(&Request::get(path))
+    pub(super) fn call<T: DeserializeOwned>(&self, request: &Request<T>) -> Result<T, Failure> {
+        let body = self.send(&request.cast())?;
+        serde_json::from_value(body).map_err(|error| Failure::check(format!("{}: {error}", request.path)))
     }
 
     pub(super) fn send(&self, request: &Request) -> Result<Value, Failure> {
@@ -53,8 +55,8 @@ impl OperatorClient {
     }
 
     /// Sends a write. Prints only the secret on standard output, for scripts, and the status on standard error.
-    fn change(&self, method: &'static str, path: &str, body: &Value, printer: &mut Printer) -> Result<(), Failure> {
-        let accepted = self.send(&Request::new(method, path).json(body))?;
+    fn change(&self, request: &Request, printer: &mut Printer) -> Result<(), Failure> {
+        let accepted = self.send(request)?;
         if let Some(secret) = accepted["secret"].as_str() {
             printer.line(format!("{}{secret}", if secret.starts_with('/') { &self.url } else { "" }));
             printer.flush();
@@ -144,18 +146,23 @@ fn login(url: &str, province: ProvinceId, name: &str, printer: &mut Printer) -> 
 }
 
 fn user(operator: &OperatorArguments, action: &UserSubcommand, printer: &mut Printer) -> Result<(), Failure> {
-    let grant = |arguments: &GrantArguments| json!({ "roles": arguments.role, "sp_id": arguments.sp, "msisdn": arguments.msisdn, "company_account": arguments.company_account });
+    let grant = |arguments: &GrantArguments| UserRoles {
+        roles: arguments.role.clone(),
+        sp_id: arguments.sp.clone(),
+        msisdn: arguments.msisdn.clone(),
+        company_account: arguments.company_account.clone(),
+    };
     let operator = if let UserSubcommand::Recover { config, .. } = action {
         own_node(config)?
     } else {
         OperatorClient::of(operator)?
     };
-    let (method, path, body) = match action {
-        UserSubcommand::Add(arguments) => ("POST", arguments.name.clone(), grant(arguments)),
-        UserSubcommand::Role(arguments) => ("PUT", arguments.name.clone(), grant(arguments)),
-        UserSubcommand::Invite { name } => ("POST", format!("{name}/invitation"), json!({})),
-        UserSubcommand::Suspend { name } => ("POST", format!("{name}/suspend"), json!({})),
-        UserSubcommand::Recover { name, .. } => ("POST", format!("{name}/recovery"), json!({})),
+    let request = match action {
+        UserSubcommand::Add(arguments) => endpoints::add_user(&arguments.name, &grant(arguments)),
+        UserSubcommand::Role(arguments) => endpoints::set_roles(&arguments.name, &grant(arguments)),
+        UserSubcommand::Invite { name } => endpoints::invite_user(name),
+        UserSubcommand::Suspend { name } => endpoints::suspend_user(name),
+        UserSubcommand::Recover { name, .. } => endpoints::recover_user(name),
         UserSubcommand::List => {
             let columns =
                 ["/name", "/status", "/grant/roles", "/grant/sp_id", "/grant/msisdn", "/grant/company_account"];
@@ -163,7 +170,7 @@ fn user(operator: &OperatorArguments, action: &UserSubcommand, printer: &mut Pri
             return Ok(());
         }
     };
-    operator.change(method, &format!("/v1/users/{path}"), &body, printer)
+    operator.change(&request, printer)
 }
 
 /// Returns a client of the configured node, authenticated with that node's certificate.
@@ -180,20 +187,23 @@ fn own_node(config: &Path) -> Result<OperatorClient, Failure> {
 }
 
 fn token(operator: &OperatorClient, action: &TokenSubcommand, printer: &mut Printer) -> Result<(), Failure> {
-    let (kind, token, mut body) = match action {
-        TokenSubcommand::Create { token, role } => ("tokens", token, json!({ "roles": role })),
-        TokenSubcommand::Channel { token, daily_limit } => ("channels", token, json!({ "daily_limit": daily_limit })),
-        TokenSubcommand::Revoke { name } => {
-            return operator.change("POST", &format!("/v1/tokens/{name}/revoke"), &json!({}), printer);
+    let request = match action {
+        TokenSubcommand::Create { token, role } => {
+            let terms = TokenTerms { roles: role.clone(), days: token.days, from: token.from.clone() };
+            endpoints::create_token(&token.name, &terms)
         }
+        TokenSubcommand::Channel { token, daily_limit } => {
+            let terms = ChannelTerms { daily_limit: daily_limit.clone(), days: token.days, from: token.from.clone() };
+            endpoints::set_channel(&token.name, &terms)
+        }
+        TokenSubcommand::Revoke { name } => endpoints::revoke_token(name),
         TokenSubcommand::List => {
             let columns = ["/name", "/valid", "/maker", "/roles", "/daily_limit", "/from", "/until", "/used_at"];
             printer.table(&table(&operator.send(&endpoints::tokens())?, &columns));
             return Ok(());
         }
     };
-    (body["days"], body["from"]) = (json!(token.days), json!(token.from));
-    operator.change("PUT", &format!("/v1/{kind}/{}", token.name), &body, printer)
+    operator.change(&request, printer)
 }
 
 #[cfg(test)]

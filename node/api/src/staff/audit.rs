@@ -1,6 +1,7 @@
 //! Endpoints of the audit log and its checkpoints.
 
 use axum::extract::State;
+use mpss_api_types::{AuditCheckpoint, AuditPage};
 use mpss_core::request_error::RequestError;
 use mpss_core::streams;
 use mpss_domain::audit::{CHECKPOINTS, RECORDS};
@@ -29,17 +30,6 @@ pub(super) fn routes() -> Vec<Route> {
         route!(restart_witnessing, ResetWitness),
         route!(signature, AuditRead),
     ]
-}
-
-/// A page of the audit log.
-#[derive(Serialize, ToSchema)]
-struct AuditPage {
-    /// The audit records. Each is a JSON object, as the exact text that is hashed.
-    lines: Vec<String>,
-    /// Number of the last record read. Pass it as `after` to get the next page.
-    upto: u64,
-    /// Number of the newest record.
-    newest: u64,
 }
 
 fn after(query: &Query) -> Result<u64, Problem> {
@@ -77,19 +67,6 @@ async fn lines(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         _ => None,
     });
     Ok(response::found(&AuditPage { lines: lines.collect(), upto, newest: newest.max(upto) }))
-}
-
-/// A signed tree head of the audit log.
-#[derive(Serialize, ToSchema)]
-struct AuditCheckpoint {
-    /// The checkpoint's sequence number, starting at 1.
-    number: u64,
-    /// The time at which the checkpoint was recorded.
-    at: String,
-    /// A signed note (c2sp.org/tlog-checkpoint), with the cosignatures of witnesses.
-    note: String,
-    /// The verifier keys of the note's signatures.
-    keys: Vec<String>,
 }
 
 /// Read the checkpoints of the audit log.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::extract::State;
+use mpss_api_types::InstallCa;
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::Command;
@@ -10,7 +11,7 @@ use mpss_domain::command::Reencrypt;
 use mpss_domain::staff::{ApprovalStatus, Permission};
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::fingerprints;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
@@ -77,18 +78,6 @@ impl NodeKeys {
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     Ok(response::found(&NodeKeys::of(&api)))
-}
-
-/// A request to install a certificate chain issued by the root CA.
-#[derive(Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-struct InstallCa {
-    /// The chain in PEM, as written by `mpss ca`.
-    #[schema(example = "-----BEGIN CERTIFICATE-----")]
-    chain: String,
-    /// The private key of the province's CA, if the chain is for a new key.
-    #[schema(format = Password)]
-    key: Option<String>,
 }
 
 /// Install a CA certificate chain on this node.

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 
 use axum::extract::State;
 use ipnet::IpNet;
+use mpss_api_types::{ChannelTerms, TokenTerms};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::staff::tokens::RevokeToken;
@@ -14,7 +15,7 @@ use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::staff_keys::{digest, draw_token};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::{names_of, submit};
@@ -32,35 +33,6 @@ pub(super) fn routes() -> Vec<Route> {
         route!(revoke, TokenRevoke | ChannelRevoke),
         route!(set_channel, ChannelSet),
     ]
-}
-
-/// A request to create a script's token.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(example = json!({ "roles": ["auditor"], "days": 90 }))]
-struct TokenTerms {
-    /// The token's roles. The caller must have each of them.
-    roles: Vec<String>,
-    /// Validity, 1 to 730 days.
-    days: u16,
-    /// Allowed source addresses or networks. Empty allows all.
-    #[serde(default)]
-    from: Vec<String>,
-}
-
-/// A request to configure a channel.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(example = json!({ "days": 365, "from": ["10.44.9.0/24"] }))]
-struct ChannelTerms {
-    /// The daily limit of cash top-ups, in yuan. Setting it makes the channel a cash agent.
-    #[schema(example = "50000.00")]
-    daily_limit: Option<String>,
-    /// Validity of the channel's token, 1 to 730 days.
-    days: u16,
-    /// Allowed source addresses or networks. Empty allows all.
-    #[serde(default)]
-    from: Vec<String>,
 }
 
 /// Create a token for a script.

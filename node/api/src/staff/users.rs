@@ -1,6 +1,7 @@
 //! Staff users and their roles.
 
 use axum::extract::State;
+use mpss_api_types::UserRoles;
 use mpss_core::caller::{CallerIdentity, CallerRequest};
 use mpss_core::request_error::RequestError;
 use mpss_core::staff::NEEDS_APPROVER;
@@ -11,7 +12,7 @@ use mpss_http::approval::OperationResult;
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::staff_keys::{digest, draw};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::{names_of, submit};
@@ -33,32 +34,15 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-/// The roles and linked identities of a staff user.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(example = json!({ "roles": ["service_1"] }))]
-struct UserRoles {
-    /// Any of operator, security, reviewer, service_1, service_2, finance, auditor, sp and national.
-    roles: Vec<String>,
-    /// The SP that the user works for. Required for the role sp.
-    sp_id: Option<String>,
-    /// The user's own phone number. The user cannot initiate or approve requests that concern it. Masked in responses.
-    msisdn: Option<String>,
-    /// The subject of the user's account at the company's OpenID Connect provider.
-    company_account: Option<String>,
-}
-
-impl UserRoles {
-    fn grant(&self) -> Result<Grant, Problem> {
-        let account =
-            self.company_account.as_ref().map(|account| text::text("company_account", account, ACCOUNT_CHARS_MAX));
-        Ok(Grant {
-            roles: super::roles(&self.roles)?,
-            sp: self.sp_id.as_ref().map(|id| field::id("sp_id", id)).transpose()?,
-            msisdn: self.msisdn.as_ref().map(|number| field::msisdn("msisdn", number)).transpose()?,
-            company_account: account.transpose()?,
-        })
-    }
+fn grant(user: &UserRoles) -> Result<Grant, Problem> {
+    let account =
+        user.company_account.as_ref().map(|account| text::text("company_account", account, ACCOUNT_CHARS_MAX));
+    Ok(Grant {
+        roles: super::roles(&user.roles)?,
+        sp: user.sp_id.as_ref().map(|id| field::id("sp_id", id)).transpose()?,
+        msisdn: user.msisdn.as_ref().map(|number| field::msisdn("msisdn", number)).transpose()?,
+        company_account: account.transpose()?,
+    })
 }
 
 /// A staff user.
@@ -124,7 +108,7 @@ fn invitation(api: &ApiState, name: Name, prefix: &str) -> (SecretDigest, Option
 async fn add(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (name, key, body) = (user_name(&call)?, call.key()?, call.json::<UserRoles>()?);
     let (digest, link) = invitation(&api, name, NEEDS_APPROVER);
-    submit(&api, call.request(key, &body), change(name, UserChange::Add(body.grant()?, digest)), link).await
+    submit(&api, call.request(key, &body), change(name, UserChange::Add(grant(&body)?, digest)), link).await
 }
 
 /// Set the roles of a staff user.
@@ -134,7 +118,7 @@ async fn add(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 )]
 async fn set_roles(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (name, key, body) = (user_name(&call)?, call.key()?, call.json::<UserRoles>()?);
-    submit(&api, call.request(key, &body), change(name, UserChange::Grant(body.grant()?)), None).await
+    submit(&api, call.request(key, &body), change(name, UserChange::Grant(grant(&body)?)), None).await
 }
 
 /// Invite a staff user again.

@@ -13,10 +13,9 @@ use std::path::Path;
 
 use indicatif::ProgressBar;
 use jiff::Timestamp;
+use mpss_api_types::{AuditCheckpoint, endpoints};
 use mpss_domain::audit::tree::{Tree, leaf};
 use mpss_secrets::checkpoint::{AuditKey, Head, VerifierKey};
-use serde::Deserialize;
-use serde::de::DeserializeOwned;
 
 use super::arguments::staff::{AuditSubcommand, OperatorArguments};
 use super::staff::{OperatorClient, settings_of};
@@ -46,7 +45,7 @@ pub(super) fn run(
             .public
             .to_string(),
         AuditSubcommand::Find { msisdn } => {
-            return each_record(&OperatorClient::of(operator)?, &format!("&msisdn={msisdn}"), u64::MAX, |line| {
+            return each_record(&OperatorClient::of(operator)?, Some(&msisdn.to_string()), u64::MAX, |line| {
                 printer.line(line);
                 Ok(())
             });
@@ -56,34 +55,15 @@ pub(super) fn run(
     Ok(())
 }
 
-#[derive(Deserialize)]
-struct Page {
-    lines: Vec<String>,
-    upto: u64,
-    newest: u64,
-}
-
-#[derive(Deserialize)]
-struct Checkpoint {
-    number: u64,
-    at: String,
-    note: String,
-    keys: Vec<String>,
-}
-
-fn get<T: DeserializeOwned>(operator: &OperatorClient, path: &str) -> Result<T, Failure> {
-    serde_json::from_value(operator.get(path)?).map_err(|error| Failure::check(format!("{path}: {error}")))
-}
-
 fn each_record(
     operator: &OperatorClient,
-    filter: &str,
+    msisdn: Option<&str>,
     mut last: u64,
     mut on_item: impl FnMut(&str) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
     let (mut after, progress) = (0, ProgressBar::no_length());
     while after < last {
-        let page: Page = get(operator, &format!("/v1/audit?after={after}{filter}"))?;
+        let page = operator.call(&endpoints::audit_records(after, msisdn))?;
         last = last.min(page.newest);
         page.lines.iter().take(last.saturating_sub(after) as usize).try_for_each(|line| on_item(line))?;
         after = page.upto;
@@ -99,11 +79,11 @@ fn time_of(line: &[u8]) -> String {
 }
 
 /// Returns the first checkpoint after `to`, or else the newest.
-fn checkpoint(operator: &OperatorClient, to: Option<Timestamp>) -> Result<Checkpoint, Failure> {
-    let mut last: Option<Checkpoint> = None;
+fn checkpoint(operator: &OperatorClient, to: Option<Timestamp>) -> Result<AuditCheckpoint, Failure> {
+    let mut last: Option<AuditCheckpoint> = None;
     loop {
         let after = last.as_ref().map_or(0, |last| last.number);
-        let mut page: Vec<Checkpoint> = get(operator, &format!("/v1/audit-checkpoints?after={after}"))?;
+        let mut page = operator.call(&endpoints::audit_checkpoints(after))?;
         if let Some(index) = page.iter().position(|one| to.is_some() && one.at.parse().ok() > to) {
             return Ok(page.swap_remove(index));
         }
@@ -116,13 +96,13 @@ fn checkpoint(operator: &OperatorClient, to: Option<Timestamp>) -> Result<Checkp
 }
 
 fn export(operator: &OperatorClient, dir: &Path, from: Timestamp, to: Option<Timestamp>) -> Result<(), Failure> {
-    let Checkpoint { note, keys, .. } = checkpoint(operator, to)?;
+    let AuditCheckpoint { note, keys, .. } = checkpoint(operator, to)?;
     let (head, _) = Head::of_note(&note).ok_or_else(|| Failure::check("the node's checkpoint is not a signed note"))?;
     let failed = |error: std::io::Error| Failure::start(format!("{}: {error}", dir.display()));
     std::fs::create_dir_all(dir).map_err(failed)?;
     let create = |name| File::create_new(dir.join(name)).map(BufWriter::new).map_err(failed);
     let (mut lines, mut proof, mut before) = (create("lines.jsonl")?, create("proof")?, Some(Tree::default()));
-    each_record(operator, "", head.size, |line| {
+    each_record(operator, None, head.size, |line| {
         if let Some(tree) = before.take_if(|_| time_of(line.as_bytes()).parse().ok() >= Some(from)) {
             let fields: Vec<_> =
                 [tree.size().to_string()].into_iter().chain(tree.edge().iter().map(hex::encode)).collect();

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use mpss_api_types::Request;
+use mpss_api_types::endpoints;
 use mpss_config::Settings;
 use mpss_domain::ProvinceId;
 use mpss_tls::directory::{TlsDir, read, write};
@@ -75,9 +75,9 @@ pub(super) fn install_everywhere(
     key: Option<&str>,
     printer: &mut Printer,
 ) -> Result<(), Failure> {
-    let (body, mut done) = (serde_json::json!({ "chain": chain.to_pem(), "key": key }), 0);
+    let (install, mut done) = (endpoints::install_ca(&chain.to_pem(), key), 0);
     for (number, url) in &group.nodes {
-        match group.send(url, &Request::put("/v1/cluster/ca", &body)) {
+        match group.send(url, &install) {
             Ok(_) => done += 1,
             Err(reason) => printer.line(format!("✗ node {number}: {reason}")),
         }

@@ -1,0 +1,91 @@
+//! Staff users, tokens, the audit log and CA certificates.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The roles and linked identities of a staff user.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(example = json!({ "roles": ["service_1"] }))]
+pub struct UserRoles {
+    /// Any of operator, security, reviewer, service_1, service_2, finance, auditor, sp and national.
+    pub roles: Vec<String>,
+    /// The SP that the user works for. Required for the role sp.
+    pub sp_id: Option<String>,
+    /// The user's own phone number. The user cannot initiate or approve requests that concern it. Masked in responses.
+    pub msisdn: Option<String>,
+    /// The subject of the user's account at the company's OpenID Connect provider.
+    pub company_account: Option<String>,
+}
+
+/// A request to create a script's token.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(example = json!({ "roles": ["auditor"], "days": 90 }))]
+pub struct TokenTerms {
+    /// The token's roles. The caller must have each of them.
+    pub roles: Vec<String>,
+    /// Validity, 1 to 730 days.
+    pub days: u16,
+    /// Allowed source addresses or networks. Empty allows all.
+    #[serde(default)]
+    pub from: Vec<String>,
+}
+
+/// A request to configure a channel.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(example = json!({ "days": 365, "from": ["10.44.9.0/24"] }))]
+pub struct ChannelTerms {
+    /// The daily limit of cash top-ups, in yuan. Setting it makes the channel a cash agent.
+    #[schema(example = "50000.00")]
+    pub daily_limit: Option<String>,
+    /// Validity of the channel's token, 1 to 730 days.
+    pub days: u16,
+    /// Allowed source addresses or networks. Empty allows all.
+    #[serde(default)]
+    pub from: Vec<String>,
+}
+
+/// A page of the audit log.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct AuditPage {
+    /// The audit records. Each is a JSON object, as the exact text that is hashed.
+    pub lines: Vec<String>,
+    /// Number of the last record read. Pass it as `after` to get the next page.
+    pub upto: u64,
+    /// Number of the newest record.
+    pub newest: u64,
+}
+
+/// A signed tree head of the audit log.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct AuditCheckpoint {
+    /// The checkpoint's sequence number, starting at 1.
+    pub number: u64,
+    /// The time at which the checkpoint was recorded.
+    pub at: String,
+    /// A signed note (c2sp.org/tlog-checkpoint), with the cosignatures of witnesses.
+    pub note: String,
+    /// The verifier keys of the note's signatures.
+    pub keys: Vec<String>,
+}
+
+/// A request to install a certificate chain issued by the root CA.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct InstallCa {
+    /// The chain in PEM, as written by `mpss ca`.
+    #[schema(example = "-----BEGIN CERTIFICATE-----")]
+    pub chain: String,
+    /// The private key of the province's CA, if the chain is for a new key.
+    #[schema(format = Password)]
+    pub key: Option<String>,
+}
+
+/// Omits the private key.
+impl std::fmt::Debug for InstallCa {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("InstallCa").field("chain", &self.chain).finish_non_exhaustive()
+    }
+}
