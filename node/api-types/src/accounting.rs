@@ -1,7 +1,60 @@
-//! Reconciliation files, and adjustments of differences.
+//! Clearing postings, payout accounts, reconciliation files, and adjustments of differences.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+use crate::strings::Secret;
+
+/// A page of postings against other provinces.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = ClearingPostingPage)]
+pub struct PostingPage {
+    /// The postings, oldest first. A page may be empty although more follow.
+    pub postings: Vec<ClearingPosting>,
+    /// The cursor of the next page. At the end of the journal it points to future postings.
+    #[schema(example = "7864320")]
+    pub next_cursor: String,
+    /// The log index up to which the pages so far are complete. Continue until it reaches `log_index` of the trial
+    /// balance.
+    pub log_index: u64,
+}
+
+/// One posting against another province.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = ClearingPosting)]
+pub struct ClearingPosting {
+    /// Log time of the entry that booked it (RFC 3339), by the clock of this province.
+    #[schema(format = DateTime)]
+    pub at: String,
+    /// The other province.
+    #[schema(example = "51")]
+    pub province: String,
+    /// The order, transfer or award, or `positions:DAY`; the other province books it under the same reference.
+    #[schema(example = "O20260101120000000-44-00001")]
+    pub reference: String,
+    /// Change of the claim on the other province, in yuan; negative for a debt.
+    #[schema(example = "-12.30")]
+    pub amount: String,
+    /// The log entry that booked it.
+    pub log_index: u64,
+}
+
+/// A request to change a payout account.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SetPayoutAccount, example = json!({"name": "南粤彩票", "bank": "工商银行", "number": "440100012345"}))]
+pub struct PayoutAccountRequest<'a> {
+    /// Account holder. Defaults to the previous holder, or else the name of the SP or agent.
+    #[schema(max_length = 64, example = "南粤彩票")]
+    pub name: Option<String>,
+    /// Name of the bank.
+    #[schema(max_length = 64, example = "中国工商银行广州分行")]
+    pub bank: String,
+    /// Account number. Only its last four digits are ever shown.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{8,32}$", example = "440100012345")]
+    pub number: Secret<'a>,
+}
 
 /// Result of importing a file.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]

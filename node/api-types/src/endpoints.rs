@@ -342,6 +342,12 @@ pub fn sp_keys(sp: &str) -> Request<SpKeysResponse> {
     Request::at("GET", &["sps", sp, "keys"])
 }
 
+/// Proposes the bank account that an SP is paid into. The account holder does not change.
+pub fn set_payout_account(sp: &str, bank: &str, number: &str) -> Request {
+    let body = PayoutAccountRequest { name: None, bank: bank.to_owned(), number: number.into() };
+    Request::at("PUT", &["sps", sp, "payout-account"]).json(body)
+}
+
 /// Lists the applications of SPs that have `status`.
 pub fn sp_applications(status: &str) -> Request<ApplicationListResponse> {
     Request::at("GET", &["sp-applications"]).query(&[("status", status)])
@@ -377,6 +383,31 @@ pub fn trial_balance() -> Request {
     Request::at("GET", &["trial-balance"])
 }
 
+/// Reads a page of the postings against other provinces since the time `from` (RFC 3339).
+pub fn clearing_postings(from: &str, cursor: Option<&str>) -> Request<PostingPage> {
+    Request::at("GET", &["clearing-postings"]).query(&[("from", from)]).optional_query("cursor", cursor)
+}
+
+/// Reads the account policy. The body is a [`PolicyDocument`], which borrows from it.
+pub fn policy() -> Request {
+    Request::at("GET", &["policy"])
+}
+
+/// Replaces the account policy.
+pub fn set_policy(body: &PolicyDocument<'_>) -> Request {
+    Request::at("PUT", &["policy"]).json(body)
+}
+
+/// Reads the accounting policy.
+pub fn accounting_policy() -> Request {
+    Request::at("GET", &["accounting-policy"])
+}
+
+/// Proposes a change of the accounting policy.
+pub fn set_accounting_policy(body: &AccountingPolicyDocument) -> Request {
+    Request::at("PUT", &["accounting-policy"]).json(body)
+}
+
 /// Lists the accounting days.
 pub fn accounting_days() -> Request {
     Request::at("GET", &["accounting", "days"])
@@ -395,6 +426,24 @@ pub fn day_certificate(day: &str) -> Request {
 /// Reads the net positions of a day.
 pub fn positions(day: &str) -> Request {
     Request::at("GET", &["positions", day])
+}
+
+/// Uploads a counterparty's file of a day. `layout` defaults to that of the agreement.
+pub fn import_reconciliation_file(
+    counterparty: &str,
+    day: &str,
+    layout: Option<&str>,
+    file: Vec<u8>,
+) -> Request<FileImportResponse> {
+    Request::at("POST", &["reconciliations", counterparty, "files"])
+        .query(&[("day", day)])
+        .optional_query("layout", layout)
+        .body("text/csv", file)
+}
+
+/// Validates the file of `import` without storing it.
+pub fn check_reconciliation_file(import: Request<FileImportResponse>) -> Request<FileCheckResponse> {
+    import.query(&[("check", "true")]).cast()
 }
 
 /// Reads a reconciliation run.

@@ -8,7 +8,6 @@ use mpss_core::accounting::inbox::parse_name;
 use mpss_domain::BusinessDay;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::reconciliation::Class;
-use mpss_http::percent::encoded;
 use serde_json::Value;
 
 use super::arguments::ReconArguments;
@@ -30,18 +29,15 @@ pub(super) fn run(arguments: &ReconArguments, printer: &mut Printer) -> Result<(
             "{file} does not name its counterparty and day: pass --counterparty and --day"
         )));
     };
-    let layout = arguments.layout.as_ref().map(|name| format!("&layout={}", encoded(name))).unwrap_or_default();
-    let path = format!(
-        "/v1/reconciliations/{}/files?day={day}&check={}{layout}",
-        encoded(&party.to_string()),
-        arguments.check
-    );
+    let layout = arguments.layout.as_deref();
+    let import = endpoints::import_reconciliation_file(&party.to_string(), &day.to_string(), layout, bytes);
+    let upload: Request =
+        if arguments.check { endpoints::check_reconciliation_file(import).cast() } else { import.cast() };
     let client = super::staff_link::client(url, None)?;
 
     let bar = ProgressBar::new_spinner().with_message("sending");
     bar.enable_steady_tick(POLL_INTERVAL);
     let done = super::client_runtime()?.block_on(async {
-        let upload = Request::new("POST", path).body("application/octet-stream", bytes);
         let response = client.with_attempt_timeout(UPLOAD_TIMEOUT).send_once(url, &upload).await;
         let response =
             response.map_err(|error| Failure::check(format!("{error}; it is safe to send the file again")))?;

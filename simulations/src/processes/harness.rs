@@ -6,7 +6,8 @@ use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 use mpss_api_types::{
-    Client, OpenAccountRequest, PlaceOrderRequest, ProductRequest, Request, Response, endpoints, expect_fen, yuan,
+    Client, OpenAccountRequest, PlaceOrderRequest, PolicyDocument, ProductRequest, Request, Response, endpoints,
+    expect_fen, yuan,
 };
 use serde_json::Value;
 
@@ -324,14 +325,13 @@ impl<'a> Harness<'a> {
     /// When the policy is refused.
     pub async fn set_payment_timeout(&self, province: &str, timeout_ms: u64) {
         const TAKEOVER_MS: u64 = 5_000;
-        let mut policy = self.send_ok(province, &Request::get("/v1/policy")).await.body;
-        let version = policy["version"].as_u64().expect("a version") + 1;
-        policy["version"] = version.into();
-        policy["payment_takeover_ms"] = TAKEOVER_MS.min(timeout_ms / 3).into();
-        policy["payment_timeout_ms"] = timeout_ms.into();
-        policy.as_object_mut().expect("an object").remove("log_index");
-        self.send_ok(province, &Request::put("/v1/policy", policy).with_key(format!("policy-{province}-{version}")))
-            .await;
+        let active = self.send_ok(province, &endpoints::policy()).await.body.to_string();
+        let mut policy: PolicyDocument<'_> = serde_json::from_str(&active).expect("a policy");
+        policy.version += 1;
+        policy.payment_takeover_ms = TAKEOVER_MS.min(timeout_ms / 3);
+        policy.payment_timeout_ms = timeout_ms;
+        let key = format!("policy-{province}-{}", policy.version);
+        self.send_ok(province, &endpoints::set_policy(&policy).with_key(key)).await;
     }
 
     /// Admits an SP whose webhooks go to the simulator.

@@ -1,16 +1,14 @@
 //! A province's postings against other provinces: the detail behind `due_to:` and `due_from:` in its trial balance.
 
 use axum::extract::State;
+use mpss_api_types::{ClearingPosting, PostingPage};
 use mpss_cluster::journal::JournalError;
-use mpss_core::amount::Yuan;
 use mpss_domain::accounting::balancing::Difference;
 use mpss_domain::ledger::LedgerAccount;
 use mpss_domain::state::journal::{JournalBody, PostingReason};
-use mpss_domain::{JournalRecord, LogTime, ProvinceId};
-use mpss_http::validation::field::{self, AsString};
+use mpss_domain::{JournalRecord, LogTime};
+use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
-use serde::Serialize;
-use utoipa::ToSchema;
 
 use crate::access::{Route, route};
 use crate::accounts::statement::{describe_reason, journal_cursor};
@@ -24,64 +22,26 @@ pub(crate) fn routes() -> Vec<Route> {
 /// The number of journal records scanned for one page.
 const RECORDS_MAX: usize = 5_000;
 
-/// A page of postings against other provinces.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = ClearingPostingPage)]
-pub(crate) struct PostingPage {
-    /// The postings, oldest first. A page may be empty although more follow.
-    postings: Vec<ClearingPosting>,
-    /// The cursor of the next page. At the end of the journal it points to future postings.
-    #[schema(example = "7864320")]
-    next_cursor: String,
-    /// The log index up to which the pages so far are complete. Continue until it reaches `log_index` of the trial
-    /// balance.
-    log_index: u64,
-}
-
-/// One posting against another province.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = ClearingPosting)]
-pub(crate) struct ClearingPosting {
-    /// Log time of the entry that booked it (RFC 3339), by the clock of this province.
-    #[schema(value_type = String, format = DateTime)]
-    at: AsString<LogTime>,
-    /// The other province.
-    #[schema(value_type = String, example = "51")]
-    province: AsString<ProvinceId>,
-    /// The order, transfer or award, or `positions:DAY`; the other province books it under the same reference.
-    #[schema(example = "O20260101120000000-44-00001")]
-    reference: String,
-    /// Change of the claim on the other province, in yuan; negative for a debt.
-    #[schema(value_type = String, example = "-12.30")]
-    amount: Yuan,
-    /// The log entry that booked it.
-    log_index: u64,
-}
-
-impl ClearingPosting {
-    /// Returns the record's posting against another province, if any.
-    fn of(state: &mpss_domain::State, record: &JournalRecord) -> Option<Self> {
-        let JournalBody::Posted { reason, postings, .. } = &record.body else { return None };
-        let (province, amount) = postings.iter().find_map(|(account, amount)| match account {
-            LedgerAccount::DueTo(province) | LedgerAccount::DueFrom(province) => Some((*province, *amount)),
-            _ => None,
-        })?;
-        let reference = match *reason {
-            PostingReason::Positions(day) => Some(format!("positions:{day}")),
-            // A repair corresponds to the other province's posting under the original event's reference.
-            PostingReason::Parked(id) => {
-                Some(state.difference(id).and_then(repaired).unwrap_or_else(|| id.to_string()))
-            }
-            _ => describe_reason(reason)?.1,
-        };
-        Some(Self {
-            at: AsString(record.at),
-            province: AsString(province),
-            reference: reference?,
-            amount: Yuan(amount),
-            log_index: record.position.index(),
-        })
-    }
+/// Returns the record's posting against another province, if any.
+fn clearing_posting(state: &mpss_domain::State, record: &JournalRecord) -> Option<ClearingPosting> {
+    let JournalBody::Posted { reason, postings, .. } = &record.body else { return None };
+    let (province, amount) = postings.iter().find_map(|(account, amount)| match account {
+        LedgerAccount::DueTo(province) | LedgerAccount::DueFrom(province) => Some((*province, *amount)),
+        _ => None,
+    })?;
+    let reference = match *reason {
+        PostingReason::Positions(day) => Some(format!("positions:{day}")),
+        // A repair corresponds to the other province's posting under the original event's reference.
+        PostingReason::Parked(id) => Some(state.difference(id).and_then(repaired).unwrap_or_else(|| id.to_string())),
+        _ => describe_reason(reason)?.1,
+    };
+    Some(ClearingPosting {
+        at: record.at.to_string(),
+        province: province.to_string(),
+        reference: reference?,
+        amount: amount.to_string(),
+        log_index: record.position.index(),
+    })
 }
 
 /// List postings against other provinces.
@@ -110,7 +70,7 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Handl
             .records
             .iter()
             .filter(|record| record.at >= from)
-            .filter_map(|record| ClearingPosting::of(&state, record))
+            .filter_map(|record| clearing_posting(&state, record))
             .collect(),
         next_cursor: page.next.number().to_string(),
         log_index: page.next.index().saturating_sub(1),

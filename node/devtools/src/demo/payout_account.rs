@@ -1,8 +1,7 @@
 //! Bank accounts for the SPs of the demo and the sandbox, which are admitted without an application.
 
-use mpss_api_types::{Client, Response};
+use mpss_api_types::{AccountingPolicyDocument, Client, CustodyAccountDocument, Response, endpoints};
 use mpss_domain::accounting::terms::CustodyAccount;
-use serde_json::json;
 
 use crate::command_line::Failure;
 
@@ -21,11 +20,14 @@ pub(super) fn custody_account() -> CustodyAccount {
 
 /// Sets the payout account of `sp`, and the province's custody account if it has none. Returns the last response.
 pub(crate) async fn enter(caller: &Client, nodes: &[String], sp: &str) -> Result<Response, Failure> {
-    const POLICY: &str = "/v1/accounting-policy";
-    let account = json!({ "bank": BANK, "number": number_of(sp) });
-    let mut response = caller.put(nodes, &format!("/v1/sps/{sp}/payout-account"), &account).await?;
-    if response.is_success() && caller.get(nodes, POLICY).await?.body["custody_account"]["name"] == "" {
-        response = caller.put(nodes, POLICY, &json!({ "custody_account": custody_account() })).await?;
+    let mut response = caller.send(nodes, &endpoints::set_payout_account(sp, BANK, &number_of(sp))).await?;
+    if response.is_success()
+        && caller.send(nodes, &endpoints::accounting_policy()).await?.body["custody_account"]["name"] == ""
+    {
+        let CustodyAccount { name, bank, number } = custody_account();
+        let custody_account = Some(CustodyAccountDocument { name, bank, number });
+        let policy = AccountingPolicyDocument { custody_account, ..AccountingPolicyDocument::default() };
+        response = caller.send(nodes, &endpoints::set_accounting_policy(&policy)).await?;
     }
     Ok(response)
 }

@@ -4,9 +4,8 @@ use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
 use jiff::Timestamp;
-use mpss_api_types::{Client, Request, endpoints, fen};
+use mpss_api_types::{ClearingPosting, Client, PostingPage, endpoints, fen};
 use mpss_domain::{OrderId, ProvinceId};
-use serde_json::Value;
 
 use super::items::Posting;
 use crate::command_line::{Failure, TrialBalance};
@@ -49,10 +48,13 @@ impl Journal {
         let end = books(&self.client, &self.urls).await?.index;
         let mut moved = Instant::now();
         loop {
-            let cursor = self.cursor.as_ref().map(|cursor| format!("&cursor={cursor}")).unwrap_or_default();
-            let path = format!("/v1/clearing-postings?from={}{cursor}", self.from);
-            let page = self.client.call(&self.urls, &Request::get(path)).await?;
-            let (next, reached) = self.read_page(&page, &mut on_item).ok_or_else(|| unreadable_response("postings"))?;
+            let request = endpoints::clearing_postings(&self.from.to_string(), self.cursor.as_deref());
+            let PostingPage { postings, next_cursor: next, log_index: reached } =
+                self.client.call(&self.urls, &request).await?;
+            for row in postings {
+                let (province, posting) = self.parse_posting(row).ok_or_else(|| unreadable_response("postings"))?;
+                on_item(province, posting);
+            }
             progress.set_message(format!("{}: log entry {reached} of {end}", self.urls[0]));
             let has_moved = self.cursor.replace(next) != self.cursor;
             if reached >= end {
@@ -73,17 +75,14 @@ impl Journal {
         Ok(if response.is_success() { response.text("status") } else { response.code() }.to_owned())
     }
 
-    /// Returns the next cursor and the log index reached.
-    fn read_page(&self, page: &Value, on_item: &mut impl FnMut(ProvinceId, Posting)) -> Option<(String, u64)> {
-        for row in page["postings"].as_array()? {
-            let posting = Posting {
-                reference: row["reference"].as_str()?.to_owned(),
-                at: row["at"].as_str()?.parse().ok()?,
-                amount: fen(row["amount"].as_str()?)?,
-                is_late: row["log_index"].as_u64()? > self.trial_balance.index,
-            };
-            on_item(row["province"].as_str()?.parse().ok()?, posting);
-        }
-        Some((page["next_cursor"].as_str()?.to_owned(), page["log_index"].as_u64()?))
+    /// Returns the counterparty province and the posting.
+    fn parse_posting(&self, row: ClearingPosting) -> Option<(ProvinceId, Posting)> {
+        let posting = Posting {
+            reference: row.reference,
+            at: row.at.parse().ok()?,
+            amount: fen(&row.amount)?,
+            is_late: row.log_index > self.trial_balance.index,
+        };
+        Some((row.province.parse().ok()?, posting))
     }
 }

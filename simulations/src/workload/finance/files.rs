@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use mpss_api_types::endpoints;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::reconciliation::Class;
 use mpss_domain::rails::call::{Call, Phase};
@@ -13,7 +14,7 @@ use mpss_runtime::{Clock, Random};
 use mpss_simulators::books::LedgerEntry;
 
 use super::FinanceWorkload;
-use crate::workload::{Body, ClientRequest, ClientResponse, InjectedError};
+use crate::workload::{ClientRequest, ClientResponse, InjectedError};
 use crate::world::{Midnight, SeededRandom};
 
 /// Time after midnight within which a file is sent, and a late one, in ms.
@@ -84,15 +85,9 @@ impl FinanceWorkload {
     }
 
     async fn send(&self, File { party, day, bytes, .. }: &File<'_>, which: &str) -> Option<ClientResponse> {
-        let request = ClientRequest {
-            caller: "finance desk".to_owned(),
-            flow: "reconciliation_file",
-            province: self.province,
-            method: "POST",
-            path: format!("/v1/reconciliations/{party}/files?day={day}"),
-            key: format!("file-{party}-{day}-{which}"),
-            body: Body::Other("text/csv", bytes.clone()),
-        };
+        let upload = endpoints::import_reconciliation_file(&party.to_string(), &day.to_string(), None, bytes.to_vec());
+        let key = format!("file-{party}-{day}-{which}");
+        let request = ClientRequest::new("finance desk", "reconciliation_file", self.province, &key, &upload);
         self.session.send(&request).await
     }
 

@@ -2,16 +2,16 @@
 //! body and in payout files.
 
 use axum::extract::State;
+use mpss_api_types::PayoutAccountRequest;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::settlement::PayoutAccount;
 use mpss_domain::command::SetPayoutAccount;
 use mpss_domain::sps::admission::SettlementAccount;
 use mpss_domain::{Command, Refusal, SpId, State as ProvinceState};
 use mpss_http::approval::OperationResult;
-use mpss_http::validation::json::Secret;
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::{Value, json};
 use utoipa::ToSchema;
 
@@ -28,23 +28,6 @@ pub(super) fn routes() -> Vec<Route> {
         route!(show, AccountingRead).forward_by_counterparty().unmasked(),
         route!(set, AgreementSet).forward_by_counterparty().unmasked(),
     ]
-}
-
-/// A request to change a payout account.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = SetPayoutAccount, example = json!({"name": "南粤彩票", "bank": "工商银行", "number": "440100012345"}))]
-struct PayoutAccountRequest<'a> {
-    /// Account holder. Defaults to the previous holder, or else the name of the SP or agent.
-    #[schema(max_length = 64, example = "南粤彩票")]
-    name: Option<String>,
-    /// Name of the bank.
-    #[schema(max_length = 64, example = "中国工商银行广州分行")]
-    bank: String,
-    /// Account number. Only its last four digits are ever shown.
-    #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{8,32}$", example = "440100012345")]
-    number: Secret<'a>,
 }
 
 /// The account that a counterparty is paid into.

@@ -4,7 +4,7 @@ use mpss_domain::Refusal;
 use mpss_http::{ErrorCode, Problem};
 use rust_decimal::Decimal;
 use rust_decimal::prelude::ToPrimitive as _;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 /// A rate.
@@ -44,11 +44,6 @@ pub(super) fn minute(name: &'static str, text: &str) -> Result<u16, Problem> {
     };
     let minute = text.split_once(':').and_then(|(hours, minutes)| Some(part(hours, 24)? * 60 + part(minutes, 60)?));
     minute.ok_or_else(|| Problem::field(ErrorCode::InvalidTime, name, "a time of day from 00:00 to 23:59"))
-}
-
-/// Deserializes a field so that `null` differs from an omitted field.
-pub(super) fn present<'de, D: Deserializer<'de>, T: Deserialize<'de>>(field: D) -> Result<Option<T>, D::Error> {
-    T::deserialize(field).map(Some)
 }
 
 /// A field that repeats the path must agree with it.

@@ -1,0 +1,137 @@
+//! The account policy and the accounting policy.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::strings::Str;
+
+/// The account policy of a province.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = Policy)]
+pub struct PolicyDocument<'a> {
+    /// The policy version. Must increase with each change.
+    pub version: u32,
+    /// Limits by account kind.
+    #[serde(borrow)]
+    pub limits: LimitsByKind<'a>,
+    /// Number of wrong passwords in one day that locks the password.
+    #[schema(minimum = 1, maximum = 100)]
+    pub password_failures_max: u8,
+    /// Time after a payment during which it can be reversed, in ms, 1 to 316224000000.
+    pub reversal_window_ms: u64,
+    /// Time for which the response to an idempotency key is replayed, in ms, 1 to 316224000000.
+    pub duplicate_window_ms: u64,
+    /// Retention of final records, in ms, 1 to 316224000000.
+    pub retention_ms: u64,
+    /// Time after which a payment without a response is retried in the background, in ms, 1 to 316224000000.
+    pub payment_takeover_ms: u64,
+    /// Time after which a payment with an unknown outcome is reversed, in ms, 1 to 316224000000.
+    pub payment_timeout_ms: u64,
+}
+
+/// Limits by account kind.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = LimitsByKind)]
+pub struct LimitsByKind<'a> {
+    /// Limits of communication accounts.
+    #[serde(borrow)]
+    pub communication: LimitsByTier<'a>,
+    /// Limits of virtual accounts.
+    #[serde(borrow, rename = "virtual")]
+    pub stored_value: LimitsByTier<'a>,
+    /// Limits of bank accounts.
+    #[serde(borrow)]
+    pub bank: LimitsByTier<'a>,
+}
+
+/// Limits by real-name tier.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = LimitsByTier)]
+pub struct LimitsByTier<'a> {
+    /// Limits if only the phone number is known.
+    #[serde(borrow)]
+    pub anonymous: LimitsDocument<'a>,
+    /// Limits if the operator knows the real name.
+    #[serde(borrow)]
+    pub basic: LimitsDocument<'a>,
+    /// Limits after an identity check in person.
+    #[serde(borrow)]
+    pub full: LimitsDocument<'a>,
+}
+
+/// The limits of one account kind and tier, in yuan.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = Limits)]
+pub struct LimitsDocument<'a> {
+    /// The maximum and default limit per payment.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "1000.00")]
+    pub per_payment: Str<'a>,
+    /// The maximum and default limit per day.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "5000.00")]
+    pub daily: Str<'a>,
+    /// The maximum balance. Applies to virtual accounts.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "10000.00")]
+    pub balance: Str<'a>,
+}
+
+/// CDR file limits, bank working days and clearing limits. Omitted fields keep their values.
+#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = AccountingPolicy, example = json!({"records_max": 500, "holidays": ["2027-01-01"]}))]
+pub struct AccountingPolicyDocument {
+    /// Version, which increases with each change. If it is omitted or the current one, the next is used; an older one
+    /// is refused.
+    pub version: Option<u64>,
+    /// Maximum number of records in a CDR file, 1 to 20000.
+    pub records_max: Option<u32>,
+    /// Maximum size of a CDR file in bytes, counting 512 for each record.
+    pub bytes_max: Option<u64>,
+    /// Time from its first record after which a CDR file is closed, in ms; 1000 to 31622400000.
+    pub open_ms_max: Option<u64>,
+    /// Time without a record after which an empty file is created, in ms; 1000 to 31622400000. With null, only a day
+    /// without records gets one.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<u64>)]
+    pub empty_every_open_ms: Option<Option<u64>>,
+    /// Dates from Monday to Friday on which banks do not work.
+    pub holidays: Option<Vec<String>>,
+    /// Saturdays and Sundays on which banks work (调休).
+    pub working_days: Option<Vec<String>>,
+    /// Unsettled net debt to other provinces above which an alarm is raised; null for none.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<i64>)]
+    pub net_debit_cap_fen: Option<Option<i64>>,
+    /// Time on the next day after which the national platform nets without the provinces that have not reported.
+    #[schema(pattern = "^([01][0-9]|2[0-3]):[0-5][0-9]$", example = "06:00")]
+    pub positions_due: Option<String>,
+    /// The account that payouts are made from.
+    pub custody_account: Option<CustodyAccountDocument>,
+}
+
+/// The custody account, as named in payout files.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = CustodyAccount)]
+pub struct CustodyAccountDocument {
+    /// Account holder.
+    pub name: String,
+    /// Name of the bank.
+    pub bank: String,
+    /// Account number.
+    pub number: String,
+}
+
+/// Deserializes a field so that `null` differs from an omitted field.
+///
+/// # Errors
+/// Returns an error if the field is not a `T`.
+pub fn present<'de, D: serde::Deserializer<'de>, T: Deserialize<'de>>(field: D) -> Result<Option<T>, D::Error> {
+    T::deserialize(field).map(Some)
+}
