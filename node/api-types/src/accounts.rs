@@ -462,6 +462,26 @@ pub struct BindingRequestResponse {
     pub log_index: u64,
 }
 
+/// A number that was ported to another operator, or back.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = PortNumber)]
+pub struct PortNumberRequest<'a> {
+    /// The phone number.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "18912345678")]
+    pub msisdn: Str<'a>,
+    /// The new operator: `china-telecom`, `china-mobile`, `china-unicom`, `china-broadnet`, `china-telecom-mvno`,
+    /// `china-mobile-mvno` or `china-unicom-mvno`.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "china-mobile")]
+    pub operator: Str<'a>,
+    /// Effective time; immediately when not given.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub from: Option<Str<'a>>,
+}
+
 /// Home province and operator of a number.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[schema(as = NumberLookup)]

@@ -56,6 +56,17 @@ pub fn number_lookup(msisdn: &str) -> Request<NumberLookupResponse> {
     Request::at("GET", &["number-plan", msisdn])
 }
 
+/// Replaces the number plan. `epoch` must be higher than the active one.
+pub fn install_number_plan(epoch: u64, csv: String) -> Request {
+    Request::at("PUT", &["number-plan"]).query(&[("epoch", &epoch.to_string())]).body("text/csv", csv)
+}
+
+/// Records that a number is ported to `operator`, effective immediately.
+pub fn port_number(msisdn: &str, operator: &str) -> Request {
+    let body = PortNumberRequest { msisdn: msisdn.into(), operator: operator.into(), from: None };
+    Request::at("POST", &["number-plan", "portability"]).json(body)
+}
+
 /// Tops up an account by recharge card or bank card.
 pub fn top_up_by_card(account: &str, body: &TopUpRequest<'_>) -> Request<CardTopUpResponse> {
     Request::at("POST", &["accounts", account, "top-ups"]).json(body)
@@ -335,6 +346,13 @@ pub fn admit_sp(name: &str, webhook_url: &str) -> Request {
 /// Suspends an SP.
 pub fn suspend_sp(id: &str) -> Request {
     Request::at("POST", &["sps", id, "suspend"])
+}
+
+/// Adds a signing key of an SP that is a shared secret, valid until it is revoked.
+pub fn set_sp_secret(sp: &str, key_id: &str, algorithm: &str, secret: &str) -> Request {
+    let (key_id, algorithm, secret) = (key_id.into(), algorithm.into(), Some(secret.into()));
+    let body = SetKeyRequest { key_id, algorithm, secret, ..SetKeyRequest::default() };
+    Request::at("POST", &["sps", sp, "keys"]).json(body)
 }
 
 /// Lists the signing keys of an SP.

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::strings::{Str, Text};
+use crate::strings::{Secret, Str, Text};
 
 /// A request to admit an SP.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
@@ -18,6 +18,40 @@ pub struct AdmitSpRequest<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, format = "uri", example = "http://sp.example/webhooks")]
     pub webhook_url: Str<'a>,
+}
+
+/// A request to set a signing key.
+#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SetSpKey, example = json!({
+    "key_id": "2026-a", "algorithm": "ed25519",
+    "public_key": "26b40b8f93fff3d897112f7ebc582b232dbd72517d082fe83cfb30ddce43d1bb"
+}))]
+pub struct SetKeyRequest<'a> {
+    /// The key's id: 1 to 32 letters, digits, `.`, `-` or `_`. An SP cannot reuse an id.
+    #[serde(borrow)]
+    #[schema(value_type = String, max_length = 32, pattern = "^[A-Za-z0-9._-]{1,32}$", example = "2026-a")]
+    pub key_id: Str<'a>,
+    /// `ed25519`, `sm2-sm3` or `hmac-sha256` (HTTP Message Signatures), or `isag-md5` (the header of the ISAG).
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "ed25519")]
+    pub algorithm: Str<'a>,
+    /// For `ed25519` and `sm2-sm3`, the public key in hex: 32 bytes, or a compressed or uncompressed SM2 point.
+    #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "26b40b8f93fff3d897112f7ebc582b232dbd72517d082fe83cfb30ddce43d1bb")]
+    pub public_key: Option<Str<'a>>,
+    /// For `hmac-sha256`, 16 to 64 bytes in hex. For `isag-md5`, 8 to 64 characters. Never returned.
+    #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = Password)]
+    pub secret: Option<Secret<'a>>,
+    /// The start of validity (RFC 3339). Defaults to now.
+    #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub valid_from: Option<Str<'a>>,
+    /// The end of validity (RFC 3339), exclusive. If absent, the key is valid until revoked.
+    #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub valid_until: Option<Str<'a>>,
 }
 
 /// The keys of an SP.

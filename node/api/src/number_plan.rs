@@ -2,14 +2,13 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
-use mpss_api_types::NumberLookupResponse;
+use mpss_api_types::{NumberLookupResponse, PortNumberRequest};
 use mpss_core::request_error::RequestError;
 use mpss_domain::{Command, LogTime, Msisdn, Operator, Refusal, command};
 use mpss_http::validation::field::{self, AsString};
-use mpss_http::validation::json::Str;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_routing::plan_file::{operator_name, parse_plan_bytes};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
@@ -78,26 +77,6 @@ pub(crate) async fn install(State(api): State<ApiState>, call: ApiRequest) -> Ha
     let request = call.request(key, &text);
     let reply = api.propose(request, Command::InstallNumberPlan(Box::new(plan))).await?;
     Ok(response::changed(StatusCode::OK, &InstalledPlan { epoch, ranges, log_index: reply.index }, &reply))
-}
-
-/// A number that was ported to another operator, or back.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = PortNumber)]
-pub(crate) struct PortNumberRequest<'a> {
-    /// The phone number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Str<'a>,
-    /// The new operator: `china-telecom`, `china-mobile`, `china-unicom`, `china-broadnet`, `china-telecom-mvno`,
-    /// `china-mobile-mvno` or `china-unicom-mvno`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "china-mobile")]
-    operator: Str<'a>,
-    /// Effective time; immediately when not given.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    from: Option<Str<'a>>,
 }
 
 /// A number that was ported to another operator.

@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use mpss_api_types::endpoints;
 use mpss_domain::number_plan::NumberRange;
 use mpss_domain::{Msisdn, NumberPlan, ProvinceId, StateVersion};
@@ -14,7 +13,7 @@ use serde_json::{Value, json};
 use super::{Injector, Supervisor};
 use crate::country::{Country, province_of};
 use crate::scenario::{FaultKind, Injection, Target};
-use crate::workload::{ApiSession, Body, ClientRequest, ClientResponse};
+use crate::workload::{ApiSession, ClientRequest, ClientResponse};
 
 /// Time after which the operator gives up. Faults have ended long before.
 const OPERATOR_TIMEOUT: Duration = Duration::from_secs(180);
@@ -149,17 +148,8 @@ impl Injector {
 
     async fn port_everywhere(&self, msisdn: &str, operator: &str, at_ms: u64) {
         for province in self.country.plan().provinces.clone() {
-            let body = json!({ "msisdn": msisdn, "operator": operator });
-            let request = ClientRequest {
-                caller: "operator".to_owned(),
-                flow: "port_number",
-                province,
-                method: "POST",
-                path: "/v1/number-plan/portability".to_owned(),
-                key: format!("port-{msisdn}-{operator}-{at_ms}"),
-                body: Body::Json(body),
-            };
-            self.session.send(&request).await;
+            let (key, port) = (format!("port-{msisdn}-{operator}-{at_ms}"), endpoints::port_number(msisdn, operator));
+            self.session.send(&ClientRequest::new("operator", "port_number", province, &key, &port)).await;
         }
     }
 
@@ -183,21 +173,13 @@ impl Injector {
             "all",
             format!("epoch {epoch}, {} move", if away { self.subscribers.len() } else { 0 }),
         );
-        let csv = Bytes::from(render_plan(&plan));
+        let install = endpoints::install_number_plan(epoch, render_plan(&plan));
+        let key = format!("plan-{epoch}-{}", injection.at_ms);
         let mut all = self.country.plan().provinces.clone();
         let first = usize::try_from(self.below(all.len() as u64)).unwrap_or(0);
         all.rotate_left(first);
         for province in all {
-            let request = ClientRequest {
-                caller: "operator".to_owned(),
-                flow: "new_plan",
-                province,
-                method: "PUT",
-                path: format!("/v1/number-plan?epoch={epoch}"),
-                key: format!("plan-{epoch}-{}", injection.at_ms),
-                body: Body::Other("text/csv", csv.clone()),
-            };
-            self.session.send(&request).await;
+            self.session.send(&ClientRequest::new("operator", "new_plan", province, &key, &install)).await;
             self.wait(injection.lasts_ms / 4).await;
         }
         self.end_span(span);

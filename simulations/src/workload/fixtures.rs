@@ -82,8 +82,7 @@ pub async fn create_product(
 ) -> Result<SimProduct, String> {
     let admit = endpoints::admit_sp(name, &format!("http://{name}"));
     let sp = post_expecting_success(session, province, &format!("sp-{province}-{name}"), &admit).await?.text("sp_id");
-    let set_key = Request::post(format!("/v1/sps/{sp}/keys"), sp_signing::key_request(&sp));
-    post_expecting_success(session, province, &format!("key-{sp}"), &set_key).await?;
+    post_expecting_success(session, province, &format!("key-{sp}"), &sp_signing::key_request(&sp)).await?;
     let mut terms = ProductRequest::new(&sp, name, application.name(), scope, yuan(PRICE));
     terms.delivery_deadline_ms = Some(DELIVERY_DEADLINE_MS);
     let (key, upload) = (format!("up-{province}-{name}"), endpoints::upload_product(&terms));

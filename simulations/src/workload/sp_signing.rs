@@ -1,10 +1,10 @@
 //! Requests that SPs sign with their own keys (HTTP Message Signatures, RFC 9421).
 
 use axum::http::{HeaderMap, HeaderName};
+use mpss_api_types::{Request, endpoints};
 use mpss_domain::sps::keys::SpKeyAlgorithm;
 use mpss_routing::PeerCall;
 use mpss_secrets::message_signature::{CONTENT_DIGEST, Message, SignKey, Signature, Signer, content_digest};
-use serde_json::{Value, json};
 use xxhash_rust::xxh3::xxh3_128;
 
 /// Id of each SP's only key.
@@ -15,9 +15,9 @@ fn secret_of(sp: &str) -> u128 {
     xxh3_128(sp.as_bytes())
 }
 
-/// Returns the body of the request that registers the key of `sp`.
-pub(super) fn key_request(sp: &str) -> Value {
-    json!({ "key_id": KEY_ID, "algorithm": ALGORITHM.name(), "secret": format!("{:032x}", secret_of(sp)) })
+/// Returns the request that registers the key of `sp`.
+pub(super) fn key_request(sp: &str) -> Request {
+    endpoints::set_sp_secret(sp, KEY_ID, ALGORITHM.name(), &format!("{:032x}", secret_of(sp)))
 }
 
 /// Signs a request with a body to the node at `host`, as `sp`.

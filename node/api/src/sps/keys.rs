@@ -4,13 +4,13 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
-use mpss_api_types::{SpKeyInfo, SpKeysResponse};
+use mpss_api_types::{SetKeyRequest, SpKeyInfo, SpKeysResponse};
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::SpKeyId;
 use mpss_domain::sps::keys::{SetSpKey, SpKey, SpKeyAlgorithm, SpKeyMaterial};
 use mpss_domain::{Command, LogTime, Outcome, Refusal, SpId, command};
 use mpss_http::validation::field::{self, AsString};
-use mpss_http::validation::json::{Secret, Str};
+use mpss_http::validation::json::Str;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::message_signature::VerifyKey;
 use serde::{Deserialize, Serialize};
@@ -39,40 +39,6 @@ const ALGORITHMS: [(&str, SpKeyAlgorithm); 4] = [
     (SpKeyAlgorithm::Sm2Sm3.name(), SpKeyAlgorithm::Sm2Sm3),
     (SpKeyAlgorithm::IsagMd5.name(), SpKeyAlgorithm::IsagMd5),
 ];
-
-/// A request to set a signing key.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = SetSpKey, example = json!({
-    "key_id": "2026-a", "algorithm": "ed25519",
-    "public_key": "26b40b8f93fff3d897112f7ebc582b232dbd72517d082fe83cfb30ddce43d1bb"
-}))]
-pub(crate) struct SetKeyRequest<'a> {
-    /// The key's id: 1 to 32 letters, digits, `.`, `-` or `_`. An SP cannot reuse an id.
-    #[serde(borrow)]
-    #[schema(value_type = String, max_length = 32, pattern = "^[A-Za-z0-9._-]{1,32}$", example = "2026-a")]
-    key_id: Str<'a>,
-    /// `ed25519`, `sm2-sm3` or `hmac-sha256` (HTTP Message Signatures), or `isag-md5` (the header of the ISAG).
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "ed25519")]
-    algorithm: Str<'a>,
-    /// For `ed25519` and `sm2-sm3`, the public key in hex: 32 bytes, or a compressed or uncompressed SM2 point.
-    #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "26b40b8f93fff3d897112f7ebc582b232dbd72517d082fe83cfb30ddce43d1bb")]
-    public_key: Option<Str<'a>>,
-    /// For `hmac-sha256`, 16 to 64 bytes in hex. For `isag-md5`, 8 to 64 characters. Never returned.
-    #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = Password)]
-    secret: Option<Secret<'a>>,
-    /// The start of validity (RFC 3339). Defaults to now.
-    #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    valid_from: Option<Str<'a>>,
-    /// The end of validity (RFC 3339), exclusive. If absent, the key is valid until revoked.
-    #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    valid_until: Option<Str<'a>>,
-}
 
 fn key_info(sp: SpId, id: SpKeyId, key: &SpKey, now: LogTime) -> SpKeyInfo {
     SpKeyInfo {

@@ -62,8 +62,8 @@ pub(super) async fn create(caller: &Client, nodes: &[String], url: &str) -> Resu
     let done = async |request: Request| must(&request.path, caller.send(nodes, &request).await?);
     let sp = done(endpoints::admit_sp("沙箱商户", &format!("{url}{WEBHOOKS_PATH}"))).await?.text("sp_id").to_owned();
     let secret = pepper();
-    let key = json!({ "key_id": KEY, "algorithm": "hmac-sha256", "secret": secret });
-    let key_id = done(Request::post(format!("/v1/sps/{sp}/keys"), key)).await?.text("signature_key_id").to_owned();
+    let set_key = endpoints::set_sp_secret(&sp, KEY, "hmac-sha256", &secret);
+    let key_id = done(set_key).await?.text("signature_key_id").to_owned();
     let mut product = ProductRequest::new(&sp, "沙箱商品", "pay_per_use", "local", PRICE);
     product.delivery_deadline_ms = Some(DELIVERY_MS);
     let product = put_on_sale(caller, nodes, &product).await?;

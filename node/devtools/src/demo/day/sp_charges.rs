@@ -36,8 +36,7 @@ pub(super) async fn charges(runner: &mut DayRunner<'_>, products: &DemoProducts)
 /// Registers a signing key for the SP with the province and with the simulator.
 async fn register_key(runner: &mut DayRunner<'_>, product: &Product) -> Result<bool, Failure> {
     let (urls, secret) = (runner.urls(product.province), pepper());
-    let key = json!({ "key_id": "demo", "algorithm": "hmac-sha256", "secret": secret });
-    let set = runner.caller.post(&urls, &format!("/v1/sps/{}/keys", product.sp), &key).await?;
+    let set = runner.caller.send(&urls, &endpoints::set_sp_secret(&product.sp, "demo", "hmac-sha256", &secret)).await?;
     let Some(set) = runner.expect_success(NAME, "is given a key", set) else { return Ok(false) };
     let key = json!({ "key_id": set.text("signature_key_id"), "algorithm": "hmac-sha256", "secret": secret });
     let path = format!("/simulator/sps/{}/key", runner.of_day(SP));
