@@ -381,8 +381,26 @@ pub fn cluster() -> Request {
     Request::at("GET", &["cluster"])
 }
 
+/// Adds replica `node` to the Raft group as a learner.
+pub fn add_learner(node: u64, raft_address: &str, http_url: &str) -> Request {
+    let (node, raft_address, http_url) = (Some(node), Some(raft_address.into()), Some(http_url.into()));
+    change_members(&MembersRequest { change: "add_learner".into(), node, raft_address, http_url, voters: None })
+}
+
+/// Replaces the voters of the Raft group. Each must already be a member.
+pub fn change_voters(voters: Vec<u64>) -> Request {
+    let (change, voters) = ("change_voters".into(), Some(voters));
+    change_members(&MembersRequest { change, voters, ..MembersRequest::default() })
+}
+
+/// Makes replica `node` the leader of the Raft group.
+pub fn transfer_leadership(node: u64) -> Request {
+    let (change, node) = ("transfer_leadership".into(), Some(node));
+    change_members(&MembersRequest { change, node, ..MembersRequest::default() })
+}
+
 /// Changes the members or the leader of the node's Raft group.
-pub fn change_members(change: &serde_json::Value) -> Request {
+fn change_members(change: &MembersRequest<'_>) -> Request {
     Request::at("POST", &["cluster", "members"]).json(change)
 }
 
@@ -477,6 +495,12 @@ pub fn platform_keys() -> Request {
 /// Re-encrypts the next part of the vault.
 pub fn reencrypt() -> Request {
     Request::at("POST", &["cluster", "reencrypt"])
+}
+
+/// Signs in as a staff user. The one-time `code` is empty if the user presents a client certificate.
+pub fn sign_in(name: &str, password: &str, code: &str) -> Request {
+    let body = SignIn { name: name.to_owned(), password: password.into(), code: code.into() };
+    Request::at("POST", &["staff-sessions"]).json(body)
 }
 
 /// Lists the staff users.

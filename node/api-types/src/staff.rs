@@ -1,7 +1,26 @@
-//! Staff users, tokens, the audit log and CA certificates.
+//! Staff users, tokens and the audit log.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+use crate::strings::Secret;
+
+/// A staff user's credentials.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SignIn<'a> {
+    /// The user name.
+    #[schema(pattern = "^[a-z0-9_-]{1,32}$", example = "mei")]
+    pub name: String,
+    /// The password.
+    #[serde(borrow)]
+    #[schema(value_type = String, format = Password, example = "correct horse battery")]
+    pub password: Secret<'a>,
+    /// A one-time code (RFC 6238) or a recovery code, each valid once. Empty if the user presents a client certificate.
+    #[serde(borrow)]
+    #[schema(value_type = String, format = Password, example = "081804")]
+    pub code: Secret<'a>,
+}
 
 /// The roles and linked identities of a staff user.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
@@ -69,23 +88,4 @@ pub struct AuditCheckpoint {
     pub note: String,
     /// The verifier keys of the note's signatures.
     pub keys: Vec<String>,
-}
-
-/// A request to install a certificate chain issued by the root CA.
-#[derive(Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct InstallCa {
-    /// The chain in PEM, as written by `mpss ca`.
-    #[schema(example = "-----BEGIN CERTIFICATE-----")]
-    pub chain: String,
-    /// The private key of the province's CA, if the chain is for a new key.
-    #[schema(format = Password)]
-    pub key: Option<String>,
-}
-
-/// Omits the private key.
-impl std::fmt::Debug for InstallCa {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("InstallCa").field("chain", &self.chain).finish_non_exhaustive()
-    }
 }

@@ -7,7 +7,6 @@ use std::time::Duration;
 use mpss_api_types::endpoints;
 use mpss_config::Settings;
 use mpss_tls::directory::{read, write};
-use serde_json::json;
 use toml::{Table, Value};
 
 use super::arguments::JoinGroupArguments;
@@ -51,7 +50,6 @@ pub(super) fn run(arguments: &JoinGroupArguments, printer: &mut Printer) -> Resu
     while group.get_once(&url, endpoints::health()).is_err() {
         std::thread::sleep(POLL_INTERVAL);
     }
-    let change = |body: serde_json::Value| group.send(via, &endpoints::change_members(&body));
     let members = |cluster: serde_json::Value| cluster["replicas"].as_array().cloned().unwrap_or_default();
     let voters = || {
         Ok::<BTreeSet<_>, Failure>(
@@ -65,11 +63,11 @@ pub(super) fn run(arguments: &JoinGroupArguments, printer: &mut Printer) -> Resu
     if !voters()?.contains(&number) {
         printer.line(format!("replica {number} is catching up as a learner; if this command times out, run it again"));
         printer.flush();
-        change(json!({ "change": "add_learner", "node": number, "raft_address": own.listen.raft, "http_url": url }))?;
+        group.send(via, &endpoints::add_learner(number, &own.listen.raft.to_string(), &url))?;
     }
     let wanted: BTreeSet<_> =
         voters()?.into_iter().filter(|voter| Some(*voter) != arguments.replace).chain([number]).collect();
-    let all = members(change(json!({ "change": "change_voters", "voters": wanted }))?);
+    let all = members(group.send(via, &endpoints::change_voters(wanted.into_iter().collect()))?);
     let up_to_date = all.iter().filter(|one| one["health"] == "up_to_date").count();
     printer.line(format!("replica {number} votes; {up_to_date} of {} up to date", all.len()));
     Ok(())

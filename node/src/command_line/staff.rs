@@ -133,8 +133,7 @@ fn login(url: &str, province: ProvinceId, name: &str, printer: &mut Printer) -> 
     let (password, code) = read("Password: ")
         .zip(read("One-time code: "))
         .ok_or_else(|| Failure::usage("no password and code were given"))?;
-    let session = operator
-        .send(&Request::post("/v1/staff-sessions", json!({ "name": name, "password": password, "code": code })))?;
+    let session = operator.send(&endpoints::sign_in(name, &password, &code))?;
     // A shell will evaluate this line.
     let quoted = |text: &str| format!("'{}'", text.replace('\'', ""));
     printer.line(format!(

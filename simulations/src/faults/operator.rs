@@ -3,12 +3,11 @@
 
 use std::time::Duration;
 
-use mpss_api_types::endpoints;
+use mpss_api_types::{Request, endpoints};
 use mpss_domain::number_plan::NumberRange;
 use mpss_domain::{Msisdn, NumberPlan, ProvinceId, StateVersion};
 use mpss_routing::plan_file::render_plan;
 use mpss_runtime::Clock;
-use serde_json::{Value, json};
 
 use super::{Injector, Supervisor};
 use crate::country::{Country, province_of};
@@ -88,8 +87,8 @@ impl Injector {
         }
         let to = *self.random.pick(&numbers);
         let span = self.begin_span(injection, &leader, format!("to replica {to}"));
-        let body = json!({ "change": "transfer_leadership", "node": to });
-        change_group(&self.session, province, &format!("hand-{province}-{}", injection.at_ms), body).await;
+        let transfer = endpoints::transfer_leadership(to);
+        change_group(&self.session, province, &format!("hand-{province}-{}", injection.at_ms), &transfer).await;
         self.end_span(span);
     }
 
@@ -197,10 +196,7 @@ pub(super) async fn replace(country: &Country, session: &ApiSession, supervisor:
     country.trace().log(format!("{name} is replaced by replica {new} instead of {old}"));
     let generation = country.generation(name);
     supervisor.restart(name, generation).await;
-    let address = json!({
-        "change": "add_learner", "node": new,
-        "raft_address": format!("{name}:82"), "http_url": format!("http://{name}:80"),
-    });
+    let add = endpoints::add_learner(new, &format!("{name}:82"), &format!("http://{name}:80"));
     let clock = country.clock();
     let until = clock.monotonic() + OPERATOR_TIMEOUT;
     let mut attempt = 0;
@@ -208,12 +204,11 @@ pub(super) async fn replace(country: &Country, session: &ApiSession, supervisor:
         attempt += 1;
         let key = |what: &str| format!("{what}-{name}-{new}-{attempt}");
         // Retrying is safe, because each request states the desired membership.
-        let added = change_group(session, province, &key("add"), address.clone()).await;
+        let added = change_group(session, province, &key("add"), &add).await;
         if added.is_some_and(|response| response.is_success())
             && let Some(voters) = voters_without(session, province, old, new).await
         {
-            let body = json!({ "change": "change_voters", "voters": voters });
-            let changed = change_group(session, province, &key("voters"), body).await;
+            let changed = change_group(session, province, &key("voters"), &endpoints::change_voters(voters)).await;
             if changed.is_some_and(|response| response.is_success()) {
                 country.trace().log(format!("replica {new} votes on {name}"));
                 country.tally().cover("group changed under faults");
@@ -239,8 +234,13 @@ async fn voters_without(session: &ApiSession, province: ProvinceId, old: u64, ne
     Some(voters)
 }
 
-async fn change_group(session: &ApiSession, province: ProvinceId, key: &str, body: Value) -> Option<ClientResponse> {
-    let request = ClientRequest::new("operator", "change_group", province, key, &endpoints::change_members(&body));
+async fn change_group(
+    session: &ApiSession,
+    province: ProvinceId,
+    key: &str,
+    change: &Request,
+) -> Option<ClientResponse> {
+    let request = ClientRequest::new("operator", "change_group", province, key, change);
     session.send_with_timeout(&request, REQUEST_TIMEOUT).await
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use mpss_api_types::MembersRequest;
 use mpss_cluster::{Contact, Member, MembershipError, ReplicaStatus, Role};
 use mpss_core::request_error::RequestError;
 use mpss_domain::ProvinceId;
@@ -13,7 +14,7 @@ use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::json::Str;
 use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem, response};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::leader::TO_LEADER;
@@ -238,34 +239,6 @@ pub(crate) fn remote_leader(status: &ReplicaStatus) -> Option<&Member> {
     status.leader.filter(|leader| *leader != status.node).and_then(|leader| status.voters.get(&leader))
 }
 
-/// A change of the Raft group. Each change names the desired state, so retrying is safe.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = ChangeMembers, example = json!({ "change": "transfer_leadership", "node": 2 }))]
-pub(crate) struct MembersRequest<'a> {
-    /// `add_learner` (with node, raft_address, http_url), `change_voters` (with voters),
-    /// `remove_learner` (with node) or `transfer_leadership` (with node).
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "add_learner")]
-    change: Str<'a>,
-    /// The replica's number.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(example = 4)]
-    node: Option<u64>,
-    /// Raft address: `host:port`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "10.44.0.4:8082")]
-    raft_address: Option<Str<'a>>,
-    /// Base URL of its public API.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = "uri", example = "http://10.44.0.4:8080")]
-    http_url: Option<Str<'a>>,
-    /// The complete set of voters. Each must already be a member of the group.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(example = json!([1, 2, 4]))]
-    voters: Option<Vec<u64>>,
-}
-
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum MembersChange {
     AddLearner,
@@ -293,8 +266,8 @@ pub(crate) async fn change_members(State(api): State<ApiState>, call: ApiRequest
     call.key()?;
     let input: MembersRequest<'_> = call.json()?;
     let change = field::choice("change", input.change.as_str(), &CHANGES)?;
-    input.check_fields(change)?;
-    let permit = input.permit(change)?;
+    check_fields(&input, change)?;
+    let permit = permit_command(&input, change)?;
     if call.caller.principal().is_some() {
         permit_group_change(&api, &call, permit).await?;
     } else {
@@ -303,10 +276,10 @@ pub(crate) async fn change_members(State(api): State<ApiState>, call: ApiRequest
     }
     let replica = &api.context.replica;
     let done = match change {
-        MembersChange::AddLearner => replica.add_learner(input.node()?, input.member()?).await,
-        MembersChange::ChangeVoters => replica.change_voters(input.voters()?).await,
-        MembersChange::RemoveLearner => replica.remove_learner(input.node()?).await,
-        MembersChange::TransferLeadership => replica.transfer_leadership(input.node()?).await,
+        MembersChange::AddLearner => replica.add_learner(requested_node(&input)?, requested_member(&input)?).await,
+        MembersChange::ChangeVoters => replica.change_voters(requested_voters(&input)?).await,
+        MembersChange::RemoveLearner => replica.remove_learner(requested_node(&input)?).await,
+        MembersChange::TransferLeadership => replica.transfer_leadership(requested_node(&input)?).await,
     };
     match done {
         Ok(()) => {
@@ -322,78 +295,72 @@ pub(crate) async fn change_members(State(api): State<ApiState>, call: ApiRequest
     }
 }
 
-impl MembersRequest<'_> {
-    /// Returns the command that authorizes this change, with the description that the checker reads.
-    fn permit(&self, change: MembersChange) -> Result<PermitGroupChange, Problem> {
-        let target = match change {
-            MembersChange::AddLearner => {
-                let Member { raft_address, http_url } = self.member()?;
-                format!("{} {raft_address} {http_url}", self.node()?)
+/// Returns the command that authorizes this change, with the description that the checker reads.
+fn permit_command(input: &MembersRequest<'_>, change: MembersChange) -> Result<PermitGroupChange, Problem> {
+    let target = match change {
+        MembersChange::AddLearner => {
+            let Member { raft_address, http_url } = requested_member(input)?;
+            format!("{} {raft_address} {http_url}", requested_node(input)?)
+        }
+        MembersChange::ChangeVoters => format!("{:?}", requested_voters(input)?),
+        MembersChange::RemoveLearner | MembersChange::TransferLeadership => requested_node(input)?.to_string(),
+    };
+    let of_members = !matches!(change, MembersChange::TransferLeadership);
+    Ok(PermitGroupChange { of_members, change: format!("{} {target}", input.change.as_str()) })
+}
+
+fn check_fields(input: &MembersRequest<'_>, change: MembersChange) -> Result<(), Problem> {
+    let given = BTreeMap::from([
+        ("node", input.node.is_some()),
+        ("raft_address", input.raft_address.is_some()),
+        ("http_url", input.http_url.is_some()),
+        ("voters", input.voters.is_some()),
+    ]);
+    let wanted: &[&str] = match change {
+        MembersChange::AddLearner => &["node", "raft_address", "http_url"],
+        MembersChange::ChangeVoters => &["voters"],
+        MembersChange::RemoveLearner | MembersChange::TransferLeadership => &["node"],
+    };
+    for (field, given) in given {
+        match (given, wanted.contains(&field)) {
+            (true, false) => {
+                return Err(Problem::field(ErrorCode::ConflictingFields, field, "not allowed for this change"));
             }
-            MembersChange::ChangeVoters => format!("{:?}", self.voters()?),
-            MembersChange::RemoveLearner | MembersChange::TransferLeadership => self.node()?.to_string(),
-        };
-        let of_members = !matches!(change, MembersChange::TransferLeadership);
-        Ok(PermitGroupChange { of_members, change: format!("{} {target}", self.change.as_str()) })
-    }
-
-    fn check_fields(&self, change: MembersChange) -> Result<(), Problem> {
-        let given = BTreeMap::from([
-            ("node", self.node.is_some()),
-            ("raft_address", self.raft_address.is_some()),
-            ("http_url", self.http_url.is_some()),
-            ("voters", self.voters.is_some()),
-        ]);
-        let wanted: &[&str] = match change {
-            MembersChange::AddLearner => &["node", "raft_address", "http_url"],
-            MembersChange::ChangeVoters => &["voters"],
-            MembersChange::RemoveLearner | MembersChange::TransferLeadership => &["node"],
-        };
-        for (field, given) in given {
-            match (given, wanted.contains(&field)) {
-                (true, false) => {
-                    return Err(Problem::field(ErrorCode::ConflictingFields, field, "not allowed for this change"));
-                }
-                (false, true) => {
-                    return Err(Problem::field(ErrorCode::MissingField, field, "required for this change"));
-                }
-                _ => {}
+            (false, true) => {
+                return Err(Problem::field(ErrorCode::MissingField, field, "required for this change"));
             }
+            _ => {}
         }
-        Ok(())
     }
+    Ok(())
+}
 
-    fn node(&self) -> Result<u64, Problem> {
-        field::within("node", self.node.unwrap_or_default(), 1..=field::NUMBER_MAX)
-    }
+fn requested_node(input: &MembersRequest<'_>) -> Result<u64, Problem> {
+    field::within("node", input.node.unwrap_or_default(), 1..=field::NUMBER_MAX)
+}
 
-    fn member(&self) -> Result<Member, Problem> {
-        let raft_address = self.raft_address.as_ref().map_or("", Str::as_str);
-        let http_url = self.http_url.as_ref().map_or("", Str::as_str);
-        let is_address = raft_address.len() <= ADDRESS_CHARS_MAX
-            && raft_address.rsplit_once(':').is_some_and(|(host, port)| {
-                !host.is_empty()
-                    && host.bytes().all(|byte| byte.is_ascii_graphic())
-                    && port.parse::<u16>().is_ok_and(|port| port > 0)
-            });
-        if !is_address {
-            return Err(Problem::field(ErrorCode::InvalidUrl, "raft_address", "expected host:port"));
-        }
-        Ok(Member { raft_address: raft_address.to_owned(), http_url: text::url("http_url", http_url)? })
+fn requested_member(input: &MembersRequest<'_>) -> Result<Member, Problem> {
+    let raft_address = input.raft_address.as_ref().map_or("", Str::as_str);
+    let http_url = input.http_url.as_ref().map_or("", Str::as_str);
+    let is_address = raft_address.len() <= ADDRESS_CHARS_MAX
+        && raft_address.rsplit_once(':').is_some_and(|(host, port)| {
+            !host.is_empty()
+                && host.bytes().all(|byte| byte.is_ascii_graphic())
+                && port.parse::<u16>().is_ok_and(|port| port > 0)
+        });
+    if !is_address {
+        return Err(Problem::field(ErrorCode::InvalidUrl, "raft_address", "expected host:port"));
     }
+    Ok(Member { raft_address: raft_address.to_owned(), http_url: text::url("http_url", http_url)? })
+}
 
-    fn voters(&self) -> Result<Vec<u64>, Problem> {
-        let voters = self.voters.clone().unwrap_or_default();
-        let mut sorted = voters.clone();
-        sorted.sort_unstable();
-        sorted.dedup();
-        if sorted.is_empty() || sorted.len() > VOTERS_MAX || sorted.len() != voters.len() || sorted[0] == 0 {
-            return Err(Problem::field(
-                ErrorCode::OutOfRange,
-                "voters",
-                format!("1 to {VOTERS_MAX} different replicas"),
-            ));
-        }
-        Ok(voters)
+fn requested_voters(input: &MembersRequest<'_>) -> Result<Vec<u64>, Problem> {
+    let voters = input.voters.clone().unwrap_or_default();
+    let mut sorted = voters.clone();
+    sorted.sort_unstable();
+    sorted.dedup();
+    if sorted.is_empty() || sorted.len() > VOTERS_MAX || sorted.len() != voters.len() || sorted[0] == 0 {
+        return Err(Problem::field(ErrorCode::OutOfRange, "voters", format!("1 to {VOTERS_MAX} different replicas")));
     }
+    Ok(voters)
 }

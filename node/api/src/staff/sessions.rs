@@ -2,16 +2,15 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
-use mpss_api_types::SessionRequest;
+use mpss_api_types::{SessionRequest, SignIn};
 use mpss_core::caller::{CallerIdentity, CallerRequest};
 use mpss_core::staff::{Session, SessionHolder};
 use mpss_domain::Command;
 use mpss_domain::staff::users::{ChangeUser, UserChange};
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::field;
-use mpss_http::validation::json::Secret;
 use mpss_http::{ErrorCode, response};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::submit;
@@ -77,23 +76,6 @@ async fn show(call: ApiRequest) -> HandlerResult {
         return Err(ErrorCode::CredentialNeeded.into());
     };
     Ok(response::found(&SessionInfo { msisdn: msisdn.to_string() }))
-}
-
-/// A staff user's credentials.
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-struct SignIn<'a> {
-    /// The user name.
-    #[schema(pattern = "^[a-z0-9_-]{1,32}$", example = "mei")]
-    name: String,
-    /// The password.
-    #[serde(borrow)]
-    #[schema(value_type = String, format = Password, example = "correct horse battery")]
-    password: Secret<'a>,
-    /// A one-time code (RFC 6238) or a recovery code, each valid once. Empty if the user presents a client certificate.
-    #[serde(borrow)]
-    #[schema(value_type = String, format = Password, example = "081804")]
-    code: Secret<'a>,
 }
 
 /// Sign in as a staff user.

@@ -53,8 +53,7 @@ pub(super) async fn measure(arguments: &BenchArguments, dir: &Path, printer: &mu
 async fn lead_at_first_node(home: &Province) -> Result<(), Failure> {
     let (leader, first) = (home.leader().await?, home.nodes[0].number);
     if leader.number != first {
-        let transfer = serde_json::json!({ "change": "transfer_leadership", "node": first });
-        home.caller.send(&[leader.url()], &endpoints::change_members(&transfer)).await?;
+        home.caller.send(&[leader.url()], &endpoints::transfer_leadership(first)).await?;
     }
     Ok(())
 }
