@@ -71,23 +71,23 @@ pub enum MembershipError {
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// The disk failed.
-    #[error("{what}")]
+    #[error("{context}")]
     Io {
         /// The operation that failed.
-        what: String,
+        context: String,
         /// The cause.
         #[source]
         source: std::io::Error,
     },
     /// A durable record is corrupt. The replica must not run with this data.
-    #[error("{file} is damaged at byte {offset}: {what}")]
+    #[error("{file} is damaged at byte {offset}: {reason}")]
     Damaged {
         /// The damaged file.
         file: String,
         /// Offset of the damage, in bytes.
         offset: u64,
         /// Description of the damage.
-        what: String,
+        reason: String,
     },
     /// The data directory belongs to another replica or to a newer version.
     #[error("{0}")]

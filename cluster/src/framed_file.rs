@@ -71,13 +71,13 @@ pub(crate) async fn write<T: Serialize>(disk: &Arc<dyn Disk>, name: &str, value:
 
 /// Reads the file `name`, or returns `None` if it does not exist.
 pub(crate) async fn read<T: DeserializeOwned>(disk: &Arc<dyn Disk>, name: &str) -> Result<Option<T>, StartError> {
-    let io = |source| StartError::Io { what: format!("reading {name}"), source };
+    let io = |source| StartError::Io { context: format!("reading {name}"), source };
     if !disk.list().await.map_err(io)?.iter().any(|present| present == name) {
         return Ok(None);
     }
     let file = disk.open(name).await.map_err(io)?;
     let length = file.len().await.map_err(io)?;
-    let damaged = |what: String| StartError::Damaged { file: name.to_owned(), offset: 0, what };
+    let damaged = |reason: String| StartError::Damaged { file: name.to_owned(), offset: 0, reason };
     if length > VALUE_BYTES_MAX {
         return Err(damaged(format!("{length} bytes are too many")));
     }

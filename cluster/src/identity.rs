@@ -22,7 +22,7 @@ pub(crate) async fn claim(
     random: &Arc<dyn Random>,
     options: &ReplicaOptions,
 ) -> Result<Identity, StartError> {
-    let io = |source| StartError::Io { what: "reading the identity of the data directory".to_owned(), source };
+    let io = |source| StartError::Io { context: "reading the identity of the data directory".to_owned(), source };
     if let Some(found) = framed_file::read::<Identity>(disk, FILE).await? {
         if (found.province, found.node) != (options.province, options.node) {
             return Err(StartError::Foreign(format!(

@@ -92,7 +92,7 @@ impl Incarnations {
             peer_blocked: Notify::new(),
         };
         let written = incarnations.persist(&*incarnations.others.lock().await).await;
-        written.map_err(|source| StartError::Io { what: "noting this start".to_owned(), source })?;
+        written.map_err(|source| StartError::Io { context: "noting this start".to_owned(), source })?;
         Ok(incarnations)
     }
 

@@ -58,8 +58,9 @@ impl ReplicaOptions {
         let executes = SupportedVersions::up_to(self.state_version_max);
         if executes.range.newest < executes.range.oldest {
             let supported = VersionRange::SUPPORTED;
-            let what = format!("state_version_max is {}, and the binary supports {supported}", self.state_version_max);
-            return Err(StartError::Foreign(what));
+            let reason =
+                format!("state_version_max is {}, and the binary supports {supported}", self.state_version_max);
+            return Err(StartError::Foreign(reason));
         }
         Ok(executes)
     }

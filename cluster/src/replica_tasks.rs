@@ -129,9 +129,10 @@ impl ReplicaTasks {
         if suspect_log && is_alone(membership.as_ref(), options.node) {
             // No other replica has a copy of the entries to recover from.
             tracing::warn!("the last batch of the log was bad and is lost; this replica is the only one");
-            suspect_mark::clear(&log_disk)
-                .await
-                .map_err(|source| StartError::Io { what: "clearing the suspect mark of the log".to_owned(), source })?;
+            suspect_mark::clear(&log_disk).await.map_err(|source| StartError::Io {
+                context: "clearing the suspect mark of the log".to_owned(),
+                source,
+            })?;
             suspect_log = false;
         }
         let gate = Gate::new(suspect_log);
@@ -211,7 +212,7 @@ impl ReplicaTasks {
             .transport
             .serve(Arc::new(RpcHandler(service)))
             .await
-            .map_err(|source| StartError::Io { what: "serving the other replicas".to_owned(), source })?;
+            .map_err(|source| StartError::Io { context: "serving the other replicas".to_owned(), source })?;
         raft.run();
         if pristine && options.initial_members.keys().next() == Some(&options.node) {
             // Only the initial member with the lowest id initializes the group; two would create two logs.
@@ -458,7 +459,7 @@ impl StorageOpener {
     async fn open(self) -> Result<OpenedStorage, StartError> {
         let Self { options, supported_versions, env, fatal } = self;
         let disk = &env.disk;
-        let io = |source| StartError::Io { what: "opening the directories of the replica".to_owned(), source };
+        let io = |source| StartError::Io { context: "opening the directories of the replica".to_owned(), source };
         let identity = identity::claim(disk, &env.random, &options).await?;
         let group_id = disks::derive_group_id(options.province, &options.initial_members);
         let (disks, disk_changes) = Disks::open(disk, group_id).await?;
@@ -468,9 +469,9 @@ impl StorageOpener {
         disk.sync_dir().await.map_err(io)?;
         let log = LogStore::open(log_disk.clone(), options.segment_bytes, fatal).await?;
         if log.store.has_lost_vote() {
-            let what =
+            let reason =
                 "it is missing, and the log holds entries of a leader that this replica has voted for".to_owned();
-            return Err(StartError::Damaged { file: vote_file::FILE.to_owned(), offset: 0, what });
+            return Err(StartError::Damaged { file: vote_file::FILE.to_owned(), offset: 0, reason });
         }
         let journal_store = opening::open(&env).await?;
         let incarnations = Incarnations::open(&env).await?;

@@ -48,7 +48,7 @@ impl fmt::Display for PlanFile {
 
 /// An error in a number plan or portability file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{file}, line {line}{}: {what}", field.map(|field| format!(", {field}")).unwrap_or_default())]
+#[error("{file}, line {line}{}: {reason}", field.map(|field| format!(", {field}")).unwrap_or_default())]
 pub struct PlanFileError {
     /// The file.
     pub file: PlanFile,
@@ -57,7 +57,7 @@ pub struct PlanFileError {
     /// Header name of the invalid column; `None` for the line as a whole.
     pub field: Option<&'static str>,
     /// Description of the error.
-    pub what: String,
+    pub reason: String,
 }
 
 /// Parses a number plan.
@@ -77,12 +77,12 @@ pub fn parse_plan(text: &str, epoch: u64) -> Result<NumberPlan, PlanFileError> {
         }
         if let Some(before) = ranges.last() {
             if first < before.first {
-                let what = format!("{first} is smaller than the line before, {}: ranges ascend", before.first);
-                return Err(line.error("first_prefix", what));
+                let reason = format!("{first} is smaller than the line before, {}: ranges ascend", before.first);
+                return Err(line.error("first_prefix", reason));
             }
             if first <= before.last {
-                let what = format!("{first} lies in the range of the line before, {}-{}", before.first, before.last);
-                return Err(line.error("first_prefix", what));
+                let reason = format!("{first} lies in the range of the line before, {}-{}", before.first, before.last);
+                return Err(line.error("first_prefix", reason));
             }
         }
         let province = home_province(line, province)?;
@@ -119,8 +119,8 @@ pub fn parse_portability(text: &str, plan: &NumberPlan) -> Result<BTreeMap<Msisd
         let number = number
             .ok_or_else(|| line.error("msisdn", format!("{} has not 11 digits that start with 1", quoted(msisdn))))?;
         if plan.lookup(number, LogTime(0)).is_none() {
-            let what = format!("no range of the number plan holds {number}");
-            return Err(line.error("msisdn", what));
+            let reason = format!("no range of the number plan holds {number}");
+            return Err(line.error("msisdn", reason));
         }
         if let Some(earlier) = lines.insert(number, line.number) {
             return Err(line.error("msisdn", format!("{number} was named before, in line {earlier}")));
@@ -198,8 +198,8 @@ impl<'a> Line<'a> {
         })
     }
 
-    fn error(self, field: &'static str, what: String) -> PlanFileError {
-        error(self.file, self.number, Some(field), what)
+    fn error(self, field: &'static str, reason: String) -> PlanFileError {
+        error(self.file, self.number, Some(field), reason)
     }
 }
 
@@ -213,8 +213,8 @@ struct Lines<'a> {
 impl<'a> Lines<'a> {
     fn after_header(file: PlanFile, text: &'a str, header: &str) -> Result<Self, PlanFileError> {
         if text.len() > FILE_BYTES_MAX {
-            let what = format!("the file has {} bytes, more than {FILE_BYTES_MAX}", text.len());
-            return Err(error(file, 1, None, what));
+            let reason = format!("the file has {} bytes, more than {FILE_BYTES_MAX}", text.len());
+            return Err(error(file, 1, None, reason));
         }
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
         if text.is_empty() {
@@ -258,8 +258,8 @@ impl<'a> Iterator for Lines<'a> {
     }
 }
 
-fn error(file: PlanFile, line: usize, field: Option<&'static str>, what: impl Into<String>) -> PlanFileError {
-    PlanFileError { file, line, field, what: what.into() }
+fn error(file: PlanFile, line: usize, field: Option<&'static str>, reason: impl Into<String>) -> PlanFileError {
+    PlanFileError { file, line, field, reason: reason.into() }
 }
 
 fn text_of(file: PlanFile, bytes: &[u8]) -> Result<&str, PlanFileError> {

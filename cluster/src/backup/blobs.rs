@@ -92,5 +92,5 @@ pub(super) async fn restore(from: &Arc<dyn Disk>, to: &Arc<dyn Disk>) -> Result<
 }
 
 fn damaged(id: BlobId) -> BackupError {
-    BackupError::Damaged { file: format!("blobs/{}", dir::name(id)), what: "its SHA-256 is not its name".to_owned() }
+    BackupError::Damaged { file: format!("blobs/{}", dir::name(id)), reason: "its SHA-256 is not its name".to_owned() }
 }

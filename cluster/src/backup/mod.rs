@@ -52,21 +52,21 @@ pub enum Point {
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
     /// A directory cannot be read or written.
-    #[error("{what}")]
+    #[error("{context}")]
     Io {
         /// The operation that failed.
-        what: String,
+        context: String,
         /// The cause.
         #[source]
         source: io::Error,
     },
     /// A file is corrupt.
-    #[error("{file} is damaged: {what}")]
+    #[error("{file} is damaged: {reason}")]
     Damaged {
         /// The damaged file.
         file: String,
         /// Description of the damage.
-        what: String,
+        reason: String,
     },
     /// The target directory of a restore is not empty.
     #[error("the data directory of the new replica is not empty")]
@@ -77,9 +77,9 @@ pub enum BackupError {
 }
 
 impl BackupError {
-    pub(crate) fn io(what: impl Into<String>) -> impl FnOnce(io::Error) -> Self {
-        let what = what.into();
-        move |source| Self::Io { what, source }
+    pub(crate) fn io(context: impl Into<String>) -> impl FnOnce(io::Error) -> Self {
+        let context = context.into();
+        move |source| Self::Io { context, source }
     }
 }
 

@@ -42,9 +42,9 @@ pub(super) async fn replay(
                 break;
             }
             if let Some(version) = batch.raises_to().filter(|version| *version > StateVersion::NEWEST) {
-                let what = SupportedVersions::everything()
+                let reason = SupportedVersions::everything()
                     .unsupported_message(&format!("the log requires {version}"), version);
-                return Err(BackupError::Incompatible(what));
+                return Err(BackupError::Incompatible(reason));
             }
             let applied = std::panic::catch_unwind(AssertUnwindSafe(|| state.apply(index, &batch)));
             let applied = applied.map_err(|_| corrupt_state(format!("entry {index} breaks an invariant")))?;
@@ -63,8 +63,8 @@ pub(super) async fn replay(
     Ok(ReplayResult { state, last })
 }
 
-fn corrupt_state(what: String) -> BackupError {
-    BackupError::Damaged { file: "the state".to_owned(), what }
+fn corrupt_state(reason: String) -> BackupError {
+    BackupError::Damaged { file: "the state".to_owned(), reason }
 }
 
 /// Loads the newest snapshot at or before the target, or returns an empty state if the log starts at index 0.
@@ -73,7 +73,7 @@ async fn load_base(source: &Source, to: Point) -> Result<ReplayResult, BackupErr
         if matches!(to, Point::Entry(upto) if last.index > upto) {
             continue;
         }
-        let damaged = |error: std::io::Error| BackupError::Damaged { file: name.clone(), what: error.to_string() };
+        let damaged = |error: std::io::Error| BackupError::Damaged { file: name.clone(), reason: error.to_string() };
         let snapshot =
             file::open(&source.snapshots_disk, name, SupportedVersions::everything()).await.map_err(damaged)?;
         let state = file::load(&source.snapshots_disk, &snapshot).await.map_err(damaged)?;

@@ -39,8 +39,8 @@ pub(super) async fn restore(
         |error: crate::StartError| BackupError::io("writing the new data directory")(std::io::Error::other(error));
     let source = Source::open(from).await?;
     if source.identity.province != options.province {
-        let what = format!("it is of province {}", source.identity.province.code());
-        return Err(BackupError::Incompatible(what));
+        let reason = format!("it is of province {}", source.identity.province.code());
+        return Err(BackupError::Incompatible(reason));
     }
     if !options.initial_members.contains_key(&options.node) {
         return Err(BackupError::Incompatible(format!("replica {} is not one of the initial members", options.node)));

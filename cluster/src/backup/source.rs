@@ -135,7 +135,9 @@ impl Source {
                 continue;
             }
             let mut parts = JournalReader::open(&self.disk, &name).await.map_err(io())?;
-            while let Some(mut part) = parts.next().map_err(|what| BackupError::Damaged { file: name.clone(), what })? {
+            while let Some(mut part) =
+                parts.next().map_err(|reason| BackupError::Damaged { file: name.clone(), reason })?
+            {
                 part.truncate(upto);
                 if part.after < part.upto {
                     take(part)?;
@@ -148,11 +150,11 @@ impl Source {
 
 fn damaged(file: &'static str) -> impl FnOnce(crate::StartError) -> BackupError {
     move |error| match error {
-        crate::StartError::Io { what, source } => BackupError::Io { what, source },
-        crate::StartError::Damaged { file, offset, what } => {
-            BackupError::Damaged { file, what: format!("{what}, at byte {offset}") }
+        crate::StartError::Io { context, source } => BackupError::Io { context, source },
+        crate::StartError::Damaged { file, offset, reason } => {
+            BackupError::Damaged { file, reason: format!("{reason}, at byte {offset}") }
         }
-        other => BackupError::Damaged { file: file.to_owned(), what: other.to_string() },
+        other => BackupError::Damaged { file: file.to_owned(), reason: other.to_string() },
     }
 }
 
@@ -194,8 +196,8 @@ impl Entries {
         };
         if let Some(found) = &found {
             if found.id.index != self.next {
-                let what = format!("entry {} is missing", self.next);
-                return Err(BackupError::Damaged { file: "the log".to_owned(), what });
+                let reason = format!("entry {} is missing", self.next);
+                return Err(BackupError::Damaged { file: "the log".to_owned(), reason });
             }
             self.next += 1;
         }
@@ -223,9 +225,9 @@ async fn next_record(
             None => {
                 // Only the last file may end in a torn write.
                 if let Some(offset) = reader.torn_at().filter(|_| !logs.is_empty()) {
-                    let (file, what) =
+                    let (file, reason) =
                         (files::log_name(reader.first), format!("no entry can be read at byte {offset}"));
-                    return Err(BackupError::Damaged { file, what });
+                    return Err(BackupError::Damaged { file, reason });
                 }
                 *open = None;
             }
@@ -238,7 +240,7 @@ pub(super) fn commands(entry: &SavedEntry) -> Result<Option<mpss_domain::Batch>,
     let decode = |bytes: &Bytes| codec::decode_batch(bytes);
     entry.commands.as_ref().map(decode).transpose().map_err(|error| BackupError::Damaged {
         file: "the log".to_owned(),
-        what: format!("entry {} cannot be read: {error}", entry.id.index),
+        reason: format!("entry {} cannot be read: {error}", entry.id.index),
     })
 }
 

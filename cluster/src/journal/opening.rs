@@ -18,7 +18,7 @@ const DIR: &str = "journal";
 /// is returned as an error instead: otherwise every start would move an intact store aside and leak its space.
 pub(crate) async fn open(env: &Env) -> Result<JournalStore, StartError> {
     let failed = |error: JournalError| StartError::Io {
-        what: "opening the journal".to_owned(),
+        context: "opening the journal".to_owned(),
         source: std::io::Error::other(error),
     };
     let Some(root) = env.disk.path() else {
@@ -30,7 +30,7 @@ pub(crate) async fn open(env: &Env) -> Result<JournalStore, StartError> {
         Err(error) => {
             move_aside(env, &error)
                 .await
-                .map_err(|source| StartError::Io { what: "moving the journal aside".to_owned(), source })?;
+                .map_err(|source| StartError::Io { context: "moving the journal aside".to_owned(), source })?;
             async { JournalStore::open(sled(&root, env).await?) }.await.map_err(failed)
         }
     }

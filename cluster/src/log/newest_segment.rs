@@ -26,7 +26,7 @@ pub(crate) async fn check(disk: &Arc<dyn Disk>, last: u64) -> Result<(), StartEr
         Some(recorded) if recorded > last => Err(StartError::Damaged {
             file: segment::segment_name(recorded),
             offset: 0,
-            what: "it is missing, and with it entries that this replica has acknowledged".to_owned(),
+            reason: "it is missing, and with it entries that this replica has acknowledged".to_owned(),
         }),
         _ => Ok(()),
     }

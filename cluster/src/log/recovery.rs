@@ -88,8 +88,8 @@ fn later_records(bytes: &Bytes, epoch: u64, offset: usize, next_sequence: u64) -
     found
 }
 
-fn damaged(epoch: u64, offset: usize, what: impl Into<String>) -> StartError {
-    StartError::Damaged { file: segment::segment_name(epoch), offset: offset as u64, what: what.into() }
+fn damaged(epoch: u64, offset: usize, reason: impl Into<String>) -> StartError {
+    StartError::Damaged { file: segment::segment_name(epoch), offset: offset as u64, reason: reason.into() }
 }
 
 /// Recovers the log in `disk`.
@@ -125,7 +125,7 @@ pub(crate) async fn recover(disk: &Arc<dyn Disk>) -> Result<RecoveredLog, StartE
         let mut last_entry = None;
         let mut offset = 0;
         for found in &found.records {
-            replay.apply(found).map_err(|what| damaged(epoch, offset, what))?;
+            replay.apply(found).map_err(|reason| damaged(epoch, offset, reason))?;
             if matches!(found.header.kind, Kind::Blank | Kind::Commands | Kind::Membership) {
                 last_entry = last_entry.max(Some(found.header.index));
             }
@@ -141,7 +141,7 @@ pub(crate) async fn recover(disk: &Arc<dyn Disk>) -> Result<RecoveredLog, StartE
 }
 
 fn reading(source: io::Error) -> StartError {
-    StartError::Io { what: "reading the log".to_owned(), source }
+    StartError::Io { context: "reading the log".to_owned(), source }
 }
 
 async fn read_segment(disk: &Arc<dyn Disk>, epoch: u64) -> Result<Bytes, StartError> {
@@ -222,8 +222,8 @@ impl Replay {
         #[cfg(feature = "mutants")]
         let durable = if crate::mutant::Mutant::TornTailTruncated.is_planted() { 0 } else { durable };
         if durable >= next_sequence {
-            let what = format!("record {next_sequence} cannot be read, and the log was synced up to {durable}");
-            return Err(damaged(epoch, end.offset, what));
+            let reason = format!("record {next_sequence} cannot be read, and the log was synced up to {durable}");
+            return Err(damaged(epoch, end.offset, reason));
         }
         if let Some(purged) = self.memory.purged {
             self.memory.purge(purged);

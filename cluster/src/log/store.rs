@@ -52,7 +52,7 @@ impl LogStore {
     /// # Errors
     /// [`StartError`] if the disk fails or the log is corrupt.
     pub(crate) async fn open(disk: Arc<dyn Disk>, segment_bytes: u64, fatal: Fatal) -> Result<OpenedLog, StartError> {
-        let io = |source| StartError::Io { what: "opening the log".to_owned(), source };
+        let io = |source| StartError::Io { context: "opening the log".to_owned(), source };
         let (votes, vote) = VoteFile::open(&disk).await?;
         let mut recovered = recovery::recover(&disk).await?;
         newest_segment::check(&disk, recovered.segments.last().map_or(0, |row| row.epoch)).await?;

@@ -24,7 +24,7 @@ pub(crate) struct VoteFile {
 impl VoteFile {
     /// Opens the file and reads the vote, which is `None` if none was ever saved.
     pub(crate) async fn open(disk: &Arc<dyn Disk>) -> Result<(Self, Option<VoteRow>), StartError> {
-        let io = |source| StartError::Io { what: "opening the vote".to_owned(), source };
+        let io = |source| StartError::Io { context: "opening the vote".to_owned(), source };
         let fresh = !disk.list().await.map_err(io)?.iter().any(|name| name == FILE);
         let file = disk.open(FILE).await.map_err(io)?;
         if fresh {
@@ -40,7 +40,7 @@ impl VoteFile {
     }
 
     async fn read(&self) -> Result<Option<VoteRow>, StartError> {
-        let io = |source| StartError::Io { what: "reading the vote".to_owned(), source };
+        let io = |source| StartError::Io { context: "reading the vote".to_owned(), source };
         let length = self.file.len().await.map_err(io)?;
         let mut valid: Vec<VoteRow> = Vec::new();
         let mut invalid = 0;
@@ -69,7 +69,7 @@ impl VoteFile {
             None => Err(StartError::Damaged {
                 file: FILE.to_owned(),
                 offset: 0,
-                what: "no copy of the vote can be read".to_owned(),
+                reason: "no copy of the vote can be read".to_owned(),
             }),
         }
     }

@@ -63,7 +63,7 @@ impl Disks {
                 let first = KnownDisks { group: founded, disks: BTreeMap::new() };
                 framed_file::write(disk, FILE, &first)
                     .await
-                    .map_err(|source| StartError::Io { what: "noting the group".to_owned(), source })?;
+                    .map_err(|source| StartError::Io { context: "noting the group".to_owned(), source })?;
                 first
             }
         };

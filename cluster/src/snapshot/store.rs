@@ -70,7 +70,7 @@ impl SnapshotStore {
         province: ProvinceId,
         supported_versions: SupportedVersions,
     ) -> Result<(Self, Option<State>), StartError> {
-        let io = |source| StartError::Io { what: "opening the snapshots".to_owned(), source };
+        let io = |source| StartError::Io { context: "opening the snapshots".to_owned(), source };
         let mut names = disk.list().await.map_err(io)?;
         for leftover in names.iter().filter(|name| !name.starts_with(PREFIX)) {
             disk.remove(leftover).await.map_err(io)?;
@@ -83,7 +83,7 @@ impl SnapshotStore {
             if head::is_other_version(&error) {
                 return StartError::Foreign(format!("{newest} cannot be used: {error}"));
             }
-            StartError::Damaged { file: newest.clone(), offset: 0, what: error.to_string() }
+            StartError::Damaged { file: newest.clone(), offset: 0, reason: error.to_string() }
         };
         let snapshot = file::open(&disk, &newest, supported_versions).await.map_err(damaged)?;
         if snapshot.head.province != province {

@@ -18,27 +18,27 @@ use crate::state::State;
 /// A ledger figure and the figure that it must equal.
 #[derive(Debug)]
 pub(crate) struct Comparison {
-    pub(crate) what: String,
+    pub(crate) subject: String,
     pub(crate) books: i128,
     pub(crate) other: i128,
     pub(crate) holds: bool,
 }
 
 impl Comparison {
-    pub(crate) fn of(what: impl ToString, books: i128, other: i128) -> Self {
+    pub(crate) fn of(subject: impl ToString, books: i128, other: i128) -> Self {
         let holds = books == other;
-        Self { what: if holds { String::new() } else { what.to_string() }, books, other, holds }
+        Self { subject: if holds { String::new() } else { subject.to_string() }, books, other, holds }
     }
 
     /// Like [`Comparison::of`], but contributes zero to the check's total if the figures are equal.
-    pub(crate) fn unless_equal(what: impl ToString, books: i128, other: i128) -> Self {
-        if books == other { Self::of("", 0, 0) } else { Self::of(what, books, other) }
+    pub(crate) fn unless_equal(subject: impl ToString, books: i128, other: i128) -> Self {
+        if books == other { Self::of("", 0, 0) } else { Self::of(subject, books, other) }
     }
 }
 
 impl fmt::Display for Comparison {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {} in the ledger, {} in the records", self.what, self.books, self.other)
+        write!(f, "{}: {} in the ledger, {} in the records", self.subject, self.books, self.other)
     }
 }
 

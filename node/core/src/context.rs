@@ -31,10 +31,10 @@ pub enum StartupError {
     #[error(transparent)]
     Replica(#[from] StartError),
     /// An operating system call failed.
-    #[error("{what}")]
+    #[error("{context}")]
     Io {
         /// The operation that failed.
-        what: String,
+        context: String,
         /// The cause.
         #[source]
         source: std::io::Error,
@@ -45,7 +45,7 @@ impl StartupError {
     /// Wraps an error creating an HTTP client.
     #[must_use]
     pub fn no_client(source: reqwest::Error) -> Self {
-        Self::Io { what: "cannot create an HTTP client".into(), source: std::io::Error::other(source) }
+        Self::Io { context: "cannot create an HTTP client".into(), source: std::io::Error::other(source) }
     }
 }
 

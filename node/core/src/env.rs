@@ -17,7 +17,7 @@ use crate::context::StartupError;
 pub async fn real_env(settings: &Settings, handshake: Arc<dyn Handshake>) -> Result<Env, StartupError> {
     let address = settings.listen.raft.to_string();
     let transport = TcpTransport::bind_with(&address, handshake).await.map_err(|source| StartupError::Io {
-        what: format!("setting listen.raft: cannot listen on {address}"),
+        context: format!("setting listen.raft: cannot listen on {address}"),
         source,
     })?;
     real_env_over(&settings.node.data_dir, Arc::new(transport), Arc::new(TokioSpawner::new()))
@@ -34,7 +34,7 @@ pub fn real_env_over(
     spawner: Arc<dyn Spawner>,
 ) -> Result<Env, StartupError> {
     env_over(data_dir, transport, spawner).map_err(|source| StartupError::Io {
-        what: format!("setting node.data_dir: {} cannot be used", data_dir.display()),
+        context: format!("setting node.data_dir: {} cannot be used", data_dir.display()),
         source,
     })
 }

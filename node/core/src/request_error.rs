@@ -24,14 +24,14 @@ pub enum RequestError {
         replayed: bool,
     },
     /// The request is invalid regardless of the state. It had no effect.
-    #[error("{field}: {what}")]
+    #[error("{field}: {detail}")]
     Malformed {
         /// Stable error code, such as `weak_password`.
         code: &'static str,
         /// The invalid field.
         field: &'static str,
         /// Description of the error.
-        what: String,
+        detail: String,
     },
     /// The command awaits a second user's approval (maker-checker). It has had no effect yet.
     #[error("request {approval} is pending approval")]
@@ -76,7 +76,7 @@ impl RequestError {
     /// Creates the error for a new payment password that is too easy to guess.
     #[must_use]
     pub fn weak_password(field: &'static str) -> Self {
-        Self::Malformed { code: "weak_password", field, what: "this payment password is too easily guessed".into() }
+        Self::Malformed { code: "weak_password", field, detail: "this payment password is too easily guessed".into() }
     }
 }
 
@@ -109,7 +109,9 @@ impl From<ProposeError> for RequestError {
         match error {
             ProposeError::Busy { retry_after } => Self::Busy { retry_after },
             ProposeError::Unknown => Self::Unknown,
-            ProposeError::TooLarge { .. } => Self::Malformed { code: "too_large", field: "", what: error.to_string() },
+            ProposeError::TooLarge { .. } => {
+                Self::Malformed { code: "too_large", field: "", detail: error.to_string() }
+            }
             error => Self::Unavailable(error.to_string()),
         }
     }

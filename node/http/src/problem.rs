@@ -308,10 +308,10 @@ impl From<RequestError> for Problem {
             RequestError::Refused { refusal, order, replayed, .. } => {
                 Self { order, replayed, ..Self::refused(refusal) }
             }
-            RequestError::Malformed { code: "too_large", what: detail, .. } => {
+            RequestError::Malformed { code: "too_large", detail, .. } => {
                 Self::detailed(ErrorCode::BodyTooLarge, detail)
             }
-            RequestError::Malformed { code, field, what: detail } => {
+            RequestError::Malformed { code, field, detail } => {
                 let known = ErrorCode::ALL.iter().copied().find(|known| known.code() == code);
                 Self::field(known.unwrap_or(ErrorCode::InvalidValue), field, detail)
             }
@@ -432,7 +432,7 @@ mod tests {
             (RequestError::EncryptionKey("province 51".into()), 503, true),
             (RequestError::Unknown, 504, false),
             (RequestError::weak_password("new_payment_password"), 400, false),
-            (RequestError::Malformed { code: "too_large", field: "", what: "large".into() }, 413, false),
+            (RequestError::Malformed { code: "too_large", field: "", detail: "large".into() }, 413, false),
             (RequestError::Refused { refusal: Refusal::AccountFrozen, order: None, replayed: false }, 422, false),
         ] {
             let response = Problem::from(request_error.clone()).into_response();

@@ -95,7 +95,7 @@ pub(super) fn external_systems(
         sms = Some(Arc::new(HttpSmsGateway::new(&outbox.sms_url, timeout).map_err(StartupError::no_client)?));
     }
     let signer = mpss_secrets::platform_keys::signer(&settings.sp).map_err(|error| StartupError::Io {
-        what: "setting sp.webhook_key".into(),
+        context: "setting sp.webhook_key".into(),
         source: std::io::Error::other(error),
     })?;
     let signing = signer.map(|signer| WebhookSigner::new(signer, env.clone()));

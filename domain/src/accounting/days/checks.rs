@@ -156,13 +156,18 @@ impl<'a> DayChecker<'a> {
                     rows.unsettled.get(&(*key, day)).copied().unwrap_or_default(),
                     self.sums.get(key).copied().unwrap_or_default(),
                 );
-                let what = || {
+                let subject = || {
                     format!(
                         "{}: clearing entries {} to {} in its row, {} to {} in the journal",
                         party.counterparty, kept.entries.0, kept.entries.1, read.entries.0, read.entries.1
                     )
                 };
-                (kept != read).then(|| Comparison { what: what(), books: net(&kept), other: net(&read), holds: false })
+                (kept != read).then(|| Comparison {
+                    subject: subject(),
+                    books: net(&kept),
+                    other: net(&read),
+                    holds: false,
+                })
             });
         let overdrawn = rows
             .parties

@@ -54,7 +54,7 @@ impl From<ReadError> for ImportError {
 pub fn not_stored(context: &Context, error: &BlobError) -> RequestError {
     match error {
         BlobError::TooLarge { .. } => {
-            return RequestError::Malformed { code: "too_large", field: "", what: error.to_string() };
+            return RequestError::Malformed { code: "too_large", field: "", detail: error.to_string() };
         }
         BlobError::DiskFull | BlobError::Disk(_) => {
             alarms::set_local(context, AlarmCode::DiskFailed, "new blobs", [error.to_string()]);

@@ -119,7 +119,7 @@ async fn is_receipt(dir: &dyn Disk, name: &str) -> bool {
 
 async fn import(context: &Context, dir: &Arc<dyn Disk>, name: &str, claimed: &str) -> Result<(), ImportError> {
     let request = CallerRequest::without_id(Caller::new(CallerIdentity::Inbox, AuthMethod::Unauthenticated));
-    let malformed = |code, what: &str| RequestError::Malformed { code, field: "file", what: what.to_owned() };
+    let malformed = |code, detail: &str| RequestError::Malformed { code, field: "file", detail: detail.to_owned() };
     if !name.starts_with("RECON-") {
         let (dir, claimed) = (dir.clone(), claimed.to_owned());
         let read =

@@ -109,7 +109,7 @@ impl Serving {
             (BillStatus::Unknown, _) => Err(RequestError::Malformed {
                 code: "bill_not_found",
                 field: "bill_number",
-                what: "the SP has no bill with this number".into(),
+                detail: "the SP has no bill with this number".into(),
             }),
         }
     }

@@ -72,7 +72,8 @@ pub async fn countersign(
     province: ProvinceId,
     certificate: &Certificate,
 ) -> Result<JwsSignature, RequestError> {
-    let malformed = |field, what: &str| RequestError::Malformed { code: "invalid_value", field, what: what.to_owned() };
+    let malformed =
+        |field, detail: &str| RequestError::Malformed { code: "invalid_value", field, detail: detail.to_owned() };
     let signed = certificate.verify().map_err(|fault| malformed("signatures", &fault.to_string()))?;
     let payload: Value = serde_json::from_slice(&signed.payload).map_err(|_| malformed("payload", "not JSON"))?;
     let is_its_own = matches!(signed.keys[..], [key] if key.province == province)

@@ -191,8 +191,8 @@ pub async fn of_buckets(
     };
     for_each_event(context, (requester, day), Role::Responder, collect_entry).await?;
     if lines.len() as u64 > LINES_MAX {
-        let what = format!("these buckets have more than {LINES_MAX} entries; request fewer buckets");
-        return Err(RequestError::Malformed { code: "out_of_range", field: "n", what });
+        let detail = format!("these buckets have more than {LINES_MAX} entries; request fewer buckets");
+        return Err(RequestError::Malformed { code: "out_of_range", field: "n", detail });
     }
     Ok(BucketEntries { lines })
 }

@@ -97,8 +97,8 @@ impl Report {
     /// node's journal is incomplete.
     pub async fn csv(&self, context: &Context, state: State, scope: Scope) -> Result<Download, RequestError> {
         if scope.to < scope.from || scope.to.0 - scope.from.0 >= DAYS_MAX {
-            let what = format!("a report covers 1 to {DAYS_MAX} days");
-            return Err(RequestError::Malformed { code: "out_of_range", field: "from", what });
+            let detail = format!("a report covers 1 to {DAYS_MAX} days");
+            return Err(RequestError::Malformed { code: "out_of_range", field: "from", detail });
         }
         let (index, days) = (state.index(), scope.from.0..=scope.to.0);
         let next = match self.source {
