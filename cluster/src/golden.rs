@@ -260,7 +260,7 @@ fn wire_samples() -> Vec<(&'static str, Vec<u8>)> {
         ),
         ("incarnation responses", {
             use IncarnationResponse::{Elsewhere, Known, OtherCopy, Shorter, Unreachable};
-            body(&[Known, Unreachable, Elsewhere, OtherCopy, Shorter { had: 300 }])
+            body(&[Known, Unreachable, Elsewhere, OtherCopy, Shorter { acknowledged: 300 }])
         }),
         ("current incarnation response", body(&CurrentIncarnationResponse { incarnation: 9 })),
         ("blob kinds", vec![Kind::BlobHold as u8, Kind::BlobPart as u8]),

@@ -61,15 +61,19 @@ struct PeerIncarnations {
 }
 
 /// Checks an announcement against the sender's newest known incarnation and the last entry it is known to have had.
-fn check_announcement(known: Option<KnownIncarnation>, request: &IncarnationRequest, had: u64) -> IncarnationResponse {
-    let had = known.map_or(0, |known| known.reached).max(had);
+fn check_announcement(
+    known: Option<KnownIncarnation>,
+    request: &IncarnationRequest,
+    acknowledged: u64,
+) -> IncarnationResponse {
+    let acknowledged = known.map_or(0, |known| known.reached).max(acknowledged);
     match known {
         // Messages of the same incarnation may be reordered.
         Some(known) if known.incarnation == request.incarnation => IncarnationResponse::Known,
         Some(known) if !request.before.contains(&known.incarnation) && request.before.len() + 1 < INCARNATIONS_MAX => {
             IncarnationResponse::OtherCopy
         }
-        _ if request.log_end.is_some_and(|end| end < had) => IncarnationResponse::Shorter { had },
+        _ if request.log_end.is_some_and(|end| end < acknowledged) => IncarnationResponse::Shorter { acknowledged },
         _ => IncarnationResponse::Known,
     }
 }
@@ -156,17 +160,17 @@ impl Incarnations {
         self.others.lock().await.known.get(&node).is_some_and(|known| known.incarnation == start)
     }
 
-    /// Handles an announcement from `node`, which is known to have had entry `had`. An accepted new incarnation is
-    /// durable on return.
+    /// Handles an announcement from `node`, whose log is known to have reached index `acknowledged`. An accepted new
+    /// incarnation is durable on return.
     pub(crate) async fn handle_announcement(
         &self,
         node: u64,
         request: &IncarnationRequest,
-        had: u64,
+        acknowledged: u64,
     ) -> io::Result<IncarnationResponse> {
         let mut others = self.others.lock().await;
         let known = others.known.get(&node).copied();
-        let response = check_announcement(known, request, had);
+        let response = check_announcement(known, request, acknowledged);
         if response != IncarnationResponse::Known {
             return Ok(response);
         }
@@ -276,8 +280,8 @@ impl IncarnationAnnouncer {
             Ok(IncarnationResponse::Elsewhere) => {
                 format!("replica {node} finds another process at this replica's address")
             }
-            Ok(IncarnationResponse::Shorter { had }) => format!(
-                "replica {node} knows that it had entry {had}, and its log ends at {}",
+            Ok(IncarnationResponse::Shorter { acknowledged }) => format!(
+                "replica {node} knows that it had entry {acknowledged}, and its log ends at {}",
                 request.log_end.unwrap_or_default()
             ),
         };
@@ -302,21 +306,21 @@ mod tests {
     #[test]
     fn incarnation_must_succeed_known_one_and_keep_its_entries() {
         let known = |incarnation, reached| Some(KnownIncarnation { incarnation, reached });
-        for (known, before, end, had, expected) in [
+        for (known, before, end, acknowledged, expected) in [
             (None, &[][..], Some(0), 0, IncarnationResponse::Known),
             (known(2, 80), &[1, 2], Some(80), 0, IncarnationResponse::Known),
             (known(1, 80), &[1, 2], Some(90), 90, IncarnationResponse::Known),
             (known(3, 80), &[1, 2], Some(90), 0, IncarnationResponse::OtherCopy),
-            (known(2, 80), &[1, 2], Some(79), 0, IncarnationResponse::Shorter { had: 80 }),
-            (known(2, 80), &[1, 2], Some(85), 86, IncarnationResponse::Shorter { had: 86 }),
+            (known(2, 80), &[1, 2], Some(79), 0, IncarnationResponse::Shorter { acknowledged: 80 }),
+            (known(2, 80), &[1, 2], Some(85), 86, IncarnationResponse::Shorter { acknowledged: 86 }),
             (known(2, 80), &[1, 2], None, 86, IncarnationResponse::Known),
             (known(9, 80), &[1, 2], Some(70), 80, IncarnationResponse::Known),
             (known(7, 80), &[1; INCARNATIONS_MAX - 1], Some(80), 0, IncarnationResponse::Known),
         ] {
             assert_eq!(
-                check_announcement(known, &request(before, end), had),
+                check_announcement(known, &request(before, end), acknowledged),
                 expected,
-                "{known:?} {before:?} {end:?} {had}"
+                "{known:?} {before:?} {end:?} {acknowledged}"
             );
         }
     }

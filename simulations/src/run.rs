@@ -88,8 +88,8 @@ async fn execute(plan: &RunPlan) -> Record {
     let supervisor = Supervisor::new(&session);
     let mut runner = Runner { country, session, supervisor, leaders: Vec::new(), workload_start_ms: 0, healed_ms: 0 };
     let mut faults = None;
-    let set = runner.set_up(&plan.scenario).await;
-    match set {
+    let setup_result = runner.set_up(&plan.scenario).await;
+    match setup_result {
         Ok(fixtures) => faults = Some(runner.run_workload(plan, fixtures, schedule).await),
         // No fault has been injected yet, but a failed setup must not count as a pass.
         Err(reason) => runner.country.oracles().report_violation("setup succeeds", "SPEC.md §2, §3", reason),
@@ -129,21 +129,21 @@ impl Runner {
             }
             self.country.clock().sleep(POLL_INTERVAL).await;
         }
-        let mut setting = tokio::task::JoinSet::new();
+        let mut setup_tasks = tokio::task::JoinSet::new();
         for province in self.country.plan().provinces.clone() {
             let (session, subscribers, weights) =
                 (self.session.clone(), scenario.workload.subscribers, scenario.workload.weights);
             let staff = (!scenario.midnights_ms().is_empty()).then(|| FinanceWorkload::new(&session, province));
-            setting.spawn(async move {
+            setup_tasks.spawn(async move {
                 (province, set_up_province(&session, province, subscribers, &weights, staff).await)
             });
         }
         let mut parts = BTreeMap::new();
-        while !setting.is_empty() {
+        while !setup_tasks.is_empty() {
             tokio::select! {
                 biased;
-                Some(set) = setting.join_next() => {
-                    let (province, part) = set.map_err(|error| error.to_string())?;
+                Some(joined) = setup_tasks.join_next() => {
+                    let (province, part) = joined.map_err(|error| error.to_string())?;
                     parts.insert(province, part?);
                 }
                 () = self.country.clock().sleep(POLL_INTERVAL) => self.poll(),
@@ -203,13 +203,13 @@ impl Runner {
             workloads.spawn(steps::run(self.session.clone(), plan.scenario.steps.clone()));
         }
         let mut faults = Faults::new(&self.session, self.supervisor.clone(), &fixtures.subscribers);
-        let mut coming = injections.into_iter().enumerate().peekable();
+        let mut pending_injections = injections.into_iter().enumerate().peekable();
         while clock.monotonic() < until && !self.country.oracles().is_violated() {
-            let next = coming.peek().map(|(_, injection)| begin + Duration::from_millis(injection.at_ms));
+            let next = pending_injections.peek().map(|(_, injection)| begin + Duration::from_millis(injection.at_ms));
             let wake = next.unwrap_or(until).min(clock.monotonic() + POLL_INTERVAL).max(clock.monotonic());
             clock.sleep_until(wake).await;
-            while let Some((number, injection)) =
-                coming.next_if(|(_, injection)| begin + Duration::from_millis(injection.at_ms) <= clock.monotonic())
+            while let Some((number, injection)) = pending_injections
+                .next_if(|(_, injection)| begin + Duration::from_millis(injection.at_ms) <= clock.monotonic())
             {
                 faults.inject(number, injection);
             }
@@ -230,7 +230,7 @@ impl Runner {
         while !workloads.is_empty() && !self.country.oracles().is_violated() {
             tokio::select! {
                 biased;
-                Some(lived) = workloads.join_next() => if let Err(error) = lived {
+                Some(joined) = workloads.join_next() => if let Err(error) = joined {
                     self.country.oracles().report_violation("the workload completes", SIMULATOR, error.to_string());
                 },
                 () = clock.sleep(POLL_INTERVAL) => self.poll(),
@@ -281,16 +281,16 @@ impl Runner {
 
     fn record(self, plan: &RunPlan, faults: Option<&Faults>) -> Record {
         let country = &self.country;
-        let passed = country.network().stats();
+        let network_stats = country.network().stats();
         let tally = country.tally();
         for (name, times) in [
-            ("messages delivered", passed.delivered),
-            ("messages lost", passed.lost),
-            ("messages cut off", passed.cut),
-            ("messages duplicated", passed.duplicated),
-            ("messages out of order", passed.reordered),
-            ("messages corrupted", passed.corrupted),
-            ("messages delayed", passed.delayed),
+            ("messages delivered", network_stats.delivered),
+            ("messages lost", network_stats.lost),
+            ("messages cut off", network_stats.cut),
+            ("messages duplicated", network_stats.duplicated),
+            ("messages out of order", network_stats.reordered),
+            ("messages corrupted", network_stats.corrupted),
+            ("messages delayed", network_stats.delayed),
             ("SMS", country.smsc().model.totals().accepted),
             ("SMS resent over HTTP", country.smsc().model.totals().repetitions),
             ("webhooks to SPs", country.sps().model.webhook_counts().0),
@@ -381,7 +381,7 @@ async fn set_up_province(
 ) -> Result<Fixtures, String> {
     set_up_access(session.country(), province).await?;
     let mut fixtures = Fixtures::default();
-    let product: &[(&str, &'static str)] = if province.is_national() {
+    let lotteries: &[(&str, &'static str)] = if province.is_national() {
         &[("accepts-national", "national"), ("slow-national", "national"), ("refuses-national", "national")]
     } else {
         &[
@@ -393,7 +393,7 @@ async fn set_up_province(
             ("silent-roaming", "roaming"),
         ]
     };
-    for (name, scope) in product {
+    for (name, scope) in lotteries {
         fixtures.products.push(create_product(session, province, name, scope, Application::Lottery).await?);
     }
     let scopes: &[&'static str] = if province.is_national() { &["national"] } else { &["local", "roaming"] };
@@ -405,26 +405,26 @@ async fn set_up_province(
         fixtures.products.push(product);
     }
     for scope in scopes.iter().filter(|_| weights.weight(Flow::Tickets) > 0) {
-        for resolution in ["accepts", "slow"] {
-            let name = format!("{resolution}-tickets-{scope}");
+        for behaviour in ["accepts", "slow"] {
+            let name = format!("{behaviour}-tickets-{scope}");
             fixtures.products.push(create_product(session, province, &name, scope, Application::Ticketing).await?);
         }
     }
     for scope in scopes.iter().filter(|_| weights.weight(Flow::Bills) > 0) {
-        for resolution in ["accepts", "slow", "refuses"] {
-            let name = format!("{resolution}-bills-{scope}");
+        for behaviour in ["accepts", "slow", "refuses"] {
+            let name = format!("{behaviour}-bills-{scope}");
             fixtures.products.push(create_product(session, province, &name, scope, Application::BillPayment).await?);
         }
     }
     for scope in scopes.iter().filter(|_| weights.weight(Flow::Shopping) > 0) {
-        for resolution in ["accepts", "slow", "refuses"] {
-            let name = format!("{resolution}-shopping-{scope}");
+        for behaviour in ["accepts", "slow", "refuses"] {
+            let name = format!("{behaviour}-shopping-{scope}");
             fixtures.products.push(create_product(session, province, &name, scope, Application::Shopping).await?);
         }
     }
     for scope in scopes.iter().filter(|_| weights.weight(Flow::Codes) > 0) {
-        for resolution in ["accepts", "slow", "refuses"] {
-            let name = format!("{resolution}-machines-{scope}");
+        for behaviour in ["accepts", "slow", "refuses"] {
+            let name = format!("{behaviour}-machines-{scope}");
             fixtures.products.push(create_product(session, province, &name, scope, Application::PayPerUse).await?);
         }
     }

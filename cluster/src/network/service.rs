@@ -323,11 +323,11 @@ impl Service {
             return Ok(IncarnationResponse::Known);
         }
         let incarnations = self.link.incarnations.clone();
-        let (member, had) = {
+        let (member, acknowledged) = {
             let status = self.status.borrow();
             // Uncommitted entries may legitimately be gone.
-            let had = status.replicated.get(&from).copied().unwrap_or(0).min(status.committed);
-            (status.member(from).cloned(), had)
+            let acknowledged = status.replicated.get(&from).copied().unwrap_or(0).min(status.committed);
+            (status.member(from).cloned(), acknowledged)
         };
         if let Some(member) = member
             && !incarnations.knows(from, query.incarnation).await
@@ -345,10 +345,12 @@ impl Service {
                 Err(_) => return Ok(IncarnationResponse::Unreachable),
             }
         }
-        let result = self
-            .scope
-            .on_dedicated("incarnations", async move { incarnations.handle_announcement(from, &query, had).await })
-            .await;
+        let result =
+            self.scope
+                .on_dedicated("incarnations", async move {
+                    incarnations.handle_announcement(from, &query, acknowledged).await
+                })
+                .await;
         result.ok_or(Refusal::Stopped)?.map_err(|error| {
             self.link.fatal.report(format!("recording the incarnation of replica {from} failed: {error}"));
             Refusal::Stopped

@@ -326,8 +326,8 @@ pub(crate) enum IncarnationResponse {
     Elsewhere,
     /// The known incarnation is not among the sender's earlier ones.
     OtherCopy,
-    /// The sender's log no longer has entry `had`.
-    Shorter { had: u64 },
+    /// The sender's log no longer has entry `acknowledged`.
+    Shorter { acknowledged: u64 },
 }
 
 /// The incarnation that is running at an address.
