@@ -123,8 +123,9 @@ impl FromRequest<Portal> for PageRequest {
         if is_write(&parts.method) {
             request.read_form(&parts, body).await?;
         }
-        if let Some(Session { identity: Identity::Staff { name, begun }, .. }) = &request.staff {
-            let principal = portal.api.read(|state| principal_in_session(state, name.parse().ok()?, *begun)).await;
+        if let Some(Session { identity: Identity::Staff { name, sign_in_index }, .. }) = &request.staff {
+            let principal =
+                portal.api.read(|state| principal_in_session(state, name.parse().ok()?, *sign_in_index)).await;
             request.principal = principal.map_err(|problem| request.error_page(&problem))?.map(Box::new);
             if request.principal.is_none() {
                 request.session_expired = true;

@@ -28,7 +28,7 @@ pub(crate) enum Identity {
     /// A guest who placed `order`. `authenticated` is true once the payment password or SMS code was given.
     Buyer { msisdn: u64, order: String, authenticated: bool },
     /// A staff user, with the log index of the sign-in.
-    Staff { name: String, begun: u64 },
+    Staff { name: String, sign_in_index: u64 },
 }
 
 /// Contents of a session cookie.

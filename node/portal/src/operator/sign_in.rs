@@ -73,7 +73,7 @@ pub(super) async fn submit(client: Option<Extension<Client>>, request: PageReque
 pub(super) fn start_session(mut request: PageRequest, result: Result<(Name, Reply), ApiProblem>) -> Response {
     match result {
         Ok((name, reply)) => {
-            request.begin_session(Identity::Staff { name: name.to_string(), begun: reply.index });
+            request.begin_session(Identity::Staff { name: name.to_string(), sign_in_index: reply.index });
             request.redirect("/operator")
         }
         Err(problem) => render(&request, Some(&problem)),

@@ -100,11 +100,11 @@ impl Peer {
         if theirs.total == ours.into() || theirs.by_sums || digests::is_by_sums(&state, peer) {
             return Ok(());
         }
-        let Some((unpaired, questions)) = drill(closer, &state, pair, &theirs).await? else { return Ok(()) };
+        let Some((unpaired, requests)) = drill(closer, &state, pair, &theirs).await? else { return Ok(()) };
         let (in_flight, settled): (Vec<_>, Vec<_>) =
             unpaired.into_iter().partition(|event| state.awaits_response(event.id));
         if !settled.is_empty() {
-            tracing::error!(alarm = "clearing_differs", %peer, %day, ids = settled.len(), questions, "two provinces disagree");
+            tracing::error!(alarm = "clearing_differs", %peer, %day, ids = settled.len(), requests, "two provinces disagree");
             repair(closer, pair, ours, &settled).await?;
         }
         if in_flight.is_empty() { Ok(()) } else { Err(StageError::Waiting("events of the day are in flight")) }
