@@ -94,7 +94,7 @@ pub struct ProblemDocument<'a> {
     /// With `not_visible`: which rule hides the product.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "visitors_only")]
-    because: Option<&'a str>,
+    cause: Option<&'a str>,
     /// For a rejected file: the first invalid line. The header is line 1; 0 means the whole file.
     #[serde(skip_serializing_if = "Option::is_none")]
     line: Option<u64>,
@@ -257,11 +257,11 @@ impl Problem {
                 (refusal.number(), refusal.message_en(), refusal.message_zh(), refusal.retryable())
             }
         };
-        let (until, because, explained) = match self.cause {
+        let (until, cause, explained) = match self.cause {
             Cause::Refused(
                 Refusal::PasswordLocked(until) | Refusal::RechargeLocked(until) | Refusal::PaymentCodesLocked(until),
             ) => (Some(until.to_string()), None, None),
-            Cause::Refused(Refusal::NotVisible(because)) => (None, Some(because.name()), Some(because.explain())),
+            Cause::Refused(Refusal::NotVisible(rule)) => (None, Some(rule.name()), Some(rule.explain())),
             _ => (None, None, None),
         };
         let checked_at = match self.cause {
@@ -281,7 +281,7 @@ impl Problem {
             order_id: self.order.map(|order| order.to_string()),
             until,
             checked_at,
-            because,
+            cause,
             line: self.position.as_ref().map(|position| position.line),
             column: self.position.as_ref().map(|position| position.column.as_str()),
             reason: self.position.as_ref().map(|position| position.reason.as_str()),
@@ -420,7 +420,7 @@ mod tests {
         assert_eq!((&locked["code"], &locked["number"]), (&"password_locked".into(), &4002.into()));
         assert_eq!(locked["until"], "2026-11-23T12:34:56.789Z");
         let hidden = json(&Refusal::NotVisible(HiddenReason::VisitorsOnly).into());
-        assert_eq!(hidden["because"], "visitors_only");
+        assert_eq!(hidden["cause"], "visitors_only");
         assert!(hidden["detail"].as_str().expect("text").contains("visitors"));
     }
 

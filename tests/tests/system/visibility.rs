@@ -75,7 +75,7 @@ fn check_order(response: &Response, expected: Option<&str>, what: &str) -> Resul
     let right = match expected {
         None => response.status == 201 && response.body["status"] != "declined",
         Some(reason) => {
-            let explained = response.body["because"] == reason;
+            let explained = response.body["cause"] == reason;
             response.status == 422 && response.code() == "not_visible" && response.body["number"] == 5005 && explained
         }
     };

@@ -127,7 +127,7 @@ async fn forwarded_order_keeps_buyers_location() {
     // First received by a node of 51: the buyer is there, so products for visitors to 44 are hidden.
     let response = api.execute(buy("far").header("mpss-forwarded", "51")).await;
     response.problem(422, "not_visible");
-    assert_eq!(response.json()["because"], "not_visiting");
+    assert_eq!(response.json()["cause"], "not_visiting");
     // Sent here directly it is the same request, because forwarding does not change the body.
     let again = api.execute(buy("far")).await;
     assert_eq!((again.bytes, again.headers.contains_key("idempotent-replayed")), (response.bytes, true));

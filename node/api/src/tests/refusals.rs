@@ -341,7 +341,7 @@ async fn business_refusals_have_code_and_details() {
     let roaming = api.product(Scope::Roaming).await;
     let response = api.post("/v1/orders", "1", purchase(1, &roaming)).await;
     response.problem(422, "not_visible");
-    assert_eq!(response.json()["because"], "visitors_only");
+    assert_eq!(response.json()["cause"], "visitors_only");
     let mut too_expensive = purchase(1, &product);
     too_expensive["quantity"] = json!(3);
     api.post("/v1/orders", "2", too_expensive).await.problem(422, "insufficient_funds");
