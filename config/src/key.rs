@@ -254,7 +254,7 @@ fn is_base_url(text: &str) -> bool {
     has_origin_only(text, "http://")
 }
 
-/// A trailing slash is allowed.
+/// Returns `true` if `text` is `scheme` followed by `host:port` and at most a trailing slash.
 fn has_origin_only(text: &str, scheme: &str) -> bool {
     text.strip_prefix(scheme).is_some_and(|rest| is_host_port(rest.strip_suffix('/').unwrap_or(rest)))
 }

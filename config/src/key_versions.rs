@@ -128,7 +128,7 @@ pub(crate) fn resolve(checked: &mut CheckedValues, key: VersionedKey) {
 mod tests {
     use super::*;
 
-    /// The first bytes of the vault's key in use, of its digest key, and of its other keys.
+    /// Parses vault settings and returns the first byte of each key: the active key, the digest key, then the others.
     fn vault(active_version: u16, keys: &[(&str, u8)]) -> Result<Vec<u8>, String> {
         let mut text = format!(
             "node = {{ province = '44', number = 1, data_dir = '/x' }}\nvault.active_version = {active_version}\n"

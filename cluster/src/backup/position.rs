@@ -7,7 +7,7 @@ use mpss_domain::{LogTime, State};
 pub struct BackupPosition {
     /// Index of the last replayed entry.
     pub entry: u64,
-    /// Log time of that entry.
+    /// Log time of the last replayed entry.
     pub at: LogTime,
     /// State digest after that entry; the same on every replica.
     pub digest: u128,

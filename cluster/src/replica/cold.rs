@@ -135,8 +135,8 @@ impl Replica {
         Ok(reply)
     }
 
-    /// Proposes a command after recalling the rows that it refers to. A proof may become stale, so this retries until
-    /// the deadline.
+    /// Proposes a command after loading the evicted rows that it refers to. Their proofs may become stale before the
+    /// command is applied, so this retries until the deadline.
     pub(crate) fn propose_recalling(
         &self,
         command: CommandEnvelope,

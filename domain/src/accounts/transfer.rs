@@ -69,7 +69,7 @@ pub struct IncomingTransfer {
     pub amount: Money,
     /// The account credited, or the refusal. Never changes.
     pub result: Result<AccountId, Refusal>,
-    /// Log time of that decision.
+    /// Log time at which the transfer was credited or refused.
     pub at: LogTime,
     /// Index of the log entry that decided it.
     pub index: u64,

@@ -498,7 +498,7 @@ pub enum SmsContent {
     },
     /// A top-up by recharge card was refused.
     RechargeRefused {
-        /// The reason.
+        /// Why the top-up was refused.
         reason: Refusal,
     },
     /// Top-ups by recharge card are locked after too many wrong PINs.
@@ -543,7 +543,7 @@ pub enum SmsContent {
     BankTopUpRefused {
         /// Requested amount, in fen.
         amount: Money,
-        /// The reason.
+        /// Why the top-up was refused.
         reason: Refusal,
     },
     /// An SP requests a payment, which the subscriber must confirm with the code (二次确认).

@@ -100,14 +100,14 @@ pub enum JournalBody {
     PaidOutBy {
         /// The account closed.
         account: AccountId,
-        /// The agent's name, as given by the caller.
+        /// The agent's name.
         agent: String,
     },
     /// The initiator and the reason of a manual change, for audits and complaints.
     ChangeInitiated {
         /// The change.
         change: ManualChange,
-        /// The initiator's name, as given by the caller; may be empty.
+        /// Name of the authenticated actor; empty for refunds and reversals.
         by: String,
         /// The stated reason; may be empty.
         reason: String,
@@ -279,7 +279,7 @@ pub enum AccountChange {
     TierRecorded {
         /// The new real-name tier.
         tier: Tier,
-        /// Name of the user who checked the documents, as given by the caller.
+        /// Name of the authenticated actor who recorded the identity check.
         checked_by: String,
     },
 }

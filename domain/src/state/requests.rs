@@ -61,7 +61,7 @@ pub(crate) enum RequestLookup {
     Cold,
 }
 
-/// The location for the reply to a new request; valid until the next reply is stored.
+/// Where the reply to a new request will be stored. Storing any other reply invalidates it.
 pub(crate) enum ReplySlot {
     Generation(u64, Slot),
     /// The eviction queue.

@@ -163,7 +163,7 @@ error_codes! {
     UnknownKey = 209 "unknown_key" 401 never "The key id is unknown" "密钥标识不存在";
     /// The key is outside its validity period.
     KeyNotValid = 210 "key_not_valid" 401 never "The key is not valid now" "密钥未生效或已失效";
-    /// The signature names another algorithm than the key's.
+    /// The signature's algorithm differs from the key's.
     AlgorithmMismatch = 211 "algorithm_mismatch" 401 never "The key is for another algorithm" "签名算法与密钥不符";
     /// The signature does not verify.
     SignatureWrong = 212 "signature_wrong" 401 never "The signature is wrong" "签名错误";

@@ -15,8 +15,8 @@ const POLICY: HeaderValue = HeaderValue::from_static(
     "default-src 'none'; style-src 'self'; img-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'",
 );
 
-/// With `no-referrer`, browsers would send `Origin: null` with same-origin forms. `same-origin` leaks nothing to other
-/// sites.
+/// The `Referrer-Policy`. It leaks nothing to other sites. With `no-referrer`, browsers would send `Origin: null` with
+/// same-origin forms.
 const REFERRER: HeaderValue = HeaderValue::from_static("same-origin");
 
 static ALWAYS: [(HeaderName, HeaderValue); 3] = [

@@ -173,10 +173,10 @@ impl RunContext {
         (now > recovered_at).then(|| FaultFreeMark { faults: self.inner.faults.load(Ordering::Relaxed) })
     }
 
-    /// Returns `true` if no fault has occurred since `fault_free_mark` was taken.
+    /// Returns `true` if no fault has occurred since `mark` was taken.
     #[must_use]
-    pub fn is_fault_free_since(&self, calm: FaultFreeMark) -> bool {
-        calm.faults == self.inner.faults.load(Ordering::Relaxed)
+    pub fn is_fault_free_since(&self, mark: FaultFreeMark) -> bool {
+        mark.faults == self.inner.faults.load(Ordering::Relaxed)
     }
 }
 

@@ -59,7 +59,7 @@ impl Calendar {
         LogTime(self.provinces[&province].wall_ms())
     }
 
-    /// Returns the absolute offset of a province's clock, in ms.
+    /// Returns how far a province's clock is ahead or behind, in ms.
     #[must_use]
     pub fn moved_ms(&self, province: ProvinceId) -> u64 {
         self.provinces[&province].ahead_ms().unsigned_abs()

@@ -1,4 +1,4 @@
-//! Expected result of each cell.
+//! Expected result of each cell of the rail table: one flow, paid from one kind of account, with one fault.
 
 use serde_json::{Value, json};
 

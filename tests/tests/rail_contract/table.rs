@@ -18,7 +18,7 @@ use crate::broken::GatewayBug;
 use crate::fixture::{Check, Fixture, MONEY, Rail, VERIFIED, ensure, msisdn};
 
 const STEP_MS: u64 = 1_000;
-/// Longer than any cell of the table takes.
+/// Maximum number of steps to wait; more than any cell of the table needs.
 const STEPS_MAX: usize = 600;
 /// Time after the final status in which a late response or a timer must change nothing, in ms.
 const AFTERWARDS_MS: u64 = 30 * 60_000;

@@ -73,7 +73,7 @@ pub(crate) fn add_to_day(state: &mut State, peer: ProvinceId, day: BusinessDay, 
     state.accounting.clearing.pairs.get_or_insert_with((peer, first_open), PairDay::default).add(&sums);
 }
 
-/// Marks a posting as in flight until its event is final.
+/// Marks the posting of a payment or transfer between provinces as in flight: booked in the ledger, but not final.
 pub(crate) fn mark_in_flight(state: &mut State, id: AnyId, account: LedgerAccount, amount: Money) {
     state.accounting.clearing.in_flight.insert(id, InFlightPosting { account, amount });
 }

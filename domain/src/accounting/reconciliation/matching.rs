@@ -267,8 +267,8 @@ impl<'a> Matcher<'a> {
         }
     }
 
-    /// Returns the days whose entries stop waiting with this file, which is the last of their own and the next
-    /// `wait_files`.
+    /// Returns the days whose unmatched entries stop waiting with this file. An entry waits for the file of its own day
+    /// and for `wait_files` more.
     fn expiring(&self) -> Vec<BusinessDay> {
         let (today, wait) = (self.run.day, self.terms.files_to_wait());
         let has_statement = |day: u32| day == today.0 || self.others.iter().any(|(known, _)| known.0 == day);

@@ -47,7 +47,7 @@ pub struct DrawCancellation {
     pub id: ReversalId,
     /// Log time of the cancellation.
     pub at: LogTime,
-    /// Name of the cancelling user, as given by the caller.
+    /// Name of the authenticated actor who cancelled the draw.
     pub by: String,
     /// The next order to scan; `None` when the scan is complete.
     pub next: Option<OrderId>,

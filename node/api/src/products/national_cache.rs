@@ -39,7 +39,7 @@ fn national_product((product, sp): &(NationalProduct, NationalSp)) -> CatalogueP
 /// Cached catalogue of the national platform.
 #[derive(Default)]
 pub(crate) struct NationalCache {
-    /// The whole catalogue, used while there are no copies.
+    /// The whole national catalogue, used while this province's state has no copies of national products.
     all: Mutex<CacheEntry<Vec<CatalogueProduct>>>,
     /// Changes newer than the copies.
     updates: Mutex<CacheEntry<NationalUpdates>>,

@@ -55,7 +55,7 @@ pub(super) struct DatedResponse {
 }
 
 impl PeerState {
-    /// Returns the response to a request about `subject`, with the days as of the log entry that decided it.
+    /// Returns the response to a request about `subject`, with its clearing days as of the log entry that decided it.
     pub(super) async fn dated_response(&self, subject: Subject, result: Result<Reply, RequestError>) -> HandlerResult {
         let response = self.response(result)?;
         let days = self

@@ -34,7 +34,8 @@ pub(super) fn peak_percent(random: &dyn Random) -> u32 {
     PEAK_PERCENT.start + random.below(PEAK_PERCENT.len() as u64) as u32
 }
 
-/// Stretches `interval` to `percent`, but not beyond `max_delay`, which counts from the last request.
+/// Scales `pace` to `percent`, capped at `max_delay`, which counts from the last request. Never returns less than
+/// `pace`.
 pub(super) fn stretched(pace: Duration, percent: u32, max_delay: Duration) -> Duration {
     max_delay.min(pace * percent / 100).max(pace)
 }

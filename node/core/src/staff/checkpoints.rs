@@ -20,7 +20,8 @@ pub const PATH: &str = "/peer/v1/audit-checkpoints";
 const WITNESSES: usize = 3;
 /// Maximum number of leaves in one message.
 const LEAVES_MAX: usize = 200;
-/// Maximum messages to one witness for one checkpoint. A witness that is further behind continues at the next one.
+/// Maximum number of messages to one witness per checkpoint. A witness that needs more to catch up receives the rest
+/// with the next checkpoint.
 const MESSAGES_MAX: usize = 500;
 
 /// A request to a witness.

@@ -22,7 +22,7 @@ const FEW_ACCOUNTS: u64 = 10_000;
 /// Each figure is the median of this many comparisons, so that one stall does not decide it.
 const ROUNDS: u64 = 7;
 const SNAPSHOTS: u64 = 3;
-/// Exceeds the number of request ids used during one snapshot.
+/// Number of request ids reserved for the load during one snapshot; more than it can use.
 const KEYS_PER_SNAPSHOT: u64 = 1_000_000_000;
 /// Duration of the baseline before a snapshot.
 const BEFORE: Duration = Duration::from_secs(10);

@@ -32,7 +32,7 @@ const READY_TIMEOUT: Duration = Duration::from_secs(180);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Interval between two status requests.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// On a loaded machine, a full accept queue delays a connection by seconds.
+/// Timeout for connecting. It is long because a full accept queue on a loaded machine causes delays of seconds.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Number of nodes that start concurrently.
 const CONCURRENT_STARTS: usize = 4;

@@ -191,7 +191,8 @@ impl Table {
         Ok(())
     }
 
-    /// Returns the name substring of the file that holds the totals, if they do not follow the detail rows.
+    /// Returns a substring of the name of the ZIP member that holds the totals, or `None` if they have no separate
+    /// file.
     pub(crate) fn summary_name(&self) -> Option<&str> {
         self.zip.as_ref()?.summary.as_deref()
     }

@@ -10,7 +10,7 @@ use crate::{ErrorCode, Problem};
 
 /// Request header with the idempotency key.
 pub const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
-/// The header's name as a problem's `field`.
+/// Name of the header, as reported in the `field` member of a problem document.
 const HEADER_NAME: &str = "idempotency-key";
 /// Maximum length of a key, in characters.
 const KEY_CHARS_MAX: usize = 64;

@@ -224,7 +224,7 @@ async fn at_the_peer(harness: Harness<'_>, cell: &Cell) -> Result<(), String> {
     if still <= left { Ok(()) } else { Err(format!("{still} requests are still to come")) }
 }
 
-/// Waits until the external system has received the cell's first request.
+/// Waits until the external system has received the first request of `cell`, a case of the rail table.
 async fn first_request_arrived(harness: Harness<'_>, cell: &Cell) -> Result<(), String> {
     let planned = cell.case().faults["next"].as_array().map_or(0, Vec::len);
     poll_slowly("the first request arrives", CELL_TIMEOUT, async || {
