@@ -101,7 +101,7 @@ pub struct HiddenProduct {
     pub product: CatalogueProduct,
     /// Error code of the reason.
     #[schema(example = "visitors_only")]
-    pub because: String,
+    pub cause: String,
     /// Description of the reason.
     pub reason: String,
 }

@@ -165,7 +165,7 @@ impl Catalogue {
     fn hidden_reason(&self, product: &str) -> Option<String> {
         let rows = self.0["hidden"].as_array().expect("hidden products are listed on request");
         let row = rows.iter().find(|row| row["product_id"] == product)?;
-        Some(row["because"].as_str().expect("a reason").to_owned())
+        Some(row["cause"].as_str().expect("a reason").to_owned())
     }
 }
 

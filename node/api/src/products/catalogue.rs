@@ -54,10 +54,10 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
             None => products.push(catalogue_product(&view, product)),
             // Unpublished products are not disclosed.
             Some(_) if product.status != ProductStatus::Published => {}
-            Some((because, reason)) if explain => {
+            Some((cause, reason)) if explain => {
                 hidden.push(HiddenProduct {
                     product: catalogue_product(&view, product),
-                    because: because.to_owned(),
+                    cause: cause.to_owned(),
                     reason: reason.to_owned(),
                 });
             }

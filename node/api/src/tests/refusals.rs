@@ -389,7 +389,7 @@ async fn catalogue_explains_hidden_products() {
             rows.as_array().unwrap().iter().map(|row| row["product_id"].as_str().unwrap().to_owned()).collect()
         };
         let because =
-            response["hidden"].as_array().unwrap().iter().map(|row| row["because"].as_str().unwrap().to_owned());
+            response["hidden"].as_array().unwrap().iter().map(|row| row["cause"].as_str().unwrap().to_owned());
         assert_eq!(response["complete"], true);
         (ids(&response["products"]), because.collect::<Vec<_>>())
     };

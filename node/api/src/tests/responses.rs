@@ -147,7 +147,7 @@ async fn product_life_cycle_from_upload_to_withdrawal() {
     assert_eq!(response.json()["status"], "suspended");
     let msisdn = local(1);
     let read = format!("/v1/catalogue?msisdn={msisdn}&explain=true");
-    assert_eq!(api.get(&read).await.is(200).json()["hidden"][0]["because"], "sp_suspended");
+    assert_eq!(api.get(&read).await.is(200).json()["hidden"][0]["cause"], "sp_suspended");
     api.post(&format!("/v1/sps/{sp}/resume"), "resume", json!({})).await.is(200);
     assert_eq!(api.get(&read).await.is(200).json()["products"][0]["product_id"], json!(product));
     assert_eq!(api.post(&path("withdraw"), "withdraw", json!({})).await.is(200).json()["status"], "withdrawn");

@@ -109,7 +109,7 @@ pub(super) async fn render(
         return match found.hidden.iter().flatten().find(|hidden| hidden.product.product_id == request.id()) {
             Some(hidden) => {
                 let text = request.t("该商品暂不支持在您当前所在地区购买。", hidden.reason.as_str());
-                request.message(StatusCode::NOT_FOUND, text, &hidden.because)
+                request.message(StatusCode::NOT_FOUND, text, &hidden.cause)
             }
             None => request.not_found(),
         };
