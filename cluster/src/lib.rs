@@ -41,6 +41,7 @@ mod raft_runtime;
 pub mod replica;
 mod replica_status;
 mod replica_tasks;
+pub mod scrub;
 mod settings;
 mod snapshot;
 mod status;

@@ -8,6 +8,7 @@ use mpss_domain::{ProvinceId, StateVersion, VersionRange};
 
 use crate::errors::StartError;
 use crate::member::Member;
+use crate::scrub::ScrubOptions;
 use crate::supported_versions::SupportedVersions;
 
 /// Configuration of a replica.
@@ -47,6 +48,8 @@ pub struct ReplicaOptions {
     pub cold_policy: Option<ColdPolicy>,
     /// Age, in log time, at which journal files are compressed.
     pub archive_after: Duration,
+    /// Rate and frequency of the background scrub.
+    pub scrub: ScrubOptions,
 }
 
 impl ReplicaOptions {
@@ -86,6 +89,7 @@ impl ReplicaOptions {
             state_version_max: StateVersion::CURRENT,
             cold_policy: None,
             archive_after: Duration::from_secs(396 * 86_400),
+            scrub: ScrubOptions::default(),
         }
     }
 }

@@ -39,6 +39,7 @@ use crate::options::ReplicaOptions;
 use crate::proposer::{Proposer, Queue};
 use crate::raft_runtime::NodeScope;
 use crate::replica_status::{ReplicaStatus, Role};
+use crate::scrub::Scrub;
 use crate::snapshot::receiver::Receiver;
 use crate::snapshot::store::SnapshotStore;
 use crate::stored::Identity;
@@ -68,6 +69,7 @@ pub(crate) struct ReplicaTasks {
     pub(crate) journal_store: JournalStore,
     pub(crate) blobs: BlobStore,
     pub(crate) cold: ColdReader,
+    pub(crate) scrub: Scrub,
     pub(crate) link: Arc<Link>,
     pub(crate) peer_versions: Arc<PeerVersions>,
     log: LogStore,
@@ -223,6 +225,7 @@ impl ReplicaTasks {
         }
         let tasks = Arc::new(Self {
             cold: ColdReader { journal_store: journal_store.clone(), scope: scope.clone(), clock: clock.clone() },
+            scrub: Scrub::new(options.scrub, clock.clone()),
             clock,
             leader_contact,
             raft,

@@ -21,6 +21,7 @@ use crate::network::wire::{Kind, ReadIndexResponse};
 use crate::options::ReplicaOptions;
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::replica_tasks::ReplicaTasks;
+use crate::scrub::Scrub;
 use crate::versions::Versions;
 
 mod cold;
@@ -259,6 +260,12 @@ impl Replica {
     #[must_use]
     pub fn journal_store(&self) -> &JournalStore {
         &self.inner.journal_store
+    }
+
+    /// Returns this replica's background scrub.
+    #[must_use]
+    pub fn scrub(&self) -> &Scrub {
+        &self.inner.scrub
     }
 
     /// Returns the blob store, for files that are too large for the log.

@@ -224,6 +224,7 @@ pub fn replica_options(settings: &Settings, province: ProvinceId) -> ReplicaOpti
         state_version_max: StateVersion(replication.state_version_max),
         cold_policy: settings.journal.cold_policy(),
         archive_after: settings.journal.archive_after(),
+        scrub: mpss_cluster::scrub::ScrubOptions::default(),
         ..ReplicaOptions::new(settings.node.number, province, initial_members.collect())
     }
 }
