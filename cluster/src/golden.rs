@@ -17,7 +17,8 @@ use mpss_domain::{
 };
 
 use crate::blobs::messages::{HoldRequest, HoldResponse, PartRequest, PartResponse};
-use crate::journal::row;
+use crate::journal::frame::{Extent, FrameEncoder};
+use crate::journal::progress::{JournalEnd, Progress};
 use crate::member::Member;
 use crate::network::wire::{
     self, AppendResponse, ChunkHead, ChunkResponse, CurrentIncarnationResponse, Envelope, IncarnationRequest,
@@ -26,8 +27,8 @@ use crate::network::wire::{
     SuspectLogResponse, VersionsRequest, VersionsResponse, VoteRequestMessage, VoteResponseMessage,
 };
 use crate::stored::{
-    Identity, JournalPart, KnownDisks, KnownIncarnation, KnownIncarnations, LogIdRow, MembershipRow, SegmentStart,
-    SnapshotHead, StoredMembershipRow, SuspectMark, VoteRow,
+    Identity, KnownDisks, KnownIncarnation, KnownIncarnations, LogIdRow, MembershipRow, SegmentStart, SnapshotHead,
+    StoredMembershipRow, SuspectMark, VoteRow,
 };
 use crate::types::{Payload, RaftEntry, RaftPayload, log_id};
 use crate::{codec, framed_file};
@@ -96,6 +97,20 @@ fn commands() -> Vec<CommandEnvelope> {
             responses: vec![(id::<OrderId>(3), true)],
         })),
     ]
+}
+
+fn journal_frames() -> Extent {
+    let mut encoder = FrameEncoder::at(300);
+    for record in records() {
+        encoder.push(&record);
+    }
+    encoder.take().remove(0)
+}
+
+fn journal_progress() -> Progress {
+    let mut progress = Progress::default();
+    progress.move_end(JournalEnd { entry: 9, offset: 300 });
+    progress
 }
 
 fn records() -> Vec<JournalRecord> {
@@ -171,12 +186,13 @@ fn stored() -> Vec<(&'static str, Vec<u8>)> {
         content_bytes: 70_000,
         content_digest: 1 << 90,
         state_digest: 2,
+        journal_offset: 300,
     };
     let suspect_log = SuspectMark { segment: "segment".to_owned(), offset: 300, last_log_id: Some(row_id(7)) };
     vec![
         ("command batch", codec::encode(&Batch { at: at(), commands: commands() })),
-        ("journal row", row::rows_of(&records())[0].value.to_vec()),
-        ("journal progress", codec::encode(&crate::journal::progress::Progress { cursor: 9, gaps: vec![(2, 5)] })),
+        ("journal frames", journal_frames().bytes),
+        ("journal progress", codec::encode(&journal_progress())),
         ("log membership", codec::encode(&membership().membership)),
         ("log segment start", codec::encode(&SegmentStart { purged: Some(row_id(1)), committed: None })),
         ("file vote", framed_file::frame(&vote())),
@@ -186,10 +202,6 @@ fn stored() -> Vec<(&'static str, Vec<u8>)> {
             let others = BTreeMap::from([(2, KnownIncarnation { incarnation: 44, reached: 300 })]);
             framed_file::frame(&KnownIncarnations { own: vec![7, 9], others })
         }),
-        (
-            "backup journal part",
-            framed_file::frame(&JournalPart { after: 4, upto: 7, rows: vec![(6 << 16, vec![1, 2, 3])] }),
-        ),
         ("file suspect", framed_file::frame(&suspect_log)),
         ("snapshot head", crate::framed_file::frame(&head)),
         (
@@ -239,8 +251,11 @@ fn wire_samples() -> Vec<(&'static str, Vec<u8>)> {
         ("propose not leader", body(&ProposeResponse::NotLeader)),
         ("propose results", body(&ProposeResponse::Results(results))),
         ("read index responses", body(&[ReadIndexResponse::Index(9), ReadIndexResponse::NotLeader])),
-        ("journal", body(&JournalRequest { after: 1, upto: 300 })),
-        ("journal response", body(&JournalResponse { after: 1, upto: 2, rows: vec![(2 << 16, vec![1, 2, 3].into())] })),
+        ("journal", body(&JournalRequest { start: 1, end: 300 })),
+        (
+            "journal response",
+            body(&JournalResponse { end: 9, extents: vec![Extent { offset: 2, bytes: vec![1, 2, 3] }] }),
+        ),
         ("suspect", body(&[SuspectLogRequest::Begin, SuspectLogRequest::End])),
         (
             "suspect responses",
@@ -312,7 +327,8 @@ fn golden_samples_round_trip() {
     let stored = stored();
     let bytes = |name: &str| stored.iter().find(|(known, _)| *known == name).map(|(_, bytes)| bytes).expect("listed");
     assert_eq!(codec::decode_batch(bytes("command batch")), Ok(Batch { at: at(), commands: commands() }));
-    assert_eq!(row::decode_rows(bytes("journal row")).expect("reads"), records());
+    let frames = Extent { bytes: bytes("journal frames").to_vec(), ..journal_frames() }.into_frames();
+    assert_eq!(frames.map(|frame| frame.record().expect("reads")).collect::<Vec<_>>(), records());
     assert_eq!(codec::decode(bytes("log membership")), Ok(membership().membership));
     assert_eq!(framed_file::unframe(bytes("file vote")), Ok(vote()));
     let wire_samples = wire_samples();

@@ -16,7 +16,7 @@ use tokio::sync::watch;
 use crate::apply_observer::{AppliedEntry, ApplyObserver};
 use crate::codec;
 use crate::fatal::Fatal;
-use crate::journal::feeder::Feed;
+use crate::journal::feeder::{Feed, PendingFlush};
 use crate::raft_runtime::NodeScope;
 use crate::snapshot::file::{self, SnapshotFile};
 use crate::snapshot::store::SnapshotStore;
@@ -160,7 +160,8 @@ impl Machine {
         reason
     }
 
-    fn builder(&self) -> Builder {
+    async fn builder(&self) -> Builder {
+        let flush = Some(self.journal_store.flush().await);
         self.shared.bytes_since_snapshot.store(0, Ordering::Relaxed);
         Builder {
             // The clone only copies pointers, so the lock is held briefly.
@@ -169,7 +170,7 @@ impl Machine {
             membership: self.membership.clone(),
             province: self.province,
             snapshots: self.snapshots.clone(),
-            journal_store: self.journal_store.clone(),
+            flush,
             scope: self.scope.clone(),
         }
     }
@@ -220,15 +221,17 @@ impl RaftStateMachine<Types> for Machine {
     }
 
     async fn try_create_snapshot_builder(&mut self, _force: bool) -> Option<Builder> {
-        Some(self.builder())
+        Some(self.builder().await)
     }
 
     async fn get_snapshot_builder(&mut self) -> Builder {
-        self.builder()
+        self.builder().await
     }
 
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, snapshot: SnapshotFile) -> Result<(), io::Error> {
-        let snapshots = self.snapshots.clone();
+        // The log that could produce the unsynced records again is purged after the installation.
+        self.journal_store.flush().await.wait().await?;
+        let (snapshots, journal_end) = (self.snapshots.clone(), snapshot.head.journal_end());
         let work = async move {
             let state = file::load(&snapshots.disk, &snapshot).await?;
             snapshots.accept(snapshot).await?;
@@ -245,7 +248,7 @@ impl RaftStateMachine<Types> for Machine {
         self.membership = meta.last_membership.clone();
         self.shared.applied.send_replace(index);
         self.shared.effects.send_replace(index);
-        self.journal_store.jump(index).await;
+        self.journal_store.jump(journal_end).await;
         Ok(())
     }
 
@@ -278,7 +281,8 @@ pub(crate) struct Builder {
     membership: StoredMembership,
     province: ProvinceId,
     snapshots: Arc<SnapshotStore>,
-    journal_store: Feed,
+    /// The flush of the journal up to the same index.
+    flush: Option<PendingFlush>,
     scope: Arc<NodeScope>,
 }
 
@@ -286,10 +290,11 @@ impl RaftSnapshotBuilder<Types> for Builder {
     type SnapshotData = SnapshotFile;
 
     async fn build_snapshot(&mut self) -> Result<Snapshot<RaftLeader, u64, crate::Member, SnapshotFile>, io::Error> {
-        // Journal records can be recomputed only from the log, and a snapshot allows the log to be purged. So flush the
-        // journal store first.
-        self.journal_store.flush().await;
-        let state = self.state.take().ok_or_else(|| io::Error::other("a snapshot is built once"))?;
+        let (Some(state), Some(flush)) = (self.state.take(), self.flush.take()) else {
+            return Err(io::Error::other("a snapshot is built once"));
+        };
+        // Journal records can be recomputed only from the log, and a snapshot allows the log to be purged.
+        let journal_offset = flush.wait().await?;
         let head = SnapshotHead {
             state_version: state.version(),
             province: self.province,
@@ -298,6 +303,7 @@ impl RaftSnapshotBuilder<Types> for Builder {
             content_bytes: 0,
             content_digest: 0,
             state_digest: state.digest(),
+            journal_offset,
         };
         let snapshots = self.snapshots.clone();
         let work = async move { snapshots.build(&state, head).await };

@@ -28,11 +28,25 @@ pub enum Mutant {
     ClaimedReplicaTrusted,
     /// A node that is not a member of the group is served like a member.
     NonMemberServed,
+    /// A journal record is used although its checksum does not match.
+    JournalChecksumIgnored,
+    /// A damaged journal record makes the rest of its file unreadable.
+    JournalDamageEndsFile,
+    /// The log is purged although the journal records that it produced are not synced.
+    JournalNotSynced,
+    /// A gap of the journal is requested from only one other replica.
+    JournalRepairAsksOneReplica,
+    /// A gap of the journal that no replica can fill is not reported.
+    JournalLossNotReported,
+    /// The scrub reads only the newest file of the journal.
+    JournalScrubSkipsOldFiles,
+    /// A lost index of the journal is taken for complete.
+    JournalIndexNotRebuilt,
 }
 
 impl Mutant {
     /// All mutants.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 18] = [
         Self::AckBeforeSync,
         Self::VoteNotSynced,
         Self::TornTailTruncated,
@@ -44,6 +58,13 @@ impl Mutant {
         Self::IsolatedLeaderStays,
         Self::ClaimedReplicaTrusted,
         Self::NonMemberServed,
+        Self::JournalChecksumIgnored,
+        Self::JournalDamageEndsFile,
+        Self::JournalNotSynced,
+        Self::JournalRepairAsksOneReplica,
+        Self::JournalLossNotReported,
+        Self::JournalScrubSkipsOldFiles,
+        Self::JournalIndexNotRebuilt,
     ];
 
     /// Returns the name used on the command line.
@@ -61,6 +82,13 @@ impl Mutant {
             Self::IsolatedLeaderStays => "isolated-leader-stays",
             Self::ClaimedReplicaTrusted => "claimed-replica-trusted",
             Self::NonMemberServed => "non-member-served",
+            Self::JournalChecksumIgnored => "journal-checksum-ignored",
+            Self::JournalDamageEndsFile => "journal-damage-ends-file",
+            Self::JournalNotSynced => "journal-not-synced",
+            Self::JournalRepairAsksOneReplica => "journal-repair-asks-one-replica",
+            Self::JournalLossNotReported => "journal-loss-not-reported",
+            Self::JournalScrubSkipsOldFiles => "journal-scrub-skips-old-files",
+            Self::JournalIndexNotRebuilt => "journal-index-not-rebuilt",
         }
     }
 

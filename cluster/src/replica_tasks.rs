@@ -25,8 +25,9 @@ use crate::fatal::Fatal;
 use crate::group_clock::{ClockPoller, GroupClock};
 use crate::incarnations::{IncarnationAnnouncer, Incarnations};
 use crate::journal::feeder::{self, Feed};
-use crate::journal::filler::Filler;
-use crate::journal::{JournalStore, opening};
+use crate::journal::filler::{Filler, Peers};
+use crate::journal::scrub::JournalScrub;
+use crate::journal::{JournalStore, archive};
 use crate::log::store::LogStore;
 use crate::log::{suspect_mark, vote_file};
 use crate::machine::{Machine, Parts, Raft, Shared};
@@ -131,6 +132,8 @@ impl ReplicaTasks {
         if suspect_log && is_alone(membership.as_ref(), options.node) {
             // No other replica has a copy of the entries to recover from.
             tracing::warn!("the last batch of the log was bad and is lost; this replica is the only one");
+            // Other records will take the offsets of the lost entries' records.
+            journal_store.discard_index().map_err(journal_failed)?;
             suspect_mark::clear(&log_disk).await.map_err(|source| StartError::Io {
                 context: "clearing the suspect mark of the log".to_owned(),
                 source,
@@ -142,10 +145,6 @@ impl ReplicaTasks {
 
         let (feed, feeder) = feeder::channel(journal_store.clone());
         scope.spawn_service_dedicated("journal feeder", feeder.run(env.clock.clone(), fatal.clone()));
-        scope.spawn_service("journal healer", opening::heal(journal_store.clone(), env.clone(), fatal.clone()));
-        if let Some(last) = head.and_then(|head| head.last_log_id) {
-            feed.jump(last.index).await;
-        }
         let shared = Shared::new(state);
         let link = Arc::new(Link {
             transport: env.transport.clone(),
@@ -337,23 +336,7 @@ impl ReplicaTasks {
             options: self.options.clone(),
         };
         self.scope.spawn_service("archivist", snapshot_scheduler.run());
-        let filler = Filler {
-            journal_store: self.journal_store.clone(),
-            link: self.link.clone(),
-            clock: self.clock.clone(),
-            scope: self.scope.clone(),
-            status: self.status.clone(),
-        };
-        self.scope.spawn_service("journal filler", filler.run());
-        if env.disk.path().is_some() {
-            let archive = crate::journal::archive::keep(
-                self.journal_store.clone(),
-                self.shared.clone(),
-                env.clone(),
-                self.options.archive_after,
-            );
-            self.scope.spawn_service("journal archive", archive);
-        }
+        self.start_journal_tasks();
         if gate.is_suspect() {
             let (raft, initial_members) = (self.raft.clone(), self.options.initial_members.clone());
             let group = move || {
@@ -381,6 +364,30 @@ impl ReplicaTasks {
             };
             self.scope.spawn_service("suspect", resolver.run());
         }
+    }
+
+    fn start_journal_tasks(&self) {
+        let Self { journal_store: store, shared, clock, scope, scrub, .. } = self;
+        let peers = Peers { link: self.link.clone(), status: self.status.clone() };
+        let filler = Filler {
+            store: store.clone(),
+            peers: peers.clone(),
+            shared: shared.clone(),
+            clock: clock.clone(),
+            scope: scope.clone(),
+            scrub: scrub.clone(),
+        };
+        scope.spawn_service("journal filler", filler.run());
+        let scrub = JournalScrub {
+            store: store.clone(),
+            peers,
+            clock: clock.clone(),
+            scope: scope.clone(),
+            scrub: scrub.clone(),
+        };
+        scope.spawn_service("journal scrub", scrub.run());
+        let archive = archive::keep(store.clone(), shared.clone(), scope.clone(), clock.clone(), self.options.clone());
+        scope.spawn_service("journal archive", archive);
     }
 
     /// Spawns the tasks of [`crate::Replica::start_backup`].
@@ -421,6 +428,10 @@ impl ReplicaTasks {
         self.log.close().await;
         self.scope.end();
     }
+}
+
+fn journal_failed(source: std::io::Error) -> StartError {
+    StartError::Io { context: "opening the journal".to_owned(), source }
 }
 
 fn is_alone(membership: Option<&RaftMembership>, node: u64) -> bool {
@@ -476,7 +487,8 @@ impl StorageOpener {
                 "it is missing, and the log holds entries of a leader that this replica has voted for".to_owned();
             return Err(StartError::Damaged { file: vote_file::FILE.to_owned(), offset: 0, reason });
         }
-        let journal_store = opening::open(&env).await?;
+        let journal_end = snapshots.current().map(|snapshot| snapshot.head.journal_end()).unwrap_or_default();
+        let journal_store = JournalStore::open(disk, env.clock.as_ref(), journal_end).await.map_err(journal_failed)?;
         let incarnations = Incarnations::open(&env).await?;
         let blob_dir = BlobDir::open(disk, options.segment_bytes.saturating_mul(RESERVE_SEGMENTS)).await.map_err(io)?;
         Ok(OpenedStorage {

@@ -6,6 +6,7 @@ use mpss_domain::{ProvinceId, StateVersion};
 use serde::{Deserialize, Serialize};
 
 use crate::Member;
+use crate::journal::progress::JournalEnd;
 use crate::types::{RaftLogId, RaftMembership, RaftVote, StoredMembership, log_id};
 
 /// Log id: index and leader of an entry.
@@ -120,6 +121,14 @@ pub(crate) struct SnapshotHead {
     pub(crate) content_digest: u128,
     /// Running digest of the state.
     pub(crate) state_digest: u128,
+    /// Offset after the journal records of all entries in the snapshot.
+    pub(crate) journal_offset: u64,
+}
+
+impl SnapshotHead {
+    pub(crate) fn journal_end(&self) -> JournalEnd {
+        JournalEnd { entry: self.last_log_id.map_or(0, |last| last.index), offset: self.journal_offset }
+    }
 }
 
 /// Identity of a data directory.
@@ -152,14 +161,6 @@ pub(crate) struct KnownIncarnation {
     pub(crate) incarnation: u64,
     /// Highest applied index that the replica has reported.
     pub(crate) reached: u64,
-}
-
-/// Journal rows of the entries in `(after, upto]` in a backup, each with the position of its first record.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct JournalPart {
-    pub(crate) after: u64,
-    pub(crate) upto: u64,
-    pub(crate) rows: Vec<(u64, Vec<u8>)>,
 }
 
 /// Marker of a suspect log: its last batch was torn or corrupt, so any number of acknowledged entries may be missing.

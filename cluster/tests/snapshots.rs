@@ -30,7 +30,7 @@ async fn until_journal_complete(replica: &Replica, index: u64) {
 
 /// Returns all records of a replica's journal store.
 fn records(replica: &Replica) -> Vec<mpss_domain::JournalRecord> {
-    replica.journal_store().range(RecordPosition::from_number(0), usize::MAX).expect("whole")
+    replica.journal_store().page(RecordPosition::from_number(0), usize::MAX).expect("whole").records
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,5 +1,8 @@
 //! The file system abstraction. Operations return futures so that the simulator can add latency. The real
 //! implementation blocks and returns completed futures, so it must be used from dedicated threads.
+//!
+//! In every implementation only [`DiskFile::sync`] may be pending, so blocking code can open and read files without an
+//! executor.
 
 use std::io;
 use std::path::Path;
@@ -61,8 +64,7 @@ pub trait DiskFile: Send + Sync + 'static {
     /// Returns the length in bytes.
     fn len(&self) -> BoxFuture<'_, io::Result<u64>>;
 
-    /// Reads exactly `buffer.len()` bytes at `offset`. The future is ready on its first poll in every implementation,
-    /// so blocking code can read without an executor.
+    /// Reads exactly `buffer.len()` bytes at `offset`.
     fn read_at<'a>(&'a self, offset: u64, buffer: &'a mut [u8]) -> BoxFuture<'a, io::Result<()>>;
 
     /// Writes all of `bytes` at `offset`, extending the file if necessary. Durable after [`DiskFile::sync`].

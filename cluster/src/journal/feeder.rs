@@ -1,5 +1,6 @@
-//! Writes the records of applied entries to the journal store, in order, on a dedicated thread.
+//! Passes the records of applied entries to the journal, in order, on a dedicated thread.
 
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -7,9 +8,9 @@ use mpss_domain::JournalRecord;
 use mpss_runtime::Clock;
 use tokio::sync::{mpsc, oneshot};
 
-use super::JournalStore;
-use super::row::EncodedEntry;
-use super::store::StoreError;
+use super::appender::Appender;
+use super::progress::JournalEnd;
+use super::store::JournalStore;
 use crate::fatal::Fatal;
 
 /// Queue capacity, in entries. `apply` waits while the queue is full.
@@ -20,185 +21,118 @@ const BATCH_ENTRIES_MAX: usize = 512;
 /// records wait this long.
 const GATHER: Duration = Duration::from_millis(50);
 /// Number of stream records that marks a batch as busy, and the longer batching time that then applies: each SP's
-/// stream needs fewer index rows.
+/// stream needs fewer index entries.
 const GATHER_BUSY: (usize, Duration) = (400, Duration::from_millis(200));
-/// Maximum interval between flushes of the store.
+/// Maximum time for which written records stay unsynced. A large sync would stall the log's.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
 
 enum Item {
-    Entry {
-        index: u64,
-        records: Vec<JournalRecord>,
-    },
-    /// An entry that the feeder has already encoded.
-    Encoded {
-        entry: EncodedEntry,
-    },
-    Jump {
-        index: u64,
-    },
-    Flush {
-        done: oneshot::Sender<()>,
-    },
-    Close {
-        done: oneshot::Sender<()>,
-    },
+    Entry { index: u64, records: Vec<JournalRecord> },
+    Jump { end: JournalEnd },
+    Flush { done: oneshot::Sender<u64> },
+    Close,
 }
 
-/// Sending side of the feeder's queue.
+/// Sending side of the feeder's queue. Send errors are ignored: a feeder that has stopped has reported the reason.
 #[derive(Clone)]
 pub(crate) struct Feed {
     queue: mpsc::Sender<Item>,
 }
 
-/// Task that writes queued entries to [`JournalStore`].
+/// Task that writes queued entries to a [`JournalStore`].
 pub(crate) struct Feeder {
-    journal_store: JournalStore,
+    appender: Appender,
     queue: mpsc::Receiver<Item>,
 }
 
 pub(crate) fn channel(journal_store: JournalStore) -> (Feed, Feeder) {
     let (sender, queue) = mpsc::channel(QUEUE_ENTRIES_MAX);
-    (Feed { queue: sender }, Feeder { journal_store, queue })
+    (Feed { queue: sender }, Feeder { appender: Appender::new(journal_store), queue })
+}
+
+/// A requested flush of the journal.
+pub(crate) struct PendingFlush(oneshot::Receiver<u64>);
+
+impl PendingFlush {
+    /// Waits until the entries enqueued before the request are durable, and returns the offset after their records.
+    pub(crate) async fn wait(self) -> io::Result<u64> {
+        self.0.await.map_err(|_| io::Error::other("the journal was not flushed"))
+    }
 }
 
 impl Feed {
     /// Enqueues the records of the next entry, which may be empty.
     pub(crate) async fn entry(&self, index: u64, records: Vec<JournalRecord>) {
-        // A feeder that has stopped has already reported the reason.
         let _ = self.queue.send(Item::Entry { index, records }).await;
     }
 
-    /// Records that the state has jumped to `index` without applying the entries before it.
-    pub(crate) async fn jump(&self, index: u64) {
-        let _ = self.queue.send(Item::Jump { index }).await;
+    /// Records that the state has jumped to `end` without applying the entries before it.
+    pub(crate) async fn jump(&self, end: JournalEnd) {
+        let _ = self.queue.send(Item::Jump { end }).await;
     }
 
-    /// Waits until everything enqueued so far is stored and flushed.
-    pub(crate) async fn flush(&self) {
+    /// Requests a flush of everything enqueued so far.
+    pub(crate) async fn flush(&self) -> PendingFlush {
         let (done, flushed) = oneshot::channel();
-        if self.queue.send(Item::Flush { done }).await.is_ok() {
-            let _ = flushed.await;
-        }
+        let _ = self.queue.send(Item::Flush { done }).await;
+        PendingFlush(flushed)
     }
-}
 
-impl Feed {
     /// Stops the feeder and waits for it to finish.
     pub(crate) async fn close(&self) {
-        let (done, closed) = oneshot::channel();
-        if self.queue.send(Item::Close { done }).await.is_ok() {
-            let _ = closed.await;
-        }
+        let _ = self.queue.send(Item::Close).await;
+        self.queue.closed().await;
     }
 }
 
 impl Feeder {
     /// Runs until the feed is closed or every [`Feed`] is dropped.
     pub(crate) async fn run(mut self, clock: Arc<dyn Clock>, fatal: Fatal) {
-        let mut items = Vec::new();
-        let mut flush_at: Option<Duration> = None;
-        loop {
-            let received = match flush_at {
-                None => self.queue.recv_many(&mut items, BATCH_ENTRIES_MAX).await,
-                Some(at) => {
-                    tokio::select! {
-                        biased;
-                        received = self.queue.recv_many(&mut items, BATCH_ENTRIES_MAX) => received,
-                        () = clock.sleep_until(at) => usize::MAX,
-                    }
-                }
-            };
-            if received == 0 {
-                break;
-            }
-            if received < BATCH_ENTRIES_MAX {
-                self.gather(&mut items, clock.as_ref()).await;
-            }
-            let due = flush_at.is_some_and(|at| clock.monotonic() >= at);
-            let stored = self.store(&mut items);
-            let flushed =
-                stored.and_then(|closed| if due { self.journal_store.flush().map(|()| closed) } else { Ok(closed) });
-            match flushed {
-                Ok(None) => {}
-                Ok(Some(closed)) => {
-                    // Records that fail to be flushed here are written again after a restart.
-                    let _ = self.journal_store.flush();
-                    let _ = closed.send(());
-                    return;
-                }
-                Err(error) if !error.leaves_data_intact() => {
-                    // Wait until the store is replaced. The lost records become a gap that other replicas fill.
-                    let _ = self.journal_store.damaged().wait_for(|damaged| !damaged).await;
-                }
-                Err(error) => {
-                    fatal.report(format!("the journal cannot be written: {}", chain(&error)));
-                    return;
-                }
-            }
-            flush_at = match flush_at {
-                Some(at) if !due => Some(at),
-                _ if received == usize::MAX => None,
-                _ => Some(clock.monotonic() + FLUSH_INTERVAL),
-            };
+        match self.feed(clock.as_ref()).await {
+            // Records that fail to be flushed here are written again after a restart.
+            Ok(()) => drop(self.appender.flush().await),
+            Err(error) => fatal.report(format!("the journal cannot be written: {error}")),
         }
-        // Clean shutdown. Records that fail to be flushed here are written again after a restart.
-        let _ = self.journal_store.flush();
     }
 
-    /// Collects more entries for [`GATHER`], or until an item other than an entry arrives.
-    async fn gather(&mut self, items: &mut Vec<Item>, clock: &dyn Clock) {
-        let (started_at, mut encoded, mut numbered) = (clock.monotonic(), 0, 0);
+    async fn feed(&mut self, clock: &dyn Clock) -> io::Result<()> {
+        let (mut items, mut gathered) = (Vec::new(), 0);
+        // Arrival of the oldest entry that is not written, and of the oldest that is not flushed.
+        let (mut unwritten_since, mut unflushed_since) = (None::<Duration>, None::<Duration>);
         loop {
-            // Encode now, while the records are in the CPU cache.
-            for item in &mut items[encoded..] {
-                let Item::Entry { index, records } = item else { return };
-                let entry = EncodedEntry::of(*index, records);
-                numbered += entry.streams.len();
-                *item = Item::Encoded { entry };
+            let gather = if self.appender.pending_slots() < GATHER_BUSY.0 { GATHER } else { GATHER_BUSY.1 };
+            let flush_at = unflushed_since.map(|since| since + FLUSH_INTERVAL);
+            let (due, now) = (unwritten_since.map(|since| since + gather).or(flush_at), clock.monotonic());
+            if gathered == BATCH_ENTRIES_MAX || due.is_some_and(|due| due <= now) {
+                (gathered, unwritten_since) = (0, None);
+                if flush_at.is_some_and(|at| at <= now) {
+                    unflushed_since = None;
+                    self.appender.flush().await?;
+                } else {
+                    self.appender.write().await?;
+                }
+                continue;
             }
-            encoded = items.len();
-            let capacity = BATCH_ENTRIES_MAX - encoded;
-            let until = started_at + if numbered < GATHER_BUSY.0 { GATHER } else { GATHER_BUSY.1 };
             tokio::select! {
                 biased;
-                received = self.queue.recv_many(items, capacity) => if received == 0 {
-                    return;
+                received = self.queue.recv_many(&mut items, BATCH_ENTRIES_MAX - gathered) => if received == 0 {
+                    return Ok(());
                 },
-                () = clock.sleep_until(until) => return,
+                () = async { clock.sleep_until(due.unwrap_or_default()).await }, if due.is_some() => {}
             }
-        }
-    }
-
-    /// Stores the dequeued items. Returns the sender to notify if one of them was a close request.
-    fn store(&self, items: &mut Vec<Item>) -> Result<Option<oneshot::Sender<()>>, StoreError> {
-        let mut closed = None;
-        let mut entries = Vec::with_capacity(items.len());
-        for item in items.drain(..) {
-            match item {
-                Item::Entry { index, records } => entries.push(EncodedEntry::of(index, &records)),
-                Item::Encoded { entry } => entries.push(entry),
-                Item::Jump { index } => {
-                    self.journal_store.record_encoded(std::mem::take(&mut entries))?;
-                    self.journal_store.jump(index)?;
-                }
-                Item::Flush { done } => {
-                    self.journal_store.record_encoded(std::mem::take(&mut entries))?;
-                    self.journal_store.flush()?;
+            for item in items.drain(..) {
+                match item {
+                    Item::Entry { index, records } => {
+                        self.appender.push(index, &records);
+                        gathered += 1;
+                        unflushed_since.get_or_insert(*unwritten_since.get_or_insert_with(|| clock.monotonic()));
+                    }
+                    Item::Jump { end } => self.appender.jump(end).await?,
                     // The requester may have been cancelled.
-                    let _ = done.send(());
+                    Item::Flush { done } => _ = done.send(self.appender.flush().await?),
+                    Item::Close => return Ok(()),
                 }
-                Item::Close { done } => closed = Some(done),
             }
         }
-        self.journal_store.record_encoded(entries)?;
-        Ok(closed)
-    }
-}
-
-fn chain(error: &dyn std::error::Error) -> String {
-    match error.source() {
-        Some(source) => format!("{error}: {source}"),
-        None => error.to_string(),
     }
 }

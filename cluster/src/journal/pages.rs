@@ -1,63 +1,116 @@
-//! Paginated reads of the whole journal from a given time on.
+//! Reads of the journal by record position and by time.
 
-use mpss_domain::{JournalRecord, LogTime, RecordPosition};
+use mpss_domain::{BusinessDay, JournalRecord, LogTime, RecordPosition};
 
-use super::row::RowKey;
-use super::store::JournalBackend;
-use super::{JournalError, JournalStore};
+use super::cursor::{Cursor, Step};
+use super::store::{GapKind, JournalError, JournalStore};
 
 /// Consecutive records of the journal.
 #[derive(Debug)]
 pub struct JournalPage {
     /// The records, oldest first.
     pub records: Vec<JournalRecord>,
-    /// Start of the next page, even if no record is there yet. No record before this position was skipped.
+    /// Start of the next page, even if no record is there yet.
     pub next: RecordPosition,
+    /// `true` if an accepted loss was skipped between the requested position and the first record, or the end of the
+    /// journal. A page ends before any later gap.
+    pub follows_loss: bool,
 }
 
 impl JournalStore {
-    /// Returns up to `limit` records from `from` on.
+    /// Returns the record at `position`.
     ///
     /// # Errors
-    /// [`JournalError::Missing`] if `from` is in a gap; [`JournalError::Store`] if the store fails.
+    /// [`JournalError`] if the record is missing, lost or unreadable.
+    pub fn get(&self, position: RecordPosition) -> Result<JournalRecord, JournalError> {
+        match Cursor::new(self).seek(position)? {
+            Step { frame: Some(frame), .. } if frame.position()? == position => Ok(frame.record()?),
+            Step { gap, .. } => Err(gap.map_or(JournalError::Missing, GapKind::error)),
+        }
+    }
+
+    /// Returns up to `limit` records of one account's chain, newest first, starting at `newest`.
+    ///
+    /// # Errors
+    /// [`JournalError`] if one of the records is missing, lost or unreadable.
+    pub fn chain(&self, newest: Option<RecordPosition>, limit: usize) -> Result<Vec<JournalRecord>, JournalError> {
+        let mut found: Vec<JournalRecord> = Vec::new();
+        let mut next = newest;
+        while let Some(position) = next.filter(|_| found.len() < limit) {
+            let record = self.get(position)?;
+            // Follow only backward links, so that the loop terminates.
+            next = record.previous.filter(|previous| *previous < position);
+            found.push(record);
+        }
+        Ok(found)
+    }
+
+    /// Returns up to `limit` records from `from` on, stopping before the next gap.
+    ///
+    /// # Errors
+    /// [`JournalError`] if `from` may be in a gap other than an accepted loss.
     pub fn page(&self, from: RecordPosition, limit: usize) -> Result<JournalPage, JournalError> {
-        // Read the progress first: records stored while the page is read may or may not be visible.
-        let stored = {
-            let progress = self.inner.progress.lock();
-            progress.first_gap_from(from.index()).map_or(progress.cursor, |(after, _)| after)
+        let mut cursor = Cursor::new(self);
+        let mut step = cursor.seek(from)?;
+        if let Some(gap) = step.gap.filter(|gap| *gap != GapKind::Accepted) {
+            return Err(gap.error());
+        }
+        let (mut records, follows_loss) = (Vec::new(), step.gap.is_some());
+        let next = loop {
+            let Some(frame) = step.frame else {
+                break from.max(RecordPosition::new(cursor.view.progress.end.entry + 1, 0));
+            };
+            if records.len() == limit {
+                break frame.position()?;
+            }
+            records.push(frame.record()?);
+            step = cursor.step()?;
+            if step.gap.is_some() {
+                break RecordPosition::from_number(frame.position()?.number() + 1);
+            }
         };
-        let mut records = self.track_corruption(self.range(from, limit + 1))?;
-        records.retain(|record| record.position.index() <= stored);
-        let next = match records.get(limit) {
-            Some(record) => record.position,
-            None => from.max(RecordPosition::new(stored + 1, 0)),
-        };
-        records.truncate(limit);
-        Ok(JournalPage { records, next })
+        Ok(JournalPage { records, next, follows_loss })
     }
 
     /// Returns a position shortly before the first record with log time `at` or later. If that record may be in a gap,
     /// reading from the position runs into the gap.
     ///
     /// # Errors
-    /// [`JournalError::Store`] if the store fails.
+    /// [`JournalError`] if the index or a file is unreadable.
     pub fn position_before(&self, at: LogTime) -> Result<RecordPosition, JournalError> {
         // Log time is monotonic, so the journal is sorted by it.
-        let (mut before, mut behind) = (0, self.cursor() + 1);
+        let mut cursor = Cursor::new(self);
+        let (mut before, mut behind) = (0, RecordPosition::new(cursor.view.progress.end.entry + 1, 0).number());
         while behind - before > 1 {
             let middle = before.midpoint(behind);
-            match self.first_stored_from(middle)? {
+            match cursor.seek(RecordPosition::from_number(middle))?.frame.map(|frame| frame.record()).transpose()? {
                 Some(record) if record.at < at => before = middle,
                 _ => behind = middle,
             }
         }
-        Ok(RecordPosition::new(before, 0))
+        Ok(RecordPosition::from_number(before))
     }
 
-    /// Returns the first stored record of entry `index` or later, ignoring gaps.
-    fn first_stored_from(&self, index: u64) -> Result<Option<JournalRecord>, JournalError> {
-        let rows = self.inner.store.rows_from(RowKey::first_of(index), 1)?;
-        let Some(row) = rows.first() else { return Ok(None) };
-        Ok(self.track_corruption(row.records().map_err(JournalError::from))?.into_iter().next())
+    /// Returns the position from which the records of a business day are read, or `None` if it has none. If the day may
+    /// start in a gap, reading from the position runs into the gap.
+    ///
+    /// # Errors
+    /// [`JournalError`] if the index or a file is unreadable.
+    pub fn first_of_day(&self, day: BusinessDay) -> Result<Option<RecordPosition>, JournalError> {
+        let (mut cursor, before) = (Cursor::new(self), self.position_before(day.start())?);
+        let mut from = RecordPosition::from_number(before.number() + 1);
+        loop {
+            let step = cursor.seek(from)?;
+            match step.frame.map(|frame| frame.record()).transpose()? {
+                // The record was written or repaired after the search.
+                Some(record) if record.at < day.start() => {
+                    from = RecordPosition::from_number(record.position.number() + 1)
+                }
+                _ if step.gap.is_some() => return Ok(Some(from)),
+                first => {
+                    return Ok(first.filter(|record| record.at.business_day() == day).map(|record| record.position));
+                }
+            }
+        }
     }
 }

@@ -1,104 +1,270 @@
-//! Storage interface of the journal store.
+//! The journal of a running replica: its record files, its index and its gaps.
 
-use super::row::{Row, RowKey};
+use std::io;
+use std::ops::Range;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, OnceLock};
+
+use mpss_runtime::{Clock, Disk};
+use parking_lot::Mutex;
+use rangemap::RangeSet;
+use tokio::sync::watch;
+
+use super::files::{RecordFiles, file_name};
+use super::frame::{Extent, Frame};
+use super::health::{JournalHealth, JournalLoss};
+use super::index::{Index, IndexEntries};
+use super::progress::{JournalEnd, Progress, bytes_in, covers};
+use super::reader::Scan;
+use super::tree::{self, Tree};
 use crate::codec::CodecError;
 
-// Too many open files in the system and in the process. The standard library has no `ErrorKind` for them.
-const ENFILE: i32 = 23;
-const EMFILE: i32 = 24;
-
-/// Rows, index entries and progress that are written atomically.
-#[derive(Debug, Default)]
-pub(crate) struct WriteBatch {
-    pub(crate) rows: Vec<Row>,
-    /// Business days with a position in each. The store keeps the smallest position ever written for a day.
-    pub(crate) days: Vec<(u32, u64)>,
-    /// Positions of the records that belong to a stream.
-    pub(crate) streams: Vec<StreamSlot>,
-    pub(crate) progress: Vec<u8>,
-}
-
-/// Position of a numbered record in a stream.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct StreamSlot {
-    pub(crate) stream: u64,
-    pub(crate) number: u64,
-    /// Journal position, as returned by [`mpss_domain::RecordPosition::number`].
-    pub(crate) position: u64,
-}
-
-/// An error from a journal store.
+/// An error from reading the journal.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum StoreError {
-    /// sled failed.
-    #[error("sled failed")]
-    Sled(#[from] sled::Error),
-    /// I/O on a row file failed.
-    #[error("a file of rows failed")]
-    File(#[from] std::io::Error),
-    /// A file could not be archived and is unchanged.
-    #[error("a file of rows could not be archived")]
-    Archive(#[source] std::io::Error),
-    /// The store is locked by another handle or process.
-    #[error("the store is locked by another process")]
-    Held,
-    /// A row cannot be decoded.
-    #[error("a row cannot be read")]
-    Row(#[from] CodecError),
-    /// The store panicked.
-    #[error("the store panicked during a read or write")]
-    Panicked,
-    /// Corruption was detected while the store was in use.
-    #[error("rows cannot be read or written")]
-    Damaged,
-    /// A key or index value has an unexpected length.
-    #[error("a key is {0} bytes long")]
-    Key(usize),
+pub enum JournalError {
+    /// A file cannot be opened, or an intact record cannot be decoded.
+    #[error("the journal cannot be read: {0}")]
+    Io(#[from] io::Error),
+    /// A record is not written yet, or is being repaired. [`JournalStore::watch`] signals when to read again.
+    #[error("a record is not in this replica's journal yet")]
+    Missing,
+    /// A record is in a confirmed or accepted loss; see [`JournalStore::health`].
+    #[error("a record of the journal is lost on every replica")]
+    Lost,
 }
 
-impl StoreError {
-    /// Returns `true` if the error does not indicate corruption: the disk is full, too many files are open, the store
-    /// is locked, or archiving failed.
-    pub(crate) fn leaves_data_intact(&self) -> bool {
-        match self {
-            Self::Sled(sled::Error::Io(error)) | Self::File(error) => {
-                let lacks_handles = matches!(error.raw_os_error(), Some(ENFILE | EMFILE));
-                lacks_handles
-                    || matches!(error.kind(), std::io::ErrorKind::StorageFull | std::io::ErrorKind::QuotaExceeded)
+impl From<CodecError> for JournalError {
+    fn from(error: CodecError) -> Self {
+        Self::Io(io::Error::other(error))
+    }
+}
+
+/// The prospects of a gap, from settled to open.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum GapKind {
+    Accepted,
+    Lost,
+    Missing,
+}
+
+impl GapKind {
+    pub(super) fn error(self) -> JournalError {
+        if self == Self::Missing { JournalError::Missing } else { JournalError::Lost }
+    }
+}
+
+/// A consistent view of the journal. A read uses one view throughout, and ignores records beyond its end.
+#[derive(Clone)]
+pub(super) struct View {
+    pub(super) index: Arc<Index>,
+    pub(super) progress: Progress,
+    /// The losses that the filler reported last.
+    pub(super) losses: Vec<JournalLoss>,
+    /// Offsets of the confirmed losses among them.
+    pub(super) lost: RangeSet<u64>,
+    /// Offsets of the losses that operators have accepted.
+    pub(super) accepted: RangeSet<u64>,
+}
+
+impl View {
+    pub(super) fn kind_of(&self, gap: &Range<u64>) -> GapKind {
+        let kind = |part| if covers(&self.lost, &part) { GapKind::Lost } else { GapKind::Missing };
+        self.accepted.gaps(gap).map(kind).max().unwrap_or(GapKind::Accepted)
+    }
+
+    /// Returns the least settled kind of the unindexed gaps that overlap `range`.
+    pub(super) fn unindexed_in(&self, range: Range<u64>) -> Option<GapKind> {
+        self.progress.unindexed.overlapping(range).map(|gap| self.kind_of(gap)).max()
+    }
+}
+
+/// The journal of one replica. Cheap to clone; reads block.
+#[derive(Clone)]
+pub struct JournalStore {
+    inner: Arc<Inner>,
+}
+
+struct Inner {
+    disk: Arc<dyn Disk>,
+    files: RecordFiles,
+    backup: OnceLock<RecordFiles>,
+    view: Mutex<Arc<View>>,
+    changed: watch::Sender<u64>,
+}
+
+impl std::fmt::Debug for JournalStore {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("JournalStore").field("end", &self.end()).finish_non_exhaustive()
+    }
+}
+
+impl JournalStore {
+    /// Opens the journal of the data directory `disk` as of the current snapshot, which ends at `end`. Later records
+    /// may not have been synced; the log replay writes them again. Changes no record file.
+    pub(crate) async fn open(disk: &Arc<dyn Disk>, clock: &dyn Clock, end: JournalEnd) -> io::Result<Self> {
+        let files = RecordFiles::open(disk)?;
+        let opened = Tree::open(disk.as_ref(), clock).await.map(Index::new);
+        let (mut progress, index) = match opened.and_then(|index| Ok((index.progress()?, index))) {
+            Err(error) if tree::is_corruption(&error) => {
+                tracing::warn!(%error, "the journal's index is damaged; rebuilding it from the record files");
+                (Progress::default(), Index::new(Tree::create(disk.as_ref())?))
             }
-            Self::Held | Self::Archive(_) => true,
-            _ => false,
+            opened => opened?,
+        };
+        #[cfg(feature = "mutants")]
+        if crate::mutant::Mutant::JournalIndexNotRebuilt.is_planted() {
+            progress.end = end;
+        }
+        progress.move_end(end);
+        let (losses, lost, accepted) = Default::default();
+        let view = Mutex::new(Arc::new(View { index: Arc::new(index), progress, losses, lost, accepted }));
+        let changed = watch::Sender::new(end.entry);
+        Ok(Self { inner: Arc::new(Inner { disk: disk.clone(), files, backup: OnceLock::new(), view, changed }) })
+    }
+
+    /// Returns the index of the last log entry that the journal has processed.
+    #[must_use]
+    pub fn cursor(&self) -> u64 {
+        self.end().entry
+    }
+
+    /// Returns the ranges of offsets that are known to be unreadable, including losses.
+    #[must_use]
+    pub fn gaps(&self) -> Vec<Range<u64>> {
+        self.view().progress.gaps.iter().cloned().collect()
+    }
+
+    /// Returns the size of the journal and what is missing from it.
+    #[must_use]
+    pub fn health(&self) -> JournalHealth {
+        let view = self.view();
+        let (gaps, settled) = (&view.progress.gaps, &view.lost | &view.accepted);
+        let current = |loss: &JournalLoss| JournalLoss {
+            is_accepted: covers(&view.accepted, &loss.range.offsets),
+            ..loss.clone()
+        };
+        JournalHealth {
+            bytes: view.progress.end.offset,
+            missing_bytes: bytes_in(gaps.iter().flat_map(|gap| settled.gaps(gap))),
+            losses: view.losses.iter().filter(|loss| gaps.overlaps(&loss.range.offsets)).map(current).collect(),
         }
     }
-}
 
-/// An ordered store of rows. The sled and in-memory implementations pass the same tests.
-pub(crate) trait JournalBackend: Send + Sync + 'static {
-    /// Writes a batch atomically. It is durable after [`Self::flush`] at the latest.
-    fn write(&self, batch: WriteBatch) -> Result<(), StoreError>;
-
-    /// Returns the last row whose key is at most `key`.
-    fn last_at_or_before(&self, key: RowKey) -> Result<Option<Row>, StoreError>;
-
-    /// Returns up to `limit` rows from `key` on, in ascending order.
-    fn rows_from(&self, key: RowKey, limit: usize) -> Result<Vec<Row>, StoreError>;
-
-    /// Returns the first position of a business day.
-    fn day(&self, day: u32) -> Result<Option<u64>, StoreError>;
-
-    /// Returns up to `limit` positions of a stream's records from `number` on, in ascending order and possibly with
-    /// gaps.
-    fn stream_from(&self, stream: u64, number: u64, limit: usize) -> Result<Vec<StreamSlot>, StoreError>;
-
-    /// Compresses the oldest row file that was closed before the row at `key` was written. Returns `false` if there is
-    /// none.
-    fn archive_one(&self, _key: RowKey) -> Result<bool, StoreError> {
-        Ok(false)
+    /// Returns a receiver that holds the cursor, and is notified when the cursor, a gap or a loss changes.
+    #[must_use]
+    pub fn watch(&self) -> watch::Receiver<u64> {
+        self.inner.changed.subscribe()
     }
 
-    /// Returns the encoded progress of the last batch.
-    fn progress(&self) -> Result<Option<Vec<u8>>, StoreError>;
+    pub(crate) fn end(&self) -> JournalEnd {
+        self.view().progress.end
+    }
 
-    /// Makes all writes durable, as far as the store supports it.
-    fn flush(&self) -> Result<(), StoreError>;
+    /// Lets the filler also copy records from this replica's own backup.
+    pub(crate) fn set_backup(&self, files: RecordFiles) {
+        let _ = self.inner.backup.set(files);
+    }
+
+    pub(super) fn backup(&self) -> Option<&RecordFiles> {
+        self.inner.backup.get()
+    }
+
+    pub(super) fn files(&self) -> &RecordFiles {
+        &self.inner.files
+    }
+
+    pub(super) fn view(&self) -> Arc<View> {
+        self.inner.view.lock().clone()
+    }
+
+    pub(super) fn update(&self, change: impl FnOnce(&mut View)) {
+        let entry = {
+            let mut view = self.inner.view.lock();
+            change(Arc::make_mut(&mut view));
+            view.progress.end.entry
+        };
+        // Sent after unlocking, because a receiver may read the view while it borrows the channel.
+        self.inner.changed.send_modify(|cursor| *cursor = entry.max(*cursor));
+    }
+
+    /// Reads the first part of `range` from the record files, up to the end of the journal, and has any damage
+    /// repaired. `range` must start and end at frame boundaries. Needs no index.
+    pub(crate) fn scan(&self, range: Range<u64>) -> io::Result<Scan> {
+        let scan = self.files().scan(range.start..range.end.min(self.end().offset))?;
+        scan.damaged.iter().for_each(|range| self.note_damage(range));
+        Ok(scan)
+    }
+
+    /// Turns `range` into a gap. The bytes stay in the file until the filler has a verified copy to write over them.
+    pub(super) fn note_damage(&self, range: &Range<u64>) {
+        if !covers(&self.view().progress.gaps, range) {
+            tracing::warn!(offsets = ?range, file = file_name(range.start), "records of the journal are damaged");
+            self.update(|view| view.progress.gaps.insert(range.clone()));
+        }
+    }
+
+    /// Runs `work` on the index of `view`. Returns `None`, and has the index rebuilt, if it is corrupt.
+    pub(super) fn with_index<R>(
+        &self,
+        view: &View,
+        work: impl FnOnce(&Index) -> io::Result<R>,
+    ) -> io::Result<Option<R>> {
+        if view.index.is_corrupt.load(Ordering::Relaxed) {
+            return Ok(None);
+        }
+        match work(&view.index) {
+            Err(error) if tree::is_corruption(&error) => {
+                tracing::warn!(%error, "the journal's index is damaged; rebuilding it from the record files");
+                view.index.is_corrupt.store(true, Ordering::Relaxed);
+                self.update(|_| {});
+                Ok(None)
+            }
+            result => result.map(Some),
+        }
+    }
+
+    /// Replaces the index with an empty one. The filler rebuilds it while the replica runs.
+    pub(crate) fn discard_index(&self) -> io::Result<()> {
+        self.view().index.is_corrupt.store(true, Ordering::Relaxed);
+        let index = Arc::new(Index::new(Tree::create(self.inner.disk.as_ref())?));
+        self.update(|view| {
+            let end = std::mem::take(&mut view.progress).end;
+            view.progress.move_end(end);
+            view.index = index;
+        });
+        Ok(())
+    }
+
+    /// Makes the index and the list of gaps durable.
+    pub(super) fn save_index(&self) -> io::Result<()> {
+        let view = self.view();
+        self.with_index(&view, |index| index.save(&view.progress)).map(drop)
+    }
+
+    /// Stores those of `frames` that are in a gap, and returns the ranges among them that had been found damaged.
+    /// `is_in_place` says that the frames were read from this journal's own files.
+    pub(super) async fn fill(&self, mut frames: Vec<Frame>, is_in_place: bool) -> io::Result<RangeSet<u64>> {
+        let view = self.view();
+        frames.retain(|frame| covers(&view.progress.gaps, &(frame.offset..frame.end())));
+        let (mut entries, mut repaired) = (IndexEntries::default(), RangeSet::new());
+        let Some(first) = frames.first() else { return Ok(repaired) };
+        for frame in &frames {
+            if view.progress.unindexed.contains(&frame.offset) {
+                entries.add(&frame.record().map_err(io::Error::other)?, frame.offset..frame.end());
+            } else {
+                repaired.insert(frame.offset..frame.end());
+            }
+        }
+        let (mut writer, extents) = (self.files().writer(), Extent::join(&frames));
+        if is_in_place {
+            writer.adopt(first.offset)?;
+        } else {
+            writer.write(&extents).await?;
+        }
+        writer.sync().await?;
+        if self.with_index(&view, |index| index.insert(entries))?.is_some() {
+            self.update(|view| extents.iter().for_each(|extent| view.progress.close(extent.range())));
+        }
+        Ok(repaired)
+    }
 }

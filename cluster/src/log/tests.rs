@@ -19,7 +19,7 @@ use crate::errors::StartError;
 use crate::fatal::Fatal;
 use crate::journal::JournalStore;
 use crate::journal::feeder;
-use crate::journal::memory_store::MemoryStore;
+use crate::journal::progress::JournalEnd;
 use crate::machine::{Machine, Parts, Shared};
 use crate::raft_runtime::NodeScope;
 use crate::snapshot::store::SnapshotStore;
@@ -485,9 +485,10 @@ impl openraft::testing::log::StoreBuilder<Types, LogStore, Machine, Guard> for B
         let supported_versions = SupportedVersions::everything();
         let snapshots_disk = root.subdir("snapshots").await.unwrap();
         let (snapshots, _) = SnapshotStore::open(snapshots_disk, province, supported_versions).await.unwrap();
-        let journal_store = JournalStore::open(Box::new(MemoryStore::default())).unwrap();
-        let (feed, feeder) = feeder::channel(journal_store);
         let clock = Arc::new(mpss_runtime::real::TokioClock::new());
+        let journal_store =
+            JournalStore::open(&Device::default().open(), clock.as_ref(), JournalEnd::default()).await.unwrap();
+        let (feed, feeder) = feeder::channel(journal_store);
         scope.spawn_service_dedicated("feeder", feeder.run(clock, fatal.clone()));
         let machine = Machine::new(Parts {
             shared: Shared::new(mpss_domain::State::new(province)),

@@ -28,6 +28,7 @@ use crate::contact::{LeaderContact, quorum_silent};
 use crate::errors::ProposeError;
 use crate::group_clock::GroupClock;
 use crate::journal::JournalStore;
+use crate::journal::frame::Extent;
 use crate::log::store::LogStore;
 use crate::machine::Raft;
 use crate::machine::{self, Shared};
@@ -39,9 +40,6 @@ use crate::snapshot::receiver::{ChunkPosition, ChunkResult, Receiver};
 use crate::suspect_log::Gate;
 use crate::types::{RaftLogId, RaftVote};
 use crate::versions::PeerVersions;
-
-/// Target size of the journal rows in one response, in bytes.
-const JOURNAL_BYTES_MAX: usize = 1 << 20;
 
 /// Time to wait for an entry to be applied before reporting its digest as unavailable.
 const DIGEST_TIMEOUT: Duration = Duration::from_millis(200);
@@ -264,7 +262,9 @@ impl Service {
                 let query: JournalRequest = codec::decode_body(&body)?;
                 Box::pin(async move { this.reply(&this.clone().journal_part(query).await) })
             }
-            Kind::JournalGaps => Box::pin(std::future::ready(self.reply(&Ok(self.journal_store.missing_entries())))),
+            Kind::JournalGaps => {
+                Box::pin(std::future::ready(self.reply(&Ok(self.journal_store.health().missing_bytes))))
+            }
             Kind::BlobHold => {
                 let query = codec::decode_body(&body)?;
                 Box::pin(async move { this.reply(&Ok(this.blobs.hold(from, query).await)) })
@@ -480,11 +480,9 @@ impl Service {
 
     async fn journal_part(self: Arc<Self>, query: JournalRequest) -> Result<JournalResponse, Refusal> {
         let journal_store = self.journal_store.clone();
-        let read = async move { journal_store.part(query.after, query.upto, JOURNAL_BYTES_MAX) };
-        let (after, upto, rows) =
-            self.scope.on_dedicated("journal part", read).await.and_then(Result::ok).ok_or(Refusal::Stopped)?;
-        let rows = rows.into_iter().map(|row| (row.key.number(), row.value.to_vec().into())).collect();
-        Ok(JournalResponse { after, upto, rows })
+        let read = async move { journal_store.scan(query.start..query.end) };
+        let scan = self.scope.on_dedicated("journal part", read).await.and_then(Result::ok).ok_or(Refusal::Stopped)?;
+        Ok(JournalResponse { end: scan.end, extents: Extent::join(&scan.frames) })
     }
 
     /// Allows a suspect replica's log to be shorter than it acknowledged, until it reports that it has recovered.

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::blobs::messages::{HoldRequest, HoldResponse, PartRequest, PartResponse};
 use crate::codec::{self, CodecError, FORMAT_VERSION};
+use crate::journal::frame::Extent;
 use crate::stored::{LogIdRow, MembershipRow, VoteRow};
 use crate::types::{Payload, RaftEntry, RaftPayload};
 
@@ -228,19 +229,18 @@ pub(crate) enum ReadIndexResponse {
     NotLeader,
 }
 
-/// A request for the journal rows of the entries in `(after, upto]`.
+/// A request for the journal records at the offsets `start..end`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct JournalRequest {
-    pub(crate) after: u64,
-    pub(crate) upto: u64,
+    pub(crate) start: u64,
+    pub(crate) end: u64,
 }
 
-/// The part of the requested journal range that the replica has.
+/// The intact frames that a replica has from the requested start up to offset `end`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct JournalResponse {
-    pub(crate) after: u64,
-    pub(crate) upto: u64,
-    pub(crate) rows: Vec<(u64, serde_bytes::ByteBuf)>,
+    pub(crate) end: u64,
+    pub(crate) extents: Vec<Extent>,
 }
 
 /// Notifies the leader that the sender's log is suspect, or no longer is.

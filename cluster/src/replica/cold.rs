@@ -108,21 +108,21 @@ impl Replica {
         if status.role != Role::Leader || self.read(State::cold_until).is_none() {
             return Ok(());
         }
-        let mut missing = BTreeMap::from([(status.node, inner.journal_store.missing_entries())]);
+        let mut missing = BTreeMap::from([(status.node, inner.journal_store.health().missing_bytes)]);
         for (node, member) in status.others() {
             let pending = inner.link.call(node, &member, Kind::JournalGaps, &(), inner.options.election_max);
-            missing.extend(pending.await.map(|entries: u64| (node, entries)));
+            missing.extend(pending.await.map(|bytes: u64| (node, bytes)));
         }
         let leaving = missing.iter().filter(|(node, _)| status.voters.contains_key(node) && !voters.contains(node));
-        let Some((leaves, fewest)) = leaving.min_by_key(|(_, entries)| **entries) else { return Ok(()) };
+        let Some((leaves, fewest)) = leaving.min_by_key(|(_, bytes)| **bytes) else { return Ok(()) };
         let behind: Vec<_> =
-            voters.iter().filter(|node| missing.get(node).is_some_and(|entries| entries > fewest)).collect();
+            voters.iter().filter(|node| missing.get(node).is_some_and(|bytes| bytes > fewest)).collect();
         if behind.len() * 2 < voters.len() {
             return Ok(());
         }
         Err(MembershipError::Refused(format!(
             "replicas {behind:?} are still copying the journal that replica {leaves} has: wait until \
-             mpss_journal_missing_entries is 0 on them"
+             mpss_journal_missing_bytes is 0 on them"
         )))
     }
 

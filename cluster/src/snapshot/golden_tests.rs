@@ -179,6 +179,7 @@ fn head() -> SnapshotHead {
         content_bytes: 0,
         content_digest: 0,
         state_digest: 0,
+        journal_offset: 0,
     }
 }
 

@@ -37,6 +37,7 @@ fn head(index: u64) -> SnapshotHead {
         content_bytes: 0,
         content_digest: 0,
         state_digest: 0,
+        journal_offset: 0,
     }
 }
 

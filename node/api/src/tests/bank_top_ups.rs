@@ -301,7 +301,7 @@ async fn journal_records_settlement_data_of_bank_top_up() {
     let reply = replica.propose(CommandEnvelope::internal(Command::PushTopUp(pushed))).await.unwrap();
 
     replica.journal_store().watch().wait_for(|upto| *upto >= reply.index).await.unwrap();
-    let journal = replica.journal_store().range(RecordPosition::new(1, 0), 10_000).unwrap();
+    let journal = replica.journal_store().page(RecordPosition::new(1, 0), 10_000).unwrap().records;
     let sources: Vec<_> = journal
         .iter()
         .filter_map(|record| match &record.body {

@@ -1,0 +1,85 @@
+//! Appends the records of applied entries to the journal.
+
+use std::io;
+use std::sync::Arc;
+
+use mpss_domain::JournalRecord;
+
+use super::files::RecordWriter;
+use super::frame::FrameEncoder;
+use super::index::IndexEntries;
+use super::progress::JournalEnd;
+use super::store::JournalStore;
+
+/// The only writer of a journal's end. Blocks.
+pub(crate) struct Appender {
+    store: JournalStore,
+    writer: RecordWriter,
+    encoder: FrameEncoder,
+    entries: IndexEntries,
+    last_entry: u64,
+}
+
+impl Appender {
+    pub(crate) fn new(store: JournalStore) -> Self {
+        let (end, writer) = (store.end(), store.files().writer());
+        Self {
+            store,
+            writer,
+            encoder: FrameEncoder::at(end.offset),
+            entries: IndexEntries::default(),
+            last_entry: end.entry,
+        }
+    }
+
+    /// Encodes the records of the next log entry. They become readable with the next [`Self::write`].
+    pub(crate) fn push(&mut self, entry: u64, records: &[JournalRecord]) {
+        for record in records {
+            self.entries.add(record, self.encoder.push(record));
+        }
+        self.last_entry = entry;
+    }
+
+    /// Returns the number of pushed records that belong to a stream and are not written yet.
+    pub(super) fn pending_slots(&self) -> usize {
+        self.entries.slots.len()
+    }
+
+    /// Writes and indexes the pushed records.
+    pub(crate) async fn write(&mut self) -> io::Result<()> {
+        let end = JournalEnd { entry: self.last_entry, offset: self.encoder.end() };
+        self.writer.write(&self.encoder.take()).await?;
+        let (view, entries) = (self.store.view(), std::mem::take(&mut self.entries));
+        let used = self.store.with_index(&view, |index| index.insert(entries))?.map(|()| view.index.clone());
+        drop(view);
+        self.store.update(|view| {
+            // The filler may have replaced the index meanwhile.
+            if used.is_some_and(|used| Arc::ptr_eq(&used, &view.index)) {
+                view.progress.end = end;
+            } else {
+                view.progress.move_end(end);
+            }
+        });
+        Ok(())
+    }
+
+    /// Continues after an installed snapshot that ends at `end`. The skipped records become a gap.
+    pub(crate) async fn jump(&mut self, end: JournalEnd) -> io::Result<()> {
+        self.write().await?;
+        (self.encoder, self.last_entry) = (FrameEncoder::at(end.offset), end.entry);
+        self.store.update(|view| view.progress.move_end(end));
+        Ok(())
+    }
+
+    /// Makes the pushed records durable, and returns the offset after them.
+    pub(crate) async fn flush(&mut self) -> io::Result<u64> {
+        self.write().await?;
+        #[cfg(feature = "mutants")]
+        if crate::mutant::Mutant::JournalNotSynced.is_planted() {
+            self.writer = self.store.files().writer();
+        }
+        self.writer.sync().await?;
+        self.store.save_index()?;
+        Ok(self.encoder.end())
+    }
+}

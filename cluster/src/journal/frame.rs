@@ -1,0 +1,197 @@
+//! On-disk format of the journal: one checksummed frame per record, at the same offset on every replica.
+//!
+//! ```text
+//!  crc32c u32 │ header check u16 │ length u16 (0xffff: a u32 follows) │ record
+//! ```
+//!
+//! Both checks depend on the frame's offset, so a frame that was written to the wrong place is invalid. The header
+//! check lets a reader search for the next frame after damage without computing a checksum at every byte.
+//!
+//! A file holds the frames that start in its range of offsets. Its last frame may be longer than the rest of that
+//! range; the next frame then starts the next file, so no record depends on two files.
+
+use std::ops::Range;
+
+use bytes::Bytes;
+use mpss_domain::{JournalRecord, RecordPosition};
+
+use crate::codec::{self, CodecError};
+
+/// Range of the first file, in bytes. Ranges double up to [`FILE_BYTES_MAX`], so that a small journal, such as a
+/// simulated one, also has several files.
+pub(super) const FILE_BYTES_MIN: u64 = 64 << 10;
+const FILE_BYTES_MAX: u64 = 256 << 20;
+const HEADER_BYTES: usize = 8;
+pub(super) const HEADER_BYTES_MAX: usize = 12;
+/// Size above which a length is taken for damage, in bytes. The codec does not decode more.
+pub(super) const RECORD_BYTES_MAX: usize = 64 << 20;
+
+/// Returns the range of offsets of the file that contains `offset`.
+#[must_use]
+pub fn file_range(offset: u64) -> Range<u64> {
+    let bytes = (1 << offset.max(1).ilog2()).clamp(FILE_BYTES_MIN, FILE_BYTES_MAX);
+    let start = offset - offset % bytes;
+    start..start.saturating_add(bytes)
+}
+
+/// Returns the offset of the frame that follows `bytes` bytes of frames at `offset`.
+fn advance(offset: u64, bytes: usize) -> u64 {
+    offset.saturating_add(bytes as u64).min(file_range(offset).end)
+}
+
+/// Returns the header check and the initial value of the checksum.
+fn checks(offset: u64, length: u32) -> (u16, u32) {
+    let hash = xxhash_rust::xxh3::xxh3_64_with_seed(&length.to_le_bytes(), offset);
+    (hash as u16, (hash >> 32) as u32)
+}
+
+/// A frame header that has passed its check.
+pub(super) struct Header {
+    /// Place of the record in the frame. Its end is the size of the frame.
+    pub(super) record: Range<usize>,
+    seed: u32,
+    checksum: u32,
+}
+
+impl Header {
+    /// Parses the header at the start of `bytes`, which were read at `offset`.
+    pub(super) fn parse(offset: u64, bytes: &[u8]) -> Option<Self> {
+        let (checksum, rest) = bytes.split_first_chunk()?;
+        let (stored_check, rest) = rest.split_first_chunk()?;
+        let (length, rest) = rest.split_first_chunk()?;
+        let (start, length) = match u16::from_le_bytes(*length) {
+            0 => return None,
+            u16::MAX => (HEADER_BYTES_MAX, u32::from_le_bytes(*rest.first_chunk()?)),
+            length => (HEADER_BYTES, length.into()),
+        };
+        let (check, seed) = checks(offset, length);
+        (check == u16::from_le_bytes(*stored_check) && length as usize <= RECORD_BYTES_MAX).then(|| Self {
+            record: start..start + length as usize,
+            seed,
+            checksum: u32::from_le_bytes(*checksum),
+        })
+    }
+}
+
+/// A frame whose checksum matches.
+#[derive(Debug, Clone)]
+pub(crate) struct Frame {
+    pub(crate) offset: u64,
+    bytes: Bytes,
+    header_bytes: usize,
+}
+
+impl Frame {
+    /// Verifies the frame with this `header` that starts at `buffer[at]`.
+    pub(super) fn verify(offset: u64, header: &Header, buffer: &Bytes, at: usize) -> Option<Self> {
+        let record = buffer[at..].get(header.record.clone())?;
+        let is_intact = crc32c::crc32c_append(header.seed, record) == header.checksum;
+        #[cfg(feature = "mutants")]
+        let is_intact = is_intact || crate::mutant::Mutant::JournalChecksumIgnored.is_planted();
+        is_intact.then(|| Self {
+            offset,
+            bytes: buffer.slice(at..at + header.record.end),
+            header_bytes: header.record.start,
+        })
+    }
+
+    /// Returns the offset of the next frame.
+    pub(crate) fn end(&self) -> u64 {
+        advance(self.offset, self.bytes.len())
+    }
+
+    /// Decodes only the position, which is the first field of a record.
+    pub(crate) fn position(&self) -> Result<RecordPosition, CodecError> {
+        Ok(codec::decode_part(&self.bytes[self.header_bytes..])?.0)
+    }
+
+    pub(crate) fn record(&self) -> Result<JournalRecord, CodecError> {
+        codec::decode_body(&self.bytes[self.header_bytes..])
+    }
+}
+
+/// The bytes of consecutive frames of one file.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub(crate) struct Extent {
+    pub(crate) offset: u64,
+    #[serde(with = "serde_bytes")]
+    pub(crate) bytes: Vec<u8>,
+}
+
+impl Extent {
+    /// Joins `frames`, which must be in ascending order, into as few extents as possible.
+    pub(crate) fn join(frames: &[Frame]) -> Vec<Self> {
+        let mut extents = Vec::new();
+        for frame in frames {
+            Self::ending_at(&mut extents, frame.offset).extend_from_slice(&frame.bytes);
+        }
+        extents
+    }
+
+    /// Returns the buffer to which the frame at `offset` is appended.
+    fn ending_at(extents: &mut Vec<Self>, offset: u64) -> &mut Vec<u8> {
+        if extents.last().is_none_or(|last| last.range().end != offset) || file_range(offset).start == offset {
+            extents.push(Self { offset, bytes: Vec::new() });
+        }
+        &mut extents.last_mut().expect("one was just added").bytes
+    }
+
+    pub(crate) fn range(&self) -> Range<u64> {
+        self.offset..advance(self.offset, self.bytes.len())
+    }
+
+    /// Returns the frames before the first invalid one.
+    pub(crate) fn into_frames(self) -> impl Iterator<Item = Frame> {
+        let (buffer, mut at) = (Bytes::from(self.bytes), 0);
+        std::iter::from_fn(move || {
+            let offset = self.offset.checked_add(at as u64)?;
+            let frame = Frame::verify(offset, &Header::parse(offset, &buffer[at..])?, &buffer, at)?;
+            at += frame.bytes.len();
+            Some(frame)
+        })
+    }
+}
+
+/// Encodes consecutive records into frames.
+pub(crate) struct FrameEncoder {
+    end: u64,
+    extents: Vec<Extent>,
+    record: Vec<u8>,
+}
+
+impl FrameEncoder {
+    /// Creates an encoder whose first frame is at `offset`.
+    pub(crate) fn at(offset: u64) -> Self {
+        Self { end: offset, extents: Vec::new(), record: Vec::new() }
+    }
+
+    /// Appends a record and returns the offsets of its frame.
+    pub(crate) fn push(&mut self, record: &JournalRecord) -> Range<u64> {
+        self.record.clear();
+        codec::encode_onto(record, &mut self.record);
+        let (offset, length) = (self.end, self.record.len() as u32);
+        let (check, seed) = checks(offset, length);
+        let short_length = u16::try_from(length).unwrap_or(u16::MAX);
+        let bytes = Extent::ending_at(&mut self.extents, offset);
+        let start = bytes.len();
+        bytes.extend_from_slice(&crc32c::crc32c_append(seed, &self.record).to_le_bytes());
+        bytes.extend_from_slice(&check.to_le_bytes());
+        bytes.extend_from_slice(&short_length.to_le_bytes());
+        if short_length == u16::MAX {
+            bytes.extend_from_slice(&length.to_le_bytes());
+        }
+        bytes.extend_from_slice(&self.record);
+        self.end = advance(offset, bytes.len() - start);
+        offset..self.end
+    }
+
+    /// Returns the offset of the next frame.
+    pub(crate) fn end(&self) -> u64 {
+        self.end
+    }
+
+    /// Removes and returns the frames encoded so far.
+    pub(crate) fn take(&mut self) -> Vec<Extent> {
+        std::mem::take(&mut self.extents)
+    }
+}

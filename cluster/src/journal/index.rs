@@ -1,0 +1,140 @@
+//! The index of the journal: offsets by record position and by stream number. It is derived from the record files, and
+//! is rebuilt from them after any sign of corruption.
+
+use std::io;
+use std::ops::Range;
+use std::sync::atomic::AtomicBool;
+
+use mpss_domain::{JournalRecord, RecordPosition};
+
+use super::progress::Progress;
+use super::tree::{Key, Tree};
+use crate::codec;
+
+const POSITION: u8 = b'r';
+const STREAM: u8 = b's';
+const PROGRESS: u8 = b'p';
+/// Distance between records whose position is indexed, in bytes. A reader scans from the nearest one.
+const POSITION_INTERVAL: u64 = 16 << 10;
+/// Maximum number of offsets under one key. sled copies a whole node per insert, and every event of every SP has a
+/// stream number, so a run of consecutive numbers is stored under the first.
+const RUN_MAX: usize = 64;
+
+fn key(kind: u8, high: u64, low: u64) -> Key {
+    let mut key = [kind; 17];
+    key[1..9].copy_from_slice(&high.to_be_bytes());
+    key[9..].copy_from_slice(&low.to_be_bytes());
+    key
+}
+
+fn last_number(bytes: &[u8]) -> u64 {
+    bytes.last_chunk().map_or(0, |number| u64::from_be_bytes(*number))
+}
+
+/// The offset of a numbered record of a stream.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct StreamSlot {
+    pub(super) stream: u64,
+    pub(super) number: u64,
+    pub(super) offset: u64,
+}
+
+/// The index entries of some records.
+#[derive(Default)]
+pub(super) struct IndexEntries {
+    positions: Vec<(RecordPosition, u64)>,
+    pub(super) slots: Vec<StreamSlot>,
+}
+
+impl IndexEntries {
+    /// Adds the entries of `record`, whose frame has the offsets `frame`.
+    pub(super) fn add(&mut self, record: &JournalRecord, frame: Range<u64>) {
+        if frame.start.next_multiple_of(POSITION_INTERVAL) < frame.end {
+            self.positions.push((record.position, frame.start));
+        }
+        if let Some((stream, number)) = record.body.stream() {
+            self.slots.push(StreamSlot { stream, number, offset: frame.start });
+        }
+    }
+
+    fn runs(&mut self) -> impl Iterator<Item = &[StreamSlot]> {
+        self.slots.sort_unstable();
+        self.slots.chunk_by(|one, next| (one.stream, one.number + 1) == (next.stream, next.number))
+    }
+}
+
+/// An open index.
+pub(super) struct Index {
+    tree: Tree,
+    /// Set when the index is found corrupt. The filler then replaces it.
+    pub(super) is_corrupt: AtomicBool,
+}
+
+impl Index {
+    pub(super) fn new(tree: Tree) -> Self {
+        Self { tree, is_corrupt: AtomicBool::new(false) }
+    }
+
+    pub(super) fn insert(&self, mut entries: IndexEntries) -> io::Result<()> {
+        let position = |(position, offset): &(RecordPosition, u64)| {
+            (key(POSITION, 0, position.number()), offset.to_be_bytes().to_vec())
+        };
+        let mut pairs: Vec<_> = entries.positions.iter().map(position).collect();
+        for run in entries.runs().flat_map(|run| run.chunks(RUN_MAX)) {
+            let offsets = run.iter().flat_map(|slot| slot.offset.to_be_bytes()).collect();
+            pairs.push((key(STREAM, run[0].stream, run[0].number), offsets));
+        }
+        self.tree.insert(pairs)
+    }
+
+    /// Fails unless the index has all of `entries`.
+    pub(super) fn verify(&self, mut entries: IndexEntries) -> io::Result<()> {
+        let lacks = |offset| Err(io::Error::other(format!("the record at offset {offset} has no entry")));
+        for (position, offset) in &entries.positions {
+            if self.offset_before(*position)? != *offset {
+                return lacks(*offset);
+            }
+        }
+        for run in entries.runs() {
+            let stored = self.slots(run[0].stream, run[0].number, run.len())?;
+            if !stored.iter().map(|slot| slot.number).eq(run.iter().map(|slot| slot.number)) {
+                return lacks(run[0].offset);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the offset of a frame at or shortly before `position`.
+    pub(super) fn offset_before(&self, position: RecordPosition) -> io::Result<u64> {
+        let value = self.tree.last(key(POSITION, 0, 0)..=key(POSITION, 0, position.number()))?;
+        Ok(value.map_or(0, |value| last_number(&value)))
+    }
+
+    /// Returns up to `limit` slots of a stream from number `from` on, in ascending order. Numbers may be missing.
+    pub(super) fn slots(&self, stream: u64, from: u64, limit: usize) -> io::Result<Vec<StreamSlot>> {
+        let first_run = from.saturating_sub(RUN_MAX as u64 - 1);
+        let (mut slots, mut next) = (Vec::new(), from);
+        self.tree.visit(key(STREAM, stream, first_run)..=key(STREAM, stream, u64::MAX), |key, offsets| {
+            for (number, offset) in (last_number(key)..=u64::MAX).zip(offsets.chunks(size_of::<u64>())) {
+                // Runs written again after a restart may overlap the earlier ones.
+                if number >= next && slots.len() < limit {
+                    slots.push(StreamSlot { stream, number, offset: last_number(offset) });
+                    next = number.saturating_add(1);
+                }
+            }
+            slots.len() < limit
+        })?;
+        Ok(slots)
+    }
+
+    pub(super) fn progress(&self) -> io::Result<Progress> {
+        let stored = self.tree.last(key(PROGRESS, 0, 0)..=key(PROGRESS, 0, 0))?;
+        stored.map_or_else(|| Ok(Progress::default()), |bytes| codec::decode(&bytes).map_err(io::Error::other))
+    }
+
+    /// Makes `progress` and all earlier entries durable.
+    pub(super) fn save(&self, progress: &Progress) -> io::Result<()> {
+        self.tree.insert(vec![(key(PROGRESS, 0, 0), codec::encode(progress))])?;
+        self.tree.flush()
+    }
+}
