@@ -3,6 +3,7 @@
 
 use crate::support::memory_group::{MemoryGroup, address};
 use crate::support::{self, admit, open_account, propose, province, quick, tick, within};
+use mpss_cluster::journal::{RECORDS_DIR, file_name};
 use mpss_cluster::{MembershipError, ProposeError, Replica, ReplicaOptions};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::ColdPolicy;
@@ -38,9 +39,9 @@ async fn replica_with_journal_gap_cannot_serve_cold_rows_or_be_sole_voter() {
     let is_evicted = |state: &State| state.may_be_cold(payment.into());
     until_state(group.replica(other), "the payment to leave", is_evicted).await;
 
-    // The journal store is in memory, so the replica restarts with only its snapshot.
     group.replica(other).snapshot_now().await.expect("taken");
     group.crash(other, Crash::Kept);
+    group.devices[&other].edit(RECORDS_DIR, &file_name(0), Vec::clear);
     let set_deaf = |group: &MemoryGroup, deaf| {
         (1..=3).for_each(|node| group.network.set_deaf(&address(other), &address(node), deaf))
     };
@@ -48,7 +49,7 @@ async fn replica_with_journal_gap_cannot_serve_cold_rows_or_be_sole_voter() {
     group.start_node(other).await.expect("starts again");
     let index = propose(group.replica(leader), tick()).await.index;
     within("the log", async { while group.replica(other).read_at(index, |_| ()).await.is_err() {} }).await;
-    assert!(group.replica(other).journal_store().missing_entries() > 0);
+    assert!(group.replica(other).journal_store().health().missing_bytes > 0);
     assert_eq!(group.replica(other).propose(reversal(3)).await, Err(ProposeError::Unavailable));
     assert!(group.replica(other).read_with_cold(&[payment.into()], |_| ()).await.is_err());
     let alone = group.replica(leader).change_voters(vec![other]).await;

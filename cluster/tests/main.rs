@@ -8,6 +8,7 @@ mod backup;
 mod blobs;
 mod cold_rows;
 mod faulty_replica;
+mod journal;
 mod leadership;
 mod membership;
 mod outcomes;
