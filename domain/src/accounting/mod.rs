@@ -75,6 +75,12 @@ named_enum! {
         CdrFileDiffers "cdr_file_differs",
         /// CDR files or blobs cannot be written.
         DiskFailed "accounting_disk_failed",
+        /// No responding replica has some journal records, and operators have not accepted the loss.
+        JournalLoss "journal_loss",
+        /// The scrub found damage that it could not repair.
+        DamageUnrepaired "damage_unrepaired",
+        /// A node's disk is nearly full.
+        DiskSpaceLow "disk_space_low",
         /// Two leaders computed different results for the same task.
         ResultDiffers "accounting_result_differs",
         /// One log entry cut more than three days.

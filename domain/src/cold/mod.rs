@@ -14,6 +14,7 @@
 pub(crate) mod check;
 pub(crate) mod evict;
 pub(crate) mod keys;
+pub(crate) mod losses;
 pub(crate) mod pins;
 mod prove;
 mod queries;
@@ -98,6 +99,32 @@ pub struct Sales {
     pub sold: Money,
 }
 
+/// Consecutive journal records that no replica has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LostRange {
+    /// Journal offset of the first lost byte.
+    pub start: u64,
+    /// Journal offset after the last lost byte.
+    pub end: u64,
+    /// Log time of the intact record before the range, if there is one.
+    pub after: Option<LogTime>,
+    /// Log time of the intact record after the range, if there is one.
+    pub before: Option<LogTime>,
+}
+
+/// A loss that operators have accepted. The audit log names the checker.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LossAcceptance {
+    /// The lost records.
+    pub range: LostRange,
+    /// Log time of the approval.
+    pub at: LogTime,
+    /// The user who requested the acceptance.
+    pub maker: String,
+    /// The maker's reason.
+    pub reason: String,
+}
+
 /// The eviction policy and the commitments to evicted rows.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct ColdRows {
@@ -119,6 +146,8 @@ pub(crate) struct ColdRows {
     /// Totals of evicted orders for the last [`rows::SALES_DAYS`] days.
     sales: Table<(BusinessDay, SpId), Sales, 64>,
     pub(crate) replies: replies::Replies,
+    /// Accepted losses by start and end offset. Never pruned, like the journal.
+    losses: Table<(u64, u64), LossAcceptance, 32>,
 }
 
 impl ColdRows {

@@ -44,6 +44,7 @@ pub use crate::audit::events::RecordAuditEvents;
 pub use crate::audit::witness::{ResetWitness, WitnessTree};
 use crate::base::refusal::Refusal;
 use crate::base::version::StateVersion;
+pub use crate::cold::losses::AcceptJournalLoss;
 pub use crate::cold::{ColdPolicy, Recall};
 pub use crate::directory::DirectoryChange;
 pub use crate::fulfilment::bills::BillPolicy;
@@ -297,6 +298,7 @@ commands! {
     plain CertifyDay(Box<CertifyDay>) => accounting::days::close::certify_day;
     plain SetColdPolicy(ColdPolicy) => cold::evict::set_policy;
     plain Recall(Recall) => cold::recall::recall;
+    staff AcceptJournalLoss(AcceptJournalLoss) => cold::losses::accept_loss;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

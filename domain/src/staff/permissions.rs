@@ -138,6 +138,8 @@ permissions! {
     MetricsRead "metrics.read" [Operator, National, Auditor] => [] [] [] "读取监控指标" "Read metrics";
     LeaderTransfer "leader.transfer" [Operator] => [] [Replica] [] "切换主节点" "Transfer leadership";
     GroupChange "group.change" [Operator] => [Operator, Security] [Replica] [] "变更集群成员" "Change the group's members";
+    ScrubStart "storage.scrub" [Operator] => [] [] [] "启动数据巡检" "Start a scrub of a node's disks";
+    LossAccept "storage.accept_loss" [Operator] => [Operator, Finance] [] [UsersOnly] "确认流水记录丢失" "Accept the loss of journal records";
     CaInstall "ca.install" [] => [] [Replica] [] "更新省级证书" "Install a certificate chain or a new CA at a node";
     SecretRotate "secret.rotate" [] => [] [Replica] [] "轮换密钥" "Re-encrypt the vault with the active key";
 

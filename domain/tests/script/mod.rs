@@ -187,6 +187,10 @@ impl Runner {
                 same("status", self.state.product(id).expect("made").status.name(), parsed.need("status")?)?;
             }
             "books" => self.see_books(&parsed)?,
+            "see-losses" => {
+                let accepted: Vec<_> = self.state.accepted_losses().map(|range| format!("{range:?}")).collect();
+                same("accepted losses", accepted.join(" ").as_str(), parsed.names.join(" ").as_str())?;
+            }
             "see-call" => self.see_call(&parsed)?,
             "see-cards" => self.see_cards(&parsed)?,
             "stock" => self.see_stock(&parsed)?,
@@ -329,6 +333,7 @@ impl Runner {
             | "reply" => self.sms_command(step)?,
             "user" | "roles" | "suspend-user" | "enrol" | "log-in" | "recover" | "agent" | "script-token"
             | "revoke-token" => self.user_command(step)?,
+            "accept-loss" => staff::accept_loss(step)?,
             "checker" | "approval-policy" | "witness" | "reset-witness" => self.approval_command(step)?,
             "plan" => self.plan_command(step)?,
             "port" => Command::PortNumber(command::PortNumber {

@@ -7,10 +7,12 @@
 //! agent counter limit=100.00     script-token nightly user=mei roles=finance     revoke-token counter
 //! checker r1 by=chen [no]     approval-policy version=1 finance=10.00 ttl=1h
 //! witness 51 lines=abc     reset-witness 51
+//! accept-loss 0..100 250..300     see-losses 0..100 250..300
 //! ```
 
 use mpss_domain::audit::tree::{Tree, leaf};
 use mpss_domain::base::ids::IssuedId;
+use mpss_domain::cold::LostRange;
 use mpss_domain::command::*;
 use mpss_domain::staff::sign_in::SignInResult;
 use mpss_domain::staff::users::UserChange;
@@ -45,6 +47,15 @@ pub(super) fn origin(step: &ScriptStep<'_>, command: &Command) -> Result<Option<
 pub(super) fn decision(request: Option<ApprovalId>, approved: bool) -> Command {
     let approval = request.unwrap_or(ApprovalId::from_bits(1));
     Command::DecideApproval(Box::new(DecideApproval { approval, approved, reason: String::new() }))
+}
+
+pub(super) fn accept_loss(step: &ScriptStep<'_>) -> Result<Command, String> {
+    let ranges = step.names.iter().map(|name| {
+        let (start, end) = name.split_once("..")?;
+        Some(LostRange { start: start.parse().ok()?, end: end.parse().ok()?, after: None, before: None })
+    });
+    let ranges = ranges.collect::<Option<_>>().ok_or("a range is START..END")?;
+    Ok(Command::AcceptJournalLoss(AcceptJournalLoss { ranges, reason: "no copy is left".to_owned() }))
 }
 
 impl Runner {

@@ -122,6 +122,7 @@ impl Reference {
             | Command::ChangeDirectory(_)
             | Command::SetApprovalPolicy(_)
             | Command::ResetWitness(_)
+            | Command::AcceptJournalLoss(_)
             | Command::Reencrypt(_)
             | Command::SetAccountingPolicy(_)
             | Command::SetAgreement(_)

@@ -155,6 +155,9 @@ named! {
         CdrReceiptMissing "话单回执逾期未到" "CDR receipt overdue";
         CdrFileDiffers "话单文件内容不符" "CDR file content mismatch";
         DiskFailed "账务文件写盘失败" "Failed to write accounting files";
+        JournalLoss "流水记录丢失" "Journal records lost";
+        DamageUnrepaired "数据损坏未能修复" "Damaged data not repaired";
+        DiskSpaceLow "磁盘空间不足" "Low disk space";
         ResultDiffers "重算结果不一致" "Recomputed result mismatch";
         LogTimeJumped "系统时间跳过多日" "System clock jumped several days";
         SuspenseOld "挂账超期" "Suspense items overdue";
