@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpss_cluster::scrub::ScrubOptions;
 use mpss_cluster::{Member, Replica, ReplicaOptions, StartError};
 use mpss_config::Settings;
 use mpss_domain::{Command, ProvinceId, Reply, StateVersion};
@@ -224,7 +225,10 @@ pub fn replica_options(settings: &Settings, province: ProvinceId) -> ReplicaOpti
         state_version_max: StateVersion(replication.state_version_max),
         cold_policy: settings.journal.cold_policy(),
         archive_after: settings.journal.archive_after(),
-        scrub: mpss_cluster::scrub::ScrubOptions::default(),
+        scrub: ScrubOptions {
+            bytes_per_second: settings.scrub.bytes_per_second,
+            interval: ms(settings.scrub.interval_ms),
+        },
         ..ReplicaOptions::new(settings.node.number, province, initial_members.collect())
     }
 }
