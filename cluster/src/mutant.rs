@@ -42,11 +42,22 @@ pub enum Mutant {
     JournalScrubSkipsOldFiles,
     /// A lost index of the journal is taken for complete.
     JournalIndexNotRebuilt,
+    /// The scrub does not rewrite a damaged log.
+    LogNotScrubbed,
+    /// The scrub does not replace a damaged snapshot.
+    SnapshotNotScrubbed,
+    /// The scrub does not rewrite damaged metadata files.
+    MetadataNotScrubbed,
+    /// The scrub does not replace damaged or missing blobs.
+    BlobsNotScrubbed,
+    /// A single flipped bit in the log, a snapshot or a metadata file is not corrected at startup.
+    BitNotCorrected,
 }
 
 impl Mutant {
     /// All mutants.
     pub const ALL: [Self; 18] = [
+    pub const ALL: [Self; 16] = [
         Self::AckBeforeSync,
         Self::VoteNotSynced,
         Self::TornTailTruncated,
@@ -65,6 +76,11 @@ impl Mutant {
         Self::JournalLossNotReported,
         Self::JournalScrubSkipsOldFiles,
         Self::JournalIndexNotRebuilt,
+        Self::LogNotScrubbed,
+        Self::SnapshotNotScrubbed,
+        Self::MetadataNotScrubbed,
+        Self::BlobsNotScrubbed,
+        Self::BitNotCorrected,
     ];
 
     /// Returns the name used on the command line.
@@ -89,6 +105,11 @@ impl Mutant {
             Self::JournalLossNotReported => "journal-loss-not-reported",
             Self::JournalScrubSkipsOldFiles => "journal-scrub-skips-old-files",
             Self::JournalIndexNotRebuilt => "journal-index-not-rebuilt",
+            Self::LogNotScrubbed => "log-not-scrubbed",
+            Self::SnapshotNotScrubbed => "snapshot-not-scrubbed",
+            Self::MetadataNotScrubbed => "metadata-not-scrubbed",
+            Self::BlobsNotScrubbed => "blobs-not-scrubbed",
+            Self::BitNotCorrected => "bit-not-corrected",
         }
     }
 
