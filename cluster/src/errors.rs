@@ -80,7 +80,7 @@ pub enum StartError {
         source: std::io::Error,
     },
     /// A durable record is corrupt. The replica must not run with this data.
-    #[error("{file} is damaged at byte {offset}: {reason}")]
+    #[error("{file} is damaged at byte {offset}: {reason}; repair it with `mpss verify --merge`")]
     Damaged {
         /// The damaged file.
         file: String,

@@ -11,8 +11,8 @@ use mpss_runtime::Disk;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::codec;
 use crate::errors::StartError;
+use crate::{bit_flip, codec};
 
 const HEADER_BYTES: usize = 8;
 /// Maximum file size, in bytes.
@@ -75,7 +75,7 @@ pub(crate) async fn read<T: DeserializeOwned>(disk: &Arc<dyn Disk>, name: &str) 
     if !disk.list().await.map_err(io)?.iter().any(|present| present == name) {
         return Ok(None);
     }
-    let file = disk.open(name).await.map_err(io)?;
+    let file = disk.open_existing(name).await.map_err(io)?;
     let length = file.len().await.map_err(io)?;
     let damaged = |reason: String| StartError::Damaged { file: name.to_owned(), offset: 0, reason };
     if length > VALUE_BYTES_MAX {
@@ -84,4 +84,45 @@ pub(crate) async fn read<T: DeserializeOwned>(disk: &Arc<dyn Disk>, name: &str) 
     let mut bytes = vec![0; usize::try_from(length).expect("bounded above")];
     file.read_at(0, &mut bytes).await.map_err(io)?;
     unframe(&bytes).map(Some).map_err(damaged)
+}
+
+/// Writes `value` to the file `name` if the file is damaged or missing, and returns `true` if it was.
+pub(crate) async fn repair<T: Serialize + DeserializeOwned>(
+    disk: &Arc<dyn Disk>,
+    name: &str,
+    value: &T,
+) -> io::Result<bool> {
+    let is_damaged = !matches!(read::<T>(disk, name).await, Ok(Some(_)));
+    if is_damaged {
+        write(disk, name, value).await?;
+    }
+    Ok(is_damaged)
+}
+
+/// Returns the frame at the start of `bytes` as it was written, if at most one of its bits is flipped.
+pub(crate) fn corrected(bytes: &[u8]) -> Option<Vec<u8>> {
+    let (header, rest) = bytes.split_at_checked(HEADER_BYTES)?;
+    let stored = u32::from_le_bytes(header[..4].try_into().expect("four bytes"));
+    let claimed = u32::from_le_bytes(header[4..].try_into().expect("four bytes"));
+    bit_flip::lengths(claimed).find_map(|length| {
+        let mut body = rest.get(..length as usize)?.to_vec();
+        let computed = crc32c::crc32c_append(crc32c::crc32c(&length.to_le_bytes()), &body);
+        let is_right = computed == stored || (length == claimed && bit_flip::correct(&mut body, computed, stored));
+        is_right.then(|| frame_bytes(&body))
+    })
+}
+
+/// Corrects one flipped bit in the file `name`, in place, and returns `true` if there was one. Other damage is left for
+/// [`read`] to report.
+pub(crate) async fn correct(disk: &Arc<dyn Disk>, name: &str) -> io::Result<bool> {
+    let Ok(file) = disk.open_existing(name).await else { return Ok(false) };
+    let mut bytes = vec![0_u8; file.len().await?.min(VALUE_BYTES_MAX) as usize];
+    if file.read_at(0, &mut bytes).await.is_err() || unframe_bytes(&bytes).is_ok() {
+        return Ok(false);
+    }
+    let Some(frame) = corrected(&bytes) else { return Ok(false) };
+    let file = disk.open(name).await?;
+    file.write_at(0, &frame).await?;
+    file.sync().await?;
+    Ok(true)
 }

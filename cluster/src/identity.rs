@@ -11,7 +11,7 @@ use crate::framed_file;
 use crate::options::ReplicaOptions;
 use crate::stored::Identity;
 
-const FILE: &str = "identity";
+pub(crate) const FILE: &str = "identity";
 
 /// Reads the identity of the data directory, or creates it if the directory is empty.
 ///

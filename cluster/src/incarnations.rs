@@ -30,7 +30,7 @@ use crate::replica_status::{ReplicaStatus, Role};
 use crate::stored::{KnownIncarnation, KnownIncarnations};
 use crate::suspect_log::Gate;
 
-const FILE: &str = "incarnations";
+pub(crate) const FILE: &str = "incarnations";
 /// Maximum number of its own incarnations that a replica records. Once the list is full, a peer cannot rule out an id
 /// that is not in it.
 const INCARNATIONS_MAX: usize = 1_024;
@@ -103,6 +103,13 @@ impl Incarnations {
     async fn persist(&self, others: &PeerIncarnations) -> io::Result<()> {
         framed_file::write(&self.disk, FILE, &KnownIncarnations { own: self.own.clone(), others: others.known.clone() })
             .await
+    }
+
+    /// Rewrites the file if it is damaged or missing, and returns `true` if it was.
+    pub(crate) async fn repair(&self) -> io::Result<bool> {
+        let others = self.others.lock().await;
+        let known = KnownIncarnations { own: self.own.clone(), others: others.known.clone() };
+        framed_file::repair(&self.disk, FILE, &known).await
     }
 
     /// Returns the current incarnation id.

@@ -170,7 +170,8 @@ impl DurableLog {
             }
         } else if segment::segment_epoch(name).is_some() || segment::spare_number(name).is_some() {
             let mut rest = Bytes::copy_from_slice(bytes);
-            while let Some((found, used)) = record::take(&rest) {
+            let epoch = segment::segment_epoch(name);
+            while let Some((found, used)) = record::take(&rest).or_else(|| record::correct(&rest, epoch?)) {
                 self.follow(&found, &mut added);
                 rest = rest.slice(used..);
             }

@@ -13,6 +13,7 @@
 
 pub mod apply_observer;
 pub mod backup;
+mod bit_flip;
 pub mod blobs;
 mod bulk_file;
 mod codec;
@@ -21,6 +22,7 @@ mod contact;
 mod digests;
 mod errors;
 mod fatal;
+mod file_scrubber;
 mod framed_file;
 mod group_clock;
 mod identity;
@@ -31,6 +33,7 @@ mod log;
 mod machine;
 mod maintenance;
 mod member;
+mod metadata_files;
 #[cfg(feature = "mutants")]
 pub mod mutant;
 mod network;

@@ -22,6 +22,7 @@ use crate::contact::{LeaderContact, StepDown};
 use crate::digests::DigestVote;
 use crate::errors::StartError;
 use crate::fatal::Fatal;
+use crate::file_scrubber::FileScrubber;
 use crate::group_clock::{ClockPoller, GroupClock};
 use crate::incarnations::{IncarnationAnnouncer, Incarnations};
 use crate::journal::feeder::{self, Feed};
@@ -48,7 +49,7 @@ use crate::supported_versions::SupportedVersions;
 use crate::suspect_log::{Gate, Group, Resolver};
 use crate::types::RaftMembership;
 use crate::versions::{PeerVersions, VersionRaiser};
-use crate::{backup, identity, settings, status};
+use crate::{backup, identity, metadata_files, settings, status};
 
 /// Timeout for the receiver to write one snapshot chunk.
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(30);
@@ -172,6 +173,7 @@ impl ReplicaTasks {
             append_timeout: options.election_max,
             chunk_timeout: CHUNK_TIMEOUT,
             transfers: Arc::new(AtomicU64::new(random_id(&env))),
+            send_failed: snapshots.send_failed.clone(),
         };
         let pristine = log.is_pristine() && snapshots.current().is_none();
         let members: BTreeMap<u64, Member> = membership.as_ref().map_or_else(
@@ -316,6 +318,20 @@ impl ReplicaTasks {
             propose_timeout: self.options.propose_timeout,
         };
         self.scope.spawn_service("versions", version_raiser.run());
+        let file_scrubber = FileScrubber {
+            scrub: self.scrub.clone(),
+            clock: self.clock.clone(),
+            disk: env.disk.clone(),
+            log_disk: log_disk.clone(),
+            log: self.log.clone(),
+            snapshots: self.snapshots.clone(),
+            blobs: self.blobs.clone(),
+            raft: self.raft.clone(),
+            shared: self.shared.clone(),
+            link: self.link.clone(),
+            status: self.status.clone(),
+        };
+        file_scrubber.start(&self.scope);
         let step_aside = StepDown {
             raft: self.raft.clone(),
             link: self.link.clone(),
@@ -474,14 +490,25 @@ impl StorageOpener {
         let Self { options, supported_versions, env, fatal } = self;
         let disk = &env.disk;
         let io = |source| StartError::Io { context: "opening the directories of the replica".to_owned(), source };
+        for what in metadata_files::correct(disk).await.map_err(io)? {
+            tracing::warn!(what, "a flipped bit was corrected");
+        }
         let identity = identity::claim(disk, &env.random, &options).await?;
         let group_id = disks::derive_group_id(options.province, &options.initial_members);
         let (disks, disk_changes) = Disks::open(disk, group_id).await?;
         let snapshots_disk = disk.subdir("snapshots").await.map_err(io)?;
-        let (snapshots, state) = SnapshotStore::open(snapshots_disk, options.province, supported_versions).await?;
+        let (snapshots, state) =
+            SnapshotStore::open_correcting(snapshots_disk, options.province, supported_versions).await?;
         let log_disk = disk.subdir("log").await.map_err(io)?;
         disk.sync_dir().await.map_err(io)?;
         let log = LogStore::open(log_disk.clone(), options.segment_bytes, fatal).await?;
+        let snapshot_end = snapshots.current().and_then(|snapshot| snapshot.head.last_log_id);
+        if let Some(purged) = log.store.last_purged()
+            && snapshot_end.is_none_or(|end| end.index < purged.index)
+        {
+            let reason = format!("the snapshot that covers entry {} is missing", purged.index);
+            return Err(StartError::Damaged { file: "snapshots".to_owned(), offset: 0, reason });
+        }
         if log.store.has_lost_vote() {
             let reason =
                 "it is missing, and the log holds entries of a leader that this replica has voted for".to_owned();

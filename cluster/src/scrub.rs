@@ -131,6 +131,11 @@ impl Scrub {
             _ = requests.wait_for(|requests| *requests > served) => {}
             () = self.clock.sleep(pause) => {}
         }
+        self.begin_pass(kind)
+    }
+
+    /// Starts a pass over `kind` at once.
+    pub(crate) fn begin_pass(&self, kind: DataKind) -> ScrubPass {
         ScrubPass { scrub: self.clone(), kind, request: *self.requests.borrow(), unrepaired: Vec::new() }
     }
 

@@ -9,6 +9,7 @@ mod blobs;
 mod cold_rows;
 mod faulty_replica;
 mod journal;
+mod file_repair;
 mod leadership;
 mod membership;
 mod outcomes;

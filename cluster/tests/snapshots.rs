@@ -174,11 +174,12 @@ async fn corrupt_snapshot_fails_startup_with_file_name() {
     assert_eq!(names.len(), 1);
     let whole = group.devices[&1].clone();
     let length = whole.edit("snapshots", &names[0], |bytes| bytes.len());
-    for offset in (0..length).step_by(length / 97) {
+    // The header and the content. Padding and chunk lengths are known, so any damage to them is corrected.
+    for offset in (0..48).chain(((64 << 10) + 4..length).step_by(97)) {
         let copy = whole.copy();
-        copy.edit("snapshots", &names[0], |bytes| bytes[offset] ^= 1 << (offset % 8));
+        copy.edit("snapshots", &names[0], |bytes| bytes[offset] ^= 3 << (offset % 7));
         group.devices.insert(1, copy);
-        let refused = group.start_node(1).await.expect_err("a bit is flipped");
+        let refused = group.start_node(1).await.expect_err("two bits are flipped");
         assert!(matches!(&refused, StartError::Damaged { file, .. } if *file == names[0]), "byte {offset}: {refused}");
     }
 }

@@ -20,13 +20,13 @@ async fn until_recovered(group: &MemoryGroup, node: u64) {
     .await;
 }
 
-/// Corrupts the last record of a replica's log.
+/// Corrupts the last record of a replica's log beyond correction.
 fn damage_last_batch(group: &MemoryGroup, node: u64) {
     let name = group.devices[&node].names("log").into_iter().rfind(|name| name.starts_with("segment-"));
     group.devices[&node].edit("log", &name.expect("there is a log"), |bytes| {
         // The log ends at the last nonzero byte.
         let end = bytes.iter().rposition(|byte| *byte != 0).expect("not empty");
-        bytes[end] ^= 0x10;
+        bytes[end] ^= 0x30;
     });
 }
 

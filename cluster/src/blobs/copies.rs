@@ -74,7 +74,7 @@ impl BlobStore {
         self.raft.metrics().borrow_watched().membership_config.membership().get_joint_config().clone()
     }
 
-    fn others(&self) -> BTreeMap<u64, Member> {
+    pub(super) fn others(&self) -> BTreeMap<u64, Member> {
         self.status.borrow().others()
     }
 
@@ -94,7 +94,13 @@ impl BlobStore {
 
     /// Appends as much of the blob as replica `node` sends; the caller checks completeness by the hash. Returns only
     /// local errors.
-    async fn fetch_from(&self, node: u64, member: &Member, id: BlobId, to: &mut TempFile) -> Result<(), BlobError> {
+    pub(super) async fn fetch_from(
+        &self,
+        node: u64,
+        member: &Member,
+        id: BlobId,
+        to: &mut TempFile,
+    ) -> Result<(), BlobError> {
         loop {
             if self.status.borrow().role == Role::Stopped {
                 return Err(BlobError::Stopped);

@@ -7,8 +7,8 @@
 //!                                  open, ensure ────────┴─ fetched from another replica if missing or corrupt
 //! ```
 //!
-//! This crate does not know which blobs the log refers to. The caller must call [`BlobStore::ensure`] for them on every
-//! replica.
+//! The caller must call [`BlobStore::ensure`] on every replica for the blobs that the log refers to. Otherwise a
+//! missing blob is fetched only by the next scrub.
 
 pub(crate) mod copies;
 pub(crate) mod dir;
@@ -17,6 +17,7 @@ pub(crate) mod error;
 mod id;
 pub(crate) mod messages;
 pub(crate) mod reader;
+pub(crate) mod repair;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};

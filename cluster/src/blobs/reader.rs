@@ -8,6 +8,7 @@ use mpss_runtime::DiskFile;
 use sha2::{Digest, Sha256};
 
 use super::BlobId;
+use crate::scrub::ScrubPass;
 
 /// Size of one read, write or transfer, in bytes. A Raft message waits for at most one such part per transfer.
 pub(super) const PART_BYTES: usize = 256 << 10;
@@ -53,10 +54,18 @@ impl BlobReader {
 
     /// Returns `true` if the contents hash to `id`. An unreadable copy counts as a mismatch, as the remedy is the same.
     pub(crate) async fn has_hash(&self, id: BlobId) -> bool {
+        self.has_hash_paced(id, None).await
+    }
+
+    /// Like [`Self::has_hash`], but reads at the rate of `pass` if there is one.
+    pub(crate) async fn has_hash_paced(&self, id: BlobId, pass: Option<&ScrubPass>) -> bool {
         let mut hash = Sha256::new();
         for offset in (0..self.bytes).step_by(PART_BYTES) {
             let Ok(part) = self.part(offset).await else { return false };
             hash.update(&part);
+            if let Some(pass) = pass {
+                pass.pace(part.len() as u64).await;
+            }
         }
         BlobId::from(hash.finalize()) == id
     }

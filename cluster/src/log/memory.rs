@@ -9,7 +9,7 @@ use crate::types::{RaftEntry, RaftLogId, RaftMembership, RaftPayload, RaftVote};
 const ENTRY_OVERHEAD_BYTES: u64 = 96;
 
 /// The log entries and the metadata that openraft stores with them.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct LogMemory {
     entries: VecDeque<RaftEntry>,
     bytes: u64,
@@ -30,6 +30,20 @@ impl LogMemory {
     /// Returns the id of the last entry, or of the last purged entry if the log is empty.
     pub(crate) fn last_log_id(&self) -> Option<RaftLogId> {
         self.entries.back().map(|entry| entry.log_id).or(self.purged)
+    }
+
+    pub(crate) fn entries(&self) -> &VecDeque<RaftEntry> {
+        &self.entries
+    }
+
+    /// Returns the approximate size of the entries, in bytes.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// Returns `true` if `id` is that of an entry or of the last purged entry.
+    pub(crate) fn contains(&self, id: RaftLogId) -> bool {
+        self.purged == Some(id) || self.entries.iter().any(|entry| entry.log_id == id)
     }
 
     pub(crate) fn first_index(&self) -> Option<u64> {

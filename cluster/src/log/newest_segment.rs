@@ -10,7 +10,7 @@ use super::segment;
 use crate::errors::StartError;
 use crate::framed_file;
 
-const FILE: &str = "newest";
+pub(crate) const FILE: &str = "newest";
 
 /// Durably records `epoch` as that of the newest segment.
 pub(crate) async fn note(disk: &Arc<dyn Disk>, epoch: u64) -> io::Result<()> {

@@ -2,16 +2,19 @@
 //!
 //! ```text
 //!  0 length u32 │ 4 crc32c u32 │ 8 epoch u64 │ 16 sequence u64 │ 24 durable u64
-//! 32 index u64 │ 40 term u64 │ 48 node u64 │ 56 kind u8 + 3 zeros │ 60 left u32 │ 64 payload, zeros up to a multiple of 8
+//! 32 index u64 │ 40 term u64 │ 48 node u64 │ 56 kind u8 │ 57 hash u24 │ 60 left u32 │ 64 payload, padded to 8 bytes
 //! ```
 //!
 //! The checksum covers all other fields. `epoch` identifies the segment, so a stale record in a recycled file is never
 //! mistaken for a new one. `durable` is a watermark: the sequence number of the last record known to be synced when
 //! this one was written. An unreadable record at or below some watermark is corruption; one above all watermarks may be
 //! a torn write. `left` counts the records that follow in the same write, so a torn write is detected even if it ends
-//! between two records.
+//! between two records. `hash` is independent of the checksum and confirms the correction of a flipped bit.
 
 use bytes::Bytes;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
+
+use crate::bit_flip;
 
 /// Size of the header, in bytes.
 pub(crate) const HEADER_BYTES: usize = 64;
@@ -36,7 +39,7 @@ pub(crate) enum Kind {
     Purge = 5,
     /// Entries up to and including `index` are committed.
     Committed = 6,
-    /// First record of a segment.
+    /// First record of a segment. `index` is the allocated size of the file in bytes, or 0 if it is not preallocated.
     Start = 7,
 }
 
@@ -93,12 +96,19 @@ pub(crate) fn put(buffer: &mut Vec<u8>, header: &Header, payload: &[u8]) {
     buffer.extend_from_slice(&header.left.to_le_bytes());
     buffer.extend_from_slice(payload);
     buffer.resize(start + record_bytes(payload.len()), 0);
+    let hash = hash(&buffer[start..]);
+    buffer[start + 57..start + 60].copy_from_slice(&hash);
     let checksum = checksum(&buffer[start..]);
     buffer[start + 4..start + 8].copy_from_slice(&checksum.to_le_bytes());
 }
 
 fn checksum(record: &[u8]) -> u32 {
     crc32c::crc32c_append(crc32c::crc32c(&record[..4]), &record[8..])
+}
+
+fn hash(record: &[u8]) -> [u8; 3] {
+    let [low, middle, high, ..] = xxh3_64_with_seed(&record[60..], xxh3_64(&record[8..57])).to_le_bytes();
+    [low, middle, high]
 }
 
 fn number(bytes: &[u8], at: usize) -> u64 {
@@ -108,6 +118,33 @@ fn number(bytes: &[u8], at: usize) -> u64 {
 /// Returns the epoch field of the record at the start of `bytes`, without validating it.
 pub(crate) fn claimed_epoch(bytes: &[u8]) -> Option<u64> {
     (bytes.len() >= HEADER_BYTES).then(|| number(bytes, 8))
+}
+
+/// Returns the size that the record at the start of `bytes` claims to have, without validating it.
+pub(crate) fn claimed_bytes(bytes: &[u8]) -> Option<usize> {
+    Some(record_bytes(u32::from_le_bytes(*bytes.first_chunk()?) as usize))
+}
+
+/// Like [`take`], for a record of `epoch` in which one bit is flipped.
+pub(crate) fn correct(bytes: &[u8], epoch: u64) -> Option<(Record, usize)> {
+    if (claimed_epoch(bytes)? ^ epoch).count_ones() > 1 || bytes.starts_with(&TERMINATOR) {
+        return None;
+    }
+    let claimed = u32::from_le_bytes(bytes[..4].try_into().expect("four bytes"));
+    let stored = u32::from_le_bytes(bytes[4..8].try_into().expect("four bytes"));
+    bit_flip::lengths(claimed).find_map(|length| {
+        let mut record = bytes.get(..record_bytes(length as usize))?.to_vec();
+        record[..4].copy_from_slice(&length.to_le_bytes());
+        let computed = checksum(&record);
+        let is_right =
+            computed == stored || (length == claimed && bit_flip::correct(&mut record[8..], computed, stored));
+        if !is_right || record[57..60] != hash(&record) {
+            return None;
+        }
+        let right = checksum(&record);
+        record[4..8].copy_from_slice(&right.to_le_bytes());
+        take(&Bytes::from(record))
+    })
 }
 
 /// Decodes the record at the start of `bytes` and returns it with its size, or `None` if it is incomplete or invalid.
@@ -175,6 +212,28 @@ mod tests {
     }
 
     #[test]
+    fn one_flipped_bit_is_corrected_and_two_are_not() {
+        let (_, bytes) = sample(b"thirteen byte");
+        for bit in 0..bytes.len() * 8 {
+            let mut flipped = bytes.clone();
+            flipped[bit / 8] ^= 1 << (bit % 8);
+            assert_eq!(correct(&flipped, 3), take(&Bytes::from(bytes.clone())), "bit {bit}");
+            flipped[(bit / 8 + 5) % bytes.len()] ^= 1;
+            assert_eq!(correct(&flipped, 3), None, "bit {bit}");
+        }
+    }
+
+    #[test]
+    fn damage_that_looks_like_one_flipped_bit_is_not_corrected() {
+        let (_, mut bytes) = sample(b"thirteen byte");
+        bytes[64..68].fill(0);
+        let matching = checksum(&bytes);
+        bytes[4..8].copy_from_slice(&matching.to_le_bytes());
+        bytes[70] ^= 1;
+        assert_eq!(correct(&bytes, 3), None);
+    }
+
+    #[test]
     fn terminator_is_not_a_record() {
         assert!(take(&Bytes::from_static(&TERMINATOR)).is_none());
     }
@@ -184,8 +243,8 @@ mod tests {
         let (_, bytes) = sample(b"fen");
         assert_eq!(
             hex(&bytes),
-            "03000000c54f1375030000000000000009000000000000000800000000000000\
-             0500000000000000020000000000000001000000000000000200000006000000\
+            "03000000bdee8363030000000000000009000000000000000800000000000000\
+             050000000000000002000000000000000100000000000000020116b406000000\
              66656e0000000000"
         );
     }

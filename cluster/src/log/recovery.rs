@@ -15,11 +15,14 @@ use openraft::Membership;
 
 use super::memory::LogMemory;
 use super::record::{self, ALIGNMENT, HEADER_BYTES, Kind, Record};
-use super::segment;
+use super::{base_segment, segment};
 use crate::codec;
 use crate::errors::StartError;
 use crate::stored::{MembershipRow, SegmentStart, SuspectMark};
 use crate::types::{Payload, RaftEntry, RaftLogId, RaftPayload, log_id};
+
+/// Upper bound on the size of a segment's start record, in bytes.
+const START_BYTES_MAX: u64 = 256;
 
 /// Summary of a segment on disk.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,6 +30,17 @@ pub(crate) struct SegmentRow {
     pub(crate) epoch: u64,
     /// Highest entry index in the segment.
     pub(crate) last_entry: Option<u64>,
+    /// Size of the synced records, in bytes.
+    pub(crate) bytes: u64,
+    /// `true` for a base segment; see [`base_segment`].
+    pub(crate) is_base: bool,
+}
+
+impl SegmentRow {
+    /// Returns the summary of a segment that was just started.
+    pub(crate) fn new(active: &segment::ActiveSegment) -> Self {
+        Self { epoch: active.epoch, last_entry: None, bytes: active.offset, is_base: false }
+    }
 }
 
 /// The log as recovered from disk.
@@ -41,6 +55,8 @@ pub(crate) struct RecoveredLog {
     /// Set if the last batch is torn or corrupt.
     pub(crate) torn: Option<SuspectMark>,
     pub(crate) spares: Vec<u64>,
+    /// Descriptions of the records that were corrected in memory and are still damaged on disk.
+    pub(crate) corrected: Vec<String>,
 }
 
 /// Result of scanning one segment: its records, and whether it ends in a torn write.
@@ -50,15 +66,23 @@ struct Scan {
     offset: usize,
     /// `true` if a terminator or the end of the file follows.
     clean: bool,
+    corrected: Vec<String>,
 }
 
 /// Reads a segment's records up to the first that is invalid or out of sequence.
 fn scan(bytes: &Bytes, epoch: u64, mut expected: Option<u64>) -> Scan {
     let mut records = Vec::new();
     let mut offset = 0;
-    while let Some((found, used)) = record::take(&bytes.slice(offset..)) {
+    let mut corrected = Vec::new();
+    loop {
+        let intact = record::take(&bytes.slice(offset..));
+        let is_intact = intact.is_some();
+        let Some((found, used)) = intact.or_else(|| record::correct(&bytes[offset..], epoch)) else { break };
         if found.header.epoch != epoch || expected.is_some_and(|sequence| sequence != found.header.sequence) {
             break;
+        }
+        if !is_intact {
+            corrected.push(format!("{}: the record at byte {offset} has a flipped bit", segment::segment_name(epoch)));
         }
         expected = Some(found.header.sequence + 1);
         records.push(found);
@@ -66,7 +90,7 @@ fn scan(bytes: &Bytes, epoch: u64, mut expected: Option<u64>) -> Scan {
     }
     let rest = &bytes[offset..];
     let clean = rest.iter().take(HEADER_BYTES).all(|byte| *byte == 0);
-    Scan { records, offset, clean }
+    Scan { records, offset, clean, corrected }
 }
 
 /// Returns the valid records of `epoch` anywhere after `offset`.
@@ -101,11 +125,22 @@ pub(crate) async fn recover(disk: &Arc<dyn Disk>) -> Result<RecoveredLog, StartE
     let spares = names.iter().filter_map(|name| segment::spare_number(name)).collect();
     let mut epochs: Vec<u64> = names.iter().filter_map(|name| segment::segment_epoch(name)).collect();
     epochs.sort_unstable();
+    for position in (1..epochs.len()).rev() {
+        let start = read_segment(disk, epochs[position], START_BYTES_MAX).await?;
+        if scan(&start, epochs[position], None)
+            .records
+            .first()
+            .is_some_and(|first| base_segment::is_start(&first.header))
+        {
+            epochs.drain(..position);
+            break;
+        }
+    }
     let mut replay = Replay::default();
     let mut segments = Vec::with_capacity(epochs.len());
     let mut end = None;
     for (position, &epoch) in epochs.iter().enumerate() {
-        let bytes = read_segment(disk, epoch).await?;
+        let bytes = read_segment(disk, epoch, u64::MAX).await?;
         let found = scan(&bytes, epoch, replay.next_sequence);
         let Some(first) = found.records.first().filter(|first| first.header.kind == Kind::Start) else {
             // The start record is synced before the file is renamed, so it is corrupt or earlier records are missing.
@@ -131,22 +166,26 @@ pub(crate) async fn recover(disk: &Arc<dyn Disk>) -> Result<RecoveredLog, StartE
             }
             offset += record::record_bytes(found.payload.len());
         }
-        segments.push(SegmentRow { epoch, last_entry });
+        let is_base = base_segment::is_start(&first.header);
+        segments.push(SegmentRow { epoch, last_entry, bytes: found.offset as u64, is_base });
+        replay.corrected.extend_from_slice(&found.corrected);
         end = Some((epoch, found.offset));
         if position + 1 == epochs.len() {
             return replay.finish(&bytes, epoch, &found, segments, spares);
         }
     }
-    Ok(RecoveredLog { memory: replay.memory, segments, offset: None, next_sequence: 1, torn: None, spares })
+    let Replay { memory, corrected, .. } = replay;
+    Ok(RecoveredLog { memory, segments, offset: None, next_sequence: 1, torn: None, spares, corrected })
 }
 
 fn reading(source: io::Error) -> StartError {
     StartError::Io { context: "reading the log".to_owned(), source }
 }
 
-async fn read_segment(disk: &Arc<dyn Disk>, epoch: u64) -> Result<Bytes, StartError> {
-    let file = disk.open(&segment::segment_name(epoch)).await.map_err(reading)?;
-    let length = usize::try_from(file.len().await.map_err(reading)?).expect("a segment fits into memory");
+async fn read_segment(disk: &Arc<dyn Disk>, epoch: u64, bytes_max: u64) -> Result<Bytes, StartError> {
+    let file = disk.open_existing(&segment::segment_name(epoch)).await.map_err(reading)?;
+    let length =
+        usize::try_from(file.len().await.map_err(reading)?.min(bytes_max)).expect("a segment fits into memory");
     let mut bytes = vec![0; length];
     file.read_at(0, &mut bytes).await.map_err(reading)?;
     Ok(Bytes::from(bytes))
@@ -159,6 +198,7 @@ struct Replay {
     next_sequence: Option<u64>,
     /// The highest watermark seen.
     durable: u64,
+    corrected: Vec<String>,
 }
 
 impl Replay {
@@ -240,8 +280,22 @@ impl Replay {
             offset: end.offset as u64,
             last_log_id: self.memory.last_log_id().map(Into::into),
         });
-        let offset = torn.is_none().then_some(end.offset as u64);
-        Ok(RecoveredLog { memory: self.memory, segments, offset, next_sequence, torn, spares })
+        // A crash never shortens a file, so more than the last batch may be missing.
+        let is_cut = end.records.first().is_some_and(|start| (bytes.len() as u64) < start.header.index);
+        if is_cut && (torn.is_some() || bytes.len() < end.offset + HEADER_BYTES) {
+            return Err(damaged(epoch, end.offset, "the file is truncated"));
+        }
+        // A shortened file is not appended to, so that a later torn write is not taken for the truncation.
+        let offset = (torn.is_none() && !is_cut).then_some(end.offset as u64);
+        Ok(RecoveredLog {
+            memory: self.memory,
+            segments,
+            offset,
+            next_sequence,
+            torn,
+            spares,
+            corrected: self.corrected,
+        })
     }
 }
 

@@ -17,7 +17,7 @@ use super::recovery::{self, SegmentRow};
 use super::segment::ActiveSegment;
 use super::vote_file::VoteFile;
 use super::writer::{self, Item, Position, Spares, Writer};
-use super::{newest_segment, segment, suspect_mark};
+use super::{base_segment, newest_segment, segment, suspect_mark};
 use crate::errors::StartError;
 use crate::fatal::Fatal;
 use crate::raft_runtime::NodeScope;
@@ -67,6 +67,9 @@ impl LogStore {
             suspect_mark::set(&disk, &torn).await.map_err(io)?;
             suspect_log = Some(torn);
         }
+        for what in &recovered.corrected {
+            tracing::warn!(%what, "a flipped bit was corrected");
+        }
         recovered.memory.vote = vote.map(Into::into);
         let spares = Arc::new(Mutex::new(Spares::new(std::mem::take(&mut recovered.spares))));
         let mut segments = std::collections::VecDeque::from(recovered.segments);
@@ -93,11 +96,12 @@ impl LogStore {
                 let at = Position { epoch: last_epoch + 1, sequence: next_sequence, durable };
                 let active = writer::begin(&disk, &spares, segment_bytes, at, &start).await.map_err(io)?;
                 next_sequence += 1;
-                segments.push_back(SegmentRow { epoch: active.epoch, last_entry: None });
+                segments.push_back(SegmentRow::new(&active));
                 active
             }
         };
         newest_segment::note(&disk, active.epoch).await.map_err(io)?;
+        base_segment::remove_replaced(&disk, segments[0].epoch).await.map_err(io)?;
         let (queue, items) = mpsc::channel(QUEUE_ITEMS_MAX);
         let (make_spare, spare_requests) = mpsc::channel(1);
         let failed = Arc::new(AtomicBool::new(false));
@@ -105,6 +109,7 @@ impl LogStore {
             disk,
             segment_bytes,
             votes,
+            vote,
             active,
             segments,
             spares,
@@ -123,6 +128,41 @@ impl LogStore {
 
     async fn send(&self, item: Item) -> io::Result<()> {
         self.queue.send(item).await.map_err(|_| io::Error::other("the log has stopped"))
+    }
+
+    /// Changes the log in memory and queues the resulting item in one step, so that the memory always equals the
+    /// result of the queued items.
+    async fn change(&self, change: impl FnOnce(&mut LogMemory) -> Item + Send) -> io::Result<()> {
+        let permit = self.queue.reserve().await.map_err(|_| io::Error::other("the log has stopped"))?;
+        let mut memory = self.memory.write();
+        permit.send(change(&mut memory));
+        Ok(())
+    }
+
+    /// Returns the segments in use, oldest first; none if the log has stopped.
+    pub(crate) async fn segments(&self) -> Vec<SegmentRow> {
+        let (done, listed) = oneshot::channel();
+        let _ = self.send(Item::Segments { done }).await;
+        listed.await.unwrap_or_default()
+    }
+
+    /// Replaces all segments with the entries in memory.
+    pub(crate) async fn rewrite(&self) -> io::Result<()> {
+        let (done, rewritten) = oneshot::channel();
+        self.change(|memory| Item::Rewrite { log: Box::new(memory.clone()), done }).await?;
+        rewritten.await.map_err(|_| io::Error::other("the log has stopped"))?
+    }
+
+    /// Rewrites the vote and the epoch of the newest segment if they are damaged, and returns `true` if one was.
+    pub(crate) async fn repair_metadata(&self) -> io::Result<bool> {
+        let (done, repaired) = oneshot::channel();
+        self.send(Item::RepairMetadata { done }).await?;
+        repaired.await.map_err(|_| io::Error::other("the log has stopped"))?
+    }
+
+    /// Returns the id of the last purged entry.
+    pub(crate) fn last_purged(&self) -> Option<RaftLogId> {
+        self.memory.read().purged
     }
 
     /// Waits until everything written so far is durable.
@@ -260,24 +300,30 @@ impl RaftLogStorage<Types> for LogStore {
             return Err(io::Error::other("the log has failed before"));
         }
         let entries: Vec<RaftEntry> = entries.into_iter().collect();
-        {
-            let mut memory = self.memory.write();
+        // The entries are readable on return and durable when the callback fires.
+        self.change(move |memory| {
             for entry in &entries {
                 memory.push(entry.clone());
             }
-        }
-        // The entries are readable now and durable when the callback fires.
-        self.send(Item::Append { entries, done: callback }).await
+            Item::Append { entries, done: callback }
+        })
+        .await
     }
 
     async fn truncate_after(&mut self, last_log_id: Option<RaftLogId>) -> Result<(), io::Error> {
         let index = last_log_id.map_or(0, |last| last.index + 1);
-        self.memory.write().truncate_from(index);
-        self.send(Item::Truncate { index }).await
+        self.change(move |memory| {
+            memory.truncate_from(index);
+            Item::Truncate { index }
+        })
+        .await
     }
 
     async fn purge(&mut self, upto: RaftLogId) -> Result<(), io::Error> {
-        self.memory.write().purge(upto);
-        self.send(Item::Purge { upto }).await
+        self.change(move |memory| {
+            memory.purge(upto);
+            Item::Purge { upto }
+        })
+        .await
     }
 }

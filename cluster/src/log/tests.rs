@@ -163,7 +163,7 @@ async fn outcome(device: &Device) -> Result<(bool, Vec<RaftEntry>), StartError> 
 }
 
 #[tokio::test]
-async fn flipped_bit_in_log_is_always_detected() {
+async fn two_flipped_bits_in_log_are_always_detected() {
     let device = sample().await;
     let (suspect_log, original) = outcome(&device.copy()).await.unwrap();
     assert!(!suspect_log && original.len() == 27);
@@ -171,10 +171,10 @@ async fn flipped_bit_in_log_is_always_detected() {
     let (mut refused, mut suspect, mut untouched) = (0, 0, 0);
     for name in &names {
         let used = device.edit("log", name, |bytes| *record_ends(bytes).last().unwrap());
-        // Flip one bit in every byte, continuing well past the end of the log.
+        // Flip two bits in every byte, continuing well past the end of the log.
         for offset in 0..used + HEADER_BYTES + 200 {
             let copy = device.copy();
-            copy.edit("log", name, |bytes| bytes[offset] ^= 1 << (offset % 8));
+            copy.edit("log", name, |bytes| bytes[offset] ^= 3 << (offset % 7));
             match outcome(&copy).await {
                 Err(StartError::Damaged { file, .. }) => {
                     assert_eq!(&file, name, "the damaged file is named");
@@ -224,7 +224,11 @@ async fn truncated_log_is_rejected_or_recovers_a_prefix() {
                 // Only a cut at a record boundary leaves no trace, and such a loss of synced data is undetectable.
                 let end = *copy.edit("log", last, |bytes| record_ends(bytes)).last().unwrap();
                 let bare = copy.edit("log", last, |bytes| bytes[end..].iter().all(|byte| *byte == 0));
-                assert!(suspect_log || bare, "cut at {length}");
+                // A cut that changes a single bit is corrected.
+                let is_corrected = copy.edit("log", last, |bytes| {
+                    record::correct(&bytes[end..], segment::segment_epoch(last).unwrap()).is_some()
+                });
+                assert!(suspect_log || bare || is_corrected, "cut at {length}");
             }
         }
     }
@@ -358,6 +362,23 @@ async fn missing_segment_is_corruption() {
         log.sync_dir().await.unwrap();
         let error = open(&device).await.map(|_| ()).expect_err("records are missing");
         assert!(matches!(&error, StartError::Damaged { file, .. } if *file == names[named]), "{error}");
+    }
+}
+
+#[tokio::test]
+async fn crash_during_rewrite_keeps_all_entries() {
+    let device = sample().await;
+    let original = outcome(&device.copy()).await.unwrap();
+    for syncs in 0..3 {
+        for crash in [Crash::Lost, Crash::Kept, Crash::Torn(100)] {
+            let copy = device.copy();
+            let running = open(&copy).await.unwrap();
+            copy.fail_sync_after(syncs);
+            assert_eq!(running.store.rewrite().await.is_ok(), syncs == 2);
+            copy.crash(crash);
+            assert_eq!(outcome(&copy).await.unwrap(), original, "{syncs} {crash:?}");
+            assert_eq!(segments(&copy).len(), if syncs == 0 { 2 } else { 1 });
+        }
     }
 }
 

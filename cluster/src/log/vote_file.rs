@@ -39,6 +39,31 @@ impl VoteFile {
         Ok((vote_file, vote))
     }
 
+    /// Returns the vote if a copy of it is readable. Writes nothing.
+    pub(crate) async fn peek(disk: &Arc<dyn Disk>) -> Option<VoteRow> {
+        let votes = Self { file: disk.open_existing(FILE).await.ok()? };
+        votes.read().await.ok()?
+    }
+
+    /// Returns `true` if both copies are readable and followed only by zeros.
+    pub(crate) async fn is_intact(disk: &Arc<dyn Disk>) -> bool {
+        let Ok(file) = disk.open_existing(FILE).await else { return false };
+        let mut bytes = vec![0_u8; (COPIES * COPY_BYTES) as usize];
+        let is_read = file.read_at(0, &mut bytes).await.is_ok();
+        is_read
+            && bytes.chunks(COPY_BYTES as usize).all(|copy| {
+                framed_file::framed_bytes(copy).is_ok_and(|used| copy[used..].iter().all(|byte| *byte == 0))
+            })
+    }
+
+    /// Opens or creates the file and durably writes `vote`, whatever it contained.
+    pub(crate) async fn replace(disk: &Arc<dyn Disk>, vote: VoteRow) -> io::Result<Self> {
+        let votes = Self { file: disk.open(FILE).await? };
+        votes.write(vote).await?;
+        disk.sync_dir().await?;
+        Ok(votes)
+    }
+
     async fn read(&self) -> Result<Option<VoteRow>, StartError> {
         let io = |source| StartError::Io { context: "reading the vote".to_owned(), source };
         let length = self.file.len().await.map_err(io)?;

@@ -10,15 +10,16 @@ use openraft::storage::IOFlushed;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 
-use super::newest_segment;
+use super::memory::LogMemory;
 use super::record::{self, Header, Kind, TERMINATOR};
 use super::recovery::SegmentRow;
 use super::segment::{self, ActiveSegment};
 use super::vote_file::VoteFile;
-use crate::codec;
+use super::{base_segment, newest_segment};
 use crate::fatal::Fatal;
 use crate::stored::{MembershipRow, SegmentStart, VoteRow};
 use crate::types::{RaftEntry, RaftLogId, RaftPayload, Types, log_id};
+use crate::{codec, framed_file};
 
 /// Target size of one write, in bytes; exceeded by at most one item.
 const WRITE_BYTES_MAX: u64 = 4 << 20;
@@ -39,6 +40,12 @@ pub(crate) enum Item {
     Committed { upto: RaftLogId },
     /// Signals when all earlier items are durable.
     Flush { done: oneshot::Sender<io::Result<()>> },
+    /// Reports the segments in use.
+    Segments { done: oneshot::Sender<Vec<SegmentRow>> },
+    /// Replaces all segments with `log`, which is the result of all earlier items.
+    Rewrite { log: Box<LogMemory>, done: oneshot::Sender<io::Result<()>> },
+    /// Rewrites the vote and the epoch of the newest segment if they are damaged, and reports whether one was.
+    RepairMetadata { done: oneshot::Sender<io::Result<bool>> },
     /// Writes the remaining items and stops the writer.
     Close { done: oneshot::Sender<()> },
 }
@@ -83,6 +90,8 @@ pub(crate) struct Writer {
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) segment_bytes: u64,
     pub(crate) votes: VoteFile,
+    /// The last saved vote.
+    pub(crate) vote: Option<VoteRow>,
     pub(crate) active: ActiveSegment,
     /// All segments, oldest first; the last is the active one.
     pub(crate) segments: VecDeque<SegmentRow>,
@@ -143,6 +152,12 @@ impl Writer {
                     // The requester may have stopped waiting.
                     let _ = done.send(result);
                 }
+                Item::Segments { done } => drop(done.send(self.segments.iter().cloned().collect())),
+                Item::Rewrite { log, done } => {
+                    self.flush(std::mem::take(&mut batch)).await;
+                    let _ = done.send(self.rewrite(&log).await);
+                }
+                Item::RepairMetadata { done } => drop(done.send(self.repair_metadata().await)),
                 Item::Close { done } => closed = Some(done),
                 other => batch.push(other),
             }
@@ -155,8 +170,43 @@ impl Writer {
         if self.failed.load(Ordering::Acquire) {
             return Err(stopped());
         }
+        self.vote = Some(vote);
         let result = self.votes.write(vote).await;
         result.map_err(|error| self.fail("saving the vote", error))
+    }
+
+    async fn rewrite(&mut self, log: &LogMemory) -> io::Result<()> {
+        if self.failed.load(Ordering::Acquire) {
+            return Err(stopped());
+        }
+        if self.disk.free_bytes().await? < log.bytes() + self.segment_bytes {
+            return Err(io::ErrorKind::StorageFull.into());
+        }
+        let (base, durable) = base_segment::stage(&self.disk, self.active.epoch + 1, log).await?;
+        let published = base_segment::publish(&self.disk, base.epoch).await;
+        published.map_err(|error| self.fail("writing the log", error))?;
+        let last_entry = log.last_log_id().map(|last| last.index);
+        self.segments = VecDeque::from([SegmentRow { last_entry, is_base: true, ..SegmentRow::new(&base) }]);
+        (self.active, self.durable, self.next_sequence) = (base, durable, durable + 1);
+        // The next write needs a new segment.
+        let _ = self.make_spare.try_send(());
+        Ok(())
+    }
+
+    async fn repair_metadata(&mut self) -> io::Result<bool> {
+        if self.failed.load(Ordering::Acquire) {
+            return Err(stopped());
+        }
+        let mut was_damaged = false;
+        if let Some(vote) = self.vote
+            && !(VoteFile::is_intact(&self.disk).await && VoteFile::peek(&self.disk).await == Some(vote))
+        {
+            // After a failure, later votes might go to a file that no longer has this name.
+            let replaced = VoteFile::replace(&self.disk, vote).await;
+            self.votes = replaced.map_err(|error| self.fail("saving the vote", error))?;
+            was_damaged = true;
+        }
+        Ok(framed_file::repair(&self.disk, newest_segment::FILE, &self.active.epoch).await? || was_damaged)
     }
 
     /// Writes and syncs a batch, signals its completions in order, then recycles purged segments.
@@ -183,7 +233,11 @@ impl Writer {
                     self.committed_pending = true;
                 }
                 Item::Flush { done } => waiting.push(Completion::Flush(done)),
-                Item::Vote { .. } | Item::Close { .. } => unreachable!("handled by the caller"),
+                Item::Vote { .. }
+                | Item::Segments { .. }
+                | Item::Rewrite { .. }
+                | Item::RepairMetadata { .. }
+                | Item::Close { .. } => unreachable!("handled by the caller"),
             }
         }
         #[cfg(feature = "mutants")]
@@ -259,6 +313,7 @@ impl Writer {
         self.active.offset += bytes as u64;
         let row = self.segments.back_mut().expect("the active segment is listed");
         row.last_entry = row.last_entry.max(last_entry);
+        row.bytes = self.active.offset;
         if self.active.offset > self.active.size / 2 && self.spares.lock().ready.is_empty() {
             // If the channel is full, a request is already pending.
             let _ = self.make_spare.try_send(());
@@ -278,7 +333,7 @@ impl Writer {
         newest_segment::note(&self.disk, self.active.epoch).await?;
         self.durable = self.next_sequence;
         self.next_sequence += 1;
-        self.segments.push_back(SegmentRow { epoch: self.active.epoch, last_entry: None });
+        self.segments.push_back(SegmentRow::new(&self.active));
         Ok(())
     }
 
@@ -291,11 +346,16 @@ impl Writer {
             let name = segment::segment_name(oldest.epoch);
             let spare = {
                 let mut spares = self.spares.lock();
-                (spares.ready.len() < SPARES_MAX).then(|| spares.number())
+                (spares.ready.len() < SPARES_MAX && !oldest.is_base).then(|| spares.number())
             };
-            match spare {
-                Some(number) => self.disk.rename(&name, &segment::spare_name(number)).await?,
-                None => self.disk.remove(&name).await?,
+            let recycled = match spare {
+                Some(number) => self.disk.rename(&name, &segment::spare_name(number)).await,
+                None => self.disk.remove(&name).await,
+            };
+            match recycled {
+                // The file was lost, and is no longer needed.
+                Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+                other => other?,
             }
             self.disk.sync_dir().await?;
             if let Some(number) = spare {

@@ -42,6 +42,8 @@ pub(crate) struct Clients {
     pub(crate) append_timeout: Duration,
     pub(crate) chunk_timeout: Duration,
     pub(crate) transfers: Arc<AtomicU64>,
+    /// Requests a check of the current snapshot.
+    pub(crate) send_failed: Arc<tokio::sync::Notify>,
 }
 
 impl RaftNetworkFactory<Types> for Clients {
@@ -55,6 +57,7 @@ impl RaftNetworkFactory<Types> for Clients {
             append_timeout: self.append_timeout,
             chunk_timeout: self.chunk_timeout,
             transfers: self.transfers.clone(),
+            send_failed: self.send_failed.clone(),
         }
     }
 }
@@ -67,6 +70,7 @@ pub(crate) struct Client {
     append_timeout: Duration,
     chunk_timeout: Duration,
     transfers: Arc<AtomicU64>,
+    send_failed: Arc<tokio::sync::Notify>,
 }
 
 impl Client {
@@ -150,6 +154,7 @@ impl Client {
                 .file
                 .read_at(offset, &mut bytes)
                 .await
+                .inspect_err(|_| self.send_failed.notify_one())
                 .map_err(|error| StreamingError::Network(NetworkError::new(&AnyError::new(&error))))?;
             let head = ChunkHead { vote: (&vote).into(), transfer, offset, file_bytes, crc32c: crc32c::crc32c(&bytes) };
             let mut encoded = Vec::with_capacity(64);
@@ -237,6 +242,7 @@ impl RaftNetworkV2<Types> for Client {
                     return Ok(SnapshotResponse::new(vote));
                 }
             }
+            self.send_failed.notify_one();
             let error = AnyError::error("the other replica keeps restarting the snapshot transfer");
             Err(StreamingError::Unreachable(Unreachable::new(&error)))
         };

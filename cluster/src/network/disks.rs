@@ -19,7 +19,7 @@ use crate::framed_file;
 use crate::options::ReplicaOptions;
 use crate::stored::KnownDisks;
 
-const FILE: &str = "disks";
+pub(crate) const FILE: &str = "disks";
 /// Maximum number of replicas recorded. A group has only a handful in its lifetime.
 const DISKS_MAX: usize = 1_024;
 
@@ -29,6 +29,8 @@ pub(crate) struct Disks {
     known: RwLock<BTreeMap<u64, u64>>,
     /// Requests a rewrite of the file.
     changed: mpsc::Sender<()>,
+    /// Serializes writes of the file.
+    writing: tokio::sync::Mutex<()>,
 }
 
 /// Derives the group id from the initial members, or returns 0 if there are none. The id exposes a stray replica of an
@@ -68,7 +70,8 @@ impl Disks {
             }
         };
         let (changed, changes) = mpsc::channel(1);
-        Ok((Self { group: AtomicU64::new(known.group), known: RwLock::new(known.disks), changed }, changes))
+        let writing = tokio::sync::Mutex::default();
+        Ok((Self { group: AtomicU64::new(known.group), known: RwLock::new(known.disks), changed, writing }, changes))
     }
 
     /// Returns the group id, or 0 if it is not known yet.
@@ -110,9 +113,17 @@ impl Disks {
         }
     }
 
+    /// Rewrites the file if it is damaged or missing, and returns `true` if it was.
+    pub(crate) async fn repair(&self, disk: &Arc<dyn Disk>) -> io::Result<bool> {
+        let _writing = self.writing.lock().await;
+        let known = KnownDisks { group: self.group(), disks: self.known.read().clone() };
+        framed_file::repair(disk, FILE, &known).await
+    }
+
     /// Rewrites the file whenever a new id is recorded.
     pub(crate) async fn keep(self: Arc<Self>, disk: Arc<dyn Disk>, mut changes: mpsc::Receiver<()>) {
         while changes.recv().await.is_some() {
+            let _writing = self.writing.lock().await;
             let known = KnownDisks { group: self.group(), disks: self.known.read().clone() };
             if let Err(error) = framed_file::write(&disk, FILE, &known).await {
                 // The id is learned again on the next contact; until then only a wiped replica could go undetected.

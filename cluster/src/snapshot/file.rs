@@ -18,7 +18,7 @@ use crate::supported_versions::SupportedVersions;
 /// Size of the header area before the first chunk, in bytes.
 pub(crate) const HEAD_BYTES: u64 = 64 << 10;
 /// Maximum size of the encoded state in one chunk, in bytes.
-const CHUNK_BYTES: usize = 256 << 10;
+pub(crate) const CHUNK_BYTES: usize = 256 << 10;
 const CHUNK_HEADER_BYTES: u64 = 8;
 
 /// An open snapshot file.
@@ -36,7 +36,7 @@ impl std::fmt::Debug for SnapshotFile {
     }
 }
 
-fn chunk_checksum(number: u64, bytes: &[u8]) -> u32 {
+pub(super) fn chunk_checksum(number: u64, bytes: &[u8]) -> u32 {
     // Including the chunk number detects reordered chunks.
     crc32c::crc32c_append(crc32c::crc32c(&number.to_le_bytes()), bytes)
 }

@@ -7,6 +7,7 @@
 //! A snapshot is written under a temporary name, synced and durably renamed. A newer snapshot is never replaced by an
 //! older one. Snapshots are built from a clone of the state and do not block `apply`.
 
+pub(crate) mod damage;
 pub(crate) mod file;
 pub(crate) mod head;
 pub(crate) mod receiver;

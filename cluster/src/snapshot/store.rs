@@ -9,9 +9,10 @@ use std::sync::Arc;
 use mpss_domain::{ProvinceId, State};
 use mpss_runtime::Disk;
 use parking_lot::Mutex;
+use tokio::sync::{Notify, watch};
 
 use super::file::{self, SnapshotFile};
-use super::head;
+use super::{damage, head};
 use crate::errors::StartError;
 use crate::stored::{LogIdRow, SnapshotHead};
 use crate::supported_versions::SupportedVersions;
@@ -34,6 +35,10 @@ pub(crate) struct SnapshotStore {
     spare: Mutex<Option<SnapshotFile>>,
     /// Serializes writing and publishing.
     writing: tokio::sync::Mutex<()>,
+    /// Signalled whenever the current snapshot is replaced.
+    pub(crate) published: watch::Sender<()>,
+    /// Signalled when a transfer fails in a way that suggests damage to the current snapshot.
+    pub(crate) send_failed: Arc<Notify>,
 }
 
 /// Returns the file name of the snapshot whose last entry is `last`.
@@ -57,6 +62,8 @@ impl SnapshotStore {
             current: Mutex::new(current),
             spare: Mutex::default(),
             writing: tokio::sync::Mutex::default(),
+            published: watch::Sender::new(()),
+            send_failed: Arc::default(),
         }
     }
 
@@ -96,6 +103,33 @@ impl SnapshotStore {
         }
         disk.sync_dir().await.map_err(io)?;
         Ok((Self::new(disk, supported_versions, Some(snapshot)), Some(state)))
+    }
+
+    /// Like [`Self::open`], but corrects flipped bits in the newest snapshot if its digest confirms the result.
+    pub(crate) async fn open_correcting(
+        disk: Arc<dyn Disk>,
+        province: ProvinceId,
+        supported_versions: SupportedVersions,
+    ) -> Result<(Self, Option<State>), StartError> {
+        let (file, offset, reason) = match Box::pin(Self::open(disk.clone(), province, supported_versions)).await {
+            Err(StartError::Damaged { file, offset, reason }) => (file, offset, reason),
+            other => return other,
+        };
+        let examined = damage::examine(&disk, &file, None).await;
+        let Some(found) = examined.ok().filter(|found| !found.is_intact()) else {
+            return Err(StartError::Damaged { file, offset, reason });
+        };
+        found
+            .correct(&disk, &file)
+            .await
+            .map_err(|source| StartError::Io { context: format!("correcting {file}"), source })?;
+        tracing::warn!(what = %file, "a flipped bit was corrected");
+        Box::pin(Self::open(disk, province, supported_versions)).await
+    }
+
+    /// Waits until a snapshot that is being written has been published.
+    pub(crate) async fn wait_until_idle(&self) {
+        drop(self.writing.lock().await);
     }
 
     /// Returns the current snapshot.
@@ -146,8 +180,10 @@ impl SnapshotStore {
         self.disk.sync_dir().await?;
         let published = SnapshotFile { name: target.clone(), ..staged };
         *self.current.lock() = Some(published.clone());
+        self.published.send_replace(());
         if let Some(before) = before
             && before.name != target
+            && self.disk.list().await?.contains(&before.name)
         {
             if before.head.content_bytes < SPARE_BYTES_MIN {
                 self.disk.remove(&before.name).await?;

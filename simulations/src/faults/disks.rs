@@ -6,6 +6,9 @@ use super::Injector;
 use crate::country::{LOG, SNAPSHOTS, province_of};
 use crate::scenario::{FaultKind, Injection};
 
+/// Size of a snapshot's header area, in bytes.
+const SNAPSHOT_HEAD_BYTES: usize = 64 << 10;
+
 impl Injector {
     pub(super) async fn inject_disk_fault(&mut self, injection: &Injection) {
         let Some(name) = self.machine(&injection.target) else { return self.skip(injection) };
@@ -100,8 +103,8 @@ impl Injector {
         self.end_span(span);
     }
 
-    /// Crashes a process and flips one bit of its log or snapshot. If the replica detects the damage and refuses to
-    /// start, the supervisor replaces the machine.
+    /// Crashes a process and flips one bit of its log or snapshot, which the replica corrects, or more often two. If
+    /// the replica refuses to start, the supervisor replaces the machine.
     async fn flip_bit(&mut self, injection: &Injection, name: &str) {
         let Some(province) = province_of(name) else { return };
         if !self.supervisor.may_lose(province, name) || !self.country.is_running(name) {
@@ -125,10 +128,13 @@ impl Injector {
         };
         let at = device.edit(dir, file, |bytes| {
             let used = if dir == LOG { mpss_cluster::inspect::used_bytes(bytes) } else { bytes.len() };
-            let bit = self.below((used as u64 * 8).max(1));
+            // Most of a small snapshot is the padding of its header, where any damage is corrected.
+            let first = if dir == LOG { 0 } else { SNAPSHOT_HEAD_BYTES.min(used) };
+            let bit: u64 = first as u64 * 8 + self.below(((used - first) as u64 * 8).max(1));
             let byte = usize::try_from(bit / 8).unwrap_or(0);
             if let Some(byte) = bytes.get_mut(byte) {
-                *byte ^= 1 << (bit % 8);
+                let bits: u8 = if bit.is_multiple_of(5) { 0b1 } else { 0b11 };
+                *byte ^= bits.rotate_left((bit % 8) as u32);
             }
             bit
         });

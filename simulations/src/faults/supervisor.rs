@@ -194,7 +194,7 @@ impl Supervisor {
         if self.country.device(name).names(LOG).iter().any(|file| file == "suspect") {
             self.country.tally().cover("torn tail marked a log as suspect");
         }
-        // The replica started, so any flipped bit was unused or its batch will be replicated again.
+        // The replica started, so any flipped bit was unused or corrected, or its batch will be replicated again.
         self.health.lock().damaged.remove(name);
     }
 

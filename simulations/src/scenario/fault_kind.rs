@@ -87,9 +87,9 @@ kinds! {
     FullDisk "full_disk" Machine every 45_000 lasts 1_000..10_000 strength 0..60_000;
     /// A sync fails (strength: syncs that still succeed).
     SyncError "sync_error" Machine every 40_000 lasts 0..0 strength 0..20;
-    /// A process crashes, and one bit of its log is flipped.
+    /// A process crashes, and one or two bits of its log are flipped.
     BitFlipLog "bit_flip_log" Machine every 45_000 lasts 300..2_000 strength 0..0;
-    /// A process crashes, and one bit of its snapshot is flipped.
+    /// A process crashes, and one or two bits of its snapshot are flipped.
     BitFlipSnapshot "bit_flip_snapshot" Machine every 70_000 lasts 300..2_000 strength 0..0;
     /// A machine's wall clock is skewed (strength: maximum ms, in either direction).
     ClockJump "clock_jump" Machine every 18_000 lasts 1_000..20_000 strength 50..5_000;

@@ -137,14 +137,14 @@ fn files(dir: &Path, found: &mut Vec<PathBuf>) {
     }
 }
 
-/// Flips one bit of the log record that contains `text`, and returns the file name and the offset.
+/// Flips two bits of the log record that contains `text`, and returns the file name and the offset.
 fn damage(data_dir: &Path, text: &str) -> (String, usize) {
     let mut found = Vec::new();
     files(data_dir, &mut found);
     for path in found.iter().filter(|path| path.components().any(|part| part.as_os_str() == "log")) {
         let mut bytes = std::fs::read(path).expect("a readable file");
         if let Some(position) = bytes.windows(text.len()).position(|piece| piece == text.as_bytes()) {
-            bytes[position] ^= 0x10;
+            bytes[position] ^= 0x30;
             std::fs::write(path, bytes).expect("a writable file");
             return (path.file_name().expect("a name").to_string_lossy().into_owned(), position);
         }

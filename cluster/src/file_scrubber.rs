@@ -1,0 +1,202 @@
+//! Scrub tasks for the log, the snapshot, the metadata files and the blobs (decision 0115).
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::{Buf, Bytes};
+use mpss_runtime::{Clock, Disk};
+use tokio::sync::watch;
+
+use crate::blobs::{self, BlobStore};
+use crate::log::recovery::SegmentRow;
+use crate::log::store::LogStore;
+use crate::log::{record, segment};
+use crate::machine::{Raft, Shared};
+use crate::network::disks;
+use crate::network::link::Link;
+use crate::raft_runtime::NodeScope;
+use crate::replica_status::{ReplicaStatus, Role};
+use crate::scrub::{DataKind, Scrub, ScrubPass};
+use crate::snapshot::damage;
+use crate::snapshot::store::SnapshotStore;
+use crate::stored::Identity;
+use crate::{framed_file, identity, incarnations};
+
+/// Size of one read from the log, in bytes.
+const READ_BYTES: u64 = 1 << 20;
+/// Time after which a snapshot that has not been replaced is reported.
+const BUILD_TIMEOUT: Duration = Duration::from_secs(120);
+/// Disk space that a new snapshot must leave free for the log, in bytes.
+const RESERVED_BYTES: u64 = 64 << 20;
+
+/// The files of a running replica, and their contents in memory.
+pub(crate) struct FileScrubber {
+    pub(crate) scrub: Scrub,
+    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) disk: Arc<dyn Disk>,
+    pub(crate) log_disk: Arc<dyn Disk>,
+    pub(crate) log: LogStore,
+    pub(crate) snapshots: Arc<SnapshotStore>,
+    pub(crate) blobs: BlobStore,
+    pub(crate) raft: Raft,
+    pub(crate) shared: Arc<Shared>,
+    pub(crate) link: Arc<Link>,
+    pub(crate) status: watch::Receiver<ReplicaStatus>,
+}
+
+impl FileScrubber {
+    /// Spawns one task for each kind of data.
+    pub(crate) fn start(self, scope: &Arc<NodeScope>) {
+        let scrubber = Arc::new(self);
+        for kind in [DataKind::Log, DataKind::Snapshot, DataKind::Metadata, DataKind::Blobs] {
+            scope.spawn_service_dedicated("file scrub", scrubber.clone().run(kind));
+        }
+    }
+
+    async fn run(self: Arc<Self>, kind: DataKind) {
+        loop {
+            let mut pass = tokio::select! {
+                biased;
+                pass = self.scrub.next_pass(kind) => pass,
+                () = self.snapshots.send_failed.notified(), if kind == DataKind::Snapshot => {
+                    self.scrub.begin_pass(kind)
+                }
+            };
+            let checked = match kind {
+                _ if is_skipped(kind) => Ok(()),
+                DataKind::Log => self.check_log(&pass).await,
+                DataKind::Snapshot => Box::pin(self.check_snapshot(&pass)).await,
+                DataKind::Metadata => self.check_metadata(&pass).await,
+                _ => {
+                    let state = Box::new(self.shared.state.read().clone());
+                    let referenced = blobs::repair::referenced(&state);
+                    drop(state);
+                    Box::pin(self.blobs.scrub(referenced, &mut pass)).await;
+                    Ok(())
+                }
+            };
+            if self.status.borrow().role == Role::Stopped {
+                return;
+            }
+            if let Err(what) = checked {
+                pass.unrepaired(format!("{what}; free space or repair the disk before this node is restarted"));
+            }
+            pass.finish();
+        }
+    }
+
+    async fn check_log(&self, pass: &ScrubPass) -> Result<(), String> {
+        for row in self.log.segments().await {
+            let Err(damage) = self.read_segment(&row, pass).await else { continue };
+            // The segment may have been recycled while it was read.
+            let current = self.log.segments().await;
+            if current.iter().any(|kept| kept.epoch == row.epoch) {
+                let what = format!("log/{}: {damage}", segment::segment_name(row.epoch));
+                self.log.rewrite().await.map_err(|error| format!("{what}, and rewriting the log failed: {error}"))?;
+                pass.repaired(&what);
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Verifies the synced part of a segment, which no longer changes.
+    async fn read_segment(&self, row: &SegmentRow, pass: &ScrubPass) -> io::Result<()> {
+        let file = self.log_disk.open_existing(&segment::segment_name(row.epoch)).await?;
+        if file.len().await? < row.bytes + record::TERMINATOR.len() as u64 {
+            return Err(io::Error::other("the file is truncated"));
+        }
+        let (mut rest, mut offset, mut sequence) = (Bytes::new(), 0_u64, None);
+        while offset < row.bytes {
+            let step = (row.bytes - offset).min(READ_BYTES);
+            let mut buffer = rest.to_vec();
+            buffer.resize(rest.len() + step as usize, 0);
+            file.read_at(offset, &mut buffer[rest.len()..]).await?;
+            rest = buffer.into();
+            offset += step;
+            while let Some((found, used)) = record::take(&rest)
+                && found.header.epoch == row.epoch
+                && sequence.is_none_or(|next: u64| next == found.header.sequence)
+            {
+                sequence = Some(found.header.sequence + 1);
+                rest.advance(used);
+            }
+            // Read on only if the next record can still be completed.
+            let available = rest.len() as u64..=rest.len() as u64 + (row.bytes - offset);
+            if record::claimed_bytes(&rest).is_some_and(|size| !available.contains(&(size as u64))) {
+                break;
+            }
+            pass.pace(step).await;
+        }
+        if rest.is_empty() {
+            return Ok(());
+        }
+        Err(io::Error::other(format!("the record at byte {} cannot be read", offset - rest.len() as u64)))
+    }
+
+    async fn check_snapshot(&self, pass: &ScrubPass) -> Result<(), String> {
+        let mut published = self.snapshots.published.subscribe();
+        let Some((name, head)) = self.snapshots.current().map(|current| (current.name, current.head)) else {
+            return Ok(());
+        };
+        let what = match damage::examine(&self.snapshots.disk, &name, Some(pass)).await {
+            Ok(found) if found.is_intact() && found.head == head => return Ok(()),
+            Ok(_) => format!("snapshots/{name}: it has changed since it was written"),
+            Err(error) => format!("snapshots/{name}: {error}"),
+        };
+        // The file may have been replaced while it was read.
+        self.snapshots.wait_until_idle().await;
+        if published.has_changed().unwrap_or(true) {
+            return Ok(());
+        }
+        // A build that fills the disk would stop the replica.
+        let free = self.snapshots.disk.free_bytes().await.map_err(|error| format!("{what}: {error}"))?;
+        if free.saturating_add(self.snapshots.spare_bytes()) < head.content_bytes * 2 + RESERVED_BYTES {
+            return Err(format!("{what}, and there is no space for a new snapshot"));
+        }
+        self.raft.trigger().snapshot().await.map_err(|error| format!("{what}: {error}"))?;
+        tokio::select! {
+            biased;
+            _ = published.changed() => pass.repaired(&what),
+            () = self.clock.sleep(BUILD_TIMEOUT) => return Err(format!("{what}, and the new snapshot is not complete")),
+        }
+        Ok(())
+    }
+
+    async fn check_metadata(&self, pass: &ScrubPass) -> Result<(), String> {
+        let own = Identity { province: self.link.province, node: self.link.node, disk: self.link.disk };
+        let results = [
+            (identity::FILE, framed_file::repair(&self.disk, identity::FILE, &own).await),
+            (disks::FILE, self.link.disks.repair(&self.disk).await),
+            (incarnations::FILE, self.link.incarnations.repair().await),
+            ("log/vote or log/newest", self.log.repair_metadata().await),
+        ];
+        let mut failures = Vec::new();
+        for (file, result) in results {
+            match result {
+                Ok(true) => pass.repaired(file),
+                Ok(false) => {}
+                Err(error) => failures.push(format!("{file} cannot be rewritten: {error}")),
+            }
+        }
+        if failures.is_empty() { Ok(()) } else { Err(failures.join("; ")) }
+    }
+}
+
+/// Returns `true` if a mutant disables the scrub of `kind`.
+#[cfg(feature = "mutants")]
+fn is_skipped(kind: DataKind) -> bool {
+    use crate::mutant::Mutant;
+    match kind {
+        DataKind::Log => Mutant::LogNotScrubbed.is_planted(),
+        DataKind::Snapshot => Mutant::SnapshotNotScrubbed.is_planted(),
+        DataKind::Metadata => Mutant::MetadataNotScrubbed.is_planted(),
+        _ => Mutant::BlobsNotScrubbed.is_planted(),
+    }
+}
+
+#[cfg(not(feature = "mutants"))]
+fn is_skipped(_: DataKind) -> bool {
+    false
+}
