@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use mpss_runtime::Clock;
 use openraft::async_runtime::WatchReceiver;
-use openraft::{AsyncRuntime, Instant};
 use tokio::sync::watch;
 
 use crate::machine::Raft;
 use crate::network::link::Link;
-use crate::raft_runtime::NodeRuntime;
+use crate::raft_clock::RaftClock;
+use crate::raft_runtime::RaftInstant;
 use crate::replica_status::{ReplicaStatus, Role};
 
 /// Minimum time without a quorum acknowledgement before a leader steps aside. Followers respond only after syncing, and
@@ -84,17 +84,15 @@ impl LeaderContact {
     }
 }
 
-type RaftInstant = <NodeRuntime as AsyncRuntime>::Instant;
-
-pub(crate) fn silent_since(at: &RaftInstant) -> Duration {
-    RaftInstant::now().saturating_duration_since(*at)
+pub(crate) fn silent_since(at: &RaftInstant, clock: &RaftClock) -> Duration {
+    clock.now().saturating_duration_since(at.0) * clock.stretch()
 }
 
 /// Returns the time since a quorum last acknowledged this leader, or `None` if none has.
-pub(crate) fn quorum_silent(raft: &Raft) -> Option<Duration> {
+pub(crate) fn quorum_silent(raft: &Raft, clock: &RaftClock) -> Option<Duration> {
     let metrics = raft.metrics();
     let seen = metrics.borrow_watched();
-    seen.last_quorum_acked.as_ref().map(|at| silent_since(at))
+    seen.last_quorum_acked.as_ref().map(|at| silent_since(at, clock))
 }
 
 /// Task that lets the group replace a leader that can send but not receive. Its heartbeats and entries would otherwise
@@ -110,8 +108,11 @@ pub(crate) struct StepDown {
 }
 
 impl StepDown {
+    fn period(&self) -> Duration {
+        (self.election_max * 2).max(STEP_DOWN_MIN) * self.link.raft_clock.stretch()
+    }
+
     pub(crate) async fn run(mut self) {
-        let period = (self.election_max * 2).max(STEP_DOWN_MIN);
         let is_leader = |status: &ReplicaStatus| status.role == Role::Leader && status.voters.len() > 1;
         loop {
             self.link.appends_paused.store(false, Ordering::Relaxed);
@@ -121,15 +122,16 @@ impl StepDown {
                 return;
             }
             self.leader_contact.set_leader(true, self.clock.as_ref());
-            self.clock.sleep(period).await;
+            self.clock.sleep(self.period()).await;
             self.leader_contact.set_leader(is_leader(&self.status.borrow()), self.clock.as_ref());
-            let lacks_quorum = quorum_silent(&self.raft).is_none_or(|silent| silent > period);
+            let lacks_quorum =
+                quorum_silent(&self.raft, &self.link.raft_clock).is_none_or(|silent| silent > self.period());
             #[cfg(feature = "mutants")]
             let lacks_quorum = lacks_quorum && !crate::mutant::Mutant::IsolatedLeaderStays.is_planted();
             if is_leader(&self.status.borrow()) && lacks_quorum {
                 tracing::warn!("no majority responds; this leader steps down");
                 self.link.appends_paused.store(true, Ordering::Relaxed);
-                self.clock.sleep(period).await;
+                self.clock.sleep(self.period()).await;
             }
         }
     }

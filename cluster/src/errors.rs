@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::disk_space::is_disk_full;
 use crate::member::Member;
 
 /// An error from proposing a command.
@@ -16,6 +17,9 @@ pub enum ProposeError {
     /// No leader is reachable; the command was not applied.
     #[error("the province has no leader now; nothing was done")]
     Unavailable,
+    /// This replica, the leader or a majority lacks disk space; the command was not applied.
+    #[error("disk space is low; nothing was done")]
+    DiskSpaceLow,
     /// The command is too large for the log and was not applied.
     #[error("the command is {bytes} bytes; the log takes {max}")]
     TooLarge {
@@ -95,4 +99,18 @@ pub enum StartError {
     /// Replication could not be started.
     #[error("replication could not be started: {0}")]
     Raft(String),
+}
+
+impl StartError {
+    /// Adds the remedy to an error that a full disk has caused.
+    pub(crate) fn with_remedy(self) -> Self {
+        match self {
+            Self::Io { context, source } if is_disk_full(&source) => {
+                let remedy = "the disk is full: enlarge the volume or free space outside the data directory, then \
+                              start the node again";
+                Self::Io { context: format!("{remedy}; {context}"), source }
+            }
+            other => other,
+        }
+    }
 }

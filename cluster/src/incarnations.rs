@@ -187,7 +187,14 @@ impl Incarnations {
         let now = self.clock.monotonic();
         if is_new || now.saturating_sub(others.persisted_at) >= PERSIST_INTERVAL {
             others.persisted_at = now;
-            self.persist(&others).await?;
+            if let Err(error) = self.persist(&others).await {
+                // Otherwise a repeated announcement would be confirmed without being durable.
+                match known {
+                    Some(known) => others.known.insert(node, known),
+                    None => others.known.remove(&node),
+                };
+                return Err(error);
+            }
         }
         Ok(response)
     }

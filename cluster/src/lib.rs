@@ -20,6 +20,7 @@ mod codec;
 mod cold;
 mod contact;
 mod digests;
+mod disk_space;
 mod errors;
 mod fatal;
 mod file_scrubber;
@@ -38,8 +39,10 @@ mod metadata_files;
 pub mod mutant;
 mod network;
 pub mod options;
+mod peer_monitor;
 mod pending_reply;
 mod proposer;
+mod raft_clock;
 mod raft_runtime;
 pub mod replica;
 mod replica_status;
@@ -67,6 +70,7 @@ pub mod fuzz {
 
 pub use apply_observer::{AppliedEntry, ApplyObserver};
 pub use contact::Contact;
+pub use disk_space::DiskSpace;
 pub use errors::{MembershipError, ProposeError, ReadError, StartError};
 pub use journal::JournalStore;
 pub use journal::pages::JournalPage;

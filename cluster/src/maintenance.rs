@@ -8,17 +8,20 @@ use std::time::Duration;
 
 use mpss_domain::cold::ColdPolicy;
 use mpss_domain::{Command, CommandEnvelope, LogTime};
-use mpss_runtime::{Clock, Disk};
+use mpss_runtime::Clock;
 use tokio::sync::watch;
 
 use crate::codec;
 use crate::cold::ColdReader;
 use crate::digests::{DigestResult, DigestVote};
+use crate::disk_space::DiskGuard;
 use crate::log::store::LogStore;
 use crate::machine::{Raft, Shared};
 use crate::options::ReplicaOptions;
 use crate::proposer::Queue;
+use crate::raft_runtime::NodeScope;
 use crate::replica_status::{ReplicaStatus, Role};
+use crate::snapshot::file;
 use crate::snapshot::store::SnapshotStore;
 
 /// Delay after an applied entry before timers and digests are checked, so that a burst of entries causes one check.
@@ -29,8 +32,12 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const SNAPSHOT_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// Interval between free-space checks while the disk is too full for a snapshot.
 const SPACE_CHECK_INTERVAL: Duration = Duration::from_secs(2);
-/// Disk space that snapshots leave free for the log, in bytes.
-const RESERVED_BYTES: u64 = 64 << 20;
+/// The interval between those checks is at least this multiple of the time that one takes.
+const SPACE_CHECK_FACTOR: u32 = 10;
+/// Assumed upper limit of the state's growth per byte of log.
+const STATE_GROWTH_FACTOR: u64 = 4;
+/// Divisor of `segment_bytes` that replaces `snapshot_log_bytes` while disk space is scarce.
+const SCARCE_LOG_DIVISOR: u64 = 4;
 /// Divisor of `snapshot_log_bytes` that gives the amount of log kept for lagging replicas.
 const KEPT_LOG_DIVISOR: u64 = 4;
 
@@ -147,7 +154,8 @@ pub(crate) struct SnapshotScheduler {
     pub(crate) shared: Arc<Shared>,
     pub(crate) log: LogStore,
     pub(crate) snapshots: Arc<SnapshotStore>,
-    pub(crate) disk: Arc<dyn Disk>,
+    pub(crate) disk_guard: Arc<DiskGuard>,
+    pub(crate) scope: Arc<NodeScope>,
     pub(crate) status: watch::Receiver<ReplicaStatus>,
     pub(crate) options: ReplicaOptions,
 }
@@ -157,6 +165,10 @@ impl SnapshotScheduler {
         let mut last_snapshot_at = self.clock.monotonic();
         let mut not_before = last_snapshot_at;
         let mut seen = self.status.borrow().snapshot;
+        // `true` once a snapshot has been triggered since disk space became low.
+        let mut has_compacted = false;
+        // The limit at which the last snapshot was triggered. Taking it lowers the estimate, but frees nothing yet.
+        let mut triggered_at_bytes = u64::MAX;
         loop {
             // Poll instead of watching: the status changes with every entry.
             self.clock.sleep(SNAPSHOT_CHECK_INTERVAL).await;
@@ -167,20 +179,38 @@ impl SnapshotScheduler {
             if stopped {
                 return;
             }
+            let space = self.disk_guard.space();
+            has_compacted &= space.is_low;
+            // Compact the log early, while the snapshot that this takes still fits.
+            let is_scarce =
+                space.is_low || space.free_bytes.saturating_sub(space.reserve_bytes) < self.estimated_bytes();
+            let log_bytes_max = if is_scarce {
+                self.options.snapshot_log_bytes.min(self.options.segment_bytes / SCARCE_LOG_DIVISOR)
+            } else {
+                self.options.snapshot_log_bytes
+            };
             if snapshot > seen {
                 seen = snapshot;
                 last_snapshot_at = self.clock.monotonic();
-                self.purge_covered_log(snapshot).await;
+                self.purge_covered_log(snapshot, log_bytes_max.min(triggered_at_bytes)).await;
+            } else if space.is_low && !has_compacted && snapshot > 0 {
+                self.purge_covered_log(snapshot, log_bytes_max).await;
+                has_compacted = applied <= snapshot;
             }
             let now = self.clock.monotonic();
             let bytes = self.shared.bytes_since_snapshot.load(Ordering::Relaxed);
-            let due = bytes >= self.options.snapshot_log_bytes
+            let due = bytes >= log_bytes_max
+                || (space.is_low && !has_compacted && applied > snapshot)
                 || (now >= last_snapshot_at + self.options.snapshot_interval && applied > snapshot);
             if due && now >= not_before {
                 not_before = now + SPACE_CHECK_INTERVAL;
                 if !self.has_free_space().await {
+                    let elapsed = self.clock.monotonic().saturating_sub(now);
+                    not_before = not_before.max(now + elapsed * SPACE_CHECK_FACTOR);
                     continue;
                 }
+                has_compacted = space.is_low;
+                triggered_at_bytes = log_bytes_max;
                 // The trigger is ignored if a snapshot is already being built.
                 last_snapshot_at = now;
                 self.shared.bytes_since_snapshot.store(0, Ordering::Relaxed);
@@ -192,8 +222,8 @@ impl SnapshotScheduler {
     }
 
     /// Purges the log up to the snapshot, except for the tail that slightly lagging replicas may need.
-    async fn purge_covered_log(&self, snapshot: u64) {
-        let kept = self.options.snapshot_log_bytes / KEPT_LOG_DIVISOR;
+    async fn purge_covered_log(&self, snapshot: u64, log_bytes_max: u64) {
+        let kept = log_bytes_max / KEPT_LOG_DIVISOR;
         if let Some(index) = self.log.index_before_newest(kept).map(|index| index.min(snapshot)) {
             // openraft checks that the snapshot covers the range and that no replication is using it.
             let _ = self.raft.trigger().purge_log(index).await;
@@ -203,13 +233,24 @@ impl SnapshotScheduler {
     /// Returns `true` if a snapshot fits on the disk. Filling the disk would stop the replica; skipping a snapshot only
     /// lets the log grow.
     async fn has_free_space(&self) -> bool {
-        let last = self.snapshots.current().map_or(0, |snapshot| snapshot.head.content_bytes);
-        match self.disk.free_bytes().await {
-            Ok(free) if free.saturating_add(self.snapshots.spare_bytes()) < last * 2 + RESERVED_BYTES => {
-                tracing::warn!(free, "skipping the snapshot: not enough free disk space");
-                false
-            }
-            Ok(_) | Err(_) => true,
+        let room = self.disk_guard.snapshot_room(&self.snapshots.disk).await;
+        if self.estimated_bytes() < room {
+            return true;
         }
+        // The estimate must not prevent the snapshot that would free the log.
+        let state = Box::new(self.shared.state.read().clone());
+        let measured = self.scope.on_low_priority("snapshot size", async move { file::measure(&state) }).await;
+        let needed_bytes = measured.flatten().unwrap_or(u64::MAX).saturating_sub(self.snapshots.spare_bytes());
+        if needed_bytes >= room {
+            tracing::warn!(needed_bytes, room, "skipping the snapshot: not enough free disk space");
+        }
+        needed_bytes < room
+    }
+
+    /// Returns a generous estimate of the additional disk space that the next snapshot takes, in bytes.
+    fn estimated_bytes(&self) -> u64 {
+        let last = self.snapshots.current().map_or(0, |snapshot| snapshot.head.content_bytes);
+        let growth = self.shared.bytes_since_snapshot.load(Ordering::Relaxed) * STATE_GROWTH_FACTOR;
+        file::file_bytes(last + growth).saturating_sub(self.snapshots.spare_bytes())
     }
 }

@@ -52,12 +52,13 @@ pub enum Mutant {
     BlobsNotScrubbed,
     /// A single flipped bit in the log, a snapshot or a metadata file is not corrected at startup.
     BitNotCorrected,
+    /// Writes are accepted until the disk is full.
+    DiskReserveIgnored,
 }
 
 impl Mutant {
     /// All mutants.
-    pub const ALL: [Self; 18] = [
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 24] = [
         Self::AckBeforeSync,
         Self::VoteNotSynced,
         Self::TornTailTruncated,
@@ -81,6 +82,7 @@ impl Mutant {
         Self::MetadataNotScrubbed,
         Self::BlobsNotScrubbed,
         Self::BitNotCorrected,
+        Self::DiskReserveIgnored,
     ];
 
     /// Returns the name used on the command line.
@@ -110,6 +112,7 @@ impl Mutant {
             Self::MetadataNotScrubbed => "metadata-not-scrubbed",
             Self::BlobsNotScrubbed => "blobs-not-scrubbed",
             Self::BitNotCorrected => "bit-not-corrected",
+            Self::DiskReserveIgnored => "disk-reserve-ignored",
         }
     }
 

@@ -36,6 +36,8 @@ pub struct ReplicaOptions {
     pub propose_timeout: Duration,
     /// Size of a log segment, in bytes.
     pub segment_bytes: u64,
+    /// Free disk space below which new writes are rejected, in bytes.
+    pub disk_reserve_bytes: u64,
     /// Log growth that triggers a snapshot, in bytes.
     pub snapshot_log_bytes: u64,
     /// Maximum interval between snapshots while entries are being applied.
@@ -83,6 +85,7 @@ impl ReplicaOptions {
             queue_commands_max: 16_384,
             propose_timeout: Duration::from_secs(5),
             segment_bytes: 64 << 20,
+            disk_reserve_bytes: 64 << 20,
             snapshot_log_bytes: 256 << 20,
             snapshot_interval: Duration::from_secs(3_600),
             digest_interval_entries: 1_000,

@@ -5,8 +5,8 @@
 //! of an entry hardly depends on its size, so fewer, fuller entries reduce latency. A follower forwards the batch to
 //! the leader in one message.
 //!
-//! A caller gets `Unavailable` or `Busy` only if the command was not applied, and `Unknown` if it may have been. A
-//! command that was never submitted is retried until its deadline.
+//! A caller gets `Unavailable`, `Busy` or `DiskSpaceLow` only if the command was not applied, and `Unknown` if it may
+//! have been. A command that was never submitted is retried until its deadline.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -20,6 +20,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 
 use crate::codec;
+use crate::disk_space::{DiskGuard, SpaceLevel};
 use crate::errors::ProposeError;
 use crate::group_clock::GroupClock;
 use crate::machine::Raft;
@@ -87,6 +88,7 @@ pub(crate) struct Queue {
     /// Notified when a batch completes or enough commands for a full batch are queued.
     batch_ready: Notify,
     commands_max: usize,
+    disk_guard: Arc<DiskGuard>,
     /// Number of batches in flight.
     in_flight: AtomicUsize,
     refusing: AtomicBool,
@@ -94,12 +96,13 @@ pub(crate) struct Queue {
 }
 
 impl Queue {
-    pub(crate) fn new(commands_max: usize) -> Arc<Self> {
+    pub(crate) fn new(commands_max: usize, disk_guard: Arc<DiskGuard>) -> Arc<Self> {
         Arc::new(Self {
             waiting: Mutex::new(VecDeque::new()),
             arrived: Notify::new(),
             batch_ready: Notify::new(),
             commands_max,
+            disk_guard,
             in_flight: AtomicUsize::new(0),
             refusing: AtomicBool::new(false),
             closed: AtomicBool::new(false),
@@ -115,6 +118,11 @@ impl Queue {
     ) -> Result<ReplyFuture, ProposeError> {
         if command.len() > codec::COMMAND_BYTES_MAX {
             return Err(ProposeError::TooLarge { bytes: command.len(), max: codec::COMMAND_BYTES_MAX });
+        }
+        if self.disk_guard.level() != SpaceLevel::Enough
+            && !codec::decode_command(&command).is_ok_and(|decoded| self.disk_guard.admits(&decoded.command))
+        {
+            return Err(ProposeError::DiskSpaceLow);
         }
         let (pending_reply, reply) = PendingReply::issue();
         {
@@ -389,7 +397,12 @@ impl Proposer {
                 for (queued, result) in batch.into_iter().zip(results) {
                     match result {
                         Ok(reply) => queued.pending_reply.finish(Ok(reply)),
-                        Err(ProposeRefusal::Busy(_)) if queued.in_doubt => queued.expire(),
+                        Err(ProposeRefusal::Busy(_) | ProposeRefusal::DiskSpaceLow) if queued.in_doubt => {
+                            queued.expire()
+                        }
+                        Err(ProposeRefusal::DiskSpaceLow) => {
+                            queued.pending_reply.finish(Err(ProposeError::DiskSpaceLow))
+                        }
                         Err(ProposeRefusal::Busy(ms)) => queued
                             .pending_reply
                             .finish(Err(ProposeError::Busy { retry_after: Duration::from_millis(u64::from(ms)) })),

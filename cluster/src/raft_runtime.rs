@@ -7,6 +7,7 @@
 use std::cell::RefCell;
 use std::fmt;
 use std::io;
+use std::ops::{Add, AddAssign, Sub, SubAssign};
 use std::panic::AssertUnwindSafe;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -16,27 +17,30 @@ use std::time::Duration;
 use futures::FutureExt;
 use mpss_runtime::{Random, Spawner, TaskHandle};
 use openraft::{AsyncRuntime, OptionalSend};
-use openraft_rt_tokio::{TokioInstant, TokioMpsc, TokioMutex, TokioOneshot, TokioWatch};
+use openraft_rt_tokio::{TokioMpsc, TokioMutex, TokioOneshot, TokioWatch};
 use parking_lot::Mutex;
 use rand::SeedableRng;
 use rand::rngs::SmallRng;
 use tokio::sync::oneshot;
 
+use crate::raft_clock::RaftClock;
+
 thread_local! {
     static CURRENT: RefCell<Option<Arc<NodeScope>>> = const { RefCell::new(None) };
 }
 
-/// The spawner and random source of one node.
+/// The spawner, random source and Raft clock of one node.
 pub(crate) struct NodeScope {
     spawner: Arc<dyn Spawner>,
     random: Arc<dyn Random>,
+    pub(crate) raft_clock: Arc<RaftClock>,
     /// Tasks that run until the node stops.
     services: Mutex<Vec<TaskHandle>>,
 }
 
 impl NodeScope {
     pub(crate) fn new(spawner: Arc<dyn Spawner>, random: Arc<dyn Random>) -> Arc<Self> {
-        Arc::new(Self { spawner, random, services: Mutex::new(Vec::new()) })
+        Arc::new(Self { spawner, random, raft_clock: Arc::default(), services: Mutex::new(Vec::new()) })
     }
 
     /// Wraps `future` so that it runs in this node's scope on any thread.
@@ -128,6 +132,67 @@ impl<F: Future> Future for ScopedFuture<F> {
     }
 }
 
+/// Reads the Raft clock of the current node, or the runtime's clock outside a node.
+fn with_clock<T>(read: impl FnOnce(&RaftClock) -> T) -> T {
+    CURRENT.with_borrow(|scope| match scope {
+        Some(scope) => read(&scope.raft_clock),
+        None => read(&RaftClock::default()),
+    })
+}
+
+/// A reading of a node's [`RaftClock`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct RaftInstant(pub(crate) tokio::time::Instant);
+
+impl RaftInstant {
+    /// Returns the runtime's time at which the current node's clock reaches this instant.
+    fn in_runtime(self) -> tokio::time::Instant {
+        with_clock(|clock| clock.runtime_time(self.0))
+    }
+}
+
+impl openraft::Instant for RaftInstant {
+    fn now() -> Self {
+        Self(with_clock(RaftClock::now))
+    }
+}
+
+impl Add<Duration> for RaftInstant {
+    type Output = Self;
+
+    fn add(self, duration: Duration) -> Self {
+        Self(self.0 + duration)
+    }
+}
+
+impl AddAssign<Duration> for RaftInstant {
+    fn add_assign(&mut self, duration: Duration) {
+        self.0 += duration;
+    }
+}
+
+impl Sub<Duration> for RaftInstant {
+    type Output = Self;
+
+    fn sub(self, duration: Duration) -> Self {
+        Self(self.0 - duration)
+    }
+}
+
+impl SubAssign<Duration> for RaftInstant {
+    fn sub_assign(&mut self, duration: Duration) {
+        self.0 -= duration;
+    }
+}
+
+impl Sub for RaftInstant {
+    type Output = Duration;
+
+    fn sub(self, earlier: Self) -> Duration {
+        self.0 - earlier.0
+    }
+}
+
 /// The tokio-based runtime for openraft.
 pub(crate) struct NodeRuntime {
     runtime: tokio::runtime::Runtime,
@@ -176,7 +241,7 @@ impl AsyncRuntime for NodeRuntime {
     type JoinError = JoinError;
     type JoinHandle<T: OptionalSend + 'static> = JoinHandle<T>;
     type Sleep = tokio::time::Sleep;
-    type Instant = TokioInstant;
+    type Instant = RaftInstant;
     type TimeoutError = tokio::time::error::Elapsed;
     type Timeout<R, T: Future<Output = R> + OptionalSend> = tokio::time::Timeout<T>;
     type ThreadLocalRng = SmallRng;
@@ -208,19 +273,19 @@ impl AsyncRuntime for NodeRuntime {
     }
 
     fn sleep(duration: Duration) -> Self::Sleep {
-        tokio::time::sleep(duration)
+        tokio::time::sleep(duration.saturating_mul(with_clock(RaftClock::stretch)))
     }
 
     fn sleep_until(deadline: Self::Instant) -> Self::Sleep {
-        openraft_rt_tokio::TokioRuntime::sleep_until(deadline)
+        tokio::time::sleep_until(deadline.in_runtime())
     }
 
     fn timeout<R, F: Future<Output = R> + OptionalSend>(duration: Duration, future: F) -> Self::Timeout<R, F> {
-        tokio::time::timeout(duration, future)
+        tokio::time::timeout(with_clock(|clock| clock.request_timeout(duration)), future)
     }
 
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(deadline: Self::Instant, future: F) -> Self::Timeout<R, F> {
-        openraft_rt_tokio::TokioRuntime::timeout_at(deadline, future)
+        tokio::time::timeout_at(deadline.in_runtime(), future)
     }
 
     fn is_panic(join_error: &JoinError) -> bool {

@@ -20,6 +20,7 @@ use crate::blobs::dir::BlobDir;
 use crate::cold::ColdReader;
 use crate::contact::{LeaderContact, StepDown};
 use crate::digests::DigestVote;
+use crate::disk_space::DiskGuard;
 use crate::errors::StartError;
 use crate::fatal::Fatal;
 use crate::file_scrubber::FileScrubber;
@@ -38,6 +39,7 @@ use crate::network::disks::{self, Disks};
 use crate::network::link::Link;
 use crate::network::service::{RpcHandler, Service};
 use crate::options::ReplicaOptions;
+use crate::peer_monitor::PeerMonitor;
 use crate::proposer::{Proposer, Queue};
 use crate::raft_runtime::NodeScope;
 use crate::replica_status::{ReplicaStatus, Role};
@@ -56,9 +58,6 @@ const CHUNK_TIMEOUT: Duration = Duration::from_secs(30);
 /// Poll interval while accepted commands are drained.
 const DRAIN_INTERVAL: Duration = Duration::from_millis(5);
 
-/// Disk space that blobs must leave free for the log, in segments.
-const RESERVE_SEGMENTS: u64 = 4;
-
 /// The components of a running replica.
 pub(crate) struct ReplicaTasks {
     pub(crate) options: ReplicaOptions,
@@ -67,6 +66,9 @@ pub(crate) struct ReplicaTasks {
     pub(crate) raft: Raft,
     pub(crate) shared: Arc<Shared>,
     pub(crate) queue: Arc<Queue>,
+    pub(crate) disk_guard: Arc<DiskGuard>,
+    /// Monotonic time until which the last result of [`crate::Replica::is_quorum_confirmed`] is valid, and that result.
+    pub(crate) quorum_check: tokio::sync::Mutex<(Duration, bool)>,
     pub(crate) status: watch::Receiver<ReplicaStatus>,
     pub(crate) journal_store: JournalStore,
     pub(crate) blobs: BlobStore,
@@ -93,7 +95,10 @@ impl ReplicaTasks {
         let env = Env { clock: clock.clone(), ..env };
         let scope = NodeScope::new(env.spawner.clone(), env.random.fork("raft"));
         let entered = scope.clone();
-        entered.enter(Self::assemble(options, env, clock, on_fatal, scope, observer)).await
+        entered
+            .enter(Self::assemble(options, env, clock, on_fatal, scope, observer))
+            .await
+            .map_err(StartError::with_remedy)
     }
 
     async fn assemble(
@@ -116,6 +121,7 @@ impl ReplicaTasks {
         let OpenedStorage {
             disk,
             disks,
+            disk_guard,
             disk_changes,
             incarnations,
             log,
@@ -155,6 +161,7 @@ impl ReplicaTasks {
             disks: disks.clone(),
             incarnations,
             fatal: fatal.clone(),
+            raft_clock: scope.raft_clock.clone(),
             appends_paused: AtomicBool::new(false),
         });
         scope.spawn_service_dedicated("disks", disks.keep(env.disk.clone(), disk_changes));
@@ -187,7 +194,7 @@ impl ReplicaTasks {
             .await
             .map_err(|error| StartError::Raft(error.to_string()))?;
 
-        let queue = Queue::new(options.queue_commands_max);
+        let queue = Queue::new(options.queue_commands_max, disk_guard.clone());
         let closing = Arc::new(AtomicBool::new(false));
         let status = status::follow(&raft, &log, &scope, &fatal, &queue, &closing, options.node);
         let peer_versions = PeerVersions::new(options.node, supported_versions);
@@ -201,6 +208,7 @@ impl ReplicaTasks {
             gate: gate.clone(),
             receiver: Arc::new(Receiver::new(snapshots.clone())),
             queue: queue.clone(),
+            disk_guard: disk_guard.clone(),
             journal_store: journal_store.clone(),
             log: log.clone(),
             peer_versions: peer_versions.clone(),
@@ -232,6 +240,8 @@ impl ReplicaTasks {
             raft,
             shared,
             queue,
+            disk_guard,
+            quorum_check: tokio::sync::Mutex::default(),
             status,
             journal_store,
             blobs,
@@ -274,6 +284,16 @@ impl ReplicaTasks {
             rpc_timeout: self.options.election_max,
         };
         self.scope.spawn_service("clocks", clock_poller.run());
+        self.scope.spawn_service("disk space", self.disk_guard.clone().run(env.clock.clone()));
+        let peer_monitor = PeerMonitor {
+            raft: self.raft.clone(),
+            link: self.link.clone(),
+            clock: self.clock.clone(),
+            status: self.status.clone(),
+            disk_guard: self.disk_guard.clone(),
+            options: self.options.clone(),
+        };
+        self.scope.spawn_service("peer monitor", peer_monitor.run());
         let announcer = IncarnationAnnouncer {
             link: self.link.clone(),
             clock: self.clock.clone(),
@@ -347,7 +367,8 @@ impl ReplicaTasks {
             shared: self.shared.clone(),
             log: self.log.clone(),
             snapshots: self.snapshots.clone(),
-            disk: env.disk.clone(),
+            disk_guard: self.disk_guard.clone(),
+            scope: self.scope.clone(),
             status: self.status.clone(),
             options: self.options.clone(),
         };
@@ -475,6 +496,7 @@ struct OpenedStorage {
     /// Disk id of the data directory.
     disk: u64,
     disks: Arc<Disks>,
+    disk_guard: Arc<DiskGuard>,
     incarnations: Arc<Incarnations>,
     disk_changes: tokio::sync::mpsc::Receiver<()>,
     log: crate::log::store::OpenedLog,
@@ -494,6 +516,8 @@ impl StorageOpener {
             tracing::warn!(what, "a flipped bit was corrected");
         }
         let identity = identity::claim(disk, &env.random, &options).await?;
+        // Unfinished blobs and snapshots are removed first: the later steps may need their space.
+        let blob_dir = BlobDir::open(disk, options.disk_reserve_bytes).await.map_err(io)?;
         let group_id = disks::derive_group_id(options.province, &options.initial_members);
         let (disks, disk_changes) = Disks::open(disk, group_id).await?;
         let snapshots_disk = disk.subdir("snapshots").await.map_err(io)?;
@@ -517,10 +541,11 @@ impl StorageOpener {
         let journal_end = snapshots.current().map(|snapshot| snapshot.head.journal_end()).unwrap_or_default();
         let journal_store = JournalStore::open(disk, env.clock.as_ref(), journal_end).await.map_err(journal_failed)?;
         let incarnations = Incarnations::open(&env).await?;
-        let blob_dir = BlobDir::open(disk, options.segment_bytes.saturating_mul(RESERVE_SEGMENTS)).await.map_err(io)?;
+        let disk_guard = DiskGuard::open(disk, options.disk_reserve_bytes).await.map_err(io)?;
         Ok(OpenedStorage {
             blob_dir,
             disk: identity.disk,
+            disk_guard,
             disks: Arc::new(disks),
             incarnations: Arc::new(incarnations),
             disk_changes,

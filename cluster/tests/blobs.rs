@@ -144,7 +144,7 @@ async fn corrupt_blob_is_neither_read_nor_fetched() {
 async fn blobs_do_not_use_space_reserved_for_log() {
     let (group, [leader, follower, other]) = three().await;
     let id = blobs(&group, leader).put(&statement()).await.unwrap();
-    // Enough space for the blob, but not in addition to the reserve of four segments.
+    // Enough space for the blob, but not in addition to the reserve of 4 MiB.
     for device in group.devices.values() {
         device.set_capacity(Some(device.used() + (5 << 20)));
     }

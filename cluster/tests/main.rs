@@ -7,12 +7,14 @@
 mod backup;
 mod blobs;
 mod cold_rows;
+mod disk_space;
 mod faulty_replica;
 mod journal;
 mod file_repair;
 mod leadership;
 mod membership;
 mod outcomes;
+mod slow_links;
 mod smoke;
 mod snapshots;
 mod support;

@@ -188,11 +188,12 @@ async fn corrupt_snapshot_fails_startup_with_file_name() {
 async fn snapshot_is_deferred_while_disk_is_full() {
     let group = MemoryGroup::start_tuned(1, small).await;
     group.leader().await;
-    group.devices[&1].set_capacity(Some(group.devices[&1].used() + (10 << 20)));
     // Write far more than the size that triggers a snapshot.
     for number in 0..120 {
         propose(group.replica(1), open_account(number)).await;
     }
+    group.devices[&1].set_capacity(Some(group.devices[&1].used() + (500 << 10)));
+    group.replica(1).clock().sleep(std::time::Duration::from_secs(5)).await;
     assert_eq!(group.replica(1).watch().borrow().snapshot, 0, "there is too little space for one");
     group.devices[&1].set_capacity(None);
     until(group.replica(1), "a snapshot once there is space", |status| status.snapshot > 0).await;

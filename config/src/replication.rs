@@ -15,6 +15,7 @@ pub(crate) const KEYS: &[Key] = &[
     number("replication.queue_commands_max", 1, 1_048_576, "commands"),
     number("replication.propose_timeout_ms", 50, 600_000, "ms"),
     number("replication.segment_bytes", 65_536, 4_294_967_296, "bytes"),
+    number("replication.disk_reserve_bytes", 0, 1_099_511_627_776, "bytes"),
     number("replication.snapshot_log_bytes", 65_536, 1_099_511_627_776, "bytes"),
     number("replication.snapshot_interval_ms", 1_000, 604_800_000, "ms"),
     number("replication.digest_interval_entries", 1, 1_000_000_000, "entries"),
@@ -41,6 +42,8 @@ pub struct ReplicationSettings {
     pub propose_timeout_ms: u64,
     /// Size of a log segment, in bytes.
     pub segment_bytes: u64,
+    /// Free disk space below which the node rejects new writes, in bytes.
+    pub disk_reserve_bytes: u64,
     /// Log growth that triggers a snapshot, in bytes.
     pub snapshot_log_bytes: u64,
     /// Maximum interval between snapshots while entries are applied, in ms.

@@ -56,6 +56,7 @@ fn number_out_of_range_reports_range_and_unit() {
         ("replication", "propose_timeout_ms", "49", "must be a whole number from 50 to 600000 ms"),
         ("replication", "segment_bytes", "1", "must be a whole number from 65536 to 4294967296 bytes"),
         ("replication", "snapshot_log_bytes", "1", "must be a whole number from 65536 to 1099511627776 bytes"),
+        ("replication", "disk_reserve_bytes", "-1", "must be a whole number from 0 to 1099511627776 bytes"),
         ("replication", "snapshot_interval_ms", "999", "must be a whole number from 1000 to 604800000 ms"),
         ("replication", "digest_interval_entries", "0", "must be a whole number from 1 to 1000000000 entries"),
         ("http", "connections_max", "0", "must be a whole number from 1 to 1000000 connections"),

@@ -204,6 +204,8 @@ const GAUGES: &[(&str, &str)] = &[
     ("mpss_tls_files_unusable", "1 while a file below tls.dir cannot be used and the previous ones remain active"),
     ("mpss_accounting_alarm", "Active accounting alarms, by code; GET /v1/accounting/alarms lists them"),
     ("mpss_audit_not_witnessed", "At the leader: witnesses that have not cosigned the last checkpoint"),
+    ("mpss_disk_free_bytes", "Free space on the fullest file system of the data directory"),
+    ("mpss_disk_space_low", "1 while this node rejects new writes because free space is below the reserve"),
     ("mpss_rows", "Rows of the state, by table"),
     ("mpss_journal_missing_entries", "Log entries whose journal this node is still copying from the others"),
     ("mpss_state_version", "The active state version, which selects the rules for applying the log"),

@@ -15,6 +15,11 @@ const SEGMENT_SUFFIX: &str = ".log";
 const SPARE_PREFIX: &str = "spare-";
 /// Bytes zeroed by one write.
 const ZERO_BYTES: usize = 1 << 20;
+/// Free space, in segments, below which new segments are short.
+const FREE_SEGMENTS_MIN: u64 = 3;
+/// Divisor of the configured size that gives the size of a short segment; the next constant is its minimum, in bytes.
+const SHORT_DIVISOR: u64 = 32;
+const SHORT_BYTES_MIN: u64 = 4_096;
 
 pub(crate) fn segment_name(epoch: u64) -> String {
     format!("{SEGMENT_PREFIX}{epoch:016x}{SEGMENT_SUFFIX}")
@@ -42,6 +47,23 @@ pub(crate) struct ActiveSegment {
     pub(crate) offset: u64,
     /// Allocated size of the file, in bytes.
     pub(crate) size: u64,
+}
+
+/// Returns `true` if `disk` has the space to keep a file of `segment_bytes` that is not needed yet.
+pub(crate) async fn has_room(disk: &Arc<dyn Disk>, segment_bytes: u64) -> bool {
+    disk.free_bytes().await.unwrap_or(u64::MAX) / FREE_SEGMENTS_MIN >= segment_bytes
+}
+
+/// Creates the spare file `name`, or leaves nothing behind. On a nearly full disk the file is short, so that the log
+/// does not take the disk reserve in one step.
+pub(crate) async fn allocate(disk: &Arc<dyn Disk>, name: &str, segment_bytes: u64) -> io::Result<()> {
+    let short_bytes = (segment_bytes / SHORT_DIVISOR).max(SHORT_BYTES_MIN).min(segment_bytes);
+    let bytes = if has_room(disk, segment_bytes).await { segment_bytes } else { short_bytes };
+    let result = zero(disk, name, bytes).await;
+    if result.is_err() {
+        let _ = disk.remove(name).await;
+    }
+    result
 }
 
 /// Creates and syncs a file of `bytes` zeros. Does not sync the directory.

@@ -53,6 +53,8 @@ impl LogStore {
     /// [`StartError`] if the disk fails or the log is corrupt.
     pub(crate) async fn open(disk: Arc<dyn Disk>, segment_bytes: u64, fatal: Fatal) -> Result<OpenedLog, StartError> {
         let io = |source| StartError::Io { context: "opening the log".to_owned(), source };
+        // A killed process may not have synced the name of the newest segment or of the suspect mark.
+        disk.sync_dir().await.map_err(io)?;
         let (votes, vote) = VoteFile::open(&disk).await?;
         let mut recovered = recovery::recover(&disk).await?;
         newest_segment::check(&disk, recovered.segments.last().map_or(0, |row| row.epoch)).await?;

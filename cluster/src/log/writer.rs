@@ -338,15 +338,24 @@ impl Writer {
     }
 
     /// Recycles or removes the segments whose entries are all purged. Proceeds one at a time from the oldest, so that a
-    /// crash never leaves a hole between segments.
+    /// crash never leaves a hole between segments. A nearly full disk gets back the space of the spares too.
     async fn recycle_segments(&mut self) -> io::Result<()> {
         let Some(purged) = self.purged else { return Ok(()) };
+        let has_room = segment::has_room(&self.disk, self.segment_bytes).await;
+        if !has_room {
+            let unused = std::mem::take(&mut self.spares.lock().ready);
+            for number in unused {
+                self.disk.remove(&segment::spare_name(number)).await?;
+                self.disk.sync_dir().await?;
+            }
+        }
         while self.segments.len() > 1 && self.segments[0].last_entry.is_none_or(|last| last <= purged.index) {
             let oldest = self.segments.pop_front().expect("there are two");
             let name = segment::segment_name(oldest.epoch);
+            let is_reusable = has_room && self.disk.open(&name).await?.len().await? >= self.segment_bytes;
             let spare = {
                 let mut spares = self.spares.lock();
-                (spares.ready.len() < SPARES_MAX && !oldest.is_base).then(|| spares.number())
+                (is_reusable && !oldest.is_base && spares.ready.len() < SPARES_MAX).then(|| spares.number())
             };
             let recycled = match spare {
                 Some(number) => self.disk.rename(&name, &segment::spare_name(number)).await,
@@ -393,7 +402,7 @@ pub(crate) async fn begin(
         Some(number) => number,
         None => {
             let number = spares.lock().number();
-            segment::zero(disk, &segment::spare_name(number), segment_bytes).await?;
+            segment::allocate(disk, &segment::spare_name(number), segment_bytes).await?;
             number
         }
     };
@@ -413,13 +422,9 @@ pub(crate) async fn make_spares(
         }
         let number = spares.lock().number();
         let name = segment::spare_name(number);
-        match segment::zero(&disk, &name, segment_bytes).await {
+        match segment::allocate(&disk, &name, segment_bytes).await {
             Ok(()) => spares.lock().ready.push_back(number),
-            Err(error) => {
-                tracing::warn!(%error, "no spare log segment could be made");
-                // Free the space of the partial file.
-                let _ = disk.remove(&name).await;
-            }
+            Err(error) => tracing::warn!(%error, "no spare log segment could be made"),
         }
     }
 }

@@ -16,6 +16,7 @@ use crate::Member;
 use crate::codec;
 use crate::fatal::Fatal;
 use crate::incarnations::Incarnations;
+use crate::raft_clock::RaftClock;
 
 /// This replica's side of its connections to other replicas.
 pub(crate) struct Link {
@@ -26,6 +27,7 @@ pub(crate) struct Link {
     pub(crate) disks: Arc<Disks>,
     pub(crate) incarnations: Arc<Incarnations>,
     pub(crate) fatal: Fatal,
+    pub(crate) raft_clock: Arc<RaftClock>,
     /// `true` while this replica, as a leader without a quorum, sends no appends so that another can be elected.
     pub(crate) appends_paused: AtomicBool,
 }
@@ -66,6 +68,7 @@ impl Link {
         request: Bytes,
         deadline: Duration,
     ) -> BoxFuture<'static, Result<T, LinkError>> {
+        let deadline = self.raft_clock.request_timeout(deadline);
         let sent = self.transport.call(to, &member.raft_address, request, deadline);
         let link = self.clone();
         Box::pin(async move {

@@ -25,6 +25,7 @@ use super::wire::{
 use crate::blobs::BlobStore;
 use crate::codec::{self, CodecError};
 use crate::contact::{LeaderContact, quorum_silent};
+use crate::disk_space::{DiskGuard, SpaceLevel, is_disk_full};
 use crate::errors::ProposeError;
 use crate::group_clock::GroupClock;
 use crate::journal::JournalStore;
@@ -38,7 +39,7 @@ use crate::replica_status::ReplicaStatus;
 use crate::snapshot::file::SnapshotFile;
 use crate::snapshot::receiver::{ChunkPosition, ChunkResult, Receiver};
 use crate::suspect_log::Gate;
-use crate::types::{RaftLogId, RaftVote};
+use crate::types::{RaftLogId, RaftPayload, RaftVote};
 use crate::versions::PeerVersions;
 
 /// Time to wait for an entry to be applied before reporting its digest as unavailable.
@@ -52,6 +53,7 @@ pub(crate) struct Service {
     pub(crate) gate: Arc<Gate>,
     pub(crate) receiver: Arc<Receiver>,
     pub(crate) queue: Arc<Queue>,
+    pub(crate) disk_guard: Arc<DiskGuard>,
     pub(crate) journal_store: JournalStore,
     pub(crate) blobs: BlobStore,
     pub(crate) log: LogStore,
@@ -193,11 +195,11 @@ impl Service {
     fn is_led_by_member(&self) -> bool {
         let status = self.status.borrow().clone();
         let silent = match status.leader.filter(|leader| status.member(*leader).is_some()) {
-            Some(leader) if leader == status.node => quorum_silent(&self.raft),
+            Some(leader) if leader == status.node => quorum_silent(&self.raft, &self.link.raft_clock),
             Some(_) => self.leader_contact.silent(self.clock.as_ref()),
             None => None,
         };
-        silent.is_some_and(|silent| silent <= self.rpc_timeout)
+        silent.is_some_and(|silent| silent <= self.rpc_timeout * self.link.raft_clock.stretch())
     }
 
     /// Starts handling a request. Steps that must keep the order of arrival are complete when this returns.
@@ -217,6 +219,12 @@ impl Service {
                 self.leader_contact.now(self.clock.as_ref());
                 if !entries.is_empty() && self.installing.load(Ordering::SeqCst) > 0 {
                     return Ok(self.refuse(&Refusal::Installing));
+                }
+                // Heartbeats and a new leader's blank entry are still accepted, because reads depend on them.
+                if self.disk_guard.own_level() == SpaceLevel::Exhausted
+                    && entries.iter().any(|entry| matches!(entry.payload, RaftPayload::Normal(_)))
+                {
+                    return Ok(self.refuse(&Refusal::DiskSpaceLow));
                 }
                 let rpc = AppendEntriesRequest {
                     vote: head.vote.into(),
@@ -297,6 +305,7 @@ impl Service {
                 let response = ClockResponse { wall_ms: self.clock.own_wall_ms() };
                 Box::pin(std::future::ready(self.reply(&Ok(response))))
             }
+            Kind::Probe => Box::pin(std::future::ready(self.reply(&Ok(self.disk_guard.own_level())))),
             Kind::LogEnd => {
                 let last = self.log.last_log_id().map(Into::into);
                 Box::pin(std::future::ready(self.reply(&Ok(LogEndResponse { last }))))
@@ -352,6 +361,9 @@ impl Service {
                 })
                 .await;
         result.ok_or(Refusal::Stopped)?.map_err(|error| {
+            if is_disk_full(&error) {
+                return Refusal::DiskSpaceLow;
+            }
             self.link.fatal.report(format!("recording the incarnation of replica {from} failed: {error}"));
             Refusal::Stopped
         })
@@ -388,10 +400,15 @@ impl Service {
             offset: head.offset,
             file_bytes: head.file_bytes,
         };
-        let receiver = self.receiver.clone();
-        let chunk_result =
-            self.scope.on_dedicated("snapshot receive", async move { receiver.take(position, &bytes).await }).await;
+        let (receiver, disk_guard) = (self.receiver.clone(), self.disk_guard.clone());
+        let chunk_result = self
+            .scope
+            .on_dedicated("snapshot receive", async move { receiver.take_if_fits(position, &bytes, &disk_guard).await })
+            .await;
         let chunk_result = chunk_result.ok_or(Refusal::Stopped)?.map_err(|error| {
+            if is_disk_full(&error) {
+                return Refusal::DiskSpaceLow;
+            }
             self.link.fatal.report(format!("receiving a snapshot failed: {error}"));
             Refusal::Stopped
         })?;
@@ -517,6 +534,7 @@ fn refusal(error: ProposeError) -> ProposeRefusal {
         }
         ProposeError::Unavailable | ProposeError::Stopped => ProposeRefusal::Unavailable,
         ProposeError::TooLarge { .. } => ProposeRefusal::Malformed,
+        ProposeError::DiskSpaceLow => ProposeRefusal::DiskSpaceLow,
         ProposeError::Unknown => ProposeRefusal::Unknown,
     }
 }

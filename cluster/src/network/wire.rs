@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::blobs::messages::{HoldRequest, HoldResponse, PartRequest, PartResponse};
 use crate::codec::{self, CodecError, FORMAT_VERSION};
 use crate::journal::frame::Extent;
+use crate::disk_space::SpaceLevel;
 use crate::stored::{LogIdRow, MembershipRow, VoteRow};
 use crate::types::{Payload, RaftEntry, RaftPayload};
 
@@ -46,10 +47,11 @@ pub(crate) enum Kind {
     BlobHold = 16,
     BlobPart = 17,
     JournalGaps = 18,
+    Probe = 19,
 }
 
 impl Kind {
-    const ALL: [Self; 18] = [
+    const ALL: [Self; 19] = [
         Self::Append,
         Self::Vote,
         Self::PreVote,
@@ -68,6 +70,7 @@ impl Kind {
         Self::BlobHold,
         Self::BlobPart,
         Self::JournalGaps,
+        Self::Probe,
     ];
 }
 
@@ -113,6 +116,9 @@ pub(crate) enum Refusal {
     /// The sender has left the group or has not been added to it.
     #[error("the requesting replica is not in the group")]
     NotInGroup,
+    /// The receiver has no disk space for the entries or the snapshot.
+    #[error("this replica lacks disk space")]
+    DiskSpaceLow,
 }
 
 /// Header of an append. The payloads follow it in order.
@@ -220,6 +226,8 @@ pub(crate) enum ProposeRefusal {
     Malformed,
     /// The command may have been applied.
     Unknown,
+    /// Not applied: the leader or a majority lacks disk space.
+    DiskSpaceLow,
 }
 
 /// Response to ReadIndex: the log index that must be applied before a linearizable read.
@@ -552,7 +560,9 @@ pub fn fuzz_request(bytes: &[u8]) -> bool {
         Kind::SnapshotChunk => decode_chunk(bytes).is_ok(),
         Kind::TransferLeader => codec::decode_body::<LeaderTransferRequest>(&bytes).is_ok(),
         Kind::Propose => decode_propose(bytes).is_ok(),
-        Kind::ReadIndex | Kind::LogEnd | Kind::Clock | Kind::CurrentIncarnation | Kind::JournalGaps => bytes.is_empty(),
+        Kind::ReadIndex | Kind::LogEnd | Kind::Clock | Kind::CurrentIncarnation | Kind::JournalGaps | Kind::Probe => {
+            bytes.is_empty()
+        }
         Kind::JournalPart => codec::decode_body::<JournalRequest>(&bytes).is_ok(),
         Kind::SuspectLog => codec::decode_body::<SuspectLogRequest>(&bytes).is_ok(),
         Kind::Versions => codec::decode_body::<VersionsRequest>(&bytes).is_ok(),
@@ -573,6 +583,7 @@ pub fn fuzz_response(bytes: &[u8]) -> bool {
         | decode_response::<SuspectLogResponse>(bytes).is_ok()
         | decode_response::<VersionsResponse>(bytes).is_ok()
         | decode_response::<ClockResponse>(bytes).is_ok()
+        | decode_response::<SpaceLevel>(bytes).is_ok()
         | decode_response::<DigestResponse>(bytes).is_ok()
         | decode_response::<IncarnationResponse>(bytes).is_ok()
         | decode_response::<HoldResponse>(bytes).is_ok()

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
+use mpss_runtime::Clock;
 use openraft::async_runtime::WatchReceiver;
 
-use super::Replica;
+use super::{RETRY_BACKOFF, Replica};
 use crate::contact::{Contact, quorum_silent, silent_since};
 use crate::replica_status::Role;
 
@@ -14,13 +16,42 @@ use crate::replica_status::Role;
 const CONTACT_TIMEOUT_ELECTIONS: u32 = 3;
 /// Lower limit of that timeout.
 const CONTACT_TIMEOUT_MIN: Duration = Duration::from_millis(2_400);
+/// Timeout of [`Replica::is_quorum_confirmed`] on fast links; the next constant is the time for which its result is reused.
+const QUORUM_CHECK_TIMEOUT: Duration = Duration::from_secs(1);
+const QUORUM_CHECK_LIFETIME: Duration = Duration::from_millis(100);
 
 impl Replica {
+    /// Returns `true` if the leader gets a response from a quorum within its lease, which it needs to accept writes.
+    /// Receiving its heartbeats does not prove that. Concurrent callers share one check.
+    pub fn is_quorum_confirmed(&self) -> BoxFuture<'_, bool> {
+        Box::pin(async move {
+            let inner = &self.inner;
+            let called_at = inner.clock.monotonic();
+            let mut last = inner.quorum_check.lock().await;
+            let (valid_until, was_confirmed) = *last;
+            if called_at < valid_until {
+                return was_confirmed;
+            }
+            let deadline = inner.clock.monotonic() + inner.link.raft_clock.request_timeout(QUORUM_CHECK_TIMEOUT);
+            let is_confirmed = loop {
+                match self.read_index(deadline).await {
+                    Ok(Some(_)) => break true,
+                    Ok(None) if inner.clock.monotonic() < deadline => inner.clock.sleep(RETRY_BACKOFF).await,
+                    Ok(None) | Err(_) => break false,
+                }
+            };
+            *last = (inner.clock.monotonic() + QUORUM_CHECK_LIFETIME, is_confirmed);
+            is_confirmed
+        })
+    }
+
     /// Returns the current connectivity to the rest of the group.
     #[must_use]
     pub fn contact(&self) -> Contact {
         let inner = &self.inner;
-        let timeout = (inner.options.election_max * CONTACT_TIMEOUT_ELECTIONS).max(CONTACT_TIMEOUT_MIN);
+        let raft_clock = &inner.link.raft_clock;
+        let election_max = inner.options.election_max * raft_clock.stretch();
+        let timeout = (election_max * CONTACT_TIMEOUT_ELECTIONS).max(CONTACT_TIMEOUT_MIN);
         let clock_ahead_ms = inner.clock.ahead_ms();
         let (role, has_leader, is_alone) = {
             let status = inner.status.borrow();
@@ -33,13 +64,15 @@ impl Replica {
         }
         // A newly elected leader has not received any acknowledgement yet.
         let has_led = inner.leader_contact.has_led(inner.clock.as_ref());
-        let quorum = quorum_silent(&inner.raft).unwrap_or(has_led);
+        let quorum = quorum_silent(&inner.raft, raft_clock).unwrap_or(has_led);
         let metrics = inner.raft.metrics();
         let seen = metrics.borrow_watched();
         let replicas = seen.heartbeat.iter().flatten().filter(|(node, _)| **node != inner.options.node);
         Contact {
             has_leader: is_alone || quorum <= timeout,
-            replicas: replicas.map(|(node, at)| (*node, at.as_ref().map_or(has_led, |at| silent_since(at)))).collect(),
+            replicas: replicas
+                .map(|(node, at)| (*node, at.as_ref().map_or(has_led, |at| silent_since(at, raft_clock))))
+                .collect(),
             timeout,
             clock_ahead_ms,
         }

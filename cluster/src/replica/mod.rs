@@ -15,6 +15,7 @@ use crate::apply_observer::ApplyObserver;
 use crate::backup::BackupOptions;
 use crate::blobs::BlobStore;
 use crate::codec;
+use crate::disk_space::{DiskSpace, SpaceLevel};
 use crate::errors::{ProposeError, ReadError, StartError};
 use crate::journal::JournalStore;
 use crate::network::wire::{Kind, ReadIndexResponse};
@@ -86,6 +87,10 @@ impl Replica {
                 if let Some(refusal) = self.inner.shared.refuse_if_too_new(&command.command) {
                     return Ok(refusal);
                 }
+            }
+            // The queue checks this too, but only after the command's rows have been recalled through the log.
+            if !self.inner.disk_guard.admits(&command.command) {
+                return Err(ProposeError::DiskSpaceLow);
             }
             let is_cold = self.read(|state| state.refers_to_cold_rows(&command.command));
             let deadline = self.deadline();
@@ -248,6 +253,18 @@ impl Replica {
     #[must_use]
     pub fn effects(&self) -> watch::Receiver<u64> {
         self.inner.shared.effects.subscribe()
+    }
+
+    /// Returns the free space of this replica's data directory, as measured within the last second.
+    #[must_use]
+    pub fn disk_space(&self) -> DiskSpace {
+        self.inner.disk_guard.space()
+    }
+
+    /// Returns `true` if this replica and a majority of the voters have the disk space for new writes.
+    #[must_use]
+    pub fn has_space_for_writes(&self) -> bool {
+        self.inner.disk_guard.level() == SpaceLevel::Enough
     }
 
     /// Returns the group clock, from which log time is taken.

@@ -46,6 +46,14 @@ pub(crate) fn file_bytes(content_bytes: u64) -> u64 {
     HEAD_BYTES + content_bytes + content_bytes.div_ceil(CHUNK_BYTES as u64) * CHUNK_HEADER_BYTES
 }
 
+/// Returns the length of the file that holds `state`, or `None` if it cannot be encoded. Blocks.
+pub(crate) fn measure(state: &State) -> Option<u64> {
+    let mut chunks = ChunkWriter::new(None, false);
+    codec::encode_stream(state, &mut chunks).ok()?;
+    chunks.end_chunk().ok()?;
+    Some(chunks.offset)
+}
+
 /// Overwrites the file `name` with `state`: the content first, then the header that makes it valid. Syncs the file but
 /// not the directory.
 pub(crate) async fn write(
@@ -55,16 +63,7 @@ pub(crate) async fn write(
     head: SnapshotHead,
 ) -> io::Result<SnapshotFile> {
     let file = BulkFile::of(disk.open(name).await?);
-    let mut chunks = ChunkWriter {
-        file: file.clone(),
-        streams: disk.path().is_some(),
-        pending: Vec::new(),
-        buffer: Vec::with_capacity(CHUNK_BYTES),
-        offset: HEAD_BYTES,
-        number: 0,
-        content_bytes: 0,
-        digest: Xxh3::new(),
-    };
+    let mut chunks = ChunkWriter::new(Some(file.clone()), disk.path().is_some());
     codec::encode_stream(state, &mut chunks)?;
     chunks.end_chunk()?;
     for (offset, bytes) in std::mem::take(&mut chunks.pending) {
@@ -90,7 +89,8 @@ pub(crate) async fn write(
 
 /// Writer that splits its input into checksummed chunks.
 struct ChunkWriter {
-    file: Arc<dyn DiskFile>,
+    /// `None` if the chunks are only counted. A second writer type would compile the encoder of the state twice.
+    file: Option<Arc<dyn DiskFile>>,
     /// `true` if the disk completes writes synchronously, so that chunks are written as they fill. Otherwise they are
     /// buffered until the caller can await.
     streams: bool,
@@ -103,6 +103,19 @@ struct ChunkWriter {
 }
 
 impl ChunkWriter {
+    fn new(file: Option<Arc<dyn DiskFile>>, streams: bool) -> Self {
+        Self {
+            file,
+            streams,
+            pending: Vec::new(),
+            buffer: Vec::with_capacity(CHUNK_BYTES),
+            offset: HEAD_BYTES,
+            number: 0,
+            content_bytes: 0,
+            digest: Xxh3::new(),
+        }
+    }
+
     fn end_chunk(&mut self) -> io::Result<()> {
         if self.buffer.is_empty() {
             return Ok(());
@@ -118,9 +131,9 @@ impl ChunkWriter {
         self.buffer.clear();
         let offset = self.offset;
         self.offset += chunk.len() as u64;
+        let Some(file) = &self.file else { return Ok(()) };
         if self.streams {
-            return self
-                .file
+            return file
                 .write_at(offset, &chunk)
                 .now_or_never()
                 .expect("a disk with a path completes its operations before it returns");

@@ -11,6 +11,7 @@ use super::file::{self, SnapshotFile};
 use super::head;
 use super::store::{RECEIVING, SnapshotStore};
 use crate::bulk_file::BulkFile;
+use crate::disk_space::DiskGuard;
 use crate::stored::VoteRow;
 
 /// Position of a chunk in its snapshot.
@@ -53,6 +54,30 @@ pub(crate) struct Receiver {
 impl Receiver {
     pub(crate) fn new(store: Arc<SnapshotStore>) -> Self {
         Self { store, current: Mutex::new(None), received: AtomicU64::new(0) }
+    }
+
+    /// Like [`Self::take`], but abandons the transfer with [`io::ErrorKind::StorageFull`] if the rest of the snapshot
+    /// does not fit on the disk.
+    pub(crate) async fn take_if_fits(
+        &self,
+        position: ChunkPosition,
+        bytes: &[u8],
+        disk_guard: &DiskGuard,
+    ) -> io::Result<ChunkResult> {
+        let needed_bytes = position.file_bytes.saturating_sub(position.offset);
+        if needed_bytes <= disk_guard.snapshot_room(&self.store.disk).await {
+            return self.take(position, bytes).await;
+        }
+        tracing::error!(
+            needed_bytes,
+            "the leader's snapshot does not fit on the disk: free space or enlarge the volume"
+        );
+        let abandoned = self.current.lock().await.take();
+        if let Some(abandoned) = abandoned {
+            self.store.disk.remove(&abandoned.name).await?;
+            self.store.disk.sync_dir().await?;
+        }
+        Err(io::ErrorKind::StorageFull.into())
     }
 
     /// Writes one chunk. Blocks.

@@ -82,6 +82,8 @@ impl SnapshotStore {
         for leftover in names.iter().filter(|name| !name.starts_with(PREFIX)) {
             disk.remove(leftover).await.map_err(io)?;
         }
+        // A killed process may not have synced the name of the newest snapshot, which replaces the older ones below.
+        disk.sync_dir().await.map_err(io)?;
         names.retain(|name| name.starts_with(PREFIX));
         let Some(newest) = names.pop() else {
             return Ok((Self::new(disk, supported_versions, None), None));

@@ -21,6 +21,8 @@ struct NetworkState {
     lying: BTreeSet<(String, String)>,
     /// Byte pattern and its replacement in appends, by destination address.
     damaged: BTreeMap<String, (Vec<u8>, Vec<u8>)>,
+    /// Delay of every response.
+    round_trip: Duration,
     next: u64,
 }
 
@@ -47,6 +49,11 @@ impl MemoryNetwork {
                 }
             }
         }
+    }
+
+    /// Delays every response by `round_trip`.
+    pub fn set_round_trip(&self, round_trip: Duration) {
+        self.state.lock().round_trip = round_trip;
     }
 
     /// Drops requests from `from` to `to`, but not in the other direction.
@@ -125,6 +132,14 @@ impl Transport for MemoryTransport {
         };
         let Some(work) = handler.handle(Some(self.name), request) else {
             return Box::pin(std::future::ready(Err(CallError::Unknown(address))));
+        };
+        let round_trip = self.state.lock().round_trip;
+        let work = async move {
+            let response = work.await;
+            if !round_trip.is_zero() {
+                tokio::time::sleep(round_trip).await;
+            }
+            response
         };
         let response = tokio::time::timeout(deadline, tokio::spawn(work));
         let state = self.state.clone();

@@ -219,6 +219,7 @@ pub fn replica_options(settings: &Settings, province: ProvinceId) -> ReplicaOpti
         queue_commands_max: replication.queue_commands_max,
         propose_timeout: ms(replication.propose_timeout_ms),
         segment_bytes: replication.segment_bytes,
+        disk_reserve_bytes: replication.disk_reserve_bytes,
         snapshot_log_bytes: replication.snapshot_log_bytes,
         snapshot_interval: ms(replication.snapshot_interval_ms),
         digest_interval_entries: replication.digest_interval_entries,

@@ -52,6 +52,9 @@ pub enum RequestError {
     /// The leader, another province or an external system is unavailable. The request had no effect.
     #[error("not available now: {0}")]
     Unavailable(String),
+    /// This node or its province lacks disk space. The request had no effect.
+    #[error("disk space is low; retry at another node, or after the operator has freed space")]
+    DiskSpaceLow,
     /// The key for encrypting or decrypting the payment password is unavailable. The request had no effect.
     #[error("the payment password cannot be encrypted or decrypted now: {0}")]
     EncryptionKey(String),
@@ -108,6 +111,7 @@ impl From<ProposeError> for RequestError {
     fn from(error: ProposeError) -> Self {
         match error {
             ProposeError::Busy { retry_after } => Self::Busy { retry_after },
+            ProposeError::DiskSpaceLow => Self::DiskSpaceLow,
             ProposeError::Unknown => Self::Unknown,
             ProposeError::TooLarge { .. } => {
                 Self::Malformed { code: "too_large", field: "", detail: error.to_string() }

@@ -137,6 +137,8 @@ error_codes! {
     NotReady = 165 "not_ready" 503 retry "The node is not ready" "节点尚未就绪";
     /// The encryption key for a payment password is unavailable or unknown. Not applied.
     EncryptionKeyUnavailable = 166 "encryption_key_unavailable" 503 retry "The password cannot be encrypted or decrypted now" "暂时无法加密或解密支付密码，请稍后再试";
+    /// Free disk space is below the reserve. Not applied.
+    DiskSpaceLow = 167 "disk_space_low" 503 retry "Disk space is low" "存储空间不足，请稍后再试";
     /// The cluster rejected a membership change.
     ClusterChangeRefused = 170 "cluster_change_refused" 422 never "The change of the cluster's members is refused" "集群变更被拒绝";
     /// A value is invalid for a reason without a more specific code.

@@ -322,6 +322,9 @@ impl From<RequestError> for Problem {
             },
             RequestError::Busy { retry_after } => Self::new(ErrorCode::Busy).retry_after(retry_after),
             RequestError::Unavailable(reason) => Self::detailed(ErrorCode::Unavailable, reason),
+            RequestError::DiskSpaceLow => {
+                Self::detailed(ErrorCode::DiskSpaceLow, RequestError::DiskSpaceLow.to_string())
+            }
             RequestError::EncryptionKey(reason) => Self::detailed(ErrorCode::EncryptionKeyUnavailable, reason),
             RequestError::Unknown => Self::new(ErrorCode::OutcomeUnknown),
         }
@@ -428,6 +431,7 @@ mod tests {
     fn not_done_header_is_set_only_for_definite_transient_failures() {
         for (request_error, status, is_definite) in [
             (RequestError::Busy { retry_after: Duration::from_millis(1_200) }, 503, true),
+            (RequestError::DiskSpaceLow, 503, true),
             (RequestError::Unavailable("no leader".into()), 503, true),
             (RequestError::EncryptionKey("province 51".into()), 503, true),
             (RequestError::Unknown, 504, false),

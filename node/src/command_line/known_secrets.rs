@@ -67,7 +67,8 @@ pub(super) fn store(dir: &Path, settings: &Settings) -> io::Result<()> {
     let file = fs::File::create(&temporary)?;
     serde_json::to_writer_pretty(&file, &all)?;
     file.sync_all()?;
-    fs::rename(&temporary, dir.join(FILE))
+    fs::rename(&temporary, dir.join(FILE))?;
+    fs::File::open(dir)?.sync_all()
 }
 
 /// Copies the stored fingerprints from one directory to another.

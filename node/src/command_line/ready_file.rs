@@ -27,5 +27,7 @@ fn write_with_mode(path: &Path, content: &serde_json::Value, mode: u32) -> Resul
     let file = std::fs::File::options().write(true).create(true).truncate(true).mode(mode).open(&temporary);
     file.and_then(|mut file| file.write_all(text.as_bytes()))
         .and_then(|()| std::fs::rename(&temporary, path))
+        // The name differs in every process, so failed starts would accumulate files.
+        .inspect_err(|_| drop(std::fs::remove_file(&temporary)))
         .map_err(|error| Failure::start(format!("--ready-file {}: {error}", path.display())))
 }

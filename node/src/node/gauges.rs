@@ -44,6 +44,9 @@ async fn sample(context: &Context) {
     }
     let missing = context.replica.journal_store().missing_entries();
     metrics::gauge!("mpss_journal_missing_entries").set(u32::try_from(missing).unwrap_or(u32::MAX));
+    let space = context.replica.disk_space();
+    metrics::gauge!("mpss_disk_free_bytes").set(space.free_bytes as f64);
+    metrics::gauge!("mpss_disk_space_low").set(u32::from(space.is_low));
     let versions = context.replica.versions();
     metrics::gauge!("mpss_state_version").set(versions.active.0);
     if let Some(own) = versions.supported.get(&context.number) {

@@ -47,6 +47,7 @@ const EXITS_CLEANLY_ON_FULL_DISK: (&str, &str) = ("a replica with a full disk ex
 const NO_DAMAGE: (&str, &str) = ("a full disk is not treated as corruption", "docs/decisions/0104-journal-gaps.md");
 /// Log messages of a node for a full disk and for a failed sync.
 const NO_SPACE: &str = "No space left on device";
+const LOW_SPACE: &str = "disk space is low; this node";
 const IO_ERROR: &str = "Input/output error";
 
 /// Number of injections of a fault, and of those that took effect.
@@ -245,12 +246,13 @@ impl FaultInjector<'_> {
     async fn fill_disk(self, node: Arc<Node>, lasts: Duration) -> Result<(String, String, bool), String> {
         let disk = self.disks.get(node.name()).ok_or("fault disk-full: the node has no disk of its own")?;
         let _guard = self.watch.exclude([node.name().to_owned()]);
-        let seen_before = mentions(&node, NO_SPACE);
+        let reports = || mentions(&node, NO_SPACE) + mentions(&node, LOW_SPACE);
+        let seen_before = reports();
         let quarantined_before = count_quarantined(&node);
         // The result is ignored, because the log is checked below.
         let _ = poll::try_until(&format!("{} runs out of disk space", node.name()), DISK_FULL_TIMEOUT, async || {
             disk.fill()?;
-            let observed = mentions(&node, NO_SPACE) > seen_before;
+            let observed = reports() > seen_before;
             if observed || !node.process.is_running() { Ok(()) } else { Err("no write needed more space".to_owned()) }
         })
         .await;
@@ -279,7 +281,7 @@ impl FaultInjector<'_> {
             let what = format!("{} quarantined {quarantined} directories because its disk was full", node.name());
             self.report_violation(&node, NO_DAMAGE, what);
         }
-        let observed = mentions(&node, NO_SPACE) - seen_before;
+        let observed = reports() - seen_before;
         self.with_report(|report| report.disk_full += u64::from(observed > 0));
         disk.empty()?;
         if !node.process.is_running() {

@@ -26,6 +26,8 @@ pub(super) fn of(country: &Country, name: &str, machine: &Machine) -> Settings {
     line(format!("node.data_dir = \"/{name}\""));
     // Small, so that segments are reused and snapshots are sent within a minute.
     line("replication.segment_bytes = 65536".to_owned());
+    // Small enough that a suddenly filled disk still stops some replicas.
+    line("replication.disk_reserve_bytes = 8192".to_owned());
     line("replication.snapshot_log_bytes = 262144".to_owned());
     line("replication.digest_interval_entries = 50".to_owned());
     // As for replicas that are far apart: a slow link takes up to half a second each way.

@@ -48,8 +48,8 @@ pub(crate) async fn live(State(api): State<ApiState>) -> HandlerResult {
 
 /// Readiness check.
 ///
-/// Returns 200 if the province has a leader in contact with a quorum, this node is in contact with the leader, and a
-/// number plan is active.
+/// Returns 200 if the province has a leader in contact with a quorum, this node is in contact with the leader, there is
+/// disk space for writes, and a number plan is active.
 #[utoipa::path(
     get, path = "/readyz", tag = "operation", operation_id = "ready",
     responses((status = 200, description = "The node is ready", body = HealthResponse)),
@@ -63,6 +63,12 @@ pub(crate) async fn ready(State(api): State<ApiState>) -> HandlerResult {
     let not_ready = |reason: &'static str| Err(Problem::detailed(ErrorCode::NotReady, reason));
     if role == Role::Stopped {
         return not_ready("the replica has stopped");
+    }
+    if api.context.replica.disk_space().is_low {
+        return not_ready("disk space is low on this node: free space or enlarge the volume");
+    }
+    if !api.context.replica.has_space_for_writes() {
+        return not_ready("disk space is low on other nodes, and no quorum can accept writes");
     }
     if leader.is_none() {
         return not_ready("the province has no leader now");
@@ -81,6 +87,9 @@ pub(crate) async fn ready(State(api): State<ApiState>) -> HandlerResult {
         && !api.context.replica.read(mpss_core::staff::built_in::is_provisioned)
     {
         return not_ready("the built-in users do not exist yet");
+    }
+    if !api.context.replica.is_quorum_confirmed().await {
+        return not_ready("the leader has no timely contact with a quorum: check the network and the disks");
     }
     Ok(response::found(&HealthResponse { status: "ready", role: role_name(role) }))
 }

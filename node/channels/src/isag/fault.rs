@@ -145,9 +145,10 @@ impl From<RequestError> for Fault {
         match request_error {
             RequestError::Refused { refusal, .. } => refusal.into(),
             RequestError::Malformed { code, .. } => Code::Policy.with([code]),
-            RequestError::Busy { .. } | RequestError::Unavailable(_) | RequestError::EncryptionKey(_) => {
-                Code::NoResources.with([])
-            }
+            RequestError::Busy { .. }
+            | RequestError::Unavailable(_)
+            | RequestError::DiskSpaceLow
+            | RequestError::EncryptionKey(_) => Code::NoResources.with([]),
             RequestError::Unknown | RequestError::ApprovalPending { .. } => unknown(),
         }
     }

@@ -1,9 +1,14 @@
 //! A handle for one Raft term in which this replica is the leader. Workers with external effects propose through it, so
 //! they propose nothing after the term ends. The next leader finds the same rows and continues.
 
+use std::time::Duration;
+
 use mpss_cluster::{ProposeError, ReadError, Replica, ReplicaStatus, Role};
 use mpss_domain::{CommandEnvelope, Reply, State};
 use tokio::sync::watch;
+
+/// Interval between attempts to record a result while disk space is low.
+const SPACE_RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// One term of leadership of this replica. Cheap to clone.
 #[derive(Clone)]
@@ -67,12 +72,18 @@ impl LeadershipTerm {
         self.term
     }
 
-    /// Proposes a command, which must be idempotent.
+    /// Proposes a command, which must be idempotent. Waits while there is no disk space for it: after an error the
+    /// worker would repeat its external effect, or be restarted.
     pub(crate) async fn record(&self, command: impl Into<CommandEnvelope>) -> Result<Reply, RecordError> {
-        if !self.is_current() {
-            return Err(RecordError::TermEnded);
+        let command: CommandEnvelope = command.into();
+        while self.is_current() {
+            match self.replica.propose(command.clone()).await {
+                Err(ProposeError::DiskSpaceLow) => {}
+                result => return Ok(result?),
+            }
+            self.replica.clock().sleep(SPACE_RETRY_INTERVAL).await;
         }
-        Ok(self.replica.propose(command.into()).await?)
+        Err(RecordError::TermEnded)
     }
 
     /// Reads the state once the entry of `reply` has been applied.

@@ -296,6 +296,7 @@ fn result_name(result: &Result<Reply, RequestError>) -> &'static str {
         Err(RequestError::Malformed { code, .. }) => code,
         Err(RequestError::Busy { .. }) => "busy",
         Err(RequestError::Unavailable(_)) => "unavailable",
+        Err(RequestError::DiskSpaceLow) => "disk_space_low",
         Err(RequestError::ApprovalPending { .. }) => "waiting",
         Err(RequestError::EncryptionKey(_)) => "encryption_key_unavailable",
         Err(RequestError::Unknown) => "unknown",

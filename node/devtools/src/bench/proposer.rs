@@ -204,6 +204,7 @@ impl Run {
             self.error(match error {
                 ProposeError::Busy { .. } => "busy",
                 ProposeError::Unavailable => "unavailable",
+                ProposeError::DiskSpaceLow => "disk_space_low",
                 ProposeError::TooLarge { .. } => "too_large",
                 ProposeError::Unknown => "unknown",
                 ProposeError::Stopped => "stopped",

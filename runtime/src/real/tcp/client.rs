@@ -18,8 +18,8 @@ use crate::{BoxFuture, CallError};
 
 /// Maximum number of calls queued for one peer.
 const QUEUE_CALLS_MAX: usize = 16_384;
-/// Timeout for connecting, including the handshake.
-const CONNECT_TIMEOUT: Duration = Duration::from_millis(1_000);
+/// Timeout for connecting, including the handshake: two round trips.
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(2_000);
 /// Initial and maximum backoff. It applies after a failed connect, or after two connections in a row without a
 /// response.
 const BACKOFF_MIN: Duration = Duration::from_millis(20);

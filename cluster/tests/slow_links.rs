@@ -1,0 +1,50 @@
+//! Groups whose round trip exceeds their timers.
+
+use std::time::Duration;
+
+use mpss_cluster::ReplicaOptions;
+use mpss_runtime::memory::Crash;
+
+use crate::support::memory_group::MemoryGroup;
+use crate::support::{admit, propose, quick, tick};
+
+fn default_timers(options: &mut ReplicaOptions) {
+    quick(options);
+    options.heartbeat = Duration::from_millis(80);
+}
+
+#[tokio::test(start_paused = true)]
+async fn group_on_slow_links_serves_and_replaces_its_leader() {
+    for round_trip_ms in [100, 200, 400, 600] {
+        let mut group = MemoryGroup::start_tuned(3, default_timers).await;
+        propose(group.replica(1), tick()).await;
+        group.network.set_round_trip(Duration::from_millis(round_trip_ms));
+        // In an idle group, only heartbeats renew the lease.
+        group.replica(1).clock().sleep(Duration::from_secs(20)).await;
+        for node in 1..=3 {
+            assert!(group.replica(node).is_quorum_confirmed().await, "{round_trip_ms} ms");
+            group.replica(node).propose(tick()).await.expect("commits");
+        }
+        let old = group.leader().await;
+        group.crash(old, Crash::Kept);
+        let new = group.leader().await;
+        propose(group.replica(new), admit("after the failover")).await;
+        group.start_node(old).await.expect("starts");
+        group.replica(old).wait_recovered(Duration::from_secs(60)).await.expect("catches up");
+        for node in 1..=3 {
+            group.crash(node, Crash::Kept);
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn quorum_is_not_confirmed_while_responses_are_too_late() {
+    let group = MemoryGroup::start_tuned(3, default_timers).await;
+    propose(group.replica(1), tick()).await;
+    group.network.set_round_trip(Duration::from_secs(4));
+    for node in 1..=3 {
+        assert!(!group.replica(node).is_quorum_confirmed().await);
+    }
+    group.network.set_round_trip(Duration::ZERO);
+    propose(group.replica(1), admit("resumed")).await;
+}
