@@ -155,3 +155,25 @@ async fn blob_damaged_on_all_replicas_is_merged_or_reported() {
         );
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn leader_replaces_damaged_snapshot_that_it_fails_to_send() {
+    let mut group = MemoryGroup::start_tuned(3, small).await;
+    let leader = group.leader().await;
+    let lagging = leader % 3 + 1;
+    let mut last = propose(group.replica(leader), open_account(0)).await.index;
+    group.crash(lagging, Crash::Lost);
+    within("a purged log", async {
+        while group.replica(leader).watch().borrow().first_log <= 20 {
+            last = propose(group.replica(leader), open_account(last)).await.index;
+        }
+    })
+    .await;
+    group.replica(leader).snapshot_now().await.unwrap();
+    // The next regular pass is then due only after the timeout below.
+    scrub(group.replica(leader)).await;
+    let name = group.devices[&leader].names("snapshots").pop().unwrap();
+    group.devices[&leader].edit("snapshots", &name, |bytes| bytes[..8].fill(0xff));
+    group.start_node(lagging).await.unwrap();
+    until(group.replica(lagging), "the snapshot", |status| status.applied >= last).await;
+}
