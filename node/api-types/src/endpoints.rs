@@ -404,6 +404,26 @@ fn change_members(change: &MembersRequest<'_>) -> Request {
     Request::at("POST", &["cluster", "members"]).json(change)
 }
 
+/// Reads the condition of the data on the node's disks.
+pub fn storage() -> Request<StorageResponse> {
+    Request::at("GET", &["storage"])
+}
+
+/// Like [`storage`], for replica `node` of the same group.
+pub fn storage_of(node: u64) -> Request<StorageResponse> {
+    storage().query(&[("node", &node.to_string())])
+}
+
+/// Starts a scrub of all data of the node.
+pub fn start_scrub() -> Request<ScrubResponse> {
+    Request::at("POST", &["storage", "scrubs"])
+}
+
+/// Accepts confirmed losses of journal records. The response is a pending approval request.
+pub fn accept_losses(ranges: Vec<OffsetRange>, reason: &str) -> Request {
+    Request::at("POST", &["storage", "accepted-losses"]).json(AcceptLossesRequest { ranges, reason: reason.to_owned() })
+}
+
 /// Lists the key versions and certificates of a node.
 pub fn node_keys() -> Request {
     Request::at("GET", &["cluster", "keys"])

@@ -19,6 +19,7 @@ mod response;
 mod sms;
 mod sps;
 mod staff;
+mod storage;
 mod strings;
 mod upp;
 
@@ -37,5 +38,6 @@ pub use response::Response;
 pub use sms::*;
 pub use sps::*;
 pub use staff::*;
+pub use storage::*;
 pub use strings::{Secret, Str, Text};
 pub use upp::*;
