@@ -5,6 +5,14 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+/// Formats a size in the largest binary unit that leaves at least two digits, rounded down: `12 MiB`.
+#[must_use]
+pub fn byte_size(bytes: u64) -> String {
+    let units = [(40, "TiB"), (30, "GiB"), (20, "MiB"), (10_u32, "KiB")];
+    let (shift, unit) = units.into_iter().find(|&(shift, _)| (bytes >> shift) >= 10).unwrap_or((0, "B"));
+    format!("{} {unit}", bytes >> shift)
+}
+
 /// The condition of the data on one node's disks.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 #[schema(as = Storage)]
@@ -126,8 +134,10 @@ pub struct ScrubInfo {
 /// Space on a volume.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct DiskInfo {
-    /// Free space in bytes; null if unknown.
-    pub free_bytes: Option<u64>,
+    /// Free space, in bytes.
+    pub free_bytes: u64,
+    /// Free space below which the node refuses writes, in bytes.
+    pub reserve_bytes: u64,
     /// Whether the node refuses writes for lack of space.
     pub low: bool,
 }

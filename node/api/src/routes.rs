@@ -90,6 +90,7 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     ledger::clearing::routes,
     accounting::routes,
     node::cluster::routes,
+    node::storage::routes,
     staff::routes,
     node::health::routes,
     openapi::routes,

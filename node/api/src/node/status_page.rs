@@ -9,6 +9,7 @@ use axum::extract::State;
 use axum::http::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
+use mpss_api_types::{StorageResponse, byte_size};
 use mpss_core::amount::YuanSum;
 use mpss_domain::{RowCounts, State as ProvinceState};
 
@@ -55,6 +56,9 @@ struct NodePage<'a> {
     balanced: bool,
     groups: Vec<Group>,
     counts: RowCounts,
+    journal_size: String,
+    free_space: String,
+    storage: StorageResponse,
 }
 
 /// The ledger accounts of one kind.
@@ -129,7 +133,7 @@ fn groups(state: &ProvinceState) -> Vec<Group> {
 
 /// Status page for operators.
 ///
-/// Shows the cluster and the ledger.
+/// Shows the cluster, the node's storage and the ledger.
 #[utoipa::path(
     get, path = "/", tag = "operation", operation_id = "page",
     responses((status = 200, description = "HTML page", body = String, content_type = "text/html")),
@@ -142,6 +146,7 @@ pub(crate) async fn show(State(api): State<ApiState>) -> Response {
     let books = state.trial_balance();
     let in_wallets = books.lines.iter().filter(|line| line.name == "wallets").map(|line| line.credit - line.debit);
     let (zh, en) = (api.here().name_zh(), api.here().name_en());
+    let storage = super::storage::report(&api.context);
     html(&NodePage {
         province: api.here().to_string(),
         zh,
@@ -157,5 +162,8 @@ pub(crate) async fn show(State(api): State<ApiState>) -> Response {
         balanced: books.debits == books.credits,
         groups: groups(&state),
         counts: state.row_counts(),
+        journal_size: byte_size(storage.journal.bytes),
+        free_space: byte_size(storage.disk.free_bytes),
+        storage,
     })
 }

@@ -57,6 +57,7 @@ mod sms;
 mod sp;
 mod sp_admission;
 mod sp_batches;
+mod storage;
 mod tickets;
 mod upp;
 

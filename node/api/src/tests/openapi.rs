@@ -260,6 +260,7 @@ async fn responses_match_their_schemas() {
         ("/v1/policy".to_owned(), "Policy"),
         ("/v1/bill-policy".to_owned(), "BillPolicy"),
         ("/v1/cluster".to_owned(), "Cluster"),
+        ("/v1/storage".to_owned(), "Storage"),
         ("/v1/trial-balance".to_owned(), "TrialBalance"),
         ("/v1/clearing-postings".to_owned(), "ClearingPostingPage"),
         (format!("/v1/number-plan/{}", local(1)), "Belonging"),

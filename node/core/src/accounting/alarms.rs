@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use mpss_cluster::journal::JournalLoss;
 use mpss_domain::accounting::{Alarm, AlarmCode};
 use mpss_domain::{LogTime, State};
 
@@ -12,16 +13,51 @@ use crate::context::Context;
 const POLL_INTERVAL_MIN: Duration = Duration::from_secs(1);
 /// The interval is also at least this multiple of the time that the last poll took.
 pub(super) const POLL_INTERVAL_FACTOR: u32 = 50;
+/// Maximum number of storage alarms with one code.
+const STORAGE_ALARMS_MAX: usize = 100;
 
 /// Returns the alarms that are active on this node, sorted by code. Scans all open rows.
 #[must_use]
 pub fn active(context: &Context) -> Vec<Alarm> {
+    update_storage(context);
     // Scan a clone, so that `apply` is not blocked.
     let state = context.replica.read(State::clone);
     let mut all = context.accounting.alarms();
     all.extend(state.alarms(state.now().max(wall_time(context)), context.settings.accounting.receipt_due_ms));
     all.sort_by_key(|alarm| (alarm.code, alarm.since));
     all
+}
+
+/// Returns the alarms of [`active`] that concern this node's stored data, without scanning the state.
+#[must_use]
+pub fn of_storage(context: &Context) -> Vec<Alarm> {
+    update_storage(context);
+    let codes = [AlarmCode::JournalLoss, AlarmCode::DamageUnrepaired, AlarmCode::DiskSpaceLow];
+    context.accounting.alarms().into_iter().filter(|alarm| codes.contains(&alarm.code)).collect()
+}
+
+/// Derives the storage alarms from the replica. Every read does this, so that none waits for a poll.
+fn update_storage(context: &Context) {
+    let replica = &context.replica;
+    let losses = replica.journal_store().health().losses;
+    let losses = losses.iter().filter(|loss| !loss.is_accepted).take(STORAGE_ALARMS_MAX);
+    set_local(context, AlarmCode::JournalLoss, "journal", losses.map(describe_loss));
+
+    let scrub = replica.scrub().status().borrow().clone();
+    let damage = scrub.into_values().flat_map(|status| status.unrepaired).take(STORAGE_ALARMS_MAX);
+    set_local(context, AlarmCode::DamageUnrepaired, "scrub", damage);
+
+    // The text identifies an alarm, so it must not contain the free space.
+    let low = replica.disk_space().is_low.then(|| "low on space, so writes are refused; free some space".to_owned());
+    set_local(context, AlarmCode::DiskSpaceLow, "disk", low);
+}
+
+fn describe_loss(JournalLoss { range, unanswered, .. }: &JournalLoss) -> String {
+    if unanswered.is_empty() {
+        format!("records are lost on every replica: {range}; recover them or run `mpss accept-loss` (docs/STORAGE.md)")
+    } else {
+        format!("records are missing: {range}; check replicas {unanswered:?}, which may still have them")
+    }
 }
 
 fn wall_time(context: &Context) -> LogTime {
