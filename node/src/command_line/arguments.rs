@@ -10,6 +10,7 @@ mod ca;
 mod clearing;
 mod recon;
 pub(super) mod staff;
+pub(super) mod storage;
 mod verify_close;
 
 pub use backup::{BackupSubcommand, PointArguments, RestoreArguments, VerifyArguments};
@@ -69,9 +70,12 @@ pub enum Subcommand {
     Serve(ServeArguments),
     /// Show the health of nodes and groups
     ///
-    /// Exits 1 if a node is unreachable, a province has no leader or lags, the books do not balance, or replicas at the
-    /// same log index have different states.
+    /// Exits 1 if a node is unreachable, a province has no leader or lags, the books do not balance, replicas at the
+    /// same log index have different states, or a node has an unaccepted loss, unrepaired damage or low disk space.
     Status(StatusArguments),
+    /// Scrubs and losses
+    #[command(flatten)]
+    Storage(storage::StorageSubcommand),
     /// Verify the backups that nodes write (setting backup.dir)
     #[command(subcommand)]
     Backup(BackupSubcommand),

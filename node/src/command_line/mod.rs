@@ -33,6 +33,7 @@ mod staff;
 mod staff_link;
 mod status;
 pub mod stop_signal;
+mod storage;
 pub mod verify_close;
 
 pub use arguments::{
@@ -64,6 +65,7 @@ pub fn dispatch(subcommand: Subcommand) -> ExitCode {
         Subcommand::Join(JoinSubcommand::Group(arguments)) => join_group::run(&arguments, &mut printer),
         Subcommand::Keys(subcommand) => keys::run(&subcommand, &mut printer),
         Subcommand::Staff(subcommand) => staff::run(&subcommand, &mut printer),
+        Subcommand::Storage(subcommand) => storage::run(&subcommand, &mut printer),
         Subcommand::Check(subcommand) => check::run(&subcommand, &mut printer),
         Subcommand::Serve(arguments) => serve::run(&arguments, &mut (), &mut printer),
         Subcommand::Status(arguments) => status::run(&arguments, &mut printer),

@@ -41,7 +41,7 @@ impl OperatorClient {
         Self::new(url, staff_link::client(url, None)?)
     }
 
-    fn new(url: &str, client: Client) -> Result<Self, Failure> {
+    pub(super) fn new(url: &str, client: Client) -> Result<Self, Failure> {
         Ok(Self { url: url.trim_end_matches('/').to_owned(), client, runtime: client_runtime()? })
     }
 
@@ -55,7 +55,7 @@ impl OperatorClient {
     }
 
     /// Sends a write. Prints only the secret on standard output, for scripts, and the status on standard error.
-    fn change(&self, request: &Request, printer: &mut Printer) -> Result<(), Failure> {
+    pub(super) fn change(&self, request: &Request, printer: &mut Printer) -> Result<(), Failure> {
         let accepted = self.send(request)?;
         if let Some(secret) = accepted["secret"].as_str() {
             printer.line(format!("{}{secret}", if secret.starts_with('/') { &self.url } else { "" }));

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use mpss_api_types::{Client, endpoints};
+use mpss_api_types::{Client, ClientError, Response, StorageResponse, byte_size, endpoints};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -34,7 +34,8 @@ async fn watch(arguments: &StatusArguments, printer: &mut Printer) -> Result<(),
     let mut stop = StopSignal::listen()?;
     loop {
         let nodes = poll_all(arguments, &client).await;
-        let problems = find_problems(&nodes, arguments.lag_max);
+        let mut problems = find_problems(&nodes, arguments.lag_max);
+        problems.extend(check_other_members(&nodes, &client, Duration::from_millis(arguments.timeout_ms)).await);
         print(arguments, &nodes, &problems, printer);
         if !arguments.watch {
             return to_result(&problems);
@@ -77,6 +78,7 @@ struct NodeStatus {
     books: Option<(String, String)>,
     log_index: Option<u64>,
     digest: Option<String>,
+    storage: Option<StorageResponse>,
     /// The group's replicas: number and URL.
     #[serde(skip)]
     group: Vec<(u64, String)>,
@@ -119,10 +121,11 @@ async fn poll_all(arguments: &StatusArguments, client: &Client) -> Vec<NodeStatu
 
 /// Polls one node. `expected` identifies it if it is unreachable.
 async fn poll_node(client: &Client, url: &str, expected: Option<&(String, u64)>, timeout: Duration) -> NodeStatus {
-    let (cluster, ready, books) = tokio::join!(
+    let (cluster, ready, books, storage) = tokio::join!(
         client.probe(url, endpoints::cluster(), timeout),
         client.probe(url, endpoints::readiness(), timeout),
         client.probe(url, endpoints::trial_balance(), timeout),
+        client.probe(url, endpoints::storage().cast(), timeout),
     );
     let mut node_status = match cluster {
         Ok(response) if response.is_success() => read_cluster(&response.body),
@@ -130,6 +133,7 @@ async fn poll_node(client: &Client, url: &str, expected: Option<&(String, u64)>,
         Err(reason) => NodeStatus { error: Some(reason.into()), ..NodeStatus::default() },
     };
     url.clone_into(&mut node_status.url);
+    node_status.storage = read_storage(storage);
     (node_status.healthy, node_status.health) = match ready {
         Ok(response) if response.is_success() => (true, "ready".to_owned()),
         Ok(response) => (false, response.to_string()),
@@ -146,6 +150,32 @@ async fn poll_node(client: &Client, url: &str, expected: Option<&(String, u64)>,
         (node_status.province, node_status.node) = (province.clone(), *node);
     }
     node_status
+}
+
+/// Returns the storage problems of the replicas that are not among `nodes`. A polled node of their group asks them.
+async fn check_other_members(nodes: &[NodeStatus], client: &Client, timeout: Duration) -> Vec<String> {
+    let mut seen: BTreeSet<_> = nodes.iter().map(|node| (&node.province, node.node)).collect();
+    let (client, mut problems) = (client.with_attempt_timeout(timeout), Vec::new());
+    for node in nodes {
+        for &(other, _) in &node.group {
+            if seen.insert((&node.province, other)) {
+                let storage = read_storage(client.send_once(&node.url, &endpoints::storage_of(other)).await);
+                problems.extend(storage_problems(&format!("{}-{other}", node.province), storage.as_ref()));
+            }
+        }
+    }
+    problems
+}
+
+fn read_storage(result: Result<Response, ClientError>) -> Option<StorageResponse> {
+    result.ok()?.parse().ok()
+}
+
+fn storage_problems(name: &str, storage: Option<&StorageResponse>) -> Vec<String> {
+    match storage {
+        Some(storage) => storage.alarms.iter().map(|alarm| format!("{name}: {}", alarm.about)).collect(),
+        None => vec![format!("{name}: reports no storage status")],
+    }
 }
 
 fn read_cluster(body: &Value) -> NodeStatus {
@@ -189,6 +219,7 @@ fn find_problems(nodes: &[NodeStatus], lag_max: u64) -> Vec<String> {
         if !node.healthy {
             problems.push(format!("{}: not ready: {}", node.url, node.health));
         }
+        problems.extend(storage_problems(&node.url, node.storage.as_ref()));
         match &node.books {
             None => problems.push(format!("{}: reports no trial balance", node.url)),
             Some((debits, credits)) if debits != credits => {
@@ -242,6 +273,7 @@ fn print(arguments: &StatusArguments, nodes: &[NodeStatus], problems: &[String],
         ("lag", Align::Right),
         ("state version", Align::Left),
         ("health", Align::Left),
+        ("storage", Align::Left),
         ("books", Align::Left),
     ]);
     for node in nodes {
@@ -259,7 +291,7 @@ fn row(node: &NodeStatus, all: &[NodeStatus]) -> Vec<(String, Option<Paint>)> {
         let name = if node.province.is_empty() { "?".to_owned() } else { format!("{}-{}", node.province, node.node) };
         // The error is printed below the table.
         let mut cells = vec![(name, None), (node.url.clone(), None), ("unreachable".to_owned(), Some(Paint::Error))];
-        cells.resize(12, (String::new(), None));
+        cells.resize(13, (String::new(), None));
         return cells;
     }
     let newest = all.iter().filter(|other| other.province == node.province).map(|other| other.committed).max();
@@ -284,8 +316,23 @@ fn row(node: &NodeStatus, all: &[NodeStatus]) -> Vec<(String, Option<Paint>)> {
         plain(lag.to_string()),
         plain(state_version(node)),
         (if node.healthy { "ready".to_owned() } else { node.health.clone() }, Some(health)),
+        storage_cell(node.storage.as_ref()),
         books,
     ]
+}
+
+/// Formats the most serious condition of a node's storage, and its free space.
+fn storage_cell(storage: Option<&StorageResponse>) -> (String, Option<Paint>) {
+    let Some(StorageResponse { alarms, journal, disk, .. }) = storage else {
+        return ("unknown".to_owned(), Some(Paint::Error));
+    };
+    let (condition, paint) = match alarms.first() {
+        Some(alarm) => (alarm.code.replace('_', " "), Paint::Error),
+        None if journal.missing_bytes > 0 => (format!("rebuilding {}%", journal.percent), Paint::Warning),
+        None if !journal.losses.is_empty() => ("accepted loss".to_owned(), Paint::Warning),
+        None => ("ok".to_owned(), Paint::Success),
+    };
+    (format!("{condition}, {} free", byte_size(disk.free_bytes)), Some(paint))
 }
 
 /// Formats the active state version and the supported range: `1 (supports 1-2)`.
@@ -299,6 +346,7 @@ fn state_version(node: &NodeStatus) -> String {
 
 #[cfg(test)]
 mod tests {
+    use mpss_api_types::StorageAlarm;
     use serde_json::json;
 
     use super::*;
@@ -315,6 +363,7 @@ mod tests {
             books: Some(("5.00".into(), "5.00".into())),
             log_index: Some(119),
             digest: Some("ab".into()),
+            storage: Some(StorageResponse::default()),
             ..read_cluster(&body)
         }
     }
@@ -327,7 +376,11 @@ mod tests {
     #[test]
     fn each_problem_is_reported() {
         let silent = NodeStatus { url: "http://gone".into(), error: Some("refused".into()), ..NodeStatus::default() };
+        let alarms = vec![StorageAlarm { code: "journal_loss".into(), about: "records are lost".into() }];
+        let damaged = StorageResponse { alarms, ..StorageResponse::default() };
         let cases = [
+            (NodeStatus { storage: Some(damaged), ..node(2) }, "records are lost"),
+            (NodeStatus { storage: None, ..node(2) }, "reports no storage status"),
             (silent, "http://gone: refused"),
             (NodeStatus { healthy: false, health: "starting".into(), ..node(2) }, "not ready: starting"),
             (NodeStatus { books: Some(("5.00".into(), "4.99".into())), ..node(2) }, "do not balance"),

@@ -1,8 +1,9 @@
-//! Periodically sampled gauges of a node: table sizes, queue lengths and unreachable provinces.
+//! Periodically sampled gauges of a node: table sizes, storage, queue lengths and unreachable provinces.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use mpss_cluster::Replica;
 use mpss_core::actors::keyed_queues::ROWS_PER_READ_MAX;
 use mpss_core::actors::tasks::Task;
 use mpss_core::context::Context;
@@ -42,11 +43,10 @@ async fn sample(context: &Context) {
     ] {
         metrics::gauge!("mpss_rows", "table" => table).set(u32::try_from(count).unwrap_or(u32::MAX));
     }
-    let missing = context.replica.journal_store().missing_entries();
-    metrics::gauge!("mpss_journal_missing_entries").set(u32::try_from(missing).unwrap_or(u32::MAX));
     let space = context.replica.disk_space();
     metrics::gauge!("mpss_disk_free_bytes").set(space.free_bytes as f64);
     metrics::gauge!("mpss_disk_space_low").set(u32::from(space.is_low));
+    sample_storage(&context.replica);
     let versions = context.replica.versions();
     metrics::gauge!("mpss_state_version").set(versions.active.0);
     if let Some(own) = versions.supported.get(&context.number) {
@@ -66,6 +66,23 @@ async fn sample(context: &Context) {
     for province in context.peer_urls().into_keys() {
         let open = u32::from(circuits.contains(&province));
         metrics::gauge!("mpss_circuit_open", "peer" => province.to_string()).set(open);
+    }
+}
+
+fn sample_storage(replica: &Replica) {
+    let health = replica.journal_store().health();
+    metrics::gauge!("mpss_journal_bytes").set(health.bytes as f64);
+    metrics::gauge!("mpss_journal_missing_bytes").set(health.missing_bytes as f64);
+    for is_accepted in [false, true] {
+        let losses = health.losses.iter().filter(|loss| loss.is_accepted == is_accepted);
+        let bytes: u64 = losses.map(|loss| loss.range.offsets.end - loss.range.offsets.start).sum();
+        metrics::gauge!("mpss_journal_lost_bytes", "accepted" => is_accepted.to_string()).set(bytes as f64);
+    }
+    let scrub = replica.scrub().status().borrow().clone();
+    for (kind, status) in scrub {
+        let finished = status.finished_ms.unwrap_or(0) / 1_000;
+        metrics::gauge!("mpss_scrub_last_pass_timestamp_seconds", "data" => kind.name()).set(finished as f64);
+        metrics::gauge!("mpss_scrub_unrepaired", "data" => kind.name()).set(status.unrepaired.len() as f64);
     }
 }
 

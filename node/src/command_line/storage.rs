@@ -1,0 +1,108 @@
+//! `mpss scrub` and `mpss accept-loss`.
+
+use std::time::Duration;
+
+use mpss_api_types::{AcceptLossesRequest, OffsetRange, StorageResponse, byte_size, endpoints};
+
+use super::arguments::storage::StorageSubcommand;
+use super::exit::Failure;
+use super::printer::{Align, Printer, Table};
+use super::staff::OperatorClient;
+use super::staff_link;
+use super::status::check_url;
+
+/// Interval between two reads of a scrub's progress.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// Number of reads for each line of progress.
+const POLLS_PER_LINE: u64 = 10;
+
+pub(super) fn run(command: &StorageSubcommand, printer: &mut Printer) -> Result<(), Failure> {
+    let (StorageSubcommand::Scrub { url } | StorageSubcommand::AcceptLoss { url, .. }) = command;
+    check_url(url)?;
+    let node = OperatorClient::new(url, staff_link::client(url, None)?)?;
+    let storage = node.call(&endpoints::storage())?;
+    match command {
+        StorageSubcommand::Scrub { .. } => print_scrub(&storage, &scrub(&node, &storage)?, printer),
+        StorageSubcommand::AcceptLoss { reason, ranges, .. } => accept_loss(&node, &storage, ranges, reason, printer),
+    }
+}
+
+/// Starts a pass, prints its progress on standard error, and returns the node's status after it.
+fn scrub(node: &OperatorClient, before: &StorageResponse) -> Result<StorageResponse, Failure> {
+    let bytes_read = |storage: &StorageResponse| storage.scrub.iter().map(|kind| kind.bytes).sum::<u64>();
+    let request = node.call(&endpoints::start_scrub())?.request;
+    eprintln!("scrubbing node {}, whose journal has {}", before.node, byte_size(before.journal.bytes));
+    let (mut read, mut polls) = (bytes_read(before), 0_u64);
+    loop {
+        std::thread::sleep(POLL_INTERVAL);
+        let now = node.call(&endpoints::storage())?;
+        // A restart resets the counters and forgets the request.
+        if now.node != before.node || bytes_read(&now) < read {
+            return Err(Failure::check(
+                "the node has restarted, or --url leads to several nodes: run the command again",
+            ));
+        }
+        let running = now.scrub.iter().filter(|kind| kind.served_request < request);
+        let running = running.map(|kind| kind.data.as_str()).collect::<Vec<_>>().join(", ");
+        if running.is_empty() {
+            return Ok(now);
+        }
+        (read, polls) = (bytes_read(&now), polls + 1);
+        if polls % POLLS_PER_LINE == 1 {
+            eprintln!("{} read; waiting for {running}", byte_size(read - bytes_read(before)));
+        }
+    }
+}
+
+/// Prints what a scrub has read and repaired. Fails if the node has a storage alarm.
+fn print_scrub(before: &StorageResponse, after: &StorageResponse, printer: &mut Printer) -> Result<(), Failure> {
+    let columns =
+        [("data", Align::Left), ("read", Align::Right), ("repaired", Align::Right), ("unrepaired", Align::Right)];
+    let mut table = Table::new(&columns);
+    for kind in &after.scrub {
+        let earlier = before.scrub.iter().find(|earlier| earlier.data == kind.data).cloned().unwrap_or_default();
+        let losses = if kind.data == "journal" { after.journal.losses.len() } else { 0 };
+        table.row([
+            kind.data.clone(),
+            byte_size(kind.bytes.saturating_sub(earlier.bytes)),
+            kind.repaired.saturating_sub(earlier.repaired).to_string(),
+            (kind.unrepaired.len() + losses).to_string(),
+        ]);
+    }
+    printer.table(&table);
+    if after.journal.missing_bytes > 0 {
+        let missing = byte_size(after.journal.missing_bytes);
+        printer.line(format!("{missing} of the journal are still to be repaired, copied or indexed"));
+    }
+    for loss in after.journal.losses.iter().filter(|loss| loss.accepted) {
+        printer.line(format!("the loss of offsets {} is accepted", loss.range));
+    }
+    let alarms: Vec<&str> = after.alarms.iter().map(|alarm| alarm.about.as_str()).collect();
+    if alarms.is_empty() { Ok(()) } else { Err(Failure::check(alarms.join("\n"))) }
+}
+
+/// Requests the acceptance of `named`, or of all unaccepted losses if it is empty.
+fn accept_loss(
+    node: &OperatorClient,
+    storage: &StorageResponse,
+    named: &[OffsetRange],
+    reason: &str,
+    printer: &mut Printer,
+) -> Result<(), Failure> {
+    let losses = &storage.journal.losses;
+    let unaccepted = losses.iter().filter(|loss| !loss.accepted).map(|loss| loss.range);
+    let ranges: Vec<_> = if named.is_empty() { unaccepted.collect() } else { named.to_vec() };
+    if ranges.is_empty() {
+        let number = storage.node;
+        return Err(Failure::check(format!("node {number} reports no unaccepted loss: `mpss status` shows all nodes")));
+    }
+    for loss in losses.iter().filter(|loss| ranges.contains(&loss.range)) {
+        let after = loss.after.as_deref().unwrap_or("the start of the journal");
+        let before = loss.before.as_deref().unwrap_or("the end of the journal");
+        printer.line(format!("offsets {} between {after} and {before}", loss.range));
+    }
+    printer.flush();
+    ranges
+        .chunks(AcceptLossesRequest::RANGES_MAX)
+        .try_for_each(|ranges| node.change(&endpoints::accept_losses(ranges.to_vec(), reason), printer))
+}
