@@ -55,6 +55,7 @@ mod stored;
 mod supported_versions;
 mod suspect_log;
 mod types;
+pub mod verify;
 mod versions;
 
 #[cfg(test)]

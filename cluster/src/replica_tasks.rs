@@ -14,7 +14,7 @@ use tokio::sync::{Semaphore, watch};
 use crate::Member;
 use crate::apply_observer::ApplyObserver;
 use crate::backup::BackupOptions;
-use crate::backup::writer::BackupWriter;
+use crate::backup::writer::{BackupWriter, Part};
 use crate::blobs::BlobStore;
 use crate::blobs::dir::BlobDir;
 use crate::cold::ColdReader;
@@ -430,9 +430,7 @@ impl ReplicaTasks {
     /// Spawns the tasks of [`crate::Replica::start_backup`].
     pub(crate) fn start_backup(&self, options: BackupOptions) -> watch::Receiver<u64> {
         let (reached, progress) = watch::channel(0);
-        let blobs = backup::blobs::keep(self.blobs.clone(), options.disk.clone(), self.clock.clone(), progress.clone());
-        self.scope.spawn_service_dedicated("backup blobs", blobs);
-        let backup_writer = BackupWriter {
+        let writer = Arc::new(BackupWriter {
             options,
             identity: Identity { province: self.options.province, node: self.options.node, disk: self.link.disk },
             clock: self.clock.clone(),
@@ -441,8 +439,14 @@ impl ReplicaTasks {
             journal_store: self.journal_store.clone(),
             status: self.status.clone(),
             reached,
-        };
-        self.scope.spawn_service_dedicated("backup", backup_writer.run());
+            blobs: self.blobs.clone(),
+            target: Default::default(),
+            failures: Default::default(),
+        });
+        for (name, part) in [("backup journal", Part::Journal), ("backup blobs", Part::Blobs), ("backup", Part::Log)] {
+            self.scope.spawn_service_dedicated(name, writer.clone().run(part));
+        }
+        self.scope.spawn_service_dedicated("backup scrub", backup::scrub::run(writer, self.scrub.clone()));
         progress
     }
 

@@ -16,6 +16,8 @@ use tokio::sync::watch;
 const START_DELAY: Duration = Duration::from_secs(5);
 /// Maximum pause after a pass that left damage unrepaired.
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
+/// Prefix of the finding of [`Scrub::set_failure`].
+const FAILURE: &str = "writing fails: ";
 
 /// A kind of data on a node's disks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -146,6 +148,14 @@ impl Scrub {
         self.update(kind, |status| status.repaired += 1);
     }
 
+    /// Reports, as unrepaired damage and independently of passes, why `kind` cannot be written. `None` ends the report.
+    pub(crate) fn set_failure(&self, kind: DataKind, reason: Option<String>) {
+        self.update(kind, |status| {
+            status.unrepaired.retain(|what| !what.starts_with(FAILURE));
+            status.unrepaired.extend(reason.map(|reason| format!("{FAILURE}{reason}")));
+        });
+    }
+
     fn update(&self, kind: DataKind, change: impl FnOnce(&mut ScrubStatus)) {
         self.status.send_modify(|all| change(all.entry(kind).or_default()));
     }
@@ -193,7 +203,8 @@ impl ScrubPass {
             status.passes += 1;
             status.served_request = request;
             status.finished_ms = Some(scrub.clock.wall_ms());
-            status.unrepaired = unrepaired;
+            status.unrepaired.retain(|what| what.starts_with(FAILURE));
+            status.unrepaired.extend(unrepaired);
         });
     }
 }

@@ -4,12 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::support::memory_group::{MemoryGroup, address};
-use crate::support::{admit, propose, province, quick, tick, until, within};
+use crate::support::{admit, open_account, propose, province, quick, tick, until, within};
 use mpss_cluster::ReplicaOptions;
-use mpss_cluster::backup::{BackupError, BackupOptions, BackupPosition, Point, restore, verify};
+use mpss_cluster::backup::{BackupError, BackupOptions, BackupPosition, Point, Tolerance, restore, verify};
+use mpss_cluster::journal::{RECORDS_DIR, file_name};
+use mpss_cluster::scrub::{DataKind, ScrubStatus};
+use mpss_cluster::verify as offline;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::ColdPolicy;
-use mpss_domain::{Command, CommandEnvelope, OrderId, PaymentId, ProvinceId, ReversalId, State, command};
+use mpss_domain::{Command, CommandEnvelope, LogTime, OrderId, PaymentId, ProvinceId, ReversalId, State, command};
 use mpss_runtime::Disk;
 use mpss_runtime::memory::{Crash, Device};
 
@@ -35,7 +38,7 @@ async fn restore_group(lost: MemoryGroup, from: &Device, to: Point) -> MemoryGro
         device.set_store_substitute();
         let (env, _) = group.machine(node, &device, &address(node));
         let options = ReplicaOptions::new(node, province(), group.initial_members.clone());
-        restore(&source, to, &options, &env, &mut |_| {}).await.expect("restored");
+        restore(&source, to, Tolerance::Nothing, &options, &env, &mut |_| {}).await.expect("restored");
         group.devices.insert(node, device);
     }
     for node in group.initial_members.keys().copied().collect::<Vec<_>>() {
@@ -115,10 +118,14 @@ async fn backup_replays_to_any_point_since_oldest_snapshot() {
     }
     let error = check(&backup, Point::Entry(states[3].0)).await.expect_err("it was pruned");
     assert!(matches!(error, BackupError::Incompatible(_)), "{error}");
+    for to in [Point::Entry(index + 1_000), Point::Time(LogTime(1)), Point::Time(LogTime(states[39].1.0 + 3_600_000))] {
+        let error = check(&backup, to).await.expect_err("it is outside");
+        assert!(error.to_string().contains("outside the backup: it has entries"), "{error}");
+    }
 }
 
 #[tokio::test(start_paused = true)]
-async fn backup_reports_missing_cold_rows_and_restores_them_once_copied() {
+async fn journal_gap_in_backup_is_replayed_and_copied_later() {
     let mut group = MemoryGroup::start_tuned(3, |options| {
         quick(options);
         options.cold_policy = Some(ColdPolicy { after_ms: 1_000, rows_max: 1_000 });
@@ -138,9 +145,10 @@ async fn backup_reports_missing_cold_rows_and_restores_them_once_copied() {
     .await;
     until(replica, "the payment to leave", |_| replica.read(|state| state.may_be_cold(payment.into()))).await;
 
-    // The journal store is in memory, so the replica restarts with only its snapshot. Drop all responses to it.
+    // The replica restarts without its record files. Drop all responses to it.
     replica.snapshot_now().await.expect("taken");
     group.crash(backup_node, Crash::Kept);
+    damage(&group.devices[&backup_node], RECORDS_DIR, &file_name(0), Fault::Delete).await;
     let set_deaf = |group: &MemoryGroup, deaf| {
         (1..=3).for_each(|node| group.network.set_deaf(&address(backup_node), &address(node), deaf));
     };
@@ -152,8 +160,9 @@ async fn backup_reports_missing_cold_rows_and_restores_them_once_copied() {
         within("the backup", reached.wait_for(|reached| *reached >= index)).await.expect("it is kept");
     };
     advance(&group).await;
-    let error = check(&backup, Point::Newest).await.expect_err("the payment is nowhere in it");
-    assert!(error.to_string().contains("lacks the journal"), "{error}");
+    let with_gap = backup.copy();
+    let has_first_record = |backup: &Device| records(backup).iter().take(8).any(|byte| *byte != 0);
+    assert!(!has_first_record(&with_gap));
 
     set_deaf(&group, false);
     group.replica(backup_node).read_with_cold(&[payment.into()], |_| ()).await.expect("the gap is filled");
@@ -161,7 +170,8 @@ async fn backup_reports_missing_cold_rows_and_restores_them_once_copied() {
     advance(&group).await;
     advance(&group).await;
     check(&backup, Point::Newest).await.expect("it is complete");
-    let group = restore_group(crash_all(group), &backup, Point::Newest).await;
+    assert!(has_first_record(&backup));
+    let group = restore_group(crash_all(group), &with_gap, Point::Newest).await;
     let first = |state: &State| state.payment(payment).and_then(|row| row.reversal);
     assert_eq!(group.replica(group.leader().await).read_with_cold(&[payment.into()], first).await, Ok(Some(reversal)));
 }
@@ -187,33 +197,188 @@ async fn group_is_restored_from_one_data_directory() {
     assert_eq!(group.replica(leader).read(sps), before);
 }
 
-#[tokio::test(start_paused = true)]
-async fn backup_tolerates_torn_tail_but_reports_earlier_corruption() {
-    let group = MemoryGroup::start(1).await;
-    let backup = Device::default();
-    let mut reached = keep(&group, 1, &backup);
-    let mut last = 0;
-    for number in 0..10 {
-        last = propose(group.replica(1), admit(&format!("sp {number}"))).await.index;
-    }
-    within("the backup", reached.wait_for(|reached| *reached >= last)).await.expect("it is kept");
-    // The leader keeps appending its own entries, so corrupt a copy of the backup.
-    let backup = backup.copy();
-    let last = check(&backup, Point::Newest).await.expect("it is complete").entry;
-    let disk = backup.open();
-    let names = disk.list().await.expect("a directory");
-    let log = names.iter().rfind(|name| name.starts_with("log-")).expect("a log");
-    let file = disk.open(log).await.expect("a file");
-    let length = file.len().await.expect("a length");
-    file.set_len(length - 3).await.expect("cut");
-    let torn = check(&backup, Point::Newest).await.expect("the rest is valid");
-    assert_eq!(torn.entry, last - 1);
+#[derive(Debug, Clone, Copy)]
+enum Fault {
+    Flip(usize),
+    Cut(usize),
+    Zero,
+    Delete,
+}
 
-    // With a later file present, the torn end is corruption.
-    let next = disk.open(&format!("log-{:016x}", last + 1)).await.expect("a file");
-    next.set_len(0).await.expect("made");
-    let error = check(&backup, Point::Newest).await.expect_err("an entry is missing");
-    assert!(matches!(&error, BackupError::Damaged { file, .. } if file == log), "{error}");
+async fn damage(device: &Device, dir: &str, name: &str, fault: Fault) {
+    match fault {
+        Fault::Flip(at) => device.edit(dir, name, |bytes| bytes[at] ^= 0x40),
+        Fault::Cut(length) => device.edit(dir, name, |bytes| bytes.truncate(length)),
+        Fault::Zero => device.edit(dir, name, |bytes| bytes.fill(0)),
+        Fault::Delete => device.open().subdir(dir).await.expect("a directory").remove(name).await.expect("removed"),
+    }
+}
+
+/// Returns the directory, name and length of each file.
+fn files(backup: &Device) -> Vec<(&'static str, String, usize)> {
+    let mut files = Vec::new();
+    for dir in ["", RECORDS_DIR, "blobs"] {
+        for name in backup.names(dir) {
+            let length = backup.edit(dir, &name, |bytes| bytes.len());
+            files.push((dir, name, length));
+        }
+    }
+    files
+}
+
+/// Returns the first record file, which is the whole journal in these tests.
+fn records(device: &Device) -> Vec<u8> {
+    device
+        .names(RECORDS_DIR)
+        .first()
+        .map(|name| device.edit(RECORDS_DIR, name, |bytes| bytes.clone()))
+        .unwrap_or_default()
+}
+
+/// Returns a group and the backup of replica 1. It has two snapshots, a blob, and records before its oldest log file.
+async fn backed_up_group(size: u64) -> (MemoryGroup, Device) {
+    let (group, backup) = (MemoryGroup::start(size).await, Device::default());
+    let leader = group.replica(group.leader().await);
+    let mut reached = keep(&group, 1, &backup);
+    group.replica(1).blobs().put(b"a blob").await.expect("kept");
+    for round in 0..7 {
+        let index = propose(leader, if round < 5 { open_account(round) } else { tick() }).await.index;
+        within("the backup", reached.wait_for(|reached| *reached >= index)).await.expect("it is kept");
+        if round < 3 {
+            group.replica(1).snapshot_now().await.expect("a snapshot");
+        }
+    }
+    (group, backup)
+}
+
+async fn restore_into(
+    group: &MemoryGroup,
+    from: &Device,
+    to: Point,
+    tolerance: Tolerance,
+    target: &Device,
+) -> Result<BackupPosition, BackupError> {
+    let (env, _) = group.machine(1, target, &address(1));
+    let options = ReplicaOptions::new(1, province(), group.initial_members.clone());
+    Ok(restore(&from.open(), to, tolerance, &options, &env, &mut |_| {}).await?.position)
+}
+
+async fn until_scrub(group: &MemoryGroup, wanted: impl Fn(&ScrubStatus) -> bool) -> ScrubStatus {
+    let mut status = group.replica(1).scrub().status();
+    let seen = within("the scrub", status.wait_for(|all| all.get(&DataKind::Backup).is_some_and(&wanted))).await;
+    seen.expect("it runs")[&DataKind::Backup].clone()
+}
+
+#[tokio::test(start_paused = true)]
+async fn any_damage_to_any_backup_file_is_rejected() {
+    let (group, backup) = backed_up_group(1).await;
+    let (backup, group, target) = (backup.copy(), crash_all(group), Device::default());
+    let end = check(&backup, Point::Newest).await.expect("it is intact");
+    assert!(files(&backup).len() >= 9, "{:?}", files(&backup));
+    for (dir, name, length) in files(&backup) {
+        let mut faults = vec![Fault::Zero, Fault::Delete];
+        faults.extend([0, length / 2, length - 1].into_iter().flat_map(|at| [Fault::Flip(at), Fault::Cut(at)]));
+        if name.starts_with("log-") {
+            // The boundary after the first record.
+            let payload = backup.edit(dir, &name, |bytes| usize::from(u16::from_le_bytes([bytes[0], bytes[1]])));
+            faults.push(Fault::Cut((64 + payload).next_multiple_of(8) % length));
+        }
+        for fault in faults {
+            let copy = backup.copy();
+            damage(&copy, dir, &name, fault).await;
+            let error = check(&copy, Point::Newest).await.expect_err(&name).to_string();
+            assert!(error.contains(&name), "{name}, {fault:?}: {error}");
+            restore_into(&group, &copy, Point::Newest, Tolerance::Nothing, &target).await.expect_err(&name);
+        }
+    }
+    target.fail_sync_after(2);
+    restore_into(&group, &backup, Point::Newest, Tolerance::Nothing, &target).await.expect_err("the disk fails");
+    target.crash(Crash::Kept);
+    assert_eq!(restore_into(&group, &backup, Point::Newest, Tolerance::Nothing, &target).await.expect("restored"), end);
+}
+
+#[tokio::test(start_paused = true)]
+async fn damaged_backup_is_restored_only_with_enough_tolerance() {
+    let (group, backup) = backed_up_group(1).await;
+    let (backup, group) = (backup.copy(), crash_all(group));
+    let (end, journal) = (check(&backup, Point::Newest).await.expect("it is intact"), records(&backup));
+    let attempt = async |to: Point, tolerance: Tolerance| {
+        let target = Device::default();
+        restore_into(&group, &backup, to, tolerance, &target).await.map(|_| records(&target))
+    };
+
+    let snapshot = backup.names("").pop().expect("the newest snapshot");
+    damage(&backup, "", &snapshot, Fault::Delete).await;
+    damage(&backup, RECORDS_DIR, &file_name(0), Fault::Cut(journal.len() - 1)).await;
+    assert!(attempt(Point::Newest, Tolerance::Damage).await.expect("replayed").starts_with(&journal));
+
+    let (_, log, length) = files(&backup).into_iter().rfind(|file| file.1.starts_with("log-")).expect("a log");
+    damage(&backup, "", &log, Fault::Flip(length - 1)).await;
+    attempt(Point::Newest, Tolerance::Loss).await.expect_err("the last entry is lost");
+    let earlier = Point::Entry(end.entry - 1);
+    attempt(earlier, Tolerance::Damage).await.expect("it is not affected");
+
+    damage(&backup, RECORDS_DIR, &file_name(0), Fault::Flip(0)).await;
+    attempt(earlier, Tolerance::Damage).await.expect_err("the first record is lost");
+    attempt(earlier, Tolerance::Loss).await.expect("the loss is allowed");
+}
+
+#[tokio::test(start_paused = true)]
+async fn scrub_repairs_every_backup_file() {
+    let (group, backup) = backed_up_group(1).await;
+    for fault in [Fault::Flip(3), Fault::Cut(3), Fault::Delete] {
+        for (dir, name, _) in files(&backup) {
+            damage(&backup, dir, &name, fault).await;
+        }
+        let request = group.replica(1).scrub().request();
+        let status = until_scrub(&group, |status| status.served_request >= request).await;
+        assert!(status.unrepaired.is_empty(), "{fault:?}: {status:?}");
+        check(&backup, Point::Newest).await.expect("it is repaired");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn interrupted_backup_is_reported_valid_and_resumed() {
+    let (mut group, backup) = backed_up_group(1).await;
+    for syncs in 0..6 {
+        backup.fail_sync_after(syncs);
+        let index = propose(group.replica(1), open_account(100 + syncs)).await.index;
+        until_scrub(&group, |status| !status.unrepaired.is_empty()).await;
+        group.crash(1, Crash::Kept);
+        backup.crash(Crash::Torn(20));
+        check(&backup, Point::Newest).await.expect("a torn write is not damage");
+        group.start_node(1).await.expect("starts again");
+        group.leader().await;
+        let mut reached = keep(&group, 1, &backup);
+        within("the backup", reached.wait_for(|reached| *reached >= index)).await.expect("it is kept");
+        check(&backup, Point::Entry(index)).await.expect("it has resumed");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn merge_repairs_directories_of_one_group() {
+    let (group, backup) = backed_up_group(3).await;
+    let (backup, group) = (backup.copy(), crash_all(group));
+    let devices: Vec<Device> = group.devices.values().map(Device::copy).collect();
+    let journals: Vec<_> = devices.iter().map(records).collect();
+    let is_intact =
+        async |device: &Device| offline::check(&device.open(), &mut |_| {}).await.expect("read").damage.is_empty();
+    // Only replica 1 has a snapshot.
+    for (device, fault) in devices.iter().zip([Fault::Delete, Fault::Flip(0), Fault::Flip(journals[2].len() - 9)]) {
+        assert!(is_intact(device).await);
+        damage(device, RECORDS_DIR, &file_name(0), fault).await;
+        assert!(!is_intact(device).await, "{fault:?}");
+    }
+    let stranger = Device::default();
+    restore_into(&group, &backup, Point::Newest, Tolerance::Nothing, &stranger).await.expect("restored");
+    let refused = offline::merge(&[devices[1].open(), stranger.open()], &mut |_| {}).await;
+    assert!(matches!(refused, Err(BackupError::Incompatible(_))), "{refused:?}");
+
+    let disks: Vec<_> = devices.iter().chain([&backup]).map(Device::open).collect();
+    offline::merge(&disks, &mut |_| {}).await.expect("merged");
+    for (device, journal) in devices.iter().zip(&journals) {
+        assert!(is_intact(device).await && journal.starts_with(&records(device)));
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -237,5 +402,5 @@ async fn blobs_are_backed_up_restored_and_verified() {
     let name = hex::encode(ids[0]);
     backup.edit("blobs", &name, |bytes| bytes[0] ^= 1);
     let error = check(&backup, Point::Newest).await.expect_err("a blob is corrupt");
-    assert!(matches!(&error, BackupError::Damaged { file, .. } if file.ends_with(&name)), "{error}");
+    assert!(error.to_string().contains(&name), "{error}");
 }

@@ -1,96 +1,40 @@
-//! Backup of blobs, in the directory `blobs` with the same layout as on a replica. Blobs are never pruned, and a
-//! restore copies all of them regardless of its target: a blob that the log does not refer to has no effect.
+//! The blobs of a backup. They are never pruned, and a restore copies all of them regardless of its target: a blob that
+//! the log does not refer to has no effect.
 
+use std::collections::BTreeSet;
+use std::io;
 use std::sync::Arc;
-use std::time::Duration;
 
-use mpss_runtime::{Clock, Disk};
-use tokio::sync::watch;
+use mpss_runtime::Disk;
 
-use super::BackupError;
+use super::position::OnProgress;
 use crate::blobs::BlobId;
 use crate::blobs::dir::{self, BlobDir};
-use crate::blobs::{BlobError, BlobStore};
 
-/// Backoff after an error.
-const BACKOFF: Duration = Duration::from_secs(10);
-
-/// Copies a replica's blobs to its backup as they arrive. Runs apart from the log backup, which must not wait for a
-/// large blob.
-pub(crate) async fn keep(
-    blobs: BlobStore,
-    to: Arc<dyn Disk>,
-    clock: Arc<dyn Clock>,
-    mut reached: watch::Receiver<u64>,
-) {
-    // The directory is known to belong to this replica only after the first entry is written to it.
-    if reached.changed().await.is_err() {
-        return;
-    }
-    let mut kept = blobs.store().kept();
-    let mut is_behind = false;
-    loop {
-        match copy_new(&blobs, &to).await {
-            Ok(()) => {
-                is_behind = false;
-                if kept.changed().await.is_err() {
-                    return;
-                }
-            }
-            Err(error) => {
-                if !std::mem::replace(&mut is_behind, true) {
-                    tracing::error!(?error, "blobs are missing from the backup; retrying every 10 s");
-                }
-                clock.sleep(BACKOFF).await;
-            }
+/// Describes the blobs that are damaged, or `listed` and missing.
+pub(super) async fn check(
+    from: &Arc<dyn Disk>,
+    mut listed: BTreeSet<BlobId>,
+    on_progress: &mut OnProgress<'_>,
+) -> io::Result<Vec<String>> {
+    let (source, mut damage) = (BlobDir::to_read(from).await?, Vec::new());
+    listed.extend(source.list().await?);
+    for id in listed {
+        let name = format!("blobs/{}", dir::name(id));
+        on_progress(&name);
+        if !source.is_intact(id, None).await {
+            damage.push(format!("{name} is damaged or missing"));
         }
     }
+    Ok(damage)
 }
 
-/// Copies the blobs that the backup lacks. A failure of one blob does not stop the others.
-async fn copy_new(blobs: &BlobStore, to: &Arc<dyn Disk>) -> Result<(), BlobError> {
-    let all = blobs.store().list().await?;
-    if all.is_empty() {
-        return Ok(());
+/// Copies the intact blobs to the data directory of a new replica. Returns `false` if there are others.
+pub(super) async fn restore(from: &Arc<dyn Disk>, to: &Arc<dyn Disk>) -> io::Result<bool> {
+    let (source, target, mut is_complete) = (BlobDir::to_read(from).await?, BlobDir::open(to, 0).await?, true);
+    for id in source.list().await? {
+        let copy = source.copy_of(id).await?.ok_or(io::ErrorKind::NotFound)?;
+        is_complete &= target.copy_in(id, &copy).await.map_err(io::Error::other)?;
     }
-    let backup = BlobDir::open(to, 0).await?;
-    let backed_up = backup.list().await?;
-    let mut outcome = Ok(());
-    for id in all.into_iter().filter(|id| backed_up.binary_search(id).is_err()) {
-        let copied =
-            async { backup.copy_in(id, &blobs.open(id).await?).await?.then_some(()).ok_or(BlobError::Missing) };
-        outcome = outcome.and(copied.await);
-    }
-    outcome
-}
-
-/// Checks the hash of every blob in a backup or in the data directory of a stopped replica.
-pub(super) async fn verify(from: &Arc<dyn Disk>) -> Result<(), BackupError> {
-    let io = || BackupError::io("reading the blobs");
-    let source = BlobDir::to_read(from).await.map_err(io())?;
-    for id in source.list().await.map_err(io())? {
-        let copy = source.copy_of(id).await.map_err(io())?.ok_or_else(|| damaged(id))?;
-        if !copy.has_hash(id).await {
-            return Err(damaged(id));
-        }
-    }
-    Ok(())
-}
-
-/// Copies every blob to the data directory of a new replica and checks its hash.
-pub(super) async fn restore(from: &Arc<dyn Disk>, to: &Arc<dyn Disk>) -> Result<(), BackupError> {
-    let io = || BackupError::io("copying the blobs");
-    let source = BlobDir::to_read(from).await.map_err(io())?;
-    let target = BlobDir::open(to, 0).await.map_err(io())?;
-    for id in source.list().await.map_err(io())? {
-        let copy = source.copy_of(id).await.map_err(io())?.ok_or_else(|| damaged(id))?;
-        if !target.copy_in(id, &copy).await.map_err(std::io::Error::other).map_err(io())? {
-            return Err(damaged(id));
-        }
-    }
-    Ok(())
-}
-
-fn damaged(id: BlobId) -> BackupError {
-    BackupError::Damaged { file: format!("blobs/{}", dir::name(id)), reason: "its SHA-256 is not its name".to_owned() }
+    Ok(is_complete)
 }

@@ -2,9 +2,11 @@
 //!
 //! ```text
 //!  backup                     identity of the replica that owns the backup
+//!  manifest                   the snapshots, log entries and journal offsets that are durable
+//!  blob-list                  the blobs that are durable
 //!  snapshot-INDEX-TERM-NODE   state after that entry, in the replica's snapshot format
 //!  log-INDEX                  entries from that index on, as checksummed log records
-//!  journal-AFTER-UPTO         journal of the entries in (AFTER, UPTO], in checksummed parts
+//!  journal/records/OFFSET     record files, in the replica's layout
 //!  blobs/SHA-256              blobs, in the replica's layout
 //! ```
 
@@ -13,82 +15,90 @@ use std::sync::Arc;
 
 use bytes::{Buf, Bytes};
 use mpss_runtime::{Disk, DiskFile};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 
 use crate::codec;
 use crate::framed_file;
 use crate::log::record::{self, Header, Kind, Record};
-use crate::stored::{JournalPart, MembershipRow};
+use crate::snapshot::file::{self, SnapshotFile};
+use crate::snapshot::head;
+use crate::stored::MembershipRow;
+use crate::supported_versions::SupportedVersions;
 use crate::types::{RaftEntry, RaftPayload};
 
 pub(super) const IDENTITY: &str = "backup";
+pub(super) const MANIFEST: &str = "manifest";
+pub(super) const BLOB_LIST: &str = "blob-list";
 /// Temporary name of a file that is being written.
 pub(super) const UNFINISHED: &str = "unfinished";
 const LOG: &str = "log-";
-const JOURNAL: &str = "journal-";
 /// Read chunk size, in bytes.
-const READ_BYTES: usize = 4 << 20;
+const READ_BYTES: usize = 1 << 20;
 /// Maximum record size, in bytes.
 const RECORD_BYTES_MAX: usize = 64 << 20;
-
-pub(super) fn log_name(first: u64) -> String {
-    format!("{LOG}{first:016x}")
-}
 
 /// Parses the index of the first entry from a log file name.
 pub(super) fn log_first(name: &str) -> Option<u64> {
     u64::from_str_radix(name.strip_prefix(LOG)?, 16).ok()
 }
 
-pub(super) fn journal_name(after: u64, upto: u64) -> String {
-    format!("{JOURNAL}{after:016x}-{upto:016x}")
+/// Returns `true` if `error` says that a file is missing or corrupt, rather than inaccessible.
+pub(super) fn is_damage(error: &io::Error) -> bool {
+    use io::ErrorKind::{InvalidData, NotFound, UnexpectedEof};
+    matches!(error.kind(), NotFound | InvalidData | UnexpectedEof) && !head::is_other_version(error)
 }
 
-pub(super) fn journal_range(name: &str) -> Option<(u64, u64)> {
-    let (after, upto) = name.strip_prefix(JOURNAL)?.split_once('-')?;
-    Some((u64::from_str_radix(after, 16).ok()?, u64::from_str_radix(upto, 16).ok()?))
+fn corrupt(reason: impl Into<String>) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, reason.into())
 }
 
-/// Returns the parts of the range `(after, upto]` that `ranges` do not cover. All ranges exclude their start.
-pub(super) fn holes(ranges: impl IntoIterator<Item = (u64, u64)>, mut after: u64, upto: u64) -> Vec<(u64, u64)> {
-    let mut ranges: Vec<_> = ranges.into_iter().chain([(upto, upto)]).collect();
-    ranges.sort_unstable();
-    let mut holes = Vec::new();
-    for (from, to) in ranges {
-        if after < from.min(upto) {
-            holes.push((after, from.min(upto)));
-        }
-        after = after.max(to);
+/// Reads a file of [`framed_file::write`] of any size, without write access. Returns `None` if it is missing or corrupt.
+pub(super) async fn read_value<T: DeserializeOwned>(disk: &Arc<dyn Disk>, name: &str) -> io::Result<Option<T>> {
+    let file = match disk.open_existing(name).await {
+        Err(error) if is_damage(&error) => return Ok(None),
+        file => file?,
+    };
+    let mut bytes = vec![0; (file.len().await? as usize).min(RECORD_BYTES_MAX)];
+    file.read_at(0, &mut bytes).await?;
+    Ok(framed_file::unframe(&bytes).ok().filter(|_| framed_file::framed_bytes(&bytes) == Ok(bytes.len())))
+}
+
+/// Opens a snapshot without write access, and checks its header, length and name.
+pub(super) async fn open_snapshot(disk: &Arc<dyn Disk>, name: &str) -> io::Result<SnapshotFile> {
+    let (file, mut bytes) = (disk.open_existing(name).await?, vec![0; file::HEAD_BYTES as usize]);
+    file.read_at(0, &mut bytes).await?;
+    let head = head::unframe(&bytes, SupportedVersions::everything())?;
+    if file.len().await? != file::file_bytes(head.content_bytes)
+        || crate::snapshot::store::name(head.last_log_id) != name
+    {
+        return Err(corrupt("its length or name does not match its header"));
     }
-    holes
+    Ok(SnapshotFile { disk: disk.clone(), file, name: name.to_owned(), head })
 }
 
-/// The log file that is being appended to.
+/// The first `bytes` bytes of a log file, which hold the entries `first..next`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct LogFile {
-    file: Arc<dyn DiskFile>,
-    first: u64,
-    offset: u64,
-    next_record: u64,
+    pub(super) first: u64,
+    pub(super) next: u64,
+    pub(super) bytes: u64,
 }
 
 impl LogFile {
-    pub(super) async fn create(disk: &Arc<dyn Disk>, first: u64) -> io::Result<Self> {
-        let file = disk.open(&log_name(first)).await?;
-        file.set_len(0).await?;
-        disk.sync_dir().await?;
-        Ok(Self { file, first, offset: 0, next_record: 0 })
+    pub(super) fn empty(first: u64) -> Self {
+        Self { first, next: first, bytes: 0 }
     }
 
-    /// Reopens a log file for appending after its last complete record.
-    pub(super) async fn reopen(disk: &Arc<dyn Disk>, read: &LogReader) -> io::Result<Self> {
-        let file = disk.open(&log_name(read.first)).await?;
-        file.set_len(read.valid_bytes).await?;
-        Ok(Self { file, first: read.first, offset: read.valid_bytes, next_record: read.next_record })
+    pub(super) fn name(&self) -> String {
+        format!("{LOG}{:016x}", self.first)
     }
 
-    /// Appends `entries` and syncs the file.
-    pub(super) async fn append(&mut self, entries: &[RaftEntry]) -> io::Result<()> {
+    /// Appends `entries` durably. An entry always has the same bytes at the same place, so this also completes a torn
+    /// write or repairs damage, and the file is never truncated.
+    pub(super) async fn append(&mut self, disk: &Arc<dyn Disk>, entries: &[RaftEntry]) -> io::Result<()> {
         let mut buffer = Vec::new();
-        for (entry, sequence) in entries.iter().zip(self.next_record..) {
+        for (entry, sequence) in entries.iter().zip(self.next - self.first..) {
             let (kind, payload) = match &entry.payload {
                 RaftPayload::Blank => (Kind::Blank, Bytes::new()),
                 RaftPayload::Normal(payload) => (Kind::Commands, payload.0.clone()),
@@ -109,85 +119,84 @@ impl LogFile {
             };
             record::put(&mut buffer, &header, &payload);
         }
-        self.file.write_at(self.offset, &buffer).await?;
-        self.file.sync().await?;
-        self.offset += buffer.len() as u64;
-        self.next_record += entries.len() as u64;
+        let file = disk.open(&self.name()).await?;
+        file.write_at(self.bytes, &buffer).await?;
+        file.sync().await?;
+        if self.bytes == 0 {
+            disk.sync_dir().await?;
+        }
+        self.bytes += buffer.len() as u64;
+        self.next += entries.len() as u64;
         Ok(())
     }
 }
 
-/// Sequential reader of a log file.
+/// Sequential reader of the intact records of a log file.
+#[derive(Clone)]
 pub(super) struct LogReader {
-    file: Arc<dyn DiskFile>,
-    pub(super) first: u64,
+    /// `None` if the file is missing.
+    file: Option<Arc<dyn DiskFile>>,
+    /// What the file should hold.
+    pub(super) expected: LogFile,
+    /// The file up to the last record read.
+    pub(super) seen: LogFile,
+    /// The part of `seen` before the first damage.
+    pub(super) intact: LogFile,
     file_bytes: u64,
     read_bytes: u64,
     buffer: Bytes,
-    valid_bytes: u64,
-    next_record: u64,
 }
 
 impl LogReader {
-    pub(super) async fn open(disk: &Arc<dyn Disk>, first: u64) -> io::Result<Self> {
-        let file = disk.open(&log_name(first)).await?;
-        let file_bytes = file.len().await?;
-        let (read_bytes, buffer, valid_bytes, next_record) = Default::default();
-        Ok(Self { file, first, file_bytes, read_bytes, buffer, valid_bytes, next_record })
+    pub(super) async fn open(disk: &Arc<dyn Disk>, expected: LogFile) -> io::Result<Self> {
+        let (file_bytes, file) = match disk.open_existing(&expected.name()).await {
+            Ok(file) => {
+                let length = file.len().await?;
+                (length.min(expected.bytes), Some(file))
+            }
+            Err(error) if is_damage(&error) => (0, None),
+            Err(error) => return Err(error),
+        };
+        let seen = LogFile::empty(expected.first);
+        Ok(Self { file, expected, seen, intact: seen, file_bytes, read_bytes: 0, buffer: Bytes::new() })
     }
 
-    /// Returns the next record, or `None` after the last complete one.
-    pub(super) async fn next(&mut self) -> io::Result<Option<Record>> {
+    /// Returns the next intact record, skipping any damage before it.
+    pub(super) async fn next(&mut self) -> Option<Record> {
         loop {
-            if let Some((record, bytes)) = record::take(&self.buffer) {
-                if (record.header.epoch, record.header.sequence) != (self.first, self.next_record) {
-                    return Ok(None);
-                }
+            let epoch = record::claimed_epoch(&self.buffer);
+            let is_candidate = epoch.is_none_or(|epoch| epoch == self.expected.first);
+            if is_candidate && let Some((record, bytes)) = record::take(&self.buffer) {
                 self.buffer.advance(bytes);
-                self.valid_bytes += bytes as u64;
-                self.next_record += 1;
-                return Ok(Some(record));
+                self.seen.next = record.header.index + 1;
+                self.seen.bytes = self.read_bytes - self.buffer.len() as u64;
+                if (self.intact.next + 1, self.intact.bytes + bytes as u64) == (self.seen.next, self.seen.bytes) {
+                    self.intact = self.seen;
+                }
+                return Some(record);
             }
-            let left = self.file_bytes - self.read_bytes;
-            if left == 0 || self.buffer.len() > RECORD_BYTES_MAX {
-                return Ok(None);
+            let left = (self.file_bytes - self.read_bytes) as usize;
+            if is_candidate && left > 0 && self.buffer.len() <= RECORD_BYTES_MAX {
+                // The buffer doubles while a record is longer than the chunk size.
+                let (kept, mut bytes) = (self.buffer.len(), self.buffer.to_vec());
+                bytes.resize(kept + left.min(READ_BYTES.max(kept)), 0);
+                // Unreadable bytes fail their checksums.
+                let _ = self.file.as_ref()?.read_at(self.read_bytes, &mut bytes[kept..]).await;
+                self.read_bytes += (bytes.len() - kept) as u64;
+                self.buffer = bytes.into();
+            } else if epoch.is_some() {
+                self.buffer.advance(record::ALIGNMENT);
+            } else {
+                return None;
             }
-            // The buffer doubles while a record is longer than the chunk size.
-            let step = usize::try_from(left).unwrap_or(usize::MAX).min(READ_BYTES.max(self.buffer.len()));
-            let mut bytes = vec![0; self.buffer.len() + step];
-            bytes[..self.buffer.len()].copy_from_slice(&self.buffer);
-            self.file.read_at(self.read_bytes, &mut bytes[self.buffer.len()..]).await?;
-            self.read_bytes += step as u64;
-            self.buffer = bytes.into();
         }
     }
 
-    /// Returns the end offset of the last complete record if more bytes follow it.
-    pub(super) fn torn_at(&self) -> Option<u64> {
-        (self.valid_bytes < self.file_bytes).then_some(self.valid_bytes)
-    }
-}
-
-/// Sequential reader of the parts of a journal file.
-pub(super) struct JournalReader {
-    bytes: Bytes,
-}
-
-impl JournalReader {
-    pub(super) async fn open(disk: &Arc<dyn Disk>, name: &str) -> io::Result<Self> {
-        let file = disk.open(name).await?;
-        let mut bytes = vec![0; usize::try_from(file.len().await?).expect("a part of the journal fits into memory")];
-        file.read_at(0, &mut bytes).await?;
-        Ok(Self { bytes: bytes.into() })
-    }
-
-    /// Returns the next part, or a description of the corruption if it cannot be decoded.
-    pub(super) fn next(&mut self) -> Result<Option<JournalPart>, String> {
-        if self.bytes.is_empty() {
-            return Ok(None);
-        }
-        let part = framed_file::unframe(&self.bytes)?;
-        self.bytes.advance(framed_file::framed_bytes(&self.bytes)?);
-        Ok(Some(part))
+    /// Describes the first damage, once all records have been read.
+    pub(super) fn damage(&self) -> Option<String> {
+        let LogFile { next, bytes, .. } = self.intact;
+        (self.intact != self.expected).then(|| {
+            format!("{} is damaged or missing: entry {next} cannot be read at byte {bytes}", self.expected.name())
+        })
     }
 }

@@ -2,6 +2,20 @@
 
 use mpss_domain::{LogTime, State};
 
+/// A recovery target.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Point {
+    /// The end of the backup.
+    Newest,
+    /// All entries up to and including this log time.
+    Time(LogTime),
+    /// All entries up to and including this log index.
+    Entry(u64),
+}
+
+/// Callback that receives a description of the current step of a long operation. It is called often.
+pub type OnProgress<'a> = dyn FnMut(&str) + Send + 'a;
+
 /// The position reached by a replay.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BackupPosition {

@@ -1,95 +1,207 @@
-//! Rebuilds the state at a recovery target from the newest snapshot before it and the subsequent log.
+//! Rebuilds the state and the journal records from a snapshot and the subsequent log.
 
+use std::io;
 use std::panic::AssertUnwindSafe;
 
-use mpss_domain::{JournalRecord, State, StateVersion};
+use mpss_domain::{LogTime, State, StateVersion};
+use rangemap::RangeSet;
 
-use super::BackupPosition;
-use super::source::{self, Source};
-use super::{BackupError, Point};
-use crate::snapshot::file;
+use super::error::BackupError;
+use super::position::{BackupPosition, OnProgress, Point};
+use super::source::{Entries, Source};
+use crate::journal::files::{RecordFiles, RecordWriter};
+use crate::journal::frame::{Extent, Frame, FrameEncoder};
+use crate::snapshot::file::{self, SnapshotFile};
 use crate::stored::LogIdRow;
 use crate::supported_versions::SupportedVersions;
 
-/// Number of entries between progress reports.
-const PROGRESS_ENTRIES: u64 = 10_000;
-
-/// A replayed state and the id of its last entry.
-pub(super) struct ReplayResult {
-    pub(super) state: State,
+/// A state and the entries that follow it.
+pub(super) struct Replay {
+    pub(super) state: Box<State>,
     pub(super) last: LogIdRow,
+    pub(super) encoder: FrameEncoder,
+    entries: Entries,
+    /// `true` once an entry after the target time has been seen.
+    is_past_time: bool,
 }
 
-/// Callback for the journal records of each entry after the snapshot.
-pub(super) type OnJournal<'a> = dyn FnMut(u64, Vec<JournalRecord>) -> Result<(), BackupError> + Send + 'a;
+impl Replay {
+    async fn start(source: &Source, base: Option<&SnapshotFile>) -> Result<Self, BackupError> {
+        let state = match base {
+            Some(snapshot) => Box::pin(file::load(&snapshot.disk, snapshot))
+                .await
+                .map_err(|error| BackupError::Damaged { file: snapshot.name.clone(), reason: error.to_string() })?,
+            None => State::new(source.identity.province),
+        };
+        let last = base.and_then(|snapshot| snapshot.head.last_log_id);
+        Ok(Self {
+            state: Box::new(state),
+            last: last.unwrap_or(LogIdRow { term: 0, node: 0, index: 0 }),
+            encoder: FrameEncoder::at(base.map_or(0, |snapshot| snapshot.head.journal_offset)),
+            entries: source.entries(last.map_or(0, |last| last.index + 1)),
+            is_past_time: false,
+        })
+    }
 
-pub(super) async fn replay(
-    source: &Source,
-    to: Point,
-    on_journal: &mut OnJournal<'_>,
-    on_progress: &mut (dyn FnMut(BackupPosition) + Send),
-) -> Result<ReplayResult, BackupError> {
-    let ReplayResult { mut state, mut last } = load_base(source, to).await?;
-    let mut entries = source.entries(if last.term == 0 { 0 } else { last.index + 1 }).await?;
-    while let Some(entry) = entries.next().await? {
-        let index = entry.id.index;
-        if matches!(to, Point::Entry(upto) if index > upto) {
-            break;
+    /// Starts from the newest snapshot at or before `to`, or else from the empty state.
+    pub(super) async fn before(source: &Source, to: Point) -> Result<Self, BackupError> {
+        for snapshot in source.snapshots.iter().rev() {
+            if !matches!(to, Point::Entry(upto) if snapshot.head.journal_end().entry > upto) {
+                let replay = Self::start(source, Some(snapshot)).await?;
+                if !matches!(to, Point::Time(upto) if replay.state.now() > upto) {
+                    return Ok(replay);
+                }
+            }
         }
-        let mut journal = Vec::new();
-        if let Some(batch) = source::commands(&entry)? {
+        Self::start(source, None).await
+    }
+
+    /// Applies the next entry and returns its records. Returns `None` if it is missing or after `to`; the replay has
+    /// then ended.
+    pub(super) async fn step(
+        &mut self,
+        to: Point,
+        on_progress: &mut OnProgress<'_>,
+    ) -> Result<Option<Vec<Frame>>, BackupError> {
+        if matches!(to, Point::Entry(upto) if self.last.index >= upto) {
+            return Ok(None);
+        }
+        let Some((id, batch)) = self.entries.next().await? else { return Ok(None) };
+        let index = id.index;
+        if let Some(batch) = batch {
             if matches!(to, Point::Time(upto) if batch.at > upto) {
-                break;
+                self.is_past_time = true;
+                return Ok(None);
             }
             if let Some(version) = batch.raises_to().filter(|version| *version > StateVersion::NEWEST) {
                 let reason = SupportedVersions::everything()
                     .unsupported_message(&format!("the log requires {version}"), version);
                 return Err(BackupError::Incompatible(reason));
             }
-            let applied = std::panic::catch_unwind(AssertUnwindSafe(|| state.apply(index, &batch)));
+            let applied = std::panic::catch_unwind(AssertUnwindSafe(|| self.state.apply(index, &batch)));
             let applied = applied.map_err(|_| corrupt_state(format!("entry {index} breaks an invariant")))?;
             if applied.diverged.is_some() {
                 return Err(corrupt_state(format!("the state differs from the group's at entry {index}")));
             }
-            journal = applied.journal;
+            for record in &applied.journal {
+                self.encoder.push(record);
+            }
         }
-        last = entry.id;
-        on_journal(index, journal)?;
-        if index > 0 && index.is_multiple_of(PROGRESS_ENTRIES) {
-            on_progress(BackupPosition::by(&state, index));
+        self.last = id;
+        on_progress(&format!("replaying entry {index}"));
+        Ok(Some(self.encoder.take().into_iter().flat_map(Extent::into_frames).collect()))
+    }
+
+    /// Returns `true` if the state is known to be the one at `to`.
+    pub(super) fn has_reached(&self, source: &Source, to: Point) -> bool {
+        let now = self.state.now();
+        match to {
+            Point::Newest => source.last_entry == Some(self.last.index),
+            Point::Entry(index) => index == self.last.index,
+            Point::Time(at) => now > LogTime(0) && (self.is_past_time || now == at),
         }
     }
-    state.check_all().map_err(corrupt_state)?;
-    Ok(ReplayResult { state, last })
+
+    pub(super) fn position(&self) -> BackupPosition {
+        BackupPosition::by(&self.state, self.last.index)
+    }
 }
 
-fn corrupt_state(reason: String) -> BackupError {
+pub(super) fn corrupt_state(reason: String) -> BackupError {
     BackupError::Damaged { file: "the state".to_owned(), reason }
 }
 
-/// Loads the newest snapshot at or before the target, or returns an empty state if the log starts at index 0.
-async fn load_base(source: &Source, to: Point) -> Result<ReplayResult, BackupError> {
-    for (name, last) in &source.snapshots {
-        if matches!(to, Point::Entry(upto) if last.index > upto) {
+/// Describes the points to which `source` can be replayed.
+pub(super) async fn describe_points(source: &Source) -> Result<String, BackupError> {
+    let (mut spans, mut end) = (Vec::new(), 0);
+    for base in source.bases() {
+        if base.as_ref().is_some_and(|snapshot| snapshot.head.journal_end().entry <= end) {
             continue;
         }
-        let damaged = |error: std::io::Error| BackupError::Damaged { file: name.clone(), reason: error.to_string() };
-        let snapshot =
-            file::open(&source.snapshots_disk, name, SupportedVersions::everything()).await.map_err(damaged)?;
-        let state = file::load(&source.snapshots_disk, &snapshot).await.map_err(damaged)?;
-        if !matches!(to, Point::Time(upto) if state.now() > upto) {
-            return Ok(ReplayResult { state, last: *last });
+        let mut replay = Replay::start(source, base.as_ref()).await?;
+        let mut at = replay.state.now();
+        end = replay.last.index;
+        let mut first = base.is_some().then_some((end, at));
+        while let Some((id, batch)) = replay.entries.next().await? {
+            end = id.index;
+            if let Some(batch) = batch {
+                at = at.max(batch.at);
+                first.get_or_insert((end, at));
+            }
         }
+        spans.extend(first.map(|(start, since)| format!("entries {start} to {end} ({since} to {at})")));
     }
-    let mut entries = source.entries(0).await?;
-    match entries.next().await {
-        Ok(Some(_)) => Ok(ReplayResult {
-            state: State::new(source.identity.province),
-            last: LogIdRow { term: 0, node: 0, index: 0 },
-        }),
-        Ok(None) => Err(BackupError::Incompatible("the directory is empty".to_owned())),
-        Err(_) => Err(BackupError::Incompatible(
-            "the backup does not reach back that far: its oldest snapshot is newer".to_owned(),
-        )),
+    Ok(if spans.is_empty() { "it has no restore point".to_owned() } else { format!("it has {}", spans.join(" and ")) })
+}
+
+/// Journal records that are wanted, and the files to write them to.
+pub(crate) struct Refill {
+    /// The offsets that have not been found yet.
+    pub(crate) missing: RangeSet<u64>,
+    /// `None` for a dry run.
+    pub(crate) writer: Option<RecordWriter>,
+}
+
+impl Refill {
+    /// Takes the records that are intact in `from`.
+    pub(crate) async fn copy(
+        &mut self,
+        from: &RecordFiles,
+        on_progress: &mut OnProgress<'_>,
+    ) -> Result<(), BackupError> {
+        for mut rest in self.missing.clone() {
+            while !rest.is_empty() {
+                on_progress(&format!("copying the journal: offset {} of {}", rest.start, rest.end));
+                let scan = from.scan(rest.clone()).map_err(BackupError::io("reading the journal"))?;
+                rest.start = scan.end;
+                self.store(scan.frames).await?;
+            }
+        }
+        self.sync().await
     }
+
+    /// Takes the records that the log of `source` produces up to `to`, each from the newest snapshot before it.
+    pub(crate) async fn replay(
+        &mut self,
+        source: &Source,
+        to: Point,
+        on_progress: &mut OnProgress<'_>,
+    ) -> Result<(), BackupError> {
+        let mut end = u64::MAX;
+        for base in source.bases().into_iter().rev() {
+            let start = base.as_ref().map_or(0, |snapshot| snapshot.head.journal_offset);
+            if self.lacks(start, end) {
+                let mut replay = Replay::start(source, base.as_ref()).await?;
+                while self.lacks(replay.encoder.end(), end) {
+                    let Some(frames) = replay.step(to, on_progress).await? else { break };
+                    self.store(frames).await?;
+                }
+            }
+            end = start;
+        }
+        self.sync().await
+    }
+
+    fn lacks(&self, start: u64, end: u64) -> bool {
+        start < end && self.missing.overlaps(&(start..end))
+    }
+
+    async fn store(&mut self, mut frames: Vec<Frame>) -> Result<(), BackupError> {
+        frames.retain(|frame| self.missing.gaps(&(frame.offset..frame.end())).next().is_none());
+        let extents = Extent::join(&frames);
+        if let Some(writer) = &mut self.writer {
+            writer.write(&extents).await.map_err(write_failed)?;
+        }
+        extents.iter().for_each(|extent| self.missing.remove(extent.range()));
+        Ok(())
+    }
+
+    async fn sync(&mut self) -> Result<(), BackupError> {
+        let Some(writer) = &mut self.writer else { return Ok(()) };
+        writer.sync().await.map_err(write_failed)
+    }
+}
+
+fn write_failed(error: io::Error) -> BackupError {
+    BackupError::io("writing the journal")(error)
 }

@@ -4,16 +4,20 @@
 //! The group id is derived from the initial members and the state, so replicas of the lost group and members restored
 //! to a different point are rejected.
 
+use std::io;
+use std::path::Path;
 use std::sync::Arc;
 
-use mpss_domain::JournalRecord;
 use mpss_runtime::{Disk, Env};
 
-use super::replay::replay;
+use super::error::BackupError;
+use super::inspection::{self, Tolerance};
+use super::position::{BackupPosition, OnProgress, Point};
+use super::replay::Refill;
 use super::source::Source;
-use super::{BackupError, BackupPosition, Point};
 use crate::identity;
-use crate::journal::{JournalStore, opening};
+use crate::journal::RECORDS_DIR;
+use crate::journal::files::RecordFiles;
 use crate::log::vote_file::VoteFile;
 use crate::network::disks;
 use crate::options::ReplicaOptions;
@@ -24,20 +28,35 @@ use crate::stored::{LogIdRow, MembershipRow, SnapshotHead, StoredMembershipRow, 
 /// Number of log indexes skipped, so that ids derived from the log index exceed any that the lost group may have
 /// issued.
 const SKIPPED_ENTRIES: u64 = 1 << 32;
-/// Number of entries whose journal records are written in one batch.
-const JOURNAL_ENTRIES: usize = 512;
+/// File that marks the contents of a directory as those of an unfinished restore.
+const MARKER: &str = "restoring";
+/// The subdirectories that a restore writes to. The log is emptied last, because it prevents a start.
+const SUBDIRS: [&str; 4] = [RECORDS_DIR, "blobs", "snapshots", "log"];
+
+/// The result of a restore.
+#[derive(Debug, Clone)]
+pub struct RestoreReport {
+    /// The restore point.
+    pub position: BackupPosition,
+    /// The damage and the losses of the source that were tolerated.
+    pub tolerated: Vec<String>,
+}
 
 pub(super) async fn restore(
     from: &Arc<dyn Disk>,
     to: Point,
+    tolerance: Tolerance,
     options: &ReplicaOptions,
     env: &Env,
-    on_progress: &mut (dyn FnMut(BackupPosition) + Send),
-) -> Result<BackupPosition, BackupError> {
+    on_progress: &mut OnProgress<'_>,
+) -> Result<RestoreReport, BackupError> {
     let io = || BackupError::io("writing the new data directory");
     let start =
         |error: crate::StartError| BackupError::io("writing the new data directory")(std::io::Error::other(error));
-    let source = Source::open(from).await?;
+    if !is_vacant(&env.disk).await.map_err(io())? {
+        return Err(BackupError::NotEmpty);
+    }
+    let source = Source::open(from, on_progress).await?;
     if source.identity.province != options.province {
         let reason = format!("it is of province {}", source.identity.province.code());
         return Err(BackupError::Incompatible(reason));
@@ -45,29 +64,31 @@ pub(super) async fn restore(
     if !options.initial_members.contains_key(&options.node) {
         return Err(BackupError::Incompatible(format!("replica {} is not one of the initial members", options.node)));
     }
+    let (replayed, tolerated) = inspection::approve(&source, to, tolerance, on_progress).await?;
+    let (position, journal_offset) = (replayed.position(), replayed.encoder.end());
+    let (mut state, reached) = (replayed.state, position.entry);
+
+    prepare(&env.disk).await.map_err(io())?;
     let snapshots = env.disk.subdir("snapshots").await.map_err(io())?;
     let log = env.disk.subdir("log").await.map_err(io())?;
-    for disk in [&env.disk, &snapshots, &log] {
-        if !disk.list().await.map_err(io())?.is_empty() {
-            return Err(BackupError::NotEmpty);
-        }
-    }
     // A directory with a log but no identity is rejected at startup, so the identity is written last.
     let (votes, _) = VoteFile::open(&log).await.map_err(start)?;
 
-    let journal_store = opening::open(env).await.map_err(start)?;
-    let mut feed = Feed { journal_store: &journal_store, pending: Vec::new() };
-    let replayed = replay(&source, to, &mut |index, journal| feed.take(index, journal), on_progress).await?;
-    feed.write()?;
-    let (mut state, reached) = (replayed.state, replayed.last.index);
-    source.journal_store(reached, env, &journal_store).await?;
-    super::blobs::restore(from, &env.disk).await?;
-    let position = BackupPosition::by(&state, reached);
+    let writer = Some(RecordFiles::open(&env.disk).map_err(io())?.writer());
+    let missing = (journal_offset > 0).then_some(0..journal_offset).into_iter().collect();
+    let mut refill = Refill { missing, writer };
+    refill.copy(&source.records, on_progress).await?;
+    refill.replay(&source, Point::Entry(reached), on_progress).await?;
+    state.accepted_losses().filter(|range| !range.is_empty()).for_each(|range| refill.missing.remove(range));
+    let has_blobs = super::blobs::restore(from, &env.disk).await.map_err(BackupError::io("copying the blobs"))?;
+    if tolerance < Tolerance::Loss && !(has_blobs && refill.missing.is_empty()) {
+        let reason = "data became unreadable during the restore".to_owned();
+        return Err(BackupError::Damaged { file: "the source".to_owned(), reason });
+    }
     state.prepare_restore();
 
     let first = *options.initial_members.keys().next().expect("this replica is one");
     let last = LogIdRow { term: replayed.last.term + 1, node: first, index: reached + SKIPPED_ENTRIES };
-    journal_store.fill(reached, last.index, Vec::new()).and_then(|()| journal_store.flush()).map_err(journal_failed)?;
     let membership = StoredMembershipRow {
         log_id: Some(last),
         membership: MembershipRow {
@@ -83,6 +104,7 @@ pub(super) async fn restore(
         content_bytes: 0,
         content_digest: 0,
         state_digest: state.digest(),
+        journal_offset,
     };
     let written = file::write(&snapshots, "building", &state, head).await.map_err(io())?;
     snapshots.rename(&written.name, &store::name(Some(last))).await.map_err(io())?;
@@ -90,28 +112,33 @@ pub(super) async fn restore(
     votes.write(VoteRow { term: last.term, node: last.node, committed: false }).await.map_err(io())?;
     disks::write_restored_group(&env.disk, options, &position).await.map_err(io())?;
     identity::create(&env.disk, &env.random, options).await.map_err(io())?;
-    Ok(position)
+    env.disk.remove(MARKER).await.map_err(io())?;
+    env.disk.sync_dir().await.map_err(io())?;
+    Ok(RestoreReport { position, tolerated })
 }
 
-fn journal_failed(error: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> BackupError {
-    BackupError::io("writing the journal")(std::io::Error::other(error))
-}
-
-/// Writes the journal of replayed entries.
-struct Feed<'a> {
-    journal_store: &'a JournalStore,
-    pending: Vec<(u64, Vec<JournalRecord>)>,
-}
-
-impl Feed<'_> {
-    fn take(&mut self, index: u64, journal: Vec<JournalRecord>) -> Result<(), BackupError> {
-        self.pending.push((index, journal));
-        if self.pending.len() < JOURNAL_ENTRIES { Ok(()) } else { self.write() }
+/// Returns `true` if `disk` is empty or holds only an unfinished restore.
+async fn is_vacant(disk: &Arc<dyn Disk>) -> io::Result<bool> {
+    let mut names = disk.list().await?;
+    if names.iter().any(|name| name == MARKER) {
+        return Ok(names.iter().all(|name| name != identity::FILE));
     }
-
-    fn write(&mut self) -> Result<(), BackupError> {
-        self.journal_store.record(&self.pending).map_err(journal_failed)?;
-        self.pending.clear();
-        Ok(())
+    for dir in SUBDIRS {
+        names.extend(disk.dir_at(Path::new(dir)).await?.list().await?);
     }
+    Ok(names.is_empty())
+}
+
+/// Marks the restore as unfinished, and removes the files of an earlier attempt.
+async fn prepare(disk: &Arc<dyn Disk>) -> io::Result<()> {
+    disk.open(MARKER).await?;
+    disk.sync_dir().await?;
+    for dir in SUBDIRS {
+        let dir = disk.dir_at(Path::new(dir)).await?;
+        for name in dir.list().await? {
+            dir.remove(&name).await?;
+        }
+        dir.sync_dir().await?;
+    }
+    Ok(())
 }

@@ -1,258 +1,232 @@
 //! The source of a replay: a backup, or the data directory of a stopped replica.
 
 use std::collections::VecDeque;
+use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use mpss_domain::Batch;
 use mpss_runtime::Disk;
+use rangemap::RangeSet;
 
-use super::BackupError;
-use super::files::{self, JournalReader, LogReader};
+use super::blobs;
+use super::error::BackupError;
+use super::files::{self, LogReader};
+use super::manifest::Manifest;
+use super::position::OnProgress;
 use crate::codec;
-use crate::framed_file;
-use crate::journal::JournalStore;
-use crate::journal::opening;
-use crate::journal::row::{Row, RowKey};
-use crate::log::record::{Kind, Record};
+use crate::journal::files::RecordFiles;
+use crate::log::record::Kind;
 use crate::log::recovery;
+use crate::scrub::DataKind;
+use crate::snapshot::file::{self, SnapshotFile};
 use crate::snapshot::store;
-use crate::stored::{Identity, JournalPart, LogIdRow};
+use crate::stored::{Identity, KnownDisks, LogIdRow};
 use crate::types::{RaftEntry, RaftPayload};
+use crate::verify::replica_files;
 
-/// Target size of the journal rows copied in one step, in bytes.
-const JOURNAL_BYTES: usize = 1 << 20;
-
-/// An opened backup or data directory.
-pub(super) struct Source {
-    disk: Arc<dyn Disk>,
-    is_backup: bool,
-    pub(super) identity: Identity,
-    /// Directory of the snapshots.
-    pub(super) snapshots_disk: Arc<dyn Disk>,
-    /// Name and last entry of each snapshot, newest first.
-    pub(super) snapshots: Vec<(String, LogIdRow)>,
+/// A backup or data directory whose files, except for the journal, have been checked.
+pub(crate) struct Source {
+    pub(crate) disk: Arc<dyn Disk>,
+    pub(crate) is_backup: bool,
+    pub(crate) identity: Identity,
+    /// The group as a data directory knows it; empty for a backup.
+    pub(crate) known: KnownDisks,
+    pub(crate) records: RecordFiles,
+    pub(crate) damage: Vec<(DataKind, String)>,
+    /// Index up to which the entries are known to be committed.
+    pub(crate) committed: u64,
+    /// Index of the last entry; `None` if damage hides it.
+    pub(super) last_entry: Option<u64>,
+    /// The journal offsets that are known to have been synced.
+    pub(super) synced: RangeSet<u64>,
+    /// The intact snapshots, oldest first.
+    pub(super) snapshots: Vec<SnapshotFile>,
+    log: Entries,
 }
 
 impl Source {
-    pub(super) async fn open(disk: &Arc<dyn Disk>) -> Result<Self, BackupError> {
+    pub(crate) async fn open(disk: &Arc<dyn Disk>, on_progress: &mut OnProgress<'_>) -> Result<Self, BackupError> {
         let io = || BackupError::io("reading the directory");
-        let read = async |name| framed_file::read::<Identity>(disk, name).await.map_err(damaged(name));
-        let (identity, is_backup) = match (read(files::IDENTITY).await?, read("identity").await?) {
-            (Some(backup), _) => (backup, true),
-            (None, Some(replica)) => (replica, false),
-            (None, None) => {
-                return Err(BackupError::Incompatible(
-                    "the directory is neither a backup nor a data directory".to_owned(),
-                ));
+        let names = disk.list().await.map_err(io())?;
+        let has = |wanted: &str| names.iter().any(|name| name == wanted);
+        let is_backup = has(files::IDENTITY) || has(files::MANIFEST);
+        if !(is_backup || has("identity") || has("disks")) {
+            return Err(BackupError::Incompatible("the directory is neither a backup nor a data directory".to_owned()));
+        }
+        let name = if is_backup { files::IDENTITY } else { "identity" };
+        let owner = files::read_value::<Identity>(disk, name).await.map_err(io())?;
+        let manifest = files::read_value::<Manifest>(disk, files::MANIFEST).await.map_err(io())?;
+        let Some(identity) = manifest.map(|manifest| manifest.identity).or(owner) else {
+            let reason = "the replica that owns the directory is unknown".to_owned();
+            return Err(BackupError::Damaged { file: name.to_owned(), reason });
+        };
+        let known = files::read_value::<KnownDisks>(disk, "disks").await.map_err(io())?.unwrap_or_default();
+        let mut source = Self {
+            disk: disk.clone(),
+            is_backup,
+            identity,
+            known,
+            records: RecordFiles::open(disk).map_err(io())?,
+            damage: Vec::new(),
+            committed: u64::MAX,
+            last_entry: None,
+            synced: RangeSet::new(),
+            snapshots: Vec::new(),
+            log: Entries::default(),
+        };
+        if is_backup {
+            Box::pin(source.read_backup(on_progress)).await.map_err(io())?;
+        } else {
+            Box::pin(source.read_replica(on_progress)).await.map_err(io())?;
+        }
+        if owner != Some(identity) {
+            source.note_metadata(name);
+        }
+        Ok(source)
+    }
+
+    fn note_metadata(&mut self, name: &str) {
+        self.damage.push((DataKind::Metadata, format!("{name} is damaged or missing")));
+    }
+
+    async fn read_backup(&mut self, on_progress: &mut OnProgress<'_>) -> io::Result<()> {
+        let disk = self.disk.clone();
+        // All files are opened first, so that they stay readable if the writer prunes them.
+        let snapshots = loop {
+            let stored = files::read_value::<Manifest>(&disk, files::MANIFEST).await?;
+            self.last_entry = stored.as_ref().map(|manifest| manifest.last_entry().unwrap_or(0));
+            let manifest = match stored {
+                Some(manifest) => manifest,
+                None => Manifest::infer(&disk, self.identity).await?,
+            };
+            let mut snapshots = Vec::new();
+            for last in manifest.snapshots.keys() {
+                let name = store::name(Some(*last));
+                let opened = files::open_snapshot(&disk, &name).await;
+                snapshots.push((name, opened));
+            }
+            self.log.files.clear();
+            for log in manifest.logs.values() {
+                self.log.files.push_back(LogReader::open(&disk, *log).await?);
+            }
+            let now = files::read_value::<Manifest>(&disk, files::MANIFEST).await?;
+            if now.is_none_or(|now| now.snapshots == manifest.snapshots && now.logs.keys().eq(manifest.logs.keys())) {
+                self.synced = manifest.journal;
+                break snapshots;
             }
         };
-        let snapshots_disk = if is_backup { disk.clone() } else { disk.subdir("snapshots").await.map_err(io())? };
-        let names = snapshots_disk.list().await.map_err(io())?;
-        let mut snapshots: Vec<_> =
-            names.into_iter().filter_map(|name| store::parse_name(&name).map(|last| (name, last))).collect();
-        snapshots.sort_unstable_by_key(|(_, last)| std::cmp::Reverse(last.index));
-        Ok(Self { disk: disk.clone(), is_backup, identity, snapshots_disk, snapshots })
-    }
-
-    /// Returns the entries from index `first` on.
-    pub(super) async fn entries(&self, first: u64) -> Result<Entries, BackupError> {
-        let io = || BackupError::io("reading the log");
-        if self.is_backup {
-            let names = self.disk.list().await.map_err(io())?;
-            let mut logs: VecDeque<u64> = names.iter().filter_map(|name| files::log_first(name)).collect();
-            while logs.get(1).is_some_and(|second| *second <= first) {
-                logs.pop_front();
-            }
-            return Ok(Entries { next: first, from: EntrySource::Files { disk: self.disk.clone(), logs, open: None } });
+        if self.last_entry.is_none() {
+            self.note_metadata(files::MANIFEST);
         }
-        let log = self.disk.subdir("log").await.map_err(io())?;
-        let recovered = recovery::recover(&log).await.map_err(damaged("the log"))?;
-        // Includes entries not known to be committed: the leader may have acknowledged them, and none was refused.
-        let entries = recovered.memory.range(first.., u64::MAX).into();
-        Ok(Entries { next: first, from: EntrySource::Memory(entries) })
-    }
-
-    /// Copies the journal records of all entries up to `upto` into `journal`.
-    pub(super) async fn journal_store(
-        &self,
-        upto: u64,
-        env: &mpss_runtime::Env,
-        journal: &JournalStore,
-    ) -> Result<(), BackupError> {
-        let failed = |error| BackupError::io("writing the journal")(std::io::Error::other(error));
-        if !self.is_backup {
-            if self.disk.path().is_none() {
-                return Ok(());
-            }
-            let source_env = mpss_runtime::Env { disk: self.disk.clone(), ..env.clone() };
-            let source_journal = opening::open(&source_env).await.map_err(damaged("the journal"))?;
-            let mut after = 0;
-            loop {
-                let (from, to, rows) = source_journal.part(after, upto, JOURNAL_BYTES).map_err(failed)?;
-                if from >= to {
-                    return Ok(());
-                }
-                journal.fill(from, to, rows).map_err(failed)?;
-                after = to;
+        for (name, opened) in snapshots {
+            on_progress(&name);
+            if let Some(error) = self.add_snapshot(opened).await? {
+                self.damage.push((DataKind::Snapshot, format!("{name} is damaged or missing: {error}")));
             }
         }
-        self.each_journal_part(upto, |part| {
-            let (after, to, rows) = part.into_rows();
-            journal.fill(after, to, rows).map_err(failed)
-        })
-        .await
-    }
-
-    /// Checks that a backup's journal is readable up to entry `upto` and has no gap from entry `needed_from` on.
-    pub(super) async fn verify_journal(&self, needed_from: Option<u64>, upto: u64) -> Result<(), BackupError> {
-        if !self.is_backup {
-            return Ok(());
+        for mut reader in self.log.files.clone() {
+            on_progress(&reader.expected.name());
+            while reader.next().await.is_some() {}
+            self.damage.extend(reader.damage().map(|what| (DataKind::Log, what)));
         }
-        let mut ranges = Vec::new();
-        self.each_journal_part(upto, |part| {
-            ranges.push((part.after, part.upto));
-            Ok(())
-        })
-        .await?;
-        let holes = needed_from.map(|first| files::holes(ranges, first.saturating_sub(1), upto)).unwrap_or_default();
-        holes.first().map_or(Ok(()), |(after, upto)| {
-            Err(BackupError::Incompatible(format!(
-                "it lacks the journal of entries {} to {upto}: orders evicted in that range could not be read or refunded. \
-                 A replica copies it with the first snapshot after its mpss_journal_missing_entries is 0",
-                after + 1
-            )))
-        })
+        let listed = files::read_value(&disk, files::BLOB_LIST).await?;
+        if listed.is_none() {
+            self.note_metadata(files::BLOB_LIST);
+        }
+        let damage = blobs::check(&disk, listed.unwrap_or_default(), on_progress).await?;
+        self.damage.extend(damage.into_iter().map(|what| (DataKind::Blobs, what)));
+        Ok(())
     }
 
-    async fn each_journal_part(
-        &self,
-        upto: u64,
-        mut take: impl FnMut(JournalPart) -> Result<(), BackupError>,
-    ) -> Result<(), BackupError> {
-        let io = || BackupError::io("reading the journal");
-        for name in self.disk.list().await.map_err(io())? {
-            if files::journal_range(&name).is_none_or(|(after, _)| after >= upto) {
-                continue;
-            }
-            let mut parts = JournalReader::open(&self.disk, &name).await.map_err(io())?;
-            while let Some(mut part) =
-                parts.next().map_err(|reason| BackupError::Damaged { file: name.clone(), reason })?
-            {
-                part.truncate(upto);
-                if part.after < part.upto {
-                    take(part)?;
-                }
+    async fn read_replica(&mut self, on_progress: &mut OnProgress<'_>) -> io::Result<()> {
+        on_progress("log, snapshot, metadata and blobs");
+        self.damage = Box::pin(replica_files::check(&self.disk)).await?;
+        let (snapshots, mut last_entry) = (self.disk.subdir("snapshots").await?, 0);
+        for name in snapshots.list().await? {
+            let Some(last) = store::parse_name(&name) else { continue };
+            last_entry = last_entry.max(last.index);
+            let opened = files::open_snapshot(&snapshots, &name).await;
+            let end = opened.as_ref().map_or(0, |snapshot| snapshot.head.journal_offset);
+            self.synced.extend((end > 0).then_some(0..end));
+            self.add_snapshot(opened).await?;
+        }
+        self.committed = last_entry;
+        if let Ok(log) = recovery::recover(&self.disk.subdir("log").await?).await {
+            // Includes entries not known to be committed: the leader may have acknowledged them, and none was refused.
+            self.log.memory = log.memory.range(log.memory.first_index().unwrap_or(0).., u64::MAX).into();
+            self.committed = last_entry.max(log.memory.committed.map_or(0, |last| last.index));
+            if self.damage.iter().all(|(kind, _)| *kind != DataKind::Log) {
+                self.last_entry = Some(last_entry.max(log.memory.last_log_id().map_or(0, |last| last.index)));
             }
         }
         Ok(())
     }
-}
 
-fn damaged(file: &'static str) -> impl FnOnce(crate::StartError) -> BackupError {
-    move |error| match error {
-        crate::StartError::Io { context, source } => BackupError::Io { context, source },
-        crate::StartError::Damaged { file, offset, reason } => {
-            BackupError::Damaged { file, reason: format!("{reason}, at byte {offset}") }
-        }
-        other => BackupError::Damaged { file: file.to_owned(), reason: other.to_string() },
+    /// Adds a snapshot if it is intact, and otherwise returns its damage.
+    async fn add_snapshot(&mut self, opened: io::Result<SnapshotFile>) -> io::Result<Option<io::Error>> {
+        let snapshot = match opened {
+            Err(error) if files::is_damage(&error) => return Ok(Some(error)),
+            opened => opened?,
+        };
+        let damage = file::verify(&snapshot.disk, &snapshot).await.err();
+        self.snapshots.extend(damage.is_none().then_some(snapshot));
+        Ok(damage)
+    }
+
+    /// Returns the states from which a replay can start, oldest first. `None` is the empty state.
+    pub(super) fn bases(&self) -> Vec<Option<SnapshotFile>> {
+        std::iter::once(None).chain(self.snapshots.iter().cloned().map(Some)).collect()
+    }
+
+    /// Returns the entries from index `next` on.
+    pub(super) fn entries(&self, next: u64) -> Entries {
+        let mut entries = Entries { next, ..self.log.clone() };
+        entries.files.retain(|reader| reader.expected.next > next);
+        entries
     }
 }
 
-/// A log entry read from the source.
-pub(super) struct SavedEntry {
-    pub(super) id: LogIdRow,
-    /// Encoded commands; `None` for a blank or membership entry.
-    pub(super) commands: Option<Bytes>,
-}
-
-/// Gapless sequence of entries in log order.
+/// Consecutive entries in log order, from memory or from files.
+#[derive(Clone, Default)]
 pub(super) struct Entries {
     next: u64,
-    from: EntrySource,
-}
-
-enum EntrySource {
-    Memory(VecDeque<RaftEntry>),
-    Files { disk: Arc<dyn Disk>, logs: VecDeque<u64>, open: Option<LogReader> },
+    memory: VecDeque<RaftEntry>,
+    files: VecDeque<LogReader>,
 }
 
 impl Entries {
-    pub(super) async fn next(&mut self) -> Result<Option<SavedEntry>, BackupError> {
-        let found = match &mut self.from {
-            EntrySource::Memory(entries) => entries.pop_front().map(|entry| SavedEntry {
-                id: entry.log_id.into(),
-                commands: match entry.payload {
-                    RaftPayload::Normal(payload) => Some(payload.0),
-                    RaftPayload::Blank | RaftPayload::Membership(_) => None,
-                },
-            }),
-            EntrySource::Files { disk, logs, open } => next_record(disk, logs, open, self.next).await?.map(|record| {
+    /// Returns the next entry and its commands, or `None` if the source lacks it. That need not be the end of the log.
+    pub(super) async fn next(&mut self) -> Result<Option<(LogIdRow, Option<Batch>)>, BackupError> {
+        while let Some((id, commands)) = self.next_intact().await {
+            if id.index > self.next {
+                break;
+            }
+            if id.index == self.next {
+                self.next += 1;
+                let batch = commands.map(|bytes| codec::decode_batch(&bytes)).transpose().map_err(|error| {
+                    let reason = format!("entry {} cannot be read: {error}", id.index);
+                    BackupError::Damaged { file: "the log".to_owned(), reason }
+                })?;
+                return Ok(Some((id, batch)));
+            }
+        }
+        Ok(None)
+    }
+
+    async fn next_intact(&mut self) -> Option<(LogIdRow, Option<Bytes>)> {
+        while let Some(reader) = self.files.front_mut() {
+            if let Some(record) = reader.next().await {
                 let header = record.header;
-                SavedEntry {
-                    id: LogIdRow { term: header.term, node: header.node, index: header.index },
-                    commands: (header.kind == Kind::Commands).then_some(record.payload),
-                }
-            }),
-        };
-        if let Some(found) = &found {
-            if found.id.index != self.next {
-                let reason = format!("entry {} is missing", self.next);
-                return Err(BackupError::Damaged { file: "the log".to_owned(), reason });
+                let id = LogIdRow { term: header.term, node: header.node, index: header.index };
+                return Some((id, (header.kind == Kind::Commands).then_some(record.payload)));
             }
-            self.next += 1;
+            self.files.pop_front();
         }
-        Ok(found)
-    }
-}
-
-/// Returns the next record whose index is at least `wanted`.
-async fn next_record(
-    disk: &Arc<dyn Disk>,
-    logs: &mut VecDeque<u64>,
-    open: &mut Option<LogReader>,
-    wanted: u64,
-) -> Result<Option<Record>, BackupError> {
-    let io = || BackupError::io("reading the log");
-    loop {
-        if open.is_none() {
-            let Some(first) = logs.pop_front() else { return Ok(None) };
-            *open = Some(LogReader::open(disk, first).await.map_err(io())?);
-        }
-        let reader = open.as_mut().expect("just opened");
-        match reader.next().await.map_err(io())? {
-            Some(record) if record.header.index < wanted => {}
-            Some(record) => return Ok(Some(record)),
-            None => {
-                // Only the last file may end in a torn write.
-                if let Some(offset) = reader.torn_at().filter(|_| !logs.is_empty()) {
-                    let (file, reason) =
-                        (files::log_name(reader.first), format!("no entry can be read at byte {offset}"));
-                    return Err(BackupError::Damaged { file, reason });
-                }
-                *open = None;
-            }
-        }
-    }
-}
-
-/// Decodes the commands of an entry.
-pub(super) fn commands(entry: &SavedEntry) -> Result<Option<mpss_domain::Batch>, BackupError> {
-    let decode = |bytes: &Bytes| codec::decode_batch(bytes);
-    entry.commands.as_ref().map(decode).transpose().map_err(|error| BackupError::Damaged {
-        file: "the log".to_owned(),
-        reason: format!("entry {} cannot be read: {error}", entry.id.index),
-    })
-}
-
-impl JournalPart {
-    /// Drops the rows after entry `upto`.
-    fn truncate(&mut self, upto: u64) {
-        self.upto = self.upto.min(upto);
-        self.rows.retain(|(key, _)| RowKey::from_number(*key).index() <= upto);
-    }
-
-    fn into_rows(self) -> (u64, u64, Vec<Row>) {
-        let row = |(key, value): (u64, Vec<u8>)| Row::new(RowKey::from_number(key), value.into());
-        (self.after, self.upto, self.rows.into_iter().map(row).collect())
+        let entry = self.memory.pop_front()?;
+        Some((
+            entry.log_id.into(),
+            if let RaftPayload::Normal(payload) = entry.payload { Some(payload.0) } else { None },
+        ))
     }
 }

@@ -1,23 +1,28 @@
-//! Continuous backup of a replica: copies the log as it is applied, and periodically a snapshot with the journal up to
-//! it.
+//! Continuous backup of a replica. The log, the journal and the blobs each have a task, so that none waits for another.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_runtime::Clock;
-use tokio::sync::watch;
+use mpss_runtime::{Clock, Disk};
+use rangemap::RangeSet;
+use tokio::sync::{Mutex, OnceCell, watch};
 
-use super::BackupOptions;
-use super::files::{self, LogFile, LogReader};
-use crate::bulk_file::BulkFile;
+use super::files::{self, LogFile};
+use super::manifest::Manifest;
+use crate::blobs::dir::{self, BlobDir};
+use crate::blobs::{BlobId, BlobStore};
 use crate::framed_file;
 use crate::journal::JournalStore;
+use crate::journal::files::RecordFiles;
+use crate::journal::frame::Extent;
 use crate::log::store::LogStore;
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::snapshot::file::{self, SnapshotFile};
 use crate::snapshot::store::{self, SnapshotStore};
-use crate::stored::{Identity, JournalPart};
+use crate::stored::{Identity, LogIdRow};
 
 /// Poll interval for applied entries. This much is lost at worst if the whole group is lost.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -25,12 +30,70 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const BACKOFF: Duration = Duration::from_secs(10);
 /// Maximum size of the entries in one write, in bytes.
 const WRITE_BYTES: u64 = 8 << 20;
-/// Target size of the journal rows in one part, in bytes.
-const JOURNAL_BYTES: usize = 512 << 10;
-/// Size at which a journal file is closed, in bytes. Each file is read into memory whole.
-const JOURNAL_FILE_BYTES: u64 = 64 << 20;
 
-/// Background task that writes the backup.
+/// Location and retention of a replica's backup.
+#[derive(Clone)]
+pub struct BackupOptions {
+    /// Backup directory, used by this replica only and preferably on another machine.
+    pub disk: Arc<dyn Disk>,
+    /// Interval between snapshot copies. The log and the journal are copied every second.
+    pub snapshot_interval: Duration,
+    /// Number of snapshots to keep. A point before the oldest snapshot cannot be restored.
+    pub snapshots_retained: usize,
+}
+
+/// The data that one task copies.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Part {
+    /// The log and the snapshots.
+    Log,
+    Journal,
+    Blobs,
+}
+
+/// A backup directory that is known to belong to this replica.
+pub(crate) struct Target {
+    pub(super) disk: Arc<dyn Disk>,
+    pub(super) records: RecordFiles,
+    pub(super) blobs: BlobDir,
+    pub(super) manifest: Mutex<Manifest>,
+    pub(super) blob_list: Mutex<BTreeSet<BlobId>>,
+    /// Held while log files or snapshots are written or removed.
+    pub(super) log_lock: Mutex<()>,
+}
+
+impl Target {
+    pub(super) async fn manifest(&self) -> Manifest {
+        self.manifest.lock().await.clone()
+    }
+
+    /// Changes the manifest durably. Data must be durable before it is listed, and unlisted before it is removed.
+    pub(super) async fn commit(&self, change: impl FnOnce(&mut Manifest) + Send) -> io::Result<()> {
+        let mut current = self.manifest.lock().await;
+        let mut changed = current.clone();
+        change(&mut changed);
+        if changed != *current {
+            framed_file::write(&self.disk, files::MANIFEST, &changed).await?;
+            *current = changed;
+        }
+        Ok(())
+    }
+
+    /// Removes the snapshots and log files that the manifest does not list.
+    pub(super) async fn remove_unlisted(&self) -> io::Result<()> {
+        let manifest = self.manifest().await;
+        for name in self.disk.list().await? {
+            if store::parse_name(&name).is_some_and(|last| !manifest.snapshots.contains_key(&last))
+                || files::log_first(&name).is_some_and(|first| !manifest.logs.contains_key(&first))
+            {
+                self.disk.remove(&name).await?;
+            }
+        }
+        self.disk.sync_dir().await
+    }
+}
+
+/// State of the tasks that write the backup.
 pub(crate) struct BackupWriter {
     pub(crate) options: BackupOptions,
     pub(crate) identity: Identity,
@@ -38,180 +101,205 @@ pub(crate) struct BackupWriter {
     pub(crate) log: LogStore,
     pub(crate) snapshots: Arc<SnapshotStore>,
     pub(crate) journal_store: JournalStore,
+    pub(crate) blobs: BlobStore,
     pub(crate) status: watch::Receiver<ReplicaStatus>,
     /// Index of the last entry in the backup.
     pub(crate) reached: watch::Sender<u64>,
-}
-
-/// The log file that is being appended to, and the index of its next entry.
-struct OpenLog {
-    file: LogFile,
-    next: u64,
-    snapshot_at: Duration,
+    pub(crate) target: OnceCell<Target>,
+    /// The error of each task whose last round failed.
+    pub(crate) failures: watch::Sender<BTreeMap<Part, String>>,
 }
 
 impl BackupWriter {
-    /// Runs until the replica stops.
-    pub(crate) async fn run(self) {
-        let mut open = None;
-        let mut is_behind = false;
-        while self.status.borrow().role != Role::Stopped {
-            let result = self.catch_up(&mut open).await;
-            if let Err(error) = &result {
-                open = None;
-                if !is_behind {
-                    tracing::error!(%error, "the backup failed; retrying every 10 s");
-                }
-            } else if is_behind {
-                tracing::info!("the backup has resumed");
+    /// Copies `part` until the replica stops.
+    pub(crate) async fn run(self: Arc<Self>, part: Part) {
+        let (mut snapshot_at, mut kept) = (self.clock.monotonic(), self.blobs.store().kept());
+        while self.is_running() {
+            let result = Box::pin(self.catch_up(part, &mut snapshot_at)).await;
+            let is_news = self.failures.send_if_modified(|failures| match &result {
+                Ok(()) => failures.remove(&part).is_some(),
+                Err(error) => failures.insert(part, error.to_string()).is_none(),
+            });
+            match &result {
+                Ok(()) if is_news => tracing::info!(?part, "the backup has resumed"),
+                Err(error) if is_news => tracing::error!(?part, %error, "the backup failed; retrying every 10 s"),
+                _ => {}
             }
-            is_behind = result.is_err();
-            self.clock.sleep(if is_behind { BACKOFF } else { INTERVAL }).await;
+            if part == Part::Blobs && result.is_ok() {
+                // The sender lives as long as `self`.
+                let _ = kept.changed().await;
+            } else {
+                self.clock.sleep(if result.is_ok() { INTERVAL } else { BACKOFF }).await;
+            }
         }
     }
 
-    async fn catch_up(&self, open: &mut Option<OpenLog>) -> io::Result<()> {
-        if open.is_none() {
-            *open = Some(self.begin().await?);
+    fn is_running(&self) -> bool {
+        self.status.borrow().role != Role::Stopped
+    }
+
+    async fn catch_up(&self, part: Part, snapshot_at: &mut Duration) -> io::Result<()> {
+        let target = self.target.get_or_try_init(|| self.claim()).await?;
+        match part {
+            Part::Log => {
+                let _guard = target.log_lock.lock().await;
+                self.copy_log(target).await?;
+                self.rotate(target, snapshot_at).await
+            }
+            Part::Journal => self.copy_journal(target, 0..self.journal_store.end().offset).await,
+            Part::Blobs => {
+                let mut result = Ok(());
+                for id in self.blobs.store().list().await? {
+                    let is_listed = target.blob_list.lock().await.contains(&id);
+                    if !is_listed {
+                        // A failure of one blob does not stop the others.
+                        result = result.and(self.copy_blob(target, id).await);
+                    }
+                }
+                result
+            }
         }
-        let open = open.as_mut().expect("just opened");
-        let now = self.clock.monotonic();
-        if now.saturating_sub(open.snapshot_at) >= self.options.snapshot_interval
-            && let Some(snapshot) = self.snapshots.current()
-            && self.newest_snapshot().await? < snapshot.head.last_log_id.map(|last| last.index)
-        {
-            open.snapshot_at = now;
-            self.copy(&snapshot).await?;
-            open.file = LogFile::create(&self.options.disk, open.next).await?;
-            self.prune().await?;
+    }
+
+    /// Opens the directory unless it belongs to another replica, and writes its metadata.
+    async fn claim(&self) -> io::Result<Target> {
+        let disk = &self.options.disk;
+        let manifest = files::read_value::<Manifest>(disk, files::MANIFEST).await?;
+        let owner = files::read_value::<Identity>(disk, files::IDENTITY).await?;
+        let owners = [owner, manifest.as_ref().map(|manifest| manifest.identity)];
+        if let Some(found) = owners.into_iter().flatten().find(|found| *found != self.identity) {
+            return Err(io::Error::other(format!(
+                "the directory has the backup of replica {} of province {}, or of an earlier replica with that number",
+                found.node,
+                found.province.code()
+            )));
         }
+        let manifest = match manifest {
+            Some(manifest) => manifest,
+            None => Manifest::infer(disk, self.identity).await?,
+        };
+        if owners == [None, None] && manifest.last_entry().is_some() {
+            return Err(io::Error::other("the directory has a backup of an unknown replica; move its files aside"));
+        }
+        let blob_list: BTreeSet<BlobId> = files::read_value(disk, files::BLOB_LIST).await?.unwrap_or_default();
+        let (records, blobs) = (RecordFiles::open(disk)?, BlobDir::open(disk, 0).await?);
+        self.journal_store.set_backup(records.clone());
+        framed_file::write(disk, files::BLOB_LIST, &blob_list).await?;
+        framed_file::write(disk, files::MANIFEST, &manifest).await?;
+        framed_file::write(disk, files::IDENTITY, &self.identity).await?;
+        let (manifest, blob_list) = (Mutex::new(manifest), Mutex::new(blob_list));
+        Ok(Target { disk: disk.clone(), records, blobs, manifest, blob_list, log_lock: Mutex::new(()) })
+    }
+
+    /// Copies the applied entries. Continues from the current snapshot if the replica's log no longer has them.
+    async fn copy_log(&self, target: &Target) -> io::Result<()> {
         let applied = self.status.borrow().applied;
         // The initial membership entry may be absent until something has been applied.
-        while applied > 0 && open.next <= applied {
-            let entries = self.log.applied(open.next..=applied, WRITE_BYTES);
-            if entries.first().is_none_or(|first| first.log_id.index != open.next) {
-                return Err(io::Error::other(format!("the log no longer has entry {}", open.next)));
+        if applied == 0 {
+            return Ok(());
+        }
+        let mut log = target.manifest().await.open_log();
+        loop {
+            let is_complete = self.extend(&mut log, applied + 1).await?;
+            target.commit(|manifest| manifest.put_log(log)).await?;
+            if is_complete {
+                self.reached.send_replace(log.next - 1);
+                return Ok(());
             }
-            open.file.append(&entries).await?;
-            open.next += entries.len() as u64;
-            self.reached.send_replace(open.next - 1);
+            let missing = io::Error::other(format!("the log no longer has entry {}", log.next));
+            let (last, snapshot) = self.current_snapshot().filter(|(last, _)| last.index >= log.next).ok_or(missing)?;
+            self.copy_snapshot(target, last, &snapshot).await?;
+            log = LogFile::empty(last.index + 1);
+        }
+    }
+
+    /// Appends the entries before index `next` to `log`. Returns `false` if the replica lacks one or has not applied it.
+    pub(super) async fn extend(&self, log: &mut LogFile, next: u64) -> io::Result<bool> {
+        let end = next.min(self.status.borrow().applied + 1);
+        while log.next < end {
+            let entries = self.log.applied(log.next..=end - 1, WRITE_BYTES);
+            if entries.first().is_none_or(|first| first.log_id.index != log.next) {
+                break;
+            }
+            log.append(&self.options.disk, &entries).await?;
+        }
+        Ok(log.next >= next)
+    }
+
+    pub(super) fn current_snapshot(&self) -> Option<(LogIdRow, SnapshotFile)> {
+        let snapshot = self.snapshots.current()?;
+        Some((snapshot.head.last_log_id?, snapshot))
+    }
+
+    /// Copies a new snapshot if one is due, starts a new log file and prunes.
+    async fn rotate(&self, target: &Target, snapshot_at: &mut Duration) -> io::Result<()> {
+        let (now, manifest) = (self.clock.monotonic(), target.manifest().await);
+        let (next, newest) = (manifest.open_log().next, manifest.snapshots.keys().next_back().copied());
+        if (newest.is_none() || now.saturating_sub(*snapshot_at) >= self.options.snapshot_interval)
+            && let Some((last, snapshot)) = self.current_snapshot()
+            && newest < Some(last)
+            && last.index < next
+        {
+            self.copy_snapshot(target, last, &snapshot).await?;
+            *snapshot_at = now;
+            let accepted = self.accepted_losses();
+            let change = |manifest: &mut Manifest| {
+                manifest.put_log(LogFile::empty(next));
+                manifest.prune(self.options.snapshots_retained, &accepted);
+            };
+            target.commit(change).await?;
+            target.remove_unlisted().await?;
         }
         Ok(())
     }
 
-    /// Resumes at the end of the backup, or starts from the current snapshot.
-    async fn begin(&self) -> io::Result<OpenLog> {
-        let disk = &self.options.disk;
-        match framed_file::read::<Identity>(disk, files::IDENTITY).await.map_err(io::Error::other)? {
-            Some(found) if found != self.identity => {
-                return Err(io::Error::other(format!(
-                    "the directory has the backup of replica {} of province {}, or of an earlier replica with that number",
-                    found.node,
-                    found.province.code()
-                )));
-            }
-            Some(_) => {}
-            None => framed_file::write(disk, files::IDENTITY, &self.identity).await?,
-        }
-        let snapshot_at = self.clock.monotonic();
-        let first = self.log.first_index();
-        if let Some(last) = self.logs().await?.last() {
-            let mut read = LogReader::open(disk, *last).await?;
-            let mut next = *last;
-            while let Some(record) = read.next().await? {
-                next = record.header.index + 1;
-            }
-            if first.is_some_and(|first| first <= next) {
-                return Ok(OpenLog { file: LogFile::reopen(disk, &read).await?, next, snapshot_at });
-            }
-        }
-        let next = match self.snapshots.current() {
-            Some(snapshot) => {
-                self.copy(&snapshot).await?;
-                snapshot.head.last_log_id.map_or(0, |last| last.index + 1)
-            }
-            None if first.is_none_or(|first| first == 0) => 0,
-            None => return Err(io::Error::other("there is no snapshot yet")),
-        };
-        Ok(OpenLog { file: LogFile::create(disk, next).await?, next, snapshot_at })
+    pub(super) fn accepted_losses(&self) -> RangeSet<u64> {
+        let losses = self.journal_store.health().losses;
+        losses.into_iter().filter(|loss| loss.is_accepted).map(|loss| loss.range.offsets).collect()
     }
 
-    async fn logs(&self) -> io::Result<Vec<u64>> {
-        Ok(self.options.disk.list().await?.iter().filter_map(|name| files::log_first(name)).collect())
-    }
-
-    async fn newest_snapshot(&self) -> io::Result<Option<u64>> {
-        let names = self.options.disk.list().await?;
-        Ok(names.iter().filter_map(|name| store::parse_name(name)).map(|last| last.index).max())
-    }
-
-    /// Copies a snapshot, and the journal up to it.
-    async fn copy(&self, snapshot: &SnapshotFile) -> io::Result<()> {
-        let disk = &self.options.disk;
-        let upto = snapshot.head.last_log_id.map_or(0, |last| last.index);
-        self.copy_journal(upto).await?;
+    pub(super) async fn copy_snapshot(
+        &self,
+        target: &Target,
+        last: LogIdRow,
+        snapshot: &SnapshotFile,
+    ) -> io::Result<()> {
+        let disk = &target.disk;
         let copied = file::copy(disk, files::UNFINISHED, snapshot, self.snapshots.supported_versions).await?;
         file::verify(disk, &copied).await?;
-        disk.rename(files::UNFINISHED, &snapshot.name).await?;
-        disk.sync_dir().await
+        disk.rename(files::UNFINISHED, &store::name(Some(last))).await?;
+        disk.sync_dir().await?;
+        target.commit(|manifest| _ = manifest.snapshots.insert(last, snapshot.head.journal_offset)).await
     }
 
-    /// Copies the journal ranges that the backup lacks and this replica has. A new replica may have gaps for a long
-    /// time.
-    async fn copy_journal(&self, upto: u64) -> io::Result<()> {
-        let names = self.options.disk.list().await?;
-        for (mut after, upto) in files::holes(names.iter().filter_map(|name| files::journal_range(name)), 0, upto) {
-            while let Some(copied) = self.copy_journal_file(after, upto).await? {
-                after = copied;
+    /// Copies the records in `range` that the backup lacks and the replica has.
+    pub(super) async fn copy_journal(&self, target: &Target, range: Range<u64>) -> io::Result<()> {
+        let mut skipped = target.manifest().await.journal;
+        skipped.extend(self.journal_store.gaps());
+        let (wanted, mut writer) = (skipped.gaps(&range).collect::<Vec<_>>(), target.records.writer());
+        for mut rest in wanted {
+            while rest.start < rest.end.min(self.journal_store.end().offset) && self.is_running() {
+                let scan = self.journal_store.scan(rest.clone())?;
+                let extents = Extent::join(&scan.frames);
+                writer.write(&extents).await?;
+                writer.sync().await?;
+                target.commit(|manifest| manifest.journal.extend(extents.iter().map(Extent::range))).await?;
+                rest.start = scan.end;
             }
         }
         Ok(())
     }
 
-    /// Writes one gapless file and returns the index of its last entry, or `None` if the range has nothing to copy.
-    async fn copy_journal_file(&self, after: u64, upto: u64) -> io::Result<Option<u64>> {
-        let read = |after| self.journal_store.part(after, upto, JOURNAL_BYTES).map_err(io::Error::other);
-        let (begin, mut to, mut rows) = read(after)?;
-        if begin >= to {
-            return Ok(None);
+    pub(super) async fn copy_blob(&self, target: &Target, id: BlobId) -> io::Result<()> {
+        let blob = self.blobs.open(id).await.map_err(io::Error::other)?;
+        if !target.blobs.copy_in(id, &blob).await.map_err(io::Error::other)? {
+            return Err(io::Error::other(format!("the replica's blob {} is damaged", dir::name(id))));
         }
-        let disk = &self.options.disk;
-        let file = BulkFile::of(disk.open(files::UNFINISHED).await?);
-        file.set_len(0).await?;
-        let (mut from, mut end, mut offset) = (begin, begin, 0);
-        while from == end && from < to && offset < JOURNAL_FILE_BYTES {
-            let stored = rows.into_iter().map(|row| (row.key.number(), row.value.to_vec())).collect();
-            let part = framed_file::frame(&JournalPart { after: from, upto: to, rows: stored });
-            file.write_at(offset, &part).await?;
-            (offset, end) = (offset + part.len() as u64, to);
-            (from, to, rows) = read(end)?;
-        }
-        file.sync().await?;
-        disk.rename(files::UNFINISHED, &files::journal_name(begin, end)).await?;
-        disk.sync_dir().await?;
-        Ok(Some(end))
-    }
-
-    /// Removes the oldest snapshots beyond `snapshots_retained`, and the log files that precede the remaining ones.
-    async fn prune(&self) -> io::Result<()> {
-        let disk = &self.options.disk;
-        let names = disk.list().await?;
-        let mut snapshots: Vec<_> =
-            names.iter().filter_map(|name| Some((store::parse_name(name)?.index, name))).collect();
-        snapshots.sort_unstable();
-        let surplus = snapshots.len().saturating_sub(self.options.snapshots_retained.max(1));
-        let Some((oldest, _)) = snapshots.get(surplus).filter(|_| snapshots.len() >= self.options.snapshots_retained)
-        else {
-            return Ok(());
-        };
-        for (_, name) in &snapshots[..surplus] {
-            disk.remove(name).await?;
-        }
-        for neighbours in self.logs().await?.windows(2) {
-            if neighbours[1] <= oldest + 1 {
-                disk.remove(&files::log_name(neighbours[0])).await?;
-            }
-        }
-        disk.sync_dir().await
+        let mut current = target.blob_list.lock().await;
+        let mut changed = current.clone();
+        changed.insert(id);
+        framed_file::write(&target.disk, files::BLOB_LIST, &changed).await?;
+        *current = changed;
+        Ok(())
     }
 }

@@ -13,7 +13,7 @@ pub(super) mod staff;
 pub(super) mod storage;
 mod verify_close;
 
-pub use backup::{BackupSubcommand, PointArguments, RestoreArguments, VerifyArguments};
+pub use backup::{BackupSubcommand, PointArguments, RestoreArguments, VerifyArguments, VerifyDirectoriesArguments};
 pub use ca::{
     CaSubcommand, CheckSubcommand, ClientArguments, CrlSubcommand, JoinGroupArguments, JoinSubcommand, KeysSubcommand,
     RootArguments,
@@ -76,6 +76,11 @@ pub enum Subcommand {
     /// Scrubs and losses
     #[command(flatten)]
     Storage(storage::StorageSubcommand),
+    /// Check the data directories of stopped nodes, or repair them from each other
+    ///
+    /// Lists each damaged file and range of records. Exits 1 if damage remains, 2 if a directory is of another kind or
+    /// group, and 3 if one is in use or inaccessible.
+    Verify(VerifyDirectoriesArguments),
     /// Verify the backups that nodes write (setting backup.dir)
     #[command(subcommand)]
     Backup(BackupSubcommand),

@@ -1,12 +1,13 @@
 //! `mpss backup` and `mpss restore`: verify and restore the backup that a node writes to `backup.dir`.
 
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
 
 use jiff::Timestamp;
 use mpss_cluster::Replica;
-use mpss_cluster::backup::{BackupError, BackupOptions, BackupPosition, Point, restore, verify};
+use mpss_cluster::backup::{BackupError, BackupOptions, BackupPosition, Point, Tolerance, restore, verify};
 use mpss_config::Settings;
 use mpss_core::context::replica_options;
 use mpss_core::env::real_env;
@@ -44,10 +45,12 @@ pub(super) fn start_backup(settings: &Settings, replica: &Replica) -> Result<Opt
 pub(super) fn check(arguments: &VerifyArguments, printer: &mut Printer) -> Result<(), Failure> {
     let from = open(&arguments.from)?;
     let to = point(&arguments.point)?;
-    let started = Instant::now();
     let reached = super::client_runtime()?
-        .block_on(verify(&from, to, &mut |reached| print_progress(reached, started)))
+        .block_on(verify(&from, to, &mut progress_printer()))
         .map_err(|error| backup_failure(&arguments.from, &error))?;
+    if let Some(damage) = known_secrets::damage(&arguments.from) {
+        return Err(Failure::start(format!("{}: {damage}", arguments.from.display())));
+    }
     printer.line(format!("{} is valid up to {}", arguments.from.display(), describe_point(reached)));
     Ok(())
 }
@@ -59,15 +62,19 @@ pub(super) fn restore_replica(arguments: &RestoreArguments, printer: &mut Printe
     known_secrets::check(&arguments.from, &settings)?;
     let from = open(&arguments.from)?;
     let to = point(&arguments.point)?;
-    let started = Instant::now();
+    let tolerance = match (arguments.allow_loss, arguments.allow_damage) {
+        (true, _) => Tolerance::Loss,
+        (false, true) => Tolerance::Damage,
+        (false, false) => Tolerance::Nothing,
+    };
     let runtime = super::client_runtime()?;
-    let reached = runtime.block_on(async {
+    let restored = runtime.block_on(async {
         // A restore uses no network.
         let env =
             real_env(&settings, Arc::new(Plaintext)).await.map_err(|error| Failure::start(error_chain(&error)))?;
         let options = replica_options(&settings, settings.node.province_id());
-        let mut report = |reached| print_progress(reached, started);
-        restore(&from, to, &options, &env, &mut report).await.map_err(|error| match error {
+        let mut report = progress_printer();
+        restore(&from, to, tolerance, &options, &env, &mut report).await.map_err(|error| match error {
             BackupError::NotEmpty => Failure::usage(format!(
                 "setting node.data_dir: {} is not empty; restore into an empty directory",
                 settings.node.data_dir.display()
@@ -75,8 +82,11 @@ pub(super) fn restore_replica(arguments: &RestoreArguments, printer: &mut Printe
             error => backup_failure(&arguments.from, &error),
         })
     })?;
-    // Do not wait for the threads of the journal store.
     runtime.shutdown_background();
+    for what in &restored.tolerated {
+        printer.line(format!("warning: {}: {what}", arguments.from.display()));
+    }
+    let reached = restored.position;
     known_secrets::copy(&arguments.from, &settings.node.data_dir)
         .map_err(|error| Failure::start(format!("{}: {error}", settings.node.data_dir.display())))?;
     printer.line(format!(
@@ -90,11 +100,22 @@ pub(super) fn restore_replica(arguments: &RestoreArguments, printer: &mut Printe
     Ok(())
 }
 
-fn open(dir: &Path) -> Result<Arc<dyn Disk>, Failure> {
-    // A backup is append-only, so it can be read while it is written. A replica's directory is locked, so the replica
-    // must have stopped.
-    let disk = if dir.join("identity").exists() { FileDisk::open(dir) } else { FileDisk::open_to_read(dir) };
-    let disk = disk.map_err(|error| Failure::usage(format!("--from {}: {error}", dir.display())))?;
+pub(super) fn is_data_dir(dir: &Path) -> bool {
+    dir.join("identity").exists() || dir.join("disks").exists()
+}
+
+/// Opens a backup, which can be read while it is written, or locks the data directory of a stopped replica.
+pub(super) fn open(dir: &Path) -> Result<Arc<dyn Disk>, Failure> {
+    let disk = match is_data_dir(dir).then(|| FileDisk::open(dir)) {
+        Some(Err(error)) if error.kind() == ErrorKind::ReadOnlyFilesystem => FileDisk::open_to_read(dir),
+        Some(locked) => locked,
+        None => FileDisk::open_to_read(dir),
+    };
+    let disk = disk.map_err(|error| match error.kind() {
+        ErrorKind::WouldBlock => Failure::start(format!("{error}; stop its node first")),
+        ErrorKind::NotFound => Failure::usage(format!("{}: {error}", dir.display())),
+        _ => Failure::start(format!("{}: {error}", dir.display())),
+    })?;
     Ok(Arc::new(disk))
 }
 
@@ -118,6 +139,13 @@ fn describe_point(reached: BackupPosition) -> String {
     format!("{}, log entry {}", reached.at, reached.entry)
 }
 
-fn print_progress(reached: BackupPosition, started: Instant) {
-    eprintln!("{:>5} s  {}", started.elapsed().as_secs(), describe_point(reached));
+/// Returns a callback that prints the current step once a second.
+pub(super) fn progress_printer() -> impl FnMut(&str) + Send {
+    let (started, mut printed) = (Instant::now(), 0);
+    move |step: &str| {
+        let seconds = started.elapsed().as_secs();
+        if std::mem::replace(&mut printed, seconds) < seconds {
+            eprintln!("{seconds:>5} s  {step}");
+        }
+    }
 }

@@ -23,6 +23,11 @@ fn read(dir: &Path) -> io::Result<Fingerprints> {
     }
 }
 
+/// Describes the damage of the stored fingerprints, if they cannot be parsed.
+pub(super) fn damage(dir: &Path) -> Option<String> {
+    read(dir).err().map(|error| format!("{FILE} is damaged: {error}; remove it, and the next start writes it again"))
+}
+
 /// Returns the first setting whose stored fingerprint differs.
 fn changed<'a>(known: &Fingerprints, own: &'a Fingerprints) -> Option<&'a str> {
     let mut changed = own.iter().filter(|(name, own)| known.get(*name).is_some_and(|known| known != *own));

@@ -34,12 +34,14 @@ mod staff_link;
 mod status;
 pub mod stop_signal;
 mod storage;
+mod verify;
 pub mod verify_close;
 
 pub use arguments::{
     Arguments, BackupSubcommand, CaSubcommand, CheckSubcommand, ClearingArguments, ClientArguments, CrlSubcommand,
     EXIT_CODES, JoinGroupArguments, JoinSubcommand, KeysSubcommand, PointArguments, ReconArguments, RestoreArguments,
     RootArguments, ServeArguments, StatusArguments, Subcommand, VerifyArguments, VerifyCloseArguments,
+    VerifyDirectoriesArguments,
 };
 pub use books::TrialBalance;
 pub use client_runtime::client_runtime;
@@ -69,6 +71,7 @@ pub fn dispatch(subcommand: Subcommand) -> ExitCode {
         Subcommand::Check(subcommand) => check::run(&subcommand, &mut printer),
         Subcommand::Serve(arguments) => serve::run(&arguments, &mut (), &mut printer),
         Subcommand::Status(arguments) => status::run(&arguments, &mut printer),
+        Subcommand::Verify(arguments) => verify::run(&arguments, &mut printer),
         Subcommand::Backup(BackupSubcommand::Verify(arguments)) => backup::check(&arguments, &mut printer),
         Subcommand::Restore(arguments) => backup::restore_replica(&arguments, &mut printer),
         Subcommand::Clearing(arguments) => clearing::run(&arguments, &mut printer),

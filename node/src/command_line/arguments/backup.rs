@@ -1,4 +1,4 @@
-//! Arguments of `mpss backup` and `mpss restore`.
+//! Arguments of `mpss verify`, `mpss backup` and `mpss restore`.
 
 use std::path::PathBuf;
 
@@ -22,7 +22,7 @@ pub struct PointArguments {
 pub enum BackupSubcommand {
     /// Read a whole backup and print its last log entry
     ///
-    /// Rebuilds the state in memory, compares its digests and checks every row. Exits 0 if the backup is valid.
+    /// Reads every file, rebuilds the state in memory and checks every row. Exits 0 if the backup is valid.
     Verify(VerifyArguments),
 }
 
@@ -56,7 +56,31 @@ pub struct RestoreArguments {
     #[arg(long, value_name = "FILE")]
     pub config: PathBuf,
 
+    /// Restore from a damaged source if the damage does not affect the restored data
+    #[arg(long)]
+    pub allow_damage: bool,
+
+    /// Restore from a damaged source even if journal records or blobs are lost; the new group reports them
+    #[arg(long)]
+    pub allow_loss: bool,
+
     /// The restore point; by default the end of the backup.
     #[command(flatten)]
     pub point: PointArguments,
+}
+
+/// Arguments of `mpss verify`.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  mpss verify data-1
+  mpss verify --merge data-1 data-2 data-3 /backup/44-1-5f0c2d7e91a3b846")]
+pub struct VerifyDirectoriesArguments {
+    /// Data directories of stopped nodes, and backups
+    #[arg(required = true, value_name = "DIR")]
+    pub dirs: Vec<PathBuf>,
+
+    /// Repair each data directory from the others; backups are only read
+    #[arg(long)]
+    pub merge: bool,
 }

@@ -1,0 +1,102 @@
+//! The list of what a backup holds durably. Whatever it lists and cannot be read is damage; whatever it does not list is
+//! an unfinished write.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+
+use mpss_runtime::Disk;
+use rangemap::RangeSet;
+use serde::{Deserialize, Serialize};
+
+use super::files::{self, LogFile, LogReader};
+use crate::snapshot::store;
+use crate::stored::{Identity, LogIdRow};
+
+/// Contents of the file `manifest`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Manifest {
+    pub(super) identity: Identity,
+    /// The journal offset of each snapshot, by its last entry.
+    pub(super) snapshots: BTreeMap<LogIdRow, u64>,
+    /// The log files, by their first entry. Entries may be absent between two files if a snapshot includes them.
+    pub(super) logs: BTreeMap<u64, LogFile>,
+    /// The offsets of the copied journal records.
+    pub(super) journal: RangeSet<u64>,
+}
+
+impl Manifest {
+    /// Lists the snapshots and log files of a directory without a manifest. Their true end is unknown.
+    pub(super) async fn infer(disk: &Arc<dyn Disk>, identity: Identity) -> io::Result<Self> {
+        let mut manifest =
+            Self { identity, snapshots: BTreeMap::new(), logs: BTreeMap::new(), journal: RangeSet::new() };
+        for name in disk.list().await? {
+            if let Some(first) = files::log_first(&name) {
+                let mut reader = LogReader::open(disk, LogFile { first, next: u64::MAX, bytes: u64::MAX }).await?;
+                while reader.next().await.is_some() {}
+                manifest.put_log(reader.seen);
+            } else if let Some(last) = store::parse_name(&name) {
+                match files::open_snapshot(disk, &name).await {
+                    Ok(snapshot) => _ = manifest.snapshots.insert(last, snapshot.head.journal_offset),
+                    Err(error) if files::is_damage(&error) => {}
+                    Err(error) => return Err(error),
+                }
+            }
+        }
+        Ok(manifest)
+    }
+
+    /// Adds or updates a log file. Only the last one may be empty.
+    pub(super) fn put_log(&mut self, log: LogFile) {
+        self.logs.insert(log.first, log);
+        let open = self.open_log();
+        self.logs.retain(|_, log| log.bytes > 0 || *log == open);
+    }
+
+    /// Returns the log file that is appended to.
+    pub(super) fn open_log(&self) -> LogFile {
+        self.logs.values().next_back().copied().unwrap_or(LogFile::empty(0))
+    }
+
+    pub(super) fn last_entry(&self) -> Option<u64> {
+        self.open_log().next.checked_sub(1).max(self.snapshots.keys().next_back().map(|last| last.index))
+    }
+
+    /// Returns the first journal offset that is neither copied nor `accepted` as lost, and that a replay may produce.
+    pub(super) fn replay_needed_from(&self, accepted: &RangeSet<u64>) -> u64 {
+        let oldest = self.snapshots.values().next().filter(|_| !self.logs.contains_key(&0)).copied().unwrap_or(0);
+        (&self.journal | accepted).get(&oldest).map_or(oldest, |copied| copied.end)
+    }
+
+    /// Unlists the oldest snapshots beyond `retained` and the log files before the rest, unless a replay needs them.
+    pub(super) fn prune(&mut self, retained: usize, accepted: &RangeSet<u64>) {
+        let needed = self.replay_needed_from(accepted);
+        let mut candidates = self.snapshots.iter().rev().skip(retained.saturating_sub(1));
+        let Some((&oldest, _)) = candidates.find(|(_, offset)| **offset <= needed) else { return };
+        self.snapshots.retain(|last, _| *last >= oldest);
+        let open = self.open_log();
+        self.logs.retain(|_, log| log.next > oldest.index + 1 || *log == open);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pruning_keeps_what_replays_a_journal_gap() {
+        let identity = Identity { province: mpss_domain::ProvinceId::new(44).expect("a province"), node: 1, disk: 1 };
+        let mut manifest = Manifest {
+            identity,
+            snapshots: [9, 19, 29].map(|index| (LogIdRow { term: 1, node: 1, index }, index * 100)).into(),
+            logs: [0, 10, 20, 30].map(|first| (first, LogFile { first, next: first + 10, bytes: 1 })).into(),
+            journal: [0..100, 200..2_000, 2_100..4_000].into_iter().collect(),
+        };
+        let mut accepted = RangeSet::new();
+        for (gap, kept) in [(5_000..5_001, (3, 4)), (100..200, (2, 2)), (2_000..2_100, (1, 1))] {
+            accepted.insert(gap);
+            manifest.prune(1, &accepted);
+            assert_eq!((manifest.snapshots.len(), manifest.logs.len()), kept);
+        }
+    }
+}
