@@ -30,6 +30,7 @@ pub mod number_plan;
 pub mod orders;
 pub mod products;
 pub mod rails;
+pub mod restore;
 pub mod sms;
 pub mod sps;
 pub mod staff;

@@ -12,11 +12,12 @@ mod error;
 mod files;
 pub(crate) mod inspection;
 mod manifest;
-mod position;
+pub(crate) mod position;
 pub(crate) mod replay;
 mod restore;
 pub(crate) mod scrub;
 pub(crate) mod source;
+mod tail;
 pub(crate) mod writer;
 
 use std::sync::Arc;

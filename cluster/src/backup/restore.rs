@@ -40,6 +40,8 @@ pub struct RestoreReport {
     pub position: BackupPosition,
     /// The damage and the losses of the source that were tolerated.
     pub tolerated: Vec<String>,
+    /// What the source has after the restore point, as lines of text.
+    pub rolled_back: Vec<String>,
 }
 
 pub(super) async fn restore(
@@ -114,7 +116,9 @@ pub(super) async fn restore(
     identity::create(&env.disk, &env.random, options).await.map_err(io())?;
     env.disk.remove(MARKER).await.map_err(io())?;
     env.disk.sync_dir().await.map_err(io())?;
-    Ok(RestoreReport { position, tolerated })
+    drop(state);
+    let rolled_back = super::tail::describe(&source, reached, on_progress).await;
+    Ok(RestoreReport { position, tolerated, rolled_back })
 }
 
 /// Returns `true` if `disk` is empty or holds only an unfinished restore.

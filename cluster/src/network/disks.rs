@@ -12,7 +12,7 @@ use parking_lot::RwLock;
 use tokio::sync::mpsc;
 
 use crate::Member;
-use crate::backup::BackupPosition;
+use crate::backup::position::BackupPosition;
 use crate::codec;
 use crate::errors::StartError;
 use crate::framed_file;

@@ -99,6 +99,8 @@ named_enum! {
         ProvinceExposed "province_exposed",
         /// The custody balance plus current receivables does not cover client money.
         CustodyShort "custody_short",
+        /// Payouts are held after a restore.
+        PayoutsHeld "payouts_held",
     }
 }
 

@@ -573,6 +573,18 @@ refusals! {
     /// A payout file needs the holder, bank and number of the account that pays.
     CustodyAccountMissing = 11125 "custody_account_missing" never "未设置备付金账户，请先在账务策略中填写 custody_account"
         "Set name, bank and number of custody_account in the accounting policy, then create the payout file again.";
+    /// The province was restored, and payouts have not been released since.
+    PayoutsHeld = 11126 "payouts_held" never "数据恢复后出款已暂停，请先核对备付金对账单并恢复出款"
+        "Payouts are held after a restore. Reconcile the custody statements, then release the payouts.";
+    /// There is no hold to release.
+    PayoutsNotHeld = 11127 "payouts_not_held" never "出款未暂停，无需恢复"
+        "Payouts are not held, so no release is needed.";
+    /// A custody statement of the lost period is missing, is not matched, or has an unresolved debit.
+    LostPeriodUnreconciled = 11128 "lost_period_unreconciled" never "请先导入并核对数据丢失期间的备付金对账单"
+        "Import the custody statements that the alarm payouts_held lists, and resolve their other debits.";
+    /// The lost payouts of a release are not those on the custody statements.
+    LostPayoutsDiffer = 11129 "lost_payouts_differ" never "请按备付金对账单逐笔填写丢失的出款、金额及收款方"
+        "List each lost payout on the custody statements once, with its amount and its payee.";
 }
 
 impl Refusal {

@@ -87,6 +87,7 @@ pub use crate::rails::engine::{BeginCalls, RecordCalls};
 pub use crate::rails::recharge::request::TopUpByCard;
 pub use crate::rails::upp::PayUpp;
 pub use crate::rails::upp::commands::{ConfirmUpp, RefundUpp, ReverseUpp};
+pub use crate::restore::release::ReleasePayouts;
 pub use crate::sms::SendSms;
 pub use crate::sms::inbound::{RecordInboundSms, ReplyBySms, SmsCommandKind};
 pub use crate::sms::record::RecordSmsResults;
@@ -105,8 +106,8 @@ pub use crate::staff::{ApprovalPolicy, CreateToken};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::{
-    accounting, accounts, audit, cold, directory, fulfilment, machine, number_plan, orders, products, rails, sms, sps,
-    staff,
+    accounting, accounts, audit, cold, directory, fulfilment, machine, number_plan, orders, products, rails, restore,
+    sms, sps, staff,
 };
 
 /// Converts the return value of a rule, fallible or not, to a `Result`.
@@ -299,6 +300,7 @@ commands! {
     plain SetColdPolicy(ColdPolicy) => cold::evict::set_policy;
     plain Recall(Recall) => cold::recall::recall;
     staff AcceptJournalLoss(AcceptJournalLoss) => cold::losses::accept_loss;
+    staff ReleasePayouts(Box<ReleasePayouts>) => restore::release::release_payouts;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

@@ -24,6 +24,7 @@ use crate::base::version::StateVersion;
 use crate::cold::{evict, residency};
 use crate::machine::batch::{Batch, CommandEnvelope, Origin};
 use crate::machine::command::{Command, RefundOrder, RevealCards, ReverseOrder};
+use crate::restore::fence;
 use crate::staff::approval;
 use crate::state::State;
 use crate::state::entry::BATCH_COMMANDS_MAX;
@@ -53,7 +54,9 @@ impl State {
         self.entry.at = self.now;
         if is_first {
             cut::open_first_day(self);
+            self.restore.origin = self.now;
         }
+        fence::begin_entry(self);
         self.requests.rotate(self.now, self.policy.duplicate_window_ms);
         #[cfg(feature = "mutants")]
         let cuts_first =

@@ -20,10 +20,13 @@ impl State {
     }
 
     /// Returns the earliest log time at which an idle province needs a log entry: for a timer, the day cut, closing a
-    /// CDR file, or evicting rows.
+    /// CDR file, evicting rows, or fencing numbers after a restore.
     #[must_use]
     pub fn next_tick(&self) -> Option<LogTime> {
-        [self.next_timer(), cut::next_due(self), evict::next_due(self)].into_iter().flatten().min()
+        [self.next_timer(), cut::next_due(self), evict::next_due(self), self.restore.unfenced]
+            .into_iter()
+            .flatten()
+            .min()
     }
 }
 

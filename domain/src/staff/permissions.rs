@@ -171,6 +171,7 @@ permissions! {
     AgreementSet "agreement.set" [Operator, Finance] => [Finance] [] [] "修改协议与费率" "Change an agreement, a fee plan, a layout, a payout account or the accounting policy";
     SettlementCreate "settlement.create" [Finance] => [Finance] [] [FromThreshold] "生成结算单" "Create a settlement (approval from a threshold)";
     PayoutRelease "payout.release" [Finance] => [] [] [AuditedRead] "出款" "Instruct payouts, read their file with its account numbers, record the bank's result";
+    PayoutResume "payout.resume" [Finance] => [Finance] [] [] "恢复出款" "Release the payouts that are held after a restore";
     SpOwn "sp.own" [Sp] => [] [] [] "查看本商户结算" "Read an SP's own statements and settlements";
 }
 

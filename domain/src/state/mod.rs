@@ -51,6 +51,7 @@ use crate::products::ProductRows;
 use crate::products::national_products::NationalProducts;
 use crate::products::{Product, ProductStatus, Terms};
 use crate::rails::RailRows;
+use crate::restore::RestoreRows;
 use crate::sms::SmsRows;
 use crate::sps::Sp;
 use crate::sps::SpRows;
@@ -121,6 +122,7 @@ pub struct State {
     pub(crate) audit: AuditRows,
     pub(crate) directory: Arc<Directory>,
     pub(crate) cold: ColdRows,
+    pub(crate) restore: RestoreRows,
 
     #[serde(skip)]
     pub(crate) entry: Entry,
@@ -181,6 +183,7 @@ impl State {
             audit: AuditRows::default(),
             directory: Arc::default(),
             cold: ColdRows::default(),
+            restore: RestoreRows::default(),
             entry: Entry::default(),
             #[cfg(feature = "mutants")]
             mutant: crate::base::mutant::global_mutant(),

@@ -7,12 +7,6 @@ use crate::state::State;
 use crate::state::effect::{Effect, EffectRow};
 
 impl State {
-    /// Prepares a state that is restored into a new group after the tail of the old log was lost. Skips 2^32 effect
-    /// ids, so that external systems do not mistake a new message for a duplicate.
-    pub fn prepare_restore(&mut self) {
-        self.outbox.last_effect.0 += 1 << 32;
-    }
-
     /// Adds an effect that may be executed immediately.
     pub(crate) fn add_effect(&mut self, effect: Effect) -> EffectId {
         self.add_effect_not_before(self.now, effect)

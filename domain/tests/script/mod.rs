@@ -53,6 +53,7 @@ mod payments;
 mod pin_cards;
 mod rails;
 mod recharge;
+mod restore;
 mod rules;
 mod shipping;
 mod sms;
@@ -93,6 +94,7 @@ pub(crate) struct Runner {
     journal: Vec<mpss_domain::JournalRecord>,
     accounting_ids: accounting::AccountingIds,
     files: files::Files,
+    backup: restore::Backup,
     /// The log of every province in the script so far.
     logs: Vec<(ProvinceId, Vec<Batch>)>,
 }
@@ -157,6 +159,7 @@ impl Runner {
             journal: Vec::new(),
             accounting_ids: accounting::AccountingIds::default(),
             files: files::Files::default(),
+            backup: restore::Backup::default(),
             logs: vec![(ProvinceId::new(code).expect("a province"), Vec::new())],
         }
     }
@@ -178,6 +181,9 @@ impl Runner {
                 self.collect_events(&applied.journal)?;
             }
             "advance" => self.at = self.at.plus_ms(duration_ms(parsed.name(0)?)?),
+            "backup" => self.back_up(),
+            "restore" => self.restore()?,
+            "fenced" => self.see_fenced()?,
             "account" => self.see_account(&parsed)?,
             "see-order" => self.see_order(&parsed)?,
             "see-payment" => self.see_payment(&parsed)?,
@@ -241,7 +247,10 @@ impl Runner {
         let batch = Batch { at: self.at, commands: vec![command] };
         let applied = self.state.apply(self.index, &batch);
         self.journal.extend_from_slice(&applied.journal);
-        self.logs.last_mut().expect("the runner has a log").1.push(batch);
+        // The log ends with the lost group, because later entries do not continue it.
+        if !self.backup.is_restored {
+            self.logs.last_mut().expect("the runner has a log").1.push(batch);
+        }
         applied
     }
 
@@ -343,6 +352,7 @@ impl Runner {
             }),
             "policy" => self.policy_command(step)?,
             "bill-policy" => self.bill_policy_command(step)?,
+            "release-payouts" => self.release_command(step)?,
             "no-op" => Command::NoOp,
             "acknowledge" => {
                 let effects = self.state.effects_from(EffectId(0)).map(|row| row.id).collect();

@@ -65,7 +65,8 @@ impl ProductChangesResponse {
         Self {
             changes: changes.iter().map(ProductChangeMessage::of).collect(),
             upto,
-            newest: state.last_product_change(),
+            // A number below `after` makes the province reload all products.
+            newest: if state.is_product_change_skipped(after) { 0 } else { state.last_product_change() },
         }
     }
 }

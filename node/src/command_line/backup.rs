@@ -87,6 +87,9 @@ pub(super) fn restore_replica(arguments: &RestoreArguments, printer: &mut Printe
         printer.line(format!("warning: {}: {what}", arguments.from.display()));
     }
     let reached = restored.position;
+    for line in super::rollback::describe(restored) {
+        printer.line(line);
+    }
     known_secrets::copy(&arguments.from, &settings.node.data_dir)
         .map_err(|error| Failure::start(format!("{}: {error}", settings.node.data_dir.display())))?;
     printer.line(format!(

@@ -26,6 +26,7 @@ mod leader_wait;
 mod printer;
 pub mod ready_file;
 mod recon;
+mod rollback;
 pub mod secret_files;
 mod secrets;
 pub mod serve;

@@ -139,6 +139,7 @@ impl Reference {
             | Command::InstructPayouts(_)
             | Command::RecordPayoutFile(_)
             | Command::RecordPayout(_)
+            | Command::ReleasePayouts(_)
             | Command::RepairClearing(_)
             | Command::SetColdPolicy(_)
             | Command::Recall(_)

@@ -106,6 +106,7 @@ impl State {
                 ))
             }),
         );
+        add(AlarmCode::PayoutsHeld, &mut self.payout_hold_alarm().into_iter());
         all.sort_by_key(|alarm| (alarm.code, alarm.since));
         all
     }

@@ -39,6 +39,10 @@ enum Move {
 }
 
 fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<SpId>) -> Option<Move> {
+    // Only the release of the hold resolves a lost payout. If it were written off, its payee would be paid again.
+    if state.lost_payout_reference(row).is_some() {
+        return None;
+    }
     let case = row.case.as_deref();
     let is_doubt = row.class == Class::InDoubt && !row.is_booked();
     let is_undone = is_doubt && matches!(row.doubt_outcome, DoubtOutcome::NotDone | DoubtOutcome::Declined);

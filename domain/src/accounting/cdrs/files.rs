@@ -6,6 +6,7 @@ use crate::accounting::cdrs::{CdrFile, CdrFileRow, CloseReason, LAYOUT, RECORD_B
 use crate::accounting::{AlarmCode, alarms};
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
+use crate::restore::SkippedNumbers;
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
@@ -13,7 +14,7 @@ use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
 
 impl State {
-    /// Returns the number of the last CDR, or 0 if there is none.
+    /// Returns the number of the last CDR, written or skipped, or 0 if there is none.
     #[must_use]
     pub fn last_cdr(&self) -> u64 {
         self.accounting.cdrs.last
@@ -29,6 +30,18 @@ impl State {
     #[must_use]
     pub fn last_cdr_file_pushed(&self) -> u64 {
         self.accounting.cdrs.pushed
+    }
+
+    /// Returns the CDR numbers that restores have skipped.
+    #[must_use]
+    pub fn skipped_cdrs(&self) -> &SkippedNumbers {
+        &self.restore.cdrs
+    }
+
+    /// Returns the CDR file numbers that restores have skipped.
+    #[must_use]
+    pub fn skipped_cdr_files(&self) -> &SkippedNumbers {
+        &self.restore.cdr_files
     }
 
     /// Returns a CDR file of the last 400 days.

@@ -186,7 +186,7 @@ named_enum! {
 /// The header fields of a closed CDR file (accounting 1.3).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CdrFile {
-    /// Gapless sequence number from 1; never reset.
+    /// Sequence number from 1; never reset, and gapless except at a restore.
     pub number: u64,
     /// The province that writes the file.
     pub province: ProvinceId,

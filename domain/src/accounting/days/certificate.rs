@@ -31,7 +31,8 @@ impl State {
             *accounts.entry(name).or_default() += line.debit - line.credit;
         }
         let fen = |fen: i128| i64::try_from(fen).map_or(Value::Null, Value::from);
-        let files = (cut.files.0..=cut.files.1).filter_map(|number| self.cdr_file(number)).map(|row| {
+        let numbers = self.skipped_cdr_files().issued(cut.files.0..=cut.files.1);
+        let files = numbers.filter_map(|number| self.cdr_file(number)).map(|row| {
             json!({ "number": row.file.number, "records": row.file.records, "sha256": row.rendered.map(|file| hex::encode(file.sha256)) })
         });
         let checks = report.checks.iter().map(|check| {

@@ -53,7 +53,7 @@ impl<'a> DayChecker<'a> {
             row,
             books,
             inputs,
-            next_cdr: (row.cut.cdrs.0, None),
+            next_cdr: (state.skipped_cdrs().first_from(row.cut.cdrs.0), None),
             wallets: 0,
             rails,
             sums,
@@ -66,7 +66,7 @@ impl<'a> DayChecker<'a> {
         if cdr.number != self.next_cdr.0 {
             self.next_cdr.1.get_or_insert(self.next_cdr.0);
         }
-        self.next_cdr.0 += 1;
+        self.next_cdr.0 = self.state.skipped_cdrs().first_from(self.next_cdr.0 + 1);
         self.wallets += i128::from(cdr.wallet_change().as_fen());
     }
 
@@ -184,20 +184,22 @@ impl<'a> DayChecker<'a> {
     fn files(&self) -> Vec<Comparison> {
         let (cut, mut next) = (&self.row.cut, self.row.cut.cdrs.0);
         let mut all = Vec::new();
-        for number in cut.files.0..=cut.files.1 {
+        let skipped = self.state.skipped_cdrs();
+        for number in self.state.skipped_cdr_files().issued(cut.files.0..=cut.files.1) {
             match self.state.cdr_file(number).filter(|row| row.file.day == cut.day && row.rendered.is_some()) {
                 Some(row) => {
                     all.push(Comparison::unless_equal(
                         format!("first record of file {number}"),
-                        row.file.first.into(),
-                        next.into(),
+                        skipped.first_from(row.file.first).into(),
+                        skipped.first_from(next).into(),
                     ));
                     next = row.file.first + row.file.records;
                 }
                 None => all.push(Comparison::of(format!("file {number} is missing"), 1, 0)),
             }
         }
-        let count = |next: u64| i128::from(next) - i128::from(cut.cdrs.0);
+        let before = |number: u64| i128::from(skipped.ordinal(number.saturating_sub(1)));
+        let count = |next: u64| before(next) - before(cut.cdrs.0);
         all.push(Comparison::of("records against those in files", count(cut.cdrs.1 + 1), count(next)));
         let gap = self.next_cdr.1.unwrap_or(self.next_cdr.0);
         all.push(Comparison::unless_equal(

@@ -30,7 +30,7 @@ pub(crate) fn expect(state: &mut State, payer: Counterparty, amount: Money, sett
 }
 
 /// Stores a settlement in the state and the journal.
-pub(super) fn store(state: &mut State, row: Settlement) {
+pub(crate) fn store(state: &mut State, row: Settlement) {
     let row = Settlement { at: state.now, ..row };
     state.entry.record(None, JournalBody::SettledFor(Box::new(row.clone())));
     state.accounting.settlements.by_party.insert((row.counterparty.key(), row.id), ());

@@ -12,6 +12,12 @@ impl State {
         self.national_products.changes.last
     }
 
+    /// Returns `true` if a restore has skipped this change number. A province that has it must reload all products.
+    #[must_use]
+    pub fn is_product_change_skipped(&self, number: u64) -> bool {
+        self.restore.product_changes.contains(number)
+    }
+
     /// Returns up to `max` changes after number `after`, and the number of the last one (`after` if there are none).
     #[must_use]
     pub fn product_changes_after(&self, after: u64, max: usize) -> (Vec<ProductChange>, u64) {

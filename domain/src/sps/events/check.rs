@@ -10,7 +10,7 @@ pub(crate) fn check_sp_events(state: &State) -> Result<(), String> {
             Some(Effect::DeliveryWebhook { sp, .. } | Effect::CancelWebhook { sp, .. }) => *sp,
             other => return Err(format!("event {number} is linked to {other:?}")),
         };
-        if *number == 0 || *number > state.last_sp_event(sp) {
+        if *number == 0 || state.skipped_sp_events(sp).ordinal(*number) > state.last_sp_event(sp) {
             return Err(format!("a webhook refers to event {number} of {sp}, the last is {}", state.last_sp_event(sp)));
         }
     }

@@ -23,7 +23,7 @@ pub(crate) fn publish_order_event(state: &mut State, order: &Order, event: Order
 
 /// Links a newly queued webhook to the SP's most recent event.
 pub(crate) fn link_webhook(state: &mut State, id: EffectId, sp: SpId) {
-    let number = state.last_sp_event(sp);
+    let number = state.skipped_sp_events(sp).number(state.last_sp_event(sp));
     state.sps.events.webhooks.insert(id, number);
 }
 

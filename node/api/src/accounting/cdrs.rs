@@ -137,7 +137,9 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (clock, mut files) = (&api.context.env.clock, Vec::new());
     // A file without a recorded digest has to be rendered. Return a short page rather than time out.
     let enough = clock.monotonic() + api.options.request_timeout / 2;
-    for number in (after + 1..=newest).take(limit) {
+    let numbers: Vec<_> =
+        api.context.replica.read(|state| state.skipped_cdr_files().issued(after + 1..=newest).take(limit).collect());
+    for number in numbers {
         files.push(CdrFileResponse::of(&api, number).await?);
         if clock.monotonic() > enough {
             break;

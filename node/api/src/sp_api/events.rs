@@ -42,7 +42,7 @@ const EVENTS_DEFAULT: usize = 100;
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = SpEvents)]
 pub(crate) struct SpEventsResponse {
-    /// The events after `after`, in order and without gaps.
+    /// The events after `after`, in order. Their numbers have no gaps, except after a restore of the province.
     events: Vec<SpEventInfo>,
     /// The number of the SP's last event.
     #[schema(example = 4711)]
@@ -170,12 +170,18 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let after = number("after", query.get("after"))?;
     let limit = query.limit("limit", EVENTS_DEFAULT, EVENTS_MAX)?;
     let wait = requested_wait(call.headers());
-    let last_number = api.last_event(sp, after, wait.unwrap_or_default()).await;
-    if after > last_number {
+    // The journal counts events without the numbers that a restore has skipped.
+    let skipped = || api.context.replica.read(|state| state.skipped_sp_events(sp));
+    let after = skipped().ordinal(after);
+    let last = api.last_event(sp, after, wait.unwrap_or_default()).await;
+    let skipped = skipped();
+    let last_number = skipped.number(last);
+    if after > last {
         return Err(Problem::field(ErrorCode::InvalidCursor, "after", format!("the last event is {last_number}")));
     }
-    let records = mpss_core::streams::read(&api.context, sp.bits(), after, limit, last_number).await?;
-    let events = records.iter().filter_map(SpEventInfo::of).collect();
+    let records = mpss_core::streams::read(&api.context, sp.bits(), after, limit, last).await?;
+    let events = records.iter().filter_map(SpEventInfo::of);
+    let events = events.map(|event| SpEventInfo { number: skipped.number(event.number), ..event }).collect();
     let mut response = response::found(&SpEventsResponse { events, last_number });
     if let Some(wait) = wait {
         preference_applied(&mut response, wait);

@@ -14,10 +14,11 @@ use crate::request_error::{RequestError, accepted};
 /// Renders a payout file, and returns it once its SHA-256 is in the log. The caller must have checked `payout.release`.
 ///
 /// # Errors
-/// [`Refusal::SettlementNotFound`]; [`RequestError::Unavailable`] if this node cannot decrypt an account number, or if
-/// the bytes differ from those served before.
+/// [`Refusal::SettlementNotFound`]; [`Refusal::PayoutsHeld`]; [`RequestError::Unavailable`] if this node cannot decrypt
+/// an account number, or if the bytes differ from those served before.
 pub async fn render(context: &Context, state: &State, id: PayoutFileId) -> Result<Vec<u8>, RequestError> {
     let file = state.payout_file(id).ok_or(RequestError::refused(Refusal::SettlementNotFound))?;
+    state.check_payouts_released().map_err(RequestError::refused)?;
     let bytes = encode(context, state, file)?;
     let sha256: [u8; 32] = Sha256::digest(&bytes).into();
     if file.sha256 == Some(sha256) {

@@ -20,7 +20,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
     let (state, mut page) = (&console.state, console.nav_page(CDR_FILES));
     let mut files: Vec<_> = state.cdr_files_after(0).collect();
     files.reverse();
-    let open = state.last_cdr() - files.first().map_or(0, |row| row.file.last());
+    let open = state.skipped_cdrs().count(files.first().map_or(0, |row| row.file.last()) + 1..=state.last_cdr());
     let without_receipt = files.iter().filter(|row| row.receipt.is_none()).count();
     let rejected: usize =
         files.iter().filter_map(|row| row.receipt.as_ref()).map(|receipt| receipt.rejected.len()).sum();
@@ -39,7 +39,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
     if !console.request.portal.context.settings.accounting.cdr_push_url.is_empty() {
         figures.push((
             console.t("尚未推送的文件", "Not yet pushed"),
-            Cell::count(state.last_cdr_file() - state.last_cdr_file_pushed()),
+            Cell::count(state.skipped_cdr_files().count(state.last_cdr_file_pushed() + 1..=state.last_cdr_file())),
         ));
     }
     page.figures(figures);

@@ -66,7 +66,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
             let passed = row.report.as_ref().map(|report| report.checks.iter().filter(|check| check.ok).count());
             [
                 Cell::count(passed.map_or_else(String::new, |passed| format!("{passed} / {}", CHECKS.len()))),
-                Cell::count(count(row.cut.cdrs)),
+                Cell::count(console.state.skipped_cdrs().count(row.cut.cdrs.0..=row.cut.cdrs.1)),
                 Cell::money_if_any(positions::net(&row.positions, request.portal.context.province)),
                 suspense::with_side(&console, row.suspense),
             ]

@@ -167,6 +167,7 @@ named! {
         ClearingWithoutEvent "对方省无此交易" "Transaction missing in peer province";
         ProvinceExposed "省际净应付超过限额" "Net debit cap exceeded";
         CustodyShort "备付金不足" "Client funds shortfall";
+        PayoutsHeld "数据恢复后出款暂停" "Payouts held after a restore";
     }
 }
 

@@ -18,6 +18,7 @@ use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::errors::unexpected;
 
+mod payout_hold;
 mod payouts;
 mod sp_api;
 mod statements;
@@ -28,7 +29,10 @@ pub(super) fn routes() -> Vec<Route> {
         route!(list, AccountingRead).unmasked(),
         route!(show, AccountingRead | SpOwn).forward_by_id::<SettlementId>().unmasked(),
     ];
-    [own, statements::routes(), payouts::routes(), sp_api::routes()].into_iter().flatten().collect()
+    [own, statements::routes(), payouts::routes(), payout_hold::routes(), sp_api::routes()]
+        .into_iter()
+        .flatten()
+        .collect()
 }
 
 /// A settlement. For an SP: sales − back − fees + carried in − reserve = payout + carried.

@@ -4,6 +4,7 @@ use axum::extract::State;
 use axum::http::header::{CACHE_CONTROL, ETAG};
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use mpss_core::accounting::payout_files;
+use mpss_core::request_error::RequestError;
 use mpss_domain::accounting::settlement::{PAYOUTS_MAX, PayoutFormat, SettlementStatus};
 use mpss_domain::command::{InstructPayouts, RecordPayout};
 use mpss_domain::{Command, Outcome, PayoutFileId, Refusal, Reply, SettlementId, State as ProvinceState};
@@ -94,6 +95,8 @@ async fn file_response(
     created: Option<&Reply>,
 ) -> HandlerResult {
     let file = state.payout_file(id).ok_or_else(|| Problem::not_found(Refusal::SettlementNotFound))?;
+    // A repeated request gets this refusal too, instead of an unknown outcome.
+    state.check_payouts_released().map_err(RequestError::refused)?;
     let bytes = payout_files::render(&api.context, state, id).await.map_err(|error| match created {
         // A 503 would mean that the request had no effect.
         Some(_) => Problem::detailed(

@@ -58,11 +58,12 @@ pub(in crate::accounting) async fn run_pusher(context: Context, term: Leadership
     let (mut changes, random, mut failures) = (Changes::of(&context), context.env.random.fork("CDR push"), 0);
     loop {
         let (pushed, last) = context.replica.read(|state| (state.last_cdr_file_pushed(), state.last_cdr_file()));
+        let next = context.replica.read(|state| state.skipped_cdr_files().first_from(pushed + 1));
         if pushed >= last {
             changes.next().await;
-        } else if let Err(error) = push(&context, &term, &billing, pushed + 1).await {
+        } else if let Err(error) = push(&context, &term, &billing, next).await {
             failures += 1;
-            tracing::warn!(%error, file = pushed + 1, failures, "billing did not accept a CDR file");
+            tracing::warn!(%error, file = next, failures, "billing did not accept a CDR file");
             context.env.clock.sleep(PUSH_BACKOFF.delay(failures, &*random)).await;
         } else {
             failures = 0;

@@ -35,7 +35,7 @@ pub struct RenderedFile {
 /// journal lacks a record.
 pub async fn rendered(context: &Context, number: u64) -> Result<RenderedFile, RequestError> {
     let last = context.replica.read(State::last_cdr_file);
-    if !(1..=last).contains(&number) {
+    if !(1..=last).contains(&number) || context.replica.read(|state| state.skipped_cdr_files().contains(number)) {
         return Err(RequestError::refused(Refusal::CdrFileNotFound));
     }
     // `try_lock`: a request must not wait for low-priority work.

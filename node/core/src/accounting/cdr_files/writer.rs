@@ -109,8 +109,10 @@ impl Writer {
         })
         .await?;
         let mut marker = stored.clone();
+        let skipped = context.replica.read(|state| state.skipped_cdr_files().clone());
+        marker.differing.retain(|number| !skipped.contains(*number));
         if marker.written > last {
-            // Either this replica is behind, or the province was restored and will reuse these numbers.
+            // Either this replica is behind, or the province was restored and has not skipped these numbers yet.
             let newest = context.replica.read_linearizable(State::last_cdr_file).await.map_err(RequestError::from)?;
             marker.written = marker.written.min(newest);
             marker.differing.retain(|number| *number <= newest);
@@ -146,7 +148,7 @@ impl Writer {
             if marker.written >= last {
                 return Ok(());
             }
-            marker.written += 1;
+            marker.written = skipped.first_from(marker.written + 1);
             if !self.write(&dir, marker.written).await? {
                 marker.differing.insert(marker.written);
             }

@@ -70,7 +70,8 @@ impl Stage for CheckStage {
 
 /// Tests the preconditions without which a check would fail even though the books are correct.
 fn is_ready(state: &State, row: &Day, journal: &JournalStore) -> Result<(), StageError> {
-    let mut files = (row.cut.files.0..=row.cut.files.1).filter_map(|number| state.cdr_file(number));
+    let numbers = state.skipped_cdr_files().issued(row.cut.files.0..=row.cut.files.1);
+    let mut files = numbers.filter_map(|number| state.cdr_file(number));
     if state.next_timer().is_some_and(|due| due <= row.cut_at) {
         Err(StageError::Waiting("timers of the day have not fired yet"))
     } else if files.any(|file| file.rendered.is_none()) {

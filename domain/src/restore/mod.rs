@@ -1,0 +1,109 @@
+//! Fencing after a restore (decision 0111). The lost group may have issued numbers and paid out money between the
+//! restore point and the first log entry of the new group. That interval is the *lost period*.
+//!
+//! ```text
+//!  prepare_restore ─▶ first log entry ─▶ custody statements ─▶ ReleasePayouts
+//!  payouts are held   numbers skip ahead   lost payouts appear   lost payouts are deducted, the hold ends
+//! ```
+
+pub(crate) mod fence;
+pub mod hold;
+pub mod release;
+pub mod rollback;
+
+use std::ops::RangeInclusive;
+
+use serde::{Deserialize, Serialize};
+
+use crate::base::ids::SpId;
+use crate::base::table::Table;
+use crate::base::time::LogTime;
+
+/// The numbers of a sequence that restores have skipped.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SkippedNumbers {
+    /// The first and last number of each range, ascending.
+    ranges: Vec<(u64, u64)>,
+}
+
+impl SkippedNumbers {
+    /// Skips the numbers after `last` up to `fence`, and returns `fence`.
+    fn skip(&mut self, last: u64, fence: u64) -> u64 {
+        self.ranges.push((last + 1, fence));
+        fence
+    }
+
+    /// Returns `true` if `number` was skipped.
+    #[must_use]
+    pub fn contains(&self, number: u64) -> bool {
+        self.ranges.iter().any(|&(first, last)| (first..=last).contains(&number))
+    }
+
+    /// Returns how many numbers from 1 to `number` were not skipped.
+    #[must_use]
+    pub fn ordinal(&self, number: u64) -> u64 {
+        number - self.ranges.iter().map(|&(first, last)| (last.min(number) + 1).saturating_sub(first)).sum::<u64>()
+    }
+
+    /// Returns the `ordinal`-th number that was not skipped, or 0 for 0.
+    #[must_use]
+    pub fn number(&self, ordinal: u64) -> u64 {
+        let pass =
+            |number, &(first, last): &(u64, u64)| if first <= number { number + (last + 1 - first) } else { number };
+        self.ranges.iter().fold(ordinal, pass)
+    }
+
+    /// Returns the lowest number from `number` on that was not skipped.
+    #[must_use]
+    pub fn first_from(&self, number: u64) -> u64 {
+        self.number(self.ordinal(number.saturating_sub(1)) + 1)
+    }
+
+    /// Returns the numbers in `range` that were not skipped, ascending.
+    pub fn issued(&self, range: RangeInclusive<u64>) -> impl Iterator<Item = u64> {
+        let before = self.ordinal(range.start().saturating_sub(1));
+        (before + 1..=self.ordinal(*range.end())).map(move |ordinal| self.number(ordinal))
+    }
+
+    /// Returns how many numbers in `range` were not skipped.
+    #[must_use]
+    pub fn count(&self, range: RangeInclusive<u64>) -> u64 {
+        self.ordinal(*range.end()).saturating_sub(self.ordinal(range.start().saturating_sub(1)))
+    }
+}
+
+/// The lost period for which payouts are held.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct PayoutHold {
+    /// The earliest restore point since payouts were last released.
+    pub(crate) from: LogTime,
+    /// Log time of the new group's first entry; the restore point before that entry.
+    pub(crate) until: LogTime,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct RestoreRows {
+    /// Log time of the province's first entry.
+    pub(crate) origin: LogTime,
+    /// The restore point, until the first entry of the new group has fenced the numbers.
+    pub(crate) unfenced: Option<LogTime>,
+    pub(crate) hold: Option<PayoutHold>,
+    pub(crate) cdrs: SkippedNumbers,
+    pub(crate) cdr_files: SkippedNumbers,
+    pub(crate) product_changes: SkippedNumbers,
+    pub(crate) sp_events: Table<SpId, SkippedNumbers, 32>,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sequence_with_skipped_ranges_maps_to_consecutive_ordinals() {
+        let skipped = SkippedNumbers { ranges: vec![(1, 2), (5, 6), (7, 9), (11, 11)] };
+        assert_eq!(skipped.issued(1..=13).collect::<Vec<_>>(), [3, 4, 10, 12, 13]);
+        assert_eq!([0, 2, 4, 8, 10].map(|number| skipped.ordinal(number)), [0, 0, 2, 2, 3]);
+        assert_eq!([1, 4, 5, 11].map(|number| skipped.first_from(number)), [3, 4, 10, 12]);
+        assert_eq!((skipped.count(6..=12), skipped.number(0)), (2, 0));
+    }
+}

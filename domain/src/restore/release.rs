@@ -1,0 +1,141 @@
+//! Ends the hold on payouts. The same command charges each lost payout to its payee, so no payout file can be created
+//! while one is not deducted.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use crate::accounting::balancing::{DifferenceStatus, suspense};
+use crate::accounting::clearing::write;
+use crate::accounting::counterparty::Counterparty;
+use crate::accounting::posting;
+use crate::accounting::settlement::{Settlement, SettlementStatus, expected};
+use crate::base::ids::DifferenceId;
+use crate::base::money::Money;
+use crate::base::refusal::Refusal;
+use crate::base::time::BusinessDay;
+use crate::ledger::LedgerAccount;
+use crate::staff::Permission;
+use crate::staff::case::{Case, StaffCommand};
+use crate::state::State;
+use crate::state::journal::PostingReason;
+use crate::state::outcome::Outcome;
+
+/// Command that ends the hold on payouts after a restore. It requires maker-checker approval.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ReleasePayouts {
+    /// The payouts of the lost period. They must agree with the statements, so that a statement that is replaced
+    /// before the approval cannot change what is posted.
+    pub lost_payouts: Vec<LostPayout>,
+    /// Days of the lost period for which the bank issues no statement.
+    pub days_without_statement: Vec<BusinessDay>,
+}
+
+/// A payout that only the custody statement knows.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct LostPayout {
+    /// The 16-digit reference.
+    pub reference: u64,
+    /// The counterparty that received the money.
+    pub payee: Counterparty,
+    /// The amount debited less the amount returned, in fen.
+    pub amount: Money,
+}
+
+impl StaffCommand for ReleasePayouts {
+    fn case(&self, _: &State) -> Case {
+        let describe = |lost: &LostPayout| format!("{:016} {} {}", lost.reference, lost.payee, lost.amount);
+        let payouts: Vec<_> = self.lost_payouts.iter().map(describe).collect();
+        let days: Vec<_> = self.days_without_statement.iter().map(ToString::to_string).collect();
+        Case::new(Permission::PayoutResume, "payouts")
+            .after(json!({ "days_without_statement": days, "lost_payouts": payouts }))
+    }
+}
+
+/// Charges the lost payouts to their payees, deducts debts from unpaid settlements, and ends the hold.
+///
+/// # Errors
+/// In this order: [`Refusal::PayoutsNotHeld`]; [`Refusal::LostPeriodUnreconciled`]; [`Refusal::SpNotFound`];
+/// [`Refusal::LostPayoutsDiffer`].
+pub(crate) fn release_payouts(state: &mut State, command: &ReleasePayouts) -> Result<Outcome, Refusal> {
+    let hold = state.restore.hold.ok_or(Refusal::PayoutsNotHeld)?;
+    // A statement that was imported after the restore cannot be declared missing.
+    let is_waived = |day: &BusinessDay| {
+        let file = state.run_of(&Counterparty::Custody, *day).and_then(|run| run.files.last());
+        command.days_without_statement.contains(day) && file.is_none_or(|(_, at, _)| *at < hold.until)
+    };
+    if !state.unreconciled_days().iter().all(is_waived) {
+        return Err(Refusal::LostPeriodUnreconciled);
+    }
+    let mut lines = BTreeMap::<u64, Vec<(DifferenceId, Money)>>::new();
+    for (reference, row) in state.lost_payouts() {
+        lines.entry(reference).or_default().push((row.id, row.fen));
+    }
+    let mut charges = Vec::new();
+    for lost in &command.lost_payouts {
+        state.check_counterparty(&lost.payee)?;
+        let found = lines.remove(&lost.reference).ok_or(Refusal::LostPayoutsDiffer)?;
+        if !lost.payee.is_settled() || found.iter().map(|(_, fen)| -*fen).sum::<Money>() != lost.amount {
+            return Err(Refusal::LostPayoutsDiffer);
+        }
+        charges.extend(found.into_iter().map(|(id, fen)| (id, fen, &lost.payee)));
+    }
+    if !lines.is_empty() {
+        return Err(Refusal::LostPayoutsDiffer);
+    }
+    // No refusal is possible after this point.
+    for (id, fen, payee) in charges {
+        charge(state, id, fen, payee);
+    }
+    // This includes payouts without a reference, which staff have charged to an SP by an adjustment.
+    let unpaid = state.settlements().filter(|row| {
+        matches!(row.status, SettlementStatus::Drawn | SettlementStatus::Approved | SettlementStatus::Returned)
+    });
+    for row in unpaid.cloned().collect::<Vec<_>>() {
+        deduct_debt(state, row);
+    }
+    state.restore.hold = None;
+    state.entry.digest.feed(command);
+    Ok(Outcome::Done)
+}
+
+/// Resolves a difference by carrying it to the payee's next settlement.
+fn charge(state: &mut State, id: DifferenceId, fen: Money, payee: &Counterparty) {
+    let account = payee.account().expect("a settled counterparty has an account");
+    // Without an agreement with the custody bank, the line is not posted yet.
+    suspense::park(state, id, fen);
+    let item = suspense::change(state, id, |row| {
+        row.status = DifferenceStatus::Decided;
+        std::mem::take(&mut row.item)
+    });
+    posting::post(state, PostingReason::Parked(id), LedgerAccount::Suspense, account, item);
+    posting::carry(state, payee, account, -item);
+}
+
+/// Reduces the payout of a settlement that was drawn before its counterparty's debt was known.
+fn deduct_debt(state: &mut State, mut row: Settlement) {
+    // A drawn settlement takes its part of the carried amount only when it is approved.
+    let drawn = state.settlements_of(&row.counterparty).filter(|other| other.status == SettlementStatus::Drawn);
+    let pending: Money = drawn.map(|other| other.carried - other.carried_in).sum();
+    let party = write::party_mut(state, &row.counterparty);
+    let amount = row.payout.min(-(party.carried + pending));
+    if !amount.is_positive() {
+        return;
+    }
+    row.payout -= amount;
+    row.carried_in -= amount;
+    if row.status == SettlementStatus::Returned {
+        party.carried += amount;
+        party.returned -= amount;
+        if row.payout == Money::ZERO {
+            row.status = SettlementStatus::Approved;
+        }
+    } else if row.status == SettlementStatus::Approved {
+        party.carried += amount;
+        state.accounting.settlements.in_flight -= amount;
+        let account = row.counterparty.account().expect("a settled counterparty has an account");
+        posting::post(state, PostingReason::Settlement(row.id), LedgerAccount::PayoutsInFlight, account, amount);
+    }
+    expected::store(state, row);
+}

@@ -1,0 +1,88 @@
+//! The summary of the log entries that a restore rolls back.
+
+use std::collections::BTreeMap;
+
+use crate::accounting::cdrs::{CdrFile, CdrKind};
+use crate::accounting::settlement::{Settlement, SettlementStatus};
+use crate::base::ids::SettlementId;
+use crate::base::money::Money;
+use crate::base::time::LogTime;
+use crate::orders::OrderEvent;
+use crate::state::journal::{JournalBody, JournalRecord};
+
+/// What happened after a restore point, as far as the source of the restore shows it.
+#[derive(Debug, Default)]
+pub struct Rollback {
+    /// Index and log time of the first and the last entry.
+    entries: Option<[(u64, LogTime); 2]>,
+    orders: u64,
+    /// Count and total of the CDRs, by description.
+    cdrs: BTreeMap<&'static str, (u64, Money)>,
+    files: Vec<CdrFile>,
+    settlements: BTreeMap<SettlementId, Settlement>,
+    payouts: BTreeMap<u64, Settlement>,
+}
+
+impl Rollback {
+    /// Adds the next log entry, with its log time and its journal records.
+    pub fn add(&mut self, index: u64, at: LogTime, journal: Vec<JournalRecord>) {
+        self.entries.get_or_insert([(index, at); 2])[1] = (index, at);
+        for record in journal {
+            match record.body {
+                JournalBody::OrderMoved { event: OrderEvent::Created, .. } => self.orders += 1,
+                JournalBody::Charged(cdr) => {
+                    let description = match cdr.kind {
+                        CdrKind::Charge => "purchases charged",
+                        CdrKind::Reversal | CdrKind::Refund => "reversals and refunds",
+                        kind if kind.is_debit() => "transfers and other debits",
+                        _ => "top-ups and other credits",
+                    };
+                    let (count, total) = self.cdrs.entry(description).or_default();
+                    *count += 1;
+                    *total += cdr.amount;
+                }
+                JournalBody::CdrFileClosed(file) => self.files.push(*file),
+                JournalBody::SettledFor(row) => {
+                    if let (SettlementStatus::Instructed, Some(reference)) = (row.status, row.payout_reference) {
+                        self.payouts.insert(reference, (*row).clone());
+                    }
+                    self.settlements.insert(row.id, *row);
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Returns the summary as lines of text, with amounts in yuan.
+    #[must_use]
+    pub fn lines(&self) -> Vec<String> {
+        let Some([(first, from), (last, until)]) = self.entries else {
+            return vec![
+                "rolled back: no later entry was read from this source; the lost group may have had more".to_owned(),
+            ];
+        };
+        let mut lines = vec![
+            format!("rolled back: log entries {first} to {last}, {from} to {until}"),
+            format!("  orders placed: {}", self.orders),
+        ];
+        lines.extend(
+            self.cdrs.iter().map(|(description, (count, total))| format!("  {description}: {count}, {total} yuan")),
+        );
+        lines.extend(
+            self.files
+                .iter()
+                .map(|file| format!("  CDR file {}: {} records from {}", file.name(), file.records, file.first)),
+        );
+        lines.extend(self.settlements.values().map(|row| {
+            let Settlement { id, counterparty, from_day, upto_day, payout, .. } = row;
+            format!(
+                "  settlement {id} with {counterparty}, {from_day} to {upto_day}: {}, {payout} yuan",
+                row.status.name()
+            )
+        }));
+        lines.extend(self.payouts.iter().map(|(reference, row)| {
+            format!("  payout {reference:016} to {}: {} yuan, settlement {}", row.counterparty, row.payout, row.id)
+        }));
+        lines
+    }
+}

@@ -1,0 +1,73 @@
+//! The release of payouts that are held after a restore.
+
+use axum::extract::State;
+use mpss_domain::restore::release::{LostPayout, ReleasePayouts};
+use mpss_domain::{Command, Money};
+use mpss_http::{ErrorCode, Problem};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::access::{Route, route};
+use crate::api_request::{ApiRequest, HandlerResult};
+use crate::api_state::ApiState;
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(release, PayoutResume)]
+}
+
+/// A request to end the hold on payouts.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = ReleasePayouts)]
+struct ReleasePayoutsRequest {
+    /// Every payout on the custody statements that the restored province does not know.
+    #[serde(default)]
+    lost_payouts: Vec<LostPayoutLine>,
+    /// Days of the lost period for which the bank issues no statement.
+    #[serde(default)]
+    #[schema(example = json!(["2026-01-01"]))]
+    days_without_statement: Vec<String>,
+}
+
+/// A payout that was made after the restore point.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct LostPayoutLine {
+    /// Reference of 16 digits, as on the statement.
+    #[schema(example = "4426112400000001")]
+    payout_reference: String,
+    /// The payee, such as `sp:` and an SP's id.
+    #[schema(example = "upp")]
+    counterparty: String,
+    /// Amount in fen; 0 if the statements also show its return.
+    #[schema(example = 2559)]
+    amount_fen: i64,
+}
+
+fn parse<T: std::str::FromStr>(name: &'static str, text: &str, expected: &'static str) -> Result<T, Problem> {
+    text.parse().map_err(|_| Problem::field(ErrorCode::InvalidId, name, expected))
+}
+
+/// Release payouts after a restore.
+///
+/// Requires the reconciled custody statements of the lost period. Each lost payout is deducted from what its payee is
+/// owed. The alarm `payouts_held` lists the missing statements and the lost payouts.
+#[utoipa::path(
+    post, path = "/v1/payout-hold/release", tag = "accounting", operation_id = "release_payouts",
+    request_body = ReleasePayoutsRequest, responses(),
+)]
+async fn release(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (_, key, request) = (call.staff()?, call.key()?, call.json::<ReleasePayoutsRequest>()?);
+    let mut command = ReleasePayouts { lost_payouts: Vec::new(), days_without_statement: Vec::new() };
+    for line in &request.lost_payouts {
+        command.lost_payouts.push(LostPayout {
+            reference: parse("payout_reference", &line.payout_reference, "16 digits")?,
+            payee: parse("counterparty", &line.counterparty, "a counterparty, such as sp:<id>")?,
+            amount: Money::fen(line.amount_fen),
+        });
+    }
+    for day in &request.days_without_statement {
+        command.days_without_statement.push(parse("days_without_statement", day, "a date, such as 2026-01-01")?);
+    }
+    crate::staff::submit(&api, call.request(key, &request), Command::ReleasePayouts(Box::new(command)), None).await
+}

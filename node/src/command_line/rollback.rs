@@ -1,0 +1,17 @@
+//! The part of the output of `mpss restore` that says what is rolled back, fenced and held.
+
+use mpss_cluster::backup::RestoreReport;
+
+/// Returns the lines to print after a restore.
+pub(super) fn describe(restored: RestoreReport) -> Vec<String> {
+    let (mut lines, reached) = (restored.rolled_back, restored.position);
+    lines.push(
+        "fenced: CDR file and record numbers, payout references, call serials, SP event numbers, customer codes and message ids skip ahead at the first start"
+            .to_owned(),
+    );
+    lines.push(format!(
+        "held: payouts, until the custody statements from {} to the day of that start are reconciled and two users release them (POST /v1/payout-hold/release, docs/RESTORE.md)",
+        reached.at.business_day()
+    ));
+    lines
+}
