@@ -364,7 +364,7 @@ async fn merge_repairs_directories_of_one_group() {
     let is_intact =
         async |device: &Device| offline::check(&device.open(), &mut |_| {}).await.expect("read").damage.is_empty();
     // Only replica 1 has a snapshot.
-    for (device, fault) in devices.iter().zip([Fault::Delete, Fault::Flip(0), Fault::Flip(journals[2].len() - 9)]) {
+    for (device, fault) in devices.iter().zip([Fault::Flip(0), Fault::Delete, Fault::Flip(journals[2].len() - 9)]) {
         assert!(is_intact(device).await);
         damage(device, RECORDS_DIR, &file_name(0), fault).await;
         assert!(!is_intact(device).await, "{fault:?}");

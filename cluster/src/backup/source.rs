@@ -151,6 +151,8 @@ impl Source {
             self.synced.extend((end > 0).then_some(0..end));
             self.add_snapshot(opened).await?;
         }
+        let synced = self.records.synced().await;
+        self.synced.extend(synced.filter(|end| *end > 0).map(|end| 0..end));
         self.committed = last_entry;
         if let Ok(log) = recovery::recover(&self.disk.subdir("log").await?).await {
             // Includes entries not known to be committed: the leader may have acknowledged them, and none was refused.

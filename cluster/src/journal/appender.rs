@@ -79,6 +79,7 @@ impl Appender {
             self.writer = self.store.files().writer();
         }
         self.writer.sync().await?;
+        let _ = self.store.files().note_synced(self.encoder.end()).await;
         self.store.save_index()?;
         Ok(self.encoder.end())
     }

@@ -3,6 +3,7 @@
 //! ```text
 //!  journal/records/OFFSET    frames from that offset on; the same bytes on every replica
 //!  journal/archive/OFFSET    the same file compressed; read if the plain file is absent
+//!  journal/synced            an offset up to which the appended frames were synced; only a hint for offline checks
 //! ```
 
 use std::collections::BTreeMap;
@@ -17,11 +18,13 @@ use super::frame::{Extent, Frame, file_range};
 use super::reader::{FrameReader, Scan};
 use super::record_file::{RecordFile, ready};
 use crate::bulk_file::BulkFile;
+use crate::framed_file;
 
 /// Directory of the record files, relative to a data directory or a backup.
 pub const RECORDS_DIR: &str = "journal/records";
 /// Directory of the compressed record files.
 pub const ARCHIVE_DIR: &str = "journal/archive";
+const SYNCED: &str = "synced";
 
 /// Returns the name of the record file that contains `offset`.
 #[must_use]
@@ -121,6 +124,21 @@ impl RecordFiles {
         }
         file.sync().await?;
         self.records.rename(&temporary, &name).await
+    }
+
+    /// Records that the frames before `offset` were synced, so that an offline check can tell a truncated file from an
+    /// unfinished write. The note is overwritten in place, because a torn or missing one only claims less.
+    pub(super) async fn note_synced(&self, offset: u64) -> io::Result<()> {
+        let dir = self.root.subdir("journal").await?;
+        let file = dir.open(SYNCED).await?;
+        file.write_at(0, &framed_file::frame(&offset.to_le_bytes())).await?;
+        file.sync().await
+    }
+
+    /// Returns the offset of the last [`Self::note_synced`], if it is readable.
+    pub(crate) async fn synced(&self) -> Option<u64> {
+        let dir = self.root.subdir("journal").await.ok()?;
+        framed_file::read::<[u8; 8]>(&dir, SYNCED).await.ok()?.map(u64::from_le_bytes)
     }
 
     pub(crate) fn writer(&self) -> RecordWriter {
