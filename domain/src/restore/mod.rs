@@ -48,8 +48,9 @@ impl SkippedNumbers {
     /// Returns the `ordinal`-th number that was not skipped, or 0 for 0.
     #[must_use]
     pub fn number(&self, ordinal: u64) -> u64 {
-        let pass =
-            |number, &(first, last): &(u64, u64)| if first <= number { number + (last + 1 - first) } else { number };
+        let pass = |number: u64, &(first, last): &(u64, u64)| {
+            if first <= number { number + (last + 1 - first) } else { number }
+        };
         self.ranges.iter().fold(ordinal, pass)
     }
 

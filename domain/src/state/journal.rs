@@ -174,7 +174,7 @@ pub enum TopUpSource {
 
 impl JournalBody {
     /// Returns the stream id and the sequence number of a record that belongs to a stream. Sequence numbers start at 1
-    /// and have no gaps, except in the streams of evicted rows.
+    /// and have no gaps, except in the streams of evicted rows and where a restore skips CDR and CDR file numbers.
     #[must_use]
     pub fn stream(&self) -> Option<(u64, u64)> {
         match self {

@@ -3,13 +3,16 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
+use mpss_api::development::BuiltInUsers;
 use mpss_api_types::Request;
+use mpss_routing::http::{NodeLink, sockets};
 use mpss_tests::fixture::{TIMEOUT, TestDir, plan, with_cluster};
 use mpss_tests::harness::{Harness, NewProduct, purchase};
 use mpss_tests::poll::until;
 use mpss_tests::process::Process;
 use mpss_tests::seeded::SeededRng;
-use mpss_tests::{binary, number_table};
+use mpss_tests::{binary, clock, number_table};
+use serde_json::{Value, json};
 
 use crate::init::{get, init_province, printed, run, serve};
 
@@ -34,22 +37,51 @@ impl Province {
     }
 
     fn start(&self, log: &str) -> Vec<Process> {
+        self.start_days_later(log, 0)
+    }
+
+    fn start_days_later(&self, log: &str, days: i64) -> Vec<Process> {
         let node = |number: u32| {
             let settings = self.file(&format!("node-{number}.toml"));
             let log = self.dir.join(format!("{log}-{number}"));
-            let process = serve(number, &settings, &log);
+            let process = serve(number, &settings, &log).with_clock_offset(clock::offset_ms() + days * 86_400_000);
             process.start();
             process
         };
         (1..=3).map(node).collect()
     }
 
-    async fn get(&self, path: &str) -> Result<serde_json::Value, String> {
+    async fn get(&self, path: &str) -> Result<Value, String> {
         let (status, text) = get(&format!("{}{path}", self.url)).await?;
         if status != 200 {
             return Err(text);
         }
         serde_json::from_str(&text).map_err(|error| error.to_string())
+    }
+
+    /// Repeats a request as the built-in users until its status is in `expected`, and returns the body.
+    async fn send(&self, key: &str, request: Request, expected: std::ops::Range<u16>) -> Value {
+        let call = request.with_key(key).header("accept", "application/json").message(0);
+        let users = BuiltInUsers(sockets());
+        until(key, TIMEOUT, async || {
+            let reply = users.send(&self.url, &call, TIMEOUT).await.map_err(|error| format!("{error:?}"))?;
+            let body: Value = serde_json::from_slice(&reply.body).unwrap_or_default();
+            if expected.contains(&reply.status) { Ok(body) } else { Err(body.to_string()) }
+        })
+        .await
+    }
+
+    async fn send_ok(&self, key: &str, request: Request) -> Value {
+        self.send(key, request, 200..300).await
+    }
+
+    /// Waits until the body at `path` contains `text`, and returns it.
+    async fn wait_for(&self, path: &str, text: &str) -> Value {
+        until(text, TIMEOUT, async || {
+            let body = self.get(path).await?;
+            if body.to_string().contains(text) { Ok(body) } else { Err(body.to_string()) }
+        })
+        .await
     }
 
     /// Runs the idempotent first-sale script and returns the account id and the order id.
@@ -139,6 +171,62 @@ async fn province_is_restored_from_one_backup() {
     assert_eq!(province.sell().await, (account.clone(), order), "repeated requests get the same responses");
     until("all three are healthy", TIMEOUT, async || tried(&run(binary::mpss(), &["status", "--url", &province.url])))
         .await;
+}
+
+#[tokio::test]
+async fn restore_to_before_a_payout_neither_pays_again_nor_reuses_cdr_files() {
+    let dir = TestDir::create();
+    let directory = dir.path().join("province");
+    let province = Province { url: format!("http://{}", init_province(&directory)), dir: directory };
+    let text = |value: &Value| value.as_str().expect("a string").to_owned();
+    let close_file = || Request::post("/v1/cdr-files/close", json!({}));
+
+    let nodes = province.start("log");
+    let order = format!("/v1/orders/{}", province.sell().await.1);
+    province.send_ok("deliver", Request::post(format!("{order}/delivery"), json!({"result": "accepted"}))).await;
+    let sp = text(&province.wait_for(&order, "delivered").await["product"]["sp_id"]);
+    let (payee, account) = (format!("sp:{sp}"), json!({"name": "First shop", "bank": "ICBC", "number": "0044010001"}));
+    province.send_ok("agreement", Request::put(format!("/v1/agreements/{payee}"), json!({}))).await;
+    province.send_ok("account", Request::put(format!("/v1/sps/{sp}/payout-account"), &account)).await;
+    province.send_ok("policy", Request::put("/v1/accounting-policy", json!({"custody_account": account}))).await;
+    let sold_on = text(&province.send_ok("first-file", close_file()).await["day"]);
+    nodes.iter().for_each(Process::kill);
+
+    let nodes = province.start_days_later("log-next-day", 1);
+    let day = text(&province.send_ok("second-file", close_file()).await["day"]);
+    let entry = province.wait_for("/v1/trial-balance", "log_index").await["log_index"].to_string();
+    let settle = || Request::post("/v1/settlements", json!({"counterparty": payee, "upto_day": sold_on}));
+    let instruct = |row: &Value| Request::post("/v1/payout-files", json!({"settlement_ids": [row["settlement_id"]]}));
+    let settlement = province.send_ok("settle", settle()).await;
+    let reference = text(&province.send_ok("pay", instruct(&settlement)).await["payouts"][0]["payout_reference"]);
+    let lost_file = text(&province.send_ok("lost-file", close_file()).await["name"]);
+    nodes.iter().for_each(Process::kill);
+
+    for number in 1..=3 {
+        let data_dir = province.file(&format!("node-{number}"));
+        std::fs::rename(&data_dir, format!("{data_dir}-lost")).expect("moved aside");
+        let (from, settings) = (province.file("node-1-lost"), format!("{data_dir}.toml"));
+        let listed =
+            done(&run(binary::mpss(), &["restore", "--from", &from, "--config", &settings, "--to-entry", &entry]));
+        assert!(listed.contains(&format!("payout {reference} to {payee}: 3.50 yuan")), "{listed}");
+        assert!(listed.contains(&lost_file) && listed.contains("held: payouts"), "{listed}");
+    }
+    let _nodes = province.start_days_later("log-restored", 1);
+    let new_file = text(&province.send_ok("new-file", close_file()).await["name"]);
+    let files = province.wait_for("/v1/cdr-files", &new_file).await.to_string();
+    assert!(new_file > lost_file && !files.contains(&lost_file), "{files}");
+    let settlement = province.send_ok("settle", settle()).await;
+    assert_eq!(province.send("pay-held", instruct(&settlement), 400..500).await["code"], "payouts_held");
+
+    let rest = format!("{day}T00:00:00+08:00,350,0,done,{day}");
+    let header = "line,kind,our_id,their_id,time,amount_fen,fee_fen,status,day";
+    let statement = format!("{header}\n1,payout,{reference},b1,{rest}\n2,total,custody,,{rest}\n");
+    let upload = Request::new("POST", format!("/v1/reconciliations/custody/files?layout=canonical&day={day}"));
+    province.send_ok("statement", upload.body("text/csv", statement)).await;
+    province.wait_for("/v1/accounting/alarms", &format!("[]; lost payouts: [{reference} 3.50]")).await;
+    let lost = json!({"payout_reference": reference, "counterparty": payee, "amount_fen": 350});
+    province.send_ok("release", Request::post("/v1/payout-hold/release", json!({"lost_payouts": [lost]}))).await;
+    assert_eq!(province.send("pay-again", instruct(&settlement), 400..500).await["code"], "nothing_to_settle");
 }
 
 #[test]

@@ -42,7 +42,8 @@ impl StaffCommand for InstructPayouts {
 /// Creates the payouts of the settlements and their payout file.
 ///
 /// # Errors
-/// In this order: [`Refusal::PayoutsHeld`]; [`Refusal::AmountOutOfRange`] for too many settlements; for each one,
+/// In this order: [`Refusal::PayoutsHeld`]; [`Refusal::AmountOutOfRange`]
+/// for too many settlements; for each one,
 /// [`Refusal::SettlementNotFound`], [`Refusal::SettlementInvalidStatus`], and [`Refusal::SettlementAccountMissing`] if there is
 /// no account or a payout to it was returned; [`Refusal::NothingToSettle`]; [`Refusal::CustodyAccountMissing`].
 pub(crate) fn instruct_payouts(state: &mut State, command: &InstructPayouts) -> Result<Outcome, Refusal> {
