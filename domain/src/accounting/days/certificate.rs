@@ -50,6 +50,11 @@ impl State {
             let first = row.decisions.iter().filter_map(|(decision, _)| self.difference(decision.difference)).map(|difference| difference.day).min()?;
             (first < day).then(|| json!({ "adjustment_id": row.id.to_string(), "day": first.to_string(), "fen": row.fen().as_fen() }))
         });
+        let mut cdrs = json!({ "first": cut.cdrs.0, "last": cut.cdrs.1 });
+        let skipped = cut.cdrs.1 + 1 - cut.cdrs.0 - self.skipped_cdrs().count(cut.cdrs.0..=cut.cdrs.1);
+        if skipped > 0 {
+            cdrs["skipped"] = skipped.into();
+        }
         let mut payload = json!({
             "province": self.province.to_string(), "day": day.to_string(),
             "first_index": cut.entries.0, "last_index": cut.entries.1,
@@ -57,7 +62,7 @@ impl State {
             "lines": { "count": report.entries.count, "sum_fen": report.entries.sum.as_fen(), "digest": format!("{:032x}", report.entries.digest) },
             "trial_balance": accounts.into_iter().map(|(account, balance)| json!({ "account": account, "balance_fen": fen(balance) })).collect::<Vec<_>>(),
             "checks": checks.collect::<Vec<_>>(),
-            "cdrs": { "first": cut.cdrs.0, "last": cut.cdrs.1 }, "cdr_files": files.collect::<Vec<_>>(),
+            "cdrs": cdrs, "cdr_files": files.collect::<Vec<_>>(),
             "positions": positions.collect::<Vec<_>>(), "net_fen": net.as_fen(),
             "deferred": row.deferred.iter().map(ToString::to_string).collect::<Vec<_>>(),
             "signed_at_index": self.index,

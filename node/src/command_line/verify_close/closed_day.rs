@@ -45,6 +45,9 @@ struct Check {
 struct Numbers {
     first: u64,
     last: u64,
+    /// How many numbers in the range a restore has skipped.
+    #[serde(default)]
+    skipped: u64,
 }
 
 #[derive(Deserialize)]
@@ -116,7 +119,7 @@ impl ClosedDay {
             (
                 "the records of the CDR files",
                 cdr_files.iter().map(|file| i128::from(file.records)).sum(),
-                i128::from(cdrs.last) + 1 - i128::from(cdrs.first),
+                i128::from(cdrs.last) + 1 - i128::from(cdrs.first) - i128::from(cdrs.skipped),
             ),
         ];
         match sums.into_iter().find(|(_, sum, must)| sum != must) {
