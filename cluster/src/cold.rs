@@ -38,13 +38,15 @@ impl ColdReader {
             let (state, journal_store, read) = (state.clone(), self.journal_store.clone(), read.clone());
             let found =
                 self.scope.on_dedicated("cold rows", Box::pin(async move { read(state, &journal_store) })).await;
-            if let Ok(found) = found.ok_or(ReadError::Stopped)? {
-                return Ok(found);
+            match found.ok_or(ReadError::Stopped)? {
+                Ok(found) => return Ok(found),
+                Err(NotOnDisk::Lost) => return Err(ReadError::RecordLost),
+                Err(NotOnDisk::Missing) => {}
             }
             tokio::select! {
                 biased;
                 () = self.clock.sleep_until(deadline) => {
-                    tracing::warn!(gaps = ?self.journal_store.gaps(), "{NotOnDisk}");
+                    tracing::warn!(gaps = ?self.journal_store.gaps(), "{}", NotOnDisk::Missing);
                     return Err(ReadError::Unavailable);
                 }
                 changed = changes.changed() => changed.map_err(|_| ReadError::Stopped)?,

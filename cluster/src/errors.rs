@@ -31,6 +31,9 @@ pub enum ProposeError {
     /// The proposal timed out and may have been applied. Retry with the same request id.
     #[error("timed out; the outcome is unknown")]
     Unknown,
+    /// The command needs a lost journal record and was not applied. An earlier attempt may have been.
+    #[error("the command needs a journal record that is lost on every replica")]
+    RecordLost,
     /// This replica has stopped permanently.
     #[error("this replica has stopped")]
     Stopped,
@@ -42,6 +45,9 @@ pub enum ReadError {
     /// No leader confirmed the read.
     #[error("the province has no leader to confirm the read")]
     Unavailable,
+    /// The read needs a lost journal record.
+    #[error("the read needs a journal record that is lost on every replica")]
+    RecordLost,
     /// This replica has stopped permanently.
     #[error("this replica has stopped")]
     Stopped,
@@ -52,6 +58,7 @@ impl From<ReadError> for ProposeError {
     fn from(error: ReadError) -> Self {
         match error {
             ReadError::Unavailable => Self::Unavailable,
+            ReadError::RecordLost => Self::RecordLost,
             ReadError::Stopped => Self::Stopped,
         }
     }

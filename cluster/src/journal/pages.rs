@@ -29,15 +29,19 @@ impl JournalStore {
         }
     }
 
-    /// Returns up to `limit` records of one account's chain, newest first, starting at `newest`.
+    /// Returns up to `limit` records of one account's chain, newest first, starting at `newest`. The chain ends
+    /// before a lost record.
     ///
     /// # Errors
-    /// [`JournalError`] if one of the records is missing, lost or unreadable.
+    /// [`JournalError`] if the first record is lost, or any is missing or unreadable.
     pub fn chain(&self, newest: Option<RecordPosition>, limit: usize) -> Result<Vec<JournalRecord>, JournalError> {
         let mut found: Vec<JournalRecord> = Vec::new();
         let mut next = newest;
         while let Some(position) = next.filter(|_| found.len() < limit) {
-            let record = self.get(position)?;
+            let record = match self.get(position) {
+                Err(JournalError::Lost) if !found.is_empty() => break,
+                record => record?,
+            };
             // Follow only backward links, so that the loop terminates.
             next = record.previous.filter(|previous| *previous < position);
             found.push(record);

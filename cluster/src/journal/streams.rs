@@ -1,6 +1,8 @@
 //! Reads the records of a stream in the order of their sequence numbers.
 
-use mpss_domain::JournalRecord;
+use std::ops::Range;
+
+use mpss_domain::{JournalRecord, LogTime};
 
 use super::cursor::Cursor;
 use super::store::{GapKind, JournalError, JournalStore};
@@ -41,6 +43,24 @@ pub enum StreamStop {
 }
 
 impl JournalStore {
+    /// Returns the number and log time of the first readable record of a stream in `numbers`, skipping all gaps.
+    ///
+    /// # Errors
+    /// [`JournalError`] if the index or a file is unreadable.
+    pub fn first_intact(&self, stream: u64, numbers: Range<u64>) -> Result<Option<(u64, LogTime)>, JournalError> {
+        let (mut cursor, mut next, mut limit) = (Cursor::new(self), numbers.start, 1);
+        while next < numbers.end {
+            let slots = cursor.slots(stream, next, limit)?;
+            (next, limit) = (slots.last().map_or(numbers.end, |slot| slot.number + 1), READ_SLOTS as usize);
+            for slot in slots.into_iter().take_while(|slot| slot.number < numbers.end) {
+                if let Ok(record) = cursor.record_of(slot)? {
+                    return Ok(Some((slot.number, record.at)));
+                }
+            }
+        }
+        Ok(None)
+    }
+
     /// Returns the records of a stream with the `limit` numbers from `from` on. Numbers start at 1. The result ends
     /// before the first missing record, so every replica returns a prefix of the same sequence.
     ///

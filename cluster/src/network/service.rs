@@ -535,6 +535,6 @@ fn refusal(error: ProposeError) -> ProposeRefusal {
         ProposeError::Unavailable | ProposeError::Stopped => ProposeRefusal::Unavailable,
         ProposeError::TooLarge { .. } => ProposeRefusal::Malformed,
         ProposeError::DiskSpaceLow => ProposeRefusal::DiskSpaceLow,
-        ProposeError::Unknown => ProposeRefusal::Unknown,
+        ProposeError::Unknown | ProposeError::RecordLost => ProposeRefusal::Unknown,
     }
 }

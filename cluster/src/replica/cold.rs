@@ -20,7 +20,8 @@ impl Replica {
     /// Like [`Self::read`], but first loads any evicted rows of `names`.
     ///
     /// # Errors
-    /// [`ReadError::Unavailable`] if this replica's journal store still lacks them at the timeout.
+    /// [`ReadError::Unavailable`] if this replica's journal store still lacks them at the timeout;
+    /// [`ReadError::RecordLost`] if no replica has them.
     pub async fn read_with_cold<R>(&self, names: &[ColdRef], query: impl FnOnce(&State) -> R) -> Result<R, ReadError> {
         let state = {
             let state = self.inner.shared.state.read();

@@ -31,6 +31,8 @@ pub struct WitnessTree {
     pub province: ProvinceId,
     /// Size of the tree before `leaves`. The leaves are ignored unless this equals the stored size.
     pub after: u64,
+    /// Right edge of the tree of size `after`, from a province that has lost records; otherwise empty.
+    pub edge: Vec<Hash>,
     /// Hashes of the next audit records.
     pub leaves: Vec<Hash>,
     /// Size and root of the claimed tree head.
@@ -39,6 +41,10 @@ pub struct WitnessTree {
 
 pub(crate) fn witness_tree(state: &mut State, command: &WitnessTree) -> Result<Outcome, Refusal> {
     let mut tree = state.witnessed_tree(command.province);
+    // A witness that has seen nothing accepts any log, so it may as well start from an edge.
+    if tree.size() == 0 {
+        tree = Tree::resume(command.after, command.edge.clone()).unwrap_or_default();
+    }
     if tree.size() == command.after {
         command.leaves.iter().for_each(|leaf| tree.push(*leaf));
     }

@@ -17,7 +17,7 @@ use crate::base::time::LogTime;
 /// Target number of rows in a block.
 pub(super) const BLOCK_ROWS: usize = 32;
 
-const PAGE_BLOCKS: usize = 64;
+pub(super) const PAGE_BLOCKS: usize = 64;
 
 /// A 128-bit XXH3 hash, like the digests that replicas compare. It detects corruption, not forgery: an attacker who can
 /// propose a forged row can also propose a top-up.
@@ -33,7 +33,7 @@ impl Digest {
         Self::new(xxh3_128(bytes))
     }
 
-    fn of_list(list: &[(u64, Self)]) -> Self {
+    pub(super) fn of_list(list: &[(u64, Self)]) -> Self {
         let mut hasher = Xxh3::new();
         for (key, Self([high, low])) in list {
             hasher.update([*key, *high, *low].map(u64::to_le_bytes).as_flattened());
@@ -149,9 +149,9 @@ impl ColdStore {
         self.pages.remove(&last);
     }
 
-    /// Returns `true` if a proof for `key` needs the record of its page.
-    pub(super) fn is_paged(&self, key: u64) -> bool {
-        self.pages.iter_from(key).next().is_some()
+    /// Returns the last key of the full page that covers `key`, if there is one.
+    pub(super) fn page_end(&self, key: u64) -> Option<u64> {
+        self.pages.iter_from(key).next().map(|(last, _)| *last)
     }
 
     /// Appends a block at log time `at` and returns the records to write to the journal.

@@ -1,7 +1,7 @@
 //! Cold rows: memory use stays flat, and evicted rows can be recalled, but only in their latest version.
 
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::cold::{ColdPolicy, Proof, Recall};
+use mpss_domain::cold::{ColdJournal, ColdPolicy, ColdRecord, NotOnDisk, Proof, Recall};
 use mpss_domain::{
     AccountId, Command, CommandEnvelope, EffectId, Money, OrderId, Outcome, PaymentId, ProductId, Refusal, Reply,
     Request, Scope, command,
@@ -273,4 +273,46 @@ fn cold_order_is_refundable_within_retention_and_readable_after() {
         .with_cold_rows(&[orders[0].into(), orders[1].into()], &fixture.disk)
         .expect("retained");
     assert_eq!([0, 1].map(|index| seen.order(orders[index]).expect("found").refunded.as_fen()), [1, 0]);
+}
+
+/// A journal that has lost the records for which the predicate holds.
+struct DamagedDisk<'a>(&'a Disk, &'a dyn Fn(&ColdRecord) -> bool);
+
+impl ColdJournal for DamagedDisk<'_> {
+    fn first_from(&self, stream: u64, number: u64) -> Result<Option<ColdRecord>, NotOnDisk> {
+        let record = self.0.first_from(stream, number)?;
+        if record.as_ref().is_some_and(self.1) { Err(NotOnDisk::Lost) } else { Ok(record) }
+    }
+
+    fn numbers(&self, stream: u64, range: std::ops::RangeInclusive<u64>) -> Result<Vec<u64>, NotOnDisk> {
+        self.0.numbers(stream, range)
+    }
+
+    fn index_gap(&self, _: u64) -> Option<NotOnDisk> {
+        None
+    }
+}
+
+#[test]
+fn cold_order_is_lost_only_with_its_newest_row() {
+    let mut fixture = Fixture::new(u64::MAX);
+    let orders = fixture.sell(3_000);
+    let mut superseded = 0;
+    for _ in 0..2 {
+        fixture.later(2 * HOUR_MS);
+        superseded = fixture.world.state.index();
+        assert!(matches!(fixture.submit(refund(orders[0], 1)).outcome, Outcome::Refund(..)));
+        fixture.sell(1);
+    }
+    fixture.later(2 * HOUR_MS);
+    let is_redundant = |record: &ColdRecord| match record {
+        ColdRecord::Late { index, .. } => *index <= superseded,
+        other => matches!(other, ColdRecord::Page(..)),
+    };
+    for order in [orders[0], orders[100]] {
+        let command = refund(order, 1);
+        let proofs = |disk: DamagedDisk<'_>| fixture.world.state.clone().proofs_for(&command, &disk);
+        assert_eq!(proofs(DamagedDisk(&fixture.disk, &is_redundant)), Ok(fixture.proofs(&command)));
+        assert_eq!(proofs(DamagedDisk(&fixture.disk, &|record| !is_redundant(record))), Err(NotOnDisk::Lost));
+    }
 }

@@ -338,6 +338,7 @@ fn witness_refuses_diverging_audit_log() {
         leaves.iter().for_each(|leaf| tree.push(*leaf));
         let head = (tree.size(), tree.root());
         fixture.apply(Command::WitnessTree(Box::new(WitnessTree {
+            edge: Vec::new(),
             province: province(51),
             after: after as u64,
             leaves: leaves[after..].into(),

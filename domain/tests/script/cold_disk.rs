@@ -1,6 +1,7 @@
 //! An in-memory store for a journal's cold records.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use mpss_domain::JournalRecord;
 use mpss_domain::cold::{ColdJournal, ColdRecord, NotOnDisk};
@@ -26,7 +27,12 @@ impl ColdJournal for Disk {
         Ok(self.0.range((stream, number)..=(stream, u64::MAX)).next().map(|(_, record)| record.clone()))
     }
 
-    fn is_whole(&self, _: u64, _: u64) -> bool {
-        true
+    fn numbers(&self, stream: u64, range: RangeInclusive<u64>) -> Result<Vec<u64>, NotOnDisk> {
+        let numbers = self.0.range((stream, *range.start())..=(stream, u64::MAX)).map(|((_, number), _)| *number);
+        Ok(numbers.take_while(|number| range.contains(number)).collect())
+    }
+
+    fn index_gap(&self, _: u64) -> Option<NotOnDisk> {
+        None
     }
 }

@@ -116,7 +116,7 @@ impl Runner {
                 let all = step.need("lines")?.bytes().map(|line| leaf(&[line]));
                 all.clone().for_each(|leaf| tree.push(leaf));
                 let (leaves, head) = (all.skip(after as usize).collect(), (tree.size(), tree.root()));
-                Command::WitnessTree(Box::new(WitnessTree { province, after, leaves, head }))
+                Command::WitnessTree(Box::new(WitnessTree { edge: Vec::new(), province, after, leaves, head }))
             }
             _ => Command::ResetWitness(ResetWitness { province: province(step.name(0)?)? }),
         })

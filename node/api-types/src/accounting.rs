@@ -17,6 +17,9 @@ pub struct PostingPage {
     /// The log index up to which the pages so far are complete. Continue until it reaches `log_index` of the trial
     /// balance.
     pub log_index: u64,
+    /// `true` if lost journal records were skipped before this page; otherwise absent.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub incomplete: bool,
 }
 
 /// One posting against another province.

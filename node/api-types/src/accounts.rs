@@ -288,6 +288,9 @@ pub struct StatementResponse {
     pub next_cursor: Option<String>,
     /// Position in the home province's log at which this was read.
     pub log_index: u64,
+    /// `true` if older entries cannot be shown because a journal record is lost; otherwise absent.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub incomplete: bool,
 }
 
 /// One line of a statement.

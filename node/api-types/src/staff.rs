@@ -75,6 +75,9 @@ pub struct AuditPage {
     pub upto: u64,
     /// Number of the newest record.
     pub newest: u64,
+    /// `true` if this page skips lost records; otherwise absent.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub incomplete: bool,
 }
 
 /// A signed tree head of the audit log.

@@ -61,6 +61,11 @@ pub enum RequestError {
     /// The request may have taken effect. Retry with the same request id.
     #[error("the outcome is unknown; retry with the same idempotency key")]
     Unknown,
+    /// The request needs a journal record that no replica has. An earlier attempt may have taken effect.
+    #[error(
+        "a record is lost on every replica; ask the operator for the outcome, and do not use a new idempotency key"
+    )]
+    RecordLost,
 }
 
 impl RequestError {
@@ -113,6 +118,7 @@ impl From<ProposeError> for RequestError {
             ProposeError::Busy { retry_after } => Self::Busy { retry_after },
             ProposeError::DiskSpaceLow => Self::DiskSpaceLow,
             ProposeError::Unknown => Self::Unknown,
+            ProposeError::RecordLost => Self::RecordLost,
             ProposeError::TooLarge { .. } => {
                 Self::Malformed { code: "too_large", field: "", detail: error.to_string() }
             }
@@ -123,7 +129,7 @@ impl From<ProposeError> for RequestError {
 
 impl From<ReadError> for RequestError {
     fn from(error: ReadError) -> Self {
-        Self::Unavailable(error.to_string())
+        if error == ReadError::RecordLost { Self::RecordLost } else { Self::Unavailable(error.to_string()) }
     }
 }
 

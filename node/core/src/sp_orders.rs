@@ -36,7 +36,8 @@ impl SpOrders {
     /// Finds the newest orders placed within `range`.
     ///
     /// # Errors
-    /// [`RequestError::Unavailable`] without a leader, or while this node's journal is being refilled.
+    /// [`RequestError::Unavailable`] without a leader, or while this node's journal is being refilled;
+    /// [`RequestError::RecordLost`] if an order or event of the page is lost.
     pub async fn find(context: &Context, sp: SpId, range: Range<LogTime>) -> Result<Self, RequestError> {
         let state = context.replica.read_linearizable(|state| Box::new(state.clone())).await?;
         let Some(cold_until) = state.cold_until().filter(|until| *until >= range.start) else {
@@ -71,12 +72,12 @@ fn newest_order_ids(
     last: u64,
     range: &Range<LogTime>,
 ) -> Result<(BTreeSet<OrderId>, Option<LogTime>), JournalError> {
-    let first = journal::first_number_from(journal, sp.bits(), last, range.start)?;
-    let mut end = journal::first_number_from(journal, sp.bits(), last, range.end.plus_ms(FIRST_EVENT_WITHIN_MS))?;
+    let period = range.start..range.end.plus_ms(FIRST_EVENT_WITHIN_MS);
+    let Range { start: first, mut end } = journal::numbers_in(journal, sp.bits(), last, &period)?;
     let mut ids = BTreeSet::new();
     while end > first {
         let (begin, mut earliest) = (end.saturating_sub(CHUNK_EVENTS).max(first), LogTime(u64::MAX));
-        journal::for_each_record(journal, sp.bits(), begin..=end - 1, |record| {
+        let lost = journal::for_each_record(journal, sp.bits(), begin..=end - 1, |record| {
             earliest = earliest.min(record.at);
             if let JournalBody::SpEventPublished { event: SpEvent::Order { order, .. }, .. } = record.body
                 && range.contains(&order.issued_at())
@@ -84,6 +85,9 @@ fn newest_order_ids(
                 ids.insert(order);
             }
         })?;
+        if lost > 0 {
+            return Err(JournalError::Lost);
+        }
         end = begin;
         // No order has an event before it was placed.
         let complete_from = earliest.plus_ms(1);

@@ -147,6 +147,8 @@ error_codes! {
     InvalidValue = 180 "invalid_value" 400 never "A value is not valid" "取值无效";
     /// An internal error; it was logged.
     Internal = 190 "internal" 500 retry "Internal error" "系统内部错误";
+    /// The request needs a record that no replica has. This says nothing about the outcome of an earlier request.
+    RecordLost = 191 "record_lost" 500 retry "A stored record is lost; ask the operator" "相关记录已丢失，请联系运营方核实";
     /// The request has no signature.
     SignatureMissing = 201 "signature_missing" 401 never "The request is not signed" "请求未签名";
     /// The signature headers exceed the size limit.

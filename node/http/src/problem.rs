@@ -327,6 +327,7 @@ impl From<RequestError> for Problem {
             }
             RequestError::EncryptionKey(reason) => Self::detailed(ErrorCode::EncryptionKeyUnavailable, reason),
             RequestError::Unknown => Self::new(ErrorCode::OutcomeUnknown),
+            lost @ RequestError::RecordLost => Self::detailed(ErrorCode::RecordLost, lost.to_string()),
         }
     }
 }

@@ -108,9 +108,7 @@ fn is_same((cold, warm): (&JournalRecord, &JournalRecord)) -> bool {
 /// Returns `true` if every replica's journal store contains all entries that the replica has applied.
 pub(super) fn are_on_disk(country: &Country) -> bool {
     let is_whole = |name: &String| {
-        country
-            .context(name)
-            .is_some_and(|node| node.replica.journal_store().is_whole(0, node.replica.read(State::index)))
+        country.context(name).is_some_and(|node| node.replica.journal_store().is_whole(node.replica.read(State::index)))
     };
     country.plan().hot_ms == 0 || country.names().iter().all(is_whole)
 }

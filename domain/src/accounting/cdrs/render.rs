@@ -12,6 +12,8 @@ use crate::rails::funding::Billing;
 
 /// Maximum size of the peer's reference and of the external number after escaping, in bytes.
 const EXTERNAL_BYTES_MAX: usize = 64;
+/// Index of the amount among the fields of a record.
+const AMOUNT_FIELD: usize = 10;
 
 /// An error from rendering a CDR file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -49,6 +51,8 @@ pub struct Renderer {
     /// Debit and credit totals, in fen.
     debits: u64,
     credits: u64,
+    /// Number of records marked as lost.
+    lost: u64,
 }
 
 impl Renderer {
@@ -69,7 +73,7 @@ impl Renderer {
             None => out.field("").field(""),
         };
         out.0.extend_from_slice(b"|28\n");
-        Ok(Self { file, out, next: file.first, debits: 0, credits: 0 })
+        Ok(Self { file, out, next: file.first, debits: 0, credits: 0, lost: 0 })
     }
 
     /// Writes the next record, logged at `at`. Records out of sequence are skipped.
@@ -79,6 +83,16 @@ impl Renderer {
             self.out.record(at, cdr);
             *(if cdr.kind.is_debit() { &mut self.debits } else { &mut self.credits }) +=
                 cdr.amount.as_fen().unsigned_abs();
+        }
+    }
+
+    /// Marks the records before `number` that were not written, if any, as lost.
+    pub fn skip_to(&mut self, number: u64) {
+        if number > self.next {
+            self.out.0.push(b'L');
+            self.out.number(self.next).number(number - 1).0.push(b'\n');
+            self.lost += number - self.next;
+            self.next = number;
         }
     }
 
@@ -94,12 +108,43 @@ impl Renderer {
         let (hash, trailer) = (Sha256::new_with_prefix(&self.out.0), self.out.0.len());
         let digest = hex::encode(hash.clone().finalize());
         self.out.0.push(b'T');
-        self.out.number(self.file.records).number(self.debits).number(self.credits).field(&digest).0.push(b'\n');
+        self.out
+            .number(self.file.records - self.lost)
+            .number(self.debits)
+            .number(self.credits)
+            .field(&digest)
+            .0
+            .push(b'\n');
         let bytes = self.out.0;
         let sha256 = hash.chain_update(&bytes[trailer..]).finalize().into();
         let rendered = RenderedDigest { sha256, bytes: bytes.len() as u64 };
         Ok((bytes, rendered))
     }
+}
+
+/// Returns `true` if `bytes` are a CDR file whose trailer agrees with its other lines.
+#[must_use]
+pub fn is_intact(bytes: &[u8]) -> bool {
+    let mut lines = bytes.split_inclusive(|byte| *byte == b'\n');
+    let trailer = lines.next_back().unwrap_or_default();
+    // The digest does not cover the trailer's own figures.
+    let (mut count, mut total) = (0, 0_u128);
+    let number = |line: &[u8], field: usize| -> Option<u128> {
+        std::str::from_utf8(line).ok()?.split('|').nth(field)?.parse::<u64>().ok().map(u128::from)
+    };
+    for line in lines.filter(|line| line.starts_with(b"C|")) {
+        count += 1_u64;
+        total += number(line, AMOUNT_FIELD).unwrap_or(0);
+    }
+    let digest = hex::encode(Sha256::digest(&bytes[..bytes.len() - trailer.len()]));
+    let debits = number(trailer, 2).unwrap_or(0).min(total);
+    trailer == format!("T|{count}|{debits}|{}|{digest}\n", total - debits).as_bytes()
+}
+
+/// Returns `true` if `bytes` are intact and have the header of `file`.
+#[must_use]
+pub fn is_copy_of(file: CdrFile, bytes: &[u8]) -> bool {
+    Renderer::new(file).is_ok_and(|header| bytes.starts_with(&header.out.0)) && is_intact(bytes)
 }
 
 impl RenderedDigest {

@@ -75,6 +75,10 @@ impl State {
             "corrects": corrects.take(CORRECTS_MAX).collect::<Vec<_>>(),
             "previous_sha256": self.accounting.days.last_certificate.map(hex::encode),
         });
+        if let Some(loss) = &report.loss {
+            let waived: Vec<_> = loss.waived_checks.iter().map(|number| format!("K{number}")).collect();
+            payload["journal_loss"] = json!({ "lost_cdrs": loss.cdrs, "waived_checks": waived });
+        }
         // Key order would otherwise depend on a Cargo feature.
         payload.sort_all_objects();
         Some(payload.to_string())

@@ -13,7 +13,7 @@ use crate::accounting::check::{self, Comparison};
 use crate::accounting::clearing::{ClearingEntry, Detail, Sums, Tally};
 use crate::accounting::counterparty::{Counterparty, PartyKey};
 use crate::accounting::days::close::RecordDayCheck;
-use crate::accounting::days::{Check, CheckInputs, Day, DayReport, custody};
+use crate::accounting::days::{Check, CheckInputs, Day, DayLoss, DayReport, custody};
 use crate::accounts::transfer::TransferStatus;
 use crate::base::ids::RailName;
 use crate::base::time::BusinessDay;
@@ -39,6 +39,7 @@ pub struct DayChecker<'a> {
     rails: BTreeMap<RailName, i128>,
     sums: BTreeMap<PartyKey, Sums>,
     entries: Tally,
+    has_loss: bool,
 }
 
 impl<'a> DayChecker<'a> {
@@ -58,7 +59,13 @@ impl<'a> DayChecker<'a> {
             rails,
             sums,
             entries: Tally::default(),
+            has_loss: false,
         })
+    }
+
+    /// Notes that records were skipped because operators have accepted their loss.
+    pub fn skip_loss(&mut self) {
+        self.has_loss = true;
     }
 
     /// Adds the next CDR.
@@ -109,17 +116,18 @@ impl<'a> DayChecker<'a> {
         if provinces.ok && !listed.is_empty() {
             provinces.detail = format!("{} in flight: {}", entries.in_flight.len(), listed.join(", "));
         }
-        let checks = vec![
+        let mut checks = vec![
             evaluate(1, self.turnovers()),
             evaluate(2, [wallets]),
             evaluate(3, rails),
-            evaluate(4, check::parties(books, entries).into_iter().chain(self.day_sums())),
+            evaluate(4, self.parties().into_iter().chain(self.day_sums())),
             provinces,
             evaluate(6, check::items(books, inputs.items, inputs.in_flight)),
             evaluate(7, check::pools(state)),
-            evaluate(8, self.files()),
+            evaluate(8, self.files().into_iter().chain([self.journaled_cdrs()])),
             overdue(state, row),
         ];
+        let loss = self.has_loss.then(|| self.waive(&mut checks));
         let mut digest = Sha256::new();
         books
             .lines()
@@ -128,8 +136,34 @@ impl<'a> DayChecker<'a> {
         let client_money = custody::client_money(state, row).unwrap_or_default();
         RecordDayCheck {
             day: row.cut.day,
-            report: DayReport { checks, entries: self.entries, books_sha256: digest.finalize().into(), client_money },
+            report: DayReport {
+                checks,
+                entries: self.entries,
+                books_sha256: digest.finalize().into(),
+                client_money,
+                loss,
+            },
         }
+    }
+
+    /// Passes the checks that fail only in a comparison with records that may be lost. They keep their figures.
+    fn waive(&self, checks: &mut [Check]) -> DayLoss {
+        let cdrs = self.state.skipped_cdrs().count(self.next_cdr.0..=self.row.cut.cdrs.1);
+        let mut waived_checks = Vec::new();
+        for failed in checks.iter_mut().filter(|one| !one.ok) {
+            failed.ok = match failed.number {
+                2 => cdrs > 0,
+                3 => true,
+                4 => evaluate(4, self.parties()).ok,
+                8 => cdrs > 0 && evaluate(8, self.files()).ok,
+                _ => false,
+            };
+            if failed.ok {
+                failed.detail = format!("waived after an accepted journal loss: {}", failed.detail);
+                waived_checks.push(failed.number);
+            }
+        }
+        DayLoss { cdrs, waived_checks }
     }
 
     /// K1: the day's debits equal its credits, and the per-account totals add up to the overall total.
@@ -169,18 +203,25 @@ impl<'a> DayChecker<'a> {
                     holds: false,
                 })
             });
+        differing.collect()
+    }
+
+    /// The part of K4 that does not depend on the journal.
+    fn parties(&self) -> Vec<Comparison> {
+        let rows = &self.inputs.clearing;
         let overdrawn = rows
             .parties
             .iter()
             .filter(|(_, party)| matches!(party.counterparty, Counterparty::Sp(_)) && party.pending.is_negative());
-        differing
+        check::parties(self.books, rows)
+            .into_iter()
             .chain(overdrawn.map(|(_, party)| {
                 Comparison::of(format!("pending of {}", party.counterparty), party.pending.as_fen().into(), 0)
             }))
             .collect()
     }
 
-    /// K8: the journal has every CDR of the day, and the day's files are consecutive and contain each CDR once.
+    /// Part of K8: the day's files are consecutive and contain each CDR once.
     fn files(&self) -> Vec<Comparison> {
         let (cut, mut next) = (&self.row.cut, self.row.cut.cdrs.0);
         let mut all = Vec::new();
@@ -201,13 +242,14 @@ impl<'a> DayChecker<'a> {
         let before = |number: u64| i128::from(skipped.ordinal(number.saturating_sub(1)));
         let count = |next: u64| before(next) - before(cut.cdrs.0);
         all.push(Comparison::of("records against those in files", count(cut.cdrs.1 + 1), count(next)));
-        let gap = self.next_cdr.1.unwrap_or(self.next_cdr.0);
-        all.push(Comparison::unless_equal(
-            format!("the journal lacks record {gap}"),
-            count(cut.cdrs.1 + 1),
-            count(gap),
-        ));
         all
+    }
+
+    /// Part of K8: the journal has every CDR of the day.
+    fn journaled_cdrs(&self) -> Comparison {
+        let ((first, last), gap) = (self.row.cut.cdrs, self.next_cdr.1.unwrap_or(self.next_cdr.0));
+        let count = |next: u64| i128::from(self.state.skipped_cdrs().count(first..=next.saturating_sub(1)));
+        Comparison::unless_equal(format!("the journal lacks record {gap}"), count(last + 1), count(gap))
     }
 }
 

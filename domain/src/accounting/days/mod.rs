@@ -108,6 +108,17 @@ pub struct DayReport {
     pub books_sha256: [u8; 32],
     /// Client money at the cut.
     pub client_money: ClientMoney,
+    /// Set if the day's journal has an accepted loss.
+    pub loss: Option<DayLoss>,
+}
+
+/// The effect of accepted journal losses on the checks of a day.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DayLoss {
+    /// Number of lost CDRs.
+    pub cdrs: u64,
+    /// Numbers of the checks whose comparison with the journal failed and was waived.
+    pub waived_checks: Vec<u8>,
 }
 
 /// The amounts that two provinces owe each other for the days up to a netting.

@@ -134,6 +134,8 @@ pub struct MatchResult {
     pub flooded: bool,
     /// `true` if there was no agreement. Nothing is posted.
     pub no_agreement: bool,
+    /// `true` if some of our entries or rows are in an accepted journal loss. Nothing is posted.
+    pub incomplete: bool,
     /// Fees charged in the file, net of returned fees, in fen.
     pub fees: Money,
     /// Our entries of the run's own day.

@@ -28,12 +28,23 @@ pub struct RecordMatch {
     pub digest: u128,
     /// The part number, from 0.
     pub part: u32,
-    /// `true` if the run is flooded, so that nothing is posted.
+    /// `true` if the run is flooded or incomplete, so that nothing is posted.
     pub flooded: bool,
     /// This part's findings.
     pub findings: Vec<Finding>,
     /// The summary; present only in the last part.
     pub result: Option<MatchResult>,
+}
+
+impl RecordMatch {
+    /// Notes that some of our entries are lost. The ledger includes them, so posting the lines that now look one-sided
+    /// would count them twice.
+    pub fn mark_incomplete(&mut self) {
+        self.flooded = true;
+        if let Some(result) = &mut self.result {
+            result.incomplete = true;
+        }
+    }
 }
 
 /// Applies the next part. A duplicate, or a part of an earlier pass, has no effect. A part with a different digest

@@ -13,7 +13,7 @@ use crate::base::ids::{DrawId, IssuedId, OrderId, ProductId, ReversalId};
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::cold::keys;
-use crate::fulfilment::lottery::{DrawCancellation, DrawRecord};
+use crate::fulfilment::lottery::{CancellationRetry, DrawCancellation, DrawRecord};
 use crate::orders::{OrderStatus, ReversalReason, refund, reversal};
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
@@ -25,6 +25,8 @@ use serde_json::json;
 
 /// Number of bets scanned each time the cancellation timer fires.
 const BETS_PER_FIRING: usize = 64;
+/// Number of firings without progress after which evicted bets are left for another pass. Their rows may be lost.
+const STALLS_MAX: u8 = 20;
 
 /// Command to cancel a draw. Runs in the province that sells the product.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -61,7 +63,13 @@ pub(crate) fn cancel_draw(state: &mut State, CancelDraw { product, draw }: &Canc
     // All checks have passed; nothing below may fail.
     let id: ReversalId = state.ids.issue(state.now, state.province);
     let next = Some(OrderId::issue(row.opened_at, state.province, 0));
-    row.cancelled = Some(DrawCancellation { id, at: state.now, by: state.entry.actor_name(), next });
+    row.cancelled = Some(DrawCancellation {
+        id,
+        at: state.now,
+        by: state.entry.actor_name(),
+        next,
+        retry: CancellationRetry::default(),
+    });
     row.closes_at = row.closes_at.min(state.now);
     if let Some(open) = state.lottery.draws.of_product.get_mut(&product).filter(|open| open.id == draw) {
         open.closes_at = row.closes_at;
@@ -78,8 +86,9 @@ pub(crate) fn cancel_draw(state: &mut State, CancelDraw { product, draw }: &Canc
 pub(crate) fn return_bets(state: &mut State, timer: Timer, id: ReversalId) {
     state.timers.remove(&timer);
     let Some(&(product, draw)) = state.lottery.draw_records.cancelling.get(&id) else { return };
-    let from = state.draw_record(product, draw).and_then(|row| row.cancelled.as_ref()?.next);
-    let from = from.expect("a running cancellation has a next order");
+    let cancelled = state.draw_record(product, draw).and_then(|row| row.cancelled.as_ref());
+    let running = cancelled.and_then(|cancelled| Some((cancelled.next?, cancelled.at, cancelled.retry)));
+    let (from, cancelled_at, mut retry) = running.expect("a running cancellation has a next order");
     let mut bets = state.lottery.draws.of_order.iter_from(from);
     let batch: Vec<(OrderId, DrawId)> =
         bets.by_ref().take(BETS_PER_FIRING).map(|(order, bet)| (*order, bet.id)).collect();
@@ -89,6 +98,10 @@ pub(crate) fn return_bets(state: &mut State, timer: Timer, id: ReversalId) {
     let mut again = state.now;
     for (order, bet) in batch {
         if bet == draw && keys::is_cold(state, order.bits()) {
+            if retry.stalls >= STALLS_MAX {
+                retry.first_skipped.get_or_insert(order);
+                continue;
+            }
             // The order is evicted; the proposer of the next tick reloads it first.
             (next, again) = (Some(order), state.now.plus_ms(1));
             break;
@@ -97,8 +110,15 @@ pub(crate) fn return_bets(state: &mut State, timer: Timer, id: ReversalId) {
             return_stake(state, order);
         }
     }
+    retry.stalls = if next == Some(from) { retry.stalls + 1 } else { 0 };
+    retry.is_paused = next.is_none() && retry.first_skipped.is_some();
+    if retry.is_paused {
+        // The pause doubles with each pass.
+        (next, again) = (retry.first_skipped.take(), state.now.plus_ms(state.now.ms_since(cancelled_at)));
+    }
     let row = state.lottery.draw_records.rows.get_mut(&(product, draw)).expect("just found");
-    row.cancelled.as_mut().expect("just found").next = next;
+    let cancelled = row.cancelled.as_mut().expect("just found");
+    (cancelled.next, cancelled.retry) = (next, retry);
     state.entry.digest.feed(&*row);
     if next.is_some() {
         state.timers.insert(Timer::new(again, TimerKind::DrawCancelled(id)), ());
@@ -110,7 +130,8 @@ pub(crate) fn return_bets(state: &mut State, timer: Timer, id: ReversalId) {
 /// Returns the bets that running cancellations will process next.
 pub(crate) fn next_bets(state: &State) -> Vec<OrderId> {
     let of_draw = |(_, &(product, draw)): (_, &(ProductId, DrawId))| {
-        let from = state.draw_record(product, draw)?.cancelled.as_ref()?.next?;
+        let from =
+            state.draw_record(product, draw)?.cancelled.as_ref().filter(|cancelled| !cancelled.retry.is_paused)?.next?;
         let bets = state.lottery.draws.of_order.iter_from(from).take(4 * BETS_PER_FIRING);
         Some(bets.filter(move |(_, bet)| bet.id == draw).map(|(order, _)| *order))
     };

@@ -51,6 +51,18 @@ pub struct DrawCancellation {
     pub by: String,
     /// The next order to scan; `None` when the scan is complete.
     pub next: Option<OrderId>,
+    pub(crate) retry: CancellationRetry,
+}
+
+/// The progress of a cancellation with evicted bets that are not recalled.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct CancellationRetry {
+    /// Number of consecutive firings without progress.
+    stalls: u8,
+    /// The bet at which the next pass starts.
+    first_skipped: Option<OrderId>,
+    /// `true` between two passes.
+    is_paused: bool,
 }
 
 /// Tables of draw records.

@@ -4,9 +4,9 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, ETAG};
 use axum::response::IntoResponse;
-use mpss_core::accounting::{cdr_files, journal};
+use mpss_core::accounting::cdr_files;
 use mpss_core::request_error::RequestError;
-use mpss_domain::accounting::cdrs::{CdrFile, Receipt, RenderedDigest};
+use mpss_domain::accounting::cdrs::{Receipt, RenderedDigest};
 use mpss_domain::{Command, Outcome};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
@@ -29,10 +29,13 @@ const PAGE: (usize, usize) = (100, 1_000);
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = CdrFilePage)]
 struct CdrFilePage {
-    /// Files in order of their numbers, without gaps.
+    /// Files in order of their numbers, without gaps other than `lost_files`.
     files: Vec<CdrFileResponse>,
     /// Number of the newest file; 0 before the first.
     newest: u64,
+    /// Numbers of files that are left out because of lost journal records; absent if there are none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    lost_files: Option<Vec<u64>>,
 }
 
 /// A closed CDR file.
@@ -53,6 +56,9 @@ struct CdrFileResponse {
     last: u64,
     /// Number of its records.
     records: u64,
+    /// Number of those records that are lost; absent if the file is complete.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    lost_records: Option<u64>,
     /// Reason for closing, as in its header: 0 day cut, 1 size, 2 age, 3 record count, 4 manual, 5 layout change.
     reason: u8,
     /// SHA-256 of all its bytes, in hex.
@@ -82,25 +88,20 @@ impl ReceiptResponse {
 }
 
 impl CdrFileResponse {
-    async fn of(api: &ApiState, number: u64) -> Result<Self, Problem> {
+    async fn of(api: &ApiState, number: u64) -> Result<Self, RequestError> {
         let context = &api.context;
-        let row = context.replica.read(|state| {
-            state
-                .cdr_file(number)
-                .map(|row| (row.file, row.receipt.as_ref().map(|response| ReceiptResponse::of(number, response))))
-        });
-        let (file, receipt): (CdrFile, _) = match row {
-            Some(row) => row,
-            None => (journal::read(context, move |journal| journal::cdr_file(journal, number)).await?, None),
-        };
-        let RenderedDigest { sha256, bytes } = cdr_files::digest(context, number).await?;
+        let receipt =
+            context.replica.read(|state| Some(ReceiptResponse::of(number, state.cdr_file(number)?.receipt.as_ref()?)));
+        let file = cdr_files::header(context, number).await?;
+        let (RenderedDigest { sha256, bytes }, lost) = cdr_files::current_digest(context, file).await?;
         Ok(Self {
             number,
-            name: file.name(),
+            name: cdr_files::name(&file, lost),
             day: file.day.to_string(),
             first: file.first,
             last: file.last(),
             records: file.records,
+            lost_records: (lost > 0).then_some(lost),
             reason: file.reason as u8,
             sha256: hex::encode(sha256),
             bytes,
@@ -137,20 +138,28 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (clock, mut files) = (&api.context.env.clock, Vec::new());
     // A file without a recorded digest has to be rendered. Return a short page rather than time out.
     let enough = clock.monotonic() + api.options.request_timeout / 2;
-    let numbers: Vec<_> =
-        api.context.replica.read(|state| state.skipped_cdr_files().issued(after + 1..=newest).take(limit).collect());
-    for number in numbers {
-        files.push(CdrFileResponse::of(&api, number).await?);
-        if clock.monotonic() > enough {
+    let mut lost_files: Option<Vec<u64>> = None;
+    let skipped = api.context.replica.read(|state| state.skipped_cdr_files().clone());
+    for ordinal in skipped.ordinal(after) + 1..=skipped.ordinal(newest) {
+        let number = skipped.number(ordinal);
+        match CdrFileResponse::of(&api, number).await {
+            Err(RequestError::RecordLost) if api.context.replica.read(|state| state.cdr_file(number).is_none()) => {
+                lost_files.get_or_insert_default().push(number);
+            }
+            // A collector must not pass a file that it will get once the loss is accepted.
+            Err(RequestError::RecordLost) if !files.is_empty() => break,
+            file => files.push(file?),
+        }
+        if files.len() == limit || clock.monotonic() > enough {
             break;
         }
     }
-    Ok(response::found(&CdrFilePage { files, newest }))
+    Ok(response::found(&CdrFilePage { files, newest, lost_files }))
 }
 
 /// Get a CDR file.
 ///
-/// Every node always returns the same bytes.
+/// Every node always returns the same bytes, unless records of the file are lost.
 #[utoipa::path(
     get, path = "/v1/cdr-files/{number}", tag = "accounting", operation_id = "get_cdr_file",
     params(("number" = u64, Path, description = "The file's number", example = 1)),
@@ -163,14 +172,17 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let number = whole_number("number", call.param("number"))?;
     newest(&api).await?;
-    let cdr_files::RenderedFile { file, bytes, digest } =
+    let cdr_files::RenderedFile { file, bytes, digest, lost } =
         cdr_files::rendered(&api.context, number).await.map_err(|error| Problem::from(error).for_path_resource())?;
-    let recorded = api.context.replica.read(|state| state.cdr_file(number)?.rendered);
+    let recorded = api
+        .context
+        .replica
+        .read(|state| state.cdr_file(number)?.rendered.filter(|_| state.accepted_losses().next().is_none()));
     let sha256 = hex::encode(recorded.unwrap_or(digest).sha256);
     let headers = [
         (CONTENT_TYPE, "text/plain".to_owned()),
         (ETAG, format!("\"{sha256}\"")),
-        (CONTENT_DISPOSITION, format!("attachment; filename=\"{}\"", file.name())),
+        (CONTENT_DISPOSITION, format!("attachment; filename=\"{}\"", cdr_files::name(&file, lost))),
     ];
     Ok((headers, bytes).into_response())
 }

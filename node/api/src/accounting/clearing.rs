@@ -66,10 +66,17 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     // This keeps the bytes of a past day the same on every request.
     let created_at = now.min(day.next().start());
     let lines = EntryReader::of_days(&api.context, &party, day..=day).await?;
+    // The layout cannot mark a loss, and the counterparty would take a missing line for an unpaid transaction.
+    if lines.count_lost().await? > 0 {
+        return Err(RequestError::RecordLost.into());
+    }
     let file = CanonicalWriter::default();
     let parts = futures::stream::try_unfold(Some((lines, file, party)), move |rest| async move {
         let Some((mut lines, mut file, party)) = rest else { return io::Result::Ok(None) };
         let Some(part) = lines.next_part().await.map_err(io::Error::other)? else {
+            if lines.lost > 0 {
+                return Err(io::Error::other(RequestError::RecordLost));
+            }
             return Ok(Some((file.finish(&party.to_string(), day, created_at), None)));
         };
         part.iter().for_each(|(at, line)| write(&mut file, *at, line));

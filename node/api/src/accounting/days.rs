@@ -3,7 +3,7 @@
 use axum::extract::State;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::IntoResponse;
-use mpss_core::accounting::journal::{self, JournalError};
+use mpss_core::accounting::journal;
 use mpss_core::request_error::RequestError;
 use mpss_domain::accounting::certificate_stream;
 use mpss_domain::accounting::days::{Check, Day, DayStatus};
@@ -201,19 +201,15 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 )]
 async fn certificate(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (day, state) = (day_in_path(&call)?, view(&api, &call).await?);
-    let is_certified = state.day(day).is_some_and(|row| row.status == DayStatus::Certified);
-    let found = journal::read(&api.context, move |journal| {
-        let mut found = None;
-        let read =
-            journal::for_each_record(journal, certificate_stream(day), 1..=1, |record| found = Some(record.body));
-        match read {
-            // The journal retains certificates longer than the state retains days. Wait only for one that the state
-            // knows.
-            Err(JournalError::Behind(_)) if !is_certified => Ok(None),
-            read => read.map(|()| found),
+    // The journal retains certificates longer than the state retains days.
+    let may_exist = state.day(day).map_or(day < state.open_day(), |row| row.status == DayStatus::Certified);
+    let found = match may_exist {
+        true => {
+            journal::read(&api.context, move |journal| journal::record(journal, certificate_stream(day), 1)).await?
         }
-    });
-    match found.await? {
+        false => None,
+    };
+    match found {
         Some(JournalBody::DayCertified(_, jws)) => Ok(([(CONTENT_TYPE, "application/json")], jws).into_response()),
         _ => Err(missing_day(&state, day, "the day is not certified")),
     }

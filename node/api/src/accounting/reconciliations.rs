@@ -76,6 +76,9 @@ struct RunResponse {
     no_agreement: bool,
     /// True if so many lines differ that the file or layout is probably wrong. Nothing is posted.
     too_many_differences: bool,
+    /// True if some of our entries are lost, so that their lines appear one-sided; otherwise absent. Nothing is posted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    incomplete: Option<bool>,
 }
 
 /// An imported file of a counterparty.
@@ -131,6 +134,7 @@ impl RunResponse {
             parked_fen: state.differences_of(run.id).map(|row| row.item).sum::<Money>().as_fen(),
             no_agreement: result.is_some_and(|result| result.no_agreement),
             too_many_differences: result.is_some_and(|result| result.flooded),
+            incomplete: result.and_then(|result| result.incomplete.then_some(true)),
         }
     }
 }

@@ -116,22 +116,35 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     if cursor.is_some_and(|cursor| newest.is_none_or(|newest| cursor > newest)) {
         return Err(Problem::field(ErrorCode::InvalidCursor, "cursor", "this account has no such record"));
     }
-    let (entries, next) = api.statement(account, cursor.or(newest), &period).await?;
+    let (entries, next, incomplete) = api.statement(account, cursor.or(newest), &period).await?;
     let next_cursor = next.map(|next| next.number().to_string());
-    Ok(response::found(&StatementResponse { account_id: account.to_string(), entries, next_cursor, log_index }))
+    Ok(response::found(&StatementResponse {
+        account_id: account.to_string(),
+        entries,
+        next_cursor,
+        log_index,
+        incomplete,
+    }))
 }
 
 impl ApiParts {
-    /// Returns the entries of `period` up to `newest`, oldest first, and the position of the next page.
+    /// Returns the entries of `period` up to `newest`, oldest first, the position of the next page, and whether a
+    /// lost record ended the statement.
     async fn statement(
         &self,
         account: AccountId,
         newest: Option<RecordPosition>,
         period: &Period,
-    ) -> Result<(Vec<StatementEntry>, Option<RecordPosition>), Problem> {
+    ) -> Result<(Vec<StatementEntry>, Option<RecordPosition>, bool), Problem> {
         let (mut entries, mut scanned, mut next) = (Vec::new(), 0, newest);
         'pages: while let Some(position) = next {
-            let records = self.home.records_back_from(position, RECORDS_PER_READ).await?;
+            let records = match self.home.records_back_from(position, RECORDS_PER_READ).await {
+                Err(RequestError::RecordLost) => {
+                    entries.reverse();
+                    return Ok((entries, None, true));
+                }
+                records => records?,
+            };
             for record in records {
                 if entries.len() == period.limit || scanned == RECORDS_MAX {
                     break 'pages;
@@ -152,7 +165,7 @@ impl ApiParts {
             }
         }
         entries.reverse();
-        Ok((entries, next))
+        Ok((entries, next, false))
     }
 }
 

@@ -2,13 +2,13 @@
 
 use axum::extract::State;
 use mpss_api_types::{ClearingPosting, PostingPage};
-use mpss_cluster::journal::JournalError;
+use mpss_core::accounting::journal;
 use mpss_domain::accounting::balancing::Difference;
 use mpss_domain::ledger::LedgerAccount;
 use mpss_domain::state::journal::{JournalBody, PostingReason};
 use mpss_domain::{JournalRecord, LogTime};
+use mpss_http::response;
 use mpss_http::validation::field;
-use mpss_http::{ErrorCode, Problem, response};
 
 use crate::access::{Route, route};
 use crate::accounts::statement::{describe_reason, journal_cursor};
@@ -58,12 +58,12 @@ fn clearing_posting(state: &mpss_domain::State, record: &JournalRecord) -> Optio
 pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let query = call.query(&["from", "cursor"])?;
     let from = query.get("from").map(|text| field::time("from", text)).transpose()?.unwrap_or(LogTime(0));
-    let journal = api.context.replica.journal_store();
-    let first = match journal_cursor(&query)? {
-        Some(cursor) => cursor,
-        None => journal.position_before(from).map_err(unavailable)?,
-    };
-    let page = journal.page(first, RECORDS_MAX).map_err(unavailable)?;
+    let cursor = journal_cursor(&query)?;
+    let page = journal::read_at(&api.context, 0, move |journal| {
+        let first = cursor.map_or_else(|| journal.position_before(from), Ok)?;
+        Ok(journal.page(first, RECORDS_MAX)?)
+    })
+    .await?;
     let state = api.context.replica.read(mpss_domain::State::clone);
     Ok(response::found(&PostingPage {
         postings: page
@@ -74,14 +74,11 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Handl
             .collect(),
         next_cursor: page.next.number().to_string(),
         log_index: page.next.index().saturating_sub(1),
+        incomplete: page.follows_loss,
     }))
 }
 
 fn repaired(difference: &Difference) -> Option<String> {
     let side = difference.ours.as_ref().or(difference.theirs.as_ref())?;
     Some(difference.order.map_or_else(|| side.our_id.clone(), |order| order.to_string()))
-}
-
-fn unavailable(error: JournalError) -> Problem {
-    Problem::detailed(ErrorCode::Unavailable, error.to_string())
 }

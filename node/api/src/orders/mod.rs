@@ -308,7 +308,10 @@ impl ApiParts {
             found => found,
         };
         found
-            .map_err(|_| ErrorCode::OutcomeUnknown)?
+            .map_err(|error| match error {
+                mpss_cluster::ReadError::RecordLost => ErrorCode::RecordLost,
+                _ => ErrorCode::OutcomeUnknown,
+            })?
             .ok_or_else(|| Problem::refused(Refusal::OrderNotFound).for_path_resource())
     }
 

@@ -42,11 +42,15 @@ const EVENTS_DEFAULT: usize = 100;
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = SpEvents)]
 pub(crate) struct SpEventsResponse {
-    /// The events after `after`, in order. Their numbers have no gaps, except after a restore of the province.
+    /// The events after `after`, in order. Their numbers have no gaps, except for `lost_events` and after a restore of
+    /// the province.
     events: Vec<SpEventInfo>,
     /// The number of the SP's last event.
     #[schema(example = 4711)]
     last_number: u64,
+    /// Number of lost events that this page skips; absent if there are none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    lost_events: Option<u64>,
 }
 
 /// One event.
@@ -179,10 +183,11 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Handl
     if after > last {
         return Err(Problem::field(ErrorCode::InvalidCursor, "after", format!("the last event is {last_number}")));
     }
-    let records = mpss_core::streams::read(&api.context, sp.bits(), after, limit, last).await?;
-    let events = records.iter().filter_map(SpEventInfo::of);
+    let page = mpss_core::streams::read(&api.context, sp.bits(), after, limit, last).await?;
+    let events = page.records.iter().filter_map(SpEventInfo::of);
     let events = events.map(|event| SpEventInfo { number: skipped.number(event.number), ..event }).collect();
-    let mut response = response::found(&SpEventsResponse { events, last_number });
+    let mut response =
+        response::found(&SpEventsResponse { events, last_number, lost_events: (page.lost > 0).then_some(page.lost) });
     if let Some(wait) = wait {
         preference_applied(&mut response, wait);
     }

@@ -2,6 +2,7 @@
 
 use axum::extract::State;
 use mpss_api_types::{AuditCheckpoint, AuditPage};
+use mpss_core::accounting::journal;
 use mpss_core::request_error::RequestError;
 use mpss_core::streams;
 use mpss_domain::audit::{CHECKPOINTS, RECORDS};
@@ -58,15 +59,14 @@ async fn lines(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let read =
         |state: &mpss_domain::State| (state.audit_tree().size(), msisdn.map(|msisdn| state.audit_name_of(msisdn)));
     let (newest, wanted) = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
-    let records = streams::read(&api.context, RECORDS, after, PAGE, newest).await?;
-    let upto = after + records.len() as u64;
+    let streams::StreamPage { records, upto, lost } = streams::read(&api.context, RECORDS, after, PAGE, newest).await?;
     let lines = records.into_iter().filter_map(|record| match record.body {
         JournalBody::Audited { record: line, .. } if wanted.as_ref().is_none_or(|name| line.contains(name)) => {
             Some(line)
         }
         _ => None,
     });
-    Ok(response::found(&AuditPage { lines: lines.collect(), upto, newest: newest.max(upto) }))
+    Ok(response::found(&AuditPage { lines: lines.collect(), upto, newest: newest.max(upto), incomplete: lost > 0 }))
 }
 
 /// Read the checkpoints of the audit log.
@@ -80,7 +80,7 @@ async fn checkpoints(State(api): State<ApiState>, call: ApiRequest) -> HandlerRe
     let newest =
         api.context.replica.read_linearizable(|state| state.audit_checkpoint().map_or(0, |(number, _)| *number));
     let records =
-        streams::read(&api.context, CHECKPOINTS, after, PAGE, newest.await.map_err(RequestError::from)?).await?;
+        streams::read(&api.context, CHECKPOINTS, after, PAGE, newest.await.map_err(RequestError::from)?).await?.records;
     let all = records.into_iter().filter_map(|record| match record.body {
         JournalBody::Checkpointed { number, checkpoint } => {
             Some(AuditCheckpoint { number, at: record.at.to_string(), note: checkpoint.note, keys: checkpoint.keys })
@@ -92,8 +92,8 @@ async fn checkpoints(State(api): State<ApiState>, call: ApiRequest) -> HandlerRe
 
 /// Restart witnessing another province's audit log.
 ///
-/// Use this after that province was restored from a backup. Its next checkpoint is accepted even if it conflicts with
-/// those witnessed before.
+/// Use this after that province was restored from a backup or lost audit records. Its next checkpoint is accepted even
+/// if it conflicts with those witnessed before.
 #[utoipa::path(
     post, path = "/v1/witnessed/{id}/restart", tag = "staff", operation_id = "reset_witness",
     params(("id" = String, Path, description = "The province", example = "51")), responses(),
@@ -125,7 +125,7 @@ struct DebitEvidence {
 )]
 async fn signature(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (_, id, _): (_, PaymentId, _) = (call.staff()?, call.id()?, call.query(&[])?);
-    let record = streams::read(&api.context, id.bits(), 0, 1, 0).await?.pop().map(|record| record.body);
+    let record = journal::read(&api.context, move |journal| journal::record(journal, id.bits(), 1)).await?;
     let (Some(JournalBody::DebitSigned(debit)), Some(serving)) = (record, id.province()) else {
         return Err(Problem::refused(Refusal::PaymentNotFound)
             .for_path_resource()

@@ -42,6 +42,7 @@ mod finance;
 mod forwarding;
 mod fuzz;
 mod ivr;
+mod lost_records;
 mod national_products;
 mod openapi;
 mod overload;

@@ -150,6 +150,7 @@ impl From<RequestError> for Fault {
             | RequestError::DiskSpaceLow
             | RequestError::EncryptionKey(_) => Code::NoResources.with([]),
             RequestError::Unknown | RequestError::ApprovalPending { .. } => unknown(),
+            RequestError::RecordLost => Code::Service.with(["outcome_unknown: record_lost, ask the operator"]),
         }
     }
 }

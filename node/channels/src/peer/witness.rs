@@ -20,13 +20,15 @@ pub(super) async fn cosign(State(PeerState { context, .. }): State<PeerState>, m
     let (head, _) = Head::of_note(&request.checkpoint).ok_or_else(|| invalid("checkpoint"))?;
     let leaves =
         request.leaves.iter().map(FromHex::from_hex).collect::<Result<_, _>>().map_err(|_| invalid("leaves"))?;
+    let edge = request.edge.iter().map(FromHex::from_hex).collect::<Result<_, _>>().map_err(|_| invalid("edge"))?;
     // Witnessing requires a client certificate, and a province never witnesses its own log.
     if message.caller.identity != CallerIdentity::Province(Some(head.province)) || head.province == context.province {
         return Err(ErrorCode::NotYourProvince.into());
     }
     let key = AuditKey::of(&context.settings)
         .ok_or_else(|| Problem::detailed(ErrorCode::Unavailable, "audit.key is not set"))?;
-    let command = WitnessTree { province: head.province, after: request.after, leaves, head: (head.size, head.root) };
+    let command =
+        WitnessTree { province: head.province, after: request.after, edge, leaves, head: (head.size, head.root) };
     let reply =
         context.propose(&CallerRequest::without_id(message.caller), Command::WitnessTree(Box::new(command))).await?;
     if reply.outcome == Outcome::Refused(Refusal::AuditLogDiverged) {

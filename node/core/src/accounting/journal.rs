@@ -1,12 +1,14 @@
 //! Reads clearing entries, CDRs and CDR file headers from this replica's journal, in constant memory.
 //!
-//! The state determines which record numbers exist. A read returns all requested records or fails. Functions that take
-//! a [`JournalStore`] block; [`read`] runs them from async code and waits for records that have not arrived yet.
+//! The state determines which record numbers exist. A read skips and counts the records in an accepted loss, and fails
+//! at any other gap. Functions that take a [`JournalStore`] block, and need a journal that has caught up with that
+//! state; [`read`] waits for that and for repairs, and runs them from async code.
 
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 use std::time::Duration;
 
-use mpss_cluster::journal::JournalStore;
+use mpss_cluster::StreamStop;
+use mpss_cluster::journal::{JournalError as StoreError, JournalLoss, JournalStore};
 use mpss_domain::accounting::cdrs::{Cdr, CdrFile};
 use mpss_domain::accounting::clearing::ClearingEntry;
 use mpss_domain::accounting::{CDR_FILES, CDRS, Counterparty};
@@ -24,9 +26,12 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// An error reading journal records.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum JournalError {
-    /// The record with this number has not arrived yet, or is in a gap that is being refilled.
-    #[error("this node's journal does not have record {0} yet")]
-    Behind(u64),
+    /// A record has not arrived yet, or is being repaired.
+    #[error("this node's journal does not have a record yet")]
+    Behind,
+    /// No replica has a record.
+    #[error("a record of the journal is lost on every replica")]
+    Lost,
     /// The journal store failed.
     #[error("the journal cannot be read here: {0}")]
     Unreadable(String),
@@ -34,16 +39,39 @@ pub enum JournalError {
 
 impl From<JournalError> for RequestError {
     fn from(error: JournalError) -> Self {
-        Self::Unavailable(error.to_string())
+        if error == JournalError::Lost { Self::RecordLost } else { Self::Unavailable(error.to_string()) }
+    }
+}
+
+impl From<StoreError> for JournalError {
+    fn from(error: StoreError) -> Self {
+        match error {
+            StoreError::Missing => Self::Behind,
+            StoreError::Lost => Self::Lost,
+            StoreError::Io(error) => Self::Unreadable(error.to_string()),
+        }
     }
 }
 
 /// Runs `work` on a separate thread. If a record is missing, runs it again each time the journal grows.
 ///
 /// # Errors
-/// [`RequestError::Unavailable`] if the record does not arrive within 5 s or the journal cannot be read.
+/// [`RequestError::Unavailable`] if the record does not arrive within 5 s or the journal cannot be read;
+/// [`RequestError::RecordLost`] if it is lost.
 pub async fn read<R: Send + 'static>(
     context: &Context,
+    work: impl Fn(&JournalStore) -> Result<R, JournalError> + Clone + Send + 'static,
+) -> Result<R, RequestError> {
+    read_at(context, context.replica.read(State::index), work).await
+}
+
+/// Like [`read`], for records up to log entry `index`. A busy journal always lags behind the current state.
+///
+/// # Errors
+/// Same as [`read`].
+pub async fn read_at<R: Send + 'static>(
+    context: &Context,
+    index: u64,
     work: impl Fn(&JournalStore) -> Result<R, JournalError> + Clone + Send + 'static,
 ) -> Result<R, RequestError> {
     let mut growth = context.replica.journal_store().watch();
@@ -51,51 +79,69 @@ pub async fn read<R: Send + 'static>(
     loop {
         growth.borrow_and_update();
         let (journal, work) = (context.replica.journal_store().clone(), work.clone());
-        let missing = match context.on_thread("journal", move || work(&journal)).await? {
-            Err(missing @ JournalError::Behind(_)) => missing,
-            found => return Ok(found?),
-        };
+        // In a journal that lags, a record that is not written yet would look like part of an earlier loss.
+        if journal.cursor() >= index {
+            match context.on_thread("journal", move || work(&journal)).await? {
+                Err(JournalError::Behind) => {}
+                found => return Ok(found?),
+            }
+        }
         tokio::select! {
             biased;
-            () = &mut timeout => return Err(missing.into()),
-            changed = growth.changed() => changed.map_err(|_| missing)?,
+            () = &mut timeout => return Err(JournalError::Behind.into()),
+            changed = growth.changed() => changed.map_err(|_| JournalError::Behind)?,
         }
     }
 }
 
-/// Waits until this replica's journal has record `number` of `stream`. Does not wait if `number` is 0.
-///
-/// # Errors
-/// Same as [`read`].
-pub async fn wait_for(context: &Context, stream: u64, number: u64) -> Result<(), RequestError> {
-    read(context, move |journal| for_each_record(journal, stream, number.max(1)..=number, drop)).await
+/// Waits until this replica's journal has caught up with its current state.
+pub(super) async fn catch_up(context: &Context) -> Result<(), RequestError> {
+    read(context, |_| Ok(())).await
 }
 
-/// Calls `each` for the records of `stream` in `numbers`, in ascending order. Blocks.
+/// Calls `each` for the records of `stream` in `numbers`, in ascending order. Returns the number of records that were
+/// skipped because they are in an accepted loss. Blocks.
 ///
 /// # Errors
-/// [`JournalError`] if a record is missing or unreadable. `each` may already have been called for earlier records.
+/// [`JournalError`] if another record is unreadable. `each` may already have been called for earlier records.
 pub fn for_each_record(
     journal: &JournalStore,
     stream: u64,
     numbers: RangeInclusive<u64>,
     mut each: impl FnMut(JournalRecord),
-) -> Result<(), JournalError> {
-    let (mut next, last) = numbers.into_inner();
+) -> Result<u64, JournalError> {
+    let ((mut next, last), mut lost) = (numbers.into_inner(), 0);
     while next <= last {
         let wanted = CHUNK_RECORDS.min(last - next + 1);
-        let part = journal.stream_part(stream, next, wanted as usize);
-        let records = part.map_err(|error| JournalError::Unreadable(error.to_string()))?.records;
-        if (records.len() as u64) < wanted {
-            return Err(JournalError::Behind(next + records.len() as u64));
+        let part = journal.stream_part(stream, next, wanted as usize)?;
+        match part.stop {
+            StreamStop::Limit | StreamStop::EndAfterLoss { .. } => {}
+            StreamStop::End { .. } | StreamStop::Gap => return Err(JournalError::Behind),
+            StreamStop::Lost => return Err(JournalError::Lost),
         }
-        records.into_iter().for_each(&mut each);
+        lost += wanted - part.records.len() as u64;
+        part.records.into_iter().for_each(&mut each);
         next += wanted;
     }
-    Ok(())
+    Ok(lost)
 }
 
-/// Calls `each` with the log time and contents of a counterparty's clearing entries in `numbers`. Blocks.
+/// Returns record `number` of `stream`, or `None` if it was never written. Blocks.
+///
+/// # Errors
+/// [`JournalError`] if the record may be in a gap, including an accepted loss.
+pub fn record(journal: &JournalStore, stream: u64, number: u64) -> Result<Option<JournalBody>, JournalError> {
+    let mut part = journal.stream_part(stream, number, 1)?;
+    match (part.records.pop(), part.stop) {
+        (Some(record), _) => Ok(Some(record.body)),
+        (None, StreamStop::End { .. }) => Ok(None),
+        (None, StreamStop::Gap) => Err(JournalError::Behind),
+        (None, _) => Err(JournalError::Lost),
+    }
+}
+
+/// Calls `each` with the log time and contents of a counterparty's clearing entries in `numbers`.
+/// Returns the number of lost ones. Blocks.
 ///
 /// # Errors
 /// Same as [`for_each_record`].
@@ -104,7 +150,7 @@ pub fn for_each_entry(
     counterparty: &Counterparty,
     numbers: RangeInclusive<u64>,
     mut each: impl FnMut(LogTime, ClearingEntry),
-) -> Result<(), JournalError> {
+) -> Result<u64, JournalError> {
     for_each_record(journal, counterparty.key().0, numbers, |record| {
         if let JournalBody::Cleared(line) = record.body {
             each(record.at, *line);
@@ -112,7 +158,8 @@ pub fn for_each_entry(
     })
 }
 
-/// Calls `each` with the log time and contents of the CDRs in `numbers`. Blocks.
+/// Calls `each` with the log time and contents of the CDRs in `numbers`.
+/// Returns the number of lost ones. Blocks.
 ///
 /// # Errors
 /// Same as [`for_each_record`].
@@ -120,7 +167,7 @@ pub fn for_each_cdr(
     journal: &JournalStore,
     numbers: RangeInclusive<u64>,
     mut each: impl FnMut(LogTime, Cdr),
-) -> Result<(), JournalError> {
+) -> Result<u64, JournalError> {
     for_each_record(journal, CDRS, numbers, |record| {
         if let JournalBody::Charged(cdr) = record.body {
             each(record.at, *cdr);
@@ -131,15 +178,12 @@ pub fn for_each_cdr(
 /// Returns the header of a closed CDR file, regardless of its age. Blocks.
 ///
 /// # Errors
-/// Same as [`for_each_record`].
+/// Same as [`record`].
 pub fn cdr_file(journal: &JournalStore, number: u64) -> Result<CdrFile, JournalError> {
-    let mut found = None;
-    for_each_record(journal, CDR_FILES, number..=number, |record| {
-        if let JournalBody::CdrFileClosed(file) = record.body {
-            found = Some(*file);
-        }
-    })?;
-    found.ok_or(JournalError::Behind(number))
+    match record(journal, CDR_FILES, number)? {
+        Some(JournalBody::CdrFileClosed(file)) => Ok(*file),
+        _ => Err(JournalError::Behind),
+    }
 }
 
 /// Returns the range, within `1..=last`, of the records of `stream` written on `days`. The range may be empty. Uses
@@ -153,23 +197,45 @@ pub fn numbers_of_days(
     last: u64,
     days: &RangeInclusive<BusinessDay>,
 ) -> Result<RangeInclusive<u64>, JournalError> {
-    let first_from = |time| first_number_from(journal, stream, last, time);
-    Ok(first_from(days.start().start())?..=first_from(days.end().next().start())? - 1)
+    let numbers = numbers_in(journal, stream, last, &(days.start().start()..days.end().next().start()))?;
+    Ok(numbers.start..=numbers.end - 1)
 }
 
-/// Returns the number of the first record of `stream` at or after `time`, or `last + 1` if there is none. Blocks.
-///
-/// # Errors
-/// Same as [`for_each_record`].
-pub fn first_number_from(journal: &JournalStore, stream: u64, last: u64, time: LogTime) -> Result<u64, JournalError> {
-    let (mut low, mut high) = (1, last + 1);
+/// Like [`numbers_of_days`], for any period. Lost records at either end are included if they may belong to it.
+pub(crate) fn numbers_in(
+    journal: &JournalStore,
+    stream: u64,
+    last: u64,
+    period: &Range<LogTime>,
+) -> Result<Range<u64>, JournalError> {
+    let (gaps, health) = (journal.gaps(), journal.health());
+    let (start, end) = (boundary(journal, stream, last, period.start)?, boundary(journal, stream, last, period.end)?);
+    if !(start.is_empty() && end.is_empty()) && (health.missing_bytes > 0 || journal.gaps() != gaps) {
+        return Err(JournalError::Behind);
+    }
+    let is_dated = |gap: &Range<u64>| health.losses.iter().any(|loss| loss.range.offsets.contains(&gap.start));
+    let is_intact = gaps.iter().all(is_dated) && !health.losses.iter().any(|loss| overlaps(loss, period));
+    Ok(if is_intact { start.end..end.start.max(start.end) } else { start.start..end.end })
+}
+
+/// Returns `true` if some of the lost records may have been written in `period`.
+pub(super) fn overlaps(loss: &JournalLoss, period: &Range<LogTime>) -> bool {
+    loss.range.previous.is_none_or(|(_, at)| at < period.end)
+        && loss.range.next.is_none_or(|(_, at)| at >= period.start)
+}
+
+/// Returns the numbers after the last readable record before `time`, up to the next readable one or `last + 1`.
+fn boundary(journal: &JournalStore, stream: u64, last: u64, time: LogTime) -> Result<Range<u64>, JournalError> {
+    let (mut low, mut high, mut readable) = (1, last + 1, last + 1);
     while low < high {
         let middle = low + (high - low) / 2;
-        for_each_record(journal, stream, middle..=middle, |record| {
-            (low, high) = if record.at < time { (middle + 1, high) } else { (low, middle) };
-        })?;
+        match journal.first_intact(stream, middle..high)? {
+            Some((number, at)) if at < time => low = number + 1,
+            Some((number, _)) => (high, readable) = (middle, number),
+            None => high = middle,
+        }
     }
-    Ok(low)
+    Ok(low..readable)
 }
 
 /// Returns the number of a counterparty's last clearing entry, or 0 if it has none.
@@ -184,13 +250,24 @@ pub struct EntryReader {
     counterparty: Counterparty,
     numbers: RangeInclusive<u64>,
     days: Option<RangeInclusive<BusinessDay>>,
+    /// A log index by which all the entries were written.
+    index: u64,
+    /// Number of entries skipped so far because they are in an accepted loss.
+    pub lost: u64,
 }
 
 impl EntryReader {
     /// Creates a reader for the entries in `numbers`.
     #[must_use]
     pub fn numbered(context: &Context, counterparty: &Counterparty, numbers: RangeInclusive<u64>) -> Self {
-        Self { context: context.clone(), counterparty: counterparty.clone(), numbers, days: None }
+        Self {
+            context: context.clone(),
+            counterparty: counterparty.clone(),
+            numbers,
+            days: None,
+            index: context.replica.read(State::index),
+            lost: 0,
+        }
     }
 
     /// Creates a reader for the entries whose `day` is in `days`, as of this replica's current state.
@@ -222,6 +299,18 @@ impl EntryReader {
         })
     }
 
+    /// Returns the number of remaining entries that are in an accepted loss. Reads nothing if the journal has no gap.
+    ///
+    /// # Errors
+    /// Same as [`read`].
+    pub async fn count_lost(&self) -> Result<u64, RequestError> {
+        if self.context.replica.journal_store().gaps().is_empty() {
+            return Ok(0);
+        }
+        let (stream, numbers) = (self.counterparty.key().0, self.numbers.clone());
+        read_at(&self.context, self.index, move |journal| for_each_record(journal, stream, numbers.clone(), drop)).await
+    }
+
     /// Returns the next chunk of up to 1,024 entries with their log times, or `None` at the end. A chunk may be empty.
     ///
     /// # Errors
@@ -232,12 +321,14 @@ impl EntryReader {
         }
         let (first, end) = (*self.numbers.start(), *self.numbers.end());
         let (last, counterparty) = (end.min(first + CHUNK_RECORDS - 1), self.counterparty.clone());
-        let mut lines = read(&self.context, move |journal| {
+        let (mut lines, lost) = read_at(&self.context, self.index, move |journal| {
             let mut lines = Vec::new();
-            for_each_entry(journal, &counterparty, first..=last, |at, line| lines.push((at, line))).map(|()| lines)
+            for_each_entry(journal, &counterparty, first..=last, |at, line| lines.push((at, line)))
+                .map(|lost| (lines, lost))
         })
         .await?;
         lines.retain(|(_, line)| self.days.as_ref().is_none_or(|days| days.contains(&line.day)));
+        self.lost += lost;
         self.numbers = last + 1..=end;
         Ok(Some(lines))
     }

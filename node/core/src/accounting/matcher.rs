@@ -14,6 +14,7 @@ use mpss_domain::accounting::reconciliation::matching::Matcher;
 use mpss_domain::accounting::reconciliation::their_line::TheirLine;
 use mpss_domain::accounting::reconciliation::{Run, entry_set::EntrySet};
 use mpss_domain::base::ids::RunId;
+use mpss_domain::cold::NotOnDisk;
 use mpss_domain::command::RecordMatch;
 use mpss_domain::{Command, State};
 use mpss_formats::{FileExpectations, FileLimits};
@@ -23,7 +24,6 @@ use ractor::ActorProcessingErr;
 use super::local_state::{Phase, Progress};
 use super::worker::{Changes, RETRY};
 use super::{import, journal};
-use crate::accounting::journal::JournalError;
 use crate::actors::backoff::Backoff;
 use crate::actors::leadership::LeadershipTerm;
 use crate::context::Context;
@@ -86,12 +86,7 @@ async fn match_run(context: &Context, term: &LeadershipTerm, id: RunId) -> Resul
     let Some(run) = state.run(id).filter(|run| state.is_to_match(run)).cloned() else { return Ok(()) };
     let meter = context.accounting.begin(id);
     let blob = context.replica.blobs().open(run.file().ok_or("the run has no file")?.sha256).await?;
-    journal::wait_for(context, run.counterparty.key().0, journal::last_entry(&state, &run.counterparty)).await?;
-
-    let index = state.index();
-    // Cold rows that the counterparty's lines refer to are looked up in the journal, so it must be up to date.
-    journal::read(context, move |journal| (journal.cursor() >= index).then_some(()).ok_or(JournalError::Behind(index)))
-        .await?;
+    journal::catch_up(context).await?;
     let (journal, reporter) = (context.replica.journal_store().clone(), Meter(Arc::downgrade(&meter)));
     let work = context.env.spawner.long_work("matching", move || result_of(&state, &run, &journal, blob, &reporter));
     let parts = work.await.ok_or("matching was interrupted")??;
@@ -152,8 +147,9 @@ fn result_of(
     let of_days = of_days.filter(|numbers| !numbers.is_empty()).map(std::ops::RangeInclusive::into_inner);
     let ours = EntrySet::of_ranges(matcher.earlier_entries().ranges().iter().copied().chain(of_days));
     let (mut done, of) = (0, ours.ranges().iter().map(|(first, last)| last - first + 1).sum());
+    let mut lost = 0;
     for (first, last) in ours.ranges() {
-        journal::for_each_entry(journal, party, *first..=*last, |at, line| {
+        lost += journal::for_each_entry(journal, party, *first..=*last, |at, line| {
             matcher.our_entry(at, &line);
             done += 1;
             meter.report(Phase::Reading, done, of);
@@ -188,7 +184,14 @@ fn result_of(
     let mut with_cold_rows = state.clone();
     for unknown_id in matcher.unmatched_ids() {
         meter.check_not_cancelled()?;
-        with_cold_rows = with_cold_rows.with_cold_rows(&[unknown_id], journal)?;
+        match with_cold_rows.clone().with_cold_rows(&[unknown_id], journal) {
+            Err(NotOnDisk::Lost) if journal.health().losses.iter().all(|loss| loss.is_accepted) => lost += 1,
+            loaded => with_cold_rows = loaded?,
+        }
     }
-    Ok(matcher.with_state(&with_cold_rows).finish())
+    let mut parts = matcher.with_state(&with_cold_rows).finish();
+    if lost > 0 {
+        parts.iter_mut().for_each(RecordMatch::mark_incomplete);
+    }
+    Ok(parts)
 }

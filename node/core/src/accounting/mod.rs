@@ -33,6 +33,7 @@ pub(crate) fn replica_workers(context: &Context) -> Vec<Child> {
         vec![worker("blob sync", context, blobs::run_blob_sync), worker("alarm watcher", context, alarms::watch)];
     if !context.province.is_national() {
         all.push(worker("CDR writer", context, cdr_files::writer::run_writer));
+        all.push(worker("CDR scrub", context, cdr_files::scrub::run_scrub));
     }
     if !context.settings.accounting.inbox.is_empty() {
         all.push(worker("inbox", context, inbox::run_importer));

@@ -6,6 +6,7 @@
 use std::ops::RangeInclusive;
 
 use futures::StreamExt as _;
+use mpss_cluster::ReadError;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::clearing::{ClearingEntry, ClearingKind, Detail};
 use mpss_domain::accounting::settlement::{Settlement, SettlementKind, SettlementStatus};
@@ -105,7 +106,7 @@ impl Statement {
         (self.numbers.end() + 1).saturating_sub(*self.numbers.start())
     }
 
-    /// Returns at most `limit` rows, skipping the first `skip`.
+    /// Returns at most `limit` rows, skipping the first `skip`. Rows in an accepted loss count, but are omitted.
     ///
     /// # Errors
     /// Same as [`journal::read`].
@@ -127,7 +128,11 @@ impl Statement {
         let renamed: Vec<ColdRef> = lines.iter().filter_map(|(_, line)| self.cold_and_renamed(line)).collect();
         let with_orders = match renamed.is_empty() {
             true => None,
-            false => Some(context.replica.with_cold_rows(&self.state, renamed).await?),
+            false => match context.replica.with_cold_rows(&self.state, renamed).await {
+                // Only the titles depend on the orders.
+                Err(ReadError::RecordLost) => None,
+                loaded => Some(loaded?),
+            },
         };
         let state = with_orders.as_deref().unwrap_or(&self.state);
         Ok(lines.into_iter().map(|(at, line)| self.row(state, at, line)).collect())
@@ -207,6 +212,12 @@ impl StatementWriter {
     /// Writes one chunk. Returns `false` after the last.
     async fn write_part(&mut self) -> Result<bool, RequestError> {
         let Some(part) = self.entries.next_part().await? else {
+            if self.entries.lost > 0 {
+                // A settlement's total is in the state, which gives the net amount of the lost entries.
+                let closing: Money = self.statement.closing().into_iter().map(|(_, net)| net).sum();
+                let total = self.statement.settlement.as_ref().map_or(self.net, |row| row.payout - row.expected);
+                self.write_sum("lost_entries", total - closing - self.net);
+            }
             for (kind, net) in self.statement.closing() {
                 self.write_sum(kind, net);
             }

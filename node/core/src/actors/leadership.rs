@@ -61,7 +61,7 @@ impl LeadershipTerm {
                     Ok(()) => return true,
                     Err(ReadError::Stopped) => return false,
                     // The read has already waited for its timeout, so no backoff is needed.
-                    Err(ReadError::Unavailable) => {}
+                    Err(ReadError::Unavailable | ReadError::RecordLost) => {}
                 },
             }
         }

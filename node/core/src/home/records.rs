@@ -16,7 +16,8 @@ impl Home {
     /// records that have not reached this node's journal yet.
     ///
     /// # Errors
-    /// [`RequestError::Unavailable`] if the journal is unreadable or a record does not arrive in time.
+    /// [`RequestError::Unavailable`] if the journal is unreadable or a record does not arrive in time;
+    /// [`RequestError::RecordLost`] if the record at `newest` is lost. The result ends before any other lost record.
     pub async fn records_back_from(
         &self,
         newest: RecordPosition,
@@ -27,9 +28,12 @@ impl Home {
         let mut timeout = self.context.env.clock.sleep(JOURNAL_TIMEOUT);
         loop {
             growth.borrow_and_update();
+            let is_written = journal.cursor() >= newest.index();
             match journal.chain(Some(newest), records_max) {
                 Ok(records) => return Ok(records),
-                Err(JournalError::Missing(_)) => {}
+                Err(JournalError::Missing) => {}
+                Err(JournalError::Lost) if is_written => return Err(RequestError::RecordLost),
+                Err(JournalError::Lost) => {}
                 Err(error) => {
                     tracing::error!(%error, "cannot read the journal");
                     return Err(RequestError::Unavailable("this node cannot read its journal".into()));

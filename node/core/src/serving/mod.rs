@@ -300,6 +300,7 @@ fn result_name(result: &Result<Reply, RequestError>) -> &'static str {
         Err(RequestError::ApprovalPending { .. }) => "waiting",
         Err(RequestError::EncryptionKey(_)) => "encryption_key_unavailable",
         Err(RequestError::Unknown) => "unknown",
+        Err(RequestError::RecordLost) => "record_lost",
     }
 }
 

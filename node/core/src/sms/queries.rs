@@ -43,7 +43,12 @@ impl SmsCommands {
         let (account, balance, newest) = self.context.replica.read_linearizable(query).await?.ok_or_else(no_account)?;
         let (mut moves, mut scanned, mut next) = (Vec::new(), 0, newest);
         'records: while let Some(position) = next {
-            for record in self.home.records_back_from(position, STATEMENT_LINES_MAX).await? {
+            let records = match self.home.records_back_from(position, STATEMENT_LINES_MAX).await {
+                // The reply lists only the latest movements in any case.
+                Err(RequestError::RecordLost) if !moves.is_empty() => break,
+                records => records?,
+            };
+            for record in records {
                 scanned += 1;
                 next = record.previous;
                 if let JournalBody::Posted { statement: Some(line), .. } = &record.body

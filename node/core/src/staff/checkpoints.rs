@@ -31,6 +31,9 @@ pub struct WitnessMessage {
     pub checkpoint: String,
     /// Size of the tree before `leaves`.
     pub after: u64,
+    /// Right edge of that tree, in hex. Sent after a loss of records, to a witness whose tree is empty.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub edge: Vec<String>,
     /// Leaf hashes of the next audit records, in hex.
     pub leaves: Vec<String>,
 }
@@ -95,9 +98,10 @@ fn witnesses_of(here: ProvinceId, mut others: Vec<ProvinceId>) -> Vec<ProvinceId
 
 /// Signs and records a checkpoint. Returns the number of witnesses that have not cosigned it.
 async fn checkpoint(context: &Context, term: &LeadershipTerm, key: &AuditKey, witnesses: &[ProvinceId]) -> usize {
-    let (head, last) = context.replica.read(|state| {
+    let (head, edge, last) = context.replica.read(|state| {
         (
             Head::of(context.province, state.audit_tree()),
+            state.audit_tree().edge().to_vec(),
             state.audit_checkpoint().map(|(_, last)| (last.size, last.keys.len())),
         )
     });
@@ -105,7 +109,7 @@ async fn checkpoint(context: &Context, term: &LeadershipTerm, key: &AuditKey, wi
         return 0;
     }
     let (mut note, mut keys) = (format!("{head}\n{}", key.sign(&head)), vec![key.public.to_string()]);
-    let responses = join_all(witnesses.iter().map(|witness| cosigned_by(context, *witness, &head, &note))).await;
+    let responses = join_all(witnesses.iter().map(|witness| cosigned_by(context, *witness, &head, &edge, &note))).await;
     for (witness, response) in witnesses.iter().zip(responses) {
         match response {
             Ok((line, key)) => {
@@ -131,9 +135,10 @@ async fn cosigned_by(
     context: &Context,
     witness: ProvinceId,
     head: &Head,
+    edge: &[tree::Hash],
     note: &str,
 ) -> Result<(String, String), ActorProcessingErr> {
-    let mut message = WitnessMessage { checkpoint: note.to_owned(), after: 0, leaves: Vec::new() };
+    let mut message = WitnessMessage { checkpoint: note.to_owned(), after: 0, edge: Vec::new(), leaves: Vec::new() };
     for _ in 0..MESSAGES_MAX {
         let reply = context.dispatch.post_once(witness, PATH, serde_json::to_vec(&message)?).await?;
         if reply.status != 200 {
@@ -146,9 +151,17 @@ async fn cosigned_by(
                 .is_some_and(|key| key.province == witness && key.has_signed(head, &line));
             return if is_valid { Ok((line, response.key)) } else { Err("the witness's signature is invalid".into()) };
         }
+        if response.size == 0 && context.replica.read(|state| state.accepted_losses().next().is_some()) {
+            (message.after, message.edge) = (head.size, edge.iter().map(hex::encode).collect());
+            message.leaves.clear();
+            continue;
+        }
         let count = head.size.saturating_sub(response.size).min(LEAVES_MAX as u64);
-        let records = crate::streams::read(context, RECORDS, response.size, count as usize, head.size).await?;
-        let leaves = records.into_iter().filter_map(|record| match record.body {
+        let page = crate::streams::read(context, RECORDS, response.size, count as usize, head.size).await?;
+        if page.lost > 0 {
+            return Err("audit records that the witness has not seen are lost; ask it to restart witnessing".into());
+        }
+        let leaves = page.records.into_iter().filter_map(|record| match record.body {
             JournalBody::Audited { record: line, .. } => Some(hex::encode(tree::leaf(line.as_bytes()))),
             _ => None,
         });

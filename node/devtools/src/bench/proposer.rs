@@ -208,6 +208,7 @@ impl Run {
                 ProposeError::TooLarge { .. } => "too_large",
                 ProposeError::Unknown => "unknown",
                 ProposeError::Stopped => "stopped",
+                ProposeError::RecordLost => "record_lost",
             });
             tokio::time::sleep(RETRY_DELAY).await;
         }

@@ -33,7 +33,7 @@ impl EventFeed for SpEvents {
                 return Ok(EventPage { events: Vec::new(), read_to: after });
             }
             let records = mpss_core::streams::read(&node, sp.bits(), after, PAGE_EVENTS_MAX, last).await;
-            let records = records.map_err(|error| error_chain(&error))?;
+            let records = records.map_err(|error| error_chain(&error))?.records;
             let numbers = records.iter().filter_map(|record| match record.body {
                 JournalBody::SpEventPublished { number, .. } => Some(number),
                 _ => None,

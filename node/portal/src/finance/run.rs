@@ -54,7 +54,12 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     if state.run_status(run) == RunStatus::Matching {
         add_progress(&console, &mut page).await;
     }
-    if run.result.as_ref().is_some_and(|result| result.flooded) {
+    if run.result.as_ref().is_some_and(|result| result.incomplete) {
+        page.warning(console.t(
+            "我方部分记录已丢失，相应交易显示为单边。未自动入账。",
+            "Some of our entries are lost, so their lines appear one-sided. Nothing was posted.",
+        ));
+    } else if run.result.as_ref().is_some_and(|result| result.flooded) {
         page.warning(console.t(
             "差错过多，很可能是文件或格式有误。未自动入账，仅列出前 1000 笔。",
             "Too many differences: the file or its format is probably wrong. Nothing was posted; the first 1,000 are listed.",

@@ -144,7 +144,7 @@ pub(crate) async fn add_lines(
 ) -> Result<(), ErrorPage> {
     let (statement, (settlements, orders)) = (Statement::of_settlement(&console.state, row), parent_paths(console));
     // Zero-sized items stand in for the transactions, of which there may be millions.
-    let (_, paged) = page.paginate(vec![(); usize::try_from(statement.entries()).unwrap_or(usize::MAX)]);
+    let (expected, paged) = page.paginate(vec![(); usize::try_from(statement.entries()).unwrap_or(usize::MAX)]);
     let rows = statement.rows(&console.request.portal.context, ((paged.page - 1) * ROWS) as u64, ROWS).await;
 
     let mut table = Table::new([
@@ -154,6 +154,10 @@ pub(crate) async fn add_lines(
         console.t("手续费", "Fee"),
         console.t("净额", "Net"),
     ]);
+    if rows.as_ref().is_ok_and(|rows| rows.len() < expected.len()) {
+        let notice = console.t("本页部分交易记录已丢失", "Some transactions of this page are lost");
+        table.row([notice, "", "", "", ""].map(Cell::text));
+    }
     for StatementRow { entry, at, order, title, earlier, net, .. } in
         console.request.or_error_page(rows.map_err(ApiProblem::from))?
     {

@@ -62,13 +62,18 @@ fn each_record(
     mut on_item: impl FnMut(&str) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
     let (mut after, progress) = (0, ProgressBar::no_length());
+    let mut incomplete = false;
     while after < last {
         let page = operator.call(&endpoints::audit_records(after, msisdn))?;
         last = last.min(page.newest);
         page.lines.iter().take(last.saturating_sub(after) as usize).try_for_each(|line| on_item(line))?;
+        incomplete |= page.incomplete;
         after = page.upto;
         progress.set_length(last);
         progress.set_position(after);
+    }
+    if incomplete {
+        return Err(Failure::check("the result is incomplete: audit records are lost; see docs/STORAGE.md".to_owned()));
     }
     Ok(())
 }

@@ -49,8 +49,13 @@ impl Journal {
         let mut moved = Instant::now();
         loop {
             let request = endpoints::clearing_postings(&self.from.to_string(), self.cursor.as_deref());
-            let PostingPage { postings, next_cursor: next, log_index: reached } =
+            let PostingPage { postings, next_cursor: next, log_index: reached, incomplete } =
                 self.client.call(&self.urls, &request).await?;
+            if incomplete {
+                return Err(Failure::check(
+                    "its journal has lost records in this period; choose a later start".to_owned(),
+                ));
+            }
             for row in postings {
                 let (province, posting) = self.parse_posting(row).ok_or_else(|| unreadable_response("postings"))?;
                 on_item(province, posting);

@@ -28,6 +28,13 @@ struct Payload {
     positions: Vec<Position>,
     net_fen: i64,
     previous_sha256: Option<String>,
+    journal_loss: Option<JournalLoss>,
+}
+
+#[derive(Deserialize)]
+struct JournalLoss {
+    lost_cdrs: u64,
+    waived_checks: Vec<String>,
 }
 
 #[derive(Deserialize)]
@@ -83,6 +90,13 @@ impl ClosedDay {
 
     pub(super) fn net_fen(&self) -> i128 {
         self.payload.net_fen.into()
+    }
+
+    /// Returns the end of the summary for a day with an accepted loss, or an empty string.
+    pub(super) fn loss_note(&self) -> String {
+        let Some(JournalLoss { lost_cdrs, waived_checks }) = &self.payload.journal_loss else { return String::new() };
+        let waived = if waived_checks.is_empty() { "none".to_owned() } else { waived_checks.join(", ") };
+        format!("; its journal is incomplete (lost charging records: {lost_cdrs}; waived checks: {waived})")
     }
 
     fn check_signers(&self, trusted: &[PublicKey]) -> Result<(), String> {

@@ -52,7 +52,13 @@ pub fn verify(files: &[Vec<u8>], trusted: &[PublicKey]) -> Vec<Result<String, St
             format!("{}{}", key.province, if trusted.contains(key) { "" } else { " (with its own embedded key)" })
         };
         let signers = day.keys.iter().map(signer).collect::<Vec<_>>().join(" and ");
-        Ok(format!("{} of province {}, net {}, signed by {signers}", day.day, day.province, yuan(day.net_fen())))
+        Ok(format!(
+            "{} of province {}, net {}, signed by {signers}{}",
+            day.day,
+            day.province,
+            yuan(day.net_fen()),
+            day.loss_note()
+        ))
     };
     days.iter().map(result).collect()
 }

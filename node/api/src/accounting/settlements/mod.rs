@@ -1,6 +1,7 @@
 //! Settlements (结算单, accounting 5.5), with submodules for statements and payouts.
 
 use axum::extract::State;
+use mpss_core::accounting::journal::EntryReader;
 use mpss_core::caller::CallerRequest;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::settlement::{Settlement, SettlementStatus};
@@ -178,10 +179,17 @@ struct SettleRequest {
 )]
 async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, request) = (call.key()?, call.json::<SettleRequest>()?);
-    let command = Command::Settle(Settle {
+    let settle = Settle {
         counterparty: field::id("counterparty", &request.counterparty)?,
         upto_day: rows::day("upto_day", &request.upto_day)?,
-    });
+    };
+    // The checker and the counterparty need the statement, so its entries must be readable or accepted as lost.
+    if let Some(row) = api.context.replica.read(|state| state.settlement_preview(&settle.counterparty, settle.upto_day))
+    {
+        let (first, last) = row.sums.entries;
+        EntryReader::numbered(&api.context, &settle.counterparty, first.max(1)..=last).count_lost().await?;
+    }
+    let command = Command::Settle(settle);
     let (mut row, reply) = propose_settlement(&api, call.request(key, &request), command).await?;
     row.decided_by.clear();
     let status = if row.approval.is_some() { SettlementStatus::Drawn } else { SettlementStatus::Approved };

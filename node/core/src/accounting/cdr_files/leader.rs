@@ -11,6 +11,7 @@ use crate::accounting::worker::{Changes, RETRY};
 use crate::actors::backoff::Backoff;
 use crate::actors::leadership::LeadershipTerm;
 use crate::context::Context;
+use crate::request_error::RequestError;
 
 /// Maximum number of digests in one command.
 const BATCH_MAX: usize = 16;
@@ -20,25 +21,43 @@ const PUSH_BACKOFF: Backoff = Backoff { min: Duration::from_millis(200), max: Du
 
 pub(in crate::accounting) async fn run_recorder(context: Context, term: LeadershipTerm) {
     let (mut changes, mut recorded) = (Changes::of(&context), 0);
+    let mut losses = Vec::new();
     loop {
+        // Files with lost records are skipped until a loss is accepted or repaired.
+        let current = context.replica.journal_store().health().losses;
+        if current != losses {
+            (losses, recorded) = (current, 0);
+        }
         let (numbers, last) = context.replica.read(|state| {
             let missing = state.cdr_files_after(recorded).filter(|row| row.rendered.is_none());
             (missing.take(BATCH_MAX).map(|row| row.file.number).collect::<Vec<_>>(), state.last_cdr_file())
         });
         if numbers.is_empty() {
             recorded = last;
-            changes.next().await;
-        } else if let Err(error) = record(&context, &term, numbers).await {
+            if losses.is_empty() {
+                changes.next().await;
+            } else {
+                changes.next_within(RETRY).await;
+            }
+        } else if let Err(error) = record(&context, &term, &numbers).await {
             tracing::info!(%error, "cannot record CDR file digests; retrying");
             context.env.clock.sleep(RETRY).await;
+        } else {
+            recorded = numbers[numbers.len() - 1];
         }
     }
 }
 
-async fn record(context: &Context, term: &LeadershipTerm, numbers: Vec<u64>) -> Result<(), ActorProcessingErr> {
+async fn record(context: &Context, term: &LeadershipTerm, numbers: &[u64]) -> Result<(), ActorProcessingErr> {
     let mut rendered = Vec::new();
-    for number in numbers {
-        rendered.push((number, super::rendered_in_background(context, number).await?.digest));
+    for &number in numbers {
+        match super::rendered_in_background(context, number).await {
+            Err(RequestError::RecordLost) => {}
+            file => rendered.push((number, file?.digest)),
+        }
+    }
+    if rendered.is_empty() {
+        return Ok(());
     }
     commit(term, RecordCdrFiles { rendered, pushed: 0 }).await
 }
@@ -77,7 +96,7 @@ async fn push(
     billing: &CdrPush,
     number: u64,
 ) -> Result<(), ActorProcessingErr> {
-    let super::RenderedFile { file, bytes, .. } = super::rendered_in_background(context, number).await?;
-    billing.put(&file.name(), bytes.into(), context.env.clock.real_ms()).await?;
+    let super::RenderedFile { file, bytes, lost, .. } = super::rendered_in_background(context, number).await?;
+    billing.put(&super::name(&file, lost), bytes.into(), context.env.clock.real_ms()).await?;
     commit(term, RecordCdrFiles { rendered: Vec::new(), pushed: number }).await
 }

@@ -1,10 +1,12 @@
 //! CDR files (话单文件, accounting 1.5, 1.6). The log records file boundaries; the contents are rendered from the
 //! journal on demand.
 
+use std::path::Path;
+
 use bytes::Bytes;
 use mpss_cluster::JournalStore;
 use mpss_domain::accounting::CDR_FILES;
-use mpss_domain::accounting::cdrs::render::{RenderError, Renderer};
+use mpss_domain::accounting::cdrs::render::{RenderError, Renderer, is_copy_of};
 use mpss_domain::accounting::cdrs::{CdrFile, RenderedDigest};
 use mpss_domain::{Refusal, State};
 
@@ -15,7 +17,11 @@ use crate::request_error::RequestError;
 pub(super) mod file_io;
 pub(super) mod leader;
 pub mod receipt;
+pub(super) mod scrub;
 pub(super) mod writer;
+
+/// Maximum number of bytes read from a file in the CDR directory.
+const FILE_BYTES_MAX: u64 = 1 << 30;
 
 /// A closed CDR file with its rendered contents.
 #[derive(Debug, Clone)]
@@ -26,13 +32,33 @@ pub struct RenderedFile {
     pub bytes: Bytes,
     /// Digest and size of `bytes`.
     pub digest: RenderedDigest,
+    /// Number of records that the file lacks because they are in an accepted loss.
+    pub lost: u64,
+}
+
+/// Returns the name of a file that lacks `lost` records. An incomplete file has its own name, so that it never replaces
+/// the complete one.
+#[must_use]
+pub fn name(file: &CdrFile, lost: u64) -> String {
+    if lost == 0 { file.name() } else { file.name().replace(".txt", ".incomplete.txt") }
+}
+
+/// Returns the header of the closed file `number`.
+///
+/// # Errors
+/// Same as [`journal::read`], if the state no longer has the file.
+pub async fn header(context: &Context, number: u64) -> Result<CdrFile, RequestError> {
+    match context.replica.read(|state| state.cdr_file(number).map(|row| row.file)) {
+        Some(file) => Ok(file),
+        None => journal::read(context, move |journal| journal::cdr_file(journal, number)).await,
+    }
 }
 
 /// Renders the closed file `number`, regardless of its age.
 ///
 /// # Errors
 /// [`Refusal::CdrFileNotFound`] if this replica's state has no such file; [`RequestError::Unavailable`] while its
-/// journal lacks a record.
+/// journal lacks a record; [`RequestError::RecordLost`] until the loss of a record is accepted.
 pub async fn rendered(context: &Context, number: u64) -> Result<RenderedFile, RequestError> {
     let last = context.replica.read(State::last_cdr_file);
     if !(1..=last).contains(&number) || context.replica.read(|state| state.skipped_cdr_files().contains(number)) {
@@ -42,7 +68,11 @@ pub async fn rendered(context: &Context, number: u64) -> Result<RenderedFile, Re
     let cached = context.accounting.rendered().try_lock().ok().and_then(|last| last.clone());
     match cached.filter(|cached| cached.file.number == number) {
         Some(cached) => Ok(cached),
-        None => journal::read(context, move |journal| bytes_of(journal, number)).await,
+        None => {
+            let file = header(context, number).await?;
+            let result = journal::read(context, move |journal| bytes_of(journal, file)).await;
+            or_stored_copy(context, file, result).await
+        }
     }
 }
 
@@ -52,11 +82,57 @@ async fn rendered_in_background(context: &Context, number: u64) -> Result<Render
     if let Some(cached) = last.as_ref().filter(|cached| cached.file.number == number) {
         return Ok(cached.clone());
     }
-    journal::wait_for(context, CDR_FILES, number).await?;
+    let file = header(context, number).await?;
+    // The header follows the file's records. Waiting for the newest entry each time would slow down a backlog.
+    let written = journal::read_at(context, 0, move |journal| Ok(journal.first_intact(CDR_FILES, number..u64::MAX)?));
+    if written.await?.is_none() {
+        journal::catch_up(context).await?;
+    }
     let journal = context.replica.journal_store().clone();
-    let file = context.env.spawner.long_work("CDR files", move || bytes_of(&journal, number)).await;
-    let file = file.ok_or_else(|| RequestError::Unavailable("the node is shutting down".to_owned()))??;
-    Ok(last.insert(file).clone())
+    let result = context.env.spawner.long_work("CDR files", move || bytes_of(&journal, file)).await;
+    let result = result.ok_or_else(|| RequestError::Unavailable("the node is shutting down".to_owned()))?;
+    let rendered = or_stored_copy(context, file, result.map_err(RequestError::from)).await?;
+    // Lost records may still be recovered.
+    *last = (rendered.lost == 0).then(|| rendered.clone());
+    Ok(rendered)
+}
+
+/// If `result` shows a loss, returns the complete file from the CDR directory instead, provided that it is still there.
+async fn or_stored_copy(
+    context: &Context,
+    file: CdrFile,
+    result: Result<RenderedFile, RequestError>,
+) -> Result<RenderedFile, RequestError> {
+    if !matches!(result, Ok(RenderedFile { lost: 1.., .. }) | Err(RequestError::RecordLost)) {
+        return result;
+    }
+    let (disk, path) = (context.env.disk.clone(), context.settings.accounting.cdr_dir.clone());
+    let stored = file_io::on_disk(context, async move {
+        let dir = disk.dir_at(Path::new(&path)).await?;
+        let bytes = file_io::read(&*dir, &file.name(), FILE_BYTES_MAX).await?.filter(|bytes| is_copy_of(file, bytes));
+        Ok(bytes.map(|bytes| RenderedFile { file, digest: RenderedDigest::of(&bytes), bytes: bytes.into(), lost: 0 }))
+    });
+    Box::pin(stored).await.ok().flatten().map_or(result, Ok)
+}
+
+/// Returns the digest and the number of lost records of the file that [`rendered`] returns now. After an accepted loss,
+/// the digest may differ from the recorded one.
+///
+/// # Errors
+/// Same as [`rendered`].
+pub async fn current_digest(context: &Context, file: CdrFile) -> Result<(RenderedDigest, u64), RequestError> {
+    let recorded = context.replica.read(|state| {
+        let may_lack_records = file.times.is_some_and(|(first, last)| {
+            state.loss_acceptances().any(|loss| {
+                loss.range.after.is_none_or(|at| at <= last) && loss.range.before.unwrap_or(loss.at) >= first
+            })
+        });
+        state.cdr_file(file.number)?.rendered.filter(|_| !may_lack_records)
+    });
+    match recorded {
+        Some(recorded) => Ok((recorded, 0)),
+        None => Box::pin(rendered(context, file.number)).await.map(|rendered| (rendered.digest, rendered.lost)),
+    }
 }
 
 /// Returns the digest and size of a closed file, rendering the file if they are not recorded yet.
@@ -70,11 +146,14 @@ pub async fn digest(context: &Context, number: u64) -> Result<RenderedDigest, Re
     }
 }
 
-fn bytes_of(journal: &JournalStore, number: u64) -> Result<RenderedFile, JournalError> {
+fn bytes_of(journal: &JournalStore, file: CdrFile) -> Result<RenderedFile, JournalError> {
     let unreadable = |error: RenderError| JournalError::Unreadable(error.to_string());
-    let file = journal::cdr_file(journal, number)?;
     let mut renderer = Renderer::new(file).map_err(unreadable)?;
-    journal::for_each_cdr(journal, file.first..=file.last(), |at, cdr| renderer.record(at, &cdr))?;
+    let lost = journal::for_each_cdr(journal, file.first..=file.last(), |at, cdr| {
+        renderer.skip_to(cdr.number);
+        renderer.record(at, &cdr);
+    })?;
+    renderer.skip_to(file.last() + 1);
     let (bytes, digest) = renderer.finish().map_err(unreadable)?;
-    Ok(RenderedFile { file, bytes: bytes.into(), digest })
+    Ok(RenderedFile { file, bytes: bytes.into(), digest, lost })
 }

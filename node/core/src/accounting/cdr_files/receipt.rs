@@ -38,6 +38,9 @@ pub async fn record(
         context.replica.read_linearizable(|state| state.cdr_file(number).map(|row| (row.file, row.rendered))).await;
     let (header, recorded) = row.map_err(RequestError::from)?.ok_or(RequestError::refused(Refusal::CdrFileNotFound))?;
     let (receipt, rendered) = (parsed.map_err(mismatch_at)?, super::digest(context, number).await?);
+    // After a loss, billing may have another version of the file than the one whose digest is recorded.
+    let is_of_file =
+        receipt.sha256 == rendered.sha256 || receipt.sha256 == super::current_digest(context, header).await?.0.sha256;
     let out_of_range =
         receipt.rejected.iter().position(|row| !(header.first..=header.last()).contains(&row.cdr_number));
     let counted = receipt.accepted.checked_add(receipt.rejected.len() as u64);
@@ -45,7 +48,7 @@ pub async fn record(
     let mismatch = match out_of_range {
         _ if receipt.province != header.province.code() => fault(1, "province", format!("this is {}", header.province)),
         _ if receipt.file_number != number => fault(1, "file_number", format!("it was sent for file {number}")),
-        _ if receipt.sha256 != rendered.sha256 => fault(1, "sha256", "the SHA-256 does not match the file".to_owned()),
+        _ if !is_of_file => fault(1, "sha256", "the SHA-256 does not match the file".to_owned()),
         _ if counted != Some(header.records) => {
             fault(1, "accepted", format!("the file has {} records", header.records))
         }
@@ -62,7 +65,7 @@ pub async fn record(
         context.propose(&CallerRequest::without_id(Caller::ANONYMOUS), digest).await?;
     }
     let rejected = shortened(&receipt.rejected);
-    let command = RecordCdrReceipt { file: number, sha256: receipt.sha256, accepted: receipt.accepted, rejected };
+    let command = RecordCdrReceipt { file: number, sha256: rendered.sha256, accepted: receipt.accepted, rejected };
     Ok((accepted(context.propose(request, Command::RecordCdrReceipt(Box::new(command))).await?)?, receipt))
 }
 

@@ -9,6 +9,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpss_cluster::journal::JournalLoss;
 use mpss_domain::State;
 use mpss_domain::accounting::AlarmCode;
 use mpss_domain::accounting::cdrs::RenderedDigest;
@@ -43,26 +44,41 @@ struct Marker {
     written: u64,
     /// Files whose name is occupied by different contents. Each is written once the conflicting file is removed.
     differing: BTreeSet<u64>,
+    /// Files with lost records. Each is written once the loss is accepted or repaired.
+    postponed: BTreeSet<u64>,
 }
 
 impl Marker {
     /// Parses the marker. A malformed marker counts as missing, which is safe: existing files are only compared.
     fn parse(bytes: &[u8]) -> Option<Self> {
-        let mut numbers = std::str::from_utf8(bytes).ok()?.lines().map(|line| line.parse().ok());
-        Some(Self { written: numbers.next()??, differing: numbers.collect::<Option<_>>()? })
+        let mut lines = std::str::from_utf8(bytes).ok()?.lines();
+        let mut marker = Self { written: lines.next()?.parse().ok()?, ..Self::default() };
+        for line in lines {
+            match line.strip_prefix("postponed ") {
+                Some(number) => marker.postponed.insert(number.parse().ok()?),
+                None => marker.differing.insert(line.parse().ok()?),
+            };
+        }
+        Some(marker)
     }
 
     fn to_text(&self) -> String {
-        [&self.written]
-            .into_iter()
-            .chain(&self.differing)
-            .fold(String::new(), |text, number| format!("{text}{number}\n"))
+        let numbers = [&self.written].into_iter().chain(&self.differing).map(|number| format!("{number}\n"));
+        numbers.chain(self.postponed.iter().map(|number| format!("postponed {number}\n"))).collect()
     }
+}
+
+/// Returns `true` if the writer has written file `number` to `dir`, and has not reported a conflict for it.
+pub(super) async fn has_written(dir: &dyn Disk, number: u64) -> io::Result<bool> {
+    let marker = file_io::read(dir, MARKER, MARKER_BYTES_MAX).await?.and_then(|bytes| Marker::parse(&bytes));
+    Ok(marker.is_some_and(|marker| number <= marker.written && !marker.differing.contains(&number)))
 }
 
 struct Writer {
     context: Context,
     has_compared: bool,
+    /// The journal's losses when the postponed files were last tried.
+    tried_losses: Option<Vec<JournalLoss>>,
     /// The Raft term in which the last file was written.
     #[cfg(feature = "mutants")]
     term: Option<u64>,
@@ -73,6 +89,7 @@ pub(in crate::accounting) async fn run_writer(context: Context) {
     let mut writer = Writer {
         context: context.clone(),
         has_compared: false,
+        tried_losses: None,
         #[cfg(feature = "mutants")]
         term: None,
     };
@@ -111,11 +128,13 @@ impl Writer {
         let mut marker = stored.clone();
         let skipped = context.replica.read(|state| state.skipped_cdr_files().clone());
         marker.differing.retain(|number| !skipped.contains(*number));
+        marker.postponed.retain(|number| !skipped.contains(*number));
         if marker.written > last {
             // Either this replica is behind, or the province was restored and has not skipped these numbers yet.
             let newest = context.replica.read_linearizable(State::last_cdr_file).await.map_err(RequestError::from)?;
             marker.written = marker.written.min(newest);
             marker.differing.retain(|number| *number <= newest);
+            marker.postponed.retain(|number| *number <= newest);
         }
         if !self.has_compared {
             for number in marker.written.saturating_sub(COMPARED_AT_START) + 1..=marker.written {
@@ -125,8 +144,14 @@ impl Writer {
             }
         }
         for number in marker.differing.clone() {
-            if self.matches_rendered(&dir, number).await? != Some(false) && self.write(&dir, number).await? {
-                marker.differing.remove(&number);
+            if self.matches_rendered(&dir, number).await? != Some(false) {
+                self.write_and_mark(&dir, number, &mut marker).await?;
+            }
+        }
+        let losses = Some(context.replica.journal_store().health().losses);
+        if self.tried_losses != losses {
+            for number in marker.postponed.clone() {
+                self.write_and_mark(&dir, number, &mut marker).await?;
             }
         }
         loop {
@@ -145,23 +170,45 @@ impl Writer {
                 stored = marker.clone();
             }
             self.has_compared = true;
+            self.tried_losses.clone_from(&losses);
             if marker.written >= last {
                 return Ok(());
             }
             marker.written = skipped.first_from(marker.written + 1);
-            if !self.write(&dir, marker.written).await? {
-                marker.differing.insert(marker.written);
-            }
+            self.write_and_mark(&dir, marker.written, &mut marker).await?;
         }
     }
 
-    /// Returns whether the file on disk has the expected contents, or `None` if it is missing or its row was pruned.
+    /// Writes a file, or notes in `marker` why it must be written later.
+    async fn write_and_mark(
+        &mut self,
+        dir: &Arc<dyn Disk>,
+        number: u64,
+        marker: &mut Marker,
+    ) -> Result<(), WriteError> {
+        marker.differing.remove(&number);
+        marker.postponed.remove(&number);
+        let pending = match self.write(dir, number).await {
+            Ok(true) => return Ok(()),
+            Ok(false) => &mut marker.differing,
+            Err(WriteError::Journal(RequestError::RecordLost)) => &mut marker.postponed,
+            Err(error) => return Err(error),
+        };
+        pending.insert(number);
+        Ok(())
+    }
+
+    /// Returns whether the file on disk has the expected contents, or `None` if it is missing or they are unknown.
     async fn matches_rendered(&self, dir: &Arc<dyn Disk>, number: u64) -> Result<Option<bool>, WriteError> {
         let context = &self.context;
-        let Some(name) = context.replica.read(|state| Some(state.cdr_file(number)?.file.name())) else {
+        let Some(file) = context.replica.read(|state| Some(state.cdr_file(number)?.file)) else {
             return Ok(None);
         };
-        let (dir, expected) = (dir.clone(), super::digest(context, number).await?);
+        let (expected, lost) = match super::current_digest(context, file).await {
+            Err(RequestError::RecordLost) => return Ok(None),
+            digest => digest?,
+        };
+        let (dir, name) = (dir.clone(), super::name(&file, lost));
         let found = async move {
             Ok(file_io::read(&*dir, &name, expected.bytes).await?.map(|bytes| RenderedDigest::of(&bytes) == expected))
         };
@@ -170,10 +217,12 @@ impl Writer {
 
     /// Writes a file. Returns `false` if a file of that name exists with different contents.
     async fn write(&mut self, dir: &Arc<dyn Disk>, number: u64) -> Result<bool, WriteError> {
-        let super::RenderedFile { file, bytes, .. } = super::rendered_in_background(&self.context, number).await?;
+        let super::RenderedFile { file, bytes, lost, .. } =
+            super::rendered_in_background(&self.context, number).await?;
         #[cfg(feature = "mutants")]
         let bytes = self.with_mutant_fault(file.records, bytes);
-        let (dir, name, suffix) = (dir.clone(), file.name(), self.context.settings.accounting.cdr_done_suffix.clone());
+        let (dir, name, suffix) =
+            (dir.clone(), super::name(&file, lost), self.context.settings.accounting.cdr_done_suffix.clone());
         let written = on_disk(&self.context, async move {
             match file_io::read(&*dir, &name, bytes.len() as u64).await? {
                 Some(found) if found != bytes => return Ok(false),

@@ -89,6 +89,9 @@ fn check(state: &State, day: BusinessDay, journal: &JournalStore) -> Option<Reco
     let mut from = RecordPosition::new(first, 0);
     while from.index() <= last {
         let page = journal.page(from, PAGE).ok().filter(|page| page.next > from)?;
+        if page.follows_loss {
+            checker.skip_loss();
+        }
         for record in page.records.iter().take_while(|record| record.position.index() <= last) {
             match &record.body {
                 JournalBody::Charged(cdr) => checker.cdr(cdr),

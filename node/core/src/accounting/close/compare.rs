@@ -116,7 +116,7 @@ fn outbound_tally(state: &State, (peer, day): (ProvinceId, BusinessDay)) -> Tall
 }
 
 /// Returns the one-sided events and the total number of requests. Returns `None` if our entries no longer match
-/// `state`, because a new one has arrived or the day is posted.
+/// `state`, because a new one has arrived, one is lost, or the day is posted.
 async fn drill(
     closer: &Closer,
     state: &State,
@@ -196,7 +196,8 @@ async fn for_each_own_entry(
         Some(times) if *times > 0 => *times -= 1,
         _ => each(event),
     };
-    Ok(digests::for_each_event(&closer.context, (peer, day), Role::Requester, unless_reversed).await?)
+    digests::for_each_event(&closer.context, (peer, day), Role::Requester, unless_reversed).await?;
+    Ok(())
 }
 
 /// Logs every unpaired event, and proposes repairs for as many as fit into one command.

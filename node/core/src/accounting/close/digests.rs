@@ -44,7 +44,7 @@ pub struct DayDigests {
     pub total: TallyMessage,
     /// Tallies of the 256 buckets. Empty if the digest in [`KNOWN_HEADER`] matched.
     pub buckets: Vec<TallyMessage>,
-    /// `true` around an upgrade, when the two sides can only compare sums.
+    /// `true` around an upgrade or after a loss of entries, when the two sides can only compare sums.
     pub by_sums: bool,
     /// Earlier days that have such entries and whose position is not posted.
     pub open_days: Vec<String>,
@@ -117,13 +117,14 @@ pub(super) enum Role {
     Requester,
 }
 
-/// Calls `each` for the journal's entries of `day` with `peer` in which this province had `role`.
+/// Calls `each` for the journal's entries of `day` with `peer` in which this province had `role`. Returns
+/// `false` if some may be in an accepted loss.
 pub(super) async fn for_each_event(
     context: &Context,
     (peer, day): (ProvinceId, BusinessDay),
     role: Role,
     mut each: impl FnMut(Event) + Send,
-) -> Result<(), RequestError> {
+) -> Result<bool, RequestError> {
     let mut lines = EntryReader::of_days(context, &Counterparty::Province(peer), day..=day).await?;
     while let Some(part) = lines.next_part().await? {
         for (_, line) in part {
@@ -134,7 +135,7 @@ pub(super) async fn for_each_event(
             }
         }
     }
-    Ok(())
+    Ok(lines.lost == 0)
 }
 
 /// Returns `true` while `peer` may have some entry under a different day. Comparing by day would then post it twice.
@@ -166,7 +167,10 @@ pub async fn of_day(
     if known != Some(&digests.total.digest) {
         // The sums of a posted day are pruned from the state, but the journal still has its entries.
         let mut buckets = Buckets::new();
-        for_each_event(context, (requester, day), Role::Responder, |event| buckets.add(event)).await?;
+        if !for_each_event(context, (requester, day), Role::Responder, |event| buckets.add(event)).await? {
+            // The requester would reverse every event that the buckets lack.
+            return Ok(DayDigests { by_sums: true, ..digests });
+        }
         (digests.total, digests.buckets) = (buckets.total.into(), buckets.each.into_iter().map(Into::into).collect());
     }
     Ok(digests)
@@ -189,7 +193,9 @@ pub async fn of_buckets(
             lines.push(event.to_string());
         }
     };
-    for_each_event(context, (requester, day), Role::Responder, collect_entry).await?;
+    if !for_each_event(context, (requester, day), Role::Responder, collect_entry).await? {
+        return Err(RequestError::RecordLost);
+    }
     if lines.len() as u64 > LINES_MAX {
         let detail = format!("these buckets have more than {LINES_MAX} entries; request fewer buckets");
         return Err(RequestError::Malformed { code: "out_of_range", field: "n", detail });

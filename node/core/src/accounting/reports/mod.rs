@@ -7,7 +7,7 @@ use futures::StreamExt as _;
 use mpss_cluster::journal::JournalStore;
 use mpss_domain::{BusinessDay, JournalRecord, RecordPosition, State};
 
-use super::csv_writer::{CsvWriter, Download, Field, trusted};
+use super::csv_writer::{CsvWriter, Download, EMPTY, Field, trusted};
 use super::journal::{self, JournalError};
 use crate::context::Context;
 use crate::request_error::RequestError;
@@ -94,16 +94,16 @@ impl Report {
     ///
     /// # Errors
     /// [`RequestError::Malformed`] if the range of days is empty or too long; [`RequestError::Unavailable`] while this
-    /// node's journal is incomplete.
+    /// node repairs records of those days; [`RequestError::RecordLost`] until their loss is accepted.
     pub async fn csv(&self, context: &Context, state: State, scope: Scope) -> Result<Download, RequestError> {
         if scope.to < scope.from || scope.to.0 - scope.from.0 >= DAYS_MAX {
             let detail = format!("a report covers 1 to {DAYS_MAX} days");
             return Err(RequestError::Malformed { code: "out_of_range", field: "from", detail });
         }
-        let (index, days) = (state.index(), scope.from.0..=scope.to.0);
+        let (from, to) = (scope.from, scope.to);
         let next = match self.source {
             Source::Rows(_) => None,
-            _ => journal::read(context, move |journal| first_record(journal, index, days.clone())).await?,
+            _ => journal::read(context, move |journal| first_record(journal, from, to)).await?,
         };
         let scan = Scan {
             source: self.source,
@@ -112,13 +112,22 @@ impl Report {
             next,
             writer: CsvWriter::new(self.columns),
             sums: BTreeMap::new(),
+            columns: self.columns.split_whitespace().count(),
+            is_incomplete: false,
         };
         let context = context.clone();
         let parts = futures::stream::try_unfold(Some(scan), move |scan| {
-            let (spawner, journal) = (context.env.spawner.clone(), context.replica.journal_store().clone());
+            let (context, journal) = (context.clone(), context.replica.journal_store().clone());
             async move {
                 let Some(mut scan) = scan else { return Ok(None) };
-                let slice = spawner.long_work("report", move || scan.slice(&journal).map(|has_more| (scan, has_more)));
+                if let Some(from) = scan.next.filter(|_| !journal.gaps().is_empty()) {
+                    // A slice ends before a gap, so this waits for the repair.
+                    journal::read(&context, move |journal| Ok(journal.page(from, 0)?)).await?;
+                }
+                let slice = context
+                    .env
+                    .spawner
+                    .long_work("report", move || scan.slice(&journal).map(|has_more| (scan, has_more)));
                 let shutting_down = || RequestError::Unavailable("the node is shutting down".to_owned());
                 let (mut scan, has_more) = slice.await.ok_or_else(shutting_down)??;
                 Ok(Some((scan.writer.take(), has_more.then_some(scan))))
@@ -128,20 +137,18 @@ impl Report {
     }
 }
 
-fn unreadable(error: mpss_cluster::journal::JournalError) -> JournalError {
-    JournalError::Unreadable(error.to_string())
-}
-
-/// Returns the first record of `days`. Fails unless the journal is complete up to `index`: a gap could hide any day.
+/// Returns the position from which the days are read. Fails at a known loss, because a download that has begun can
+/// only be aborted.
 fn first_record(
     journal: &JournalStore,
-    index: u64,
-    days: impl Iterator<Item = u32>,
+    from: BusinessDay,
+    to: BusinessDay,
 ) -> Result<Option<RecordPosition>, JournalError> {
-    if journal.cursor() < index || !journal.gaps().is_empty() {
-        return Err(JournalError::Behind(index));
+    let (losses, period) = (journal.health().losses, from.start()..to.next().start());
+    if losses.iter().any(|loss| !loss.is_accepted && loss.unanswered.is_empty() && journal::overlaps(loss, &period)) {
+        return Err(JournalError::Lost);
     }
-    days.map(BusinessDay).find_map(|day| journal.first_of_day(day).transpose()).transpose().map_err(unreadable)
+    Ok((from.0..=to.0).map(BusinessDay).find_map(|day| journal.first_of_day(day).transpose()).transpose()?)
 }
 
 /// A report being generated.
@@ -153,13 +160,17 @@ struct Scan {
     next: Option<RecordPosition>,
     writer: CsvWriter,
     sums: BTreeMap<Vec<Field>, [i128; 3]>,
+    columns: usize,
+    /// `true` once an accepted loss was skipped.
+    is_incomplete: bool,
 }
 
 impl Scan {
     /// Processes one slice. Returns `false` after the last. Blocks.
     fn slice(&mut self, journal: &JournalStore) -> Result<bool, JournalError> {
         if let Some(from) = self.next {
-            let page = journal.page(from, SLICE).map_err(unreadable)?;
+            let page = journal.page(from, SLICE)?;
+            self.is_incomplete |= page.follows_loss;
             self.next = Some(page.next).filter(|next| next.index() <= self.state.index());
             for record in &page.records {
                 if record.at.business_day() > self.scope.to || record.position.index() > self.state.index() {
@@ -168,13 +179,18 @@ impl Scan {
                 }
                 self.add_record(record);
             }
-            return if self.next == Some(from) { Err(JournalError::Behind(from.index())) } else { Ok(true) };
+            return if self.next == Some(from) { Err(JournalError::Behind) } else { Ok(true) };
         }
         if let Source::Rows(write) = self.source {
             write(&self.state, &self.scope, &mut self.writer);
         }
         for (mut fields, sums) in std::mem::take(&mut self.sums) {
             fields.extend(sums.map(trusted));
+            self.writer.row(&fields);
+        }
+        if self.is_incomplete {
+            let mut fields = vec![trusted("incomplete: record_lost")];
+            fields.resize(self.columns, EMPTY);
             self.writer.row(&fields);
         }
         Ok(false)
