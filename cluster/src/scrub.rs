@@ -93,6 +93,8 @@ pub struct Scrub {
     clock: Arc<dyn Clock>,
     /// Monotonic time until which the bytes read so far use up the rate limit.
     busy_until: Arc<Mutex<Duration>>,
+    /// The current rate limit, in bytes per second.
+    rate: watch::Sender<u64>,
     requests: watch::Sender<u64>,
     status: watch::Sender<BTreeMap<DataKind, ScrubStatus>>,
 }
@@ -100,7 +102,13 @@ pub struct Scrub {
 impl Scrub {
     pub(crate) fn new(options: ScrubOptions, clock: Arc<dyn Clock>) -> Self {
         let (busy_until, requests, status) = Default::default();
-        Self { options, clock, busy_until, requests, status }
+        let rate = watch::Sender::new(options.bytes_per_second.max(1));
+        Self { options, clock, busy_until, rate, requests, status }
+    }
+
+    /// Replaces the rate limit and returns the previous one. A rate of 0 suspends all passes after their current read.
+    pub fn set_rate(&self, bytes_per_second: u64) -> u64 {
+        self.rate.send_replace(bytes_per_second)
     }
 
     /// Returns a receiver of the results, which is notified of each repair and each completed pass.
@@ -172,10 +180,11 @@ pub struct ScrubPass {
 impl ScrubPass {
     /// Counts `bytes` as read, and waits until the rate limit allows the next read. Reads should be about 1 MiB at most.
     pub async fn pace(&self, bytes: u64) {
-        let Scrub { options, clock, busy_until, .. } = &self.scrub;
+        let Scrub { rate, clock, busy_until, .. } = &self.scrub;
         metrics::counter!("mpss_scrub_bytes_total", "data" => self.kind.name()).increment(bytes);
         self.scrub.update(self.kind, |status| status.bytes += bytes);
-        let cost = Duration::from_micros(bytes.saturating_mul(1_000_000) / options.bytes_per_second.max(1));
+        let rate = rate.subscribe().wait_for(|rate| *rate > 0).await.map_or(1, |rate| *rate);
+        let cost = Duration::from_micros(bytes.saturating_mul(1_000_000) / rate);
         let until = {
             let mut busy_until = busy_until.lock();
             *busy_until = (*busy_until).max(clock.monotonic()) + cost;
