@@ -32,6 +32,7 @@ pub(crate) mod proposer;
 mod reconcile;
 mod report;
 mod scale;
+mod scrub;
 mod shop;
 mod tls_cost;
 mod usage;
@@ -135,6 +136,9 @@ async fn bench(arguments: &BenchArguments, dir: &std::path::Path, printer: &mut 
     }
     if arguments.purchases > 0 {
         report.long_run = Some(long_run::measure(arguments, &dir.join("long-run"), printer).await?);
+    }
+    if arguments.scrub_orders > 0 {
+        report.scrub = Some(Box::pin(scrub::measure(arguments, &dir.join("scrub"), printer)).await?);
     }
     if let Some(path) = &arguments.json {
         report::write(&report, path)?;

@@ -41,6 +41,11 @@ impl Province {
         Self::launch(dir, plan(&[], &[PROVINCE], replicas)?).await
     }
 
+    /// Starts this many replicas with an additional setting.
+    pub(super) async fn start_with(dir: &Path, replicas: u64, setting: &str) -> Result<Self, Failure> {
+        Self::launch(dir, plan(&[], &[PROVINCE], replicas)?.set(setting)).await
+    }
+
     /// Starts one replica with these settings, inside the command `wrapper`.
     pub(super) async fn start_alone(dir: &Path, wrapper: &[String], settings: &[&str]) -> Result<Self, Failure> {
         Self::launch(dir, settings.iter().copied().fold(plan(wrapper, &[PROVINCE], 1)?, Plan::set)).await

@@ -55,6 +55,8 @@ pub(crate) fn listen(context: Context, clock: Arc<MovableClock>) -> Result<(), F
         .route("/bench/purchases", post(purchases))
         .route("/bench/snapshot", post(snapshot))
         .route("/bench/refunds", post(refunds))
+        .route("/bench/scrub", post(scrub))
+        .route("/bench/indexed-bytes", get(indexed_bytes))
         .route("/bench/state", get(state))
         .route(
             "/bench/clock",
@@ -124,6 +126,15 @@ impl Purchases {
 pub(super) struct Refunds {
     pub(super) old: Vec<String>,
     pub(super) new: Vec<String>,
+}
+
+/// A request for a pass of the scrub.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(super) struct ScrubRequest {
+    /// The rate limit from now on; 0 suspends the scrub.
+    pub(super) bytes_per_second: u64,
+    /// Whether the response waits for the end of the pass.
+    pub(super) waits: bool,
 }
 
 /// Result of a proposer run.
@@ -397,6 +408,24 @@ async fn snapshot(State(context): State<Context>) -> Json<serde_json::Value> {
     let outcome = context.replica.snapshot_now().await;
     let error = outcome.err().map(|error| error.to_string());
     Json(serde_json::json!({ "took_ms": millis(started.elapsed()), "error": error }))
+}
+
+/// Requests a pass, and returns the number of bytes that all passes have verified.
+async fn scrub(State(context): State<Context>, Json(query): Json<ScrubRequest>) -> Json<u64> {
+    let scrub = context.replica.scrub();
+    scrub.set_rate(query.bytes_per_second);
+    let (request, mut status) = (scrub.request(), scrub.status());
+    if query.waits {
+        let _ = status.wait_for(|kinds| kinds.values().all(|kind| kind.served_request >= request)).await;
+    }
+    Json(status.borrow().values().map(|kind| kind.bytes).sum())
+}
+
+/// Waits until the whole journal is indexed, and returns its size in bytes.
+async fn indexed_bytes(State(context): State<Context>) -> Json<u64> {
+    let journal = context.replica.journal_store();
+    let _ = journal.watch().wait_for(|_| journal.health().missing_bytes == 0).await;
+    Json(journal.health().bytes)
 }
 
 async fn state(State(context): State<Context>) -> Json<Rows> {

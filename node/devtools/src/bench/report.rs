@@ -11,6 +11,7 @@ use super::midnight::Midnight;
 use super::postgres::Postgres;
 use super::proposer::RunResult;
 use super::scale::Scale;
+use super::scrub::ScrubCost;
 use super::usage::{UsageDelta, processor};
 use crate::command_line::{Align, Failure, Paint, Printer, Table};
 
@@ -79,6 +80,7 @@ pub(super) struct Report {
     pub(super) tls_rate_percent: Option<u64>,
     pub(super) midnight: Option<Midnight>,
     pub(super) long_run: Option<LongRun>,
+    pub(super) scrub: Option<ScrubCost>,
     /// The discrepancy that the reconciliation found, if any.
     violations: Option<String>,
     scale: Option<Scale>,
@@ -95,6 +97,7 @@ impl Report {
             tls_rate_percent: None,
             midnight: None,
             long_run: None,
+            scrub: None,
             violations: None,
             scale: None,
         }

@@ -11,6 +11,7 @@ Examples:
   mpss bench                                      everything, about four minutes
   mpss bench --seconds 3 --accounts 1000          a short run
   mpss bench --scale-accounts 1000000             also memory per account and start-up time
+  mpss bench --scrub-orders 1000000               also the cost of the scrub and of reindexing
   mpss bench --count                              instructions and bytes of a purchase
   mpss bench --json bench.json                    machine-readable figures")]
 pub(crate) struct BenchArguments {
@@ -52,7 +53,12 @@ pub(crate) struct BenchArguments {
     #[arg(long, value_name = "N", default_value_t = 0)]
     pub purchases: u64,
 
-    /// Replicas for --scale-accounts and --purchases; each needs its own memory and disk space
+    /// Also fill a journal with this many orders, and measure a scrub, an index rebuild, and purchases with and without
+    /// the scrub; 0 skips it
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    pub scrub_orders: u64,
+
+    /// Replicas for --scale-accounts, --purchases and --scrub-orders; each needs its own memory and disk space
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=3))]
     pub replicas: u64,
 
@@ -70,7 +76,7 @@ pub(crate) struct BenchArguments {
     pub no_postgres: bool,
 
     /// Count the cost of a purchase instead of timing it: instructions, allocations, and bytes of log and disk
-    #[arg(long, conflicts_with_all = ["midnight", "tls_rounds", "scale_accounts", "purchases"])]
+    #[arg(long, conflicts_with_all = ["midnight", "tls_rounds", "scale_accounts", "purchases", "scrub_orders"])]
     pub count: bool,
 
     /// With --count: fail when a count exceeds its limit in this file
