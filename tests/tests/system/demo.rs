@@ -92,6 +92,7 @@ const STEPS: &[(&str, &[&str])] = &[
     ("more refunded than paid", &["refund_exceeds_paid"]),
     ("a frozen account", &["刘洋 四川", "account_frozen"]),
     ("money that comes back to a frozen account", &["刘洋 四川", "gets 50.00 of order"]),
+    ("a flipped bit", &["44-3 scrubs", "repaired from another replica"]),
     ("a leader killed", &["leader 44-", "killed after"]),
     ("another leads", &["leads now"]),
     ("nothing lost", &["acknowledged purchases are there, each delivered once"]),

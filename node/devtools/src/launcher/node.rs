@@ -2,9 +2,11 @@
 
 use std::fmt;
 use std::net::SocketAddr;
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use mpss_cluster::journal::{RECORDS_DIR, file_name, file_range};
 use mpss_core::context::Context;
 use mpss_domain::ProvinceId;
 use parking_lot::Mutex;
@@ -129,6 +131,18 @@ impl Node {
         if self.process.pid().is_some() {
             self.process.kill();
         }
+    }
+
+    /// Flips one bit of the byte at `offset` of its journal, as a failing disk would. A second call undoes it.
+    ///
+    /// # Errors
+    /// Fails if that byte is not written yet, or is archived.
+    pub fn flip_journal_bit(&self, offset: u64) -> std::io::Result<()> {
+        let path = self.data_dir.join(RECORDS_DIR).join(file_name(offset));
+        let file = std::fs::File::options().read(true).write(true).open(path)?;
+        let (at, mut byte) = (offset - file_range(offset).start, [0_u8]);
+        file.read_exact_at(&mut byte, at)?;
+        file.write_all_at(&[byte[0] ^ (1 << (offset % 8))], at)
     }
 
     /// Adds a line of `section.key = value` to its configuration file, for its next start.

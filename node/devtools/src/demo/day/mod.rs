@@ -10,6 +10,7 @@ mod catalogue;
 mod crash;
 pub(super) mod day_end;
 mod demo_products;
+mod disk_damage;
 mod external_accounts;
 mod purchases;
 mod refusals;
@@ -41,5 +42,6 @@ pub(crate) async fn run(runner: &mut DayRunner<'_>) -> Result<(), Failure> {
     returns::not_delivered(runner, &products).await?;
     returns::partial_refund(runner, lounge).await?;
     returns::frozen_account(runner, &products, card).await?;
+    disk_damage::flipped_bits(runner).await?;
     crash::leader_killed(runner, &products).await
 }
