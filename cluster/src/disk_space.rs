@@ -162,7 +162,7 @@ fn next_level(before: SpaceLevel, free_bytes: u64, reserve_bytes: u64) -> SpaceL
 }
 
 /// Returns `true` if `command` finishes work that was accepted earlier, or if staff need it to sign in, read, revoke
-/// access or replace a replica.
+/// access, replace a replica or accept a loss.
 fn may_use_reserve(command: &Command) -> bool {
     matches!(
         command,
@@ -190,6 +190,7 @@ fn may_use_reserve(command: &Command) -> bool {
             | Command::RevokeToken(_)
             | Command::RevokeSpKey(_)
             | Command::PermitGroupChange(_)
+            | Command::AcceptJournalLoss(_)
             | Command::DecideApproval(_)
     )
 }

@@ -9,6 +9,7 @@ use mpss_runtime::{Clock, Disk};
 use tokio::sync::watch;
 
 use crate::blobs::{self, BlobStore};
+use crate::disk_space::DiskGuard;
 use crate::log::recovery::SegmentRow;
 use crate::log::store::LogStore;
 use crate::log::{record, segment};
@@ -18,8 +19,8 @@ use crate::network::link::Link;
 use crate::raft_runtime::NodeScope;
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::scrub::{DataKind, Scrub, ScrubPass};
-use crate::snapshot::damage;
 use crate::snapshot::store::SnapshotStore;
+use crate::snapshot::{damage, file};
 use crate::stored::Identity;
 use crate::{framed_file, identity, incarnations};
 
@@ -27,14 +28,13 @@ use crate::{framed_file, identity, incarnations};
 const READ_BYTES: u64 = 1 << 20;
 /// Time after which a snapshot that has not been replaced is reported.
 const BUILD_TIMEOUT: Duration = Duration::from_secs(120);
-/// Disk space that a new snapshot must leave free for the log, in bytes.
-const RESERVED_BYTES: u64 = 64 << 20;
 
 /// The files of a running replica, and their contents in memory.
 pub(crate) struct FileScrubber {
     pub(crate) scrub: Scrub,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) disk: Arc<dyn Disk>,
+    pub(crate) disk_guard: Arc<DiskGuard>,
     pub(crate) log_disk: Arc<dyn Disk>,
     pub(crate) log: LogStore,
     pub(crate) snapshots: Arc<SnapshotStore>,
@@ -151,10 +151,12 @@ impl FileScrubber {
             return Ok(());
         }
         // A build that fills the disk would stop the replica.
-        let free = self.snapshots.disk.free_bytes().await.map_err(|error| format!("{what}: {error}"))?;
-        if free.saturating_add(self.snapshots.spare_bytes()) < head.content_bytes * 2 + RESERVED_BYTES {
+        let room = self.disk_guard.snapshot_room(&self.snapshots.disk).await;
+        let state = Box::new(self.shared.state.read().clone());
+        if file::measure(&state).is_none_or(|bytes| bytes.saturating_sub(self.snapshots.spare_bytes()) >= room) {
             return Err(format!("{what}, and there is no space for a new snapshot"));
         }
+        drop(state);
         self.raft.trigger().snapshot().await.map_err(|error| format!("{what}: {error}"))?;
         tokio::select! {
             biased;

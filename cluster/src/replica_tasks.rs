@@ -339,6 +339,7 @@ impl ReplicaTasks {
         };
         self.scope.spawn_service("versions", version_raiser.run());
         let file_scrubber = FileScrubber {
+            disk_guard: self.disk_guard.clone(),
             scrub: self.scrub.clone(),
             clock: self.clock.clone(),
             disk: env.disk.clone(),
@@ -407,6 +408,7 @@ impl ReplicaTasks {
         let Self { journal_store: store, shared, clock, scope, scrub, .. } = self;
         let peers = Peers { link: self.link.clone(), status: self.status.clone() };
         let filler = Filler {
+            disk_guard: self.disk_guard.clone(),
             store: store.clone(),
             peers: peers.clone(),
             shared: shared.clone(),

@@ -16,6 +16,7 @@ use super::frame::{Extent, Frame, file_range};
 use super::health::{JournalLoss, JournalRange};
 use super::progress::covers;
 use super::store::JournalStore;
+use crate::disk_space::DiskGuard;
 use crate::machine::Shared;
 use crate::member::Member;
 use crate::network::link::Link;
@@ -34,6 +35,8 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 const CONFIRM_AFTER: Duration = Duration::from_secs(2);
 /// Time after which a gap is reported although some replicas have not responded.
 const REPORT_AFTER: Duration = Duration::from_secs(15);
+/// Size of the largest gap that is copied while disk space is low, in bytes. A small repair usually needs no space.
+const LOW_SPACE_BYTES_MAX: u64 = 64 << 10;
 /// Interval between progress lines in the log.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -93,6 +96,7 @@ impl Peers {
 pub(crate) struct Filler {
     pub(crate) store: JournalStore,
     pub(crate) peers: Peers,
+    pub(crate) disk_guard: Arc<DiskGuard>,
     pub(crate) shared: Arc<Shared>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) scope: Arc<NodeScope>,
@@ -207,6 +211,10 @@ impl Filler {
     /// Stores what `source` has of the first part of `gap`, and returns the end of that part. Returns `None` if it is
     /// unknown what the source has, or if its records cannot be stored.
     async fn copy(&self, source: &Source, gap: Range<u64>, round: &mut Round) -> Option<u64> {
+        let is_in_place = matches!(source, Source::Files);
+        if !is_in_place && gap.end - gap.start > LOW_SPACE_BYTES_MAX && self.disk_guard.space().is_low {
+            return None;
+        }
         let warn = |error| tracing::warn!(%error, %source, offsets = ?gap, "a gap of the journal could not be filled");
         let (files, range) = (self.store.files().clone(), gap.clone());
         let (frames, end) = match source.clone() {
@@ -230,7 +238,7 @@ impl Filler {
         if frames.is_empty() {
             return Some(end);
         }
-        let (is_in_place, now) = (matches!(source, Source::Files), self.clock.monotonic());
+        let now = self.clock.monotonic();
         if self.store.view().progress.unindexed.overlaps(&gap)
             && round.logged_at.is_none_or(|at| now >= at + PROGRESS_INTERVAL)
         {
@@ -255,7 +263,7 @@ impl Filler {
             return;
         }
         let (view, now, earlier) = (self.store.view(), self.clock.monotonic(), std::mem::take(unfilled_since));
-        let (mut losses, mut lost) = (Vec::new(), RangeSet::new());
+        let mut losses: Vec<JournalLoss> = Vec::new();
         for gap in round.tried.iter() {
             let since = earlier.get(&(gap.start, gap.end)).copied().unwrap_or(now);
             unfilled_since.insert((gap.start, gap.end), since);
@@ -264,6 +272,9 @@ impl Filler {
             let unanswered = round.unanswered.iter().filter(|(_, offsets)| !is_confirmed && offsets.overlaps(gap));
             let unanswered: Vec<u64> = unanswered.map(|(node, _)| *node).collect();
             if !is_confirmed && now < since + if unanswered.is_empty() { CONFIRM_AFTER } else { REPORT_AFTER } {
+                // A loss stays reported while new damage next to it is examined.
+                let is_inside = |Range { start, end }: &Range<u64>| gap.start <= *start && *end <= gap.end;
+                losses.extend(view.losses.iter().filter(|loss| is_inside(&loss.range.offsets)).cloned());
                 continue;
             }
             let offsets = gap.clone();
@@ -278,11 +289,12 @@ impl Filler {
                     tracing::error!(%range, ?unanswered, "records of the journal are missing, and no responding replica has them");
                 }
             }
-            lost.extend(unanswered.is_empty().then(|| gap.clone()));
             let since_ms = known.map_or_else(|| self.clock.wall_ms(), |known| known.since_ms);
             losses.push(JournalLoss { range, unanswered, is_accepted, since_ms });
         }
         if losses != view.losses {
+            let confirmed = losses.iter().filter(|loss| loss.unanswered.is_empty());
+            let lost = confirmed.map(|loss| loss.range.offsets.clone()).collect();
             self.store.update(|view| (view.losses, view.lost) = (losses, lost));
         }
     }

@@ -14,8 +14,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::blobs::messages::{HoldRequest, HoldResponse, PartRequest, PartResponse};
 use crate::codec::{self, CodecError, FORMAT_VERSION};
-use crate::journal::frame::Extent;
 use crate::disk_space::SpaceLevel;
+use crate::journal::frame::Extent;
 use crate::stored::{LogIdRow, MembershipRow, VoteRow};
 use crate::types::{Payload, RaftEntry, RaftPayload};
 

@@ -426,6 +426,7 @@ mod tests {
             content_bytes: 0,
             content_digest: 0,
             state_digest: 0,
+            journal_offset: 0,
         };
         let (snapshots, disk) = (root.subdir("snapshots").await.unwrap(), root.subdir("log").await.unwrap());
         file::write(&snapshots, &store::name(last_log_id), &state, head).await.unwrap();
