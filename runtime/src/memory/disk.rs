@@ -1,6 +1,6 @@
-//! An in-memory disk with fault injection: loss of unsynced data, torn writes, latency and I/O errors.
+//! An in-memory disk with fault injection: loss of unsynced data, torn writes, damage, latency and I/O errors.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -22,6 +22,44 @@ pub enum Crash {
     Torn(usize),
 }
 
+/// Unit in which reads fail, in bytes.
+const SECTOR_BYTES: usize = 4 << 10;
+
+/// Damage to a file. It has no effect beyond the end of the file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Damage {
+    /// The bit with this number is inverted.
+    FlippedBit(usize),
+    /// Reads of the 4 KiB sector that contains this byte fail. After a write to the sector, the rest of it is zero.
+    UnreadableSector(usize),
+    /// The file is cut to this many bytes.
+    Truncation(usize),
+}
+
+impl Damage {
+    /// Applies the damage to the contents of a file. Unreadable bytes become zeros.
+    pub fn apply(self, bytes: &mut Vec<u8>) {
+        match self {
+            Self::FlippedBit(bit) => {
+                if let Some(byte) = bytes.get_mut(bit / 8) {
+                    *byte ^= 1 << (bit % 8);
+                }
+            }
+            Self::UnreadableSector(at) => {
+                if let Some(sector) = bytes.chunks_mut(SECTOR_BYTES).nth(at / SECTOR_BYTES) {
+                    sector.fill(0);
+                }
+            }
+            Self::Truncation(length) => bytes.truncate(length),
+        }
+    }
+}
+
+/// Returns `true` if the sector with this number overlaps the `length` bytes at `offset`.
+fn overlaps(sector: usize, offset: usize, length: usize) -> bool {
+    (offset / SECTOR_BYTES..(offset + length).div_ceil(SECTOR_BYTES)).contains(&sector)
+}
+
 /// Callback for each synced write, with the directory, the file's original name and the bytes.
 pub type DiskObserver = Arc<dyn Fn(&str, &str, &[u8]) + Send + Sync>;
 
@@ -35,6 +73,8 @@ struct FileState {
     /// Unsynced writes, as (offset, bytes).
     writes: Vec<(usize, Vec<u8>)>,
     resized: bool,
+    /// Numbers of the sectors that cannot be read.
+    unreadable: Vec<usize>,
 }
 
 #[derive(Default)]
@@ -117,6 +157,13 @@ impl Device {
         self.device.lock().store_substitute.get_or_insert_default();
     }
 
+    /// Empties the [`Disk::store_substitute`] storage for the next process.
+    pub fn clear_store_substitute(&self) {
+        if let Some(substitute) = &mut self.device.lock().store_substitute {
+            *substitute = Arc::default();
+        }
+    }
+
     /// Lets the next `after` file syncs succeed, and fails all later ones until the next crash.
     pub fn fail_sync_after(&self, after: u64) {
         self.device.lock().fail_sync_after = Some(after);
@@ -137,6 +184,14 @@ impl Device {
     pub fn unsynced_bytes(&self) -> u64 {
         let device = self.device.lock();
         device.files.values().flat_map(|file| &file.writes).map(|(_, bytes)| bytes.len() as u64).sum()
+    }
+
+    /// Returns the number of unsynced bytes in the files of one directory.
+    #[must_use]
+    pub fn unsynced_bytes_in(&self, dir: &str) -> u64 {
+        let device = self.device.lock();
+        let files = device.files.values().filter(|file| file.dir == dir);
+        files.flat_map(|file| &file.writes).map(|(_, bytes)| bytes.len() as u64).sum()
     }
 
     /// Sets the capacity in bytes; `None` means unlimited.
@@ -187,7 +242,45 @@ impl Device {
         result
     }
 
-    /// Returns an independent device with the same files.
+    /// Returns the bytes of a file; empty if it does not exist.
+    #[must_use]
+    pub fn contents(&self, dir: &str, name: &str) -> Vec<u8> {
+        let device = self.device.lock();
+        let id = device.dirs.get(dir).and_then(|dir| dir.current.get(name));
+        id.map(|id| device.files[id].current.clone()).unwrap_or_default()
+    }
+
+    /// Returns the bytes of a file that would survive a power failure; empty if the file would not.
+    #[must_use]
+    pub fn durable_contents(&self, dir: &str, name: &str) -> Vec<u8> {
+        let device = self.device.lock();
+        let id = device.dirs.get(dir).and_then(|dir| dir.durable.get(name));
+        id.map(|id| device.files[id].durable.clone()).unwrap_or_default()
+    }
+
+    /// Damages a file if it exists. Unlike [`Self::edit`], this makes no unsynced write durable.
+    pub fn damage(&self, dir: &str, name: &str, damage: Damage) {
+        let mut device = self.device.lock();
+        let id = device.dirs.get(dir).and_then(|dir| dir.current.get(name)).copied();
+        let Some(file) = id.and_then(|id| device.files.get_mut(&id)) else { return };
+        damage.apply(&mut file.current);
+        damage.apply(&mut file.durable);
+        if let Damage::UnreadableSector(at) = damage {
+            file.unreadable.push(at / SECTOR_BYTES);
+        }
+    }
+
+    /// Durably removes a file if it exists.
+    pub fn remove(&self, dir: &str, name: &str) {
+        let mut device = self.device.lock();
+        if let Some(dir) = device.dirs.get_mut(dir) {
+            dir.current.remove(name);
+            dir.durable.remove(name);
+        }
+        device.names.send_modify(|changes| *changes += 1);
+    }
+
+    /// Returns an independent device with the same files. Unsynced writes are durable in the copy.
     #[must_use]
     pub fn copy(&self) -> Self {
         let device = self.device.lock();
@@ -196,7 +289,7 @@ impl Device {
             let state = FileState {
                 dir: file.dir.clone(),
                 name: file.name.clone(),
-                durable: file.durable.clone(),
+                durable: file.current.clone(),
                 current: file.current.clone(),
                 ..FileState::default()
             };
@@ -334,7 +427,7 @@ impl Disk for FaultDisk {
         completed(self.with(|device| {
             let dir = device.dirs.get_mut(&self.dir).ok_or_else(not_found)?;
             dir.durable = dir.current.clone();
-            let alive: std::collections::BTreeSet<u64> = device
+            let alive: BTreeSet<u64> = device
                 .dirs
                 .values()
                 .flat_map(|dir| dir.current.values().chain(dir.durable.values()).copied())
@@ -392,6 +485,9 @@ impl DiskFile for FaultFile {
             let file = device.files.get(&self.file).ok_or_else(not_found)?;
             let from = usize::try_from(offset).expect("small");
             let part = file.current.get(from..from + buffer.len()).ok_or(io::ErrorKind::UnexpectedEof)?;
+            if file.unreadable.iter().any(|sector| overlaps(*sector, from, part.len())) {
+                return Err(io::Error::other("the device says EIO"));
+            }
             buffer.copy_from_slice(part);
             Ok(())
         }))
@@ -407,6 +503,7 @@ impl DiskFile for FaultFile {
             }
             let file = device.files.get_mut(&self.file).expect("looked up above");
             put(&mut file.current, offset, bytes);
+            file.unreadable.retain(|sector| !overlaps(*sector, offset, bytes.len()));
             file.writes.push((offset, bytes.to_vec()));
             Ok(())
         }))

@@ -2,4 +2,4 @@
 
 pub mod disk;
 
-pub use disk::{Crash, Device, DiskLatency, DiskObserver};
+pub use disk::{Crash, Damage, Device, DiskLatency, DiskObserver};
