@@ -2,13 +2,15 @@
 //! byte. Replicas do not use this module.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use bytes::Bytes;
-use mpss_domain::{Batch, CommandEnvelope, ProvinceId};
+use mpss_domain::{Batch, CommandEnvelope, JournalRecord, ProvinceId};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::codec::{self, CodecError};
 use crate::framed_file;
+use crate::journal::frame::FrameEncoder;
 use crate::log::{record, segment, vote_file};
 use crate::network::wire::{self, AppendResponse, ChunkResponse, Kind, VoteRequestMessage, VoteResponseMessage};
 use crate::snapshot::store;
@@ -240,6 +242,13 @@ pub fn batches(segment: &[u8]) -> Result<Vec<(u64, Batch)>, CodecError> {
 #[must_use]
 pub fn is_segment(name: &str) -> bool {
     segment::segment_epoch(name).is_some()
+}
+
+/// Returns the offsets and the bytes of the frame of `record`, if it is written at journal offset `offset`.
+#[must_use]
+pub fn journal_frame(offset: u64, record: &JournalRecord) -> (Range<u64>, Vec<u8>) {
+    let mut encoder = FrameEncoder::at(offset);
+    (encoder.push(record), encoder.take().pop().map(|extent| extent.bytes).unwrap_or_default())
 }
 
 #[cfg(test)]

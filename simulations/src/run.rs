@@ -12,14 +12,15 @@ use mpss_runtime::Clock;
 use crate::access;
 use crate::country::{Country, CountryPlan, number_plan};
 use crate::faults::{Faults, Supervisor};
+use crate::oracle::storage::{FinalScrub, check_storage_reports};
 use crate::oracle::{FinalState, all_properties, is_idle};
 use crate::record::{FORMAT, Leadership, Province, Record, RunResult, Violation};
 use crate::scenario::{FaultKind, Injection, Scenario, Target, injections};
 use crate::steps;
 use crate::stories;
 use crate::workload::{
-    ApiSession, CLIENT_HOST, FinanceWorkload, Fixtures, Flow, FlowWeights, SimProduct, WorkloadOptions, create_product,
-    create_subscribers, first_batch, load_cards, run_subscriber,
+    ApiSession, CLIENT_HOST, FinanceWorkload, Fixtures, Flow, FlowWeights, SimProduct, WorkloadOptions, accept_losses,
+    create_product, create_subscribers, first_batch, load_cards, run_subscriber,
 };
 use crate::world::SeededRandom;
 use crate::world::clock::BEGIN_MS;
@@ -202,6 +203,9 @@ impl Runner {
         if !plan.scenario.steps.is_empty() {
             workloads.spawn(steps::run(self.session.clone(), plan.scenario.steps.clone()));
         }
+        for province in &self.country.plan().provinces {
+            tokio::spawn(accept_losses(self.session.clone(), *province));
+        }
         let mut faults = Faults::new(&self.session, self.supervisor.clone(), &fixtures.subscribers);
         let mut pending_injections = injections.into_iter().enumerate().peekable();
         while clock.monotonic() < until && !self.country.oracles().is_violated() {
@@ -243,9 +247,10 @@ impl Runner {
     async fn wait_until_idle(&mut self) {
         let clock = self.country.clock().clone();
         let until = clock.monotonic() + IDLE_TIMEOUT;
+        let mut scrub = FinalScrub::default();
         while clock.monotonic() < until && !self.country.oracles().is_violated() {
             self.poll();
-            if self.supervisor.is_healthy() && is_idle(&self.country) {
+            if self.supervisor.is_healthy() && is_idle(&self.country) && scrub.poll(&self.country) {
                 self.country.trace().log("the system is idle");
                 self.country.tally().add("milliseconds until idle", clock.elapsed_ms() - self.healed_ms);
                 break;
@@ -259,9 +264,10 @@ impl Runner {
         }
     }
 
-    /// Restarts dead processes and records leader changes.
+    /// Restarts dead processes, checks their storage reports and records leader changes.
     fn poll(&mut self) {
         self.supervisor.poll();
+        check_storage_reports(&self.country);
         for province in &self.country.plan().provinces {
             let machine = self.country.leader(*province).unwrap_or_default();
             let code = province.to_string();

@@ -60,6 +60,19 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
         "cold-treated-as-missing" | "cold-request-treated-as-new" | "proof-of-any-page" | "stale-row-recalled" => {
             "cold-rows"
         }
+        "journal-checksum-ignored"
+        | "journal-damage-ends-file"
+        | "journal-not-synced"
+        | "journal-repair-asks-one-replica"
+        | "journal-loss-not-reported"
+        | "journal-scrub-skips-old-files"
+        | "journal-index-not-rebuilt"
+        | "log-not-scrubbed"
+        | "snapshot-not-scrubbed"
+        | "metadata-not-scrubbed"
+        | "blobs-not-scrubbed"
+        | "bit-not-corrected"
+        | "disk-reserve-ignored" => "disks",
         "sp-oversold" => "rush",
         "code-pays-twice" | "replacement-card-used" => "all-parties",
         _ => DEFAULT_SCENARIO,
@@ -102,6 +115,6 @@ pub(super) fn enable(name: &str) -> Result<(), String> {
 }
 
 #[cfg(not(feature = "mutants"))]
-pub(super) fn plant(_: &str) -> Result<(), String> {
+pub(super) fn enable(_: &str) -> Result<(), String> {
     Err("--mutant: this build has no mutants; build it with --features mutants".to_owned())
 }

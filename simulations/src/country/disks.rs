@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_cluster::inspect::{DurableLog, LogPosition, is_segment, snapshot_position};
+use mpss_cluster::journal::RECORDS_DIR;
 use mpss_runtime::Clock;
 use mpss_runtime::memory::{Device, DiskLatency};
 use parking_lot::Mutex;
@@ -14,6 +15,8 @@ use crate::world::{SeededRandom, SimClock};
 /// Directories of a replica's log and snapshots.
 pub(crate) const LOG: &str = "log";
 pub(crate) const SNAPSHOTS: &str = "snapshots";
+/// Size of a snapshot's header area, in bytes.
+pub(crate) const SNAPSHOT_HEAD_BYTES: usize = 64 << 10;
 const VOTE: &str = "vote";
 /// Distance between the two copies of the vote, in bytes.
 const VOTE_COPY_BYTES: usize = 4_096;
@@ -67,6 +70,11 @@ impl Disks {
             read(&known.durable, newest);
         }
     }
+}
+
+/// Returns the number of unsynced bytes outside the journal, which nearly always has some.
+pub(crate) fn unsynced_bytes(device: &Device) -> u64 {
+    device.unsynced_bytes() - device.unsynced_bytes_in(RECORDS_DIR)
 }
 
 /// Returns the latency model of a sync: 1 to 3 ms, occasionally much more, plus the delay of a slow disk.

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use mpss_api::Listener;
+use mpss_cluster::scrub::DataKind;
 use mpss_core::{context::Context, external::ExternalSystems};
 use mpss_domain::{NumberPlan, ProvinceId, State, StateVersion};
 use mpss_node::node::Node;
@@ -24,7 +25,7 @@ mod copies;
 mod disks;
 mod settings;
 
-pub(crate) use disks::{Disks, LOG, SNAPSHOTS};
+pub(crate) use disks::{Disks, LOG, SNAPSHOT_HEAD_BYTES, SNAPSHOTS, unsynced_bytes};
 
 /// Code of the province that sends SMS through the HTTP gateway, so that a run covers both transports. All others use SMPP.
 const HTTP_SMS_PROVINCE: u8 = 11;
@@ -200,8 +201,8 @@ impl Country {
     /// Installs the latency model and the write observer on a machine's disk.
     fn configure_disk(&self, name: &str, machine: &Machine) {
         let random = self.random().named(&format!("disk {name} {}", machine.number));
-        if self.plan().hot_ms > 0 || self.plan().replicas == 1 {
-            // Otherwise a crash loses the journal, to exercise refilling it. A single replica has no peer to refill from.
+        if self.plan().hot_ms > 0 {
+            // Otherwise a crash loses the journal's index, to exercise rebuilding it.
             machine.device.set_store_substitute();
         }
         machine.device.set_latency(disks::sync_latency(self.clock(), random, machine.slow_sync_ms.clone()));
@@ -469,7 +470,12 @@ impl Country {
             machine.generation += 1;
             (std::mem::replace(&mut machine.process, Process::Off), machine.device.clone(), machine.generation)
         };
-        let unsynced = device.unsynced_bytes();
+        let unsynced = unsynced_bytes(&device);
+        if let Some(province) = province_of(name).filter(|_| crash != Crash::Kept && device.unsynced_bytes_in(LOG) > 0)
+        {
+            // An interrupted write can leave a bad copy of the vote, or a log record with one wrong bit.
+            self.oracles().expect_repairs(province, &[DataKind::Log, DataKind::Metadata]);
+        }
         self.network().close_listeners(name);
         match process {
             Process::Off => {}

@@ -1,13 +1,11 @@
 //! Disk faults: slow, stalled or full disks, failing syncs, and corrupted bits.
 
+use mpss_cluster::scrub::DataKind;
 use mpss_runtime::memory::Crash;
 
 use super::Injector;
-use crate::country::{LOG, SNAPSHOTS, province_of};
+use crate::country::{LOG, SNAPSHOT_HEAD_BYTES, SNAPSHOTS, province_of};
 use crate::scenario::{FaultKind, Injection};
-
-/// Size of a snapshot's header area, in bytes.
-const SNAPSHOT_HEAD_BYTES: usize = 64 << 10;
 
 impl Injector {
     pub(super) async fn inject_disk_fault(&mut self, injection: &Injection) {
@@ -138,6 +136,8 @@ impl Injector {
             }
             bit
         });
+        let kind = if dir == LOG { DataKind::Log } else { DataKind::Snapshot };
+        self.country.oracles().expect_repairs(province, &[kind]);
         self.supervisor.expect_damage(name);
         let span = self.begin_span(injection, name, format!("bit {at} of {file}"));
         self.wait(injection.lasts_ms).await;

@@ -8,6 +8,7 @@ use mpss_runtime::Clock;
 use mpss_runtime::memory::Crash;
 
 use super::Injector;
+use crate::country::unsynced_bytes;
 use crate::scenario::{FaultKind, Injection, Target};
 use crate::world::{Condition, ConditionScope};
 
@@ -94,7 +95,7 @@ impl Injector {
             return;
         }
         for _ in 0..TAIL_POLLS_MAX {
-            if names.iter().any(|name| self.country.device(name).unsynced_bytes() > 0) {
+            if names.iter().any(|name| unsynced_bytes(&self.country.device(name)) > 0) {
                 return;
             }
             self.country.clock().sleep(TAIL_POLL_INTERVAL).await;

@@ -17,6 +17,7 @@ use crate::scenario::{FaultKind, Injection, Target};
 use crate::workload::{ApiSession, SimSubscriber};
 use crate::world::SeededRandom;
 
+mod all_disks;
 mod disks;
 mod external;
 mod impostors;
@@ -126,6 +127,13 @@ impl Injector {
             | FaultKind::BitFlipSnapshot
             | FaultKind::OlderDisk
             | FaultKind::SecondCopy => self.inject_disk_fault(&injection).await,
+            FaultKind::BitFlipJournal
+            | FaultKind::BadSectors
+            | FaultKind::JournalFileLost
+            | FaultKind::BitFlipFiles
+            | FaultKind::IndexLost
+            | FaultKind::AllDisksFull
+            | FaultKind::PowerCut => self.inject_on_all_disks(&injection).await,
             FaultKind::Cut
             | FaultKind::Isolation
             | FaultKind::DeafLeader

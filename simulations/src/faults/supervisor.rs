@@ -235,7 +235,8 @@ impl Supervisor {
                 tokio::spawn(async move { operator::replace(&this.country, &this.session, &this, &name).await });
                 continue;
             }
-            let is_disk_error = reason.contains("failed") || reason.contains("the device says");
+            let is_disk_error =
+                ["failed", "the device says", "no storage space"].iter().any(|part| reason.contains(part));
             if !(is_disk_error && self.may_have_disk_errors(&name)) {
                 self.country.oracles().report_violation(
                     "no replica halts",

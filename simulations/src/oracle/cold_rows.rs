@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use mpss_cluster::AppliedEntry;
-use mpss_domain::cold::{ColdJournal, ColdRecord, ColdRef};
+use mpss_domain::cold::{ColdJournal, ColdRecord, ColdRef, NotOnDisk};
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{ApplyResult, Batch, Command, JournalRecord, Outcome, ProvinceId, State};
 use parking_lot::Mutex;
@@ -129,8 +129,18 @@ impl Property for ColdRowsOnDisk {
         for (name, node) in rest.country.names().iter().filter_map(|name| Some((name, rest.country.context(name)?))) {
             let (Some(warm), cold) = (self.0.state(node.province), node.replica.view()) else { continue };
             violations.extend(cold.check_all().err().map(|broken| format!("{name}: {broken}")));
-            let orders = warm.orders().map(|order| order.id.into());
-            let names: Vec<ColdRef> = orders.chain(warm.payments().map(|payment| payment.id.into())).collect();
+            let (mut orders, mut payments): (Vec<_>, Vec<_>) = (warm.orders().collect(), warm.payments().collect());
+            rest.country.oracles().expected(node.province, |data| {
+                if data.records.iter().any(|record| record.is_lost) {
+                    let is_lost = |row: ColdRef| {
+                        matches!(node.replica.view().with_cold_rows(&[row], &*data), Err(NotOnDisk::Lost))
+                    };
+                    orders.retain(|order| !is_lost(order.id.into()));
+                    payments.retain(|payment| !is_lost(payment.id.into()));
+                }
+            });
+            let names = orders.iter().map(|order| order.id.into());
+            let names: Vec<ColdRef> = names.chain(payments.iter().map(|payment| payment.id.into())).collect();
             let whole = match cold.with_cold_rows(&names, node.replica.journal_store()) {
                 Ok(whole) => whole,
                 Err(error) => {
@@ -138,10 +148,10 @@ impl Property for ColdRowsOnDisk {
                     continue;
                 }
             };
-            for order in warm.orders().filter(|order| whole.order(order.id) != Some(order)) {
+            for order in orders.into_iter().filter(|order| whole.order(order.id) != Some(order)) {
                 violations.push(format!("{name} has {:?} for {order:?}", whole.order(order.id)));
             }
-            for payment in warm.payments().filter(|payment| whole.payment(payment.id) != Some(payment)) {
+            for payment in payments.into_iter().filter(|payment| whole.payment(payment.id) != Some(payment)) {
                 violations.push(format!("{name} has {:?} for {payment:?}", whole.payment(payment.id)));
             }
         }

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use mpss_cluster::inspect::{DurableLog, LogPosition};
+use mpss_cluster::scrub::DataKind;
 use mpss_cluster::{AppliedEntry, ApplyObserver};
 use mpss_domain::rails::call::Subject;
 use mpss_domain::state::journal::JournalBody;
@@ -14,6 +15,7 @@ use mpss_gateways::sp::Webhook;
 use parking_lot::Mutex;
 
 use self::cold_rows::{ShadowEntry, Shadows};
+use self::expected_data::ExpectedData;
 use crate::country::Country;
 use crate::record::Violation;
 use crate::tally::Tally;
@@ -35,6 +37,7 @@ mod cold_rows;
 mod debits_at_home;
 mod deliveries;
 mod durability;
+pub(crate) mod expected_data;
 pub(crate) mod finality;
 pub(crate) mod forgeries;
 mod group;
@@ -55,6 +58,7 @@ mod reversals;
 mod sms;
 mod sp_work;
 mod stock;
+pub(crate) mod storage;
 mod ticket_checks;
 mod upp;
 mod used_products;
@@ -217,6 +221,7 @@ pub struct Oracles {
     trace: Trace,
     /// Shadow states that keep every row; `None` if eviction is disabled.
     shadows: Option<Shadows>,
+    expected: Arc<Mutex<std::collections::BTreeMap<ProvinceId, ExpectedData>>>,
     is_final_check: Arc<AtomicBool>,
 }
 
@@ -254,6 +259,7 @@ impl Oracles {
             calendar,
             trace,
             shadows: has_cold_rows.then_some(twins),
+            expected: Arc::default(),
             is_final_check: Arc::default(),
         }
     }
@@ -261,6 +267,21 @@ impl Oracles {
     /// Returns a province's shadow state during the final check, if eviction is enabled.
     pub(crate) fn final_shadow(&self, province: ProvinceId) -> Option<State> {
         self.shadows.as_ref().filter(|_| self.is_final_check.load(Ordering::Relaxed))?.state(province)
+    }
+
+    /// Calls `access` with what the disks of `province` must hold. `access` must not call the oracles.
+    pub(crate) fn expected<R>(&self, province: ProvinceId, access: impl FnOnce(&mut ExpectedData) -> R) -> R {
+        access(self.expected.lock().entry(province).or_default())
+    }
+
+    /// Notes that a fault may have damaged these kinds of data in `province`.
+    pub(crate) fn expect_repairs(&self, province: ProvinceId, kinds: &[DataKind]) {
+        self.expected(province, |data| data.damaged_kinds.extend(kinds));
+    }
+
+    /// Returns `true` if injected damage has destroyed the last copy of any journal record.
+    pub(crate) fn has_excused_records(&self) -> bool {
+        self.expected.lock().values().any(|data| data.excused().next().is_some())
     }
 
     /// Passes an event to all properties.
@@ -283,6 +304,9 @@ impl Oracles {
             *last = entry.index.max(*last);
             first
         };
+        if first {
+            self.expected(province, |data| data.append(entry.journal));
+        }
         let digest = entry.state.digest();
         let Some(twins) = self.shadows.as_ref().filter(|_| first) else {
             return self.observe_entry(machine, province, entry, digest, first);

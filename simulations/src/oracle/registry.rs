@@ -5,7 +5,7 @@ use super::{
     Property, accounting, acknowledged, after_commit, agreement, awards, balance_reads, bill_payers, bills,
     card_buyers, clearing, cold_rows, debits_at_home, deliveries, durability, finality, forgeries, group, idempotency,
     late_debits, limits, log_ids, log_time, milestones, money, one_debit, payment_codes, rails, recharges, replay,
-    reversals, sms, sp_work, stock, ticket_checks, upp, used_products, versions, visibility,
+    reversals, sms, sp_work, stock, storage, ticket_checks, upp, used_products, versions, visibility,
 };
 use crate::country::Country;
 use crate::tally::Tally;
@@ -25,7 +25,11 @@ pub fn is_idle(country: &Country) -> bool {
 #[must_use]
 pub fn catalogue() -> Vec<(&'static str, &'static str)> {
     let properties = all_properties(&Tally::new(), &Shadows::new(Tally::new()));
-    properties.iter().map(|property| (property.name(), property.clause())).chain([cold_rows::SAME_REPLIES]).collect()
+    properties
+        .iter()
+        .map(|property| (property.name(), property.clause()))
+        .chain([cold_rows::SAME_REPLIES, storage::TRUE_REPORTS])
+        .collect()
 }
 
 pub(crate) fn all_properties(tally: &Tally, twins: &Shadows) -> Vec<Box<dyn Property>> {
@@ -66,6 +70,8 @@ pub(crate) fn all_properties(tally: &Tally, twins: &Shadows) -> Vec<Box<dyn Prop
         Box::<group::Group>::default(),
         Box::<versions::Versions>::default(),
         Box::new(replay::Replay::new(tally.clone())),
+        // Determines the lost records, so it precedes the properties that read the journal.
+        Box::new(storage::Storage),
         Box::new(cold_rows::ColdRowsOnDisk(twins.clone())),
     ];
     all.extend(accounting::all(tally));

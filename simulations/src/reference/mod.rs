@@ -270,7 +270,7 @@ impl Reference {
     fn decide(&mut self, command: &Command) -> Result<Outcome, Refusal> {
         match command {
             Command::DecideApproval(_) => Err(Refusal::NotPermitted),
-            Command::PermitGroupChange(_) => Ok(Outcome::Done),
+            Command::PermitGroupChange(_) | Command::AcceptJournalLoss(_) => Ok(Outcome::Done),
             Command::CheckPassword(request) => self.sign_in(request.msisdn, request.password_check),
             Command::OpenAccount(_) => self.open_account(command),
             Command::ChangeAccount(command::ChangeAccount {
@@ -466,11 +466,12 @@ fn describe_reply(reply: &Reply) -> String {
     format!("{:?}{again} (entry {})", reply.outcome, reply.index)
 }
 
-/// Returns `true` for the leader's own commands for CDR files and the day-end close. None of them issues an id.
+/// Returns `true` for the commands for CDR files and the day-end close. None of them issues an id.
 const fn is_day_close(command: &Command) -> bool {
     matches!(
         command,
-        Command::RecordCdrFiles(_)
+        Command::CloseCdrFile(_)
+            | Command::RecordCdrFiles(_)
             | Command::RecordDayCheck(_)
             | Command::RecordNetting(_)
             | Command::PostPositions(_)

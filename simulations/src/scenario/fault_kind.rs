@@ -188,13 +188,45 @@ kinds! {
     /// An attacker with the certificates of a current and a former replica sends forged commands to all replicas. Needs
     /// a rule.
     StolenCertificate "stolen_certificate" Machine every 5_000 lasts 0..0 strength 0..0;
+    /// Bits flip in journal records on all replicas (strength: percent of faults that hit the same records on all).
+    /// Needs a rule.
+    BitFlipJournal "bit_flip_journal" Province every 6_000 lasts 0..0 strength 20..20;
+    /// A sector of the journal becomes unreadable on all replicas (strength: percent of faults that hit the same sector
+    /// on all). Needs a rule.
+    BadSectors "bad_sectors" Province every 10_000 lasts 0..0 strength 10..10;
+    /// A journal file is deleted or truncated on all replicas (strength: percent of faults that hit the same file on
+    /// all). Needs a rule.
+    JournalFileLost "journal_file_lost" Province every 12_000 lasts 0..0 strength 5..5;
+    /// One bit flips in the log, the snapshot, a metadata file and a blob of all running replicas. Needs a rule.
+    BitFlipFiles "bit_flip_files" Province every 10_000 lasts 0..0 strength 0..0;
+    /// All replicas lose power and restart without their journal's index. Needs a rule.
+    IndexLost "index_lost" Province every 20_000 lasts 100..500 strength 0..0;
+    /// The disks of all replicas fill up, and they restart meanwhile (strength: free bytes; some disks have 0 or 4096).
+    /// Needs a rule.
+    AllDisksFull "all_disks_full" Province every 20_000 lasts 800..2_000 strength 0..70_000;
+    /// All replicas lose power; unsynced writes are lost or torn (strength: percent of faults that directly follow a
+    /// snapshot). Needs a rule.
+    PowerCut "power_cut" Province every 15_000 lasts 100..500 strength 60..60;
 }
 
 impl FaultKind {
-    /// Returns `true` if the kind is injected by default. Attacks and faults that need a day cut are not.
+    /// Returns `true` if the kind is injected by default. Attacks, faults that need a day cut and faults of all disks
+    /// are not.
     #[must_use]
     pub const fn is_default(self) -> bool {
-        !matches!(self, Self::CrashAtWork | Self::LyingProvince | Self::StolenCertificate)
+        !matches!(
+            self,
+            Self::CrashAtWork
+                | Self::LyingProvince
+                | Self::StolenCertificate
+                | Self::BitFlipJournal
+                | Self::BadSectors
+                | Self::JournalFileLost
+                | Self::BitFlipFiles
+                | Self::IndexLost
+                | Self::AllDisksFull
+                | Self::PowerCut
+        )
     }
 }
 

@@ -68,7 +68,7 @@ pub struct Topology {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub upp_accounts: Vec<String>,
     /// Time after which completed rows are evicted from memory, in virtual ms. 0 disables eviction, and a
-    /// crash then loses the replica's journal store.
+    /// crash then loses the index of the replica's journal.
     pub hot_ms: u64,
 }
 

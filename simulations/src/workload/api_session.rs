@@ -193,6 +193,15 @@ impl ApiSession {
             let pause = match self.attempt(&node, request).await {
                 Ok(reply) if !matches!(reply.status, 429 | 503 | 504) => {
                     let response = self.read(reply, attempts, sent_ms);
+                    if response.body["code"] == "record_lost" {
+                        if self.country.oracles().has_excused_records() {
+                            // The lost record may be the reply to an earlier attempt, so the outcome is unknown.
+                            self.country.tally().count("requests that needed a lost record");
+                            break;
+                        }
+                        let what = format!("{} returned record_lost, but no record is lost", request.path);
+                        self.update_log(|reported| reported.contradictions.push(what));
+                    }
                     self.record_operation(request, attempts, sent_ms, Some(&response));
                     return Some(response);
                 }

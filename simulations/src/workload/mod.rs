@@ -21,6 +21,7 @@ mod finance;
 mod fixtures;
 mod flows;
 mod gate;
+mod losses;
 mod old_orders;
 mod proposals;
 mod recharge;
@@ -37,6 +38,7 @@ pub use finance::FinanceWorkload;
 pub(crate) use fixtures::PASSWORD;
 pub use fixtures::{Fixtures, SimProduct, SimSubscriber, create_product, create_subscribers};
 pub use flows::{Flow, FlowWeights};
+pub(crate) use losses::accept_losses;
 pub use subscriber::{WorkloadOptions, run_subscriber};
 
 use crate::record::Operation;

@@ -23,6 +23,7 @@ fn assert_production_features_ran(report: &str) {
         "audit records",
         "blocks evicted",
         "rows recalled",
+        "journal records compared",
         "SMS delivered over SMPP",
         "audit checkpoints cosigned",
     ] {
@@ -126,6 +127,34 @@ fn accounting_is_covered_and_closes_every_day() {
         "file_incomplete",
         "decided_by_maker",
         "approval_decided",
+    ] {
+        assert!(count(&report, happened) > 0, "{happened}: {report}");
+    }
+}
+
+#[test]
+fn damage_on_all_disks_is_covered_and_violates_no_property() {
+    let report = passes(&["sweep", "disks", "--seeds", "1..4", "--require", "nothing"]);
+    assert!(report.contains("4 seeds, 0 violations"), "{report}");
+    assert_model_compared(&report, 100);
+    for happened in [
+        "full journal files",
+        "blocks evicted",
+        "records hit by bit_flip_journal",
+        "records hit by bad_sectors",
+        "records hit by journal_file_lost",
+        "index_lost",
+        "starts on full disks",
+        "snapshots before power cuts",
+        "unsynced journal bytes at power cuts",
+        "repairs of journal",
+        "repairs of log",
+        "repairs of snapshot",
+        "repairs of metadata",
+        "repairs of blobs",
+        "journal records lost",
+        "accept_loss",
+        "incomplete CDR files",
     ] {
         assert!(count(&report, happened) > 0, "{happened}: {report}");
     }
