@@ -49,6 +49,8 @@ const NO_DAMAGE: (&str, &str) = ("a full disk is not treated as corruption", "do
 const NO_SPACE: &str = "No space left on device";
 const LOW_SPACE: &str = "disk space is low; this node";
 const IO_ERROR: &str = "Input/output error";
+/// Start of the log messages for damaged, missing and lost records.
+const DAMAGED_RECORDS: &str = "records of the journal are";
 
 /// Number of injections of a fault, and of those that took effect.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -248,7 +250,7 @@ impl FaultInjector<'_> {
         let _guard = self.watch.exclude([node.name().to_owned()]);
         let reports = || mentions(&node, NO_SPACE) + mentions(&node, LOW_SPACE);
         let seen_before = reports();
-        let quarantined_before = count_quarantined(&node);
+        let damage_before = mentions(&node, DAMAGED_RECORDS);
         // The result is ignored, because the log is checked below.
         let _ = poll::try_until(&format!("{} runs out of disk space", node.name()), DISK_FULL_TIMEOUT, async || {
             disk.fill()?;
@@ -276,11 +278,6 @@ impl FaultInjector<'_> {
             detail.push_str(&self.start_on_full_disk(&node, disk).await);
         }
         self.pause(lasts).await;
-        let quarantined = count_quarantined(&node) - quarantined_before;
-        if quarantined > 0 {
-            let what = format!("{} quarantined {quarantined} directories because its disk was full", node.name());
-            self.report_violation(&node, NO_DAMAGE, what);
-        }
         let observed = reports() - seen_before;
         self.with_report(|report| report.disk_full += u64::from(observed > 0));
         disk.empty()?;
@@ -291,6 +288,10 @@ impl FaultInjector<'_> {
             node.process.start();
         }
         self.restart_until_ready(&node).await?;
+        if mentions(&node, DAMAGED_RECORDS) > damage_before {
+            let what = format!("{} found damaged journal records after its disk was full", node.name());
+            self.report_violation(&node, NO_DAMAGE, what);
+        }
         Ok((node.name().to_owned(), detail, observed > 0))
     }
 
@@ -485,12 +486,6 @@ fn state_of(pid: u32) -> Option<char> {
     let stat = std::fs::read_to_string(Path::new("/proc").join(pid.to_string()).join("stat")).ok()?;
     // The state follows the command name, which is in parentheses and may contain any character.
     stat.rsplit_once(')')?.1.trim_start().chars().next()
-}
-
-/// Counts the directories that the node has quarantined as damaged.
-fn count_quarantined(node: &Node) -> usize {
-    let entries = std::fs::read_dir(&node.data_dir).into_iter().flatten().flatten();
-    entries.filter(|entry| entry.file_name().to_string_lossy().contains(".damaged-")).count()
 }
 
 fn mentions(node: &Node, message: &str) -> usize {

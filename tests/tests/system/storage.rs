@@ -137,7 +137,7 @@ impl<'a> Province<'a> {
     fn status(&self) -> Output {
         let (cluster, mut command) = (self.harness.cluster, Command::new(binary::mpss()));
         command.arg("status").args(self.nodes.iter().map(|node| format!("--url=https://{}", node.operator)));
-        command.env("MPSS_TOKEN", cluster.credential(self.nodes[0].province_id(), "dev-auditor"));
+        command.env("MPSS_TOKEN", cluster.credential(self.nodes[0].province_id(), "dev-operator"));
         command.env("MPSS_CA", cluster.root_certificate()).output().expect("mpss starts")
     }
 
