@@ -111,6 +111,11 @@ impl Filler {
             self.wait(&round.tried).await;
             if self.is_index_corrupt() {
                 if let Err(error) = self.blocking(|store| async move { store.discard_index() }).await {
+                    if error.kind() == io::ErrorKind::NotFound {
+                        tracing::warn!(%error, "the directory of the journal's index is being deleted; trying again");
+                        self.clock.sleep(BACKOFF).await;
+                        continue;
+                    }
                     return self.peers.link.fatal.report(format!("the journal's index cannot be recreated: {error}"));
                 }
                 self.scrub.repaired(DataKind::Journal, "the index, which is being rebuilt");

@@ -313,6 +313,22 @@ async fn damaged_index_is_rebuilt_and_unfinished_sled_snapshot_is_ignored() {
 }
 
 #[tokio::test]
+async fn index_that_silently_lost_a_write_is_rebuilt_at_startup() {
+    let (sample, dir) = (Sample::new(10, 20), tempfile::tempdir().unwrap());
+    let disk = real_disk(&dir);
+    drop(sample.stored(&disk).await);
+    drop(lock_index(&dir));
+    let db = sled::Config::new().path(dir.path().join("journal/index/0")).flush_every_ms(None).open().unwrap();
+    db.pop_max().unwrap().unwrap();
+    db.flush().unwrap();
+    drop(db);
+    let store = open(&disk, sample.end(10)).await;
+    assert_eq!(events(&store, 100, 9), (vec![], StreamStop::Gap));
+    fill(&store, &store).await;
+    sample.assert_readable(&store);
+}
+
+#[tokio::test]
 async fn scrub_finds_index_that_lacks_entries() {
     let store = Sample::new(2, 2).stored(&Device::default().open()).await;
     store.discard_index().unwrap();

@@ -1,16 +1,21 @@
 //! The ordered key-value store of the journal's index: sled, or a map on a disk without a file system.
+//!
+//! When sled's recovery meets a damaged message, it silently skips the rest of that segment and keeps later writes. A
+//! reader would take the missing entries for the end of a stream. So each value ends with a *stamp*, and a store is
+//! used only if its stamps account for every write up to the newest.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
 use std::io;
 use std::ops::RangeInclusive;
+use std::os::unix::fs::MetadataExt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_runtime::{Clock, Disk};
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 
 /// Directory of the index. Each rebuild uses a new numbered subdirectory, because sled's background threads keep
 /// writing to a dropped store for a while.
@@ -49,11 +54,34 @@ pub(super) enum Tree {
     Memory(Map),
 }
 
+/// The suffix of a value in sled.
+struct Stamp {
+    /// Number of writes to the store, including the one that stored this value.
+    store_writes: u64,
+    /// Number of those that were to this key.
+    key_writes: u32,
+}
+
+impl Stamp {
+    fn after(&self, value: &[u8]) -> Vec<u8> {
+        [value, &self.store_writes.to_le_bytes()[..], &self.key_writes.to_le_bytes()[..]].concat()
+    }
+
+    fn split(stored: &[u8]) -> io::Result<(&[u8], Self)> {
+        let missing = || io::Error::other("a value has no stamp");
+        let (rest, key) = stored.split_last_chunk::<4>().ok_or_else(missing)?;
+        let (value, store) = rest.split_last_chunk::<8>().ok_or_else(missing)?;
+        Ok((value, Self { store_writes: u64::from_le_bytes(*store), key_writes: u32::from_le_bytes(*key) }))
+    }
+}
+
 /// An open sled store.
 pub(super) struct SledTree {
     /// `None` only while it is dropped.
     db: Option<sled::Db>,
     file: File,
+    /// Number of writes so far. Locked during a write, so that sled logs the stamps in order.
+    writes: Mutex<u64>,
 }
 
 impl SledTree {
@@ -66,7 +94,36 @@ impl SledTree {
         }
         // The feeder decides when to flush.
         let db = guarded(|| sled::Config::new().path(path).cache_capacity(CACHE_BYTES).flush_every_ms(None).open())?;
-        Ok(Self { db: Some(db), file: File::open(path.join(DATA_FILE))? })
+        let tree = Self { db: Some(db), file: File::open(path.join(DATA_FILE))?, writes: Mutex::new(0) };
+        let (mut expected, mut found) = (0_u64, 0_u64);
+        tree.with(|db| {
+            for value in db.iter().values() {
+                let stamp = Stamp::split(&value?)?.1;
+                expected = expected.max(stamp.store_writes);
+                found += u64::from(stamp.key_writes);
+            }
+            Ok(())
+        })?;
+        if found != expected {
+            return Err(io::Error::other(format!("sled has recovered {found} of {expected} writes")));
+        }
+        *tree.writes.lock() = expected;
+        Ok(tree)
+    }
+
+    fn insert(&self, key: Key, value: &[u8]) -> io::Result<()> {
+        let mut writes = self.writes.lock();
+        let mut stamp = Stamp { store_writes: *writes + 1, key_writes: 1 };
+        self.with(|db| {
+            let conflict = db.compare_and_swap(key, None::<&[u8]>, Some(stamp.after(value)))?.err();
+            if let Some(stored) = conflict.and_then(|conflict| conflict.current) {
+                stamp.key_writes += Stamp::split(&stored)?.1.key_writes;
+                db.insert(key, stamp.after(value))?;
+            }
+            Ok(())
+        })?;
+        *writes += 1;
+        Ok(())
     }
 
     fn with<R>(&self, work: impl FnOnce(&sled::Db) -> sled::Result<R>) -> io::Result<R> {
@@ -130,9 +187,7 @@ impl Tree {
 
     pub(super) fn insert(&self, entries: Vec<(Key, Vec<u8>)>) -> io::Result<()> {
         match self {
-            Self::Sled(sled) => {
-                sled.with(|db| entries.into_iter().try_for_each(|(key, value)| db.insert(key, value).map(drop)))
-            }
+            Self::Sled(sled) => entries.into_iter().try_for_each(|(key, value)| sled.insert(key, &value)),
             Self::Memory(map) => {
                 map.write().extend(entries);
                 Ok(())
@@ -144,7 +199,10 @@ impl Tree {
     pub(super) fn last(&self, keys: RangeInclusive<Key>) -> io::Result<Option<Vec<u8>>> {
         match self {
             Self::Sled(sled) => {
-                sled.with(|db| Ok(db.range(keys).next_back().transpose()?.map(|(_, value)| value.to_vec())))
+                let Some((_, stored)) = sled.with(|db| db.range(keys).next_back().transpose())? else {
+                    return Ok(None);
+                };
+                Ok(Some(Stamp::split(&stored)?.0.to_vec()))
             }
             Self::Memory(map) => Ok(map.read().range(keys).next_back().map(|(_, value)| value.clone())),
         }
@@ -158,8 +216,12 @@ impl Tree {
     ) -> io::Result<()> {
         match self {
             Self::Sled(sled) => sled.with(|db| {
-                let mut entries = db.range(keys);
-                while entries.next().transpose()?.is_some_and(|(key, value)| each(&key, &value)) {}
+                for entry in db.range(keys) {
+                    let (key, stored) = entry?;
+                    if !each(&key, Stamp::split(&stored)?.0) {
+                        break;
+                    }
+                }
                 Ok(())
             }),
             Self::Memory(map) => {
@@ -172,6 +234,9 @@ impl Tree {
     /// Makes all writes durable.
     pub(super) fn flush(&self) -> io::Result<()> {
         let Self::Sled(sled) = self else { return Ok(()) };
+        if sled.file.metadata()?.nlink() == 0 {
+            return Err(io::Error::other("its file was deleted"));
+        }
         sled.with(|db| db.flush())?;
         // sled's flush stops at the device cache, and a rebuild after a power failure could take hours.
         sled.file.sync_data()
