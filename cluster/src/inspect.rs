@@ -246,8 +246,8 @@ pub fn is_segment(name: &str) -> bool {
 
 /// Returns the offsets and the bytes of the frame of `record`, if it is written at journal offset `offset`.
 #[must_use]
-pub fn journal_frame(offset: u64, record: &JournalRecord) -> (Range<u64>, Vec<u8>) {
-    let mut encoder = FrameEncoder::at(offset);
+pub fn journal_frame(province: ProvinceId, offset: u64, record: &JournalRecord) -> (Range<u64>, Vec<u8>) {
+    let mut encoder = FrameEncoder::at(province, offset);
     (encoder.push(record), encoder.take().pop().map(|extent| extent.bytes).unwrap_or_default())
 }
 

@@ -545,7 +545,9 @@ impl StorageOpener {
             return Err(StartError::Damaged { file: vote_file::FILE.to_owned(), offset: 0, reason });
         }
         let journal_end = snapshots.current().map(|snapshot| snapshot.head.journal_end()).unwrap_or_default();
-        let journal_store = JournalStore::open(disk, env.clock.as_ref(), journal_end).await.map_err(journal_failed)?;
+        let journal_store = JournalStore::open(disk, env.clock.as_ref(), options.province, journal_end)
+            .await
+            .map_err(journal_failed)?;
         let incarnations = Incarnations::open(&env).await?;
         let disk_guard = DiskGuard::open(disk, options.disk_reserve_bytes).await.map_err(io)?;
         Ok(OpenedStorage {

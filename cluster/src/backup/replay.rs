@@ -37,7 +37,10 @@ impl Replay {
         Ok(Self {
             state: Box::new(state),
             last: last.unwrap_or(LogIdRow { term: 0, node: 0, index: 0 }),
-            encoder: FrameEncoder::at(base.map_or(0, |snapshot| snapshot.head.journal_offset)),
+            encoder: FrameEncoder::at(
+                source.identity.province,
+                base.map_or(0, |snapshot| snapshot.head.journal_offset),
+            ),
             entries: source.entries(last.map_or(0, |last| last.index + 1)),
             is_past_time: false,
         })
@@ -89,7 +92,7 @@ impl Replay {
         }
         self.last = id;
         on_progress(&format!("replaying entry {index}"));
-        Ok(Some(self.encoder.take().into_iter().flat_map(Extent::into_frames).collect()))
+        Ok(Some(self.encoder.take().into_iter().flat_map(|extent| extent.into_frames(self.encoder.province)).collect()))
     }
 
     /// Returns `true` if the state is known to be the one at `to`.

@@ -76,7 +76,7 @@ pub(super) async fn restore(
     // A directory with a log but no identity is rejected at startup, so the identity is written last.
     let (votes, _) = VoteFile::open(&log).await.map_err(start)?;
 
-    let writer = Some(RecordFiles::open(&env.disk).map_err(io())?.writer());
+    let writer = Some(RecordFiles::open(&env.disk, options.province).map_err(io())?.writer());
     let missing = (journal_offset > 0).then_some(0..journal_offset).into_iter().collect();
     let mut refill = Refill { missing, writer };
     refill.copy(&source.records, on_progress).await?;

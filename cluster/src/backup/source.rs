@@ -67,7 +67,7 @@ impl Source {
             is_backup,
             identity,
             known,
-            records: RecordFiles::open(disk).map_err(io())?,
+            records: RecordFiles::open(disk, identity.province).map_err(io())?,
             damage: Vec::new(),
             committed: u64::MAX,
             last_entry: None,

@@ -182,7 +182,7 @@ impl BackupWriter {
             return Err(io::Error::other("the directory has a backup of an unknown replica; move its files aside"));
         }
         let blob_list: BTreeSet<BlobId> = files::read_value(disk, files::BLOB_LIST).await?.unwrap_or_default();
-        let (records, blobs) = (RecordFiles::open(disk)?, BlobDir::open(disk, 0).await?);
+        let (records, blobs) = (RecordFiles::open(disk, self.identity.province)?, BlobDir::open(disk, 0).await?);
         self.journal_store.set_backup(records.clone());
         framed_file::write(disk, files::BLOB_LIST, &blob_list).await?;
         framed_file::write(disk, files::MANIFEST, &manifest).await?;

@@ -24,9 +24,9 @@ impl Appender {
     pub(crate) fn new(store: JournalStore) -> Self {
         let (end, writer) = (store.end(), store.files().writer());
         Self {
+            encoder: FrameEncoder::at(store.files().province, end.offset),
             store,
             writer,
-            encoder: FrameEncoder::at(end.offset),
             entries: IndexEntries::default(),
             last_entry: end.entry,
         }
@@ -66,7 +66,7 @@ impl Appender {
     /// Continues after an installed snapshot that ends at `end`. The skipped records become a gap.
     pub(crate) async fn jump(&mut self, end: JournalEnd) -> io::Result<()> {
         self.write().await?;
-        (self.encoder, self.last_entry) = (FrameEncoder::at(end.offset), end.entry);
+        (self.encoder, self.last_entry) = (FrameEncoder::at(self.encoder.province, end.offset), end.entry);
         self.store.update(|view| view.progress.move_end(end));
         Ok(())
     }

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  journal/records/OFFSET    frames from that offset on; the same bytes on every replica
-//!  journal/archive/OFFSET    the same file compressed; read if the plain file is absent
+//!  journal/archive/OFFSET.PP the same file of province PP, compressed; read if the plain file is absent
 //!  journal/synced            an offset up to which the appended frames were synced; only a hint for offline checks
 //! ```
 
@@ -12,6 +12,7 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
+use mpss_domain::ProvinceId;
 use mpss_runtime::{Disk, DiskFile};
 
 use super::frame::{Extent, Frame, file_range};
@@ -35,23 +36,38 @@ pub fn file_name(offset: u64) -> String {
 /// The record files below one directory. Cheap to clone; all methods block.
 #[derive(Clone)]
 pub(crate) struct RecordFiles {
+    pub(super) province: ProvinceId,
     root: Arc<dyn Disk>,
     records: Arc<dyn Disk>,
 }
 
 impl RecordFiles {
-    pub(crate) fn open(root: &Arc<dyn Disk>) -> io::Result<Self> {
-        Ok(Self { root: root.clone(), records: ready(root.dir_at(Path::new(RECORDS_DIR)))? })
+    pub(crate) fn open(root: &Arc<dyn Disk>, province: ProvinceId) -> io::Result<Self> {
+        Ok(Self { province, root: root.clone(), records: ready(root.dir_at(Path::new(RECORDS_DIR)))? })
+    }
+
+    /// Includes the province, so that provinces that share an archive do not replace each other's files.
+    fn archived_name(&self, offset: u64) -> String {
+        format!("{}.{:02}", file_name(offset), self.province.code())
+    }
+
+    fn open_file(&self, dir: &dyn Disk, offset: u64, is_archived: bool) -> io::Result<Option<RecordFile>> {
+        let name = if is_archived { self.archived_name(offset) } else { file_name(offset) };
+        match ready(dir.open_existing(&name)) {
+            Ok(file) => Ok(Some(RecordFile { file, range: file_range(offset), province: self.province, is_archived })),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(io::Error::new(error.kind(), format!("opening record file {name}: {error}"))),
+        }
     }
 
     fn plain(&self, offset: u64) -> io::Result<Option<RecordFile>> {
-        open_file(self.records.as_ref(), offset, false)
+        self.open_file(self.records.as_ref(), offset, false)
     }
 
     fn archived(&self, offset: u64) -> io::Result<Option<RecordFile>> {
         // The directory may be a link to a volume that is not mounted.
         let Ok(archive) = ready(self.root.dir_at(Path::new(ARCHIVE_DIR))) else { return Ok(None) };
-        open_file(archive.as_ref(), offset, true)
+        self.open_file(archive.as_ref(), offset, true)
     }
 
     /// Returns a reader of the file that contains `offset`.
@@ -93,7 +109,8 @@ impl RecordFiles {
     /// been read back from the durable archive. `node` names the temporary file, as nodes may share the archive.
     pub(super) async fn archive(&self, offset: u64, node: u64) -> io::Result<()> {
         let Some(plain) = self.plain(offset)? else { return Ok(()) };
-        let (archive, temporary) = (self.root.dir_at(Path::new(ARCHIVE_DIR)).await?, format!("unfinished-{node}"));
+        let archive = self.root.dir_at(Path::new(ARCHIVE_DIR)).await?;
+        let temporary = format!("unfinished-{node}.{:02}", self.province.code());
         let file = BulkFile::of(archive.open(&temporary).await?);
         file.set_len(0).await?;
         plain.compress(file.as_ref()).await?;
@@ -103,7 +120,7 @@ impl RecordFiles {
             let damaged = || io::Error::other(format!("the record at offset {} is damaged", range.start));
             range.start = reader.frame_at(range.start)?.ok_or_else(damaged)?.end();
         }
-        archive.rename(&temporary, &file_name(offset)).await?;
+        archive.rename(&temporary, &self.archived_name(offset)).await?;
         archive.sync_dir().await?;
         self.records.remove(&file_name(offset)).await?;
         self.records.sync_dir().await
@@ -143,15 +160,6 @@ impl RecordFiles {
 
     pub(crate) fn writer(&self) -> RecordWriter {
         RecordWriter { files: self.clone(), unsynced: BTreeMap::new() }
-    }
-}
-
-fn open_file(dir: &dyn Disk, offset: u64, is_archived: bool) -> io::Result<Option<RecordFile>> {
-    let name = file_name(offset);
-    match ready(dir.open_existing(&name)) {
-        Ok(file) => Ok(Some(RecordFile { file, range: file_range(offset), is_archived })),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(io::Error::new(error.kind(), format!("opening record file {name}: {error}"))),
     }
 }
 

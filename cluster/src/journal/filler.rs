@@ -12,7 +12,7 @@ use rangemap::RangeSet;
 use tokio::sync::watch;
 
 use super::files::RecordFiles;
-use super::frame::{Extent, Frame, file_range};
+use super::frame::{Frame, file_range};
 use super::health::{JournalLoss, JournalRange};
 use super::progress::covers;
 use super::store::JournalStore;
@@ -88,7 +88,8 @@ impl Peers {
         let request = JournalRequest { start: range.start, end: range.end };
         let response: JournalResponse =
             self.link.call(node, member, Kind::JournalPart, &request, TIMEOUT).await.ok()?;
-        Some((response.extents.into_iter().flat_map(Extent::into_frames).collect(), response.end))
+        let frames = response.extents.into_iter().flat_map(|extent| extent.into_frames(self.link.province));
+        Some((frames.collect(), response.end))
     }
 }
 

@@ -4,7 +4,7 @@
 //!  crc32c u32 │ header check u16 │ length u16 (0xffff: a u32 follows) │ record
 //! ```
 //!
-//! Both checks depend on the frame's offset, so a frame that was written to the wrong place is invalid. The header
+//! Both checks depend on the province and on the frame's offset, so a frame in the wrong place is invalid. The header
 //! check lets a reader search for the next frame after damage without computing a checksum at every byte.
 //!
 //! A file holds the frames that start in its range of offsets. Its last frame may be longer than the rest of that
@@ -13,7 +13,7 @@
 use std::ops::Range;
 
 use bytes::Bytes;
-use mpss_domain::{JournalRecord, RecordPosition};
+use mpss_domain::{JournalRecord, ProvinceId, RecordPosition};
 
 use crate::codec::{self, CodecError};
 
@@ -40,8 +40,9 @@ fn advance(offset: u64, bytes: usize) -> u64 {
 }
 
 /// Returns the header check and the initial value of the checksum.
-fn checks(offset: u64, length: u32) -> (u16, u32) {
-    let hash = xxhash_rust::xxh3::xxh3_64_with_seed(&length.to_le_bytes(), offset);
+fn checks(province: ProvinceId, offset: u64, length: u32) -> (u16, u32) {
+    let input = (u128::from(offset) << 64) | (u128::from(province.code()) << 32) | u128::from(length);
+    let hash = xxhash_rust::xxh3::xxh3_64(&input.to_le_bytes());
     (hash as u16, (hash >> 32) as u32)
 }
 
@@ -55,7 +56,7 @@ pub(super) struct Header {
 
 impl Header {
     /// Parses the header at the start of `bytes`, which were read at `offset`.
-    pub(super) fn parse(offset: u64, bytes: &[u8]) -> Option<Self> {
+    pub(super) fn parse(province: ProvinceId, offset: u64, bytes: &[u8]) -> Option<Self> {
         let (checksum, rest) = bytes.split_first_chunk()?;
         let (stored_check, rest) = rest.split_first_chunk()?;
         let (length, rest) = rest.split_first_chunk()?;
@@ -64,7 +65,7 @@ impl Header {
             u16::MAX => (HEADER_BYTES_MAX, u32::from_le_bytes(*rest.first_chunk()?)),
             length => (HEADER_BYTES, length.into()),
         };
-        let (check, seed) = checks(offset, length);
+        let (check, seed) = checks(province, offset, length);
         (check == u16::from_le_bytes(*stored_check) && length as usize <= RECORD_BYTES_MAX).then(|| Self {
             record: start..start + length as usize,
             seed,
@@ -141,11 +142,11 @@ impl Extent {
     }
 
     /// Returns the frames before the first invalid one.
-    pub(crate) fn into_frames(self) -> impl Iterator<Item = Frame> {
+    pub(crate) fn into_frames(self, province: ProvinceId) -> impl Iterator<Item = Frame> {
         let (buffer, mut at) = (Bytes::from(self.bytes), 0);
         std::iter::from_fn(move || {
             let offset = self.offset.checked_add(at as u64)?;
-            let frame = Frame::verify(offset, &Header::parse(offset, &buffer[at..])?, &buffer, at)?;
+            let frame = Frame::verify(offset, &Header::parse(province, offset, &buffer[at..])?, &buffer, at)?;
             at += frame.bytes.len();
             Some(frame)
         })
@@ -154,6 +155,7 @@ impl Extent {
 
 /// Encodes consecutive records into frames.
 pub(crate) struct FrameEncoder {
+    pub(crate) province: ProvinceId,
     end: u64,
     extents: Vec<Extent>,
     record: Vec<u8>,
@@ -161,8 +163,8 @@ pub(crate) struct FrameEncoder {
 
 impl FrameEncoder {
     /// Creates an encoder whose first frame is at `offset`.
-    pub(crate) fn at(offset: u64) -> Self {
-        Self { end: offset, extents: Vec::new(), record: Vec::new() }
+    pub(crate) fn at(province: ProvinceId, offset: u64) -> Self {
+        Self { province, end: offset, extents: Vec::new(), record: Vec::new() }
     }
 
     /// Appends a record and returns the offsets of its frame.
@@ -170,7 +172,7 @@ impl FrameEncoder {
         self.record.clear();
         codec::encode_onto(record, &mut self.record);
         let (offset, length) = (self.end, self.record.len() as u32);
-        let (check, seed) = checks(offset, length);
+        let (check, seed) = checks(self.province, offset, length);
         let short_length = u16::try_from(length).unwrap_or(u16::MAX);
         let bytes = Extent::ending_at(&mut self.extents, offset);
         let start = bytes.len();

@@ -57,8 +57,9 @@ impl FrameReader {
 
     /// Returns the frame at `offset` if it is intact.
     pub(super) fn frame_at(&mut self, offset: u64) -> io::Result<Option<Frame>> {
+        let Some(province) = self.file.as_ref().map(|file| file.province) else { return Ok(None) };
         let at = self.load(offset, HEADER_BYTES_MAX)?;
-        let Some(header) = Header::parse(offset, &self.buffer[at..]) else { return Ok(None) };
+        let Some(header) = Header::parse(province, offset, &self.buffer[at..]) else { return Ok(None) };
         let at = self.load(offset, header.record.end)?;
         Ok(Frame::verify(offset, &header, &self.buffer, at))
     }

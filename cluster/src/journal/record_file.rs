@@ -14,6 +14,7 @@ use std::sync::Arc;
 use flate2::Compression;
 use flate2::read::{DeflateDecoder, DeflateEncoder};
 use futures::FutureExt;
+use mpss_domain::ProvinceId;
 use mpss_runtime::{BoxFuture, DiskFile};
 
 use super::frame::{FILE_BYTES_MIN, RECORD_BYTES_MAX};
@@ -33,6 +34,7 @@ pub(super) struct RecordFile {
     pub(super) file: Arc<dyn DiskFile>,
     /// The journal offsets that the file covers.
     pub(super) range: Range<u64>,
+    pub(super) province: ProvinceId,
     pub(super) is_archived: bool,
 }
 

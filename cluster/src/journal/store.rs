@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
+use mpss_domain::ProvinceId;
 use mpss_runtime::{Clock, Disk};
 use parking_lot::Mutex;
 use rangemap::RangeSet;
@@ -101,8 +102,13 @@ impl std::fmt::Debug for JournalStore {
 impl JournalStore {
     /// Opens the journal of the data directory `disk` as of the current snapshot, which ends at `end`. Later records
     /// may not have been synced; the log replay writes them again. Changes no record file.
-    pub(crate) async fn open(disk: &Arc<dyn Disk>, clock: &dyn Clock, end: JournalEnd) -> io::Result<Self> {
-        let files = RecordFiles::open(disk)?;
+    pub(crate) async fn open(
+        disk: &Arc<dyn Disk>,
+        clock: &dyn Clock,
+        province: ProvinceId,
+        end: JournalEnd,
+    ) -> io::Result<Self> {
+        let files = RecordFiles::open(disk, province)?;
         let opened = Tree::open(disk.as_ref(), clock).await.map(Index::new);
         let (mut progress, index) = match opened.and_then(|index| Ok((index.progress()?, index))) {
             Err(error) if tree::is_corruption(&error) => {

@@ -11,7 +11,7 @@ use mpss_domain::cold::ColdRecord;
 use mpss_domain::fulfilment::lottery::awards::AwardStatus;
 use mpss_domain::sps::events::SpEvent;
 use mpss_domain::state::journal::{AccountChange, JournalBody};
-use mpss_domain::{AccountId, AwardId, JournalRecord, LogTime, OrderId, RecordPosition, SpId};
+use mpss_domain::{AccountId, AwardId, JournalRecord, LogTime, OrderId, ProvinceId, RecordPosition, SpId};
 use mpss_runtime::Disk;
 use mpss_runtime::memory::{Crash, Device};
 use mpss_runtime::real::{FileDisk, TokioClock};
@@ -25,6 +25,7 @@ use super::streams::StreamStop;
 use super::*;
 
 const DAY_MS: u64 = 86_400_000;
+const PROVINCE: ProvinceId = ProvinceId::NATIONAL;
 const SP: u64 = 7;
 const START: RecordPosition = RecordPosition::from_number(0);
 
@@ -54,7 +55,7 @@ impl Sample {
     }
 
     fn of(records: Vec<JournalRecord>) -> Self {
-        let mut encoder = FrameEncoder::at(0);
+        let mut encoder = FrameEncoder::at(PROVINCE, 0);
         Self { frames: records.iter().map(|record| encoder.push(record)).collect(), records }
     }
 
@@ -101,7 +102,7 @@ impl Sample {
 }
 
 async fn open(disk: &Arc<dyn Disk>, end: JournalEnd) -> JournalStore {
-    JournalStore::open(disk, &TokioClock::new(), end).await.unwrap()
+    JournalStore::open(disk, &TokioClock::new(), PROVINCE, end).await.unwrap()
 }
 
 fn real_disk(dir: &tempfile::TempDir) -> Arc<dyn Disk> {
@@ -150,11 +151,15 @@ fn file_ranges_double_up_to_256_mib() {
 }
 
 #[test]
-fn frame_at_another_offset_is_invalid() {
-    let mut encoder = FrameEncoder::at(100);
+fn frame_of_another_offset_or_province_is_invalid() {
+    let mut encoder = FrameEncoder::at(PROVINCE, 100);
     encoder.push(&Sample::new(1, 1).records[0]);
     let extent = encoder.take().remove(0);
-    assert_eq!([100, 101, u64::MAX].map(|offset| Extent { offset, ..extent.clone() }.into_frames().count()), [1, 0, 0]);
+    assert_eq!(
+        [100, 101, u64::MAX].map(|offset| Extent { offset, ..extent.clone() }.into_frames(PROVINCE).count()),
+        [1, 0, 0]
+    );
+    assert_eq!(extent.into_frames(ProvinceId::new(44).unwrap()).count(), 0);
 }
 
 #[tokio::test]
@@ -343,7 +348,7 @@ async fn locked_index_is_an_error_and_is_kept() {
     let disk = real_disk(&dir);
     drop(sample.stored(&disk).await);
     let lock = lock_index(&dir);
-    let error = JournalStore::open(&disk, &VirtualClock::default(), sample.end(2)).await.unwrap_err();
+    let error = JournalStore::open(&disk, &VirtualClock::default(), PROVINCE, sample.end(2)).await.unwrap_err();
     assert_eq!(error.kind(), std::io::ErrorKind::WouldBlock);
     drop(lock);
     sample.assert_readable(&open(&disk, sample.end(2)).await);
@@ -362,10 +367,12 @@ async fn archived_files_are_readable_and_repairable() {
     assert_eq!(device.names(RECORDS_DIR), names, "a damaged file is not archived");
     flip(&device, 50, 0);
     store.archive(before, 1).await.unwrap();
-    assert_eq!((&device.names(ARCHIVE_DIR)[..], &device.names(RECORDS_DIR)[..]), names.split_at(3));
+    let archived: Vec<_> = names[..3].iter().map(|name| format!("{name}.00")).collect();
+    assert_eq!(device.names(ARCHIVE_DIR), archived);
+    assert_eq!(device.names(RECORDS_DIR), names[3..]);
     sample.assert_readable(&store);
 
-    device.edit(ARCHIVE_DIR, &names[2], |bytes| bytes[500] ^= 1);
+    device.edit(ARCHIVE_DIR, &archived[2], |bytes| bytes[500] ^= 1);
     scrub(&store);
     assert!((1..66_000).contains(&store.health().missing_bytes), "the damage stays in its block");
     fill(&store, &peer).await;

@@ -7,9 +7,9 @@ use std::ops::{Range, RangeInclusive};
 use mpss_cluster::inspect::journal_frame;
 use mpss_cluster::journal::{RECORDS_DIR, file_name, file_range};
 use mpss_cluster::scrub::DataKind;
-use mpss_domain::JournalRecord;
 use mpss_domain::cold::{ColdJournal, ColdRecord, NotOnDisk};
 use mpss_domain::state::journal::JournalBody;
+use mpss_domain::{JournalRecord, ProvinceId};
 use mpss_runtime::memory::Device;
 
 /// A record of the journal and its frame.
@@ -73,9 +73,10 @@ pub(crate) struct ExpectedData {
 
 impl ExpectedData {
     /// Appends the records of the next log entry.
-    pub(super) fn append(&mut self, records: &[JournalRecord]) {
+    pub(super) fn append(&mut self, province: ProvinceId, records: &[JournalRecord]) {
         for record in records {
-            let (offsets, frame) = journal_frame(self.records.last().map_or(0, |last| last.offsets.end), record);
+            let (offsets, frame) =
+                journal_frame(province, self.records.last().map_or(0, |last| last.offsets.end), record);
             if let Some(slot) = record.body.stream() {
                 self.streams.insert(slot, self.records.len());
             }

@@ -305,7 +305,7 @@ impl Oracles {
             first
         };
         if first {
-            self.expected(province, |data| data.append(entry.journal));
+            self.expected(province, |data| data.append(province, entry.journal));
         }
         let digest = entry.state.digest();
         let Some(twins) = self.shadows.as_ref().filter(|_| first) else {
