@@ -16,7 +16,7 @@ use mpss_domain::Command;
 use mpss_runtime::{Clock, Disk};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 /// Interval between measurements of the free space.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
@@ -54,6 +54,8 @@ pub(crate) struct DiskGuard {
     own: watch::Sender<SpaceLevel>,
     /// The best level that a majority of the voters has.
     quorum: Mutex<SpaceLevel>,
+    /// Signalled when a deleted subdirectory has been created again.
+    pub(crate) dir_recreated: Notify,
 }
 
 impl DiskGuard {
@@ -71,16 +73,29 @@ impl DiskGuard {
             free_bytes: AtomicU64::new(u64::MAX),
             own: watch::Sender::new(SpaceLevel::Enough),
             quorum: Mutex::new(SpaceLevel::Enough),
+            dir_recreated: Notify::new(),
         };
         guard.measure().await;
         Ok(Arc::new(guard))
     }
 
-    /// Measures the free space periodically.
+    /// Periodically measures the free space and recreates deleted subdirectories.
     pub(crate) async fn run(self: Arc<Self>, clock: Arc<dyn Clock>) {
         loop {
             clock.sleep(CHECK_INTERVAL).await;
+            self.recreate_dirs().await;
             self.measure().await;
+        }
+    }
+
+    async fn recreate_dirs(&self) {
+        let root = &self.dirs[0];
+        for (dir, name) in self.dirs[1..].iter().zip(DIRS) {
+            let is_deleted = dir.free_bytes().await.is_err_and(|error| error.kind() == io::ErrorKind::NotFound);
+            if is_deleted && root.free_bytes().await.is_ok() && root.subdir(name).await.is_ok() {
+                tracing::warn!(directory = name, "a directory was deleted; its files are being written again");
+                self.dir_recreated.notify_one();
+            }
         }
     }
 
@@ -202,8 +217,21 @@ pub(crate) fn is_disk_full(error: &io::Error) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use mpss_runtime::real::FileDisk;
+
     use super::SpaceLevel::{Enough, Exhausted, Low};
-    use super::next_level;
+    use super::*;
+
+    #[tokio::test]
+    async fn deleted_subdirectory_is_recreated() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let root: Arc<dyn Disk> = Arc::new(FileDisk::open(dir.path()).expect("opens"));
+        let guard = DiskGuard::open(&root, 0).await.expect("opens");
+        std::fs::remove_dir(dir.path().join("log")).expect("removed");
+        guard.recreate_dirs().await;
+        assert!(dir.path().join("log").is_dir());
+        guard.dir_recreated.notified().await;
+    }
 
     #[test]
     fn level_falls_at_threshold_and_rises_above_margin() {

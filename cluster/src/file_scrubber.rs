@@ -62,6 +62,10 @@ impl FileScrubber {
                 () = self.snapshots.send_failed.notified(), if kind == DataKind::Snapshot => {
                     self.scrub.begin_pass(kind)
                 }
+                () = self.disk_guard.dir_recreated.notified(), if kind == DataKind::Metadata => {
+                    let _ = self.scrub.request();
+                    continue;
+                }
             };
             let checked = match kind {
                 _ if is_skipped(kind) => Ok(()),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use mpss_domain::JournalRecord;
 
 use super::files::RecordWriter;
-use super::frame::FrameEncoder;
+use super::frame::{FrameEncoder, file_range};
 use super::index::IndexEntries;
 use super::progress::JournalEnd;
 use super::store::JournalStore;
@@ -74,6 +74,9 @@ impl Appender {
     /// Makes the pushed records durable, and returns the offset after them.
     pub(crate) async fn flush(&mut self) -> io::Result<u64> {
         self.write().await?;
+        let end = self.store.end();
+        // Extra bytes do no harm until the next attempt.
+        let _ = self.store.files().trim(end.offset, end.offset - file_range(end.offset).start);
         #[cfg(feature = "mutants")]
         if crate::mutant::Mutant::JournalNotSynced.is_planted() {
             self.writer = self.store.files().writer();

@@ -99,6 +99,31 @@ impl RecordFiles {
         Ok([before, self.reader(range.end)?.frame_at(range.end)?])
     }
 
+    /// Shortens the plain file that contains `offset` to `length` bytes, unless an intact frame follows, as it does
+    /// during the log replay. Only the appender may do this to a file that is not full.
+    pub(super) fn trim(&self, offset: u64, length: u64) -> io::Result<()> {
+        let Some(plain) = self.plain(offset)? else { return Ok(()) };
+        let bytes = ready(plain.file.len())?.saturating_sub(length);
+        if bytes > 0 && self.reader(offset)?.scan(plain.range.start + length..plain.range.end)?.frames.is_empty() {
+            let file = ready(self.records.open(&file_name(offset)))?;
+            ready(file.set_len(length))?;
+            tracing::warn!(file = file_name(offset), bytes, "bytes after the last record of a file were removed");
+        }
+        Ok(())
+    }
+
+    /// Opens or creates the plain file that contains `offset`. A directory of that name is moved aside.
+    async fn open_to_write(&self, offset: u64) -> io::Result<Arc<dyn DiskFile>> {
+        let name = file_name(offset);
+        match self.records.open(&name).await {
+            Err(error) if error.kind() == io::ErrorKind::IsADirectory => {
+                self.records.rename(&name, &format!("{name}.displaced")).await?;
+                self.records.open(&name).await
+            }
+            opened => opened,
+        }
+    }
+
     /// Returns the ranges of the plain files, in ascending order.
     pub(crate) fn plain_ranges(&self) -> io::Result<Vec<Range<u64>>> {
         let names = ready(self.records.list())?;
@@ -181,7 +206,7 @@ impl RecordWriter {
                     files.extract(archived).await?;
                 }
             }
-            let (file, start) = (files.records.open(&file_name(*offset)).await?, file_range(*offset).start);
+            let (file, start) = (files.open_to_write(*offset).await?, file_range(*offset).start);
             file.write_at(offset - start, bytes).await?;
             self.unsynced.insert(start, file);
         }

@@ -101,6 +101,11 @@ impl Frame {
         advance(self.offset, self.bytes.len())
     }
 
+    /// Returns the length of a file that ends with this frame, in bytes.
+    pub(super) fn end_in_file(&self) -> u64 {
+        self.offset - file_range(self.offset).start + self.bytes.len() as u64
+    }
+
     /// Decodes only the position, which is the first field of a record.
     pub(crate) fn position(&self) -> Result<RecordPosition, CodecError> {
         Ok(codec::decode_part(&self.bytes[self.header_bytes..])?.0)

@@ -28,6 +28,9 @@ impl JournalStore {
             entries.add(&frame.record().map_err(io::Error::other)?, frame.offset..frame.end());
         }
         self.with_index(&view, |index| index.verify(entries))?;
+        if let Some(last) = scan.frames.last().filter(|last| last.end() == file_range(last.offset).end) {
+            self.files().trim(last.offset, last.end_in_file())?;
+        }
         Ok((scan.end, scan.end - range.start))
     }
 }

@@ -222,6 +222,34 @@ async fn deleted_truncated_and_overwritten_files_are_repaired_durably() {
 }
 
 #[tokio::test]
+async fn appended_junk_is_removed_and_records_that_await_replay_are_kept() {
+    let (sample, device) = (Sample::new(10, 300), Device::default());
+    let store = sample.stored(&device.open()).await;
+    let intact = files(&device);
+    for name in device.names(RECORDS_DIR) {
+        device.edit(RECORDS_DIR, &name, |bytes| bytes.extend([0x5a; 100]));
+    }
+    scrub(&store);
+    Appender::new(store).flush().await.unwrap();
+    assert!(files(&device) == intact);
+    Appender::new(open(&device.open(), sample.end(5)).await).flush().await.unwrap();
+    assert!(files(&device) == intact);
+}
+
+#[tokio::test]
+async fn deleted_journal_with_a_directory_in_place_of_a_file_is_repaired() {
+    let (sample, dir) = (Sample::new(2, 2), tempfile::tempdir().unwrap());
+    let store = sample.stored(&real_disk(&dir)).await;
+    std::fs::remove_dir_all(dir.path().join("journal")).unwrap();
+    std::fs::create_dir_all(dir.path().join(RECORDS_DIR).join(file_name(0))).unwrap();
+    store.save_index().unwrap();
+    assert!(store.view().index.is_corrupt.load(Ordering::Relaxed));
+    store.discard_index().unwrap();
+    fill(&store, &sample.stored(&Device::default().open()).await).await;
+    sample.assert_readable(&store);
+}
+
+#[tokio::test]
 async fn reads_stop_at_skipped_entries_until_they_are_copied() {
     let (sample, devices) = (Sample::new(45, 4), [Device::default(), Device::default()]);
     let store = open(&devices[0].open(), JournalEnd::default()).await;

@@ -345,7 +345,10 @@ impl Writer {
         if !has_room {
             let unused = std::mem::take(&mut self.spares.lock().ready);
             for number in unused {
-                self.disk.remove(&segment::spare_name(number)).await?;
+                match self.disk.remove(&segment::spare_name(number)).await {
+                    Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+                    other => other?,
+                }
                 self.disk.sync_dir().await?;
             }
         }
