@@ -31,7 +31,7 @@ use crate::journal::filler::{Filler, Peers};
 use crate::journal::scrub::JournalScrub;
 use crate::journal::{JournalStore, archive};
 use crate::log::store::LogStore;
-use crate::log::{suspect_mark, vote_file};
+use crate::log::{segment, suspect_mark, vote_file};
 use crate::machine::{Machine, Parts, Raft, Shared};
 use crate::maintenance::{SnapshotScheduler, Timekeeper};
 use crate::network::client::Clients;
@@ -133,9 +133,7 @@ impl ReplicaTasks {
         } = opened;
         let mut suspect_log = log.suspect_log.is_some();
         let log = log.start(&scope);
-        let head = snapshots.current().map(|snapshot| snapshot.head);
-        let membership: Option<RaftMembership> =
-            log.last_membership().or_else(|| head.as_ref()?.membership.to_raft().map(|m| m.membership().clone()));
+        let membership = last_membership(&log, &snapshots);
         if suspect_log && is_alone(membership.as_ref(), options.node) {
             // No other replica has a copy of the entries to recover from.
             tracing::warn!("the last batch of the log was bad and is lost; this replica is the only one");
@@ -396,6 +394,7 @@ impl ReplicaTasks {
                 clock: self.clock.clone(),
                 status: self.status.clone(),
                 applied: self.shared.applied.subscribe(),
+                committed: self.journal_store.applied_before_start(),
                 group: Arc::new(group),
                 leader_timeout: self.options.election_max,
                 deadline: self.options.election_max,
@@ -491,6 +490,10 @@ fn random_id(env: &Env) -> u64 {
     u64::from_le_bytes(bytes) >> 8
 }
 
+fn last_membership(log: &LogStore, snapshots: &SnapshotStore) -> Option<RaftMembership> {
+    log.last_membership().or_else(|| snapshots.current()?.head.membership.to_raft().map(|m| m.membership().clone()))
+}
+
 struct StorageOpener {
     options: ReplicaOptions,
     supported_versions: SupportedVersions,
@@ -531,7 +534,14 @@ impl StorageOpener {
             SnapshotStore::open_correcting(snapshots_disk, options.province, supported_versions).await?;
         let log_disk = disk.subdir("log").await.map_err(io)?;
         disk.sync_dir().await.map_err(io)?;
-        let log = LogStore::open(log_disk.clone(), options.segment_bytes, fatal).await?;
+        // A replica creates its first segment before it records its first incarnation.
+        let has_log = log_disk.list().await.map_err(io)?.iter().any(|name| segment::segment_epoch(name).is_some());
+        if !has_log && disk.open_existing(crate::incarnations::FILE).await.is_ok() {
+            let reason =
+                "all segments are missing, and with them entries that this replica has acknowledged".to_owned();
+            return Err(StartError::Damaged { file: "log".to_owned(), offset: 0, reason });
+        }
+        let mut log = LogStore::open(log_disk.clone(), options.segment_bytes, fatal).await?;
         let snapshot_end = snapshots.current().and_then(|snapshot| snapshot.head.last_log_id);
         if let Some(purged) = log.store.last_purged()
             && snapshot_end.is_none_or(|end| end.index < purged.index)
@@ -548,6 +558,14 @@ impl StorageOpener {
         let journal_store = JournalStore::open(disk, env.clock.as_ref(), options.province, journal_end)
             .await
             .map_err(journal_failed)?;
+        let applied = journal_store.applied_before_start();
+        if journal_end.entry < applied && log.suspect_if_before(applied).await.map_err(io)? {
+            let membership = last_membership(&log.store, &snapshots);
+            if is_alone(membership.as_ref(), options.node) {
+                let reason = format!("it ends before entry {applied}, which was committed (see docs/STORAGE.md)");
+                return Err(StartError::Damaged { file: "log".to_owned(), offset: 0, reason });
+            }
+        }
         let incarnations = Incarnations::open(&env).await?;
         let disk_guard = DiskGuard::open(disk, options.disk_reserve_bytes).await.map_err(io)?;
         Ok(OpenedStorage {

@@ -113,6 +113,8 @@ pub(crate) struct Resolver {
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) status: watch::Receiver<ReplicaStatus>,
     pub(crate) applied: watch::Receiver<u64>,
+    /// Index of an entry that is known to be committed. A floor must reach it.
+    pub(crate) committed: u64,
     pub(crate) group: Arc<dyn Fn() -> Group + Send + Sync>,
     /// Time without a message from a leader after which the other replicas are queried for their log ends.
     pub(crate) leader_timeout: Duration,
@@ -224,6 +226,15 @@ impl Resolver {
             }
         }
         if has_enough_responses(&voters, this, &responded) {
+            let last = highest.map_or(0, |last| last.index);
+            if last < self.committed {
+                tracing::error!(
+                    last,
+                    committed = self.committed,
+                    "committed entries are missing from the log of every responding replica; see docs/STORAGE.md"
+                );
+                return;
+            }
             self.gate.known.lock().floor = Some(highest);
             self.raft.runtime_config().elect(own >= highest);
         }

@@ -156,3 +156,59 @@ async fn single_replica_with_torn_tail_continues() {
     })
     .await;
 }
+
+/// Stops all replicas, and zeroes everything that `nodes` have written to their logs since before the returned SP.
+async fn stop_and_zero_log_ends(group: &mut MemoryGroup, nodes: &[u64]) -> SpId {
+    let leader = group.leader().await;
+    let all: Vec<u64> = group.devices.keys().copied().collect();
+    let before = propose(group.replica(leader), admit("before")).await.index;
+    let mut earlier = Vec::new();
+    for node in nodes {
+        group.replica(*node).read_at(before, |_| ()).await.expect("applied");
+        let device = &group.devices[node];
+        let name = device.names("log").into_iter().rfind(|name| name.starts_with("segment-")).expect("there is a log");
+        earlier.push((node, device.durable_contents("log", &name), name));
+    }
+    let reply = propose(group.replica(leader), admit("acknowledged")).await;
+    for node in &all {
+        group.replica(*node).read_at(reply.index, |_| ()).await.expect("applied");
+    }
+    // Virtual time, in which the journals are flushed.
+    tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+    for node in all {
+        group.crash(node, Crash::Kept);
+    }
+    for (node, contents, name) in earlier {
+        group.devices[node].edit("log", &name, |bytes| *bytes = contents);
+    }
+    admitted(reply.outcome)
+}
+
+#[tokio::test(start_paused = true)]
+async fn quorum_with_zeroed_log_ends_elects_only_the_intact_replica() {
+    for damaged in [vec![1, 2], vec![1, 2, 3]] {
+        let mut group = MemoryGroup::start(3).await;
+        let sp = stop_and_zero_log_ends(&mut group, &damaged).await;
+        for node in &damaged {
+            group.start_node(*node).await.expect("starts as suspect");
+        }
+        let elected = tokio::time::timeout(std::time::Duration::from_secs(3), group.leader_among(&damaged)).await;
+        assert!(elected.is_err(), "an entry that was acknowledged would be lost");
+        if damaged.len() == 2 {
+            group.start_node(3).await.expect("starts");
+            until_recovered(&group, 1).await;
+            assert!(group.replica(1).read(|state| state.sp(sp).is_some()));
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn single_replica_with_zeroed_log_end_or_no_log_refuses_to_start() {
+    let mut group = MemoryGroup::start(1).await;
+    stop_and_zero_log_ends(&mut group, &[1]).await;
+    assert!(group.start_node(1).await.expect_err("refused").to_string().contains("was committed"));
+    for name in group.devices[&1].names("log") {
+        group.devices[&1].remove("log", &name);
+    }
+    assert!(group.start_node(1).await.expect_err("refused").to_string().contains("all segments are missing"));
+}

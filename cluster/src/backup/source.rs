@@ -151,7 +151,7 @@ impl Source {
             self.synced.extend((end > 0).then_some(0..end));
             self.add_snapshot(opened).await?;
         }
-        let synced = self.records.synced().await;
+        let synced = self.records.synced().await.map(|end| end.offset);
         self.synced.extend(synced.filter(|end| *end > 0).map(|end| 0..end));
         self.committed = last_entry;
         if let Ok(log) = recovery::recover(&self.disk.subdir("log").await?).await {

@@ -82,7 +82,8 @@ impl Appender {
             self.writer = self.store.files().writer();
         }
         self.writer.sync().await?;
-        let _ = self.store.files().note_synced(self.encoder.end()).await;
+        let entry = end.entry.max(self.store.applied_before_start());
+        let _ = self.store.files().note_synced(JournalEnd { entry, ..end }).await;
         self.store.save_index()?;
         Ok(self.encoder.end())
     }

@@ -3,7 +3,7 @@
 //! ```text
 //!  journal/records/OFFSET    frames from that offset on; the same bytes on every replica
 //!  journal/archive/OFFSET.PP the same file of province PP, compressed; read if the plain file is absent
-//!  journal/synced            an offset up to which the appended frames were synced; only a hint for offline checks
+//!  journal/synced            an offset up to which the frames were synced, and an entry that was applied; a hint
 //! ```
 
 use std::collections::BTreeMap;
@@ -16,6 +16,7 @@ use mpss_domain::ProvinceId;
 use mpss_runtime::{Disk, DiskFile};
 
 use super::frame::{Extent, Frame, file_range};
+use super::progress::JournalEnd;
 use super::reader::{FrameReader, Scan};
 use super::record_file::{RecordFile, ready};
 use crate::bulk_file::BulkFile;
@@ -168,19 +169,21 @@ impl RecordFiles {
         self.records.rename(&temporary, &name).await
     }
 
-    /// Records that the frames before `offset` were synced, so that an offline check can tell a truncated file from an
-    /// unfinished write. The note is overwritten in place, because a torn or missing one only claims less.
-    pub(super) async fn note_synced(&self, offset: u64) -> io::Result<()> {
+    /// Records that the frames before `end.offset` were synced and that `end.entry` was applied, so that the lost end of
+    /// a record file or of the log is not taken for an unfinished write. The note is overwritten in place, because a
+    /// torn or missing one only claims less.
+    pub(super) async fn note_synced(&self, end: JournalEnd) -> io::Result<()> {
         let dir = self.root.subdir("journal").await?;
         let file = dir.open(SYNCED).await?;
-        file.write_at(0, &framed_file::frame(&offset.to_le_bytes())).await?;
+        file.write_at(0, &framed_file::frame(&[end.entry, end.offset].map(u64::to_le_bytes))).await?;
         file.sync().await
     }
 
-    /// Returns the offset of the last [`Self::note_synced`], if it is readable.
-    pub(crate) async fn synced(&self) -> Option<u64> {
+    /// Returns the value of the last [`Self::note_synced`], if it is readable.
+    pub(crate) async fn synced(&self) -> Option<JournalEnd> {
         let dir = self.root.subdir("journal").await.ok()?;
-        framed_file::read::<[u8; 8]>(&dir, SYNCED).await.ok()?.map(u64::from_le_bytes)
+        let [entry, offset] = framed_file::read::<[[u8; 8]; 2]>(&dir, SYNCED).await.ok()??.map(u64::from_le_bytes);
+        Some(JournalEnd { entry, offset })
     }
 
     pub(crate) fn writer(&self) -> RecordWriter {

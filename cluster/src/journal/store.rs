@@ -88,6 +88,7 @@ pub struct JournalStore {
 struct Inner {
     disk: Arc<dyn Disk>,
     files: RecordFiles,
+    applied_before_start: u64,
     backup: OnceLock<RecordFiles>,
     view: Mutex<Arc<View>>,
     changed: watch::Sender<u64>,
@@ -109,6 +110,7 @@ impl JournalStore {
         end: JournalEnd,
     ) -> io::Result<Self> {
         let files = RecordFiles::open(disk, province)?;
+        let applied_before_start = files.synced().await.map_or(0, |synced| synced.entry);
         let opened = Tree::open(disk.as_ref(), clock).await.map(Index::new);
         let (mut progress, index) = match opened.and_then(|index| Ok((index.progress()?, index))) {
             Err(error) if tree::is_corruption(&error) => {
@@ -125,7 +127,16 @@ impl JournalStore {
         let (losses, lost, accepted) = Default::default();
         let view = Mutex::new(Arc::new(View { index: Arc::new(index), progress, losses, lost, accepted }));
         let changed = watch::Sender::new(end.entry);
-        Ok(Self { inner: Arc::new(Inner { disk: disk.clone(), files, backup: OnceLock::new(), view, changed }) })
+        Ok(Self {
+            inner: Arc::new(Inner {
+                disk: disk.clone(),
+                files,
+                applied_before_start,
+                backup: OnceLock::new(),
+                view,
+                changed,
+            }),
+        })
     }
 
     /// Returns the index of the last log entry that the journal has processed.
@@ -164,6 +175,11 @@ impl JournalStore {
 
     pub(crate) fn end(&self) -> JournalEnd {
         self.view().progress.end
+    }
+
+    /// Returns the highest log index that an earlier process is known to have applied, which is therefore committed.
+    pub(crate) fn applied_before_start(&self) -> u64 {
+        self.inner.applied_before_start
     }
 
     /// Lets the filler also copy records from this replica's own backup.

@@ -234,6 +234,21 @@ fn ignores_torn_tail() -> bool {
 }
 
 impl OpenedLog {
+    /// Marks the log as suspect, and returns `true`, if it ends before entry `applied`. Zeros that replace whole writes
+    /// look like a clean end. A crash can have the same result, because an entry may be applied before it is synced.
+    pub(crate) async fn suspect_if_before(&mut self, applied: u64) -> io::Result<bool> {
+        let last = self.store.last_log_id();
+        let is_short = last.map_or(0, |last| last.index) < applied && !ignores_torn_tail();
+        if is_short && self.suspect_log.is_none() {
+            let (segment, offset) = (segment::segment_name(self.writer.active.epoch), self.writer.active.offset);
+            tracing::warn!(segment, offset, applied, "the log ends before an entry that was applied");
+            let mark = SuspectMark { segment, offset, last_log_id: last.map(Into::into) };
+            suspect_mark::set(&self.writer.disk, &mark).await?;
+            self.suspect_log = Some(mark);
+        }
+        Ok(is_short)
+    }
+
     /// Starts the writer tasks.
     pub(crate) fn start(self, scope: &Arc<NodeScope>) -> LogStore {
         let (disk, spares) = (self.writer.disk.clone(), self.writer.spares.clone());
