@@ -108,6 +108,7 @@ impl FileScrubber {
     /// Verifies the synced part of a segment, which no longer changes.
     async fn read_segment(&self, row: &SegmentRow, pass: &ScrubPass) -> io::Result<()> {
         let file = self.log_disk.open_existing(&segment::segment_name(row.epoch)).await?;
+        file.evict_cache();
         if file.len().await? < row.bytes + record::TERMINATOR.len() as u64 {
             return Err(io::Error::other("the file is truncated"));
         }

@@ -75,4 +75,7 @@ pub trait DiskFile: Send + Sync + 'static {
 
     /// Makes all writes durable. After an error, the state of earlier writes is undefined and the caller must stop.
     fn sync(&self) -> BoxFuture<'_, io::Result<()>>;
+
+    /// Asks the operating system to drop the file's clean pages from its cache, so that the next read tests the device.
+    fn evict_cache(&self) {}
 }

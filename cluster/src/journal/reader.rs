@@ -40,6 +40,13 @@ impl FrameReader {
         Self { range, file, buffer: Bytes::new(), buffer_offset: 0 }
     }
 
+    /// Makes the next reads of the file go to the device.
+    pub(super) fn evict_cache(&self) {
+        if let Some(open) = &self.file {
+            open.file.evict_cache();
+        }
+    }
+
     /// Buffers `length` bytes at `offset`, or as many as the file has, and returns their place in the buffer.
     fn load(&mut self, offset: u64, length: usize) -> io::Result<usize> {
         let at = offset.checked_sub(self.buffer_offset).map(|at| at as usize);

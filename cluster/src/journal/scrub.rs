@@ -23,6 +23,9 @@ impl JournalStore {
         let view = self.view();
         // The filler reads the gaps itself.
         let Some(range) = view.progress.gaps.gaps(&range).next() else { return Ok((range.end, 0)) };
+        if range.start == file_range(range.start).start {
+            self.files().reader(range.start)?.evict_cache();
+        }
         let (scan, mut entries) = (self.scan(range.clone())?, IndexEntries::default());
         for frame in &scan.frames {
             entries.add(&frame.record().map_err(io::Error::other)?, frame.offset..frame.end());

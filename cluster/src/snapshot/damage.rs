@@ -52,6 +52,7 @@ fn differences(offset: u64, found: &[u8], right: &[u8]) -> Vec<(u64, u8)> {
 /// Fails if the file is missing, unreadable or damaged beyond correction.
 pub(crate) async fn examine(disk: &Arc<dyn Disk>, name: &str, pass: Option<&ScrubPass>) -> io::Result<Examination> {
     let source = disk.open_existing(name).await?;
+    source.evict_cache();
     let mut found = vec![0_u8; usize::try_from(HEAD_BYTES).expect("small")];
     source.read_at(0, &mut found).await?;
     let mut right = framed_file::corrected(&found).ok_or_else(|| corrupt("the header cannot be read"))?;

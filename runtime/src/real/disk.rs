@@ -187,6 +187,11 @@ impl DiskFile for RealFile {
         // `fdatasync`: the data and the metadata needed to read it, but not timestamps.
         completed(self.file.sync_data())
     }
+
+    #[cfg(target_os = "linux")]
+    fn evict_cache(&self) {
+        let _ = rustix::fs::fadvise(&self.file, 0, None, rustix::fs::Advice::DontNeed);
+    }
 }
 
 #[cfg(test)]
