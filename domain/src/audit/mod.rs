@@ -46,6 +46,8 @@ pub struct Checkpoint {
     pub note: String,
     /// Verifier keys of the signatures, starting with this province's.
     pub keys: Vec<String>,
+    /// Right edge of the tree, with which later records can be verified without the earlier ones.
+    pub edge: Vec<tree::Hash>,
 }
 
 /// The parts of another province's debit request that are needed to verify its signature later.

@@ -91,4 +91,6 @@ pub struct AuditCheckpoint {
     pub note: String,
     /// The verifier keys of the note's signatures.
     pub keys: Vec<String>,
+    /// The roots of the tree's perfect subtrees, largest first, in hex.
+    pub edge: Vec<String>,
 }

@@ -82,9 +82,13 @@ async fn checkpoints(State(api): State<ApiState>, call: ApiRequest) -> HandlerRe
     let records =
         streams::read(&api.context, CHECKPOINTS, after, PAGE, newest.await.map_err(RequestError::from)?).await?.records;
     let all = records.into_iter().filter_map(|record| match record.body {
-        JournalBody::Checkpointed { number, checkpoint } => {
-            Some(AuditCheckpoint { number, at: record.at.to_string(), note: checkpoint.note, keys: checkpoint.keys })
-        }
+        JournalBody::Checkpointed { number, checkpoint } => Some(AuditCheckpoint {
+            number,
+            at: record.at.to_string(),
+            note: checkpoint.note,
+            keys: checkpoint.keys,
+            edge: checkpoint.edge.iter().map(hex::encode).collect(),
+        }),
         _ => None,
     });
     Ok(response::found(&all.collect::<Vec<_>>()))

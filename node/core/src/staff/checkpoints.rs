@@ -123,7 +123,8 @@ async fn checkpoint(context: &Context, term: &LeadershipTerm, key: &AuditKey, wi
     }
     let missing = witnesses.len() + 1 - keys.len();
     if last < Some((head.size, keys.len()))
-        && let Err(error) = term.record(Command::RecordCheckpoint(Checkpoint { size: head.size, note, keys })).await
+        && let Err(error) =
+            term.record(Command::RecordCheckpoint(Checkpoint { size: head.size, note, keys, edge })).await
     {
         tracing::info!(%error, "a checkpoint was not recorded");
     }

@@ -11,10 +11,11 @@ use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::path::Path;
 
+use hex::FromHex;
 use indicatif::ProgressBar;
 use jiff::Timestamp;
 use mpss_api_types::{AuditCheckpoint, endpoints};
-use mpss_domain::audit::tree::{Tree, leaf};
+use mpss_domain::audit::tree::{Hash, Tree, leaf};
 use mpss_secrets::checkpoint::{AuditKey, Head, VerifierKey};
 
 use super::arguments::staff::{AuditSubcommand, OperatorArguments};
@@ -45,24 +46,29 @@ pub(super) fn run(
             .public
             .to_string(),
         AuditSubcommand::Find { msisdn } => {
-            return each_record(&OperatorClient::of(operator)?, Some(&msisdn.to_string()), u64::MAX, |line| {
-                printer.line(line);
-                Ok(())
-            });
+            let incomplete =
+                each_record(&OperatorClient::of(operator)?, Some(&msisdn.to_string()), (0, u64::MAX), |line| {
+                    printer.line(line);
+                    Ok(())
+                })?;
+            if incomplete {
+                return Err(Failure::check("the result is incomplete: audit records are lost; see docs/STORAGE.md"));
+            }
+            return Ok(());
         }
     };
     printer.line(output);
     Ok(())
 }
 
+/// Reads the records after number `after`, up to `last`. Returns `true` if a page skipped lost records.
 fn each_record(
     operator: &OperatorClient,
     msisdn: Option<&str>,
-    mut last: u64,
+    (mut after, mut last): (u64, u64),
     mut on_item: impl FnMut(&str) -> Result<(), Failure>,
-) -> Result<(), Failure> {
-    let (mut after, progress) = (0, ProgressBar::no_length());
-    let mut incomplete = false;
+) -> Result<bool, Failure> {
+    let (mut incomplete, progress) = (false, ProgressBar::no_length());
     while after < last {
         let page = operator.call(&endpoints::audit_records(after, msisdn))?;
         last = last.min(page.newest);
@@ -72,10 +78,7 @@ fn each_record(
         progress.set_length(last);
         progress.set_position(after);
     }
-    if incomplete {
-        return Err(Failure::check("the result is incomplete: audit records are lost; see docs/STORAGE.md".to_owned()));
-    }
-    Ok(())
+    Ok(incomplete)
 }
 
 /// Returns the `at` field of an audit record.
@@ -83,45 +86,68 @@ fn time_of(line: &[u8]) -> String {
     serde_json::from_slice::<serde_json::Value>(line).unwrap_or_default()["at"].as_str().unwrap_or_default().to_owned()
 }
 
-/// Returns the first checkpoint after `to`, or else the newest.
-fn checkpoint(operator: &OperatorClient, to: Option<Timestamp>) -> Result<AuditCheckpoint, Failure> {
-    let mut last: Option<AuditCheckpoint> = None;
+/// Returns the last checkpoint before `from`, and the first one after `to` or else the newest.
+fn checkpoints_around(
+    operator: &OperatorClient,
+    from: Timestamp,
+    to: Option<Timestamp>,
+) -> Result<(Option<AuditCheckpoint>, AuditCheckpoint), Failure> {
+    let (mut first, mut last) = (None, None::<AuditCheckpoint>);
     loop {
-        let after = last.as_ref().map_or(0, |last| last.number);
-        let mut page = operator.call(&endpoints::audit_checkpoints(after))?;
-        if let Some(index) = page.iter().position(|one| to.is_some() && one.at.parse().ok() > to) {
-            return Ok(page.swap_remove(index));
-        }
+        let page = operator.call(&endpoints::audit_checkpoints(last.as_ref().map_or(0, |last| last.number)))?;
         if page.is_empty() {
-            return last
-                .ok_or_else(|| Failure::check("there is no checkpoint yet; one is created every audit.checkpoint_ms"));
+            let none = || Failure::check("there is no checkpoint yet; one is created every audit.checkpoint_ms");
+            return Ok((first, last.ok_or_else(none)?));
         }
-        last = page.pop();
+        for next in page {
+            first = last.take().filter(|last| last.at.parse::<Timestamp>().is_ok_and(|at| at < from)).or(first);
+            if to.is_some() && next.at.parse().ok() > to {
+                return Ok((first, next));
+            }
+            last = Some(next);
+        }
     }
 }
 
+fn tree_of(checkpoint: &AuditCheckpoint) -> Option<Tree> {
+    let edge = checkpoint.edge.iter().map(|hash| Hash::from_hex(hash).ok()).collect::<Option<_>>()?;
+    Tree::resume(Head::of_note(&checkpoint.note)?.0.size, edge)
+}
+
 fn export(operator: &OperatorClient, dir: &Path, from: Timestamp, to: Option<Timestamp>) -> Result<(), Failure> {
-    let AuditCheckpoint { note, keys, .. } = checkpoint(operator, to)?;
+    let (first, AuditCheckpoint { note, keys, .. }) = checkpoints_around(operator, from, to)?;
+    let mut tree = first.as_ref().and_then(tree_of).unwrap_or_default();
     let (head, _) = Head::of_note(&note).ok_or_else(|| Failure::check("the node's checkpoint is not a signed note"))?;
     let failed = |error: std::io::Error| Failure::start(format!("{}: {error}", dir.display()));
     std::fs::create_dir_all(dir).map_err(failed)?;
     let create = |name| File::create_new(dir.join(name)).map(BufWriter::new).map_err(failed);
-    let (mut lines, mut proof, mut before) = (create("lines.jsonl")?, create("proof")?, Some(Tree::default()));
-    each_record(operator, None, head.size, |line| {
-        if let Some(tree) = before.take_if(|_| time_of(line.as_bytes()).parse().ok() >= Some(from)) {
+    let (mut lines, mut proof, mut has_begun) = (create("lines.jsonl")?, create("proof")?, false);
+    let incomplete = each_record(operator, None, (tree.size(), head.size), |line| {
+        if !has_begun && time_of(line.as_bytes()).parse().ok() >= Some(from) {
+            has_begun = true;
             let fields: Vec<_> =
                 [tree.size().to_string()].into_iter().chain(tree.edge().iter().map(hex::encode)).collect();
             writeln!(proof, "{}", fields.join(" ")).map_err(failed)?;
         }
-        match &mut before {
-            Some(tree) => tree.push(leaf(line.as_bytes())),
-            None => writeln!(lines, "{line}")
-                .and(writeln!(proof, "{}", hex::encode(leaf(line.as_bytes()))))
-                .map_err(failed)?,
+        let hash = leaf(line.as_bytes());
+        tree.push(hash);
+        if has_begun {
+            writeln!(lines, "{line}").and(writeln!(proof, "{}", hex::encode(hash))).map_err(failed)?;
         }
         Ok(())
     })?;
-    if before.is_some() {
+    // The last page may lack only records after the checkpoint.
+    if incomplete && Head::of(head.province, &tree) != head {
+        let path = dir.join("lines.incomplete.jsonl");
+        lines.flush().and_then(|()| std::fs::rename(dir.join("lines.jsonl"), &path)).map_err(failed)?;
+        std::fs::remove_file(dir.join("proof")).map_err(failed)?;
+        return Err(Failure::check(format!(
+            "audit records are lost, so {} has the others without a proof; for a proof, use --from and --to to \
+             exclude the losses that GET /v1/storage lists",
+            path.display()
+        )));
+    }
+    if !has_begun {
         return Err(Failure::check("no checkpoint covers a record from that time"));
     }
     let keys: String = keys.iter().filter_map(|key| Some(VerifierKey::parse(key)?.to_pem())).collect();
