@@ -62,6 +62,9 @@ pub enum PeerError {
     /// No usable response arrived in time; the call may have taken effect.
     #[error("no response from province {0}: the call may have been carried out")]
     Unknown(ProvinceId),
+    /// The province has lost a record that the call needs; an earlier attempt may have taken effect.
+    #[error("province {0} has lost a record that the call needs")]
+    RecordLost(ProvinceId),
     /// The province is overloaded or has no leader; the call had no effect.
     #[error("province {0} cannot do it now; nothing was carried out")]
     Busy(ProvinceId),
@@ -82,7 +85,7 @@ impl PeerError {
     /// Returns `true` if the call may have taken effect, so that its outcome must be queried.
     #[must_use]
     pub const fn is_unknown(&self) -> bool {
-        matches!(self, Self::Unknown(_))
+        matches!(self, Self::Unknown(_) | Self::RecordLost(_))
     }
 }
 

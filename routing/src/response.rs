@@ -128,6 +128,12 @@ pub(crate) fn is_not_done(reply: &PeerReply) -> bool {
     reply.header(NOT_DONE_HEADER) == Some("1")
 }
 
+/// Returns `true` if a node reports that the request needs a lost record.
+pub(crate) fn is_record_lost(reply: &PeerReply) -> bool {
+    reply.status == 500
+        && serde_json::from_slice::<serde_json::Value>(&reply.body).is_ok_and(|body| body["code"] == "record_lost")
+}
+
 fn is_from_node(reply: &PeerReply) -> bool {
     is_not_done(reply)
         || reply.header("content-type").is_some_and(|kind| kind.trim_start().starts_with("application/problem+json"))

@@ -26,6 +26,8 @@ pub enum HomeFaults {
     LosesResponses,
     /// Is unreachable.
     Unreachable,
+    /// Has lost the payments that reversals refer to.
+    LostPayments,
     /// Refuses payments and credits with this refusal number.
     Refuses(u16),
     /// Holds requests without executing them until the profile changes.
@@ -288,7 +290,16 @@ impl PeerTransport for FakeHome {
                     self.execute(profile, province, &call);
                     return Err(PeerError::Unknown(province));
                 }
-                HomeFaults::Responds | HomeFaults::Refuses(_) => self.execute(profile, province, &call),
+                HomeFaults::LostPayments if call.path.ends_with("/reversal") => {
+                    return Ok(PeerReply {
+                        status: 500,
+                        headers: Vec::new(),
+                        body: r#"{"code":"record_lost"}"#.into(),
+                    });
+                }
+                HomeFaults::Responds | HomeFaults::LostPayments | HomeFaults::Refuses(_) => {
+                    self.execute(profile, province, &call)
+                }
             };
             let body = serde_json::to_vec(&PeerResponse { result, log_index: 1 }).unwrap().into();
             Ok(PeerReply { status: 200, headers: Vec::new(), body })

@@ -33,8 +33,11 @@ const RUNNING_MAX: usize = 32;
 /// Maximum concurrent steps in a lane to a rail, whose external system may take a second for each.
 const RUNNING_CALLS_MAX: usize = 256;
 
-/// Maximum rows that a lane has dequeued, whether running or delayed.
+/// Maximum rows that a lane has dequeued, whether running or delayed. Postponed rows do not count.
 const DEQUEUED_MAX: usize = 512;
+
+/// Delay of a row that needs a record that the other province has lost. A copy may still be found.
+const POSTPONEMENT: Duration = Duration::from_secs(600);
 
 /// Maximum state reads per message, after which other messages are handled.
 const READS_MAX: usize = 4;
@@ -77,6 +80,8 @@ pub(crate) enum WorkerMessage {
     More,
     /// A step has ended. Its row is gone if the result was recorded.
     Stepped(Lane, EffectId),
+    /// A step has ended because the other province has lost a record.
+    Postponed(Lane, EffectId),
     /// A test has moved the business clock.
     ClockMoved,
     /// The timer for delayed rows has fired.
@@ -115,6 +120,8 @@ struct LaneState {
     ready: Vec<EffectId>,
     /// Number of failed attempts of each row.
     failures: BTreeMap<EffectId, u32>,
+    /// Rows that wait for a lost record. They may never complete, so they must not fill the lane.
+    postponed: BTreeSet<EffectId>,
 }
 
 impl Actor for EffectWorker {
@@ -177,6 +184,11 @@ impl Actor for EffectWorker {
                 worker.stepped(key, id);
                 worker.pump(&myself, key);
             }
+            WorkerMessage::Postponed(Lane(key), id) => {
+                worker.lanes.entry(key).or_default().postponed.insert(id);
+                worker.stepped(key, id);
+                worker.pump(&myself, key);
+            }
             WorkerMessage::ClockMoved => {
                 worker.clock_wakeup.iter().for_each(Wakeup::acknowledge);
                 // The delays were computed from the old time. A row that is still not due is delayed again.
@@ -229,13 +241,18 @@ impl WorkerState {
         let Some(lane) = self.lanes.get_mut(&key) else { return };
         lane.running.remove(&id);
         if self.context.replica.read(|state| state.effect(id).is_none()) {
+            lane.postponed.remove(&id);
             lane.failures.remove(&id);
             self.queues.done(key, [id]);
             return;
         }
         let failures = lane.failures.entry(id).or_default();
         *failures = failures.saturating_add(1);
-        let delay = self.backoff.delay(*failures, &*self.context.env.random);
+        let delay = if lane.postponed.contains(&id) {
+            POSTPONEMENT
+        } else {
+            self.backoff.delay(*failures, &*self.context.env.random)
+        };
         lane.later.insert((self.context.env.clock.monotonic() + delay, id));
     }
 
@@ -265,7 +282,8 @@ impl WorkerState {
 
     /// Dequeues more rows of a lane. Returns `false` if there are none or the lane is full.
     fn dequeue(&mut self, key: LaneKey) -> bool {
-        let capacity = DEQUEUED_MAX.saturating_sub(self.queues.in_flight(key));
+        let postponed = self.lanes.get(&key).map_or(0, |lane| lane.postponed.len());
+        let capacity = (DEQUEUED_MAX + postponed).saturating_sub(self.queues.in_flight(key));
         loop {
             let ids = self.queues.take_batch(key, capacity);
             if !ids.is_empty() {
@@ -294,6 +312,7 @@ impl WorkerState {
             #[cfg(feature = "mutants")]
             let row = row.filter(|row| !is_dropped_by_mutant(row, self.last_at_start));
             let Some(row) = row else {
+                lane.postponed.remove(&id);
                 lane.failures.remove(&id);
                 self.queues.done(key, [id]);
                 continue;
@@ -305,8 +324,9 @@ impl WorkerState {
             let report = CompletionGuard::new(myself.clone(), WorkerMessage::Stepped(Lane(key), id));
             let (context, leadership) = (self.context.clone(), self.leadership.clone());
             let work = async move {
-                steps::step(&context, &leadership, &row).await;
-                report.send(WorkerMessage::Stepped(Lane(key), id));
+                let is_lost = steps::step(&context, &leadership, &row).await;
+                let ended = if is_lost { WorkerMessage::Postponed } else { WorkerMessage::Stepped };
+                report.send(ended(Lane(key), id));
             };
             lane.running.insert(id, Task::start(&self.context.env, "effect step", Box::pin(work)));
         }

@@ -80,8 +80,8 @@ pub(super) fn lane_of(row: &EffectRow, here: ProvinceId) -> Option<LaneKey> {
     }
 }
 
-/// Makes one attempt of an effect.
-pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, row: &EffectRow) {
+/// Makes one attempt of an effect. Returns `true` if it needs a record that the other province has lost.
+pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, row: &EffectRow) -> bool {
     let exchange = context.dispatch.exchange(context.replica.read(|state| note_of(state, &row.effect)));
     let driver = Step { context, leadership, exchange };
     let stepped = match row.effect {
@@ -100,8 +100,13 @@ pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, row: &E
         }
         Effect::Sms { .. } | Effect::DeliveryWebhook { .. } | Effect::CancelWebhook { .. } => Ok(()),
     };
+    let is_lost = matches!(stepped, Err(RetryReason::Peer(PeerError::RecordLost(_))));
     let result = match stepped {
         Ok(()) => "recorded",
+        Err(reason) if is_lost => {
+            tracing::error!(effect = ?row.effect, %reason, "an effect is postponed; see docs/STORAGE.md");
+            "record_lost"
+        }
         Err(RetryReason::Undecided(refusal)) => {
             tracing::error!(
                 effect = row.id.0,
@@ -116,6 +121,7 @@ pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, row: &E
         }
     };
     metrics::counter!("mpss_effect_steps_total", "result" => result).increment(1);
+    is_lost
 }
 
 pub(super) struct Step<'a> {

@@ -242,3 +242,20 @@ async fn backlog_beyond_lane_capacity_completes() {
         node.until("reversed", reversed).await;
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn reversals_of_lost_payments_do_not_block_the_lane() {
+    let node = &TestNode::start().await;
+    let product = node.product(Scope::Roaming).await;
+    let abandon = |_| async move {
+        let order = node.paying_order(product).await;
+        node.propose(Command::AbandonPayment(command::AbandonPayment { order })).await;
+        order
+    };
+    let orders = futures::future::join_all((0..super::DEQUEUED_MAX).map(abandon)).await;
+    let later = credit(node).await;
+    node.peers.behave(HomeFaults::LostPayments);
+    let _actors = node.actors().await;
+    later.ended(node).await;
+    assert!(orders.into_iter().all(|order| node.order(order).status == OrderStatus::Reversing));
+}
