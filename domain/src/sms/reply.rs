@@ -49,6 +49,8 @@ pub enum SmsReply {
     Confirmed(Keyword),
     /// The SMS duplicates a recent one and was not executed again.
     Duplicate(Keyword),
+    /// Like `Statement`, when a lost record hides the earlier movements.
+    IncompleteStatement(Vec<(LogTime, Money)>, Money),
 }
 
 impl SmsReply {
@@ -69,6 +71,9 @@ impl SmsReply {
             Self::Statement(moves, balance) => {
                 let moves = moves.iter().map(|(at, amount)| format!("{} {}元", time_zh(*at), signed(*amount)));
                 join_list("", moves.chain([format!("可用余额{balance}元")]), "；", "。")
+            }
+            Self::IncompleteStatement(moves, balance) => {
+                format!("{}部分记录已丢失，明细不完整。", Self::Statement(moves.clone(), *balance).chinese())
             }
             Self::CodeNeeded(keyword) => format!("请连同短信中的确认码一起发送：{}。", keyword.usage().zh),
             Self::Confirmed(Keyword::No) => "您已拒绝该笔支付，未扣款。".into(),
@@ -101,6 +106,12 @@ impl SmsReply {
             Self::Statement(moves, balance) => {
                 let moves = moves.iter().map(|(at, amount)| format!("{} {} yuan", time_en(*at), signed(*amount)));
                 join_list("", moves.chain([format!("available: {balance} yuan")]), "; ", ".")
+            }
+            Self::IncompleteStatement(moves, balance) => {
+                format!(
+                    "{} This list is incomplete: some records are lost.",
+                    Self::Statement(moves.clone(), *balance).english()
+                )
             }
             Self::CodeNeeded(keyword) => format!("Please send it with the code from the SMS: {}.", keyword.usage().en),
             Self::Confirmed(Keyword::No) => "You have declined the payment: nothing was charged.".into(),

@@ -293,6 +293,11 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
             "2026-11-23 10:00 -12.30 yuan; 2026-11-23 10:00 +12.30 yuan; available: 987.70 yuan.",
         ),
         (
+            SmsContent::Reply(Box::new(SmsReply::IncompleteStatement(Vec::new(), balance))),
+            "可用余额987.70元。部分记录已丢失，明细不完整。",
+            "available: 987.70 yuan. This list is incomplete: some records are lost.",
+        ),
+        (
             SmsContent::Reply(Box::new(SmsReply::CodeNeeded(Keyword::Yes))),
             "请连同短信中的确认码一起发送：Y 确认码。",
             "Please send it with the code from the SMS: Y code.",

@@ -67,8 +67,13 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let created_at = now.min(day.next().start());
     let lines = EntryReader::of_days(&api.context, &party, day..=day).await?;
     // The layout cannot mark a loss, and the counterparty would take a missing line for an unpaid transaction.
-    if lines.count_lost().await? > 0 {
-        return Err(RequestError::RecordLost.into());
+    let lost = lines.count_lost().await?;
+    if lost > 0 {
+        let detail = format!(
+            "up to {lost} entries of this day are lost, and this layout cannot state that; import the counterparty's \
+             file, or use GET /v1/reports/journal"
+        );
+        return Err(Problem::detailed(mpss_http::ErrorCode::RecordLost, detail));
     }
     let file = CanonicalWriter::default();
     let parts = futures::stream::try_unfold(Some((lines, file, party)), move |rest| async move {

@@ -44,8 +44,7 @@ impl SmsCommands {
         let (mut moves, mut scanned, mut next) = (Vec::new(), 0, newest);
         'records: while let Some(position) = next {
             let records = match self.home.records_back_from(position, STATEMENT_LINES_MAX).await {
-                // The reply lists only the latest movements in any case.
-                Err(RequestError::RecordLost) if !moves.is_empty() => break,
+                Err(RequestError::RecordLost) => return Ok(SmsReply::IncompleteStatement(moves, balance)),
                 records => records?,
             };
             for record in records {

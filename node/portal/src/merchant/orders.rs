@@ -37,15 +37,26 @@ struct Row {
     buyer: String,
 }
 
+/// The orders that match a query.
+#[derive(Default)]
+struct Matches {
+    /// The orders, newest first.
+    rows: Vec<Row>,
+    /// The time before which there may be more.
+    more_before: Option<LogTime>,
+    /// `true` if some may be lost.
+    incomplete: bool,
+}
+
 /// Order statuses to filter by.
 const STATUSES: &[&str] =
     &["paid", "delivering", "delivered", "declined", "reversing", "reversed", "partly_refunded", "refunded"];
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let (_, sp) = request.require_merchant()?;
-    let ((found, more_before), error) = match search(&request, sp, 0).await {
+    let (Matches { rows: found, more_before, incomplete }, error) = match search(&request, sp, 0).await {
         Ok(found) => (found, None),
-        Err(problem) => ((Vec::new(), None), Some(problem)),
+        Err(problem) => (Matches::default(), Some(problem)),
     };
     let mut page = PageBuilder::new(&request, request.t("订单", "Orders"), "/sp/orders");
     let (query, status) = (&request.query, request.t("状态", "Status"));
@@ -57,6 +68,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
             .field(Field::select("status", status, statuses).value(query.get("status"))),
     );
 
+    if incomplete {
+        page.warning(request.t("部分记录已丢失，列表不完整。", "This list is incomplete: some records are lost."));
+    }
     let (rows, paged) = page.paginate(found);
     let mut table = Table::new([
         request.t("商品", "Product"),
@@ -92,9 +106,8 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     Ok(page.render(error.as_ref()))
 }
 
-/// Returns the orders that match the query, newest first, and the time before which there may be more. Reads further
-/// batches until `at_least` orders are found.
-async fn search(request: &PageRequest, sp: SpId, at_least: usize) -> Result<(Vec<Row>, Option<LogTime>), ApiProblem> {
+/// Returns the orders that match the query. Reads further batches until `at_least` orders are found.
+async fn search(request: &PageRequest, sp: SpId, at_least: usize) -> Result<Matches, ApiProblem> {
     let day =
         request.query.non_empty("day").map(|day| field::time("day", &format!("{day}T00:00:00+08:00"))).transpose()?;
     let before = request.query.non_empty("before").map(|before| field::time("before", before)).transpose()?;
@@ -118,15 +131,16 @@ async fn search(request: &PageRequest, sp: SpId, at_least: usize) -> Result<(Vec
                 .map(|order| keep(state, order))
         };
         context.replica.read_linearizable_with_cold(id, read).await.map_err(RequestError::from)?;
-        return Ok((rows, None));
+        return Ok(Matches { rows, ..Matches::default() });
     }
-    let mut retained = 0;
+    let (mut retained, mut incomplete) = (0, false);
     loop {
         let found = SpOrders::find(context, sp, period.clone()).await?;
         found.orders().for_each(|order| retained = keep(found.state(), order));
+        incomplete |= found.incomplete;
         match found.more_before {
             Some(before) if retained < at_least => period.end = before,
-            more_before => return Ok((rows, more_before)),
+            more_before => return Ok(Matches { rows, more_before, incomplete }),
         }
     }
 }
@@ -149,7 +163,7 @@ impl Row {
 /// Exports the matching orders as CSV.
 pub(super) async fn file(request: PageRequest) -> PageResult {
     let (_, sp) = request.require_merchant()?;
-    let (rows, more_before) = request.or_error_page(search(&request, sp, FILE_ROWS_MAX).await)?;
+    let Matches { rows, more_before, incomplete } = request.or_error_page(search(&request, sp, FILE_ROWS_MAX).await)?;
     if more_before.is_some() {
         // A truncated export would be mistaken for a complete one.
         let text = request.t(
@@ -171,6 +185,9 @@ pub(super) async fn file(request: PageRequest) -> PageResult {
             csv::Cell::Plain(row.status),
             csv::Cell::Plain(&row.buyer),
         ]);
+    }
+    if incomplete {
+        writer.row(&["incomplete: record_lost", "", "", "", "", "", "", ""].map(csv::Cell::Plain));
     }
     // Spreadsheets need the byte order mark to detect UTF-8.
     let text = ["\u{feff}".as_bytes(), &writer.take()].concat();

@@ -26,6 +26,8 @@ struct Orders {
     orders: Vec<OrderResponse>,
     /// URL of the next older page.
     earlier: Option<String>,
+    /// `true` if a lost record hides older entries.
+    incomplete: bool,
 }
 
 impl PageRequest {
@@ -44,22 +46,25 @@ impl PageRequest {
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let msisdn = request.require_subscriber()?;
     let before = request.query.non_empty("before");
-    let (purchases, earlier) = request.or_error_page(purchases(&request, msisdn, before).await)?;
+    let (purchases, earlier, incomplete) = request.or_error_page(purchases(&request, msisdn, before).await)?;
     let ids: Vec<&str> = purchases.iter().filter_map(StatementEntry::order).collect();
     let mut found = request.orders_by_id(ids.iter().copied().collect()).await;
     let orders = ids.iter().filter_map(|id| found.remove(*id)).collect();
     let earlier = earlier.map(|at| format!("/orders?before={}", encoded(&at)));
-    Ok(request
-        .render(StatusCode::OK, &Orders { p: request.layout(request.t("订单", "Orders"), "/orders"), orders, earlier }))
+    Ok(request.render(
+        StatusCode::OK,
+        &Orders { p: request.layout(request.t("订单", "Orders"), "/orders"), orders, earlier, incomplete },
+    ))
 }
 
-/// Returns the latest purchases from all accounts before `before`, and the cursor of the next page.
+/// Returns the latest purchases from all accounts before `before`, the cursor of the next page, and whether a lost
+/// record hides some.
 async fn purchases(
     request: &PageRequest,
     msisdn: Msisdn,
     before: Option<&str>,
-) -> Result<(Vec<StatementEntry>, Option<String>), ApiProblem> {
-    let (mut found, mut scanned_to) = (Vec::new(), None::<String>);
+) -> Result<(Vec<StatementEntry>, Option<String>, bool), ApiProblem> {
+    let (mut found, mut scanned_to, mut incomplete) = (Vec::new(), None::<String>, false);
     for account in request.accounts_of(msisdn).await? {
         let mut query = vec![("limit", LINES)];
         query.extend(before.map(|before| ("to", before)));
@@ -67,6 +72,7 @@ async fn purchases(
         // If an account has more entries, the merged list is complete only down to its oldest fetched entry.
         let oldest = page.entries.first().filter(|_| page.next_cursor.is_some()).map(|entry| entry.at.clone());
         scanned_to = scanned_to.max(oldest);
+        incomplete |= page.incomplete;
         found.extend(page.entries.into_iter().filter(|entry| entry.kind == "purchase"));
     }
     found.retain(|entry| scanned_to.as_ref().is_none_or(|scanned_to| entry.at >= *scanned_to));
@@ -75,5 +81,5 @@ async fn purchases(
     let more = found.len() > ROWS;
     found.truncate(ROWS);
     let earlier = if more { found.last().map(|entry| entry.at.clone()) } else { scanned_to };
-    Ok((found, earlier))
+    Ok((found, earlier, incomplete))
 }

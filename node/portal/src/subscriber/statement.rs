@@ -23,6 +23,8 @@ struct StatementPage {
     until: String,
     /// URL of the next older page.
     earlier: Option<String>,
+    /// `true` if a lost record hides older entries.
+    incomplete: bool,
 }
 
 /// A statement entry with its display names.
@@ -41,9 +43,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         return Ok(request.not_found());
     };
     let (from, until) = (request.query.get("from").to_owned(), request.query.get("until").to_owned());
-    let (entries, next_cursor, problem) = match lines(&request, &account.account_id).await {
-        Ok(statement) => (statement.entries, statement.next_cursor, None),
-        Err(problem) => (Vec::new(), None, Some(problem)),
+    let (entries, next_cursor, incomplete, problem) = match lines(&request, &account.account_id).await {
+        Ok(statement) => (statement.entries, statement.next_cursor, statement.incomplete, None),
+        Err(problem) => (Vec::new(), None, false, Some(problem)),
     };
     let path = format!("/accounts/{}", account.account_id);
     let (p, status) = request.layout_with_error(request.t("交易明细", "Transactions"), &path, problem.as_ref());
@@ -52,7 +54,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         format!("{path}?{}&{}&cursor={}", days[0], days[1], encoded(cursor))
     });
     let lines = with_titles(&request, entries).await;
-    Ok(request.render(status, &StatementPage { p, account, lines, from, until, earlier }))
+    Ok(request.render(status, &StatementPage { p, account, lines, from, until, earlier, incomplete }))
 }
 
 /// Adds display names to the entries and orders them newest first.

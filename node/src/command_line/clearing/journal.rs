@@ -20,6 +20,8 @@ pub(super) struct Journal {
     urls: Vec<String>,
     /// The trial balance at the start of reading.
     pub(super) trial_balance: TrialBalance,
+    /// `true` if an accepted loss was skipped.
+    pub(super) incomplete: bool,
     from: Timestamp,
     cursor: Option<String>,
 }
@@ -35,7 +37,14 @@ async fn books(client: &Client, urls: &[String]) -> Result<TrialBalance, Failure
 
 impl Journal {
     pub(super) async fn open(client: &Client, urls: Vec<String>, from: Timestamp) -> Result<Self, Failure> {
-        Ok(Self { trial_balance: books(client, &urls).await?, client: client.clone(), urls, from, cursor: None })
+        Ok(Self {
+            trial_balance: books(client, &urls).await?,
+            client: client.clone(),
+            urls,
+            from,
+            cursor: None,
+            incomplete: false,
+        })
     }
 
     /// Reads up to the current end of the journal, and passes each posting with its counterparty province to the
@@ -51,11 +60,7 @@ impl Journal {
             let request = endpoints::clearing_postings(&self.from.to_string(), self.cursor.as_deref());
             let PostingPage { postings, next_cursor: next, log_index: reached, incomplete } =
                 self.client.call(&self.urls, &request).await?;
-            if incomplete {
-                return Err(Failure::check(
-                    "its journal has lost records in this period; choose a later start".to_owned(),
-                ));
-            }
+            self.incomplete |= incomplete;
             for row in postings {
                 let (province, posting) = self.parse_posting(row).ok_or_else(|| unreadable_response("postings"))?;
                 on_item(province, posting);

@@ -33,19 +33,23 @@ pub(super) fn run(arguments: &ClearingArguments, printer: &mut Printer) -> Resul
     let progress = ProgressBar::new_spinner();
     let compared = super::client_runtime()?.block_on(compare(arguments, &progress));
     progress.finish_and_clear();
-    let (here, others) = compared?;
+    let (here, ours, others) = compared?;
     if others.is_empty() {
         printer.line(format!("province {here} is not connected to any other province"));
     }
     let mut open = Vec::new();
     for (there, compared) in &others {
+        let incomplete = compared.as_ref().is_ok_and(|(theirs, _)| ours.incomplete || theirs.incomplete);
+        if incomplete {
+            printer.line(format!("! {here} and {there}: incomplete: postings are lost, so items may appear one-sided"));
+        }
         match compared {
             Ok((_, items)) if items.open().next().is_none() && items.unexplained() == 0 => {
                 printer
                     .line(format!("✓ {here} and {there}: nets to zero; items compared: {}", items.compared().count()));
                 continue;
             }
-            Ok((_, items)) => print_open(here, *there, items, printer),
+            Ok((_, items)) => print_open(here, *there, items, incomplete, printer),
             Err(reason) => printer.line(format!("✗ {here} and {there}: not compared: {reason}")),
         }
         open.push(there.to_string());
@@ -53,7 +57,10 @@ pub(super) fn run(arguments: &ClearingArguments, printer: &mut Printer) -> Resul
     if open.is_empty() { Ok(()) } else { Err(Failure::check(format!("clearing is open with {}", open.join(", ")))) }
 }
 
-async fn compare(arguments: &ClearingArguments, progress: &ProgressBar) -> Result<(ProvinceId, Comparisons), Failure> {
+async fn compare(
+    arguments: &ClearingArguments,
+    progress: &ProgressBar,
+) -> Result<(ProvinceId, Journal, Comparisons), Failure> {
     let client = super::staff_link::client(&arguments.url, None)?;
     let urls = vec![arguments.url.trim_end_matches('/').to_owned()];
     let cluster = client.call(&urls, &endpoints::cluster()).await?;
@@ -91,7 +98,7 @@ async fn compare(arguments: &ClearingArguments, progress: &ProgressBar) -> Resul
             items.set_status(order.to_string(), serving.status_of(order).await?);
         }
     }
-    Ok((here, others))
+    Ok((here, ours, others))
 }
 
 async fn read_to_end(
@@ -128,7 +135,7 @@ fn provinces(cluster: &Value) -> Option<(ProvinceId, Vec<ProvinceId>)> {
     Some((code(cluster)?, others.collect::<Option<_>>()?))
 }
 
-fn print_open(here: ProvinceId, there: ProvinceId, items: &Items, printer: &mut Printer) {
+fn print_open(here: ProvinceId, there: ProvinceId, items: &Items, incomplete: bool, printer: &mut Printer) {
     let (open, all) = (items.open().count(), items.compared().count());
     let net = yuan(items.open().map(|(_, item)| item.here + item.there).sum::<i128>());
     printer.line(format!("✗ {here} and {there}: {open} of {all} items open, net {net} yuan"));
@@ -152,7 +159,10 @@ fn print_open(here: ProvinceId, there: ProvinceId, items: &Items, printer: &mut 
     if open > 0 {
         printer.table(&table);
     }
-    if items.unexplained() != 0 {
+    if incomplete {
+        let difference = items.open().map(|(_, item)| item.here + item.there).sum::<i128>() + items.unexplained();
+        printer.line(format!("  the ledgers, which include the lost postings, differ by {} yuan", yuan(difference)));
+    } else if items.unexplained() != 0 {
         printer.line(format!(
             "  {} yuan of the difference is older: run it again with an earlier --since",
             yuan(items.unexplained())
