@@ -1,6 +1,6 @@
 //! `mpss scrub` and `mpss accept-loss`.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use mpss_api_types::{AcceptLossesRequest, OffsetRange, StorageResponse, byte_size, endpoints};
 
@@ -15,6 +15,8 @@ use super::status::check_url;
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Number of reads for each line of progress.
 const POLLS_PER_LINE: u64 = 10;
+/// Timeout for a scrub that reads nothing.
+const STALL_TIMEOUT: Duration = Duration::from_secs(300);
 
 pub(super) fn run(command: &StorageSubcommand, printer: &mut Printer) -> Result<(), Failure> {
     let (StorageSubcommand::Scrub { url } | StorageSubcommand::AcceptLoss { url, .. }) = command;
@@ -33,6 +35,7 @@ fn scrub(node: &OperatorClient, before: &StorageResponse) -> Result<StorageRespo
     let request = node.call(&endpoints::start_scrub())?.request;
     eprintln!("scrubbing node {}, whose journal has {}", before.node, byte_size(before.journal.bytes));
     let (mut read, mut polls) = (bytes_read(before), 0_u64);
+    let (mut progress, mut progress_at) = (0, Instant::now());
     loop {
         std::thread::sleep(POLL_INTERVAL);
         let now = node.call(&endpoints::storage())?;
@@ -43,9 +46,17 @@ fn scrub(node: &OperatorClient, before: &StorageResponse) -> Result<StorageRespo
             ));
         }
         let running = now.scrub.iter().filter(|kind| kind.served_request < request);
+        let running_bytes: u64 = running.clone().map(|kind| kind.bytes).sum();
         let running = running.map(|kind| kind.data.as_str()).collect::<Vec<_>>().join(", ");
         if running.is_empty() {
             return Ok(now);
+        }
+        if running_bytes != progress {
+            (progress, progress_at) = (running_bytes, Instant::now());
+        } else if progress_at.elapsed() > STALL_TIMEOUT {
+            return Err(Failure::check(format!(
+                "the scrub of {running} makes no progress: check the node's log, its disks and scrub.bytes_per_second"
+            )));
         }
         (read, polls) = (bytes_read(&now), polls + 1);
         if polls % POLLS_PER_LINE == 1 {
