@@ -246,7 +246,10 @@ impl JournalStore {
     }
 
     /// Replaces the index with an empty one. The filler rebuilds it while the replica runs.
-    pub(crate) fn discard_index(&self) -> io::Result<()> {
+    ///
+    /// # Errors
+    /// Fails if the new index cannot be created.
+    pub fn discard_index(&self) -> io::Result<()> {
         self.view().index.is_corrupt.store(true, Ordering::Relaxed);
         let index = Arc::new(Index::new(Tree::create(self.inner.disk.as_ref())?));
         self.update(|view| {

@@ -401,3 +401,17 @@ proptest! {
         prop_assert_eq!(fixture.world.state.audit_tree(), &tree);
     }
 }
+
+#[test]
+fn witness_starts_from_an_edge_only_if_it_has_seen_nothing() {
+    let mut fixture = Fixture::new();
+    let adopted = ["abc", "aXcde"].map(|audit_log| {
+        let mut tree = Tree::default();
+        audit_log.bytes().for_each(|line| tree.push(leaf(&[line])));
+        let (after, edge, head) = (tree.size(), tree.edge().to_vec(), (tree.size(), tree.root()));
+        let command = WitnessTree { province: province(51), after, edge, leaves: Vec::new(), head };
+        fixture.apply(Command::WitnessTree(Box::new(command)));
+        fixture.world.state.witnessed_tree(province(51)) == tree
+    });
+    assert_eq!(adopted, [true, false]);
+}

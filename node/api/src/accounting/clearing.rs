@@ -12,8 +12,8 @@ use mpss_domain::LogTime;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::clearing::{ClearingEntry, ClearingKind};
 use mpss_formats::{CanonicalWriter, Line};
-use mpss_http::Problem;
 use mpss_http::validation::field;
+use mpss_http::{ErrorCode, Problem};
 
 use super::uploads::day_of;
 use crate::access::{Route, route};
@@ -73,7 +73,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
             "up to {lost} entries of this day are lost, and this layout cannot state that; import the counterparty's \
              file, or use GET /v1/reports/journal"
         );
-        return Err(Problem::detailed(mpss_http::ErrorCode::RecordLost, detail));
+        return Err(Problem::detailed(ErrorCode::RecordLost, detail));
     }
     let file = CanonicalWriter::default();
     let parts = futures::stream::try_unfold(Some((lines, file, party)), move |rest| async move {

@@ -246,3 +246,42 @@ async fn inbox_imports_files_in_order_and_reports_refusals() {
     assert_eq!((&run["version"], &run["status"]), (&json!(2), &json!("matched")), "{run}");
     assert_eq!(api.get("/v1/cdr-files?after=1").await.json()["files"][0]["receipt"]["rejected"], 1);
 }
+
+#[tokio::test(start_paused = true)]
+async fn reconciliation_with_lost_entries_is_incomplete_and_our_file_is_refused() {
+    let (api, _actors) = with_three_top_ups(|_| {}).await;
+    let (day, ours) = api.agent_entries().await;
+    api.node.advance_time(DAY_MS).await;
+    lost_records::lose_journal(&api.node).await;
+    lost_records::accept_losses(&api.node).await;
+    api.get(&format!("/v1/reconciliations/agent:agent/lines?day={day}")).await.problem(500, "record_lost");
+    let accepted = api.send_file(&format!("/v1/reconciliations/agent:agent/files?day={day}"), &ours).await.is(202);
+    let run = api.matched(&accepted.json()).await;
+    assert_eq!((&run["incomplete"], &run["counts"]["matched"]), (&json!(true), &json!(0)), "{run}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn cdr_file_with_lost_records_is_pushed_as_incomplete() {
+    let (paths, mut pushed) = tokio::sync::mpsc::channel(16);
+    let billing = Router::new().fallback(async move |uri: axum::http::Uri, _: bytes::Bytes| {
+        let _ = paths.try_send(uri.path().to_owned());
+        StatusCode::CREATED
+    });
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}/cdr", listener.local_addr().unwrap());
+    let node = TestNode::start_with(|settings| {
+        (settings.accounting.cdr_push_url, settings.accounting.cdr_push_key) = (url, "5b".repeat(32));
+    })
+    .await;
+    node.open(local(1), Money::yuan(1)).await;
+    node.advance_time(DAY_MS).await;
+    lost_records::lose_journal(&node).await;
+    lost_records::accept_losses(&node).await;
+
+    mpss_runtime::testing::advance_in_steps();
+    let (_end, ended) = tokio::sync::watch::channel(false);
+    tokio::spawn(mpss_simulators::serve(listener, billing, ended));
+    let _actors = node.actors().await;
+    node.until("the push", |state| (state.last_cdr_file_pushed() > 0).then_some(())).await;
+    assert!(pushed.try_recv().unwrap().ends_with("1.incomplete.txt"));
+}

@@ -85,3 +85,21 @@ async fn cancelled_draw_refunds_every_bet() {
     api.node.context.replica.propose(CommandEnvelope::internal(Command::Tick)).await.unwrap();
     assert_eq!(balance().await, "100.00");
 }
+
+#[tokio::test(start_paused = true)]
+async fn cancelled_draw_refunds_the_bets_after_a_lost_one() {
+    let api = TestApi::open().await;
+    let _actors = api.node.actors().await;
+    let (account, product) = (api.account(1, 100).await, api.lottery().await);
+    api.put_draw(&product, "open", json!({"draw_id": "26130", "closes_at": "2099-01-01T00:00:00Z"})).await.is(200);
+    let bet = api.post("/v1/orders", "lost", purchase(1, &product)).await.is(201).json();
+    let responses = vec![(bet["order_id"].as_str().unwrap().parse().unwrap(), true)];
+    api.node.propose(Command::RecordDeliveries(mpss_domain::command::RecordDeliveries { responses })).await;
+    api.node.evict_all().await;
+    lost_records::lose_journal(&api.node).await;
+    api.post("/v1/orders", "intact", purchase(1, &product)).await.is(201);
+
+    api.post(&format!("/v1/products/{product}/draw/cancel"), "cancel", json!({"draw_id": "26130"})).await.is(200);
+    let account = account.parse().unwrap();
+    api.node.until("the refund", |state| (state.account(account)?.available == Money::yuan(98)).then_some(())).await;
+}

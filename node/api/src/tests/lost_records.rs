@@ -4,12 +4,16 @@ use std::ops::Range;
 use std::os::unix::fs::FileExt;
 
 use mpss_cluster::journal::{RECORDS_DIR, file_name, file_range};
+use mpss_core::accounting::close::digests;
+use mpss_core::sp_orders::SpOrders;
 use mpss_domain::accounting::cdrs::render::is_intact;
 use mpss_domain::accounting::days::DayStatus;
 use mpss_domain::cold::LostRange;
-use mpss_domain::command::{AcceptJournalLoss, CloseCdrFile};
+use mpss_domain::command::{AcceptJournalLoss, CloseCdrFile, RecordDeliveries, RecordPayment};
+use mpss_domain::sps::keys::SpKeyAlgorithm;
 use mpss_domain::{Command, LogTime, Outcome, State};
-use mpss_test_province::eventually;
+use mpss_secrets::certificate::Certificate;
+use mpss_test_province::{eventually, sichuan};
 
 use super::*;
 
@@ -38,7 +42,15 @@ async fn lose(node: &TestNode, mut offsets: Range<u64>) {
     eventually("the loss", || !node.context.replica.journal_store().health().losses.is_empty()).await;
 }
 
-async fn accept_losses(node: &TestNode) {
+/// Loses all records together with their index entries.
+pub(super) async fn lose_journal(node: &TestNode) {
+    lose(node, 0..journal_end(node).await).await;
+    let journal = node.context.replica.journal_store();
+    journal.discard_index().unwrap();
+    eventually("the new index", || journal.health().missing_bytes == 0).await;
+}
+
+pub(super) async fn accept_losses(node: &TestNode) {
     let journal = node.context.replica.journal_store();
     let range = |Range { start, end }| LostRange { start, end, after: None, before: None };
     let command =
@@ -131,4 +143,82 @@ async fn stored_cdr_file_is_repaired_by_the_scrub_and_outlives_its_records() {
     lose(node, 0..journal_end(node).await).await;
     accept_losses(node).await;
     assert_eq!(api.get(&url).await.is(200).bytes, whole);
+
+    std::fs::write(&path, flipped(100)).unwrap();
+    let _ = node.context.replica.scrub().request();
+    let alarms = || mpss_core::accounting::alarms::of_storage(&node.context);
+    eventually("the alarm", || alarms().iter().any(|alarm| alarm.code.name() == "damage_unrepaired")).await;
+    std::fs::write(&path, whole).unwrap();
+    let _ = node.context.replica.scrub().request();
+    eventually("its end", || alarms().is_empty()).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn day_whose_journal_and_index_are_lost_is_certified_with_the_loss() {
+    let node = TestNode::start_with(|settings| settings.accounting.sign_key = "3c".repeat(32)).await;
+    let api = TestApi::with_node(node, |_| {});
+    let node = &api.node;
+    pass_midnight(node).await;
+    let day = node.context.replica.read(State::open_day);
+    api.account(1, 1).await;
+    let (_, path) = close_cdr_file(node).await;
+    lose_journal(node).await;
+    api.account(2, 2).await;
+    let (_, later) = close_cdr_file(node).await;
+    pass_midnight(node).await;
+
+    let _actors = node.actors().await;
+    eventually("the intact file", || later.exists()).await;
+    accept_losses(node).await;
+    eventually("the incomplete file", || path.with_extension("incomplete.txt").exists()).await;
+    node.until("the certificate", |state| (state.day(day)?.status == DayStatus::Certified).then_some(())).await;
+    let certificate = api.get(&format!("/v1/accounting/days/{day}/certificate")).await.is(200).json();
+    let payload = serde_json::from_value::<Certificate>(certificate).unwrap().verify().unwrap().payload;
+    assert_eq!(serde_json::from_slice::<Value>(&payload).unwrap()["journal_loss"]["lost_cdrs"], 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn sp_feed_and_order_list_skip_an_accepted_loss_and_state_it() {
+    let api = TestApi::open().await;
+    let node = &api.node;
+    let _actors = node.actors().await;
+    let partner = api.partner(SpKeyAlgorithm::HmacSha256, 1).await;
+    let sp = partner.sp.parse().unwrap();
+    api.account(1, 10).await;
+    let sell = async |key: &str| {
+        let order = api.bought(&partner, key).await;
+        api.execute(TestRequest::get(format!("/v1/orders/{order}")).header("prefer", "wait=30")).await.is(200);
+        node.evict_all().await;
+        order
+    };
+    sell("lost").await;
+    let lost = node.context.replica.read(|state| state.last_sp_event(sp));
+    lose_journal(node).await;
+    let intact = sell("intact").await;
+    let feed = || api.as_sp(&partner, TestRequest::get("/v1/sp/events"));
+    feed().await.problem(500, "record_lost");
+
+    accept_losses(node).await;
+    let page = feed().await.is(200).json();
+    assert_eq!((&page["lost_events"], &page["events"][0]["number"]), (&json!(lost), &json!(lost + 1)));
+    let found = SpOrders::find(&node.context, sp, LogTime(0)..LogTime(u64::MAX)).await.unwrap();
+    assert_eq!(found.orders().map(|order| order.id.to_string()).collect::<Vec<_>>(), [intact]);
+    assert!(found.incomplete);
+}
+
+#[tokio::test(start_paused = true)]
+async fn province_with_lost_entries_offers_only_sums_for_comparison() {
+    let node = &TestNode::start().await;
+    pass_midnight(node).await;
+    let day = node.context.replica.read(State::open_day);
+    let order = node.paying_order(node.product(Scope::Roaming).await).await;
+    node.propose(Command::RecordPayment(RecordPayment { order, result: Ok(()) })).await;
+    node.propose(Command::RecordDeliveries(RecordDeliveries { responses: vec![(order, true)] })).await;
+    pass_midnight(node).await;
+    let read = || digests::of_day(&node.context, sichuan(), day, None);
+    assert!(!read().await.unwrap().buckets.is_empty());
+    lose_journal(node).await;
+    assert!(read().await.is_err());
+    accept_losses(node).await;
+    assert!(read().await.is_ok_and(|digests| digests.by_sums && digests.buckets.is_empty()));
 }

@@ -252,7 +252,10 @@ async fn reversals_of_lost_payments_do_not_block_the_lane() {
         node.propose(Command::AbandonPayment(command::AbandonPayment { order })).await;
         order
     };
-    let orders = futures::future::join_all((0..super::DEQUEUED_MAX).map(abandon)).await;
+    let mut orders = Vec::new();
+    while orders.len() < super::DEQUEUED_MAX {
+        orders.extend(futures::future::join_all((0..32).map(abandon)).await);
+    }
     let later = credit(node).await;
     node.peers.behave(HomeFaults::LostPayments);
     let _actors = node.actors().await;

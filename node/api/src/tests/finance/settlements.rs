@@ -154,3 +154,22 @@ async fn reports_agree(api: &TestApi, day: BusinessDay) {
     assert_eq!(books.iter().rfind(|row| row["account"] == "fee_income").unwrap()["balance_fen"], "-121");
     api.get("/v1/reports/fees?from=2020-01-01").await.problem(400, "out_of_range");
 }
+
+#[tokio::test(start_paused = true)]
+async fn settlement_with_lost_entries_waits_for_acceptance_and_pays_them() {
+    let api = TestApi::open_for_finance().await;
+    let sp = api.partner(SpKeyAlgorithm::HmacSha256, 1).await.sp;
+    api.account(1, 500).await;
+    api.agree("/v1/agreements/sp:*", json!({"approval_from_fen": 10_000})).await;
+    api.next_day().await;
+    api.sell(&sp, "100.00").await;
+    lost_records::lose_journal(&api.node).await;
+    api.sell(&sp, "50.00").await;
+    let request = json!({"counterparty": format!("sp:{sp}"), "upto_day": api.next_day().await.to_string()});
+    api.send("/v1/settlements", request).await.problem(500, "record_lost");
+
+    lost_records::accept_losses(&api.node).await;
+    let (row, statement) = api.settle(&sp).await;
+    assert_eq!(row["sales_fen"], 15_000);
+    assert_eq!(column(&statement, "kind")[..2], ["sale", "lost_entries"]);
+}
