@@ -100,6 +100,9 @@ async fn cancelled_draw_refunds_the_bets_after_a_lost_one() {
     api.post("/v1/orders", "intact", purchase(1, &product)).await.is(201);
 
     api.post(&format!("/v1/products/{product}/draw/cancel"), "cancel", json!({"draw_id": "26130"})).await.is(200);
+    for _ in 0..25 {
+        api.node.advance_time(1).await;
+    }
     let account = account.parse().unwrap();
     api.node.until("the refund", |state| (state.account(account)?.available == Money::yuan(98)).then_some(())).await;
 }
