@@ -108,6 +108,12 @@ mutants! {
     ProofOfAnyPage = "proof-of-any-page";
     /// A row that was recalled and evicted again can be recalled in its outdated version.
     StaleRowRecalled = "stale-row-recalled";
+    /// Sequences continue from the restore point.
+    NumbersNotFenced = "numbers-not-fenced";
+    /// Payout files can be created right after a restore.
+    PayoutsNotHeld = "payouts-not-held";
+    /// A lost payout is not deducted from a settlement that was drawn before the release.
+    LostPayoutNotDeducted = "lost-payout-not-deducted";
 }
 
 impl Mutant {

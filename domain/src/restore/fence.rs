@@ -1,9 +1,9 @@
 //! Moves each sequence that external systems see above the numbers that the lost group may have issued.
 //!
 //! The distance depends on the log time of the new group's first entry. All members therefore compute the same numbers,
-//! and a second restore of the same backup continues above the first.
+//! and a second restore, to any point, continues above the first.
 
-use crate::accounting::cdrs::{CloseReason, RECORD_BYTES_MAX, files};
+use crate::accounting::cdrs::{CloseReason, files};
 use crate::base::time::LogTime;
 use crate::restore::{PayoutHold, SkippedNumbers};
 use crate::state::State;
@@ -11,30 +11,42 @@ use crate::state::State;
 /// Time by which the lost group's clock may have been ahead of the new group's, in ms.
 const CLOCK_SKEW_MS: u64 = 60_000;
 
+/// Time for which a sequence may grow at its peak rate, in ms.
+const PEAK_MS: u64 = 7 * 86_400_000;
+
 /// Upper bounds on the growth of a sequence, in numbers per second.
 #[derive(Clone, Copy)]
 struct Rate {
-    /// The average since the province's first entry. The field must last for decades at this rate.
-    lifetime: u64,
-    /// The average during a lost period.
+    /// The average during the first [`PEAK_MS`] of a period.
     peak: u64,
+    /// The average during the rest. The field must last for 50 years at this rate.
+    sustained: u64,
+}
+
+impl Rate {
+    /// Returns how many numbers may be issued in a period of `ms`.
+    fn growth(self, ms: u64) -> u64 {
+        let ms = ms + CLOCK_SKEW_MS;
+        (ms.min(PEAK_MS) * self.peak + ms.saturating_sub(PEAK_MS) * self.sustained) / 1_000
+    }
+
+    /// Returns the highest number that may have been issued, `lost_ms` after `last` and `age_ms` after the province's
+    /// first entry. The bound by age does not depend on the restore point, so it covers restores to other points.
+    fn fence(self, last: u64, lost_ms: u64, age_ms: u64) -> u64 {
+        (last + self.growth(lost_ms)).max(self.growth(age_ms))
+    }
 }
 
 /// For 64-bit fields. The numbers stay below 2^53, the limit of many JSON parsers, for 285 years.
-const WIDE: Rate = Rate { lifetime: 1_000_000, peak: 1_000_000 };
+const WIDE: Rate = Rate { peak: 1_000_000, sustained: 1_000_000 };
 /// The retrieval reference number has 12 digits.
-const CALLS: Rate = Rate { lifetime: 500, peak: 20_000 };
+const CALLS: Rate = Rate { peak: 20_000, sustained: 500 };
 /// The serial in a customer code has 10 digits.
-const CUSTOMERS: Rate = Rate { lifetime: 2, peak: 500 };
+const CUSTOMERS: Rate = Rate { peak: 500, sustained: 5 };
 /// The serial in a payout reference has 8 digits. It may wrap, because the reference also has the date.
-const PAYOUTS: Rate = Rate { lifetime: 100, peak: 100 };
-
-/// The number in a file name has 10 digits. The peak is 100 000 records per second, or 1 000 files.
-fn cdr_file_rate(state: &State) -> Rate {
-    let policy = state.accounting_policy();
-    let records = u64::from(policy.records_max).min(policy.bytes_max / RECORD_BYTES_MAX as u64);
-    Rate { lifetime: 5, peak: 100_000 / records.max(100) }
-}
+const PAYOUTS: Rate = Rate { peak: 100, sustained: 100 };
+/// The number in a file name has 10 digits. The policy gives no bound, because the lost group may have changed it.
+const CDR_FILES: Rate = Rate { peak: 1_000, sustained: 5 };
 
 impl State {
     /// Marks a state that is restored into a new group. Payouts are held from now on, and the next log entry fences the
@@ -52,9 +64,12 @@ impl State {
 pub(crate) fn begin_entry(state: &mut State) {
     let Some(point) = state.restore.unfenced.take() else { return };
     state.restore.hold = state.restore.hold.map(|hold| PayoutHold { until: state.now, ..hold });
-    let (age_ms, lost_ms) = (point.ms_since(state.restore.origin), state.now.ms_since(point) + CLOCK_SKEW_MS);
-    // Without the lifetime bound, a restore to a later point would fall behind a previous restore to an earlier one.
-    let fence = |last: u64, rate: Rate| last.max(age_ms * rate.lifetime / 1_000) + lost_ms * rate.peak / 1_000;
+    #[cfg(feature = "mutants")]
+    if state.is_mutant(crate::base::mutant::Mutant::NumbersNotFenced) {
+        return;
+    }
+    let (lost_ms, age_ms) = (state.now.ms_since(point), state.now.ms_since(state.restore.origin));
+    let fence = |last: u64, rate: Rate| rate.fence(last, lost_ms, age_ms);
 
     for (last, rate) in [
         (&mut state.outbox.last_effect.0, WIDE),
@@ -75,8 +90,8 @@ pub(crate) fn begin_entry(state: &mut State) {
         let last = state.last_product_change();
         state.national_products.changes.last = state.restore.product_changes.skip(last, fence(last, WIDE));
     } else {
-        let (last, rate) = (state.last_cdr_file(), cdr_file_rate(state));
-        state.accounting.cdrs.last_file.0 = state.restore.cdr_files.skip(last, fence(last, rate));
+        let last = state.last_cdr_file();
+        state.accounting.cdrs.last_file.0 = state.restore.cdr_files.skip(last, fence(last, CDR_FILES));
         // The records of a file are consecutive, so the open file ends before the skipped record numbers.
         files::close_file(state, CloseReason::Manual);
         let rows = &mut state.accounting.cdrs;
@@ -84,4 +99,30 @@ pub(crate) fn begin_entry(state: &mut State) {
         rows.filed = rows.last;
     }
     state.entry.digest.feed(&state.restore);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const HOUR_MS: u64 = 3_600_000;
+    const YEAR_MS: u64 = 365 * 24 * HOUR_MS;
+
+    #[test]
+    fn second_restore_to_a_later_point_continues_above_the_first() {
+        for rate in [WIDE, CALLS, CUSTOMERS, CDR_FILES] {
+            for age_ms in [30 * HOUR_MS, YEAR_MS] {
+                let first = rate.fence(1_000, 24 * HOUR_MS, age_ms);
+                assert!(rate.fence(2_000, 2 * HOUR_MS, age_ms + HOUR_MS) >= first + 3_600 * rate.sustained);
+            }
+        }
+    }
+
+    #[test]
+    fn numbers_after_a_lost_decade_fit_their_fields() {
+        for (rate, digits) in [(CALLS, 12), (CUSTOMERS, 10), (CDR_FILES, 10)] {
+            let last = rate.fence(0, YEAR_MS, 40 * YEAR_MS);
+            assert!(rate.fence(last, 10 * YEAR_MS, 50 * YEAR_MS) < 10_u64.pow(digits));
+        }
+    }
 }

@@ -1,7 +1,10 @@
 //! Queries for the hold on payouts after a restore.
 
+use std::collections::BTreeMap;
+
 use crate::accounting::balancing::Difference;
 use crate::accounting::counterparty::Counterparty;
+use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::state::State;
@@ -13,29 +16,76 @@ impl State {
     /// Checks that payout files may be created and downloaded.
     ///
     /// # Errors
-    /// [`Refusal::PayoutsHeld`] from a restore until payouts are released.
+    /// [`Refusal::PayoutsHeld`] from a restore, or from the import of a further lost payout, until the next release.
     pub fn check_payouts_released(&self) -> Result<(), Refusal> {
-        if self.restore.hold.is_some() { Err(Refusal::PayoutsHeld) } else { Ok(()) }
+        #[cfg(feature = "mutants")]
+        if self.is_mutant(crate::base::mutant::Mutant::PayoutsNotHeld) {
+            return Ok(());
+        }
+        if self.payouts_held_since().is_some() { Err(Refusal::PayoutsHeld) } else { Ok(()) }
     }
 
-    /// During a hold, returns the reference of a custody statement line that is a payout of this province, or its
-    /// return, and that this state does not know.
-    pub(crate) fn lost_payout_reference(&self, row: &Difference) -> Option<u64> {
-        let line =
-            row.theirs.as_ref().filter(|_| self.restore.hold.is_some() && row.counterparty == Counterparty::Custody)?;
-        let reference: u64 = line.our_id.parse().ok().filter(|_| line.our_id.len() == 16)?;
+    pub(super) fn payouts_held_since(&self) -> Option<LogTime> {
+        match self.restore.hold {
+            Some(hold) => Some(hold.from),
+            None if self.restore.released.is_empty() => None,
+            None => self.lost_payout_lines().map(|(_, row)| row.since).min(),
+        }
+    }
+
+    /// Checks that `amount` may be withdrawn from a prize pool. During a hold, a withdrawal can only record a debit
+    /// that is on a custody statement already.
+    pub(crate) fn check_withdrawal_released(&self, amount: Money) -> Result<(), Refusal> {
+        self.check_payouts_released().or_else(|held| {
+            let debits = self.open_differences().filter(|row| {
+                row.counterparty == Counterparty::Custody
+                    && row.fen == -amount
+                    && self.lost_payout_reference(row).is_none()
+            });
+            let entered = self.expected_movements().filter(|row| row.amount == -amount && row.matched_in.is_none());
+            if debits.count() > entered.count() { Ok(()) } else { Err(held) }
+        })
+    }
+
+    /// Parses a payout reference that this state does not know and that a lost group may have issued.
+    pub(crate) fn parse_lost_reference(&self, text: &str) -> Option<u64> {
+        let reference: u64 = text.parse().ok().filter(|_| text.len() == 16)?;
         let is_ours = reference / 100_000_000_000_000 == u64::from(self.province.code());
-        (is_ours && self.payout(reference).is_none()).then_some(reference)
+        let date = |day: BusinessDay| day.start().digits_in_china() / 1_000_000 % 1_000_000;
+        let issued_on = reference / 100_000_000 % 1_000_000;
+        let is_lost =
+            self.restore.hold.is_some()
+                || self.restore.released.iter().any(|hold| {
+                    (date(hold.from.business_day())..=date(hold.until.business_day())).contains(&issued_on)
+                });
+        (is_ours && is_lost && self.payout(reference).is_none()).then_some(reference)
     }
 
-    /// Returns the reference and the difference of each payout that the lost group made.
-    pub fn lost_payouts(&self) -> impl Iterator<Item = (u64, &Difference)> {
+    /// Returns the reference of a custody statement line that is a lost payout or its return.
+    pub(crate) fn lost_payout_reference(&self, row: &Difference) -> Option<u64> {
+        let line = row.theirs.as_ref().filter(|_| row.counterparty == Counterparty::Custody)?;
+        self.parse_lost_reference(&line.our_id)
+    }
+
+    pub(super) fn lost_payout_lines(&self) -> impl Iterator<Item = (u64, &Difference)> {
         self.open_differences().filter_map(|row| Some((self.lost_payout_reference(row)?, row)))
+    }
+
+    /// Returns the amount that a release charges for each lost payout, by reference. It is negative if a payout that
+    /// was charged before has been returned or removed from its statement.
+    #[must_use]
+    pub fn lost_payouts(&self) -> BTreeMap<u64, Money> {
+        let mut amounts = BTreeMap::new();
+        for (reference, row) in self.lost_payout_lines() {
+            *amounts.entry(reference).or_insert(Money::ZERO) -= row.item + row.fen - row.parked;
+        }
+        amounts
     }
 
     /// Returns the days of the lost period whose custody statement is missing, was imported too early to be complete,
     /// is not matched, or has an unresolved debit other than a lost payout.
-    pub(crate) fn unreconciled_days(&self) -> Vec<BusinessDay> {
+    #[must_use]
+    pub fn unreconciled_days(&self) -> Vec<BusinessDay> {
         let Some(hold) = self.restore.hold else { return Vec::new() };
         let is_explained = |row: &Difference| {
             row.status.is_final() || !row.fen.is_negative() || self.lost_payout_reference(row).is_some()
@@ -54,11 +104,11 @@ impl State {
 
     /// Returns the subject and the start of the alarm for a hold.
     pub(crate) fn payout_hold_alarm(&self) -> Option<(String, LogTime)> {
-        let hold = self.restore.hold?;
+        let since = self.payouts_held_since()?;
         let days: Vec<_> = self.unreconciled_days().iter().take(LISTED_MAX).map(ToString::to_string).collect();
         let payouts =
-            self.lost_payouts().take(LISTED_MAX).map(|(reference, row)| format!("{reference:016} {}", -row.fen));
+            self.lost_payouts().into_iter().take(LISTED_MAX).map(|(reference, fen)| format!("{reference:016} {fen}"));
         let (days, payouts) = (days.join(", "), payouts.collect::<Vec<_>>().join(", "));
-        Some((format!("unreconciled custody statements: [{days}]; lost payouts: [{payouts}]"), hold.from))
+        Some((format!("unreconciled custody statements: [{days}]; lost payouts: [{payouts}]"), since))
     }
 }

@@ -89,6 +89,8 @@ pub(crate) struct RestoreRows {
     /// The restore point, until the first entry of the new group has fenced the numbers.
     pub(crate) unfenced: Option<LogTime>,
     pub(crate) hold: Option<PayoutHold>,
+    /// The holds that have ended. The bank may still execute or return a payout of their periods.
+    pub(crate) released: Vec<PayoutHold>,
     pub(crate) cdrs: SkippedNumbers,
     pub(crate) cdr_files: SkippedNumbers,
     pub(crate) product_changes: SkippedNumbers,

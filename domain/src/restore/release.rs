@@ -39,7 +39,7 @@ pub struct LostPayout {
     pub reference: u64,
     /// The counterparty that received the money.
     pub payee: Counterparty,
-    /// The amount debited less the amount returned, in fen.
+    /// The amount debited less the amounts returned or charged before, in fen.
     pub amount: Money,
 }
 
@@ -59,34 +59,31 @@ impl StaffCommand for ReleasePayouts {
 /// In this order: [`Refusal::PayoutsNotHeld`]; [`Refusal::LostPeriodUnreconciled`]; [`Refusal::SpNotFound`];
 /// [`Refusal::LostPayoutsDiffer`].
 pub(crate) fn release_payouts(state: &mut State, command: &ReleasePayouts) -> Result<Outcome, Refusal> {
-    let hold = state.restore.hold.ok_or(Refusal::PayoutsNotHeld)?;
+    state.payouts_held_since().ok_or(Refusal::PayoutsNotHeld)?;
+    let hold = state.restore.hold;
     // A statement that was imported after the restore cannot be declared missing.
     let is_waived = |day: &BusinessDay| {
         let file = state.run_of(&Counterparty::Custody, *day).and_then(|run| run.files.last());
-        command.days_without_statement.contains(day) && file.is_none_or(|(_, at, _)| *at < hold.until)
+        command.days_without_statement.contains(day) && file.zip(hold).is_none_or(|((_, at, _), hold)| *at < hold.until)
     };
     if !state.unreconciled_days().iter().all(is_waived) {
         return Err(Refusal::LostPeriodUnreconciled);
     }
-    let mut lines = BTreeMap::<u64, Vec<(DifferenceId, Money)>>::new();
-    for (reference, row) in state.lost_payouts() {
-        lines.entry(reference).or_default().push((row.id, row.fen));
-    }
-    let mut charges = Vec::new();
+    let (mut amounts, mut payees) = (state.lost_payouts(), BTreeMap::new());
     for lost in &command.lost_payouts {
         state.check_counterparty(&lost.payee)?;
-        let found = lines.remove(&lost.reference).ok_or(Refusal::LostPayoutsDiffer)?;
-        if !lost.payee.is_settled() || found.iter().map(|(_, fen)| -*fen).sum::<Money>() != lost.amount {
+        if !lost.payee.is_settled() || amounts.remove(&lost.reference) != Some(lost.amount) {
             return Err(Refusal::LostPayoutsDiffer);
         }
-        charges.extend(found.into_iter().map(|(id, fen)| (id, fen, &lost.payee)));
+        payees.insert(lost.reference, &lost.payee);
     }
-    if !lines.is_empty() {
+    if !amounts.is_empty() {
         return Err(Refusal::LostPayoutsDiffer);
     }
     // No refusal is possible after this point.
-    for (id, fen, payee) in charges {
-        charge(state, id, fen, payee);
+    let lines: Vec<_> = state.lost_payout_lines().map(|(reference, row)| (reference, row.id, row.fen)).collect();
+    for (reference, id, fen) in lines {
+        charge(state, id, fen, payees[&reference]);
     }
     // This includes payouts without a reference, which staff have charged to an SP by an adjustment.
     let unpaid = state.settlements().filter(|row| {
@@ -96,6 +93,7 @@ pub(crate) fn release_payouts(state: &mut State, command: &ReleasePayouts) -> Re
         deduct_debt(state, row);
     }
     state.restore.hold = None;
+    state.restore.released.extend(hold);
     state.entry.digest.feed(command);
     Ok(Outcome::Done)
 }
@@ -115,6 +113,10 @@ fn charge(state: &mut State, id: DifferenceId, fen: Money, payee: &Counterparty)
 
 /// Reduces the payout of a settlement that was drawn before its counterparty's debt was known.
 fn deduct_debt(state: &mut State, mut row: Settlement) {
+    #[cfg(feature = "mutants")]
+    if state.is_mutant(crate::base::mutant::Mutant::LostPayoutNotDeducted) {
+        return;
+    }
     // A drawn settlement takes its part of the carried amount only when it is approved.
     let drawn = state.settlements_of(&row.counterparty).filter(|other| other.status == SettlementStatus::Drawn);
     let pending: Money = drawn.map(|other| other.carried - other.carried_in).sum();

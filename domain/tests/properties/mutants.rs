@@ -136,3 +136,13 @@ fn bank_top_up_credited_before_response_is_detected() {
 fn payment_code_used_twice_is_detected() {
     crate::properties::payment_codes::run_with(Mutant::CodePaysTwice);
 }
+
+#[test]
+fn missing_fence_hold_and_deduction_fail_the_restore_script() {
+    for mutant in [Mutant::NumbersNotFenced, Mutant::PayoutsNotHeld, Mutant::LostPayoutNotDeducted] {
+        let steps = format!("\nrestore\nmutant {}\n", mutant.name());
+        let script = include_str!("../scripts/66_restore.txt").replace("\nrestore\n", &steps);
+        let result = std::panic::catch_unwind(|| crate::script::run_script(mutant.name(), &script));
+        assert!(result.is_err(), "{} was not found", mutant.name());
+    }
+}

@@ -183,6 +183,8 @@ impl Runner {
             "advance" => self.at = self.at.plus_ms(duration_ms(parsed.name(0)?)?),
             "backup" => self.back_up(),
             "restore" => self.restore()?,
+            #[cfg(feature = "mutants")]
+            "mutant" => self.state.set_mutant(mpss_domain::base::mutant::Mutant::from_name(parsed.name(0)?)),
             "fenced" => self.see_fenced()?,
             "account" => self.see_account(&parsed)?,
             "see-order" => self.see_order(&parsed)?,

@@ -7,9 +7,15 @@ use super::arguments::DEFAULT_SCENARIO;
 pub(super) fn names() -> Vec<&'static str> {
     use mpss_domain::base::mutant::Mutant;
 
-    // This mutant needs a recharge platform that stays silent past its timeout, but in the simulation every system
-    // responds eventually. A domain test covers it.
-    let can_trigger = |mutant: &&Mutant| **mutant != Mutant::RechargeLostAfterTimeout;
+    // Domain tests cover these. The first needs a recharge platform that stays silent past its timeout, but in the
+    // simulation every system responds eventually. The others need a restore.
+    let excluded = [
+        Mutant::RechargeLostAfterTimeout,
+        Mutant::NumbersNotFenced,
+        Mutant::PayoutsNotHeld,
+        Mutant::LostPayoutNotDeducted,
+    ];
+    let can_trigger = |mutant: &&Mutant| !excluded.contains(*mutant);
     let domain = Mutant::ALL.iter().filter(can_trigger).map(|mutant| mutant.name());
     let cluster = mpss_cluster::mutant::Mutant::ALL.iter().map(|mutant| mutant.name());
     let runtime = mpss_runtime::mutant::Mutant::ALL.iter().map(|mutant| mutant.name());

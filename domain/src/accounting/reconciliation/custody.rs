@@ -57,6 +57,9 @@ pub(super) fn match_entries(state: &State, run: &Run, mut entries: Vec<(Clearing
             } else {
                 (Class::AmountDiffers, moved + if entry.is_done() { payout.amount } else { -payout.amount }, Some(ours))
             }
+        } else if state.parse_lost_reference(&entry.our_id).is_some() {
+            // If it matched an expected movement of the same amount, its payee would be paid again.
+            (Class::UnknownOrder, moved, None)
         } else {
             let awaited = state.expected_movements().filter(|row| {
                 row.amount == moved && is_free(row.matched_in) && !matched.contains(&CustodyMatch::Moved(row.entry))

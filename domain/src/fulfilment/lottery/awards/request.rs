@@ -72,7 +72,7 @@ impl StaffCommand for FundPool {
 ///
 /// # Errors
 /// In this order: [`Refusal::AmountOutOfRange`], [`Refusal::SpNotFound`], [`Refusal::PoolTooSmall`] if a withdrawal
-/// exceeds the balance.
+/// exceeds the balance, [`Refusal::PayoutsHeld`].
 pub(crate) fn fund_pool(state: &mut State, &FundPool { sp, amount, out }: &FundPool) -> Result<Outcome, Refusal> {
     amount.check_request()?;
     state.sp(sp).ok_or(Refusal::SpNotFound)?;
@@ -81,6 +81,9 @@ pub(crate) fn fund_pool(state: &mut State, &FundPool { sp, amount, out }: &FundP
         if out { (pool, LedgerAccount::SettlementAccount) } else { (LedgerAccount::SettlementAccount, pool) };
     if out && state.prize_pool(sp) < amount {
         return Err(Refusal::PoolTooSmall);
+    }
+    if out {
+        state.check_withdrawal_released(amount)?;
     }
 
     // All checks have passed; nothing below may fail.

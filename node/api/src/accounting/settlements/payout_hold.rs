@@ -39,7 +39,7 @@ struct LostPayoutLine {
     /// The payee, such as `sp:` and an SP's id.
     #[schema(example = "upp")]
     counterparty: String,
-    /// Amount in fen; 0 if the statements also show its return.
+    /// Amount in fen, as in the alarm: the debit less any return and any amount charged before.
     #[schema(example = 2559)]
     amount_fen: i64,
 }
