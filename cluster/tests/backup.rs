@@ -10,6 +10,8 @@ use mpss_cluster::backup::{BackupError, BackupOptions, BackupPosition, Point, To
 use mpss_cluster::journal::{RECORDS_DIR, file_name};
 use mpss_cluster::scrub::{DataKind, ScrubStatus};
 use mpss_cluster::verify as offline;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::reconciliation::ImportedFile;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::ColdPolicy;
 use mpss_domain::{Command, CommandEnvelope, LogTime, OrderId, PaymentId, ProvinceId, ReversalId, State, command};
@@ -403,4 +405,20 @@ async fn blobs_are_backed_up_restored_and_verified() {
     backup.edit("blobs", &name, |bytes| bytes[0] ^= 1);
     let error = check(&backup, Point::Newest).await.expect_err("a blob is corrupt");
     assert!(error.to_string().contains(&name), "{error}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn backup_without_a_blob_that_its_log_refers_to_is_rejected() {
+    let (group, backup) = (MemoryGroup::start(1).await, Device::default());
+    let mut reached = keep(&group, 1, &backup);
+    let before = propose(group.replica(1), admit("sp")).await.index;
+    let (layout, sum) = ("canonical".parse().expect("a layout"), mpss_domain::Money::ZERO);
+    let file = ImportedFile { sha256: [7; 32], layout, layout_version: 0, lines: 0, sum, balances: None };
+    let day = group.replica(1).read(State::open_day);
+    let import = Command::ImportFile(Box::new(command::ImportFile { counterparty: Counterparty::Bank, day, file }));
+    let last = propose(group.replica(1), CommandEnvelope::internal(import)).await.index;
+    within("the backup", reached.wait_for(|reached| *reached >= last)).await.expect("it is kept");
+    check(&backup, Point::Entry(before)).await.expect("the blob is not needed yet");
+    let error = check(&backup, Point::Newest).await.expect_err("the blob was never copied").to_string();
+    assert!(error.contains(&hex::encode([7_u8; 32])) && error.contains("--allow-loss"), "{error}");
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 
+use mpss_domain::State;
 use mpss_runtime::Disk;
 
 use super::position::OnProgress;
@@ -27,6 +28,13 @@ pub(super) async fn check(
         }
     }
     Ok(damage)
+}
+
+/// Describes the blobs that `state` refers to and `from` lacks. The list of blobs omits those that were never copied.
+pub(super) async fn lacking(from: &Arc<dyn Disk>, state: &State) -> io::Result<Vec<String>> {
+    let wanted = crate::blobs::repair::referenced(state);
+    let present: BTreeSet<BlobId> = BlobDir::to_read(from).await?.list().await?.into_iter().collect();
+    Ok(wanted.difference(&present).map(|id| format!("blobs/{} is damaged or missing", dir::name(*id))).collect())
 }
 
 /// Copies the intact blobs to the data directory of a new replica. Returns `false` if there are others.

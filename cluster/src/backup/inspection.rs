@@ -92,8 +92,13 @@ pub(super) async fn approve(
     on_progress: &mut OnProgress<'_>,
 ) -> Result<(Replay, Vec<String>), BackupError> {
     let inspection = Box::pin(Inspection::of(source, to, on_progress)).await?;
-    let findings = inspection.findings(source);
+    let mut findings = inspection.findings(source);
+    let lacking = super::blobs::lacking(&source.disk, &inspection.replay.state).await;
+    let mut lacking = lacking.map_err(BackupError::io("reading the blobs"))?;
+    lacking.retain(|what| !findings.contains(what));
+    findings.extend_from_slice(&lacking);
     let has_loss = !without(&inspection.lost, &inspection.accepted).is_empty()
+        || !lacking.is_empty()
         || source.damage.iter().any(|(kind, _)| *kind == DataKind::Blobs);
     let remedy = if !inspection.is_reached || inspection.replay.last.index == 0 {
         drop(inspection);
