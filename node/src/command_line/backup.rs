@@ -67,6 +67,11 @@ pub(super) fn restore_replica(arguments: &RestoreArguments, printer: &mut Printe
         (false, true) => Tolerance::Damage,
         (false, false) => Tolerance::Nothing,
     };
+    let damage = known_secrets::damage(&arguments.from);
+    if let Some(damage) = damage.as_ref().filter(|_| tolerance == Tolerance::Nothing) {
+        let from = arguments.from.display();
+        return Err(Failure::start(format!("{from}: {damage}; use another source, or restore with --allow-damage")));
+    }
     let runtime = super::client_runtime()?;
     let restored = runtime.block_on(async {
         // A restore uses no network.
@@ -83,7 +88,7 @@ pub(super) fn restore_replica(arguments: &RestoreArguments, printer: &mut Printe
         })
     })?;
     runtime.shutdown_background();
-    for what in &restored.tolerated {
+    for what in restored.tolerated.iter().chain(&damage) {
         printer.line(format!("warning: {}: {what}", arguments.from.display()));
     }
     let reached = restored.position;

@@ -3,29 +3,47 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io;
+use std::io::{self, Write};
 use std::path::Path;
 
 use mpss_config::Settings;
 use mpss_secrets::fingerprints;
+use sha2::{Digest, Sha256};
 
 use super::exit::Failure;
 
 const FILE: &str = "secrets.json";
+/// Key of the SHA-256 of the other entries.
+const CHECKSUM: &str = "checksum";
 
 type Fingerprints = BTreeMap<String, String>;
 
-fn read(dir: &Path) -> io::Result<Fingerprints> {
-    match fs::read(dir.join(FILE)) {
-        Ok(bytes) => serde_json::from_slice(&bytes).map_err(io::Error::other),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Fingerprints::new()),
-        Err(error) => Err(error),
-    }
+fn encode(known: &Fingerprints) -> io::Result<Vec<u8>> {
+    let mut entries = known.clone();
+    entries.insert(CHECKSUM.to_owned(), hex::encode(Sha256::digest(serde_json::to_vec(known)?)));
+    Ok(serde_json::to_vec_pretty(&entries)?)
 }
 
-/// Describes the damage of the stored fingerprints, if they cannot be parsed.
+/// Returns the stored fingerprints, or `None` if the file is damaged.
+fn read(dir: &Path) -> io::Result<Option<Fingerprints>> {
+    let bytes = match fs::read(dir.join(FILE)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Some(Fingerprints::new())),
+        bytes => bytes?,
+    };
+    let mut known: Fingerprints = serde_json::from_slice(&bytes).unwrap_or_default();
+    known.remove(CHECKSUM);
+    Ok((encode(&known)? == bytes).then_some(known))
+}
+
+/// Describes the damage of the stored fingerprints, if there is any.
 pub(super) fn damage(dir: &Path) -> Option<String> {
-    read(dir).err().map(|error| format!("{FILE} is damaged: {error}; remove it, and the next start writes it again"))
+    match read(dir) {
+        Ok(Some(_)) => None,
+        Ok(None) => {
+            Some(format!("{FILE} is damaged, so the secrets cannot be checked; a running node writes it again"))
+        }
+        Err(error) => Some(format!("{FILE} cannot be read: {error}")),
+    }
 }
 
 /// Returns the first setting whose stored fingerprint differs.
@@ -34,13 +52,14 @@ fn changed<'a>(known: &Fingerprints, own: &'a Fingerprints) -> Option<&'a str> {
     changed.next().map(|(name, _)| name.as_str())
 }
 
-/// Compares the configured secrets with the fingerprints stored in a directory.
+/// Compares the configured secrets with the fingerprints stored in a directory, unless they are damaged.
 ///
 /// # Errors
 /// A [`Failure`] that names the setting.
 pub(super) fn check(dir: &Path, settings: &Settings) -> Result<(), Failure> {
     let file = dir.join(FILE);
     let known = read(dir).map_err(|error| Failure::start(format!("{}: {error}", file.display())))?;
+    let known = known.unwrap_or_default();
     if let Some(setting) = fingerprints::vault_key_mismatch(&fingerprints::of(settings), &known) {
         return Err(Failure::usage(format!(
             "setting {setting} is missing; the vault in {} is encrypted with it",
@@ -63,14 +82,16 @@ pub(super) fn check(dir: &Path, settings: &Settings) -> Result<(), Failure> {
 /// Fails if the file cannot be read or written.
 pub(super) fn store(dir: &Path, settings: &Settings) -> io::Result<()> {
     let known = read(dir)?;
-    let mut all = known.clone();
+    let mut all = known.clone().unwrap_or_default();
     all.extend(fingerprints::of(settings));
-    if all == known {
-        return Ok(());
+    match known {
+        Some(known) if known == all => return Ok(()),
+        Some(_) => {}
+        None => tracing::warn!(dir = %dir.display(), "{FILE} is damaged; writing it again"),
     }
     let temporary = dir.join(format!("{FILE}.new"));
-    let file = fs::File::create(&temporary)?;
-    serde_json::to_writer_pretty(&file, &all)?;
+    let mut file = fs::File::create(&temporary)?;
+    file.write_all(&encode(&all)?)?;
     file.sync_all()?;
     fs::rename(&temporary, dir.join(FILE))?;
     fs::File::open(dir)?.sync_all()
@@ -111,6 +132,22 @@ mod tests {
         check(dir.path(), &with(&["key", "keys.2"])).expect("both");
         let problems = check(dir.path(), &with(&["digest_key", "keys.2"])).expect_err("the new one alone");
         assert!(problems.to_string().contains("setting vault.key is missing"), "{problems}");
+    }
+
+    #[test]
+    fn flipped_bit_is_damage_and_not_a_changed_secret() {
+        let (dir, own) = (tempfile::tempdir().expect("a directory"), settings(&pepper(1, "5a")));
+        store(dir.path(), &own).expect("noted");
+        let intact = fs::read(dir.path().join(FILE)).expect("written");
+        for at in (0..intact.len()).step_by(7) {
+            let mut bytes = intact.clone();
+            bytes[at] ^= 1;
+            fs::write(dir.path().join(FILE), bytes).expect("written");
+            assert!(damage(dir.path()).is_some(), "byte {at}");
+        }
+        check(dir.path(), &own).expect("the node starts");
+        store(dir.path(), &own).expect("written again");
+        assert_eq!(damage(dir.path()), None);
     }
 
     #[test]
