@@ -24,6 +24,7 @@ mod import;
 pub(crate) mod labels;
 mod order;
 mod overview;
+mod payout_hold;
 mod payouts;
 mod positions;
 mod reports;
@@ -51,6 +52,7 @@ pub(crate) fn pages() -> Pages {
         (SUSPENSE, get(suspense::show), GET),
         (SETTLEMENTS, get(settlements::show), GET),
         ("/finance/settlements/with/{id}", get(balance::show).post(balance::create_settlement), BOTH),
+        (payout_hold::RELEASE, post(settlements::release), POST),
         ("/finance/settlements/payouts", post(payouts::instruct), POST),
         ("/finance/settlements/payouts/{id}", get(payouts::show), GET),
         ("/finance/settlements/payouts/{id}/file", get(payouts::file), GET),

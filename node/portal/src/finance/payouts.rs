@@ -49,8 +49,9 @@ pub(super) fn add_payable(console: &Console<'_>, page: &mut PageBuilder<'_>) {
     };
     let mut rows: Vec<_> = payable(state).map(|row| (row, account(row))).collect();
     rows.sort_by_key(|(row, account)| (account.is_none(), row.due_on));
-    let can_instruct =
-        console.request.can(Permission::PayoutRelease) && rows.iter().any(|(_, account)| account.is_some());
+    let can_instruct = console.request.can(Permission::PayoutRelease)
+        && state.check_payouts_released().is_ok()
+        && rows.iter().any(|(_, account)| account.is_some());
 
     let mut table = headings(console, console.t("付款日", "Due date"));
     for (row, account) in rows.into_iter().take(ROWS) {

@@ -6,12 +6,13 @@ use mpss_domain::Money;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::settlement::SettlementStatus;
 use mpss_domain::staff::Permission;
+use serde::de::IgnoredAny;
 
 use super::console::Console;
-use super::{balance, payouts, statement};
+use super::{balance, payout_hold, payouts, statement};
 use crate::builder::{Cell, Form, Table, Tone};
 use crate::request::{PageRequest, PageResult};
-use crate::routes::{BALANCES, SETTLEMENTS};
+use crate::routes::{BALANCES, PENDING_APPROVALS, SETTLEMENTS};
 
 /// Number of recent settlements and payout files shown.
 const NEWEST: usize = 20;
@@ -34,6 +35,14 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     Ok(render(&Console::open(&request, Permission::AccountingRead).await?, None))
 }
 
+pub(super) async fn release(request: PageRequest) -> PageResult {
+    let console = Console::open(&request, Permission::PayoutResume).await?;
+    Ok(match console.change(&["payout-hold", "release"], payout_hold::release_body(&request.form)).await {
+        Ok(IgnoredAny) => request.redirect(PENDING_APPROVALS),
+        Err(problem) => render(&console, Some(&problem)),
+    })
+}
+
 pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
     let (state, mut page) = (&console.state, console.nav_page(SETTLEMENTS));
     let mut parties: Vec<_> = state.parties().filter(|party| party.counterparty.is_settled()).collect();
@@ -46,6 +55,7 @@ pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Res
         (console.t("商户风险准备金", "Merchant reserves"), sum(|party| party.reserve())),
         (console.t("商户欠款", "Merchant debt"), sum(balance::debt)),
     ]);
+    payout_hold::add(console, &mut page);
     payouts::add_payable(console, &mut page);
 
     parties.retain(|party| {

@@ -1,0 +1,71 @@
+//! The hold on payouts after a restore, and the request for its release (`docs/RESTORE.md`).
+
+use mpss_domain::staff::Permission;
+use serde_json::{Value, json};
+
+use super::console::Console;
+use crate::builder::{Cell, Field, Form, PageBuilder, Table};
+use crate::form::Fields;
+
+pub(super) const RELEASE: &str = "/finance/settlements/release";
+
+/// Adds what the release needs and its form, if payouts are held.
+pub(super) fn add(console: &Console<'_>, page: &mut PageBuilder<'_>) {
+    if console.state.check_payouts_released().is_ok() {
+        return;
+    }
+    page.warning(console.t(
+        "数据恢复后出款已暂停。请先核对备付金对账单，再申请恢复出款。",
+        "Payouts are held after a restore. Reconcile the custody statements, then request the release.",
+    ));
+    let (days, lost) = (console.state.unreconciled_days(), console.state.lost_payouts());
+    let mut form = Form::post(RELEASE).vertical();
+    if !days.is_empty() {
+        let days: Vec<_> = days.iter().map(ToString::to_string).collect();
+        page.facts(vec![(console.t("未核对的对账单", "Unreconciled statements"), Cell::text(days.join(" ")))]);
+        let label = console
+            .t("银行不出对账单的日期，以空格分隔", "Days for which the bank issues no statement, separated by spaces");
+        form = form.field(Field::input("days", label, "type=text"));
+    }
+    if !lost.is_empty() {
+        let mut table = Table::new([console.t("出款参考号", "Payout reference"), console.t("金额", "Amount")]);
+        for (reference, amount) in &lost {
+            table.row([Cell::text(format!("{reference:016}")), Cell::money(*amount)]);
+        }
+        page.section(console.t("丢失的出款", "Lost payouts"), table);
+        let label = console.t(
+            "各笔的收款方（sp:编号），按表中顺序，以空格分隔",
+            "Payees (sp:ID) in the order of the table, separated by spaces",
+        );
+        form = form
+            .hidden("reference", lost.keys())
+            .hidden("fen", lost.values().map(|amount| amount.as_fen()))
+            .field(Field::input("payees", label, "type=text").required());
+    }
+    if console.request.can(Permission::PayoutResume) {
+        page.form(form.button(console.t("申请恢复出款", "Request the release")));
+    }
+}
+
+/// Converts the submitted form to the API's request, which is refused if a payee is missing.
+pub(super) fn release_body(form: &Fields) -> Value {
+    let rows = form.all("reference").into_iter().zip(form.all("fen")).zip(form.get("payees").split_whitespace());
+    let lost = rows.map(|((reference, fen), payee)| {
+        json!({ "payout_reference": reference, "counterparty": payee, "amount_fen": fen.parse::<i64>().ok() })
+    });
+    let days: Vec<_> = form.get("days").split_whitespace().collect();
+    json!({ "lost_payouts": lost.collect::<Vec<_>>(), "days_without_statement": days })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn payees_are_assigned_in_the_order_of_the_table() {
+        let fields = [("reference", "1"), ("reference", "2"), ("fen", "5"), ("fen", "-7"), ("payees", "bank  upp")];
+        let form: Fields = fields.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+        let second = json!({ "payout_reference": "2", "counterparty": "upp", "amount_fen": -7 });
+        assert_eq!(release_body(&form)["lost_payouts"][1], second);
+    }
+}
