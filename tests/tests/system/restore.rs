@@ -2,10 +2,13 @@
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
+use std::time::SystemTime;
 
 use mpss_api::development::BuiltInUsers;
-use mpss_api_types::Request;
+use mpss_api_types::{Request, endpoints};
+use mpss_domain::sps::keys::SpKeyAlgorithm;
 use mpss_routing::http::{NodeLink, sockets};
+use mpss_secrets::message_signature::{Message, SignKey, Signature, Signer};
 use mpss_tests::fixture::{TIMEOUT, TestDir, plan, with_cluster};
 use mpss_tests::harness::{Harness, NewProduct, purchase};
 use mpss_tests::poll::until;
@@ -13,6 +16,9 @@ use mpss_tests::process::Process;
 use mpss_tests::seeded::SeededRng;
 use mpss_tests::{binary, clock, number_table};
 use serde_json::{Value, json};
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::net::TcpListener;
+use tokio::sync::watch;
 
 use crate::init::{get, init_province, printed, run, serve};
 
@@ -82,6 +88,56 @@ impl Province {
             if body.to_string().contains(text) { Ok(body) } else { Err(body.to_string()) }
         })
         .await
+    }
+
+    /// Waits for an event of `sp` after number `after`, and returns its number.
+    async fn next_event(&self, sp: &str, after: u64) -> u64 {
+        let key = SignKey::new(SpKeyAlgorithm::HmacSha256, &[0x5a; 32]).expect("a key");
+        let signer = Signer { key_id: format!("{sp}/k1"), key };
+        let (path, query, headers) = ("/v1/sp/events", format!("after={after}"), reqwest::header::HeaderMap::new());
+        let authority = self.url.trim_start_matches("http://");
+        let message =
+            Message { method: "GET", scheme: "http", authority, path, query: Some(&query), headers: &headers };
+        until("an event", TIMEOUT, async || {
+            let now = SystemTime::UNIX_EPOCH.elapsed().expect("after 1970");
+            let signature = Signature { created_s: now.as_secs(), nonce: format!("{:022}", now.as_nanos()) };
+            let mut request: Request = Request::get(format!("{path}?{query}"));
+            for (name, value) in &signer.sign(&message, &["@method", "@target-uri"], &signature) {
+                request = request.header(name.as_str(), value.to_str().expect("ASCII"));
+            }
+            let reply =
+                sockets().send(&self.url, &request.message(0), TIMEOUT).await.map_err(|error| format!("{error:?}"))?;
+            let page: Value = serde_json::from_slice(&reply.body).unwrap_or_default();
+            page["events"][0]["number"].as_u64().ok_or_else(|| page.to_string())
+        })
+        .await
+    }
+
+    /// Starts a billing system that accepts every CDR file, and configures the nodes for it. Returns its request lines.
+    async fn start_billing(&self) -> watch::Receiver<String> {
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+        let (address, key) = (listener.local_addr().expect("bound"), "5b".repeat(32));
+        let section = format!("\n[accounting]\ncdr_push_url = 'http://{address}/cdr'\ncdr_push_key = '{key}'\n");
+        for number in 1..=3 {
+            let file = self.file(&format!("node-{number}.toml"));
+            let own = std::fs::read_to_string(&file).expect("settings");
+            std::fs::write(file, own.replace("\n[accounting]\n", &section)).expect("settings");
+        }
+        let (sender, requests) = watch::channel(String::new());
+        tokio::spawn(async move {
+            while let Ok((stream, _)) = listener.accept().await {
+                let mut lines = BufReader::new(stream).lines();
+                while let Ok(Some(line)) = lines.next_line().await {
+                    if line.starts_with("PUT ") {
+                        sender.send_modify(|all| all.push_str(&line));
+                    } else if line.starts_with("T|") {
+                        let _ =
+                            lines.get_mut().write_all(b"HTTP/1.1 204 No Content\r\nconnection: close\r\n\r\n").await;
+                    }
+                }
+            }
+        });
+        requests
     }
 
     /// Runs the idempotent first-sale script and returns the account id and the order id.
@@ -189,6 +245,7 @@ async fn restore_to_before_a_payout_neither_pays_again_nor_reuses_cdr_files() {
     province.send_ok("agreement", Request::put(format!("/v1/agreements/{payee}"), json!({}))).await;
     province.send_ok("account", Request::put(format!("/v1/sps/{sp}/payout-account"), &account)).await;
     province.send_ok("policy", Request::put("/v1/accounting-policy", json!({"custody_account": account}))).await;
+    province.send_ok("key", endpoints::set_sp_secret(&sp, "k1", "hmac-sha256", &"5a".repeat(32))).await;
     let sold_on = text(&province.send_ok("first-file", close_file()).await["day"]);
     nodes.iter().for_each(Process::kill);
 
@@ -198,7 +255,8 @@ async fn restore_to_before_a_payout_neither_pays_again_nor_reuses_cdr_files() {
     let settle = || Request::post("/v1/settlements", json!({"counterparty": payee, "upto_day": sold_on}));
     let instruct = |row: &Value| Request::post("/v1/payout-files", json!({"settlement_ids": [row["settlement_id"]]}));
     let settlement = province.send_ok("settle", settle()).await;
-    let reference = text(&province.send_ok("pay", instruct(&settlement)).await["payouts"][0]["payout_reference"]);
+    let payout_file = province.send_ok("pay", instruct(&settlement)).await;
+    let reference = text(&payout_file["payouts"][0]["payout_reference"]);
     let lost_file = text(&province.send_ok("lost-file", close_file()).await["name"]);
     nodes.iter().for_each(Process::kill);
 
@@ -211,7 +269,8 @@ async fn restore_to_before_a_payout_neither_pays_again_nor_reuses_cdr_files() {
         assert!(listed.contains(&format!("payout {reference} to {payee}: 3.50 yuan")), "{listed}");
         assert!(listed.contains(&lost_file) && listed.contains("held: payouts"), "{listed}");
     }
-    let _nodes = province.start_days_later("log-restored", 1);
+    let pushed = province.start_billing().await;
+    let nodes = province.start_days_later("log-restored", 1);
     let new_file = text(&province.send_ok("new-file", close_file()).await["name"]);
     let files = province.wait_for("/v1/cdr-files", &new_file).await.to_string();
     assert!(new_file > lost_file && !files.contains(&lost_file), "{files}");
@@ -227,6 +286,29 @@ async fn restore_to_before_a_payout_neither_pays_again_nor_reuses_cdr_files() {
     let lost = json!({"payout_reference": reference, "counterparty": payee, "amount_fen": 350});
     province.send_ok("release", Request::post("/v1/payout-hold/release", json!({"lost_payouts": [lost]}))).await;
     assert_eq!(province.send("pay-again", instruct(&settlement), 400..500).await["code"], "nothing_to_settle");
+
+    until("the push", TIMEOUT, async || pushed.borrow().contains(&new_file).then_some(()).ok_or("not yet")).await;
+    let script = std::fs::read_to_string(province.file("first-sale.sh")).expect("the script");
+    let msisdn = &script.split_once(r#""msisdn":""#).expect("a subscriber").1[..11];
+    let product = text(&province.wait_for(&order, "delivered").await["product"]["product_id"]);
+    let sale =
+        json!({"msisdn": msisdn, "product_id": product, "quantity": 1, "payment_password": "482913", "channel": "app"});
+    province.send_ok("second-sale", Request::post("/v1/orders", sale)).await;
+    // The SP may have read events that only the lost group had.
+    assert!(province.next_event(&sp, 1_000).await > 1_000);
+    nodes.iter().for_each(Process::kill);
+
+    // The second restore is to a later point, which includes the payout file.
+    for number in 1..=3 {
+        let data_dir = province.file(&format!("node-{number}"));
+        std::fs::remove_dir_all(&data_dir).expect("its data directory");
+        let (from, settings) = (province.file("node-1-lost"), format!("{data_dir}.toml"));
+        done(&run(binary::mpss(), &["restore", "--from", &from, "--config", &settings]));
+    }
+    let _nodes = province.start_days_later("log-restored-again", 1);
+    assert!(text(&province.send_ok("newest-file", close_file()).await["name"]) > new_file);
+    let download = Request::get(format!("/v1/payout-files/{}", text(&payout_file["payout_file_id"])));
+    assert_eq!(province.send("download", download, 400..500).await["code"], "payouts_held");
 }
 
 #[test]

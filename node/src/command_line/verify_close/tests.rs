@@ -54,6 +54,8 @@ fn each_fault_is_reported_for_its_file() {
         (changed("net_fen", json!(1)), "the sum of the positions"),
         (changed("trial_balance", json!([{ "balance_fen": 1 }])), "the sum of the trial balance"),
         (changed("cdr_files", json!([])), "the records of the CDR files"),
+        (changed("cdrs", json!({ "first": 2, "last": 60_000_002, "skipped": 60_000_000 })), ""),
+        (changed("cdrs", json!({ "first": 2, "last": 60_000_002, "skipped": 1 })), "the records of the CDR files"),
         (changed("checks", json!([])), "check K1"),
         (of(44, &payload(44, 3, ("51", 0), Some(&second))), "2026-11-22 is missing"),
         (of(44, &payload(44, 1, ("51", 1), None)), "another certificate"),
