@@ -342,7 +342,8 @@ async fn scrub_repairs_every_backup_file() {
 #[tokio::test(start_paused = true)]
 async fn interrupted_backup_is_reported_valid_and_resumed() {
     let (mut group, backup) = backed_up_group(1).await;
-    for syncs in 0..6 {
+    // A round syncs the log, the journal, and the manifest after each.
+    for syncs in 0..4 {
         backup.fail_sync_after(syncs);
         let index = propose(group.replica(1), open_account(100 + syncs)).await.index;
         until_scrub(&group, |status| !status.unrepaired.is_empty()).await;

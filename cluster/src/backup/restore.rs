@@ -8,6 +8,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use mpss_domain::restore::fence::prepare_restore;
 use mpss_runtime::{Disk, Env};
 
 use super::error::BackupError;
@@ -87,7 +88,7 @@ pub(super) async fn restore(
         let reason = "data became unreadable during the restore".to_owned();
         return Err(BackupError::Damaged { file: "the source".to_owned(), reason });
     }
-    state.prepare_restore();
+    prepare_restore(&mut state);
 
     let first = *options.initial_members.keys().next().expect("this replica is one");
     let last = LogIdRow { term: replayed.last.term + 1, node: first, index: reached + SKIPPED_ENTRIES };

@@ -22,6 +22,8 @@ use parking_lot::{Mutex, RwLock};
 const INDEX_DIR: &str = "journal/index";
 /// Size of sled's page cache, in bytes.
 const CACHE_BYTES: u64 = 32 << 20;
+/// Number of keys from which a store is too large to check at startup. The scrub finds its missing entries instead.
+const CHECKED_KEYS_MAX: usize = 1 << 20;
 /// Name of sled's data file, which it locks while it is open.
 const DATA_FILE: &str = "db";
 /// Time to wait for a dropped store to close.
@@ -95,16 +97,17 @@ impl SledTree {
         // The feeder decides when to flush.
         let db = guarded(|| sled::Config::new().path(path).cache_capacity(CACHE_BYTES).flush_every_ms(None).open())?;
         let tree = Self { db: Some(db), file: File::open(path.join(DATA_FILE))?, writes: Mutex::new(0) };
-        let (mut expected, mut found) = (0_u64, 0_u64);
+        let (mut keys, mut expected, mut found) = (0, 0_u64, 0_u64);
         tree.with(|db| {
-            for value in db.iter().values() {
+            for value in db.iter().values().take(CHECKED_KEYS_MAX) {
+                keys += 1;
                 let stamp = Stamp::split(&value?)?.1;
                 expected = expected.max(stamp.store_writes);
                 found += u64::from(stamp.key_writes);
             }
             Ok(())
         })?;
-        if found != expected {
+        if keys < CHECKED_KEYS_MAX && found != expected {
             return Err(io::Error::other(format!("sled has recovered {found} of {expected} writes")));
         }
         *tree.writes.lock() = expected;

@@ -508,7 +508,9 @@ impl openraft::testing::log::StoreBuilder<Types, LogStore, Machine, Guard> for B
         let (snapshots, _) = SnapshotStore::open(snapshots_disk, province, supported_versions).await.unwrap();
         let clock = Arc::new(mpss_runtime::real::TokioClock::new());
         let journal_store =
-            JournalStore::open(&Device::default().open(), clock.as_ref(), JournalEnd::default()).await.unwrap();
+            JournalStore::open(&Device::default().open(), clock.as_ref(), province, JournalEnd::default())
+                .await
+                .unwrap();
         let (feed, feeder) = feeder::channel(journal_store);
         scope.spawn_service_dedicated("feeder", feeder.run(clock, fatal.clone()));
         let machine = Machine::new(Parts {

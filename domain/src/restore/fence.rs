@@ -48,15 +48,13 @@ const PAYOUTS: Rate = Rate { peak: 100, sustained: 100 };
 /// The number in a file name has 10 digits. The policy gives no bound, because the lost group may have changed it.
 const CDR_FILES: Rate = Rate { peak: 1_000, sustained: 5 };
 
-impl State {
-    /// Marks a state that is restored into a new group. Payouts are held from now on, and the next log entry fences the
-    /// numbers. Does nothing before the province's first entry.
-    pub fn prepare_restore(&mut self) {
-        if self.now != LogTime(0) {
-            let from = self.restore.hold.map_or(self.now, |hold| hold.from);
-            self.restore.hold = Some(PayoutHold { from, until: self.now });
-            self.restore.unfenced = Some(self.now);
-        }
+/// Marks a state that is restored into a new group. Payouts are held from now on, and the next log entry fences the
+/// numbers. Does nothing before the province's first entry.
+pub fn prepare_restore(state: &mut State) {
+    if state.now != LogTime(0) {
+        let from = state.restore.hold.map_or(state.now, |hold| hold.from);
+        state.restore.hold = Some(PayoutHold { from, until: state.now });
+        state.restore.unfenced = Some(state.now);
     }
 }
 

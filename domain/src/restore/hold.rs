@@ -22,53 +22,7 @@ impl State {
         if self.is_mutant(crate::base::mutant::Mutant::PayoutsNotHeld) {
             return Ok(());
         }
-        if self.payouts_held_since().is_some() { Err(Refusal::PayoutsHeld) } else { Ok(()) }
-    }
-
-    pub(super) fn payouts_held_since(&self) -> Option<LogTime> {
-        match self.restore.hold {
-            Some(hold) => Some(hold.from),
-            None if self.restore.released.is_empty() => None,
-            None => self.lost_payout_lines().map(|(_, row)| row.since).min(),
-        }
-    }
-
-    /// Checks that `amount` may be withdrawn from a prize pool. During a hold, a withdrawal can only record a debit
-    /// that is on a custody statement already.
-    pub(crate) fn check_withdrawal_released(&self, amount: Money) -> Result<(), Refusal> {
-        self.check_payouts_released().or_else(|held| {
-            let debits = self.open_differences().filter(|row| {
-                row.counterparty == Counterparty::Custody
-                    && row.fen == -amount
-                    && self.lost_payout_reference(row).is_none()
-            });
-            let entered = self.expected_movements().filter(|row| row.amount == -amount && row.matched_in.is_none());
-            if debits.count() > entered.count() { Ok(()) } else { Err(held) }
-        })
-    }
-
-    /// Parses a payout reference that this state does not know and that a lost group may have issued.
-    pub(crate) fn parse_lost_reference(&self, text: &str) -> Option<u64> {
-        let reference: u64 = text.parse().ok().filter(|_| text.len() == 16)?;
-        let is_ours = reference / 100_000_000_000_000 == u64::from(self.province.code());
-        let date = |day: BusinessDay| day.start().digits_in_china() / 1_000_000 % 1_000_000;
-        let issued_on = reference / 100_000_000 % 1_000_000;
-        let is_lost =
-            self.restore.hold.is_some()
-                || self.restore.released.iter().any(|hold| {
-                    (date(hold.from.business_day())..=date(hold.until.business_day())).contains(&issued_on)
-                });
-        (is_ours && is_lost && self.payout(reference).is_none()).then_some(reference)
-    }
-
-    /// Returns the reference of a custody statement line that is a lost payout or its return.
-    pub(crate) fn lost_payout_reference(&self, row: &Difference) -> Option<u64> {
-        let line = row.theirs.as_ref().filter(|_| row.counterparty == Counterparty::Custody)?;
-        self.parse_lost_reference(&line.our_id)
-    }
-
-    pub(super) fn lost_payout_lines(&self) -> impl Iterator<Item = (u64, &Difference)> {
-        self.open_differences().filter_map(|row| Some((self.lost_payout_reference(row)?, row)))
+        if payouts_held_since(self).is_some() { Err(Refusal::PayoutsHeld) } else { Ok(()) }
     }
 
     /// Returns the amount that a release charges for each lost payout, by reference. It is negative if a payout that
@@ -76,7 +30,7 @@ impl State {
     #[must_use]
     pub fn lost_payouts(&self) -> BTreeMap<u64, Money> {
         let mut amounts = BTreeMap::new();
-        for (reference, row) in self.lost_payout_lines() {
+        for (reference, row) in lost_payout_lines(self) {
             *amounts.entry(reference).or_insert(Money::ZERO) -= row.item + row.fen - row.parked;
         }
         amounts
@@ -88,7 +42,7 @@ impl State {
     pub fn unreconciled_days(&self) -> Vec<BusinessDay> {
         let Some(hold) = self.restore.hold else { return Vec::new() };
         let is_explained = |row: &Difference| {
-            row.status.is_final() || !row.fen.is_negative() || self.lost_payout_reference(row).is_some()
+            row.status.is_final() || !row.fen.is_negative() || lost_payout_reference(self, row).is_some()
         };
         let is_reconciled = |day: BusinessDay| {
             self.run_of(&Counterparty::Custody, day).is_some_and(|run| {
@@ -101,14 +55,61 @@ impl State {
         let days = (hold.from.business_day().0..=hold.until.business_day().0).map(BusinessDay);
         days.filter(|day| !is_reconciled(*day)).collect()
     }
+}
 
-    /// Returns the subject and the start of the alarm for a hold.
-    pub(crate) fn payout_hold_alarm(&self) -> Option<(String, LogTime)> {
-        let since = self.payouts_held_since()?;
-        let days: Vec<_> = self.unreconciled_days().iter().take(LISTED_MAX).map(ToString::to_string).collect();
-        let payouts =
-            self.lost_payouts().into_iter().take(LISTED_MAX).map(|(reference, fen)| format!("{reference:016} {fen}"));
-        let (days, payouts) = (days.join(", "), payouts.collect::<Vec<_>>().join(", "));
-        Some((format!("unreconciled custody statements: [{days}]; lost payouts: [{payouts}]"), since))
+pub(super) fn payouts_held_since(state: &State) -> Option<LogTime> {
+    match state.restore.hold {
+        Some(hold) => Some(hold.from),
+        None if state.restore.released.is_empty() => None,
+        None => lost_payout_lines(state).map(|(_, row)| row.since).min(),
     }
+}
+
+/// Checks that `amount` may be withdrawn from a prize pool. During a hold, a withdrawal can only record a debit
+/// that is on a custody statement already.
+pub(crate) fn check_withdrawal_released(state: &State, amount: Money) -> Result<(), Refusal> {
+    state.check_payouts_released().or_else(|held| {
+        let debits = state.open_differences().filter(|row| {
+            row.counterparty == Counterparty::Custody
+                && row.fen == -amount
+                && lost_payout_reference(state, row).is_none()
+        });
+        let entered = state.expected_movements().filter(|row| row.amount == -amount && row.matched_in.is_none());
+        if debits.count() > entered.count() { Ok(()) } else { Err(held) }
+    })
+}
+
+/// Parses a payout reference that this state does not know and that a lost group may have issued.
+pub(crate) fn parse_lost_reference(state: &State, text: &str) -> Option<u64> {
+    let reference: u64 = text.parse().ok().filter(|_| text.len() == 16)?;
+    let is_ours = reference / 100_000_000_000_000 == u64::from(state.province.code());
+    let date = |day: BusinessDay| day.start().digits_in_china() / 1_000_000 % 1_000_000;
+    let issued_on = reference / 100_000_000 % 1_000_000;
+    let is_lost = state.restore.hold.is_some()
+        || state
+            .restore
+            .released
+            .iter()
+            .any(|hold| (date(hold.from.business_day())..=date(hold.until.business_day())).contains(&issued_on));
+    (is_ours && is_lost && state.payout(reference).is_none()).then_some(reference)
+}
+
+/// Returns the reference of a custody statement line that is a lost payout or its return.
+pub(crate) fn lost_payout_reference(state: &State, row: &Difference) -> Option<u64> {
+    let line = row.theirs.as_ref().filter(|_| row.counterparty == Counterparty::Custody)?;
+    parse_lost_reference(state, &line.our_id)
+}
+
+pub(super) fn lost_payout_lines(state: &State) -> impl Iterator<Item = (u64, &Difference)> {
+    state.open_differences().filter_map(|row| Some((lost_payout_reference(state, row)?, row)))
+}
+
+/// Returns the subject and the start of the alarm for a hold.
+pub(crate) fn payout_hold_alarm(state: &State) -> Option<(String, LogTime)> {
+    let since = payouts_held_since(state)?;
+    let days: Vec<_> = state.unreconciled_days().iter().take(LISTED_MAX).map(ToString::to_string).collect();
+    let payouts =
+        state.lost_payouts().into_iter().take(LISTED_MAX).map(|(reference, fen)| format!("{reference:016} {fen}"));
+    let (days, payouts) = (days.join(", "), payouts.collect::<Vec<_>>().join(", "));
+    Some((format!("unreconciled custody statements: [{days}]; lost payouts: [{payouts}]"), since))
 }

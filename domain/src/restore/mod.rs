@@ -6,7 +6,7 @@
 //!  payouts are held   numbers skip ahead   lost payouts appear   lost payouts are deducted, the hold ends
 //! ```
 
-pub(crate) mod fence;
+pub mod fence;
 pub mod hold;
 pub mod release;
 pub mod rollback;

@@ -16,6 +16,7 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::ledger::LedgerAccount;
+use crate::restore::hold;
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
@@ -59,7 +60,7 @@ impl StaffCommand for ReleasePayouts {
 /// In this order: [`Refusal::PayoutsNotHeld`]; [`Refusal::LostPeriodUnreconciled`]; [`Refusal::SpNotFound`];
 /// [`Refusal::LostPayoutsDiffer`].
 pub(crate) fn release_payouts(state: &mut State, command: &ReleasePayouts) -> Result<Outcome, Refusal> {
-    state.payouts_held_since().ok_or(Refusal::PayoutsNotHeld)?;
+    hold::payouts_held_since(state).ok_or(Refusal::PayoutsNotHeld)?;
     let hold = state.restore.hold;
     // A statement that was imported after the restore cannot be declared missing.
     let is_waived = |day: &BusinessDay| {
@@ -81,7 +82,7 @@ pub(crate) fn release_payouts(state: &mut State, command: &ReleasePayouts) -> Re
         return Err(Refusal::LostPayoutsDiffer);
     }
     // No refusal is possible after this point.
-    let lines: Vec<_> = state.lost_payout_lines().map(|(reference, row)| (reference, row.id, row.fen)).collect();
+    let lines: Vec<_> = hold::lost_payout_lines(state).map(|(reference, row)| (reference, row.id, row.fen)).collect();
     for (reference, id, fen) in lines {
         charge(state, id, fen, payees[&reference]);
     }

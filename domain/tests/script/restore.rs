@@ -5,6 +5,7 @@
 //! release-payouts [4426112400000001/shop/10.00 …] [without=1,2]
 //! ```
 
+use mpss_domain::restore::fence::prepare_restore;
 use mpss_domain::restore::release::{LostPayout, ReleasePayouts};
 use mpss_domain::{Command, EffectId, State};
 
@@ -44,7 +45,7 @@ impl Runner {
         self.backup.lost.push(newest_numbers(&self.state));
         self.backup.is_restored = true;
         self.state = state;
-        self.state.prepare_restore();
+        prepare_restore(&mut self.state);
         self.journal.truncate(records);
         for (sp, events) in &mut self.sp_events {
             events.truncate(self.state.last_sp_event(*sp) as usize);

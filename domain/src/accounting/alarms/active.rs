@@ -8,6 +8,7 @@ use crate::accounting::days::custody::Coverage;
 use crate::accounting::{Alarm, AlarmCode, Counterparty};
 use crate::base::money::Money;
 use crate::base::time::{BusinessDay, LogTime};
+use crate::restore::hold;
 use crate::state::State;
 
 impl State {
@@ -106,7 +107,7 @@ impl State {
                 ))
             }),
         );
-        add(AlarmCode::PayoutsHeld, &mut self.payout_hold_alarm().into_iter());
+        add(AlarmCode::PayoutsHeld, &mut hold::payout_hold_alarm(self).into_iter());
         all.sort_by_key(|alarm| (alarm.code, alarm.since));
         all
     }

@@ -18,6 +18,7 @@ use crate::fulfilment::lottery::awards::credit;
 use crate::ledger::LedgerAccount;
 use crate::rails::call::{CallStep, Subject};
 use crate::rails::{calls, payment_calls};
+use crate::restore::hold;
 use crate::sms::notify;
 use crate::sms::templates::SmsContent;
 use crate::state::State;
@@ -40,7 +41,7 @@ enum Move {
 
 fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<SpId>) -> Option<Move> {
     // Only the release of the hold resolves a lost payout. If it were written off, its payee would be paid again.
-    if state.lost_payout_reference(row).is_some() {
+    if hold::lost_payout_reference(state, row).is_some() {
         return None;
     }
     let case = row.case.as_deref();

@@ -9,6 +9,7 @@ use crate::accounting::reconciliation::their_line::{CustodyMatch, Finding, Findi
 use crate::accounting::reconciliation::{Class, Run};
 use crate::base::ids::RunId;
 use crate::base::money::Money;
+use crate::restore::hold;
 use crate::state::State;
 
 /// Matches the entries of a statement, each with its kind.
@@ -57,7 +58,7 @@ pub(super) fn match_entries(state: &State, run: &Run, mut entries: Vec<(Clearing
             } else {
                 (Class::AmountDiffers, moved + if entry.is_done() { payout.amount } else { -payout.amount }, Some(ours))
             }
-        } else if state.parse_lost_reference(&entry.our_id).is_some() {
+        } else if hold::parse_lost_reference(state, &entry.our_id).is_some() {
             // If it matched an expected movement of the same amount, its payee would be paid again.
             (Class::UnknownOrder, moved, None)
         } else {

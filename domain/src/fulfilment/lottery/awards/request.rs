@@ -13,6 +13,7 @@ use crate::fulfilment::lottery::draws;
 use crate::ledger::LedgerAccount;
 use crate::orders::OrderStatus;
 use crate::products::Application;
+use crate::restore::hold;
 use crate::sps::events;
 use crate::sps::events::SpEvent;
 use crate::staff::case::{Case, StaffCommand};
@@ -83,7 +84,7 @@ pub(crate) fn fund_pool(state: &mut State, &FundPool { sp, amount, out }: &FundP
         return Err(Refusal::PoolTooSmall);
     }
     if out {
-        state.check_withdrawal_released(amount)?;
+        hold::check_withdrawal_released(state, amount)?;
     }
 
     // All checks have passed; nothing below may fail.
