@@ -128,16 +128,16 @@ const REQUIRED_COVERAGE: &[&str] = &[
     "paid after the close",
 ];
 
-#[test]
-fn state_machine_matches_reference_model() {
+/// Runs 125 walks, and returns the events seen and the number of commands. `mask` gives other walks for the same seed.
+fn run_walks(mask: u64) -> (BTreeMap<String, u64>, u64) {
     let config =
-        ProptestConfig { cases: 250, max_shrink_iters: 3_000, failure_persistence: None, ..ProptestConfig::default() };
+        ProptestConfig { cases: 125, max_shrink_iters: 3_000, failure_persistence: None, ..ProptestConfig::default() };
     let seen = RefCell::new(BTreeMap::<String, u64>::new());
     let commands = RefCell::new(0);
     let run = TestRunner::new(config).run(&prop::collection::vec(any::<u64>(), 500..1_500), |steps| {
         let mut walk = Walk::new();
         for step in &steps {
-            walk.step(*step);
+            walk.step(*step ^ mask);
             if let Some(difference) = walk.difference() {
                 return Err(TestCaseError::fail(difference));
             }
@@ -149,7 +149,20 @@ fn state_machine_matches_reference_model() {
         Ok(())
     });
     run.unwrap_or_else(|failure| panic!("{failure}"));
-    let (seen, commands) = (seen.into_inner(), commands.into_inner());
+    (seen.into_inner(), commands.into_inner())
+}
+
+#[test]
+fn state_machine_matches_reference_model() {
+    // This test outlasts all others of its program, so it uses two threads.
+    let ((mut seen, commands), (more_seen, more_commands)) = std::thread::scope(|scope| {
+        let other = scope.spawn(|| run_walks(u64::MAX));
+        (run_walks(0), other.join().expect("the other walks pass"))
+    });
+    for (what, times) in more_seen {
+        *seen.entry(what).or_default() += times;
+    }
+    let commands = commands + more_commands;
     let missed: Vec<_> = REQUIRED_COVERAGE.iter().filter(|what| !seen.contains_key(**what)).collect();
     assert!(missed.is_empty(), "{commands} commands never came across {missed:?}: {seen:?}");
     assert!(commands > 250_000, "only {commands} commands");
