@@ -1,4 +1,4 @@
-//! The list of what a backup holds durably. Whatever it lists and cannot be read is damage; whatever it does not list is
+//! The list of what a backup holds durably. Listed data that cannot be read is damage; unlisted data is
 //! an unfinished write.
 
 use std::collections::BTreeMap;

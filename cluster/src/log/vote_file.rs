@@ -56,7 +56,7 @@ impl VoteFile {
             })
     }
 
-    /// Opens or creates the file and durably writes `vote`, whatever it contained.
+    /// Opens or creates the file and durably writes `vote` over its contents.
     pub(crate) async fn replace(disk: &Arc<dyn Disk>, vote: VoteRow) -> io::Result<Self> {
         let votes = Self { file: disk.open(FILE).await? };
         votes.write(vote).await?;

@@ -62,7 +62,7 @@ fn false_report(node: &Context, data: &ExpectedData) -> Option<String> {
         .then(|| format!("accepts writes with {} bytes free", space.free_bytes))
 }
 
-/// One scrub pass on every node, before the final check.
+/// A complete scrub of every node, before the final check.
 #[derive(Default)]
 pub(crate) struct FinalScrub {
     /// The number of the scrub request, by machine and process generation.

@@ -115,7 +115,7 @@ fn differs(state: &mut State, run: &Run, found: &FoundDifference, parks: bool) -
     });
     // A seller's surplus increases the amount that we owe.
     let credit = if run.counterparty.is_seller() { -found.fen } else { found.fen };
-    // The release of a hold posts a lost payout whatever the agreement says, and a rematch must not undo that.
+    // The release of a hold posts a lost payout regardless of the agreement, and a rematch must not undo that.
     let is_posted = |row: &Difference| row.status == DifferenceStatus::Decided && row.parked == credit;
     let parks = parks || run.counterparty == Counterparty::Custody && state.difference(id).is_some_and(is_posted);
     suspense::park(state, id, if parks { credit } else { Money::ZERO });
