@@ -89,12 +89,13 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
 /// one extra run.
 pub(super) fn likely_seed(mutant: &str) -> Option<u64> {
     match mutant {
+        "journal-index-not-rebuilt" => Some(35),
+        "replacement-card-used" => Some(24),
+        "stale-row-recalled" => Some(13),
         "limit-outside-apply" => Some(11),
-        "lease-read-by-deposed-leader" => Some(9),
-        "recharge-credited-before-use" => Some(5),
-        "bank-top-up-credited-early" | "isolated-leader-stays" | "late-debit-revives" | "replacement-card-used" => {
-            Some(4)
-        }
+        "lease-read-by-deposed-leader" => Some(7),
+        "recharge-credited-before-use" | "late-debit-revives" => Some(5),
+        "bank-top-up-credited-early" | "isolated-leader-stays" => Some(4),
         "leader-restored" | "timeout-treated-as-decline" => Some(3),
         "late-upp-payment-revives" => Some(2),
         _ => None,
