@@ -8,6 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use mpss_api::development;
 use mpss_api_types::{Request, endpoints};
+use mpss_core::staff::Session;
 use mpss_core::staff::built_in::USERS;
 use mpss_domain::ProvinceId;
 use mpss_routing::http::NoReply;
@@ -190,7 +191,12 @@ impl ApiSession {
         while clock.monotonic() < until {
             attempts += 1;
             let node = name_of(request.province, self.random.between(1, self.country.plan().replicas));
+            let was_ahead = self.expires_all_sessions(&node);
             let pause = match self.attempt(&node, request).await {
+                Ok(reply) if reply.status == 401 && (was_ahead || self.expires_all_sessions(&node)) => {
+                    self.country.tally().count("sessions refused by a node with a wrong clock");
+                    200
+                }
                 Ok(reply) if !matches!(reply.status, 429 | 503 | 504) => {
                     let response = self.read(reply, attempts, sent_ms);
                     if response.body["code"] == "record_lost" {
@@ -216,6 +222,12 @@ impl ApiSession {
         }
         self.record_operation(request, attempts, sent_ms, None);
         None
+    }
+
+    /// Returns whether the clock of `node` is so far ahead that a new session of any other node has expired there. Its
+    /// status 401 then says nothing about the request or about earlier attempts.
+    fn expires_all_sessions(&self, node: &str) -> bool {
+        self.country.clock_of(node).real_ms() > self.country.clock().real_ms() + Session::IDLE_MS
     }
 
     async fn attempt(&self, node: &str, request: &ClientRequest) -> Result<PeerReply, NoReply> {
