@@ -174,7 +174,10 @@ impl FileScrubber {
     async fn check_metadata(&self, pass: &ScrubPass) -> Result<(), String> {
         let own = Identity { province: self.link.province, node: self.link.node, disk: self.link.disk };
         let results = [
-            (identity::FILE, framed_file::repair(&self.disk, identity::FILE, &own).await),
+            (
+                identity::FILE,
+                framed_file::repair_unless(&self.disk, identity::FILE, &own, move |found| found == own).await,
+            ),
             (disks::FILE, self.link.disks.repair(&self.disk).await),
             (incarnations::FILE, self.link.incarnations.repair().await),
             ("log/vote or log/newest", self.log.repair_metadata().await),

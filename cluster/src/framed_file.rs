@@ -92,11 +92,41 @@ pub(crate) async fn repair<T: Serialize + DeserializeOwned>(
     name: &str,
     value: &T,
 ) -> io::Result<bool> {
-    let is_damaged = !matches!(read::<T>(disk, name).await, Ok(Some(_)));
-    if is_damaged {
-        write(disk, name, value).await?;
+    repair_unless(disk, name, value, |_| true).await
+}
+
+/// Like [`repair`], but also replaces a readable value that `is_own` rejects, such as the file of another replica.
+pub(crate) async fn repair_unless<T: Serialize + DeserializeOwned>(
+    disk: &Arc<dyn Disk>,
+    name: &str,
+    value: &T,
+    is_own: impl FnOnce(T) -> bool,
+) -> io::Result<bool> {
+    let is_usable = read::<T>(disk, name).await.ok().flatten().is_some_and(is_own);
+    if is_usable {
+        return trim(disk, name).await;
     }
-    Ok(is_damaged)
+    write(disk, name, value).await?;
+    Ok(true)
+}
+
+/// Returns the size of the frame in the file `name` if it is intact and followed by extra bytes.
+pub(crate) async fn trimmed_length(disk: &Arc<dyn Disk>, name: &str) -> Option<u64> {
+    let file = disk.open_existing(name).await.ok()?;
+    let length = file.len().await.ok()?;
+    let mut bytes = vec![0_u8; length.min(VALUE_BYTES_MAX) as usize];
+    file.read_at(0, &mut bytes).await.ok()?;
+    let used = framed_bytes(&bytes).ok()? as u64;
+    (used < length).then_some(used)
+}
+
+/// Removes the bytes after the intact frame in the file `name`, and returns `true` if there were any.
+pub(crate) async fn trim(disk: &Arc<dyn Disk>, name: &str) -> io::Result<bool> {
+    let Some(length) = trimmed_length(disk, name).await else { return Ok(false) };
+    let file = disk.open(name).await?;
+    file.set_len(length).await?;
+    file.sync().await?;
+    Ok(true)
 }
 
 /// Returns the frame at the start of `bytes` as it was written, if at most one of its bits is flipped.

@@ -109,7 +109,7 @@ impl Incarnations {
     pub(crate) async fn repair(&self) -> io::Result<bool> {
         let others = self.others.lock().await;
         let known = KnownIncarnations { own: self.own.clone(), others: others.known.clone() };
-        framed_file::repair(&self.disk, FILE, &known).await
+        framed_file::repair_unless(&self.disk, FILE, &known, |found| found.own == self.own).await
     }
 
     /// Returns the current incarnation id.

@@ -177,3 +177,17 @@ async fn leader_replaces_damaged_snapshot_that_it_fails_to_send() {
     group.start_node(lagging).await.unwrap();
     until(group.replica(lagging), "the snapshot", |status| status.applied >= last).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn metadata_of_another_replica_or_with_extra_bytes_is_repaired() {
+    let (mut group, last) = idle_group().await;
+    for name in ["identity", "disks", "incarnations"] {
+        let foreign = group.devices[&3].contents("", name);
+        group.devices[&1].edit("", name, |bytes| *bytes = foreign);
+        group.devices[&2].edit("", name, |bytes| bytes.push(7));
+    }
+    for node in 1..=2 {
+        assert_eq!(scrub(group.replica(node)).await[2].repaired, 3);
+    }
+    restart(&mut group, last, |_| {}).await;
+}

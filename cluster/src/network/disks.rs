@@ -117,7 +117,12 @@ impl Disks {
     pub(crate) async fn repair(&self, disk: &Arc<dyn Disk>) -> io::Result<bool> {
         let _writing = self.writing.lock().await;
         let known = KnownDisks { group: self.group(), disks: self.known.read().clone() };
-        framed_file::repair(disk, FILE, &known).await
+        // The file may lack the ids that are about to be written.
+        let is_own = |found: KnownDisks| {
+            [0, known.group].contains(&found.group)
+                && found.disks.iter().all(|(node, id)| known.disks.get(node) == Some(id))
+        };
+        framed_file::repair_unless(disk, FILE, &known, is_own).await
     }
 
     /// Rewrites the file whenever a new id is recorded.
