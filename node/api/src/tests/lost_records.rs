@@ -136,9 +136,11 @@ async fn stored_cdr_file_is_repaired_by_the_scrub_and_outlives_its_records() {
         bytes
     };
     assert!(is_intact(&whole) && !(0..whole.len()).any(|offset| is_intact(&flipped(offset))));
-    std::fs::write(&path, flipped(100)).unwrap();
-    let _ = node.context.replica.scrub().request();
-    eventually("the repair", || std::fs::read(&path).unwrap() == whole).await;
+    for wrong in [flipped(100), std::fs::read(&later).unwrap()] {
+        std::fs::write(&path, wrong).unwrap();
+        let _ = node.context.replica.scrub().request();
+        eventually("the repair", || std::fs::read(&path).unwrap() == whole).await;
+    }
 
     lose(node, 0..journal_end(node).await).await;
     accept_losses(node).await;

@@ -52,12 +52,19 @@ fn number_in(name: &str) -> Option<u64> {
     name.strip_prefix("CDR-")?.strip_suffix(".txt")?.trim_end_matches(".incomplete").rsplit('-').next()?.parse().ok()
 }
 
+fn number_in_header(bytes: &[u8]) -> Option<u64> {
+    std::str::from_utf8(bytes.split(|byte| *byte == b'|').nth(4)?).ok()?.parse().ok()
+}
+
 async fn check(context: &Context, pass: &ScrubPass, dir: &Arc<dyn Disk>, name: &str, number: u64) -> io::Result<()> {
     let (source, path) = (dir.clone(), name.to_owned());
     let (is_sound, found) = on_disk(context, async move {
         // A file that cannot be read is repaired like an empty one.
         let found = file_io::read(&*source, &path, FILE_BYTES_MAX).await.unwrap_or(Some(Vec::new()));
-        Ok((found.as_deref().is_none_or(is_intact), found.unwrap_or_default()))
+        Ok((
+            found.as_deref().is_none_or(|bytes| number_in_header(bytes) == Some(number) && is_intact(bytes)),
+            found.unwrap_or_default(),
+        ))
     })
     .await?;
     pass.pace(found.len() as u64).await;
