@@ -1,4 +1,4 @@
-//! Correction of flipped bits in the metadata files of a replica that is not running.
+//! Correction of flipped bits and extra bytes in the metadata files of a replica that is not running.
 
 use std::io;
 use std::sync::Arc;
@@ -22,4 +22,17 @@ pub(crate) async fn correct(dir: &Arc<dyn Disk>) -> io::Result<Vec<&'static str>
         corrected.extend(framed_file::correct(&log, name).await?.then_some(name));
     }
     Ok(corrected)
+}
+
+/// Removes extra bytes from the ends of the metadata files of `dir`, and returns the names of the shortened files.
+pub(crate) async fn trim(dir: &Arc<dyn Disk>) -> io::Result<Vec<&'static str>> {
+    let log = dir.subdir("log").await?;
+    let mut trimmed = Vec::new();
+    for name in [identity::FILE, disks::FILE, incarnations::FILE] {
+        trimmed.extend(framed_file::trim(dir, name).await?.then_some(name));
+    }
+    for name in [newest_segment::FILE, suspect_mark::FILE] {
+        trimmed.extend(framed_file::trim(&log, name).await?.then_some(name));
+    }
+    Ok(trimmed)
 }

@@ -423,3 +423,18 @@ async fn backup_without_a_blob_that_its_log_refers_to_is_rejected() {
     let error = check(&backup, Point::Newest).await.expect_err("the blob was never copied").to_string();
     assert!(error.contains(&hex::encode([7_u8; 32])) && error.contains("--allow-loss"), "{error}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn extra_bytes_are_reported_and_removed_by_merge() {
+    let group = crash_all(backed_up_group(1).await.0);
+    let first = file_name(0);
+    for (dir, name) in [("", "identity"), ("", "disks"), ("log", "newest"), (RECORDS_DIR, first.as_str())] {
+        let device = group.devices[&1].copy();
+        device.edit(dir, name, |bytes| bytes.extend([7_u8; 5_000]));
+        let found = offline::check(&device.open(), &mut |_| {}).await.expect("read").damage;
+        assert!(found.iter().any(|what| what.contains(name)), "{name}: {found:?}");
+        offline::merge(&[device.open()], &mut |_| {}).await.expect("merged");
+        assert!(!device.contents(dir, name).ends_with(&[7; 8]), "{name}");
+        assert!(offline::check(&device.open(), &mut |_| {}).await.expect("read").damage.is_empty(), "{name}");
+    }
+}

@@ -69,6 +69,11 @@ impl Inspection {
         })
     }
 
+    /// Returns the offset after the records of the restore point, or `None` if the log does not lead there.
+    pub(crate) fn journal_end(&self) -> Option<u64> {
+        self.is_reached.then_some(self.replay.encoder.end().max(end_of(&self.unreadable)))
+    }
+
     /// Describes each damaged file, and each range of records that is damaged or lacking and not accepted as lost.
     pub(crate) fn findings(&self, source: &Source) -> Vec<String> {
         let mut findings: Vec<String> = source.damage.iter().map(|(_, what)| what.clone()).collect();

@@ -14,7 +14,6 @@ use super::error::BackupError;
 use super::files::{self, LogReader};
 use super::manifest::Manifest;
 use super::position::OnProgress;
-use crate::codec;
 use crate::journal::files::RecordFiles;
 use crate::log::record::Kind;
 use crate::log::recovery;
@@ -24,6 +23,7 @@ use crate::snapshot::store;
 use crate::stored::{Identity, KnownDisks, LogIdRow};
 use crate::types::{RaftEntry, RaftPayload};
 use crate::verify::replica_files;
+use crate::{codec, framed_file};
 
 /// A backup or data directory whose files, except for the journal, have been checked.
 pub(crate) struct Source {
@@ -55,7 +55,11 @@ impl Source {
             return Err(BackupError::Incompatible("the directory is neither a backup nor a data directory".to_owned()));
         }
         let name = if is_backup { files::IDENTITY } else { "identity" };
-        let owner = files::read_value::<Identity>(disk, name).await.map_err(io())?;
+        let mut owner = files::read_value::<Identity>(disk, name).await.map_err(io())?;
+        if owner.is_none() && !is_backup {
+            // Extra bytes do not hide the owner; the check of the files reports them.
+            owner = framed_file::read::<Identity>(disk, name).await.ok().flatten();
+        }
         let manifest = files::read_value::<Manifest>(disk, files::MANIFEST).await.map_err(io())?;
         let Some(identity) = manifest.map(|manifest| manifest.identity).or(owner) else {
             let reason = "the replica that owns the directory is unknown".to_owned();

@@ -101,16 +101,39 @@ impl RecordFiles {
     }
 
     /// Shortens the plain file that contains `offset` to `length` bytes, unless an intact frame follows, as it does
-    /// during the log replay. Only the appender may do this to a file that is not full.
-    pub(super) fn trim(&self, offset: u64, length: u64) -> io::Result<()> {
-        let Some(plain) = self.plain(offset)? else { return Ok(()) };
-        let bytes = ready(plain.file.len())?.saturating_sub(length);
-        if bytes > 0 && self.reader(offset)?.scan(plain.range.start + length..plain.range.end)?.frames.is_empty() {
+    /// during the log replay. While a replica runs, only the appender may do this to a file that is not full.
+    pub(crate) fn trim(&self, offset: u64, length: u64) -> io::Result<()> {
+        if let Some(bytes) = self.extra_bytes(offset, length)? {
             let file = ready(self.records.open(&file_name(offset)))?;
             ready(file.set_len(length))?;
             tracing::warn!(file = file_name(offset), bytes, "bytes after the last record of a file were removed");
         }
         Ok(())
+    }
+
+    /// Returns the number of bytes that [`Self::trim`] would remove, if any.
+    fn extra_bytes(&self, offset: u64, length: u64) -> io::Result<Option<u64>> {
+        let Some(plain) = self.plain(offset)? else { return Ok(None) };
+        let bytes = ready(plain.file.len())?.saturating_sub(length);
+        let is_extra =
+            bytes > 0 && self.reader(offset)?.scan(plain.range.start + length..plain.range.end)?.frames.is_empty();
+        Ok(is_extra.then_some(bytes))
+    }
+
+    /// Returns an offset in each plain file that has extra bytes after its last record, and the right length of the
+    /// file. Without the `end` of the journal, only full files are checked.
+    pub(crate) fn overlong(&self, end: Option<u64>) -> io::Result<Vec<(u64, u64)>> {
+        let mut found = Vec::new();
+        for range in self.plain_ranges()? {
+            let end = range.end.min(end.unwrap_or(u64::MAX));
+            if range.start < end
+                && let [Some(last), _] = self.neighbours(&(end..end))?
+                && self.extra_bytes(last.offset, last.end_in_file())?.is_some()
+            {
+                found.push((last.offset, last.end_in_file()));
+            }
+        }
+        Ok(found)
     }
 
     /// Opens or creates the plain file that contains `offset`. A directory of that name is moved aside.

@@ -12,7 +12,8 @@ use crate::backup::replay::Refill;
 use crate::backup::source::Source;
 use crate::backup::{BackupError, OnProgress, Point};
 use crate::blobs::dir::{self, BlobDir};
-use crate::journal::JournalRange;
+use crate::journal::{JournalRange, RECORDS_DIR, file_name};
+use crate::network::disks;
 use crate::{identity, metadata_files};
 
 /// The condition of one directory.
@@ -48,6 +49,12 @@ async fn report(dir: &Arc<dyn Disk>, on_progress: &mut OnProgress<'_>) -> Result
     let (mut damage, mut notes) = (inspection.findings(&source), Vec::new());
     if !inspection.is_reached && source.damage.is_empty() {
         damage.push("the log does not continue from the snapshot".to_owned());
+    }
+    if !source.is_backup {
+        let overlong = source.records.overlong(inspection.journal_end());
+        for (offset, _) in overlong.map_err(BackupError::io("reading the journal"))? {
+            damage.push(format!("{RECORDS_DIR}/{} has extra bytes at its end", file_name(offset)));
+        }
     }
     for range in &(&inspection.unreadable | &inspection.lost) & &inspection.accepted {
         notes.push(format!("accepted loss at {}", JournalRange::describe(&source.records, range)));
@@ -91,12 +98,16 @@ pub fn merge<'a>(
     })
 }
 
-/// Corrects flipped bits in the files that identify a data directory. This needs no other directory.
+/// Corrects flipped bits and extra bytes in the metadata of a data directory. This needs no other directory.
 async fn correct_metadata(dir: &Arc<dyn Disk>) -> io::Result<Vec<String>> {
-    if dir.open_existing(identity::FILE).await.is_err() {
+    if !dir.list().await?.iter().any(|name| name == identity::FILE || name == disks::FILE) {
         return Ok(Vec::new());
     }
-    Ok(metadata_files::correct(dir).await?.iter().map(|name| format!("{name}: corrected a flipped bit")).collect())
+    let corrected = metadata_files::correct(dir).await?;
+    let mut repairs: Vec<String> = corrected.iter().map(|name| format!("{name}: corrected a flipped bit")).collect();
+    let trimmed = metadata_files::trim(dir).await?;
+    repairs.extend(trimmed.iter().map(|name| format!("{name}: removed extra bytes")));
+    Ok(repairs)
 }
 
 /// Fails unless all `sources` are linked by the disk ids that replicas record of each other. The group id alone is
@@ -153,7 +164,10 @@ async fn repair_journal(
     sources: &[Source],
     on_progress: &mut OnProgress<'_>,
 ) -> Result<Vec<String>, BackupError> {
-    let damaged = Box::pin(Inspection::of(target, Point::Newest, on_progress)).await?.unreadable;
+    let (end, damaged) = {
+        let inspection = Box::pin(Inspection::of(target, Point::Newest, on_progress)).await?;
+        (inspection.journal_end(), inspection.unreadable)
+    };
     let mut refill = Refill { missing: damaged.clone(), writer: Some(target.records.writer()) };
     for source in sources {
         refill.copy(&source.records, on_progress).await?;
@@ -164,5 +178,12 @@ async fn repair_journal(
     // The target has applied the entries of these records, even if its log does not say that they are committed.
     refill.replay(target, Point::Newest, on_progress).await?;
     let repaired = without(&damaged, &refill.missing).into_iter();
-    Ok(repaired.map(|range| format!("the journal at {}", JournalRange::describe(&target.records, range))).collect())
+    let mut repairs: Vec<String> =
+        repaired.map(|range| format!("the journal at {}", JournalRange::describe(&target.records, range))).collect();
+    let io = || BackupError::io("repairing the journal");
+    for (offset, length) in target.records.overlong(end).map_err(io())? {
+        target.records.trim(offset, length).map_err(io())?;
+        repairs.push(format!("{RECORDS_DIR}/{}: removed extra bytes", file_name(offset)));
+    }
+    Ok(repairs)
 }

@@ -50,10 +50,14 @@ async fn check_file<T: DeserializeOwned>(
     name: &str,
     is_required: bool,
 ) -> Option<(DataKind, String)> {
-    match framed_file::read::<T>(disk, name).await {
+    let found = framed_file::read::<T>(disk, name).await.map(|value| value.map(drop)).map_err(drop);
+    match found {
         Ok(None) if is_required => Some((DataKind::Metadata, format!("{name} is missing"))),
-        Ok(_) => None,
-        Err(_) => Some((DataKind::Metadata, format!("{name} cannot be read"))),
+        Ok(None) => None,
+        Ok(Some(())) => framed_file::trimmed_length(disk, name)
+            .await
+            .map(|_| (DataKind::Metadata, format!("{name} has extra bytes at its end"))),
+        Err(()) => Some((DataKind::Metadata, format!("{name} cannot be read"))),
     }
 }
 
