@@ -438,3 +438,18 @@ async fn extra_bytes_are_reported_and_removed_by_merge() {
         assert!(offline::check(&device.open(), &mut |_| {}).await.expect("read").damage.is_empty(), "{name}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn lost_identities_are_rewritten_by_merge() {
+    let group = crash_all(backed_up_group(3).await.0);
+    let devices: Vec<Device> = group.devices.values().map(Device::copy).collect();
+    let identities = || devices.iter().map(|device| device.contents("", "identity")).collect::<Vec<_>>();
+    let intact = identities();
+    for (device, fault) in devices.iter().zip([Fault::Zero, Fault::Delete, Fault::Cut(9)]) {
+        damage(device, "", "identity", fault).await;
+    }
+    let disks: Vec<_> = devices.iter().map(Device::open).collect();
+    offline::merge(&disks[..1], &mut |_| {}).await.expect_err("no peer knows the owner");
+    offline::merge(&disks, &mut |_| {}).await.expect("merged");
+    assert_eq!(identities(), intact);
+}

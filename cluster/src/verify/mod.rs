@@ -81,6 +81,11 @@ pub fn merge<'a>(
         let (mut sources, mut repairs) = (Vec::new(), Vec::new());
         for dir in dirs {
             repairs.push(correct_metadata(dir).await.map_err(io())?);
+        }
+        for (at, dir) in dirs.iter().enumerate() {
+            if Box::pin(replica_files::repair_identity(dir, dirs)).await.map_err(io())? {
+                repairs[at].push(format!("{}: rewritten", identity::FILE));
+            }
             sources.push(Source::open(dir, on_progress).await?);
         }
         check_group(&sources)?;

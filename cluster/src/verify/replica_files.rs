@@ -184,6 +184,42 @@ pub(crate) async fn repair(dir: &Arc<dyn Disk>, others: &[Arc<dyn Disk>]) -> io:
     Ok(merge.repaired)
 }
 
+/// Rewrites the unreadable identity of `dir` from what `all` directories have recorded, and returns `true` if it did.
+/// Incarnation ids are random, so a peer that has recorded one of this directory's knows which replica it belongs to.
+///
+/// # Errors
+/// Fails if `dir` cannot be read or written.
+pub(crate) async fn repair_identity(dir: &Arc<dyn Disk>, all: &[Arc<dyn Disk>]) -> io::Result<bool> {
+    if read::<Identity>(dir, identity::FILE).await.is_some() {
+        return Ok(false);
+    }
+    let Some(starts) = read::<KnownIncarnations>(dir, incarnations::FILE).await else { return Ok(false) };
+    let (mut owners, mut taken, mut province) = (BTreeSet::<(u64, u64)>::new(), Vec::<Identity>::new(), None);
+    for peer in all {
+        let theirs = read::<Identity>(peer, identity::FILE).await;
+        taken.extend(theirs);
+        let known_disks: KnownDisks = read(peer, disks::FILE).await.unwrap_or_default();
+        let known_starts: KnownIncarnations = read(peer, incarnations::FILE).await.unwrap_or_default();
+        for (node, known) in known_starts.others {
+            if starts.own.contains(&known.incarnation) {
+                owners.extend(known_disks.disks.get(&node).map(|disk| (node, *disk)));
+                province = province.or(theirs.map(|identity| identity.province));
+            }
+        }
+    }
+    if province.is_none() {
+        let own = Box::pin(Directory::open(dir, &mut EntryPool::default())).await?;
+        province = own.snapshot.map(|found| found.head.province);
+    }
+    let (Some(province), Some((node, disk))) = (province, owners.pop_first()) else { return Ok(false) };
+    let owner = Identity { province, node, disk };
+    if !owners.is_empty() || taken.contains(&owner) {
+        return Ok(false);
+    }
+    framed_file::write(dir, identity::FILE, &owner).await?;
+    Ok(true)
+}
+
 /// The repair of one directory.
 struct Merge {
     own: Directory,
