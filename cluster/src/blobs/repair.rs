@@ -15,7 +15,7 @@ pub(crate) fn referenced(state: &State) -> BTreeSet<BlobId> {
 }
 
 /// Returns the most frequent byte at each position.
-fn majority(parts: &[Vec<u8>]) -> Vec<u8> {
+pub(crate) fn majority(parts: &[Vec<u8>]) -> Vec<u8> {
     if parts.iter().all(|part| *part == parts[0]) {
         return parts[0].clone();
     }

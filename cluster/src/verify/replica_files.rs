@@ -171,6 +171,9 @@ pub(crate) async fn repair(dir: &Arc<dyn Disk>, others: &[Arc<dyn Disk>]) -> io:
     for name in metadata_files::correct(dir).await? {
         repaired.push((DataKind::Metadata, format!("{name}: corrected a flipped bit")));
     }
+    if let Some(name) = Box::pin(merge_snapshot(dir, others)).await? {
+        repaired.push((DataKind::Snapshot, format!("{name}: merged from its copies")));
+    }
     let mut pool = EntryPool::default();
     let own = Box::pin(Directory::open(dir, &mut pool)).await?;
     let mut peers = Vec::new();
@@ -404,6 +407,50 @@ impl Merge {
     }
 }
 
+/// Replaces an unusable newest snapshot with the majority of each byte of the snapshots of the same entry, if the result
+/// has the right digest. Returns the name of the replaced file.
+async fn merge_snapshot(dir: &Arc<dyn Disk>, others: &[Arc<dyn Disk>]) -> io::Result<Option<String>> {
+    let own = dir.subdir("snapshots").await?;
+    let newest = own.list().await?.into_iter().rfind(|name| store::parse_name(name).is_some());
+    let Some(name) = newest else { return Ok(None) };
+    let (mut copies, mut longest) = (Vec::new(), 0_u64);
+    let mut roots = vec![dir.clone()];
+    roots.extend_from_slice(others);
+    for root in roots {
+        let snapshots = root.subdir("snapshots").await?;
+        if damage::examine(&snapshots, &name, None).await.is_ok() {
+            return Ok(None);
+        }
+        let Ok(copy) = snapshots.open_existing(&name).await else { continue };
+        let length = copy.len().await?;
+        longest = longest.max(length);
+        copies.push((copy, length));
+    }
+    if copies.len() < 2 {
+        return Ok(None);
+    }
+    let target = own.open(store::RECEIVING).await?;
+    for offset in (0..longest).step_by(file::CHUNK_BYTES) {
+        let mut parts = Vec::new();
+        for (copy, length) in &copies {
+            let mut part = vec![0_u8; length.saturating_sub(offset).min(file::CHUNK_BYTES as u64) as usize];
+            if !part.is_empty() && copy.read_at(offset, &mut part).await.is_err() {
+                part.clear();
+            }
+            parts.push(part);
+        }
+        target.write_at(offset, &blobs::repair::majority(&parts)).await?;
+    }
+    let Ok(merged) = damage::examine(&own, store::RECEIVING, None).await else {
+        own.remove(store::RECEIVING).await?;
+        return Ok(None);
+    };
+    merged.correct(&own, store::RECEIVING).await?;
+    own.rename(store::RECEIVING, &name).await?;
+    own.sync_dir().await?;
+    Ok(Some(name))
+}
+
 /// Durably copies the snapshot of `holder`, with its corrections, to the snapshot directory `to`.
 async fn copy_snapshot(holder: &Directory, to: &Arc<dyn Disk>) -> io::Result<()> {
     let (name, found) = (store::name(holder.snapshot_end), holder.snapshot.as_ref().expect("a holder has one"));
@@ -526,6 +573,18 @@ mod tests {
             assert_eq!(entries(device).await, original);
         }
         assert!(devices[2].names("log").iter().any(|name| name == suspect_mark::FILE));
+    }
+
+    #[tokio::test]
+    async fn snapshot_damaged_everywhere_at_different_places_is_merged() {
+        let devices = group().await;
+        for (device, distance) in devices.iter().zip([1_usize, 5, 9]) {
+            device.edit("snapshots", &device.names("snapshots")[0], |bytes| {
+                let at = bytes.len() - distance;
+                bytes[at] ^= 0xff;
+            });
+        }
+        assert_eq!(merge(&devices).await, [true; 3]);
     }
 
     #[tokio::test]
