@@ -108,6 +108,7 @@ impl Filler {
     /// Runs until the replica stops.
     pub(crate) async fn run(self) {
         let (mut round, mut unfilled_since) = (Round::default(), BTreeMap::new());
+        self.recall_losses().await;
         loop {
             self.wait(&round.tried).await;
             if self.is_index_corrupt() {
@@ -127,6 +128,21 @@ impl Filler {
                 self.report(&round, &mut unfilled_since).await;
             }
         }
+    }
+
+    async fn recall_losses(&self) {
+        if self.store.view().progress.reported.is_empty() {
+            return;
+        }
+        let mut unanswered: Vec<u64> = self.peers.status.borrow().others().into_keys().collect();
+        unanswered.push(self.peers.link.node);
+        unanswered.sort_unstable();
+        let now_ms = self.clock.wall_ms();
+        let recall = move |store: JournalStore| async move {
+            store.recall_losses(&unanswered, now_ms);
+            Ok(())
+        };
+        let _ = self.blocking(recall).await;
     }
 
     fn is_index_corrupt(&self) -> bool {
@@ -163,7 +179,12 @@ impl Filler {
         let accepted: RangeSet<u64> =
             self.shared.state.read().accepted_losses().filter(|range| !range.is_empty()).collect();
         if accepted != self.store.view().accepted {
-            self.store.update(|view| view.accepted = accepted);
+            self.store.update(|view| {
+                for range in accepted.iter() {
+                    view.progress.reported.remove(range.clone());
+                }
+                view.accepted = accepted;
+            });
         }
     }
 
@@ -284,7 +305,11 @@ impl Filler {
                 continue;
             }
             let offsets = gap.clone();
-            let describe = |store: JournalStore| async move { Ok(JournalRange::describe(store.files(), offsets)) };
+            let describe = |store: JournalStore| async move {
+                // The next round saves the index again.
+                let _ = store.note_reported(&offsets);
+                Ok(JournalRange::describe(store.files(), offsets))
+            };
             let Ok(range) = self.blocking(describe).await else { return };
             let known = view.losses.iter().find(|loss| loss.range.offsets == *gap);
             let is_accepted = covers(&view.accepted, gap);

@@ -22,6 +22,8 @@ pub(crate) struct Progress {
     pub(crate) gaps: RangeSet<u64>,
     /// The part of `gaps` that the index does not cover. It may hold records of any stream.
     pub(crate) unindexed: RangeSet<u64>,
+    /// The part of `gaps` that was reported as a loss and is not accepted. A restart reports it again at once.
+    pub(crate) reported: RangeSet<u64>,
     /// Offset at which the scrub continues after a restart.
     pub(crate) scrubbed: u64,
 }
@@ -42,6 +44,7 @@ impl Progress {
     pub(super) fn close(&mut self, range: Range<u64>) {
         if !range.is_empty() {
             self.gaps.remove(range.clone());
+            self.reported.remove(range.clone());
             self.unindexed.remove(range);
         }
     }

@@ -13,7 +13,7 @@ use tokio::sync::watch;
 
 use super::files::{RecordFiles, file_name};
 use super::frame::{Extent, Frame};
-use super::health::{JournalHealth, JournalLoss};
+use super::health::{JournalHealth, JournalLoss, JournalRange};
 use super::index::{Index, IndexEntries};
 use super::progress::{JournalEnd, Progress, bytes_in, covers};
 use super::reader::Scan;
@@ -223,6 +223,28 @@ impl JournalStore {
             tracing::warn!(offsets = ?range, file = file_name(range.start), "records of the journal are damaged");
             self.update(|view| view.progress.gaps.insert(range.clone()));
         }
+    }
+
+    /// Durably notes that `gap` is reported as a loss, unless the loss is accepted.
+    pub(super) fn note_reported(&self, gap: &Range<u64>) -> io::Result<()> {
+        let view = self.view();
+        if covers(&view.progress.reported, gap) || covers(&view.accepted, gap) {
+            return Ok(());
+        }
+        self.update(|view| view.progress.reported.insert(gap.clone()));
+        self.save_index()
+    }
+
+    /// Reports the losses of the previous process as unconfirmed, until the replicas `unanswered` are asked again.
+    pub(super) fn recall_losses(&self, unanswered: &[u64], since_ms: u64) {
+        let loss = |gap: &Range<u64>| JournalLoss {
+            range: JournalRange::describe(self.files(), gap.clone()),
+            unanswered: unanswered.to_vec(),
+            is_accepted: false,
+            since_ms,
+        };
+        let losses: Vec<JournalLoss> = self.view().progress.reported.iter().map(loss).collect();
+        self.update(|view| view.losses = losses);
     }
 
     /// Runs `work` on the index of `view`. Returns `None`, and has the index rebuilt, if it is corrupt.

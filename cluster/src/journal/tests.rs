@@ -409,3 +409,20 @@ async fn archived_files_are_readable_and_repairable() {
     assert_eq!(device.names(RECORDS_DIR), names[3..]);
     sample.assert_readable(&store);
 }
+
+#[tokio::test]
+async fn reported_loss_is_recalled_after_a_restart_until_it_is_filled() {
+    let (dir, sample) = (tempfile::tempdir().unwrap(), Sample::new(10, 2));
+    let (disk, gap) = (real_disk(&dir), sample.frames[5].clone());
+    let store = sample.stored(&disk).await;
+    store.note_damage(&gap);
+    store.note_reported(&gap).unwrap();
+    drop(store);
+
+    let store = open(&disk, sample.end(10)).await;
+    store.recall_losses(&[1], 0);
+    assert_eq!(store.health().losses[0].range.offsets, gap);
+    assert!(store.view().lost.is_empty());
+    fill(&store, &store).await;
+    assert!(store.health().losses.is_empty() && store.view().progress.reported.is_empty());
+}
