@@ -441,7 +441,16 @@ async fn extra_bytes_are_reported_and_removed_by_merge() {
 
 #[tokio::test(start_paused = true)]
 async fn lost_identities_are_rewritten_by_merge() {
-    let group = crash_all(backed_up_group(3).await.0);
+    let mut group = crash_all(backed_up_group(3).await.0);
+    // A restarted replica takes part only after a peer has recorded its incarnation.
+    for node in 1..=3 {
+        group.start_node(node).await.expect("starts again");
+    }
+    let last = propose(group.replica(group.leader().await), tick()).await.index;
+    for node in 1..=3 {
+        until(group.replica(node), "the entry", |status| status.applied >= last).await;
+    }
+    let group = crash_all(group);
     let devices: Vec<Device> = group.devices.values().map(Device::copy).collect();
     let identities = || devices.iter().map(|device| device.contents("", "identity")).collect::<Vec<_>>();
     let intact = identities();
