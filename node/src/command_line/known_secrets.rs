@@ -35,9 +35,14 @@ fn read(dir: &Path) -> io::Result<Option<Fingerprints>> {
     Ok((encode(&known)? == bytes).then_some(known))
 }
 
-/// Describes the damage of the stored fingerprints, if there is any.
+/// Describes the damage of the stored fingerprints, if there is any. Only a backup must have them: an operator removes
+/// them from a data directory to change a secret.
 pub(super) fn damage(dir: &Path) -> Option<String> {
+    let is_backup = dir.join("manifest").is_file() || dir.join("backup").is_file();
     match read(dir) {
+        Ok(_) if is_backup && !dir.join(FILE).exists() => {
+            Some(format!("{FILE} is missing, so the secrets cannot be checked; a running node writes it again"))
+        }
         Ok(Some(_)) => None,
         Ok(None) => {
             Some(format!("{FILE} is damaged, so the secrets cannot be checked; a running node writes it again"))
@@ -85,7 +90,7 @@ pub(super) fn store(dir: &Path, settings: &Settings) -> io::Result<()> {
     let mut all = known.clone().unwrap_or_default();
     all.extend(fingerprints::of(settings));
     match known {
-        Some(known) if known == all => return Ok(()),
+        Some(known) if known == all && dir.join(FILE).exists() => return Ok(()),
         Some(_) => {}
         None => tracing::warn!(dir = %dir.display(), "{FILE} is damaged; writing it again"),
     }
@@ -147,6 +152,16 @@ mod tests {
         }
         check(dir.path(), &own).expect("the node starts");
         store(dir.path(), &own).expect("written again");
+        assert_eq!(damage(dir.path()), None);
+    }
+
+    #[test]
+    fn missing_file_is_damage_only_in_a_backup() {
+        let dir = tempfile::tempdir().expect("a directory");
+        assert_eq!(damage(dir.path()), None);
+        fs::write(dir.path().join("manifest"), b"").expect("written");
+        assert!(damage(dir.path()).is_some_and(|what| what.contains("is missing")));
+        store(dir.path(), &settings(&pepper(1, "5a"))).expect("noted");
         assert_eq!(damage(dir.path()), None);
     }
 
