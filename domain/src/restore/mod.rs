@@ -6,6 +6,7 @@
 //!  payouts are held   numbers skip ahead   lost payouts appear   lost payouts are deducted, the hold ends
 //! ```
 
+pub(crate) mod debt;
 pub mod fence;
 pub mod hold;
 pub mod release;

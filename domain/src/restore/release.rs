@@ -7,16 +7,15 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::accounting::balancing::{DifferenceStatus, suspense};
-use crate::accounting::clearing::write;
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::posting;
-use crate::accounting::settlement::{Settlement, SettlementStatus, expected};
+use crate::accounting::settlement::SettlementStatus;
 use crate::base::ids::DifferenceId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::ledger::LedgerAccount;
-use crate::restore::hold;
+use crate::restore::{debt, hold};
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
@@ -91,7 +90,7 @@ pub(crate) fn release_payouts(state: &mut State, command: &ReleasePayouts) -> Re
         matches!(row.status, SettlementStatus::Drawn | SettlementStatus::Approved | SettlementStatus::Returned)
     });
     for row in unpaid.cloned().collect::<Vec<_>>() {
-        deduct_debt(state, row);
+        debt::deduct(state, row);
     }
     state.restore.hold = None;
     state.restore.released.extend(hold);
@@ -110,35 +109,4 @@ fn charge(state: &mut State, id: DifferenceId, fen: Money, payee: &Counterparty)
     });
     posting::post(state, PostingReason::Parked(id), LedgerAccount::Suspense, account, item);
     posting::carry(state, payee, account, -item);
-}
-
-/// Reduces the payout of a settlement that was drawn before its counterparty's debt was known.
-fn deduct_debt(state: &mut State, mut row: Settlement) {
-    #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::LostPayoutNotDeducted) {
-        return;
-    }
-    // A drawn settlement takes its part of the carried amount only when it is approved.
-    let drawn = state.settlements_of(&row.counterparty).filter(|other| other.status == SettlementStatus::Drawn);
-    let pending: Money = drawn.map(|other| other.carried - other.carried_in).sum();
-    let party = write::party_mut(state, &row.counterparty);
-    let amount = row.payout.min(-(party.carried + pending));
-    if !amount.is_positive() {
-        return;
-    }
-    row.payout -= amount;
-    row.carried_in -= amount;
-    if row.status == SettlementStatus::Returned {
-        party.carried += amount;
-        party.returned -= amount;
-        if row.payout == Money::ZERO {
-            row.status = SettlementStatus::Approved;
-        }
-    } else if row.status == SettlementStatus::Approved {
-        party.carried += amount;
-        state.accounting.settlements.in_flight -= amount;
-        let account = row.counterparty.account().expect("a settled counterparty has an account");
-        posting::post(state, PostingReason::Settlement(row.id), LedgerAccount::PayoutsInFlight, account, amount);
-    }
-    expected::store(state, row);
 }

@@ -7,6 +7,7 @@ use crate::accounting::settlement::{Payout, Settlement, SettlementStatus, expect
 use crate::base::ids::SettlementId;
 use crate::ledger::LedgerAccount;
 use crate::rails::call::Call;
+use crate::restore::debt;
 use crate::sps::events::{SpEvent, notify};
 use crate::state::State;
 use crate::state::journal::PostingReason;
@@ -36,7 +37,7 @@ pub(crate) fn failed(state: &mut State, id: SettlementId, call: &Call) {
 pub(super) fn return_payout(state: &mut State, id: SettlementId, from: LedgerAccount) {
     let (row, payout) = newest_payout(state, id);
     payout.is_returned = true;
-    let account = payout.account;
+    let (account, instructed_on) = (payout.account, payout.day);
     posting::post(
         state,
         PostingReason::Settlement(id),
@@ -50,7 +51,9 @@ pub(super) fn return_payout(state: &mut State, id: SettlementId, from: LedgerAcc
     if let Counterparty::Sp(sp) = row.counterparty {
         notify::publish_sp_event(state, sp, SpEvent::PayoutReturned { settlement: id, amount: row.payout });
     }
-    expected::store(state, Settlement { status: SettlementStatus::Returned, paid_on: None, ..row });
+    let row = Settlement { status: SettlementStatus::Returned, paid_on: None, ..row };
+    expected::store(state, row.clone());
+    debt::deduct_from_returned(state, row, instructed_on);
 }
 
 fn newest_payout(state: &mut State, id: SettlementId) -> (Settlement, &mut Payout) {
