@@ -462,3 +462,17 @@ async fn lost_identities_are_rewritten_by_merge() {
     offline::merge(&disks, &mut |_| {}).await.expect("merged");
     assert_eq!(identities(), intact);
 }
+
+#[tokio::test(start_paused = true)]
+async fn outdated_manifest_does_not_hide_later_entries() {
+    let (group, backup) = (MemoryGroup::start(1).await, Device::default());
+    let (mut reached, mut manifests, mut last) = (keep(&group, 1, &backup), Vec::new(), 0);
+    for number in 0..3 {
+        last = propose(group.replica(1), open_account(number)).await.index;
+        within("the backup", reached.wait_for(|reached| *reached >= last)).await.expect("it is kept");
+        manifests.push(backup.edit("", "manifest", |bytes| bytes.clone()));
+    }
+    let copy = backup.copy();
+    copy.edit("", "manifest", |bytes| bytes.clone_from(&manifests[0]));
+    assert!(check(&copy, Point::Newest).await.expect("it is intact").entry >= last, "entries are hidden");
+}

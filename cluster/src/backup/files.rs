@@ -94,6 +94,14 @@ impl LogFile {
         format!("{LOG}{:016x}", self.first)
     }
 
+    /// Returns this part of the file together with the intact entries that directly follow it.
+    pub(super) async fn extended(self, disk: &Arc<dyn Disk>) -> io::Result<Self> {
+        let mut reader = LogReader::open(disk, Self { next: u64::MAX, bytes: u64::MAX, ..self }).await?;
+        (reader.seen, reader.intact, reader.read_bytes) = (self, self, self.bytes.min(reader.file_bytes));
+        while reader.next().await.is_some() {}
+        Ok(reader.intact)
+    }
+
     /// Appends `entries` durably. An entry always has the same bytes at the same place, so this also completes a torn
     /// write or repairs damage, and the file is never truncated.
     pub(super) async fn append(&mut self, disk: &Arc<dyn Disk>, entries: &[RaftEntry]) -> io::Result<()> {

@@ -46,6 +46,21 @@ impl Manifest {
         Ok(manifest)
     }
 
+    /// Adds the intact entries after the listed end. They were applied, and there may be many: in a copy of a backup
+    /// that was in use, the manifest can be older than the log files.
+    pub(super) async fn with_unlisted_entries(mut self, disk: &Arc<dyn Disk>) -> io::Result<Self> {
+        let open = self.open_log();
+        for name in disk.list().await? {
+            let Some(first) = files::log_first(&name).filter(|first| *first >= open.first) else { continue };
+            let listed = if first == open.first { open } else { LogFile::empty(first) };
+            let found = listed.extended(disk).await?;
+            if found != listed {
+                self.put_log(found);
+            }
+        }
+        Ok(self)
+    }
+
     /// Adds or updates a log file. Only the last one may be empty.
     pub(super) fn put_log(&mut self, log: LogFile) {
         self.logs.insert(log.first, log);

@@ -99,7 +99,7 @@ impl Source {
         // All files are opened first, so that they stay readable if the writer prunes them.
         let snapshots = loop {
             let stored = files::read_value::<Manifest>(&disk, files::MANIFEST).await?;
-            self.last_entry = stored.as_ref().map(|manifest| manifest.last_entry().unwrap_or(0));
+            let is_end_known = stored.is_some();
             let manifest = match stored {
                 Some(manifest) => manifest,
                 None => Manifest::infer(&disk, self.identity).await?,
@@ -110,8 +110,10 @@ impl Source {
                 let opened = files::open_snapshot(&disk, &name).await;
                 snapshots.push((name, opened));
             }
+            let extended = manifest.clone().with_unlisted_entries(&disk).await?;
+            self.last_entry = is_end_known.then(|| extended.last_entry().unwrap_or(0));
             self.log.files.clear();
-            for log in manifest.logs.values() {
+            for log in extended.logs.values() {
                 self.log.files.push_back(LogReader::open(&disk, *log).await?);
             }
             let now = files::read_value::<Manifest>(&disk, files::MANIFEST).await?;
