@@ -7,6 +7,7 @@ use rangemap::RangeSet;
 
 use super::error::BackupError;
 use super::files;
+use super::journal_sum::{FOREIGN, JournalSum};
 use super::position::{OnProgress, Point};
 use super::replay::{self, Refill, Replay};
 use super::source::Source;
@@ -38,12 +39,13 @@ pub(crate) struct Inspection {
     pub(crate) unwritten_bytes: u64,
     /// `true` if the log leads to the restore point.
     pub(crate) is_reached: bool,
+    has_foreign_records: bool,
 }
 
 impl Inspection {
     pub(crate) async fn of(source: &Source, to: Point, on_progress: &mut OnProgress<'_>) -> Result<Self, BackupError> {
         let io = || BackupError::io("reading the journal");
-        let intact = intact_offsets(source, on_progress).map_err(io())?;
+        let (intact, sum) = intact_offsets(source, on_progress).map_err(io())?;
         let (tail, mut written) = (end_of(&intact), source.synced.clone());
         // A replica appends in order, so only what follows its last intact record can be an unfinished write.
         written.extend((!source.is_backup && tail > 0).then_some(0..tail));
@@ -65,6 +67,7 @@ impl Inspection {
             lost: refill.missing,
             unwritten_bytes: replay.encoder.end().saturating_sub(tail.max(end_of(&written))),
             is_reached: replay.has_reached(source, to),
+            has_foreign_records: sum.contradicts(&source.journal_sum),
             replay,
         })
     }
@@ -77,6 +80,7 @@ impl Inspection {
     /// Describes each damaged file, and each range of records that is damaged or lacking and not accepted as lost.
     pub(crate) fn findings(&self, source: &Source) -> Vec<String> {
         let mut findings: Vec<String> = source.damage.iter().map(|(_, what)| what.clone()).collect();
+        findings.extend(self.has_foreign_records.then(|| FOREIGN.to_owned()));
         let lacking = without(&self.lost, &self.unreadable);
         for (what, offsets) in [("the journal is damaged at", &self.unreadable), ("it lacks the journal at", &lacking)]
         {
@@ -114,6 +118,8 @@ pub(super) async fn approve(
         format!(
             "the requested point cannot be restored: {points}; use another source, or restore with --to-entry and --allow-damage"
         )
+    } else if inspection.has_foreign_records {
+        "use another source, or remove the record files that came from another backup".to_owned()
     } else if has_loss && tolerance < Tolerance::Loss {
         "use another source, or restore without these records or blobs with --allow-loss".to_owned()
     } else if !findings.is_empty() && tolerance < Tolerance::Damage {
@@ -133,17 +139,18 @@ fn end_of(set: &RangeSet<u64>) -> u64 {
     set.iter().next_back().map_or(0, |range| range.end)
 }
 
-fn intact_offsets(source: &Source, on_progress: &mut OnProgress<'_>) -> io::Result<RangeSet<u64>> {
+fn intact_offsets(source: &Source, on_progress: &mut OnProgress<'_>) -> io::Result<(RangeSet<u64>, JournalSum)> {
     let end = end_of(&source.synced).max(source.records.plain_ranges()?.last().map_or(0, |range| range.end));
-    let (mut intact, mut offset) = (RangeSet::new(), 0);
+    let (mut intact, mut sum, mut offset) = (RangeSet::new(), JournalSum::default(), 0);
     while offset < end {
         on_progress(&format!("reading the journal: {} %", offset * 100 / end));
         let scan = source.records.scan(offset..end)?;
         intact.insert(offset..scan.end);
         scan.damaged.into_iter().for_each(|range| intact.remove(range));
+        sum.add_listed(scan.frames, &source.journal_sum);
         offset = scan.end;
     }
-    Ok(intact)
+    Ok((intact, sum))
 }
 
 /// Returns `true` if the place of `frame` holds bytes that an interrupted write of it cannot have left.

@@ -10,6 +10,7 @@ use rangemap::RangeSet;
 use serde::{Deserialize, Serialize};
 
 use super::files::{self, LogFile, LogReader};
+use super::journal_sum::JournalSum;
 use crate::snapshot::store;
 use crate::stored::{Identity, LogIdRow};
 
@@ -23,13 +24,20 @@ pub(super) struct Manifest {
     pub(super) logs: BTreeMap<u64, LogFile>,
     /// The offsets of the copied journal records.
     pub(super) journal: RangeSet<u64>,
+    /// Covers every record that was ever copied.
+    pub(super) journal_sum: JournalSum,
 }
 
 impl Manifest {
     /// Lists the snapshots and log files of a directory without a manifest. Their true end is unknown.
     pub(super) async fn infer(disk: &Arc<dyn Disk>, identity: Identity) -> io::Result<Self> {
-        let mut manifest =
-            Self { identity, snapshots: BTreeMap::new(), logs: BTreeMap::new(), journal: RangeSet::new() };
+        let mut manifest = Self {
+            identity,
+            snapshots: BTreeMap::new(),
+            logs: BTreeMap::new(),
+            journal: RangeSet::new(),
+            journal_sum: JournalSum::default(),
+        };
         for name in disk.list().await? {
             if let Some(first) = files::log_first(&name) {
                 let mut reader = LogReader::open(disk, LogFile { first, next: u64::MAX, bytes: u64::MAX }).await?;
@@ -106,6 +114,7 @@ mod tests {
             snapshots: [9, 19, 29].map(|index| (LogIdRow { term: 1, node: 1, index }, index * 100)).into(),
             logs: [0, 10, 20, 30].map(|first| (first, LogFile { first, next: first + 10, bytes: 1 })).into(),
             journal: [0..100, 200..2_000, 2_100..4_000].into_iter().collect(),
+            journal_sum: JournalSum::default(),
         };
         let mut accepted = RangeSet::new();
         for (gap, kept) in [(5_000..5_001, (3, 4)), (100..200, (2, 2)), (2_000..2_100, (1, 1))] {

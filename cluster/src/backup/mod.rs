@@ -11,6 +11,7 @@ mod blobs;
 mod error;
 mod files;
 pub(crate) mod inspection;
+mod journal_sum;
 mod manifest;
 pub(crate) mod position;
 pub(crate) mod replay;

@@ -8,6 +8,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::files::{self, LogFile, LogReader};
+use super::journal_sum::{FOREIGN, JournalSum};
 use super::manifest::Manifest;
 use super::writer::{BackupWriter, Target};
 use crate::blobs::{BlobId, dir};
@@ -102,9 +103,12 @@ impl BackupScrub<'_> {
         let (writer, target) = (self.writer, self.target);
         let mut lacking: rangemap::RangeSet<u64> =
             writer.journal_store.health().losses.into_iter().map(|loss| loss.range.offsets).collect();
-        for mut rest in target.manifest().await.journal {
+        let Manifest { journal, journal_sum: listed, .. } = target.manifest().await;
+        let mut sum = JournalSum::default();
+        for mut rest in journal {
             while !rest.is_empty() {
                 let scan = target.records.scan(rest.clone())?;
+                sum.add_listed(scan.frames, &listed);
                 for range in scan.damaged {
                     target.commit(|manifest| manifest.journal.remove(range.clone())).await?;
                     writer.copy_journal(target, range.clone()).await?;
@@ -116,6 +120,9 @@ impl BackupScrub<'_> {
                 self.pass.pace(scan.end - rest.start).await;
                 rest.start = scan.end;
             }
+        }
+        if sum.contradicts(&listed) {
+            self.report(&format!("in the backup, {FOREIGN}"));
         }
         let settled = &target.manifest().await.journal | &writer.accepted_losses();
         for range in lacking.iter().flat_map(|range| settled.gaps(range)) {

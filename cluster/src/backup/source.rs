@@ -12,6 +12,7 @@ use rangemap::RangeSet;
 use super::blobs;
 use super::error::BackupError;
 use super::files::{self, LogReader};
+use super::journal_sum::JournalSum;
 use super::manifest::Manifest;
 use super::position::OnProgress;
 use crate::journal::files::RecordFiles;
@@ -40,6 +41,8 @@ pub(crate) struct Source {
     pub(super) last_entry: Option<u64>,
     /// The journal offsets that are known to have been synced.
     pub(super) synced: RangeSet<u64>,
+    /// Empty for a data directory.
+    pub(super) journal_sum: JournalSum,
     /// The intact snapshots, oldest first.
     pub(super) snapshots: Vec<SnapshotFile>,
     log: Entries,
@@ -76,6 +79,7 @@ impl Source {
             committed: u64::MAX,
             last_entry: None,
             synced: RangeSet::new(),
+            journal_sum: JournalSum::default(),
             snapshots: Vec::new(),
             log: Entries::default(),
         };
@@ -119,6 +123,7 @@ impl Source {
             let now = files::read_value::<Manifest>(&disk, files::MANIFEST).await?;
             if now.is_none_or(|now| now.snapshots == manifest.snapshots && now.logs.keys().eq(manifest.logs.keys())) {
                 self.synced = manifest.journal;
+                self.journal_sum = manifest.journal_sum;
                 break snapshots;
             }
         };

@@ -283,7 +283,11 @@ impl BackupWriter {
                 let extents = Extent::join(&scan.frames);
                 writer.write(&extents).await?;
                 writer.sync().await?;
-                target.commit(|manifest| manifest.journal.extend(extents.iter().map(Extent::range))).await?;
+                let change = |manifest: &mut Manifest| {
+                    manifest.journal.extend(extents.iter().map(Extent::range));
+                    manifest.journal_sum.add(&scan.frames);
+                };
+                target.commit(change).await?;
                 rest.start = scan.end;
             }
         }

@@ -101,6 +101,10 @@ impl Frame {
         advance(self.offset, self.bytes.len())
     }
 
+    pub(crate) fn checksum(&self) -> u32 {
+        u32::from_le_bytes(*self.bytes.first_chunk().expect("a frame starts with its checksum"))
+    }
+
     /// Returns the length of a file that ends with this frame, in bytes.
     pub(super) fn end_in_file(&self) -> u64 {
         self.offset - file_range(self.offset).start + self.bytes.len() as u64
