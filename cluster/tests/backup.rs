@@ -492,3 +492,86 @@ async fn record_file_of_another_group_is_rejected() {
     let error = result.expect_err("the records are foreign").to_string();
     assert!(error.contains("another group"), "{error}");
 }
+
+/// Each mutant fails the test of its mechanism, at the assertion that is meant for it.
+#[cfg(feature = "mutants")]
+mod mutants {
+    use mpss_cluster::backup::mutant::Mutant;
+
+    #[test]
+    #[should_panic(expected = "log-0")]
+    fn log_damage_taken_for_end_is_detected() {
+        Mutant::LogDamageTakenForEnd.plant();
+        super::any_damage_to_any_backup_file_is_rejected();
+    }
+
+    #[test]
+    #[should_panic(expected = "0000000000000000")]
+    fn journal_damage_taken_for_end_is_detected() {
+        Mutant::JournalDamageTakenForEnd.plant();
+        super::any_damage_to_any_backup_file_is_rejected();
+    }
+
+    #[test]
+    #[should_panic(expected = "snapshot-")]
+    fn snapshot_damage_ignored_is_detected() {
+        Mutant::SnapshotDamageIgnored.plant();
+        super::any_damage_to_any_backup_file_is_rejected();
+    }
+
+    #[test]
+    #[should_panic(expected = "a blob is corrupt")]
+    fn blobs_not_verified_is_detected() {
+        Mutant::BlobsNotVerified.plant();
+        super::blobs_are_backed_up_restored_and_verified();
+    }
+
+    #[test]
+    #[should_panic(expected = "entries are hidden")]
+    fn unlisted_entries_ignored_is_detected() {
+        Mutant::UnlistedEntriesIgnored.plant();
+        super::outdated_manifest_does_not_hide_later_entries();
+    }
+
+    #[test]
+    #[should_panic(expected = "the records are foreign")]
+    fn foreign_records_accepted_is_detected() {
+        Mutant::ForeignRecordsAccepted.plant();
+        super::record_file_of_another_group_is_rejected();
+    }
+
+    #[test]
+    #[should_panic(expected = "it is outside")]
+    fn outside_point_accepted_is_detected() {
+        Mutant::OutsidePointAccepted.plant();
+        super::backup_replays_to_any_point_since_oldest_snapshot();
+    }
+
+    #[test]
+    #[should_panic(expected = "the first record is lost")]
+    fn rejected_source_restored_is_detected() {
+        Mutant::RejectedSourceRestored.plant();
+        super::damaged_backup_is_restored_only_with_enough_tolerance();
+    }
+
+    #[test]
+    #[should_panic(expected = "replayed: ")]
+    fn gap_not_replayed_is_detected() {
+        Mutant::GapNotReplayed.plant();
+        super::damaged_backup_is_restored_only_with_enough_tolerance();
+    }
+
+    #[test]
+    #[should_panic(expected = "has_first_record(&backup)")]
+    fn journal_not_copied_is_detected() {
+        Mutant::JournalNotCopied.plant();
+        super::journal_gap_in_backup_is_replayed_and_copied_later();
+    }
+
+    #[test]
+    #[should_panic(expected = "it is repaired")]
+    fn not_scrubbed_is_detected() {
+        Mutant::NotScrubbed.plant();
+        super::scrub_repairs_every_backup_file();
+    }
+}

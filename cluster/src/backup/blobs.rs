@@ -18,6 +18,10 @@ pub(super) async fn check(
     mut listed: BTreeSet<BlobId>,
     on_progress: &mut OnProgress<'_>,
 ) -> io::Result<Vec<String>> {
+    #[cfg(feature = "mutants")]
+    if super::mutant::Mutant::BlobsNotVerified.is_planted() {
+        return Ok(Vec::new());
+    }
     let (source, mut damage) = (BlobDir::to_read(from).await?, Vec::new());
     listed.extend(source.list().await?);
     for id in listed {

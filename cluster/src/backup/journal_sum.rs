@@ -35,6 +35,10 @@ impl JournalSum {
 
     /// Returns `true` if all offsets of `listed` were read, and held other frames.
     pub(super) fn contradicts(&self, listed: &Self) -> bool {
+        #[cfg(feature = "mutants")]
+        if super::mutant::Mutant::ForeignRecordsAccepted.is_planted() {
+            return false;
+        }
         self.sum != listed.sum && listed.offsets.iter().all(|range| self.offsets.gaps(range).next().is_none())
     }
 }

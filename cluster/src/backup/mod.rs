@@ -13,6 +13,8 @@ mod files;
 pub(crate) mod inspection;
 mod journal_sum;
 mod manifest;
+#[cfg(feature = "mutants")]
+pub mod mutant;
 pub(crate) mod position;
 pub(crate) mod replay;
 mod restore;

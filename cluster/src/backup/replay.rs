@@ -97,6 +97,10 @@ impl Replay {
 
     /// Returns `true` if the state is known to be the one at `to`.
     pub(super) fn has_reached(&self, source: &Source, to: Point) -> bool {
+        #[cfg(feature = "mutants")]
+        if super::mutant::Mutant::OutsidePointAccepted.is_planted() {
+            return true;
+        }
         let now = self.state.now();
         match to {
             Point::Newest => source.last_entry == Some(self.last.index),
@@ -170,6 +174,10 @@ impl Refill {
         to: Point,
         on_progress: &mut OnProgress<'_>,
     ) -> Result<(), BackupError> {
+        #[cfg(feature = "mutants")]
+        if self.writer.is_some() && super::mutant::Mutant::GapNotReplayed.is_planted() {
+            return Ok(());
+        }
         let mut end = u64::MAX;
         for base in source.bases().into_iter().rev() {
             let start = base.as_ref().map_or(0, |snapshot| snapshot.head.journal_offset);

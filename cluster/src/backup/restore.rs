@@ -67,6 +67,9 @@ pub(super) async fn restore(
     if !options.initial_members.contains_key(&options.node) {
         return Err(BackupError::Incompatible(format!("replica {} is not one of the initial members", options.node)));
     }
+    #[cfg(feature = "mutants")]
+    let tolerance =
+        if super::mutant::Mutant::RejectedSourceRestored.is_planted() { Tolerance::Loss } else { tolerance };
     let (replayed, tolerated) = inspection::approve(&source, to, tolerance, on_progress).await?;
     let (position, journal_offset) = (replayed.position(), replayed.encoder.end());
     let (mut state, reached) = (replayed.state, position.entry);

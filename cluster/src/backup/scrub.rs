@@ -60,6 +60,10 @@ struct BackupScrub<'a> {
 
 impl BackupScrub<'_> {
     async fn check_all(mut self) {
+        #[cfg(feature = "mutants")]
+        if super::mutant::Mutant::NotScrubbed.is_planted() {
+            return;
+        }
         let mut results = vec![("the metadata".to_owned(), self.check_metadata().await)];
         // The journal comes first: its gaps decide whether a damaged file may be given up.
         results.push(("the journal".to_owned(), self.check_journal().await));

@@ -115,6 +115,12 @@ impl Source {
                 snapshots.push((name, opened));
             }
             let extended = manifest.clone().with_unlisted_entries(&disk).await?;
+            #[cfg(feature = "mutants")]
+            let extended = if super::mutant::Mutant::LogDamageTakenForEnd.is_planted() {
+                Manifest::infer(&disk, self.identity).await?
+            } else {
+                extended
+            };
             self.last_entry = is_end_known.then(|| extended.last_entry().unwrap_or(0));
             self.log.files.clear();
             for log in extended.logs.values() {
@@ -124,6 +130,10 @@ impl Source {
             if now.is_none_or(|now| now.snapshots == manifest.snapshots && now.logs.keys().eq(manifest.logs.keys())) {
                 self.synced = manifest.journal;
                 self.journal_sum = manifest.journal_sum;
+                #[cfg(feature = "mutants")]
+                if super::mutant::Mutant::JournalDamageTakenForEnd.is_planted() {
+                    self.synced = RangeSet::new();
+                }
                 break snapshots;
             }
         };
@@ -135,6 +145,10 @@ impl Source {
             if let Some(error) = self.add_snapshot(opened).await? {
                 self.damage.push((DataKind::Snapshot, format!("{name} is damaged or missing: {error}")));
             }
+        }
+        #[cfg(feature = "mutants")]
+        if super::mutant::Mutant::SnapshotDamageIgnored.is_planted() {
+            self.damage.retain(|(kind, _)| *kind != DataKind::Snapshot);
         }
         for mut reader in self.log.files.clone() {
             on_progress(&reader.expected.name());

@@ -274,6 +274,10 @@ impl BackupWriter {
 
     /// Copies the records in `range` that the backup lacks and the replica has.
     pub(super) async fn copy_journal(&self, target: &Target, range: Range<u64>) -> io::Result<()> {
+        #[cfg(feature = "mutants")]
+        if super::mutant::Mutant::JournalNotCopied.is_planted() {
+            return Ok(());
+        }
         let mut skipped = target.manifest().await.journal;
         skipped.extend(self.journal_store.gaps());
         let (wanted, mut writer) = (skipped.gaps(&range).collect::<Vec<_>>(), target.records.writer());
