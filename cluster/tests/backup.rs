@@ -419,6 +419,7 @@ async fn backup_without_a_blob_that_its_log_refers_to_is_rejected() {
     let import = Command::ImportFile(Box::new(command::ImportFile { counterparty: Counterparty::Bank, day, file }));
     let last = propose(group.replica(1), CommandEnvelope::internal(import)).await.index;
     within("the backup", reached.wait_for(|reached| *reached >= last)).await.expect("it is kept");
+    check(&backup, Point::Entry(1)).await.expect_err("it precedes the first command");
     check(&backup, Point::Entry(before)).await.expect("the blob is not needed yet");
     let error = check(&backup, Point::Newest).await.expect_err("the blob was never copied").to_string();
     assert!(error.contains(&hex::encode([7_u8; 32])) && error.contains("--allow-loss"), "{error}");

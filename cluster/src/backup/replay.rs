@@ -104,7 +104,8 @@ impl Replay {
         let now = self.state.now();
         match to {
             Point::Newest => source.last_entry == Some(self.last.index),
-            Point::Entry(index) => index == self.last.index,
+            // A state without a log time cannot be fenced.
+            Point::Entry(index) => now > LogTime(0) && index == self.last.index,
             Point::Time(at) => now > LogTime(0) && (self.is_past_time || now == at),
         }
     }
