@@ -55,7 +55,9 @@ impl Source {
         let has = |wanted: &str| names.iter().any(|name| name == wanted);
         let is_backup = has(files::IDENTITY) || has(files::MANIFEST);
         if !(is_backup || has("identity") || has("disks")) {
-            return Err(BackupError::Incompatible("the directory is neither a backup nor a data directory".to_owned()));
+            let reason =
+                "the directory is neither a backup nor a data directory; a backup is a subdirectory of backup.dir";
+            return Err(BackupError::Incompatible(reason.to_owned()));
         }
         let name = if is_backup { files::IDENTITY } else { "identity" };
         let mut owner = files::read_value::<Identity>(disk, name).await.map_err(io())?;

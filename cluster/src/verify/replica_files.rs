@@ -371,10 +371,10 @@ impl Merge {
         own.snapshots.sync_dir().await?;
         if replaces_snapshot {
             let source = snapshot_end.map_or_else(|| "the complete log".to_owned(), |end| store::name(Some(end)));
-            self.repaired.push((DataKind::Snapshot, format!("replaced the snapshot with {source}")));
+            self.repaired.push((DataKind::Snapshot, format!("the snapshot: replaced with {source}")));
         }
         let last = log.last_log_id().map_or(0, |last| last.index);
-        self.repaired.push((DataKind::Log, format!("rewrote the log up to entry {last}")));
+        self.repaired.push((DataKind::Log, format!("the log up to entry {last}")));
         Ok(())
     }
 

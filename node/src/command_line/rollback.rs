@@ -13,5 +13,9 @@ pub(super) fn describe(restored: RestoreReport) -> Vec<String> {
         "held: payouts, until the custody statements from {} to the day of that start are reconciled and two users release them (POST /v1/payout-hold/release, docs/RESTORE.md)",
         reached.at.business_day()
     ));
+    lines.push(
+        "not listed: users, tokens and passwords are rolled back too; repeat every later suspension and revocation"
+            .to_owned(),
+    );
     lines
 }

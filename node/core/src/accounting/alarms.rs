@@ -54,7 +54,9 @@ fn update_storage(context: &Context) {
 
 fn describe_loss(JournalLoss { range, unanswered, .. }: &JournalLoss) -> String {
     if unanswered.is_empty() {
-        format!("records are lost on every replica: {range}; recover them or run `mpss accept-loss` (docs/STORAGE.md)")
+        format!(
+            "records are lost on every replica: {range}; try `mpss verify --merge` before `mpss accept-loss` (docs/STORAGE.md)"
+        )
     } else {
         format!("records are missing: {range}; check replicas {unanswered:?}, which may still have them")
     }

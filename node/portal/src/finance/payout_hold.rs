@@ -14,11 +14,18 @@ pub(super) fn add(console: &Console<'_>, page: &mut PageBuilder<'_>) {
     if console.state.check_payouts_released().is_ok() {
         return;
     }
-    page.warning(console.t(
-        "数据恢复后出款已暂停。请先核对备付金对账单，再申请恢复出款。",
-        "Payouts are held after a restore. Reconcile the custody statements, then request the release.",
-    ));
     let (days, lost) = (console.state.unreconciled_days(), console.state.lost_payouts());
+    page.warning(if days.is_empty() {
+        console.t(
+            "数据恢复后出款已暂停。备付金对账单已核对完毕，请申请恢复出款。",
+            "Payouts are held after a restore. The custody statements are reconciled; request the release.",
+        )
+    } else {
+        console.t(
+            "数据恢复后出款已暂停。请先核对备付金对账单，再申请恢复出款。",
+            "Payouts are held after a restore. Reconcile the custody statements, then request the release.",
+        )
+    });
     let mut form = Form::post(RELEASE).vertical();
     if !days.is_empty() {
         let days: Vec<_> = days.iter().map(ToString::to_string).collect();
