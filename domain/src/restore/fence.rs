@@ -5,7 +5,7 @@
 
 use crate::accounting::cdrs::{CloseReason, files};
 use crate::base::time::LogTime;
-use crate::restore::{PayoutHold, SkippedNumbers};
+use crate::restore::{PayoutHold, SkippedNumbers, single_use};
 use crate::state::State;
 
 /// Time by which the lost group's clock may have been ahead of the new group's, in ms.
@@ -62,6 +62,7 @@ pub fn prepare_restore(state: &mut State) {
 pub(crate) fn begin_entry(state: &mut State) {
     let Some(point) = state.restore.unfenced.take() else { return };
     state.restore.hold = state.restore.hold.map(|hold| PayoutHold { until: state.now, ..hold });
+    single_use::invalidate(state);
     #[cfg(feature = "mutants")]
     if state.is_mutant(crate::base::mutant::Mutant::NumbersNotFenced) {
         return;

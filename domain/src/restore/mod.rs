@@ -11,6 +11,7 @@ pub mod fence;
 pub mod hold;
 pub mod release;
 pub mod rollback;
+mod single_use;
 
 use std::ops::RangeInclusive;
 
@@ -19,6 +20,7 @@ use serde::{Deserialize, Serialize};
 use crate::base::ids::SpId;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
+use crate::fulfilment::pin_cards::card::CardSerial;
 
 /// The numbers of a sequence that restores have skipped.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -92,6 +94,8 @@ pub(crate) struct RestoreRows {
     pub(crate) hold: Option<PayoutHold>,
     /// The holds that have ended. The bank may still execute or return a payout of their periods.
     pub(crate) released: Vec<PayoutHold>,
+    /// The newest PIN card at the last restore. Cards up to this one never return to stock.
+    pub(crate) last_card: CardSerial,
     pub(crate) cdrs: SkippedNumbers,
     pub(crate) cdr_files: SkippedNumbers,
     pub(crate) product_changes: SkippedNumbers,

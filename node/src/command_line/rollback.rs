@@ -9,6 +9,10 @@ pub(super) fn describe(restored: RestoreReport) -> Vec<String> {
         "fenced: CDR file and record numbers, payout references, call serials, SP event numbers, customer codes and message ids skip ahead at the first start"
             .to_owned(),
     );
+    lines.push(
+        "withdrawn: all PIN cards in stock, until their SPs load the unsold ones again; open payment codes and purchase confirmations expire"
+            .to_owned(),
+    );
     lines.push(format!(
         "held: payouts, until the custody statements from {} to the day of that start are reconciled and two users release them (POST /v1/payout-hold/release, docs/RESTORE.md)",
         reached.at.business_day()

@@ -30,7 +30,7 @@ use crate::fulfilment::pin_cards::card::{CardNumber, CardResult, CardSerial, Car
 /// Number of cards of one product, by status. `loaded` always equals the sum of the five status counts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stock {
-    /// Cards ever loaded.
+    /// Cards ever loaded, less those withdrawn after a restore.
     pub loaded: u64,
     /// For sale.
     pub in_stock: u64,

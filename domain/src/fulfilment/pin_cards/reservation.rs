@@ -88,8 +88,26 @@ fn restock(state: &mut State, cards: &[CardSerial]) {
             schedule_card_pruning(state, serial);
         } else {
             move_card(state, serial, CardState::InStock);
+            // A lost group may have revealed the card.
+            if serial <= state.restore.last_card {
+                withdraw_card(state, serial);
+            }
         }
     }
+}
+
+/// Undoes the loading of a card that is in stock. Only someone who knows its PIN can put it on sale again.
+pub(crate) fn withdraw_card(state: &mut State, serial: CardSerial) {
+    let vault = &mut state.pin_cards;
+    let card = vault.cards.remove(&serial).expect("the caller has found the card");
+    let sp = state.products.by_id.get(&card.product).expect("products are never removed").terms().sp;
+    vault.numbers.remove(&(sp, card.number));
+    vault.available.remove(&(card.product, card.expires, serial));
+    let stock = vault.stocks.get_mut(&card.product).expect("a product with cards has a stock");
+    stock.in_stock -= 1;
+    stock.loaded -= 1;
+    state.timers.remove(&Timer::new(card.expires.next().start(), TimerKind::CardExpiry(serial)));
+    state.entry.digest.feed(&serial);
 }
 
 /// Returns `true` under the mutant that skips the stock check.
