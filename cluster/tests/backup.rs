@@ -482,12 +482,15 @@ async fn outdated_manifest_does_not_hide_later_entries() {
 async fn record_file_of_another_group_is_rejected() {
     let (other, other_backup) = (MemoryGroup::start(1).await, Device::default());
     let mut reached = keep(&other, 1, &other_backup);
+    // Shifts the positions of the records, which would otherwise be the same in both groups.
+    propose(other.replica(1), tick()).await;
     for number in 100..115 {
         let index = propose(other.replica(1), open_account(number)).await.index;
         within("the backup", reached.wait_for(|reached| *reached >= index)).await.expect("it is kept");
     }
     let (group, backup) = backed_up_group(1).await;
     let (backup, group, foreign) = (backup.copy(), crash_all(group), records(&other_backup));
+    assert!(foreign.len() >= records(&backup).len() && !foreign.starts_with(&records(&backup)));
     backup.edit(RECORDS_DIR, &file_name(0), |bytes| *bytes = foreign);
     let result = restore_into(&group, &backup, Point::Newest, Tolerance::Loss, &Device::default()).await;
     let error = result.expect_err("the records are foreign").to_string();
