@@ -25,19 +25,24 @@ struct ReleasePayoutsRequest {
     lost_payouts: Vec<LostPayoutLine>,
     /// Days of the lost period for which the bank issues no statement.
     #[serde(default)]
-    #[schema(example = json!(["2026-01-01"]))]
-    days_without_statement: Vec<String>,
+    #[schema(inline, example = json!(["2026-01-01"]))]
+    days_without_statement: Vec<Date>,
 }
+
+/// A calendar day.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(format = Date)]
+struct Date(String);
 
 /// A payout that was made after the restore point.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct LostPayoutLine {
     /// Reference of 16 digits, as on the statement.
-    #[schema(example = "4426112400000001")]
+    #[schema(pattern = "^[0-9]{16}$", example = "4426112400000001")]
     payout_reference: String,
     /// The payee, such as `sp:` and an SP's id.
-    #[schema(example = "upp")]
+    #[schema(example = "bank")]
     counterparty: String,
     /// Amount in fen, as in the alarm: the debit less any return and any amount charged before.
     #[schema(example = 2559)]
@@ -66,8 +71,9 @@ async fn release(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
             amount: Money::fen(line.amount_fen),
         });
     }
-    for day in &request.days_without_statement {
-        command.days_without_statement.push(parse("days_without_statement", day, "a date, such as 2026-01-01")?);
+    for Date(day) in &request.days_without_statement {
+        let invalid = |_| Problem::field(ErrorCode::InvalidTime, "days_without_statement", "a date such as 2026-01-01");
+        command.days_without_statement.push(day.parse().map_err(invalid)?);
     }
     crate::staff::submit(&api, call.request(key, &request), Command::ReleasePayouts(Box::new(command)), None).await
 }
