@@ -140,6 +140,7 @@ impl Device {
                     put(&mut file.durable, *offset, &bytes[..part]);
                     kept -= part;
                 }
+                file.erase_unreadable();
                 file.current = file.durable.clone();
             }
         }
@@ -322,6 +323,14 @@ impl FileState {
         }
         for (offset, bytes) in writes {
             put(&mut self.durable, *offset, bytes);
+        }
+        self.erase_unreadable();
+    }
+
+    /// Keeps a write that was unsynced when a sector failed from putting data back that no read can return.
+    fn erase_unreadable(&mut self) {
+        for sector in &self.unreadable {
+            Damage::UnreadableSector(sector * SECTOR_BYTES).apply(&mut self.durable);
         }
     }
 }
@@ -545,5 +554,24 @@ impl DiskFile for FaultFile {
                 Ok(())
             })
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn unreadable_sector_with_an_earlier_unsynced_write_holds_no_data_after_a_crash() {
+        for crash in [Crash::Kept, Crash::Torn(8)] {
+            let device = Device::default();
+            let disk = device.open();
+            let file = disk.open("file").await.expect("created");
+            disk.sync_dir().await.expect("synced");
+            file.write_at(0, &[1; 8]).await.expect("written");
+            device.damage("", "file", Damage::UnreadableSector(0));
+            device.crash(crash);
+            assert_eq!([device.contents("", "file"), device.durable_contents("", "file")], [[0; 8]; 2]);
+        }
     }
 }
