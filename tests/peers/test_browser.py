@@ -276,6 +276,8 @@ def test_product_is_uploaded_approved_bought_refunded_and_suspended(site, width,
         reviewer.open(f"{site.staff}/review/sps")
         reviewer.press(f"form[action='/review/sps/{sp}/resume'] button")
         reviewer.expect_refusal("awaits_approval")
+        # The variants for other screens use the same SP.
+        site.nation.request_ok("POST", f"/v1/sps/{sp}/resume", {})
         for browser, origin in ((seller, site.staff), (reviewer, site.staff), (buyer, site.portal)):
             expect("the requested origins", browser.origins, {origin})
 
