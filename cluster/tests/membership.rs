@@ -34,6 +34,32 @@ async fn dead_replica_is_replaced_under_new_node_id() {
     propose(group.replica(next), admit("after")).await;
 }
 
+#[tokio::test(start_paused = true)]
+async fn change_that_depends_on_a_dead_replica_is_refused_and_writes_continue() {
+    let mut group = MemoryGroup::start(3).await;
+    let leader = group.leader().await;
+    propose(group.replica(leader), admit("before")).await;
+    let (dead, live) = (leader % 3 + 1, (leader + 1) % 3 + 1);
+    for node in [4, 5] {
+        group.start_node(node).await.expect("starts and waits");
+        group.replica(leader).add_learner(node, member(&address(node))).await.expect("added");
+    }
+    group.crash(dead, Crash::Lost);
+    group.crash(5, Crash::Lost);
+    let replica = group.replica(leader);
+    for (result, node) in [
+        (replica.change_voters(vec![leader, dead]).await, dead),
+        (replica.change_voters(vec![leader, dead, 4]).await, dead),
+        (replica.change_voters(vec![leader, live, 5]).await, 5),
+        (replica.transfer_leadership(dead).await, dead),
+    ] {
+        let expected = format!("replica {node} does not respond");
+        assert!(matches!(&result, Err(MembershipError::Refused(reason)) if reason.contains(&expected)), "{result:?}");
+    }
+    propose(replica, admit("after")).await;
+    replica.change_voters(vec![leader, live, dead, 4]).await.expect("three of four respond");
+}
+
 /// Options under which a leader times out in the first step of a membership change and leaves it incomplete.
 fn short_propose_timeout(options: &mut mpss_cluster::ReplicaOptions) {
     support::quick(options);
@@ -51,15 +77,16 @@ async fn interrupted_membership_change_is_completed_before_next() {
     let (gone, stays) = (leader % 3 + 1, (leader + 1) % 3 + 1);
     group.start_node(4).await.expect("starts and waits");
     group.replica(leader).add_learner(4, member(&address(4))).await.expect("added");
-    group.cut(leader, true);
+    // Slow enough for the change to time out, but not its probes.
+    group.network.set_round_trip(Duration::from_millis(500));
     let half_done = group.replica(leader).change_voters(vec![leader, stays, 4]).await;
     assert_eq!(half_done, Err(MembershipError::Unknown));
-    group.cut(leader, false);
+    group.network.set_round_trip(Duration::ZERO);
+    until(group.replica(leader), "the delayed responses", |status| status.committed == status.last_log).await;
     let leader = group.leader_among(&[leader, stays]).await;
     let both = until(group.replica(leader), "both groups", |status| status.voters.len() == 4).await;
     assert!(both.learners.is_empty());
     group.start_node(5).await.expect("starts and waits");
-    // A later entry commits the joint configuration.
     propose(group.replica(leader), admit("between")).await;
     group.replica(leader).add_learner(5, member(&address(5))).await.expect("the next change");
     let ended = group.replica(leader).watch().borrow().clone();

@@ -219,15 +219,24 @@ impl std::fmt::Debug for Node {
 async fn transfer_leadership(context: &Context) {
     let mut changes = context.replica.watch();
     let status = changes.borrow_and_update().clone();
-    let others = status.voters.keys().filter(|voter| **voter != status.node);
-    let Some(successor) = others.max_by_key(|voter| status.replicated.get(voter)) else { return };
     if status.role != Role::Leader {
         return;
     }
-    if let Err(error) = context.replica.transfer_leadership(*successor).await {
-        tracing::warn!(%error, successor, "leadership transfer failed; the other nodes will hold an election");
-        return;
-    }
+    let contact = context.replica.contact();
+    let mut others: Vec<u64> = status.voters.keys().copied().filter(|voter| *voter != status.node).collect();
+    // In an idle group, a dead voter is as up to date as a live one.
+    others.sort_by_key(|voter| (contact.is_connected(*voter), status.replicated.get(voter).copied()));
+    let successor = loop {
+        let Some(successor) = others.pop() else { return };
+        match context.replica.transfer_leadership(successor).await {
+            Ok(()) => break successor,
+            Err(mpss_cluster::MembershipError::Refused(_)) if !others.is_empty() => {}
+            Err(error) => {
+                tracing::warn!(%error, successor, "leadership transfer failed; the other nodes will hold an election");
+                return;
+            }
+        }
+    };
     let timeout = context.env.clock.sleep(HANDOVER_TIMEOUT);
     tokio::select! {
         biased;

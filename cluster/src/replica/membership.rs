@@ -1,9 +1,9 @@
 //! Membership changes and leadership transfer.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, join_all};
 use mpss_domain::{State, StateVersion};
 use mpss_runtime::Clock;
 use openraft::ChangeMembers;
@@ -11,15 +11,32 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ClientWriteError, RaftError};
 
 use super::{RETRY_BACKOFF, Replica};
+use crate::disk_space::SpaceLevel;
 use crate::errors::MembershipError;
 use crate::member::Member;
 use crate::network::link::LinkError;
+use crate::network::wire::Kind;
 use crate::replica_status::Role;
 use crate::types::Types;
 use crate::versions;
 
 /// Timeout for a new replica to catch up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(10);
+/// Timeout for a replica to respond before a change that depends on it.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Number of committed entries that such a replica may lack.
+const LAG_MAX: u64 = 1_000;
+
+/// The reason why the group cannot depend on a replica.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+enum Impairment {
+    #[error("does not respond: start it")]
+    Unreachable,
+    #[error("is {0} log entries behind: wait until it has caught up")]
+    Behind(u64),
+    #[error("is low on disk space: free some")]
+    DiskSpaceLow,
+}
 
 impl Replica {
     /// Returns a node id that is higher than those of all members and was never used by a replica known here.
@@ -103,16 +120,55 @@ impl Replica {
     /// Replaces the set of voters. Each must already be a voter or a learner. Leader only.
     ///
     /// # Errors
-    /// [`MembershipError::Refused`] for an unknown replica, or if a leaving voter has a more complete journal than at
-    /// least half of the new voters; [`MembershipError::NotLeader`] on another replica; [`MembershipError::Unknown`] on
-    /// timeout.
+    /// [`MembershipError::Refused`] for an unknown replica, if the group would depend on one that is unreachable, far
+    /// behind or low on disk space, or if a leaving voter has a more complete journal than at least half of the new
+    /// voters; [`MembershipError::NotLeader`] on another replica; [`MembershipError::Unknown`] on timeout.
     pub fn change_voters(&self, voters: Vec<u64>) -> BoxFuture<'_, Result<(), MembershipError>> {
         Box::pin(async move {
             let voters: BTreeSet<u64> = voters.into_iter().collect();
             let _changing = self.inner.peer_versions.changing.lock().await;
             self.check_journal_retained(&voters).await?;
+            self.check_voters_available(&voters).await?;
             self.change(self.inner.raft.change_membership(voters, false)).await.map(|_| ())
         })
+    }
+
+    /// Refuses `voters` that lack a healthy majority, promote an impaired learner, or keep an unreachable voter in place
+    /// of a healthy one. A change takes effect when it is appended, and only the new majority can undo it.
+    async fn check_voters_available(&self, voters: &BTreeSet<u64>) -> Result<(), MembershipError> {
+        let status = self.inner.status.borrow().clone();
+        if status.role != Role::Leader {
+            return Ok(());
+        }
+        let nodes: BTreeSet<u64> = status.voters.keys().chain(voters).copied().collect();
+        let probes = join_all(nodes.iter().map(|node| self.impairment_of(*node))).await;
+        let impaired: BTreeMap<u64, Impairment> =
+            nodes.into_iter().zip(probes).filter_map(|(node, found)| Some((node, found?))).collect();
+        let has_majority = voters.iter().filter(|node| !impaired.contains_key(node)).count() * 2 > voters.len();
+        let removes_healthy = status.voters.keys().any(|node| !voters.contains(node) && !impaired.contains_key(node));
+        let mut reasons = Vec::new();
+        for (node, impairment) in impaired {
+            let is_promoted = !status.voters.contains_key(&node);
+            let displaces_healthy = removes_healthy && impairment == Impairment::Unreachable;
+            if voters.contains(&node) && (!has_majority || is_promoted || displaces_healthy) {
+                reasons.push(format!("replica {node} {impairment}, or leave it out of the voters"));
+            }
+        }
+        if reasons.is_empty() { Ok(()) } else { Err(MembershipError::Refused(reasons.join("; "))) }
+    }
+
+    /// Probes `node` if it is another member. Heartbeats would not reveal a replica that died a moment ago.
+    async fn impairment_of(&self, node: u64) -> Option<Impairment> {
+        let inner = &self.inner;
+        let member = inner.status.borrow().others().remove(&node)?;
+        let probe = inner.link.call::<_, SpaceLevel>(node, &member, Kind::Probe, &(), PROBE_TIMEOUT);
+        let Ok(space) = probe.await else { return Some(Impairment::Unreachable) };
+        if space > inner.disk_guard.own_level() {
+            return Some(Impairment::DiskSpaceLow);
+        }
+        let status = inner.status.borrow();
+        let lag = status.committed.saturating_sub(*status.replicated.get(&node)?);
+        (lag > LAG_MAX).then_some(Impairment::Behind(lag))
     }
 
     /// Removes a learner, or does nothing if `node` is not a member. Leader only.
@@ -178,8 +234,8 @@ impl Replica {
     /// Transfers leadership to voter `to`, for example before a planned stop. Leader only.
     ///
     /// # Errors
-    /// [`MembershipError::Refused`] if `to` is not a voter; [`MembershipError::NotLeader`] on another replica;
-    /// [`MembershipError::Unknown`] on timeout.
+    /// [`MembershipError::Refused`] if `to` is not a voter, or is unreachable, far behind or low on disk space;
+    /// [`MembershipError::NotLeader`] on another replica; [`MembershipError::Unknown`] on timeout.
     pub fn transfer_leadership(&self, to: u64) -> BoxFuture<'_, Result<(), MembershipError>> {
         Box::pin(async move {
             let inner = &self.inner;
@@ -196,6 +252,9 @@ impl Replica {
             }
             if to == inner.options.node {
                 return Ok(());
+            }
+            if let Some(impairment) = self.impairment_of(to).await {
+                return Err(MembershipError::Refused(format!("replica {to} {impairment}, or choose another voter")));
             }
             inner.raft.trigger().transfer_leader(to).await.map_err(|_| MembershipError::Unknown)?;
             let deadline = inner.clock.monotonic() + inner.options.propose_timeout;
