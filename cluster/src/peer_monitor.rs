@@ -26,6 +26,36 @@ const SLOW_SAMPLES: usize = 3;
 const STRETCH_MAX: u32 = 5;
 /// Minimum interval between warnings about slow links.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+/// Number of consecutive probes without a response after which a replica is logged as unreachable.
+const MISSED_PROBES: u32 = 2;
+
+/// Number of consecutive probes that each member has missed.
+#[derive(Default)]
+struct MissedProbes(BTreeMap<u64, u32>);
+
+impl MissedProbes {
+    /// Records a probe, and returns `true` if the replica has just become unreachable or reachable again.
+    fn record(&mut self, node: u64, has_responded: bool) -> bool {
+        let missed = self.0.entry(node).or_default();
+        let was_unreachable = *missed >= MISSED_PROBES;
+        *missed = if has_responded { 0 } else { missed.saturating_add(1) };
+        was_unreachable != (*missed >= MISSED_PROBES)
+    }
+
+    /// Logs each loss of a replica at the leader, and its return at the node that logged the loss.
+    fn log_changes(&mut self, status: &ReplicaStatus, probes: &BTreeMap<u64, Probe>) {
+        self.0.retain(|node, _| status.member(*node).is_some());
+        for (replica, Member { raft_address, .. }) in status.others() {
+            if probes.contains_key(&replica) {
+                if self.record(replica, true) {
+                    tracing::info!(replica, %raft_address, "a replica is reachable again");
+                }
+            } else if status.role == Role::Leader && self.record(replica, false) {
+                tracing::warn!(replica, %raft_address, "a replica is unreachable: start it, or replace it");
+            }
+        }
+    }
+}
 
 struct Probe {
     round_trip: Duration,
@@ -46,12 +76,14 @@ impl PeerMonitor {
     pub(crate) async fn run(self) {
         let mut own_space = self.disk_guard.watch();
         let mut next_warning = Duration::ZERO;
+        let mut missed = MissedProbes::default();
         loop {
             let probes = self.probe_all().await;
             let status = self.status.borrow().clone();
             if status.role == Role::Stopped {
                 return;
             }
+            missed.log_changes(&status, &probes);
             let slowest = probes.values().map(|probe| probe.round_trip).max().unwrap_or_default();
             let is_slow = self.is_slow(slowest);
             let round_trip = if is_slow { slowest } else { Duration::ZERO };
@@ -143,5 +175,17 @@ impl PeerMonitor {
             // An error means that this replica has stopped.
             let _ = self.raft.trigger().transfer_leader(successor).await;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn loss_and_return_of_a_replica_are_each_reported_once() {
+        let mut missed = MissedProbes::default();
+        let changes = [false, true, false, false, false, true, true].map(|responds| missed.record(3, responds));
+        assert_eq!(changes, [false, false, false, true, false, true, false]);
     }
 }

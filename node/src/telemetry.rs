@@ -63,6 +63,8 @@ pub fn start_logs(filter: &str, format: &str, target: LogTarget) -> Result<(), S
 pub struct NodeMetrics {
     recorder: PrometheusRecorder,
     handle: PrometheusHandle,
+    province: String,
+    node: u64,
 }
 
 impl std::fmt::Debug for NodeMetrics {
@@ -100,7 +102,7 @@ impl NodeMetrics {
             .build_recorder();
         describe(&recorder);
         let handle = recorder.handle();
-        Self { recorder, handle }
+        Self { recorder, handle, province: province.to_owned(), node }
     }
 
     /// Makes the current thread record to these metrics.
@@ -126,9 +128,11 @@ impl NodeMetrics {
 #[must_use]
 pub fn metrics_text(status: &ReplicaStatus, contact: &Contact) -> String {
     let Some(here) = current_node() else { return String::new() };
-    record_replica(&here.recorder, status, contact);
+    // A recorder never drops a series, so a lasting one would keep those of former members and of a former leader.
+    let scraped = NodeMetrics::new(&here.province, here.node);
+    record_replica(&scraped.recorder, status, contact);
     record_process(&here.recorder);
-    here.text()
+    [here.text(), scraped.text()].concat()
 }
 
 fn current_node() -> Option<Arc<NodeMetrics>> {
@@ -407,6 +411,21 @@ mod tests {
         let [first, second] = threads.map(|thread| thread.join().expect("no panic"));
         assert!(first.contains("mpss_test_purchases_total{province=\"44\",node=\"1\"} 5"), "{first}");
         assert!(second.contains("mpss_test_purchases_total{province=\"44\",node=\"2\"} 9"), "{second}");
+    }
+
+    #[test]
+    fn series_of_a_replica_end_with_its_membership_and_with_the_leadership() {
+        let scrape = |members: &[u64]| {
+            let (mut status, mut contact) = (status(), led());
+            status.replicated.retain(|node, _| members.contains(node));
+            contact.replicas.retain(|node, _| members.contains(node));
+            metrics_text(&status, &contact).matches("replica=\"").count()
+        };
+        let counts = std::thread::spawn(move || {
+            NodeMetrics::of("11", 1).adopt_thread();
+            [scrape(&[2, 3]), scrape(&[2]), scrape(&[])]
+        });
+        assert_eq!(counts.join().expect("no panic"), [4, 2, 0]);
     }
 
     #[test]
