@@ -14,6 +14,7 @@ use tokio::sync::{Semaphore, watch};
 use crate::Member;
 use crate::apply_observer::ApplyObserver;
 use crate::backup::BackupOptions;
+use crate::backup::progress::BackupProgress;
 use crate::backup::writer::{BackupWriter, Part};
 use crate::blobs::BlobStore;
 use crate::blobs::dir::BlobDir;
@@ -69,6 +70,7 @@ pub(crate) struct ReplicaTasks {
     pub(crate) disk_guard: Arc<DiskGuard>,
     /// Monotonic time until which the last result of [`crate::Replica::is_quorum_confirmed`] is valid, and that result.
     pub(crate) quorum_check: tokio::sync::Mutex<(Duration, bool)>,
+    pub(crate) backup_progress: Arc<Mutex<BackupProgress>>,
     pub(crate) status: watch::Receiver<ReplicaStatus>,
     pub(crate) journal_store: JournalStore,
     pub(crate) blobs: BlobStore,
@@ -240,6 +242,7 @@ impl ReplicaTasks {
             queue,
             disk_guard,
             quorum_check: tokio::sync::Mutex::default(),
+            backup_progress: Arc::default(),
             status,
             journal_store,
             blobs,
@@ -441,6 +444,7 @@ impl ReplicaTasks {
             status: self.status.clone(),
             reached,
             blobs: self.blobs.clone(),
+            progress: self.backup_progress.clone(),
             target: Default::default(),
             failures: Default::default(),
         });

@@ -579,3 +579,29 @@ mod mutants {
         super::scrub_repairs_every_backup_file();
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn backup_that_starts_late_is_reported_until_it_has_caught_up() {
+    let group = MemoryGroup::start(1).await;
+    let replica = group.replica(group.leader().await);
+    let index = propose(replica, admit("before")).await.index;
+    assert_eq!(replica.backup_status(), None);
+    replica.expect_backup();
+    replica.report_backup_failure("not mounted".to_owned());
+    tokio::time::advance(Duration::from_secs(301)).await;
+    let failing = replica.backup_status().expect("configured");
+    assert_eq!((failing.age, failing.errors, failing.is_stale), (None, 1, true));
+    let findings = || replica.scrub().status().borrow()[&DataKind::Backup].unrepaired.len();
+    assert_eq!(findings(), 1);
+
+    let device = Device::default();
+    let mut reached = keep(&group, 1, &device);
+    let is_current = || replica.backup_status().is_some_and(|status| !status.is_stale && status.lag_entries == 0);
+    within("a current backup", async {
+        while !is_current() || findings() > 0 {
+            reached.changed().await.expect("the backup runs");
+        }
+    })
+    .await;
+    assert!(*reached.borrow() >= index);
+}

@@ -208,6 +208,9 @@ const GAUGES: &[(&str, &str)] = &[
     ("mpss_tls_files_unusable", "1 while a file below tls.dir cannot be used and the previous ones remain active"),
     ("mpss_accounting_alarm", "Active accounting alarms, by code; GET /v1/accounting/alarms lists them"),
     ("mpss_audit_not_witnessed", "At the leader: witnesses that have not cosigned the last checkpoint"),
+    ("mpss_backup_configured", "1 if this node has a backup directory"),
+    ("mpss_backup_last_success_timestamp_seconds", "Unix time of the backup's last complete copy; 0 for none"),
+    ("mpss_backup_lag_entries", "Applied log entries that are not known to be in the backup"),
     ("mpss_disk_free_bytes", "Free space on the fullest file system of the data directory"),
     ("mpss_disk_space_low", "1 while this node rejects new writes because free space is below the reserve"),
     ("mpss_rows", "Rows of the state, by table"),
@@ -230,6 +233,7 @@ const GAUGES: &[(&str, &str)] = &[
 /// HELP of the counters.
 const COUNTERS: &[(&str, &str)] = &[
     ("mpss_audit_logs_diverged_total", "Checkpoints of another province that contradict its earlier ones"),
+    ("mpss_backup_errors_total", "Failed attempts to open or write the backup"),
     ("mpss_callers_refused_total", "Requests of staff and channels that access control rejected"),
     ("mpss_scrub_bytes_total", "Bytes that the scrub has read, by data"),
     ("mpss_scrub_passes_total", "Completed scrub passes, by data"),

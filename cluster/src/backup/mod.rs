@@ -16,6 +16,7 @@ mod manifest;
 #[cfg(feature = "mutants")]
 pub mod mutant;
 pub(crate) mod position;
+pub(crate) mod progress;
 pub(crate) mod replay;
 mod restore;
 pub(crate) mod scrub;
@@ -32,6 +33,7 @@ use crate::options::ReplicaOptions;
 pub use error::BackupError;
 pub use inspection::Tolerance;
 pub use position::{BackupPosition, OnProgress, Point};
+pub use progress::BackupStatus;
 pub use restore::RestoreReport;
 pub use writer::BackupOptions;
 

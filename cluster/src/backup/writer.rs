@@ -12,6 +12,7 @@ use tokio::sync::{Mutex, OnceCell, watch};
 
 use super::files::{self, LogFile};
 use super::manifest::Manifest;
+use super::progress::BackupProgress;
 use crate::blobs::dir::{self, BlobDir};
 use crate::blobs::{BlobId, BlobStore};
 use crate::framed_file;
@@ -105,6 +106,7 @@ pub(crate) struct BackupWriter {
     pub(crate) status: watch::Receiver<ReplicaStatus>,
     /// Index of the last entry in the backup.
     pub(crate) reached: watch::Sender<u64>,
+    pub(crate) progress: Arc<parking_lot::Mutex<BackupProgress>>,
     pub(crate) target: OnceCell<Target>,
     /// The error of each task whose last round failed.
     pub(crate) failures: watch::Sender<BTreeMap<Part, String>>,
@@ -116,6 +118,7 @@ impl BackupWriter {
         let (mut snapshot_at, mut kept) = (self.clock.monotonic(), self.blobs.store().kept());
         while self.is_running() {
             let result = Box::pin(self.catch_up(part, &mut snapshot_at)).await;
+            self.record_round(part, result.is_ok());
             let is_news = self.failures.send_if_modified(|failures| match &result {
                 Ok(()) => failures.remove(&part).is_some(),
                 Err(error) => failures.insert(part, error.to_string()).is_none(),
@@ -131,6 +134,17 @@ impl BackupWriter {
             } else {
                 self.clock.sleep(if result.is_ok() { INTERVAL } else { BACKOFF }).await;
             }
+        }
+    }
+
+    fn record_round(&self, part: Part, is_ok: bool) {
+        let mut progress = self.progress.lock();
+        progress.index = *self.reached.borrow();
+        match part {
+            _ if !is_ok => progress.errors += 1,
+            Part::Log => progress.log_copied_at = Some(self.clock.monotonic()),
+            Part::Journal => progress.journal_copied_at = Some(self.clock.monotonic()),
+            Part::Blobs => {}
         }
     }
 

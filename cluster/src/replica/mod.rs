@@ -12,7 +12,7 @@ use openraft::errors::RaftError;
 use tokio::sync::watch;
 
 use crate::apply_observer::ApplyObserver;
-use crate::backup::BackupOptions;
+use crate::backup::{BackupOptions, BackupStatus};
 use crate::blobs::BlobStore;
 use crate::codec;
 use crate::disk_space::{DiskSpace, SpaceLevel};
@@ -348,7 +348,26 @@ impl Replica {
     /// Starts a continuous backup that lags about a second behind the applied entries, and returns a receiver of the
     /// last log index in it. Errors are logged and retried.
     pub fn start_backup(&self, options: BackupOptions) -> watch::Receiver<u64> {
+        self.expect_backup();
         self.inner.start_backup(options)
+    }
+
+    /// Declares that a backup is configured, so that it becomes stale if it never starts.
+    pub fn expect_backup(&self) {
+        self.inner.backup_progress.lock().started_at.get_or_insert(self.inner.clock.monotonic());
+    }
+
+    /// Reports why the backup cannot start, as a finding of the scrub that lasts until [`Replica::start_backup`].
+    pub fn report_backup_failure(&self, reason: String) {
+        self.inner.backup_progress.lock().errors += 1;
+        self.inner.scrub.set_failure(crate::scrub::DataKind::Backup, Some(reason));
+    }
+
+    /// Returns the progress of the backup, or `None` if this replica has none.
+    #[must_use]
+    pub fn backup_status(&self) -> Option<BackupStatus> {
+        let applied = self.inner.status.borrow().applied;
+        self.inner.backup_progress.lock().status(applied, self.inner.clock.as_ref())
     }
 
     /// Shuts down gracefully: rejects new proposals, completes the accepted ones and closes all files.

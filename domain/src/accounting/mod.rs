@@ -101,6 +101,8 @@ named_enum! {
         CustodyShort "custody_short",
         /// Payouts are held after a restore.
         PayoutsHeld "payouts_held",
+        /// A node's backup has not been brought up to date for five minutes.
+        BackupStale "backup_stale",
     }
 }
 

@@ -19,7 +19,8 @@ pub fn byte_size(bytes: u64) -> String {
 pub struct StorageResponse {
     /// The replica's number.
     pub node: u64,
-    /// Unaccepted losses, unrepaired damage and low disk space; at most 100 of each. Empty if the node is healthy.
+    /// Unaccepted losses, unrepaired damage, low disk space and a stale backup; at most 100 of each. Empty if the node
+    /// is healthy.
     pub alarms: Vec<StorageAlarm>,
     /// The journal.
     pub journal: JournalInfo,
@@ -29,6 +30,19 @@ pub struct StorageResponse {
     pub scrub: Vec<ScrubInfo>,
     /// Space on the volume of the data directory.
     pub disk: DiskInfo,
+    /// The node's backup; null if `backup.dir` is not set.
+    pub backup: Option<BackupInfo>,
+}
+
+/// Progress of a node's backup since the node started.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct BackupInfo {
+    /// Time since the last complete copy, in seconds; null before the first.
+    pub age_seconds: Option<u64>,
+    /// Number of applied log entries that are not known to be in the backup.
+    pub lag_entries: u64,
+    /// Number of failed attempts.
+    pub errors: u64,
 }
 
 /// A condition of a node's disks that needs an operator.

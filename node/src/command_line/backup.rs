@@ -3,7 +3,7 @@
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 use mpss_cluster::Replica;
@@ -21,24 +21,46 @@ use super::exit::{Failure, error_chain};
 use super::known_secrets;
 use super::printer::Printer;
 
-/// Starts the continuous backup if one is configured, and returns its directory.
-pub(super) fn start_backup(settings: &Settings, replica: &Replica) -> Result<Option<PathBuf>, Failure> {
+/// Interval between attempts to open the backup directory.
+const OPEN_RETRY_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Starts the continuous backup if one is configured, and returns its directory. An unusable directory raises an alarm
+/// and is retried: a broken share must not stop every node that restarts.
+pub(super) fn start_backup(settings: &Settings, replica: &Replica) -> Option<PathBuf> {
     if settings.backup.dir.is_empty() {
-        return Ok(None);
+        return None;
     }
     // The directory id keeps a later replica with the same number from overwriting this backup.
     let own = format!("{}-{}-{:016x}", settings.node.province, settings.node.number, replica.subdir());
     let dir = Path::new(&settings.backup.dir).join(own);
-    let disk = FileDisk::open(&dir)
-        .map_err(|error| Failure::start(format!("setting backup.dir: {}: {error}", dir.display())))?;
-    // The task logs its own errors and continues.
-    drop(replica.start_backup(BackupOptions {
-        disk: Arc::new(disk),
-        snapshot_interval: settings.backup.snapshot_interval(),
-        snapshots_retained: settings.backup.snapshots_retained,
-    }));
-    tracing::info!(dir = %dir.display(), "backup started");
-    Ok(Some(dir))
+    let (snapshot_interval, snapshots_retained) =
+        (settings.backup.snapshot_interval(), settings.backup.snapshots_retained);
+    let (replica, path) = (replica.clone(), dir.clone());
+    replica.expect_backup();
+    let _opens = tokio::spawn(async move {
+        let disk = open_when_usable(&path, &replica).await;
+        // The task logs its own errors and continues.
+        drop(replica.start_backup(BackupOptions { disk, snapshot_interval, snapshots_retained }));
+        tracing::info!(dir = %path.display(), "backup started");
+    });
+    Some(dir)
+}
+
+async fn open_when_usable(dir: &Path, replica: &Replica) -> Arc<dyn Disk> {
+    let mut is_logged = false;
+    loop {
+        let path = dir.to_owned();
+        let opened = tokio::task::spawn_blocking(move || FileDisk::open(path)).await;
+        let error = match opened.unwrap_or_else(|error| Err(std::io::Error::other(error))) {
+            Ok(disk) => return Arc::new(disk),
+            Err(error) => error,
+        };
+        if !std::mem::replace(&mut is_logged, true) {
+            tracing::error!(dir = %dir.display(), %error, "cannot open the backup; retrying every 10 s");
+        }
+        replica.report_backup_failure(format!("{}: {error}; check backup.dir", dir.display()));
+        tokio::time::sleep(OPEN_RETRY_INTERVAL).await;
+    }
 }
 
 /// Reads a whole backup and prints its last log entry.

@@ -143,6 +143,7 @@ fn number_of(province: ProvinceId) -> Result<Msisdn, Failure> {
 fn print_next_steps(arguments: &InitArguments, nodes: &[Addresses], printer: &mut Printer) {
     let dir = arguments.dir.display();
     let mut text = format!("{dir}: settings and secrets of {NODES} nodes of province {}.\n\n", arguments.province);
+    text.push_str("No backup is configured: set backup.dir before the province holds real money.\n\n");
     if arguments.hosts.is_empty() {
         let _ = writeln!(text, "Start them:\n\n  for n in 1 2 3; do mpss serve --config {dir}/node-$n.toml & done\n");
     } else {

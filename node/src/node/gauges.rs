@@ -47,6 +47,7 @@ async fn sample(context: &Context) {
     metrics::gauge!("mpss_disk_free_bytes").set(space.free_bytes as f64);
     metrics::gauge!("mpss_disk_space_low").set(u32::from(space.is_low));
     sample_storage(&context.replica);
+    sample_backup(context);
     let versions = context.replica.versions();
     metrics::gauge!("mpss_state_version").set(versions.active.0);
     if let Some(own) = versions.supported.get(&context.number) {
@@ -67,6 +68,16 @@ async fn sample(context: &Context) {
         let open = u32::from(circuits.contains(&province));
         metrics::gauge!("mpss_circuit_open", "peer" => province.to_string()).set(open);
     }
+}
+
+fn sample_backup(context: &Context) {
+    let backup = context.replica.backup_status();
+    metrics::gauge!("mpss_backup_configured").set(u32::from(backup.is_some()));
+    let Some(backup) = backup else { return };
+    let succeeded = backup.age.map_or(0, |age| (context.env.clock.wall_ms() / 1_000).saturating_sub(age.as_secs()));
+    metrics::gauge!("mpss_backup_last_success_timestamp_seconds").set(succeeded as f64);
+    metrics::gauge!("mpss_backup_lag_entries").set(backup.lag_entries as f64);
+    metrics::counter!("mpss_backup_errors_total").absolute(backup.errors);
 }
 
 fn sample_storage(replica: &Replica) {

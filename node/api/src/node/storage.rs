@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use axum::extract::State;
 use mpss_api_types::{
-    AcceptLossesRequest, AcceptedLossInfo, DiskInfo, JournalInfo, LossInfo, OffsetRange, ScrubInfo, ScrubResponse,
-    StorageAlarm, StorageResponse,
+    AcceptLossesRequest, AcceptedLossInfo, BackupInfo, DiskInfo, JournalInfo, LossInfo, OffsetRange, ScrubInfo,
+    ScrubResponse, StorageAlarm, StorageResponse,
 };
 use mpss_cluster::journal::{JournalLoss, JournalRange};
 use mpss_cluster::scrub::{DataKind, ScrubStatus};
@@ -47,6 +47,11 @@ pub(super) fn report(context: &Context) -> StorageResponse {
         accepted_losses: replica.read(|state| state.loss_acceptances().map(acceptance_info).collect()),
         scrub: scrub.into_iter().map(scrub_info).collect(),
         disk: DiskInfo { free_bytes: space.free_bytes, reserve_bytes: space.reserve_bytes, low: space.is_low },
+        backup: replica.backup_status().map(|backup| BackupInfo {
+            age_seconds: backup.age.map(|age| age.as_secs()),
+            lag_entries: backup.lag_entries,
+            errors: backup.errors,
+        }),
     }
 }
 

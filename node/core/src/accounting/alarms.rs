@@ -32,7 +32,7 @@ pub fn active(context: &Context) -> Vec<Alarm> {
 #[must_use]
 pub fn of_storage(context: &Context) -> Vec<Alarm> {
     update_storage(context);
-    let codes = [AlarmCode::JournalLoss, AlarmCode::DamageUnrepaired, AlarmCode::DiskSpaceLow];
+    let codes = [AlarmCode::JournalLoss, AlarmCode::DamageUnrepaired, AlarmCode::DiskSpaceLow, AlarmCode::BackupStale];
     context.accounting.alarms().into_iter().filter(|alarm| codes.contains(&alarm.code)).collect()
 }
 
@@ -50,6 +50,10 @@ fn update_storage(context: &Context) {
     // The text identifies an alarm, so it must not contain the free space.
     let low = replica.disk_space().is_low.then(|| "low on space, so writes are refused; free some space".to_owned());
     set_local(context, AlarmCode::DiskSpaceLow, "disk", low);
+
+    let stale = replica.backup_status().filter(|backup| backup.is_stale);
+    let stale = stale.map(|_| "no complete copy for five minutes; check backup.dir".to_owned());
+    set_local(context, AlarmCode::BackupStale, "backup", stale);
 }
 
 fn describe_loss(JournalLoss { range, unanswered, .. }: &JournalLoss) -> String {

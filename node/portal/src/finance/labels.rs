@@ -168,6 +168,7 @@ named! {
         ProvinceExposed "省际净应付超过限额" "Net debit cap exceeded";
         CustodyShort "备付金不足" "Client funds shortfall";
         PayoutsHeld "数据恢复后出款暂停" "Payouts held after a restore";
+        BackupStale "备份已过时" "Backup out of date";
     }
 }
 

@@ -1,0 +1,46 @@
+//! Progress of a replica's backup, for monitoring.
+
+use std::time::Duration;
+
+use mpss_runtime::Clock;
+
+/// Time without a complete copy after which a backup is stale. A write to a network share may hang without an error.
+const STALE_AFTER: Duration = Duration::from_secs(300);
+
+/// Progress of a backup since the process started.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct BackupStatus {
+    /// Number of applied log entries that are not known to be in the backup.
+    pub lag_entries: u64,
+    /// Time since the log and the journal were both copied completely; `None` before the first time.
+    pub age: Option<Duration>,
+    /// Number of failed attempts.
+    pub errors: u64,
+    /// `true` if there has been no complete copy for five minutes.
+    pub is_stale: bool,
+}
+
+/// Results of the backup tasks. Times are monotonic.
+#[derive(Debug, Default)]
+pub(crate) struct BackupProgress {
+    /// `None` if the replica has no backup.
+    pub(crate) started_at: Option<Duration>,
+    pub(crate) log_copied_at: Option<Duration>,
+    pub(crate) journal_copied_at: Option<Duration>,
+    /// Index of the last entry in the backup.
+    pub(crate) index: u64,
+    pub(crate) errors: u64,
+}
+
+impl BackupProgress {
+    pub(crate) fn status(&self, applied: u64, clock: &dyn Clock) -> Option<BackupStatus> {
+        let (started_at, now) = (self.started_at?, clock.monotonic());
+        let copied_at = self.log_copied_at.min(self.journal_copied_at);
+        Some(BackupStatus {
+            lag_entries: applied.saturating_sub(self.index),
+            age: copied_at.map(|at| now.saturating_sub(at)),
+            errors: self.errors,
+            is_stale: now.saturating_sub(copied_at.unwrap_or(started_at)) > STALE_AFTER,
+        })
+    }
+}
