@@ -381,6 +381,11 @@ pub fn cluster() -> Request {
     Request::at("GET", &["cluster"])
 }
 
+/// Reads the view and the checks of replica `node` through any node of its group.
+pub fn cluster_of(node: u64) -> Request {
+    cluster().query(&[("node", &node.to_string())])
+}
+
 /// Adds replica `node` to the Raft group as a learner.
 pub fn add_learner(node: u64, raft_address: &str, http_url: &str) -> Request {
     let (node, raft_address, http_url) = (Some(node), Some(raft_address.into()), Some(http_url.into()));

@@ -33,9 +33,9 @@ async fn watch(arguments: &StatusArguments, printer: &mut Printer) -> Result<(),
     let client = super::staff_link::client(arguments.url.first().map_or("", String::as_str), None)?;
     let mut stop = StopSignal::listen()?;
     loop {
-        let nodes = poll_all(arguments, &client).await;
-        let mut problems = find_problems(&nodes, arguments.lag_max);
-        problems.extend(check_other_members(&nodes, &client, Duration::from_millis(arguments.timeout_ms)).await);
+        let mut nodes = poll_all(arguments, &client).await;
+        add_other_members(&mut nodes, &client, Duration::from_millis(arguments.timeout_ms)).await;
+        let problems = find_problems(&nodes, arguments.lag_max);
         print(arguments, &nodes, &problems, printer);
         if !arguments.watch {
             return to_result(&problems);
@@ -49,7 +49,11 @@ async fn watch(arguments: &StatusArguments, printer: &mut Printer) -> Result<(),
 }
 
 fn to_result(problems: &[String]) -> Result<(), Failure> {
-    if problems.is_empty() { Ok(()) } else { Err(Failure::check(problems.join("\n"))) }
+    match problems.len() {
+        0 => Ok(()),
+        1 => Err(Failure::check("1 problem found")),
+        count => Err(Failure::check(format!("{count} problems found"))),
+    }
 }
 
 /// The reported status of one node.
@@ -76,6 +80,9 @@ struct NodeStatus {
     health: String,
     /// Reported debits and credits, in yuan.
     books: Option<(String, String)>,
+    /// Whether the ledger balances, for a node that was polled through another and so reports no sums.
+    balanced: Option<bool>,
+    payouts_held: bool,
     log_index: Option<u64>,
     digest: Option<String>,
     storage: Option<StorageResponse>,
@@ -127,16 +134,12 @@ async fn poll_node(client: &Client, url: &str, expected: Option<&(String, u64)>,
         client.probe(url, endpoints::trial_balance(), timeout),
         client.probe(url, endpoints::storage().cast(), timeout),
     );
-    let mut node_status = match cluster {
-        Ok(response) if response.is_success() => read_cluster(&response.body),
-        Ok(response) => NodeStatus { error: Some(response.to_string()), ..NodeStatus::default() },
-        Err(reason) => NodeStatus { error: Some(reason.into()), ..NodeStatus::default() },
-    };
+    let mut node_status = read_status(cluster);
     url.clone_into(&mut node_status.url);
     node_status.storage = read_storage(storage);
     (node_status.healthy, node_status.health) = match ready {
         Ok(response) if response.is_success() => (true, "ready".to_owned()),
-        Ok(response) => (false, response.to_string()),
+        Ok(response) => (false, describe_error(&response)),
         Err(reason) => (false, reason.into()),
     };
     if let Ok(response) = books
@@ -152,19 +155,47 @@ async fn poll_node(client: &Client, url: &str, expected: Option<&(String, u64)>,
     node_status
 }
 
-/// Returns the storage problems of the replicas that are not among `nodes`. A polled node of their group asks them.
-async fn check_other_members(nodes: &[NodeStatus], client: &Client, timeout: Duration) -> Vec<String> {
-    let mut seen: BTreeSet<_> = nodes.iter().map(|node| (&node.province, node.node)).collect();
-    let (client, mut problems) = (client.with_attempt_timeout(timeout), Vec::new());
-    for node in nodes {
-        for &(other, _) in &node.group {
-            if seen.insert((&node.province, other)) {
-                let storage = read_storage(client.send_once(&node.url, &endpoints::storage_of(other)).await);
-                problems.extend(storage_problems(&format!("{}-{other}", node.province), storage.as_ref()));
-            }
-        }
+/// Adds the replicas that are not among `nodes`. A polled node of their group asks them.
+async fn add_other_members(nodes: &mut Vec<NodeStatus>, client: &Client, timeout: Duration) {
+    let mut seen: BTreeSet<_> = nodes.iter().map(|node| (node.province.clone(), node.node)).collect();
+    let client = client.with_attempt_timeout(timeout);
+    let members = nodes.iter().flat_map(|via| via.group.iter().map(move |(node, _)| (via, *node)));
+    let members = members.filter(|(via, node)| seen.insert((via.province.clone(), *node)));
+    let mut others = futures::future::join_all(members.map(|(via, node)| poll_through(&client, via, node))).await;
+    // A dead node that was given by URL already has a row, without its number.
+    let unidentified = nodes.iter().filter(|node| node.province.is_empty()).count();
+    if others.iter().filter(|node| node.error.is_some()).count() <= unidentified {
+        others.retain(|node| node.error.is_none());
     }
-    problems
+    nodes.extend(others);
+    nodes.sort_by_key(|node| (node.province.is_empty(), node.province.clone(), node.node));
+}
+
+/// Polls replica `node` through another node of its group.
+async fn poll_through(client: &Client, via: &NodeStatus, node: u64) -> NodeStatus {
+    let (cluster, storage) = (endpoints::cluster_of(node), endpoints::storage_of(node));
+    let (cluster, storage) = tokio::join!(client.send_once(&via.url, &cluster), client.send_once(&via.url, &storage));
+    NodeStatus {
+        url: format!("node {node} via {}", via.url),
+        province: via.province.clone(),
+        node,
+        storage: read_storage(storage),
+        ..read_status(cluster)
+    }
+}
+
+fn read_status(cluster: Result<Response, ClientError>) -> NodeStatus {
+    match cluster {
+        Ok(response) if response.is_success() => read_cluster(&response.body),
+        Ok(response) => NodeStatus { error: Some(describe_error(&response)), ..NodeStatus::default() },
+        Err(reason) => NodeStatus { error: Some(reason.into()), ..NodeStatus::default() },
+    }
+}
+
+/// Returns the reason why a node is unavailable, or else the whole response.
+fn describe_error(response: &Response) -> String {
+    let detail = response.body["detail"].as_str().filter(|_| response.body["status"] == 503);
+    detail.map_or_else(|| response.to_string(), str::to_owned)
 }
 
 fn read_storage(result: Result<Response, ClientError>) -> Option<StorageResponse> {
@@ -184,6 +215,7 @@ fn read_cluster(body: &Value) -> NodeStatus {
     let replicas = body["replicas"].as_array().map(Vec::as_slice).unwrap_or_default();
     let itself = replicas.iter().find(|replica| replica["node"].as_u64() == Some(own));
     let role = itself.and_then(|replica| replica["role"].as_str()).unwrap_or("not a member");
+    let checks = &body["checks"];
     NodeStatus {
         province: body["province"].as_str().unwrap_or_default().to_owned(),
         node: own,
@@ -198,6 +230,12 @@ fn read_cluster(body: &Value) -> NodeStatus {
         state_versions: itself.and_then(|replica| {
             Some((replica["oldest_state_version"].as_u64()?, replica["newest_state_version"].as_u64()?))
         }),
+        healthy: checks.is_object() && checks["not_ready"].is_null(),
+        health: checks["not_ready"].as_str().unwrap_or("ready").to_owned(),
+        balanced: checks["balanced"].as_bool(),
+        log_index: checks["log_index"].as_u64(),
+        digest: checks["digest"].as_str().map(str::to_owned),
+        payouts_held: body["payouts_held"] == true,
         group: replicas
             .iter()
             .filter_map(|replica| Some((replica["node"].as_u64()?, replica["http_url"].as_str()?.to_owned())))
@@ -221,7 +259,11 @@ fn find_problems(nodes: &[NodeStatus], lag_max: u64) -> Vec<String> {
         }
         problems.extend(storage_problems(&node.url, node.storage.as_ref()));
         match &node.books {
-            None => problems.push(format!("{}: reports no trial balance", node.url)),
+            None => match node.balanced {
+                Some(true) => {}
+                Some(false) => problems.push(format!("{}: debits and credits do not balance", node.url)),
+                None => problems.push(format!("{}: reports no trial balance", node.url)),
+            },
             Some((debits, credits)) if debits != credits => {
                 problems.push(format!("{}: debits {debits} and credits {credits} do not balance", node.url));
             }
@@ -252,9 +294,27 @@ fn find_problems(nodes: &[NodeStatus], lag_max: u64) -> Vec<String> {
     problems
 }
 
+/// Returns the conditions that need attention although the nodes are healthy. They do not change the exit code.
+fn find_warnings(nodes: &[NodeStatus]) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for group in nodes.chunk_by(|one, other| one.province == other.province) {
+        let province = &group[0].province;
+        if group.iter().any(|node| node.payouts_held) {
+            warnings.push(format!(
+                "province {province}: payouts are held after a restore until finance releases them (docs/RESTORE.md)"
+            ));
+        }
+        if group.iter().all(|node| node.storage.as_ref().is_some_and(|storage| storage.backup.is_none())) {
+            warnings.push(format!("province {province}: no node writes a backup; set backup.dir"));
+        }
+    }
+    warnings
+}
+
 fn print(arguments: &StatusArguments, nodes: &[NodeStatus], problems: &[String], printer: &mut Printer) {
+    let warnings = find_warnings(nodes);
     if arguments.json {
-        let all = serde_json::json!({ "nodes": nodes, "problems": problems });
+        let all = serde_json::json!({ "nodes": nodes, "problems": problems, "warnings": warnings });
         printer.line(all.to_string());
         return;
     }
@@ -274,12 +334,17 @@ fn print(arguments: &StatusArguments, nodes: &[NodeStatus], problems: &[String],
         ("state version", Align::Left),
         ("health", Align::Left),
         ("storage", Align::Left),
+        ("backup", Align::Left),
         ("books", Align::Left),
     ]);
     for node in nodes {
         table.painted_row(row(node, nodes));
     }
     printer.table(&table);
+    for message in &warnings {
+        let message = printer.paint(Paint::Warning, message);
+        printer.line(format!("  ! {message}"));
+    }
     for message in problems {
         let message = printer.paint(Paint::Error, message);
         printer.line(format!("  ✗ {message}"));
@@ -291,7 +356,7 @@ fn row(node: &NodeStatus, all: &[NodeStatus]) -> Vec<(String, Option<Paint>)> {
         let name = if node.province.is_empty() { "?".to_owned() } else { format!("{}-{}", node.province, node.node) };
         // The error is printed below the table.
         let mut cells = vec![(name, None), (node.url.clone(), None), ("unreachable".to_owned(), Some(Paint::Error))];
-        cells.resize(13, (String::new(), None));
+        cells.resize(14, (String::new(), None));
         return cells;
     }
     let newest = all.iter().filter(|other| other.province == node.province).map(|other| other.committed).max();
@@ -300,7 +365,11 @@ fn row(node: &NodeStatus, all: &[NodeStatus]) -> Vec<(String, Option<Paint>)> {
     let role = (node.role == "leader").then_some(Paint::Success);
     let health = if node.healthy { Paint::Success } else { Paint::Error };
     let books = match &node.books {
-        None => ("unknown".to_owned(), Some(Paint::Error)),
+        None => match node.balanced {
+            Some(true) => ("balanced".to_owned(), Some(Paint::Success)),
+            Some(false) => ("unbalanced".to_owned(), Some(Paint::Error)),
+            None => ("unknown".to_owned(), Some(Paint::Error)),
+        },
         Some((debits, credits)) if debits == credits => (format!("balanced at {debits}"), Some(Paint::Success)),
         Some((debits, credits)) => (format!("{debits} ≠ {credits}"), Some(Paint::Error)),
     };
@@ -315,8 +384,9 @@ fn row(node: &NodeStatus, all: &[NodeStatus]) -> Vec<(String, Option<Paint>)> {
         plain(node.snapshot.to_string()),
         plain(lag.to_string()),
         plain(state_version(node)),
-        (if node.healthy { "ready".to_owned() } else { node.health.clone() }, Some(health)),
+        (if node.healthy { "ready".to_owned() } else { "not ready".to_owned() }, Some(health)),
         storage_cell(node.storage.as_ref()),
+        plain(backup_age(node.storage.as_ref())),
         books,
     ]
 }
@@ -333,6 +403,13 @@ fn storage_cell(storage: Option<&StorageResponse>) -> (String, Option<Paint>) {
         None => ("ok".to_owned(), Paint::Success),
     };
     (format!("{condition}, {} free", byte_size(disk.free_bytes)), Some(paint))
+}
+
+/// Formats the time since a node's backup was last complete.
+fn backup_age(storage: Option<&StorageResponse>) -> String {
+    let Some(storage) = storage else { return "unknown".to_owned() };
+    let Some(backup) = &storage.backup else { return "off".to_owned() };
+    backup.age_seconds.map_or_else(|| "incomplete".to_owned(), |age| format!("{age} s ago"))
 }
 
 /// Formats the active state version and the supported range: `1 (supports 1-2)`.
@@ -395,6 +472,28 @@ mod tests {
         }
         let leaderless = [1, 2, 3].map(|number| NodeStatus { leader: None, ..node(number) });
         assert_eq!(find_problems(&leaderless, 10), ["province 44 has no leader"]);
+    }
+
+    #[test]
+    fn node_polled_through_another_is_judged_by_its_checks() {
+        let problems = |checks: Value| {
+            let body = json!({ "province": "44", "reported_by": 2, "checks": checks });
+            let relayed = NodeStatus { storage: Some(StorageResponse::default()), ..read_cluster(&body) };
+            find_problems(&[node(1), relayed], 1_000).len()
+        };
+        assert_eq!(problems(json!({ "balanced": true, "log_index": 119, "digest": "ab" })), 0);
+        assert_eq!(
+            problems(json!({ "not_ready": "no space", "balanced": false, "log_index": 119, "digest": "cd" })),
+            3
+        );
+    }
+
+    #[test]
+    fn held_payouts_and_a_missing_backup_are_each_one_warning() {
+        let held = find_warnings(&[1, 2].map(|number| NodeStatus { payouts_held: true, ..node(number) }));
+        assert!(held.len() == 2 && held[0].contains("payouts") && held[1].contains("backup"), "{held:?}");
+        let storage = Some(StorageResponse { backup: Some(Default::default()), ..StorageResponse::default() });
+        assert_eq!(find_warnings(&[node(1), NodeStatus { storage, ..node(2) }]), Vec::<String>::new());
     }
 
     #[test]

@@ -225,8 +225,11 @@ async fn province_is_restored_from_one_backup() {
     let now = until("the statement is there again", TIMEOUT, async || paid().await).await;
     assert_eq!(now, statement, "the journal was restored");
     assert_eq!(province.sell().await, (account.clone(), order), "repeated requests get the same responses");
-    until("all three are healthy", TIMEOUT, async || tried(&run(binary::mpss(), &["status", "--url", &province.url])))
-        .await;
+    let status = until("all three are healthy", TIMEOUT, async || {
+        tried(&run(binary::mpss(), &["status", "--url", &province.url]))
+    })
+    .await;
+    assert!(status.contains("payouts are held"), "{status}");
 }
 
 #[tokio::test]

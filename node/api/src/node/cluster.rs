@@ -24,7 +24,8 @@ use crate::api_state::ApiState;
 use crate::staff::approvals::permit_group_change;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(show, GroupRead), route!(change_members, GroupChange | LeaderTransfer)]
+    // Part of a digest can look like a phone number.
+    vec![route!(show, GroupRead).unmasked(), route!(change_members, GroupChange | LeaderTransfer)]
 }
 
 /// The number of log entries that a replica may lag and still count as up to date.
@@ -70,6 +71,36 @@ pub(crate) struct ClusterResponse {
     /// misconfiguration.
     #[schema(example = json!({ "password.peppers.1": "5f3c09a1" }))]
     secrets: BTreeMap<String, String>,
+    /// Whether payouts are held after a restore.
+    payouts_held: bool,
+    /// Checks of the reporting node; null unless the request has `node`.
+    checks: Option<NodeChecks>,
+}
+
+/// Readiness and state of one node.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct NodeChecks {
+    /// Why `/readyz` fails; null if the node is ready.
+    not_ready: Option<String>,
+    /// Whether the debits of its ledger equal the credits.
+    balanced: bool,
+    /// The log position of the ledger and the digest.
+    log_index: u64,
+    /// Digest of the state, as in the trial balance.
+    digest: String,
+}
+
+impl NodeChecks {
+    async fn run(api: &ApiState) -> Self {
+        let problem = super::health::ready(State(api.clone())).await.err();
+        let books = api.context.replica.view().trial_balance();
+        Self {
+            not_ready: problem.map(|problem| problem.detail_text().unwrap_or_default().to_owned()),
+            balanced: books.debits == books.credits,
+            log_index: books.index,
+            digest: format!("{:032x}", books.digest),
+        }
+    }
 }
 
 /// A province that this node is configured to exchange purchases with.
@@ -166,6 +197,8 @@ impl ClusterResponse {
             },
             requests_in_flight,
             secrets: mpss_secrets::fingerprints::of(&api.context.settings),
+            payouts_held: api.context.replica.read(|state| state.check_payouts_released().is_err()),
+            checks: None,
         }
     }
 
@@ -220,10 +253,17 @@ pub(crate) const fn role_name(role: Role) -> &'static str {
 /// Returns the leader's view, or this node's if the leader is unreachable.
 #[utoipa::path(
     get, path = "/v1/cluster", tag = "operation", operation_id = "get_cluster",
+    params(("node" = Option<u64>, Query, description = "Return the view and the checks of this replica instead", example = 1)),
     responses((status = 200, description = "The cluster", body = ClusterResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    call.query(&[])?;
+    if let Some(node) = queried_node(&call)? {
+        if node != api.context.number {
+            return forward_to_node(&api, &call, node).await;
+        }
+        let checks = Some(NodeChecks::run(&api).await);
+        return Ok(response::found(&ClusterResponse { checks, ..ClusterResponse::new(&api) }));
+    }
     let status = api.context.replica.watch().borrow().clone();
     if let Some(leader) = remote_leader(&status)
         && !call.headers().contains_key(TO_LEADER)
@@ -233,6 +273,22 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
         return Ok(response);
     }
     Ok(response::found(&ClusterResponse::new(&api)))
+}
+
+fn unknown_node() -> Problem {
+    Problem::field(ErrorCode::InvalidChoice, "node", "expected a replica that GET /v1/cluster lists")
+}
+
+/// Parses a query whose only parameter is the optional `node`.
+pub(super) fn queried_node(call: &ApiRequest) -> Result<Option<u64>, Problem> {
+    call.query(&["node"])?.get("node").map(str::parse::<u64>).transpose().map_err(|_| unknown_node())
+}
+
+/// Forwards a read to another member of the group.
+pub(super) async fn forward_to_node(api: &ApiState, call: &ApiRequest, node: u64) -> HandlerResult {
+    let member = api.context.replica.watch().borrow().member(node).cloned().ok_or_else(unknown_node)?;
+    let forwarded = api.leader.forward(call, &member).await;
+    forwarded.map_err(|_| Problem::detailed(ErrorCode::Unavailable, format!("replica {node} cannot be reached")))
 }
 
 pub(crate) fn remote_leader(status: &ReplicaStatus) -> Option<&Member> {

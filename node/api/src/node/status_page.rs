@@ -46,6 +46,8 @@ struct NodePage<'a> {
     /// The node that renders the page.
     reported_by: u64,
     replicas: &'a [ReplicaInfo],
+    /// `false` in production, where this page is on the operator listeners, whose addresses the group does not know.
+    links_replicas: bool,
     term: u64,
     version: String,
     index: u64,
@@ -153,6 +155,7 @@ pub(crate) async fn show(State(api): State<ApiState>) -> Response {
         en,
         reported_by: api.context.replica.watch().borrow().node,
         replicas: cluster.replicas(),
+        links_replicas: api.context.settings.auth.is_development(),
         term,
         version: state.version().to_string(),
         index: state.index(),

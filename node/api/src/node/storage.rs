@@ -19,6 +19,7 @@ use mpss_http::approval::OperationResult;
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem, response};
 
+use super::cluster::{forward_to_node, queried_node};
 use crate::access::{Route, route};
 use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
@@ -103,15 +104,10 @@ fn scrub_info((kind, status): (DataKind, ScrubStatus)) -> ScrubInfo {
     responses((status = 200, description = "Journal, losses, scrub and disk space", body = StorageResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let unknown = || Problem::field(ErrorCode::InvalidChoice, "node", "expected a replica that GET /v1/cluster lists");
-    let node = call.query(&["node"])?.get("node").map(str::parse::<u64>).transpose().map_err(|_| unknown())?;
-    let Some(node) = node.filter(|node| *node != api.context.number) else {
-        return Ok(response::found(&report(&api.context)));
-    };
-    let status = api.context.replica.watch().borrow().clone();
-    let member = status.voters.get(&node).or(status.learners.get(&node)).ok_or_else(unknown)?;
-    let forwarded = api.leader.forward(&call, member).await;
-    forwarded.map_err(|_| Problem::detailed(ErrorCode::Unavailable, format!("replica {node} cannot be reached")))
+    match queried_node(&call)?.filter(|node| *node != api.context.number) {
+        Some(node) => forward_to_node(&api, &call, node).await,
+        None => Ok(response::found(&report(&api.context))),
+    }
 }
 
 /// Start a scrub of the responding node.
