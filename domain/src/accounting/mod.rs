@@ -103,6 +103,8 @@ named_enum! {
         PayoutsHeld "payouts_held",
         /// A node's backup has not been brought up to date for five minutes.
         BackupStale "backup_stale",
+        /// An SP keeps failing on a webhook that is sent alone.
+        WebhookFailing "webhook_failing",
     }
 }
 

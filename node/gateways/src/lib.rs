@@ -20,6 +20,7 @@ pub mod oidc;
 pub mod parlay_x;
 pub mod rail;
 pub mod recharge;
+pub mod retry_after;
 mod signed_webhooks;
 pub mod smpp;
 pub mod smsc;
@@ -48,6 +49,9 @@ pub enum NoResponse {
     /// The response has a non-2xx status.
     #[error("HTTP status {0}")]
     Status(u16),
+    /// The response has status 429 or 503 and asks for a pause.
+    #[error("HTTP status {0} with Retry-After")]
+    Throttled(u16, retry_after::RetryAfter),
     /// The response is not the expected JSON.
     #[error("the response is not the expected JSON")]
     InvalidJson(#[source] serde_json::Error),
@@ -57,6 +61,14 @@ pub enum NoResponse {
     /// The response exceeds the size limit.
     #[error("the response exceeds {RESPONSE_BYTES_MAX} bytes")]
     TooLong,
+}
+
+impl NoResponse {
+    /// Returns the pause that the server asked for, or zero. `now_ms` is the time since the Unix epoch.
+    #[must_use]
+    pub fn requested_pause(&self, now_ms: u64) -> Duration {
+        if let Self::Throttled(_, retry_after) = self { retry_after.pause(now_ms) } else { Duration::ZERO }
+    }
 }
 
 /// Builds an HTTP client for a gateway. Gateways have `http` URLs, so the system's CA certificates are not loaded.
@@ -106,7 +118,9 @@ fn parse_json<A: DeserializeOwned>(bytes: &[u8]) -> serde_json::Result<A> {
 async fn read_body(request: reqwest::RequestBuilder) -> Result<Vec<u8>, NoResponse> {
     let mut response = request.send().await.map_err(NoResponse::Transport)?;
     if !response.status().is_success() {
-        return Err(NoResponse::Status(response.status().as_u16()));
+        let status = response.status().as_u16();
+        let pause = retry_after::RetryAfter::of(status, response.headers());
+        return Err(pause.map_or(NoResponse::Status(status), |pause| NoResponse::Throttled(status, pause)));
     }
     let mut bytes = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(NoResponse::Transport)? {

@@ -71,12 +71,7 @@ fn wall_time(context: &Context) -> LogTime {
 }
 
 /// Replaces this node's alarms for `code` and `source` with one for each item of `about`. An empty `about` clears them.
-pub(super) fn set_local(
-    context: &Context,
-    code: AlarmCode,
-    source: &'static str,
-    about: impl IntoIterator<Item = String>,
-) {
+pub(crate) fn set_local(context: &Context, code: AlarmCode, source: &str, about: impl IntoIterator<Item = String>) {
     let about = about.into_iter().map(|about| format!("node {}, {source}: {about}", context.number));
     context.accounting.set_alarms(code, source, about, wall_time(context));
 }

@@ -53,7 +53,7 @@ struct Inner {
     /// Expires when the matcher drops its handle.
     matching: Mutex<std::sync::Weak<Mutex<(RunId, Progress)>>>,
     /// Keyed by code and by the source that raised them.
-    alarms: Mutex<BTreeMap<(AlarmCode, &'static str), Vec<Alarm>>>,
+    alarms: Mutex<BTreeMap<(AlarmCode, String), Vec<Alarm>>>,
     /// Cache of the last rendered file. The writer, the leader and request handlers all need a new file at the same
     /// time.
     rendered: tokio::sync::Mutex<Option<RenderedFile>>,
@@ -78,12 +78,12 @@ impl LocalAccountingState {
     pub(super) fn set_alarms(
         &self,
         code: AlarmCode,
-        source: &'static str,
+        source: &str,
         about: impl IntoIterator<Item = String>,
         now: LogTime,
     ) {
         let mut alarms = self.0.alarms.lock();
-        let held = alarms.entry((code, source)).or_default();
+        let held = alarms.entry((code, source.to_owned())).or_default();
         let since = |about: &str| held.iter().find(|alarm| alarm.about == about).map_or(now, |alarm| alarm.since);
         *held = about.into_iter().map(|about| Alarm { code, since: since(&about), about }).collect();
     }

@@ -3,11 +3,19 @@
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
 
+use mpss_domain::accounting::AlarmCode;
 use mpss_domain::{Effect, EffectId, Money, OrderId, OrderStatus, Outcome, ProductId, Scope, State};
-use mpss_gateways::sp::WebhookKind;
+use mpss_gateways::NoResponse;
+use mpss_gateways::retry_after::RetryAfter;
+use mpss_gateways::sp::{BillQuery, BillResponse, SpGateway, Webhook, WebhookKind, WebhookResult};
+use mpss_runtime::BoxFuture;
 use mpss_simulators::sms::{Behaviour, Mode};
+use parking_lot::Mutex;
 
+use crate::accounting::alarms;
 use crate::test_province::{SpMode, TEST_PASSWORD, TestNode, eventually, local, purchase};
 
 fn rows(state: &State, is: fn(&Effect) -> bool) -> usize {
@@ -187,4 +195,69 @@ async fn busy_sp_receives_full_batches() {
     let sizes = Vec::from_iter(node.sps.batches.lock().iter().map(Vec::len));
     assert_eq!(sizes.iter().sum::<usize>(), 100);
     assert!(sizes.len() <= 30, "four at a time: {sizes:?}");
+}
+
+/// An SP that accepts all orders of a request unless its function returns an error.
+struct FailingSp<F>(F);
+
+impl<F: Fn(&[Webhook]) -> Option<NoResponse> + Send + Sync + 'static> SpGateway for FailingSp<F> {
+    fn notify<'a>(
+        &'a self,
+        _url: &'a str,
+        webhooks: Vec<Webhook>,
+    ) -> BoxFuture<'a, Result<Vec<WebhookResult>, NoResponse>> {
+        let accept = |webhook: Webhook| WebhookResult { order_id: webhook.order_id, result: "accepted".to_owned() };
+        let result: Result<Vec<WebhookResult>, NoResponse> = match (self.0)(&webhooks) {
+            Some(error) => Err(error),
+            None => Ok(webhooks.into_iter().map(accept).collect()),
+        };
+        Box::pin(std::future::ready(result))
+    }
+
+    fn bill<'a>(&'a self, _url: &'a str, _query: BillQuery) -> BoxFuture<'a, Result<BillResponse, NoResponse>> {
+        Box::pin(std::future::ready(Ok(BillResponse::UNKNOWN)))
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn webhook_that_always_fails_raises_an_alarm_and_costs_no_other_order() {
+    let node = TestNode::start().await;
+    node.open(local(1), Money::yuan(100)).await;
+    let product = node.product_of("shop", Scope::Local, 60_000).await;
+    let bad = buy(&node, product).await;
+    let batched = [buy(&node, product).await, buy(&node, product).await, buy(&node, product).await];
+    let fails_on = Arc::new(Mutex::new(bad.to_string()));
+    let order_id = fails_on.clone();
+    let sp = FailingSp(move |webhooks: &[Webhook]| {
+        webhooks.iter().any(|webhook| webhook.order_id == *order_id.lock()).then_some(NoResponse::Status(500))
+    });
+    let _actors = node.actors_with_sps(Arc::new(sp)).await;
+    for order in batched {
+        until(&node, order, OrderStatus::Delivered).await;
+    }
+    let alarm = || alarms::active(&node.context).into_iter().find(|alarm| alarm.code == AlarmCode::WebhookFailing);
+    eventually("the alarm", || alarm().is_some_and(|alarm| alarm.about.contains(&bad.to_string()))).await;
+    until(&node, buy(&node, product).await, OrderStatus::Delivered).await;
+    fails_on.lock().clear();
+    until(&node, bad, OrderStatus::Delivered).await;
+    eventually("the end of the alarm", || alarm().is_none()).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn sp_that_asks_for_a_pause_gets_no_request_during_it() {
+    const PAUSE: Duration = Duration::from_secs(2);
+    let node = TestNode::start().await;
+    node.open(local(1), Money::yuan(100)).await;
+    let product = node.product_of("shop", Scope::Local, 60_000).await;
+    let times = Arc::new(Mutex::new(Vec::<Duration>::new()));
+    let (seen, clock) = (times.clone(), node.context.env.clock.clone());
+    let sp = FailingSp(move |_: &[Webhook]| {
+        let mut seen = seen.lock();
+        seen.push(clock.monotonic());
+        (seen.len() == 1).then_some(NoResponse::Throttled(429, RetryAfter::Delay(PAUSE)))
+    });
+    let _actors = node.actors_with_sps(Arc::new(sp)).await;
+    until(&node, buy(&node, product).await, OrderStatus::Delivered).await;
+    let times = times.lock().clone();
+    assert!(times[1] >= times[0] + PAUSE, "{times:?}");
 }

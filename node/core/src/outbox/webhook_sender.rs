@@ -6,6 +6,9 @@
 //!     └── no response at all: back off, then probe the SP with a single request
 //! ```
 //!
+//! One notification may be the cause of a failure, so a failed batch is retried in halves. A notification that fails
+//! alone is isolated: it is never batched again, and its failures do not delay batches.
+//!
 //! When an order's deadline passes, a log tick removes the notification and reverses the order. This actor sees only
 //! that the row is gone.
 
@@ -14,12 +17,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
+use mpss_domain::accounting::AlarmCode;
 use mpss_domain::command;
 use mpss_domain::fulfilment::shipping::Recipient;
 use mpss_domain::{Command, Effect, EffectId, OrderId, SpId, State};
 use mpss_gateways::sp::{ShippingRecipient, SpGateway, Webhook, WebhookKind, WebhookResult};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
+use crate::accounting::alarms;
 use crate::actors::backoff::Backoff;
 use crate::actors::leadership::{LeadershipTerm, RecordError};
 use crate::actors::tasks::{CompletionGuard, Task, Timer};
@@ -29,6 +34,12 @@ use crate::outbox::webhook_rate::{interval, max_delay, peak_percent, stretched};
 
 /// Maximum concurrent requests to one SP.
 pub(super) const REQUESTS_MAX: usize = 4;
+
+/// Maximum number of those that carry an isolated notification, which may hang until the timeout.
+const ISOLATED_REQUESTS_MAX: usize = 2;
+
+/// Number of failures of an isolated notification that raises an alarm.
+const ALARM_FAILURES: u32 = 5;
 
 /// Time that an incomplete batch waits for more while another request is in flight.
 const LINGER: Duration = Duration::from_millis(5);
@@ -66,8 +77,32 @@ pub(crate) struct DeliveryResult {
     removed: Vec<EffectId>,
     /// Notifications whose rows still exist.
     open: Vec<EffectId>,
-    /// `true` if the SP gave a usable response.
-    has_response: bool,
+    attempt: Attempt,
+}
+
+/// The SP's part in a [`DeliveryResult`].
+#[derive(Clone, Copy)]
+enum Attempt {
+    /// Nothing was sent.
+    Skipped,
+    /// The SP gave a usable response.
+    Answered,
+    /// It gave none, and asked for this pause, which may be zero.
+    Failed(Duration),
+}
+
+/// Consecutive failures, and the end of the backoff after the last.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Failures {
+    count: u32,
+    until: Duration,
+}
+
+/// A request in flight.
+struct Request {
+    _task: Task,
+    /// The isolated notification that it carries; `None` for a batch.
+    isolated: Option<EffectId>,
 }
 
 /// State of an SP's actor.
@@ -85,14 +120,25 @@ pub(super) struct SenderState {
     stretch_percent: u32,
     /// Notifications to retry, by due time.
     later: VecDeque<(Duration, EffectId)>,
-    requests: BTreeMap<u64, Task>,
+    /// Halves of failed batches.
+    halves: VecDeque<Vec<EffectId>>,
+    /// Halves and new batches take turns, so that neither starves.
+    is_turn_of_halves: bool,
+    /// Notifications that have failed alone, including those in flight.
+    isolated: BTreeMap<EffectId, Failures>,
+    /// The notification that the active alarm names.
+    alarm: Option<EffectId>,
+    requests: BTreeMap<u64, Request>,
     next_request: u64,
     active_targets: Arc<AtomicU32>,
     /// Time of the last request; `None` before the first.
     sent_at: Option<Duration>,
-    /// Number of consecutive requests without a usable response.
-    failures: u32,
-    backoff_until: Duration,
+    /// Failed batches since the SP's last usable response.
+    batch_failures: Failures,
+    /// Failed retries of isolated notifications since then.
+    isolated_failures: Failures,
+    /// End of the pause that the SP has asked for.
+    paused_until: Duration,
     idle_since: Duration,
     backoff: Backoff,
     timer: Timer,
@@ -122,12 +168,17 @@ impl Actor for WebhookSender {
             batch_until: Duration::ZERO,
             stretch_percent: 100,
             later: VecDeque::new(),
+            halves: VecDeque::new(),
+            is_turn_of_halves: true,
+            isolated: BTreeMap::new(),
+            alarm: None,
             requests: BTreeMap::new(),
             next_request: 0,
             active_targets,
             sent_at: None,
-            failures: 0,
-            backoff_until: Duration::ZERO,
+            batch_failures: Failures::default(),
+            isolated_failures: Failures::default(),
+            paused_until: Duration::ZERO,
             idle_since: context.env.clock.monotonic(),
             context,
             backoff,
@@ -151,6 +202,12 @@ impl Actor for WebhookSender {
     }
 }
 
+impl Drop for SenderState {
+    fn drop(&mut self) {
+        self.set_alarm(None);
+    }
+}
+
 impl SenderState {
     fn enqueue(&mut self, ids: Vec<EffectId>, is_peak: bool) {
         let mut until = Duration::ZERO;
@@ -165,28 +222,67 @@ impl SenderState {
         self.pending.extend(ids);
     }
 
-    fn on_result(&mut self, request: u64, DeliveryResult { removed, open, has_response }: DeliveryResult) {
-        self.requests.remove(&request);
-        let now = self.context.env.clock.monotonic();
-        let random = &*self.context.env.random;
-        if has_response {
-            self.failures = 0;
-        } else {
-            self.failures = self.failures.saturating_add(1);
-            self.backoff_until = now + self.backoff.delay(self.failures, random);
+    fn on_result(&mut self, request: u64, DeliveryResult { removed, mut open, attempt }: DeliveryResult) {
+        let isolated = self.requests.remove(&request).and_then(|request| request.isolated);
+        let earlier = isolated.and_then(|id| self.isolated.remove(&id));
+        match attempt {
+            Attempt::Skipped => self.retry_later(open),
+            Attempt::Answered => {
+                (self.batch_failures, self.isolated_failures) = Default::default();
+                self.retry_later(open);
+            }
+            Attempt::Failed(pause) => {
+                self.paused_until = self.paused_until.max(self.context.env.clock.monotonic() + pause);
+                if earlier.is_some() {
+                    self.isolated_failures = self.after_failure(self.isolated_failures);
+                } else {
+                    self.batch_failures = self.after_failure(self.batch_failures);
+                }
+                if let [id] = open[..] {
+                    let failures = self.after_failure(earlier.unwrap_or_default());
+                    self.isolated.insert(id, failures);
+                } else {
+                    let second = open.split_off(open.len() / 2);
+                    self.halves.extend([open, second]);
+                }
+            }
         }
-        if !open.is_empty() {
-            // Orders missing from a response back off individually, without delaying the others.
-            let retry_at = now + self.backoff.delay(self.failures.max(1), random);
-            let index = self.later.partition_point(|(at, _)| *at <= retry_at);
-            let mut after = self.later.split_off(index);
-            self.later.extend(open.into_iter().map(|id| (retry_at, id)));
-            self.later.append(&mut after);
-        }
+        let failing = self.isolated.iter().find(|(_, failures)| failures.count >= ALARM_FAILURES).map(|(id, _)| *id);
+        self.set_alarm(failing);
         if !removed.is_empty() {
             // If the dispatcher has stopped, this actor is stopped with it.
             let _ = self.dispatcher.send_message(DispatcherMessage::Done(self.sp, removed));
         }
+    }
+
+    fn after_failure(&self, earlier: Failures) -> Failures {
+        let (env, count) = (&self.context.env, earlier.count.saturating_add(1));
+        Failures { count, until: env.clock.monotonic() + self.backoff.delay(count, &*env.random) }
+    }
+
+    /// Orders missing from a response back off individually, without delaying the others.
+    fn retry_later(&mut self, ids: Vec<EffectId>) {
+        if ids.is_empty() {
+            return;
+        }
+        let retry_at = self.after_failure(Failures::default()).until;
+        let index = self.later.partition_point(|(at, _)| *at <= retry_at);
+        let mut after = self.later.split_off(index);
+        self.later.extend(ids.into_iter().map(|id| (retry_at, id)));
+        self.later.append(&mut after);
+    }
+
+    /// Raises this SP's alarm for the notification `failing`, or clears it.
+    fn set_alarm(&mut self, failing: Option<EffectId>) {
+        if std::mem::replace(&mut self.alarm, failing) == failing {
+            return;
+        }
+        let webhook =
+            failing.and_then(|id| self.context.replica.read(|state| batch(state, self.sp, &[id])).webhooks.pop());
+        let about = webhook.map(|Webhook { webhook_id, order_id, .. }| {
+            format!("webhook {webhook_id} for order {order_id} keeps failing; ask the SP to check its handler")
+        });
+        alarms::set_local(&self.context, AlarmCode::WebhookFailing, &format!("SP {}", self.sp), about);
     }
 
     /// Sends all batches that are due, and sets the timer for the next event.
@@ -196,22 +292,46 @@ impl SenderState {
             self.pending.extend(self.later.pop_front().map(|(_, id)| id));
             self.batch_until = Duration::ZERO;
         }
-        let batch_max = self.context.settings.outbox.webhook_batch_max.max(1);
-        while self.may_send(now, batch_max) {
-            let ids: Vec<_> = self.pending.drain(..batch_max.min(self.pending.len())).collect();
-            self.sent_at = Some(now);
-            self.send(myself, ids);
+        while now >= self.paused_until && self.requests.len() < REQUESTS_MAX {
+            if let Some(id) = self.next_isolated(now) {
+                self.send(myself, vec![id], Some(id));
+            } else if let Some(ids) = self.take_batch(now) {
+                self.send(myself, ids, None);
+            } else {
+                break;
+            }
         }
         self.set_timer(myself, now);
     }
 
-    fn may_send(&self, now: Duration, batch_max: usize) -> bool {
-        // After a failure, probe the SP with a single request.
-        let requests_max = if self.failures == 0 { REQUESTS_MAX } else { 1 };
-        if self.pending.is_empty() || now < self.backoff_until || self.requests.len() >= requests_max {
-            return false;
+    /// Returns the isolated notification to send now: of those that are due, the one that has failed least often.
+    fn next_isolated(&self, now: Duration) -> Option<EffectId> {
+        let in_flight: Vec<EffectId> = self.requests.values().filter_map(|request| request.isolated).collect();
+        let requests_max = if self.isolated_failures.count == 0 { ISOLATED_REQUESTS_MAX } else { 1 };
+        if now < self.isolated_failures.until || in_flight.len() >= requests_max {
+            return None;
         }
-        self.pending.len() >= batch_max || now >= self.send_at()
+        let due = self.isolated.iter().filter(|(id, failures)| failures.until <= now && !in_flight.contains(id));
+        due.min_by_key(|(_, failures)| **failures).map(|(id, _)| *id)
+    }
+
+    /// Removes and returns the batch to send now.
+    fn take_batch(&mut self, now: Duration) -> Option<Vec<EffectId>> {
+        // After a failure, probe the SP with a single request.
+        let is_probing =
+            self.batch_failures.count > 0 && self.requests.values().any(|request| request.isolated.is_none());
+        if is_probing || now < self.batch_failures.until {
+            return None;
+        }
+        let batch_max = self.context.settings.outbox.webhook_batch_max.max(1);
+        let is_due = self.pending.len() >= batch_max || (!self.pending.is_empty() && now >= self.send_at());
+        if !is_due || (self.is_turn_of_halves && !self.halves.is_empty()) {
+            let half = self.halves.pop_front()?;
+            self.is_turn_of_halves = false;
+            return Some(half);
+        }
+        (self.is_turn_of_halves, self.sent_at) = (true, Some(now));
+        Some(self.pending.drain(..batch_max.min(self.pending.len())).collect())
     }
 
     /// Returns the time at which an incomplete batch is sent. After an idle period that time has already passed.
@@ -223,14 +343,17 @@ impl SenderState {
     }
 
     fn set_timer(&mut self, myself: &ActorRef<SenderMessage>, now: Duration) {
-        let idle = self.pending.is_empty() && self.later.is_empty() && self.requests.is_empty();
+        let has_retries = !(self.later.is_empty() && self.halves.is_empty() && self.isolated.is_empty());
+        let idle = self.pending.is_empty() && !has_retries && self.requests.is_empty();
         if !idle {
             self.idle_since = now;
         } else if now >= self.idle_since + IDLE {
             let _ = self.dispatcher.send_message(DispatcherMessage::Idle(self.sp));
             self.idle_since = now;
         }
-        let backing_off = (!self.pending.is_empty() && now < self.backoff_until).then_some(self.backoff_until);
+        let failures = self.isolated.values().chain([&self.batch_failures, &self.isolated_failures]);
+        let backing_off =
+            failures.map(|failures| failures.until).chain([self.paused_until]).filter(|at| *at > now).min();
         let lingering = Some(self.send_at()).filter(|at| !self.pending.is_empty() && *at > now);
         let later = self.later.front().map(|(at, _)| *at);
         let next = [backing_off, lingering, later].into_iter().flatten().min();
@@ -238,10 +361,11 @@ impl SenderState {
         self.timer.set(&self.context.env, next, myself, SenderMessage::Timer);
     }
 
-    fn send(&mut self, myself: &ActorRef<SenderMessage>, ids: Vec<EffectId>) {
+    fn send(&mut self, myself: &ActorRef<SenderMessage>, ids: Vec<EffectId>, isolated: Option<EffectId>) {
         let request = self.next_request;
         self.next_request += 1;
-        let unanswered = DeliveryResult { removed: Vec::new(), open: ids.clone(), has_response: false };
+        let unanswered =
+            DeliveryResult { removed: Vec::new(), open: ids.clone(), attempt: Attempt::Failed(Duration::ZERO) };
         let report = CompletionGuard::new(myself.clone(), SenderMessage::Completed(request, unanswered));
         let (context, gateway, leadership, sp) =
             (self.context.clone(), self.gateway.clone(), self.leadership.clone(), self.sp);
@@ -249,7 +373,8 @@ impl SenderState {
             let result = deliver(&context, &*gateway, &leadership, sp, ids).await;
             report.send(SenderMessage::Completed(request, result));
         };
-        self.requests.insert(request, Task::start(&self.context.env, "sp webhooks", Box::pin(work)));
+        let task = Task::start(&self.context.env, "sp webhooks", Box::pin(work));
+        self.requests.insert(request, Request { _task: task, isolated });
     }
 }
 
@@ -281,7 +406,7 @@ async fn deliver(
     let batch = context.replica.read(|state| batch(state, sp, &ids));
     let (open, removed): (Vec<_>, Vec<_>) = ids.iter().copied().partition(|id| batch.about.contains_key(id));
     if open.is_empty() || !leadership.is_current() {
-        return DeliveryResult { removed, open, has_response: true };
+        return DeliveryResult { removed, open, attempt: Attempt::Skipped };
     }
     let count = batch.webhooks.len() as u64;
     let responses = match gateway.notify(&batch.url, batch.webhooks).await {
@@ -289,14 +414,14 @@ async fn deliver(
         Err(error) => {
             tracing::warn!(%sp, %error, webhooks = count, "no valid response from an SP");
             metrics::counter!("mpss_webhooks_total", "result" => "no_response").increment(count);
-            return DeliveryResult { removed, open, has_response: false };
+            let pause = error.requested_pause(context.env.clock.wall_ms());
+            return DeliveryResult { removed, open, attempt: Attempt::Failed(pause) };
         }
     };
     let responses = results_for(&batch.about, &responses);
     metrics::counter!("mpss_webhooks_total", "result" => "responded").increment(responses.len() as u64);
-    let responded = !responses.is_empty();
-    if !responded {
-        return DeliveryResult { removed, open, has_response: responded };
+    if responses.is_empty() {
+        return DeliveryResult { removed, open, attempt: Attempt::Failed(Duration::ZERO) };
     }
     let recorded = record(leadership, &batch.about, &responses).await;
     if let Err(error) = recorded {
@@ -305,7 +430,7 @@ async fn deliver(
     // The state is authoritative: a row may also have been completed elsewhere in the meantime.
     let (open, ended) =
         context.replica.read(|state| open.into_iter().partition::<Vec<_>, _>(|id| state.effect(*id).is_some()));
-    DeliveryResult { removed: [removed, ended].concat(), open, has_response: responded }
+    DeliveryResult { removed: [removed, ended].concat(), open, attempt: Attempt::Answered }
 }
 
 /// Records the responses: deliveries by order, cancellations by effect row.

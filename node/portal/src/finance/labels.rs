@@ -169,6 +169,7 @@ named! {
         CustodyShort "备付金不足" "Client funds shortfall";
         PayoutsHeld "数据恢复后出款暂停" "Payouts held after a restore";
         BackupStale "备份已过时" "Backup out of date";
+        WebhookFailing "商户通知持续失败" "Webhook keeps failing";
     }
 }
 
