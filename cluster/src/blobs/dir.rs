@@ -20,7 +20,7 @@ use crate::bulk_file::BulkFile;
 const DIR: &str = "blobs";
 const UNFINISHED: &str = ".unfinished-";
 /// File mode of blobs, which contain subscribers' phone numbers.
-const MODE: u32 = 0o640;
+const MODE: u32 = 0o600;
 
 /// Returns the file name of a blob.
 pub(crate) fn name(id: BlobId) -> String {

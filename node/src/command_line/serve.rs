@@ -53,6 +53,7 @@ pub fn run(arguments: &ServeArguments, extension: &mut dyn Extension, printer: &
     }
     let settings = Settings::load(arguments.config.as_deref(), std::env::vars())
         .map_err(|error| Failure::usage(error_chain(&error)))?;
+    mpss_runtime::real::disk::restrict_umask();
     start_logs(&settings.telemetry.log, &settings.telemetry.format, LogTarget::Stderr).map_err(Failure::usage)?;
     NodeMetrics::of(&settings.node.province, settings.node.number).adopt_process();
     let runtime = tokio::runtime::Builder::new_multi_thread()

@@ -2,7 +2,7 @@
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
-use std::os::unix::fs::{FileExt, OpenOptionsExt, PermissionsExt};
+use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -12,6 +12,17 @@ use crate::{BoxFuture, Disk, DiskFile};
 
 /// Name of the lock file, held by the process that has the directory open.
 const LOCK_FILE: &str = ".lock";
+const FILE_MODE: u32 = 0o600;
+
+/// Sets the umask of the process to 0077, so that files created by libraries (sled) are private too.
+pub fn restrict_umask() {
+    rustix::process::umask(rustix::fs::Mode::RWXG | rustix::fs::Mode::RWXO);
+}
+
+/// An existing directory keeps its mode: an operator may have shared it with another process.
+fn create_private_dir(path: &Path) -> io::Result<()> {
+    fs::DirBuilder::new().recursive(true).mode(0o700).create(path)
+}
 
 /// A directory of the real file system. [`FileDisk::open`] locks it against other processes and other instances.
 #[derive(Debug)]
@@ -28,8 +39,9 @@ impl FileDisk {
     /// Fails if the directory cannot be created, or with `WouldBlock` if it is already locked.
     pub fn open(path: impl AsRef<Path>) -> io::Result<Self> {
         let path = path.as_ref().to_owned();
-        fs::create_dir_all(&path)?;
-        let lock = OpenOptions::new().create(true).truncate(false).write(true).open(path.join(LOCK_FILE))?;
+        create_private_dir(&path)?;
+        let lock =
+            OpenOptions::new().create(true).truncate(false).write(true).mode(FILE_MODE).open(path.join(LOCK_FILE))?;
         match lock.try_lock() {
             Ok(()) => Ok(Self { path, _lock: Arc::new(lock) }),
             Err(fs::TryLockError::WouldBlock) => Err(io::Error::new(
@@ -58,8 +70,13 @@ impl FileDisk {
     }
 
     fn open_file(&self, name: &str) -> io::Result<Arc<dyn DiskFile>> {
-        let file =
-            OpenOptions::new().read(true).write(true).create(true).truncate(false).open(self.file_path(name)?)?;
+        let file = OpenOptions::new()
+            .read(true)
+            .write(true)
+            .create(true)
+            .truncate(false)
+            .mode(FILE_MODE)
+            .open(self.file_path(name)?)?;
         Ok(Arc::new(RealFile { file }))
     }
 
@@ -95,7 +112,7 @@ impl FileDisk {
 
     fn open_dir(&self, path: PathBuf) -> io::Result<Arc<dyn Disk>> {
         let missing = path.ancestors().take_while(|dir| !dir.is_dir()).count();
-        fs::create_dir_all(&path)?;
+        create_private_dir(&path)?;
         for parent in path.ancestors().skip(1).take(missing) {
             File::open(parent)?.sync_all()?;
         }
@@ -224,6 +241,17 @@ mod tests {
             assert!(disk.list().await.expect("listed").is_empty());
             assert!(disk.free_bytes().await.expect("free space") > 0);
         });
+    }
+
+    #[test]
+    fn new_files_and_directories_are_private() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let disk = FileDisk::open(dir.path().join("data")).expect("opens");
+        let records = block_on(disk.dir_at(Path::new("journal/records"))).expect("created");
+        block_on(records.open("file")).expect("created");
+        for path in ["data", "data/.lock", "data/journal", "data/journal/records", "data/journal/records/file"] {
+            assert_eq!(fs::metadata(dir.path().join(path)).expect("exists").permissions().mode() & 0o077, 0, "{path}");
+        }
     }
 
     #[test]
