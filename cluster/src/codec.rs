@@ -6,6 +6,7 @@ use bytes::Bytes;
 use mpss_domain::base::encoding::decode_prefix;
 pub(crate) use mpss_domain::base::encoding::encode_onto;
 use mpss_domain::{Batch, CommandEnvelope, LogTime};
+use mpss_runtime::disk_cipher::{DecryptError, DiskCipher, Place};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -30,6 +31,9 @@ pub enum CodecError {
     /// The data is malformed, truncated or too large.
     #[error("malformed: {0}")]
     Malformed(String),
+    /// The data cannot be decrypted.
+    #[error(transparent)]
+    Encrypted(#[from] DecryptError),
 }
 
 /// Encodes `value` after a version byte.
@@ -111,6 +115,46 @@ pub(crate) fn join_batch(at: LogTime, commands: &[impl AsRef<[u8]>]) -> Bytes {
 /// [`CodecError`] if `bytes` are not a batch in the current format version.
 pub fn decode_batch(bytes: &[u8]) -> Result<Batch, CodecError> {
     decode(bytes)
+}
+
+/// Decrypts a copy of `value` and passes it to `decode`.
+pub(crate) fn decode_encrypted<T>(
+    cipher: &DiskCipher,
+    place: Place,
+    prefix_bytes: usize,
+    value: &[u8],
+    decode: fn(&[u8]) -> Result<T, CodecError>,
+) -> Result<T, CodecError> {
+    // Most journal records need no allocation.
+    let (mut small, mut large) = ([0_u8; 512], Vec::new());
+    let copy = if value.len() <= small.len() {
+        &mut small[..value.len()]
+    } else {
+        large.resize(value.len(), 0_u8);
+        large.as_mut_slice()
+    };
+    copy.copy_from_slice(value);
+    let length = cipher.decrypt(place, prefix_bytes, copy)?;
+    decode(&copy[..length])
+}
+
+/// Returns the place of an encoded batch, and the length of its format version and log time, which stay readable.
+fn batch_prefix(bytes: &[u8]) -> Result<(Place, usize), CodecError> {
+    decode_part::<(u8, LogTime)>(bytes).map(|((_, at), length)| (Place::Entry(at.0), length))
+}
+
+/// Encrypts the result of [`join_batch`] with the active key.
+pub(crate) fn encrypt_batch(cipher: &DiskCipher, batch: Bytes) -> Bytes {
+    let (place, prefix_bytes) = batch_prefix(&batch).expect("a batch starts with its version and time");
+    let mut bytes = Vec::from(batch);
+    cipher.encrypt(cipher.active_version(), place, prefix_bytes, &mut bytes);
+    bytes.into()
+}
+
+/// Decrypts and decodes the commands of a log entry.
+pub(crate) fn decrypt_batch(cipher: &DiskCipher, bytes: &[u8]) -> Result<Batch, CodecError> {
+    let (place, prefix_bytes) = batch_prefix(bytes)?;
+    decode_encrypted(cipher, place, prefix_bytes, bytes, decode_batch)
 }
 
 #[cfg(test)]

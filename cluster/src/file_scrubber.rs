@@ -158,7 +158,9 @@ impl FileScrubber {
         // A build that fills the disk would stop the replica.
         let room = self.disk_guard.snapshot_room(&self.snapshots.disk).await;
         let state = Box::new(self.shared.state.read().clone());
-        if file::measure(&state).is_none_or(|bytes| bytes.saturating_sub(self.snapshots.spare_bytes()) >= room) {
+        if file::measure(&state, self.disk.cipher())
+            .is_none_or(|bytes| bytes.saturating_sub(self.snapshots.spare_bytes()) >= room)
+        {
             return Err(format!("{what}, and there is no space for a new snapshot"));
         }
         drop(state);
@@ -172,7 +174,12 @@ impl FileScrubber {
     }
 
     async fn check_metadata(&self, pass: &ScrubPass) -> Result<(), String> {
-        let own = Identity { province: self.link.province, node: self.link.node, disk: self.link.disk };
+        let own = Identity {
+            province: self.link.province,
+            node: self.link.node,
+            disk: self.link.disk,
+            key_check: self.disk.cipher().key_check(),
+        };
         let results = [
             (
                 identity::FILE,

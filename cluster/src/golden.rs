@@ -15,6 +15,7 @@ use mpss_domain::{
     LogTime, Money, Msisdn, OrderId, Outcome, PasswordCheck, PasswordVerifier, ProductId, ProvinceId, RecordPosition,
     Refusal, Reply, Request, SpId, StateVersion, TopUpId, VersionRange,
 };
+use mpss_runtime::disk_cipher::NO_CIPHER;
 
 use crate::blobs::messages::{HoldRequest, HoldResponse, PartRequest, PartResponse};
 use crate::journal::frame::{Extent, FrameEncoder};
@@ -100,7 +101,7 @@ fn commands() -> Vec<CommandEnvelope> {
 }
 
 fn journal_frames() -> Extent {
-    let mut encoder = FrameEncoder::at(province(), 300);
+    let mut encoder = FrameEncoder::at(province(), &NO_CIPHER, 300);
     for record in records() {
         encoder.push(&record);
     }
@@ -196,7 +197,7 @@ fn stored() -> Vec<(&'static str, Vec<u8>)> {
         ("log membership", codec::encode(&membership().membership)),
         ("log segment start", codec::encode(&SegmentStart { purged: Some(row_id(1)), committed: None })),
         ("file vote", framed_file::frame(&vote())),
-        ("file identity", framed_file::frame(&Identity { province: province(), node: 1, disk: 22 })),
+        ("file identity", framed_file::frame(&Identity { province: province(), node: 1, disk: 22, key_check: 33 })),
         ("file disks", framed_file::frame(&KnownDisks { group: 11, disks: BTreeMap::from([(2, 33)]) })),
         ("file incarnations", {
             let others = BTreeMap::from([(2, KnownIncarnation { incarnation: 44, reached: 300 })]);
@@ -328,7 +329,7 @@ fn golden_samples_round_trip() {
     let bytes = |name: &str| stored.iter().find(|(known, _)| *known == name).map(|(_, bytes)| bytes).expect("listed");
     assert_eq!(codec::decode_batch(bytes("command batch")), Ok(Batch { at: at(), commands: commands() }));
     let frames = Extent { bytes: bytes("journal frames").to_vec(), ..journal_frames() }.into_frames(province());
-    assert_eq!(frames.map(|frame| frame.record().expect("reads")).collect::<Vec<_>>(), records());
+    assert_eq!(frames.map(|frame| frame.record(&NO_CIPHER).expect("reads")).collect::<Vec<_>>(), records());
     assert_eq!(codec::decode(bytes("log membership")), Ok(membership().membership));
     assert_eq!(framed_file::unframe(bytes("file vote")), Ok(vote()));
     let wire_samples = wire_samples();

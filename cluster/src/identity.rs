@@ -16,7 +16,7 @@ pub(crate) const FILE: &str = "identity";
 /// Reads the identity of the data directory, or creates it if the directory is empty.
 ///
 /// # Errors
-/// [`StartError::Foreign`] if the directory belongs to another replica, or has a log but no identity.
+/// [`StartError::Foreign`] if the directory belongs to another replica or key, or has a log but no identity.
 pub(crate) async fn claim(
     disk: &Arc<dyn Disk>,
     random: &Arc<dyn Random>,
@@ -32,6 +32,9 @@ pub(crate) async fn claim(
                 options.node,
                 options.province.code()
             )));
+        }
+        if let Some(reason) = found.key_mismatch(disk.cipher().key_check()) {
+            return Err(StartError::Foreign(format!("{reason}; use the setting of its first start (docs/KEYS.md)")));
         }
         return Ok(found);
     }
@@ -51,7 +54,12 @@ pub(crate) async fn create(
     let mut bytes = [0; 8];
     random.fill(&mut bytes);
     let disk_id = u64::from_le_bytes(bytes).max(1);
-    let identity = Identity { province: options.province, node: options.node, disk: disk_id };
+    let identity = Identity {
+        province: options.province,
+        node: options.node,
+        disk: disk_id,
+        key_check: disk.cipher().key_check(),
+    };
     framed_file::write(disk, FILE, &identity).await?;
     Ok(identity)
 }

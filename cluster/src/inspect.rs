@@ -6,6 +6,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use mpss_domain::{Batch, CommandEnvelope, JournalRecord, ProvinceId};
+use mpss_runtime::disk_cipher::NO_CIPHER;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::codec::{self, CodecError};
@@ -244,10 +245,10 @@ pub fn is_segment(name: &str) -> bool {
     segment::segment_epoch(name).is_some()
 }
 
-/// Returns the offsets and the bytes of the frame of `record`, if it is written at journal offset `offset`.
+/// Returns the offsets and the bytes of the unencrypted frame of `record` at journal offset `offset`.
 #[must_use]
 pub fn journal_frame(province: ProvinceId, offset: u64, record: &JournalRecord) -> (Range<u64>, Vec<u8>) {
-    let mut encoder = FrameEncoder::at(province, offset);
+    let mut encoder = FrameEncoder::at(province, &NO_CIPHER, offset);
     (encoder.push(record), encoder.take().pop().map(|extent| extent.bytes).unwrap_or_default())
 }
 

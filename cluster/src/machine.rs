@@ -109,7 +109,7 @@ impl Machine {
 
     fn apply_commands(&self, id: RaftLogId, payload: &[u8]) -> io::Result<ApplyResult> {
         let index = id.index;
-        let batch = codec::decode_batch(payload).map_err(|error| {
+        let batch = codec::decrypt_batch(self.snapshots.disk.cipher(), payload).map_err(|error| {
             // Whether or not other replicas can decode the entry, this one must not skip it.
             io::Error::other(self.refuse(format!("entry {index} cannot be read: {error}")))
         })?;
@@ -192,7 +192,7 @@ impl RaftStateMachine<Types> for Machine {
             let (entry, responder) = next?;
             let index = entry.log_id.index;
             let mut replies = Replies::default();
-            let mut journal = Vec::new();
+            let (mut journal, mut key_version) = (Vec::new(), 0);
             match &entry.payload {
                 RaftPayload::Blank => {}
                 RaftPayload::Membership(membership) => {
@@ -203,6 +203,7 @@ impl RaftStateMachine<Types> for Machine {
                     self.shared.bytes_since_snapshot.fetch_add(payload.0.len() as u64, Ordering::Relaxed);
                     replies = Replies(applied.replies);
                     journal = applied.journal;
+                    key_version = self.snapshots.disk.cipher().version_of(&payload.0);
                     if applied.effects_added {
                         self.shared.effects.send_replace(index);
                     }
@@ -215,7 +216,7 @@ impl RaftStateMachine<Types> for Machine {
                 responder.send(replies);
             }
             // The journal store is written last. If it lags far behind, its bounded queue applies backpressure.
-            self.journal_store.entry(index, journal).await;
+            self.journal_store.entry(index, key_version, journal).await;
         }
         Ok(())
     }

@@ -239,7 +239,9 @@ impl SnapshotScheduler {
         }
         // The estimate must not prevent the snapshot that would free the log.
         let state = Box::new(self.shared.state.read().clone());
-        let measured = self.scope.on_low_priority("snapshot size", async move { file::measure(&state) }).await;
+        let disk = self.snapshots.disk.clone();
+        let measured =
+            self.scope.on_low_priority("snapshot size", async move { file::measure(&state, disk.cipher()) }).await;
         let needed_bytes = measured.flatten().unwrap_or(u64::MAX).saturating_sub(self.snapshots.spare_bytes());
         if needed_bytes >= room {
             tracing::warn!(needed_bytes, room, "skipping the snapshot: not enough free disk space");

@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use mpss_domain::LogTime;
-use mpss_runtime::Clock;
+use mpss_runtime::{Clock, DiskCipher};
 use openraft::errors::{ClientWriteError, RaftError};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
@@ -223,6 +223,7 @@ pub(crate) struct Proposer {
     pub(crate) scope: Arc<NodeScope>,
     pub(crate) status: watch::Receiver<ReplicaStatus>,
     pub(crate) batch_commands_max: usize,
+    pub(crate) cipher: DiskCipher,
     pub(crate) permits: Arc<Semaphore>,
 }
 
@@ -342,7 +343,8 @@ impl Proposer {
     async fn write(&self, mut batch: Vec<QueuedCommand>) -> Vec<QueuedCommand> {
         batch.retain(QueuedCommand::submit);
         let Some(deadline) = batch.iter().map(|queued| queued.deadline).max() else { return batch };
-        let payload = Payload(codec::join_batch(LogTime(self.clock.wall_ms()), &batch));
+        let joined = codec::join_batch(LogTime(self.clock.wall_ms()), &batch);
+        let payload = Payload(codec::encrypt_batch(&self.cipher, joined));
         let written = tokio::select! {
             biased;
             written = self.raft.client_write(payload) => written,

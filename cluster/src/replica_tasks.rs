@@ -199,7 +199,8 @@ impl ReplicaTasks {
         let status = status::follow(&raft, &log, &scope, &fatal, &queue, &closing, options.node);
         let peer_versions = PeerVersions::new(options.node, supported_versions);
         let leader_contact = Arc::new(LeaderContact::default());
-        let blobs = BlobStore::new(blob_dir, link.clone(), scope.clone(), raft.clone(), status.clone());
+        let blobs =
+            BlobStore::new(blob_dir, env.random.clone(), link.clone(), scope.clone(), raft.clone(), status.clone());
         let service = Arc::new(Service {
             blobs: blobs.clone(),
             raft: raft.clone(),
@@ -275,6 +276,7 @@ impl ReplicaTasks {
             scope: self.scope.clone(),
             status: self.status.clone(),
             batch_commands_max: self.options.batch_commands_max,
+            cipher: env.disk.cipher().clone(),
             permits: Arc::new(Semaphore::new(self.options.entries_in_flight_max.max(1))),
         };
         self.scope.spawn_service("proposer", proposer.run());
@@ -434,9 +436,15 @@ impl ReplicaTasks {
     /// Spawns the tasks of [`crate::Replica::start_backup`].
     pub(crate) fn start_backup(&self, options: BackupOptions) -> watch::Receiver<u64> {
         let (reached, progress) = watch::channel(0);
+        let cipher = self.snapshots.disk.cipher();
         let writer = Arc::new(BackupWriter {
-            options,
-            identity: Identity { province: self.options.province, node: self.options.node, disk: self.link.disk },
+            options: BackupOptions { disk: mpss_runtime::with_cipher(options.disk, cipher), ..options },
+            identity: Identity {
+                province: self.options.province,
+                node: self.options.node,
+                disk: self.link.disk,
+                key_check: cipher.key_check(),
+            },
             clock: self.clock.clone(),
             log: self.log.clone(),
             snapshots: self.snapshots.clone(),
@@ -531,7 +539,7 @@ impl StorageOpener {
         let identity = identity::claim(disk, &env.random, &options).await?;
         // Unfinished blobs and snapshots are removed first: the later steps may need their space.
         let blob_dir = BlobDir::open(disk, options.disk_reserve_bytes).await.map_err(io)?;
-        let group_id = disks::derive_group_id(options.province, &options.initial_members);
+        let group_id = disks::derive_group_id(options.province, &options.initial_members, identity.key_check);
         let (disks, disk_changes) = Disks::open(disk, group_id).await?;
         let snapshots_disk = disk.subdir("snapshots").await.map_err(io)?;
         let (snapshots, state) =

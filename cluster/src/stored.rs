@@ -138,6 +138,19 @@ pub(crate) struct Identity {
     pub(crate) node: u64,
     /// Disk id, drawn at random on first use. A wiped disk gets a different one.
     pub(crate) disk: u64,
+    /// [`mpss_runtime::DiskCipher::key_check`] of the data, so that a wrong key is not taken for damage.
+    pub(crate) key_check: u64,
+}
+
+impl Identity {
+    /// Returns the reason why a cipher with this `key_check` cannot be used for the directory, if there is one.
+    pub(crate) fn key_mismatch(self, key_check: u64) -> Option<&'static str> {
+        (self.key_check != key_check).then_some(match (self.key_check, key_check) {
+            (0, _) => "disk.key is set, but the directory was created without it",
+            (_, 0) => "the directory is encrypted, and disk.key is not set",
+            _ => "the directory is encrypted with another disk.key",
+        })
+    }
 }
 
 /// The group id, and the disk id first seen for each other replica.

@@ -8,6 +8,7 @@ mod backup;
 mod blobs;
 mod cold_rows;
 mod disk_space;
+mod encryption;
 mod faulty_replica;
 mod file_repair;
 mod journal;

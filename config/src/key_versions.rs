@@ -44,6 +44,7 @@ macro_rules! versioned {
 versioned! {
     Vault "vault" "vault.key";
     Tickets "tickets" "tickets.key";
+    Disk "disk" "disk.key";
     Portal "portal" "portal.session_key";
     Ivr "ivr" "ivr.state_key";
     Bank "bank" "rails.bank_inbound_key";
@@ -111,6 +112,9 @@ pub(crate) fn resolve(checked: &mut CheckedValues, key: VersionedKey) {
     }
     if checked.text(&digest_key) == Some("") && !all.is_empty() && !all.contains_key(&1) {
         checked.add_secret(&digest_key, "must have the digits of version 1 once that is removed".to_owned());
+    }
+    if key == VersionedKey::Disk && !all.is_empty() && !all.contains_key(&1) && !checked.has_problem_in(name) {
+        checked.add_secret(single, "must stay set: older data is encrypted with it".to_owned());
     }
     checked.take(&active_version);
     let digests = checked.take(&digest_key);

@@ -1,12 +1,15 @@
-//! Sections that hold one key: the card vault and tickets. Keys are never printed.
+//! Sections that hold one key: the card vault, tickets and the disk. Keys are never printed.
 
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
 use crate::key::{Key, Kind};
 
-pub(crate) const KEYS: &[Key] =
-    &[Key { path: "vault.key", kind: Kind::LongKeyOrEmpty }, Key { path: "tickets.key", kind: Kind::LongKeyOrEmpty }];
+pub(crate) const KEYS: &[Key] = &[
+    Key { path: "vault.key", kind: Kind::LongKeyOrEmpty },
+    Key { path: "tickets.key", kind: Kind::LongKeyOrEmpty },
+    Key { path: "disk.key", kind: Kind::LongKeyOrEmpty },
+];
 
 /// A section with one key.
 #[derive(Clone, Deserialize)]

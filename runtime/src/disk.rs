@@ -9,6 +9,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use crate::BoxFuture;
+use crate::disk_cipher::{DiskCipher, NO_CIPHER};
 
 /// Type-erased storage that replaces a library's own files on a simulated disk; returned by [`Disk::store_substitute`].
 pub type StoreSubstitute = Arc<std::sync::OnceLock<Box<dyn std::any::Any + Send + Sync>>>;
@@ -55,6 +56,11 @@ pub trait Disk: Send + Sync + 'static {
     /// [`Disk::path`].
     fn store_substitute(&self) -> Option<StoreSubstitute> {
         None
+    }
+
+    /// Returns the cipher of the data in this directory. Files do not apply it: each format encrypts its own values.
+    fn cipher(&self) -> &DiskCipher {
+        &NO_CIPHER
     }
 }
 

@@ -6,7 +6,9 @@
 
 pub mod clock;
 pub mod disk;
+pub mod disk_cipher;
 pub mod env;
+mod keyed_disk;
 pub mod memory;
 pub mod movable_clock;
 #[cfg(feature = "mutants")]
@@ -20,7 +22,9 @@ pub mod transport;
 
 pub use clock::Clock;
 pub use disk::{Disk, DiskFile};
+pub use disk_cipher::DiskCipher;
 pub use env::Env;
+pub use keyed_disk::with_cipher;
 pub use movable_clock::MovableClock;
 pub use node_name::NodeName;
 pub use random::Random;

@@ -122,7 +122,12 @@ mod tests {
 
     #[test]
     fn pruning_keeps_what_replays_a_journal_gap() {
-        let identity = Identity { province: mpss_domain::ProvinceId::new(44).expect("a province"), node: 1, disk: 1 };
+        let identity = Identity {
+            province: mpss_domain::ProvinceId::new(44).expect("a province"),
+            node: 1,
+            disk: 1,
+            key_check: 0,
+        };
         let mut manifest = Manifest {
             identity,
             snapshots: [9, 19, 29].map(|index| (LogIdRow { term: 1, node: 1, index }, index * 100)).into(),

@@ -39,6 +39,7 @@ impl Replay {
             last: last.unwrap_or(LogIdRow { term: 0, node: 0, index: 0 }),
             encoder: FrameEncoder::at(
                 source.identity.province,
+                source.disk.cipher(),
                 base.map_or(0, |snapshot| snapshot.head.journal_offset),
             ),
             entries: source.entries(last.map_or(0, |last| last.index + 1)),
@@ -86,6 +87,7 @@ impl Replay {
             if applied.diverged.is_some() {
                 return Err(corrupt_state(format!("the state differs from the group's at entry {index}")));
             }
+            self.encoder.key_version = self.entries.key_version;
             for record in &applied.journal {
                 self.encoder.push(record);
             }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use mpss_domain::Batch;
-use mpss_runtime::Disk;
+use mpss_runtime::{Disk, DiskCipher};
 use rangemap::RangeSet;
 
 use super::blobs;
@@ -70,6 +70,9 @@ impl Source {
             let reason = "the replica that owns the directory is unknown".to_owned();
             return Err(BackupError::Damaged { file: name.to_owned(), reason });
         };
+        if let Some(reason) = identity.key_mismatch(disk.cipher().key_check()) {
+            return Err(BackupError::Incompatible(format!("{reason}; pass its node's configuration with --config")));
+        }
         let known = files::read_value::<KnownDisks>(disk, "disks").await.map_err(io())?.unwrap_or_default();
         let mut source = Self {
             disk: disk.clone(),
@@ -210,7 +213,7 @@ impl Source {
 
     /// Returns the entries from index `next` on.
     pub(super) fn entries(&self, next: u64) -> Entries {
-        let mut entries = Entries { next, ..self.log.clone() };
+        let mut entries = Entries { next, cipher: self.disk.cipher().clone(), ..self.log.clone() };
         entries.files.retain(|reader| reader.expected.next > next);
         entries
     }
@@ -220,6 +223,9 @@ impl Source {
 #[derive(Clone, Default)]
 pub(super) struct Entries {
     next: u64,
+    cipher: DiskCipher,
+    /// Key version of the commands returned last.
+    pub(super) key_version: u16,
     memory: VecDeque<RaftEntry>,
     files: VecDeque<LogReader>,
 }
@@ -233,10 +239,12 @@ impl Entries {
             }
             if id.index == self.next {
                 self.next += 1;
-                let batch = commands.map(|bytes| codec::decode_batch(&bytes)).transpose().map_err(|error| {
-                    let reason = format!("entry {} cannot be read: {error}", id.index);
-                    BackupError::Damaged { file: "the log".to_owned(), reason }
-                })?;
+                self.key_version = commands.as_ref().map_or(0, |bytes| self.cipher.version_of(bytes));
+                let batch =
+                    commands.map(|bytes| codec::decrypt_batch(&self.cipher, &bytes)).transpose().map_err(|error| {
+                        let reason = format!("entry {} cannot be read: {error}", id.index);
+                        BackupError::Damaged { file: "the log".to_owned(), reason }
+                    })?;
                 return Ok(Some((id, batch)));
             }
         }

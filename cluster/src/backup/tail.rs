@@ -29,7 +29,7 @@ async fn replay_tail(
     let mut replay = Replay::before(source, Point::Entry(after)).await?;
     while let Some(frames) = replay.step(Point::Newest, on_progress).await? {
         if replay.last.index > after {
-            let records = frames.iter().filter_map(|frame| frame.record().ok()).collect();
+            let records = frames.iter().filter_map(|frame| frame.record(source.disk.cipher()).ok()).collect();
             rollback.add(replay.last.index, replay.state.now(), records);
         }
     }

@@ -83,7 +83,7 @@ impl BlobStore {
         let mut others = Vec::from_iter(self.others());
         others.sort_by_key(|(node, _)| Some(*node) != holder);
         for (node, member) in others {
-            let mut file = self.store.begin().await?;
+            let mut file = self.store.begin(id).await?;
             let written = self.fetch_from(node, &member, id, &mut file).await;
             if self.store.conclude(file, written, id).await? {
                 return Ok(());

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!  64 hexadecimal digits   a blob, named by its SHA-256
+//!  the same, then .N       a blob that is encrypted with version N of the disk key, if N is above 1
 //!  .unfinished-NUMBER      a blob that is being written; removed at the next start
 //! ```
 
@@ -13,6 +14,7 @@ use mpss_runtime::{Disk, DiskFile};
 use sha2::{Digest, Sha256};
 use tokio::sync::watch;
 
+use super::encrypted_file::EncryptedFile;
 use super::reader::{BlobReader, PART_BYTES};
 use super::{BlobError, BlobId};
 use crate::bulk_file::BulkFile;
@@ -25,6 +27,17 @@ const MODE: u32 = 0o600;
 /// Returns the file name of a blob.
 pub(crate) fn name(id: BlobId) -> String {
     hex::encode(id)
+}
+
+/// The key version is in the name because damage to a header would cost the whole copy.
+fn versioned_name(id: BlobId, key_version: u16) -> String {
+    if key_version > 1 { format!("{}.{key_version}", name(id)) } else { name(id) }
+}
+
+fn parse_name(name: &str) -> Option<BlobId> {
+    let (digits, key_version) = name.split_once('.').unwrap_or((name, "1"));
+    key_version.parse::<u16>().ok()?;
+    hex::FromHex::from_hex(digits).ok()
 }
 
 /// A blob directory.
@@ -74,7 +87,9 @@ impl BlobDir {
     /// Returns the ids of all blobs, sorted and unverified.
     pub(crate) async fn list(&self) -> io::Result<Vec<BlobId>> {
         let names = self.disk.list().await?;
-        Ok(names.iter().filter_map(|name| hex::FromHex::from_hex(name).ok()).collect())
+        let mut ids: Vec<BlobId> = names.iter().filter_map(|name| parse_name(name)).collect();
+        ids.dedup();
+        Ok(ids)
     }
 
     /// Returns a receiver that is notified whenever a blob is stored.
@@ -84,16 +99,35 @@ impl BlobDir {
 
     /// Opens the file of blob `id` without verifying it.
     pub(crate) async fn copy_of(&self, id: BlobId) -> io::Result<Option<BlobReader>> {
-        match self.disk.open_existing(&name(id)).await {
-            Ok(file) => BlobReader::whole(file).await.map(Some),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(error),
+        for version in self.key_versions() {
+            match self.disk.open_existing(&versioned_name(id, version)).await {
+                Ok(file) => return BlobReader::whole(self.with_key(file, version, id)).await.map(Some),
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                Err(error) => return Err(error),
+            }
         }
+        Ok(None)
     }
 
-    pub(super) async fn begin(&self) -> io::Result<TempFile> {
+    pub(super) fn is_encrypted(&self) -> bool {
+        self.disk.cipher().is_enabled()
+    }
+
+    /// Returns the key versions, highest first. Writes use the first, so a repaired copy hides the damaged one.
+    fn key_versions(&self) -> Vec<u16> {
+        if self.is_encrypted() { self.disk.cipher().keys().keys().rev().copied().collect() } else { vec![0] }
+    }
+
+    fn with_key(&self, file: Arc<dyn DiskFile>, version: u16, stream: [u8; 32]) -> Arc<dyn DiskFile> {
+        let Some(key) = self.disk.cipher().keys().get(&version).cloned() else { return file };
+        Arc::new(EncryptedFile { file, key, stream })
+    }
+
+    /// Creates a temporary file that is encrypted with the keystream `stream`. A stored blob uses that of its hash.
+    pub(super) async fn begin(&self, stream: [u8; 32]) -> io::Result<TempFile> {
         let name = format!("{UNFINISHED}{}", self.next_unfinished.fetch_add(1, Ordering::Relaxed));
         let file = BulkFile::of(self.disk.create(&name, MODE).await?);
+        let file = self.with_key(file, self.key_versions()[0], stream);
         Ok(TempFile { name, file, hash: Sha256::new(), bytes: 0 })
     }
 
@@ -123,7 +157,7 @@ impl BlobDir {
     /// Syncs the file and durably renames it to its hash, replacing any file of that name.
     pub(super) async fn keep(&self, whole: &TempFile) -> io::Result<()> {
         whole.file.sync().await?;
-        self.disk.rename(&whole.name, &name(whole.id())).await?;
+        self.disk.rename(&whole.name, &versioned_name(whole.id(), self.key_versions()[0])).await?;
         self.sync().await?;
         self.kept.send_replace(());
         Ok(())
@@ -149,7 +183,7 @@ impl BlobDir {
 
     /// Stores a copy of `from`. Returns `false` and stores nothing if its hash is not `id`.
     pub(crate) async fn copy_in(&self, id: BlobId, from: &BlobReader) -> Result<bool, BlobError> {
-        let mut file = self.begin().await?;
+        let mut file = self.begin(id).await?;
         let written = self.append_all(&mut file, from).await;
         self.conclude(file, written, id).await
     }

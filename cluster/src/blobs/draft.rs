@@ -45,7 +45,12 @@ impl Drop for RemovalGuard {
 impl Draft {
     /// Creates the temporary file. Blocks.
     pub(super) async fn begin(blobs: BlobStore, bytes_max: u64) -> Result<Self, BlobError> {
-        let file = blobs.store.begin().await?;
+        // The hash is not known yet, so the file is encrypted again when it is stored.
+        let mut stream = [0; 32];
+        if blobs.store.is_encrypted() {
+            blobs.random.fill(&mut stream);
+        }
+        let file = blobs.store.begin(stream).await?;
         let removal = RemovalGuard { blobs, name: Some(file.name.clone()) };
         Ok(Self { file: Some(file), buffer: Vec::new(), bytes_max: bytes_max.min(BLOB_BYTES_MAX), removal })
     }
@@ -131,6 +136,11 @@ impl StagedBlob {
         // Do not replace a valid copy: it may have readers.
         match blobs.store.copy_of(id).await? {
             Some(copy) if copy.has_hash(id).await => blobs.store.sync().await?,
+            _ if blobs.store.is_encrypted() => {
+                if !blobs.store.copy_in(id, &self.reader()).await? {
+                    return Err(io::Error::other("the temporary file is damaged").into());
+                }
+            }
             _ => {
                 blobs.store.keep(&self.file).await?;
                 self.removal.name = None;

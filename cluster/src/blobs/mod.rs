@@ -13,6 +13,7 @@
 pub(crate) mod copies;
 pub(crate) mod dir;
 pub(crate) mod draft;
+mod encrypted_file;
 pub(crate) mod error;
 mod id;
 pub(crate) mod messages;
@@ -22,7 +23,7 @@ pub(crate) mod repair;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 
-use mpss_runtime::Disk;
+use mpss_runtime::{Disk, Random};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
@@ -44,6 +45,7 @@ pub const BLOB_BYTES_MAX: u64 = 1 << 30;
 #[derive(Clone)]
 pub struct BlobStore {
     store: Arc<BlobDir>,
+    random: Arc<dyn Random>,
     link: Arc<Link>,
     scope: Arc<NodeScope>,
     raft: Raft,
@@ -63,12 +65,22 @@ impl std::fmt::Debug for BlobStore {
 impl BlobStore {
     pub(crate) fn new(
         store: BlobDir,
+        random: Arc<dyn Random>,
         link: Arc<Link>,
         scope: Arc<NodeScope>,
         raft: Raft,
         status: watch::Receiver<ReplicaStatus>,
     ) -> Self {
-        Self { store: Arc::new(store), link, scope, raft, status, verified: Arc::default(), locks: Arc::default() }
+        Self {
+            store: Arc::new(store),
+            random,
+            link,
+            scope,
+            raft,
+            status,
+            verified: Arc::default(),
+            locks: Arc::default(),
+        }
     }
 
     /// Starts a blob of at most `bytes_max` bytes, capped at [`BLOB_BYTES_MAX`].

@@ -35,7 +35,7 @@ impl BlobDir {
 
     /// Stores the majority of each byte of `copies`. Returns `false` and stores nothing if its hash is not `id`.
     pub(crate) async fn merge(&self, id: BlobId, copies: &[BlobReader]) -> Result<bool, BlobError> {
-        let mut file = self.begin().await?;
+        let mut file = self.begin(id).await?;
         let written = self.append_majority(&mut file, copies).await;
         self.conclude(file, written, id).await
     }
@@ -93,7 +93,7 @@ impl BlobStore {
     async fn merge_copies(&self, id: BlobId, fetched: &mut Vec<String>) -> Result<bool, BlobError> {
         let mut copies = Vec::from_iter(self.store.copy_of(id).await?);
         for (node, member) in self.others() {
-            let mut file = self.store.begin().await?;
+            let mut file = self.store.begin(id).await?;
             fetched.push(file.name.clone());
             self.fetch_from(node, &member, id, &mut file).await?;
             copies.push(file.reader());

@@ -24,12 +24,17 @@ impl Appender {
     pub(crate) fn new(store: JournalStore) -> Self {
         let (end, writer) = (store.end(), store.files().writer());
         Self {
-            encoder: FrameEncoder::at(store.files().province, end.offset),
+            encoder: FrameEncoder::at(store.files().province, store.files().cipher(), end.offset),
             store,
             writer,
             entries: IndexEntries::default(),
             last_entry: end.entry,
         }
+    }
+
+    /// Sets [`FrameEncoder::key_version`] for the next entries.
+    pub(super) fn set_key_version(&mut self, version: u16) {
+        self.encoder.key_version = version;
     }
 
     /// Encodes the records of the next log entry. They become readable with the next [`Self::write`].
@@ -66,7 +71,8 @@ impl Appender {
     /// Continues after an installed snapshot that ends at `end`. The skipped records become a gap.
     pub(crate) async fn jump(&mut self, end: JournalEnd) -> io::Result<()> {
         self.write().await?;
-        (self.encoder, self.last_entry) = (FrameEncoder::at(self.encoder.province, end.offset), end.entry);
+        self.encoder = FrameEncoder::at(self.encoder.province, self.store.files().cipher(), end.offset);
+        self.last_entry = end.entry;
         self.store.update(|view| view.progress.move_end(end));
         Ok(())
     }

@@ -92,7 +92,7 @@ impl<'a> Cursor<'a> {
         let Ok(frame) = self.read(slot.offset)? else {
             return Ok(Err(self.view.kind_of(&(slot.offset..slot.offset + 1))));
         };
-        let record = frame.record()?;
+        let record = frame.record(self.store.files().cipher())?;
         if record.body.stream() == Some((slot.stream, slot.number)) {
             return Ok(Ok(record));
         }

@@ -27,7 +27,7 @@ const GATHER_BUSY: (usize, Duration) = (400, Duration::from_millis(200));
 const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
 
 enum Item {
-    Entry { index: u64, records: Vec<JournalRecord> },
+    Entry { index: u64, key_version: u16, records: Vec<JournalRecord> },
     Jump { end: JournalEnd },
     Flush { done: oneshot::Sender<u64> },
     Close,
@@ -61,9 +61,9 @@ impl PendingFlush {
 }
 
 impl Feed {
-    /// Enqueues the records of the next entry, which may be empty.
-    pub(crate) async fn entry(&self, index: u64, records: Vec<JournalRecord>) {
-        let _ = self.queue.send(Item::Entry { index, records }).await;
+    /// Enqueues the records of the next entry, which may be empty, and the version of the key that encrypted it.
+    pub(crate) async fn entry(&self, index: u64, key_version: u16, records: Vec<JournalRecord>) {
+        let _ = self.queue.send(Item::Entry { index, key_version, records }).await;
     }
 
     /// Records that the state has jumped to `end` without applying the entries before it.
@@ -122,7 +122,8 @@ impl Feeder {
             }
             for item in items.drain(..) {
                 match item {
-                    Item::Entry { index, records } => {
+                    Item::Entry { index, key_version, records } => {
+                        self.appender.set_key_version(key_version);
                         self.appender.push(index, &records);
                         gathered += 1;
                         unflushed_since.get_or_insert(*unwritten_since.get_or_insert_with(|| clock.monotonic()));

@@ -13,7 +13,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use mpss_domain::ProvinceId;
-use mpss_runtime::{Disk, DiskFile};
+use mpss_runtime::{Disk, DiskCipher, DiskFile};
 
 use super::frame::{Extent, Frame, file_range};
 use super::progress::JournalEnd;
@@ -45,6 +45,10 @@ pub(crate) struct RecordFiles {
 impl RecordFiles {
     pub(crate) fn open(root: &Arc<dyn Disk>, province: ProvinceId) -> io::Result<Self> {
         Ok(Self { province, root: root.clone(), records: ready(root.dir_at(Path::new(RECORDS_DIR)))? })
+    }
+
+    pub(crate) fn cipher(&self) -> &DiskCipher {
+        self.root.cipher()
     }
 
     /// Includes the province, so that provinces that share an archive do not replace each other's files.

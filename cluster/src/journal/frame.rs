@@ -7,6 +7,8 @@
 //! Both checks depend on the province and on the frame's offset, so a frame in the wrong place is invalid. The header
 //! check lets a reader search for the next frame after damage without computing a checksum at every byte.
 //!
+//! A record is encrypted, except for its position. The checksum covers the stored bytes, so a repair needs no key.
+//!
 //! A file holds the frames that start in its range of offsets. Its last frame may be longer than the rest of that
 //! range; the next frame then starts the next file, so no record depends on two files.
 
@@ -14,6 +16,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use mpss_domain::{JournalRecord, ProvinceId, RecordPosition};
+use mpss_runtime::disk_cipher::{DiskCipher, Place};
 
 use crate::codec::{self, CodecError};
 
@@ -115,9 +118,15 @@ impl Frame {
         Ok(codec::decode_part(&self.bytes[self.header_bytes..])?.0)
     }
 
-    pub(crate) fn record(&self) -> Result<JournalRecord, CodecError> {
-        codec::decode_body(&self.bytes[self.header_bytes..])
+    pub(crate) fn record(&self, cipher: &DiskCipher) -> Result<JournalRecord, CodecError> {
+        let stored = &self.bytes[self.header_bytes..];
+        codec::decode_encrypted(cipher, Place::Record(self.offset), position_bytes(stored)?, stored, codec::decode_body)
     }
+}
+
+/// Returns the length of the position at the start of an encoded record.
+fn position_bytes(record: &[u8]) -> Result<usize, CodecError> {
+    Ok(codec::decode_part::<RecordPosition>(record)?.1)
 }
 
 /// The bytes of consecutive frames of one file.
@@ -165,6 +174,10 @@ impl Extent {
 /// Encodes consecutive records into frames.
 pub(crate) struct FrameEncoder {
     pub(crate) province: ProvinceId,
+    /// Key version of the log entry whose records are pushed. Unlike the active version, it is the same on all replicas
+    /// and in every replay.
+    pub(crate) key_version: u16,
+    cipher: DiskCipher,
     end: u64,
     extents: Vec<Extent>,
     record: Vec<u8>,
@@ -172,14 +185,16 @@ pub(crate) struct FrameEncoder {
 
 impl FrameEncoder {
     /// Creates an encoder whose first frame is at `offset`.
-    pub(crate) fn at(province: ProvinceId, offset: u64) -> Self {
-        Self { province, end: offset, extents: Vec::new(), record: Vec::new() }
+    pub(crate) fn at(province: ProvinceId, cipher: &DiskCipher, offset: u64) -> Self {
+        Self { province, key_version: 0, cipher: cipher.clone(), end: offset, extents: Vec::new(), record: Vec::new() }
     }
 
     /// Appends a record and returns the offsets of its frame.
     pub(crate) fn push(&mut self, record: &JournalRecord) -> Range<u64> {
         self.record.clear();
         codec::encode_onto(record, &mut self.record);
+        let prefix_bytes = position_bytes(&self.record).expect("a record starts with its position");
+        self.cipher.encrypt(self.key_version, Place::Record(self.end), prefix_bytes, &mut self.record);
         let (offset, length) = (self.end, self.record.len() as u32);
         let (check, seed) = checks(self.province, offset, length);
         let short_length = u16::try_from(length).unwrap_or(u16::MAX);

@@ -47,7 +47,8 @@ pub struct JournalRange {
 impl JournalRange {
     /// Reads the neighbours of `offsets`. Blocks.
     pub(crate) fn describe(files: &RecordFiles, offsets: Range<u64>) -> Self {
-        let place = |frame: Option<Frame>| frame?.record().ok().map(|record| (record.position, record.at));
+        let place =
+            |frame: Option<Frame>| frame?.record(files.cipher()).ok().map(|record| (record.position, record.at));
         let [previous, next] = files.neighbours(&offsets).unwrap_or_default().map(place);
         Self { offsets, previous, next }
     }

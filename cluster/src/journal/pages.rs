@@ -24,7 +24,9 @@ impl JournalStore {
     /// [`JournalError`] if the record is missing, lost or unreadable.
     pub fn get(&self, position: RecordPosition) -> Result<JournalRecord, JournalError> {
         match Cursor::new(self).seek(position)? {
-            Step { frame: Some(frame), .. } if frame.position()? == position => Ok(frame.record()?),
+            Step { frame: Some(frame), .. } if frame.position()? == position => {
+                Ok(frame.record(self.files().cipher())?)
+            }
             Step { gap, .. } => Err(gap.map_or(JournalError::Missing, GapKind::error)),
         }
     }
@@ -67,7 +69,7 @@ impl JournalStore {
             if records.len() == limit {
                 break frame.position()?;
             }
-            records.push(frame.record()?);
+            records.push(frame.record(self.files().cipher())?);
             step = cursor.step()?;
             if step.gap.is_some() {
                 break RecordPosition::from_number(frame.position()?.number() + 1);
@@ -87,7 +89,12 @@ impl JournalStore {
         let (mut before, mut behind) = (0, RecordPosition::new(cursor.view.progress.end.entry + 1, 0).number());
         while behind - before > 1 {
             let middle = before.midpoint(behind);
-            match cursor.seek(RecordPosition::from_number(middle))?.frame.map(|frame| frame.record()).transpose()? {
+            match cursor
+                .seek(RecordPosition::from_number(middle))?
+                .frame
+                .map(|frame| frame.record(self.files().cipher()))
+                .transpose()?
+            {
                 Some(record) if record.at < at => before = middle,
                 _ => behind = middle,
             }
@@ -105,7 +112,7 @@ impl JournalStore {
         let mut from = RecordPosition::from_number(before.number() + 1);
         loop {
             let step = cursor.seek(from)?;
-            match step.frame.map(|frame| frame.record()).transpose()? {
+            match step.frame.map(|frame| frame.record(self.files().cipher())).transpose()? {
                 // The record was written or repaired after the search.
                 Some(record) if record.at < day.start() => {
                     from = RecordPosition::from_number(record.position.number() + 1)

@@ -28,7 +28,7 @@ impl JournalStore {
         }
         let (scan, mut entries) = (self.scan(range.clone())?, IndexEntries::default());
         for frame in &scan.frames {
-            entries.add(&frame.record().map_err(io::Error::other)?, frame.offset..frame.end());
+            entries.add(&frame.record(self.files().cipher()).map_err(io::Error::other)?, frame.offset..frame.end());
         }
         self.with_index(&view, |index| index.verify(entries))?;
         if let Some(last) = scan.frames.last().filter(|last| last.end() == file_range(last.offset).end) {

@@ -297,7 +297,7 @@ impl JournalStore {
         let Some(first) = frames.first() else { return Ok(repaired) };
         for frame in &frames {
             if view.progress.unindexed.contains(&frame.offset) {
-                entries.add(&frame.record().map_err(io::Error::other)?, frame.offset..frame.end());
+                entries.add(&frame.record(self.files().cipher()).map_err(io::Error::other)?, frame.offset..frame.end());
             } else {
                 repaired.insert(frame.offset..frame.end());
             }

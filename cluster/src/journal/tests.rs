@@ -13,6 +13,7 @@ use mpss_domain::sps::events::SpEvent;
 use mpss_domain::state::journal::{AccountChange, JournalBody};
 use mpss_domain::{AccountId, AwardId, JournalRecord, LogTime, OrderId, ProvinceId, RecordPosition, SpId};
 use mpss_runtime::Disk;
+use mpss_runtime::disk_cipher::NO_CIPHER;
 use mpss_runtime::memory::{Crash, Device};
 use mpss_runtime::real::{FileDisk, TokioClock};
 use mpss_runtime::testing::VirtualClock;
@@ -55,7 +56,7 @@ impl Sample {
     }
 
     fn of(records: Vec<JournalRecord>) -> Self {
-        let mut encoder = FrameEncoder::at(PROVINCE, 0);
+        let mut encoder = FrameEncoder::at(PROVINCE, &NO_CIPHER, 0);
         Self { frames: records.iter().map(|record| encoder.push(record)).collect(), records }
     }
 
@@ -152,7 +153,7 @@ fn file_ranges_double_up_to_256_mib() {
 
 #[test]
 fn frame_of_another_offset_or_province_is_invalid() {
-    let mut encoder = FrameEncoder::at(PROVINCE, 100);
+    let mut encoder = FrameEncoder::at(PROVINCE, &NO_CIPHER, 100);
     encoder.push(&Sample::new(1, 1).records[0]);
     let extent = encoder.take().remove(0);
     assert_eq!(

@@ -34,13 +34,14 @@ pub(crate) struct Disks {
 }
 
 /// Derives the group id from the initial members, or returns 0 if there are none. The id exposes a stray replica of an
-/// earlier group at the same address.
-pub(crate) fn derive_group_id(province: ProvinceId, initial_members: &BTreeMap<u64, Member>) -> u64 {
+/// earlier group at the same address, and keeps out an initial member with another disk key, whose entries no other
+/// could read.
+pub(crate) fn derive_group_id(province: ProvinceId, initial_members: &BTreeMap<u64, Member>, key_check: u64) -> u64 {
     if initial_members.is_empty() {
         return 0;
     }
     let bytes = codec::encode(&(province, initial_members));
-    xxhash_rust::xxh3::xxh3_64(&bytes).max(1)
+    (xxhash_rust::xxh3::xxh3_64(&bytes) ^ key_check).max(1)
 }
 
 /// Writes the id of a restored group to a new data directory. It differs from the original group's id and is the same

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::FutureExt;
 use mpss_domain::State;
+use mpss_runtime::disk_cipher::{DiskCipher, NO_CIPHER, Place};
 use mpss_runtime::{Disk, DiskFile};
 use xxhash_rust::xxh3::Xxh3;
 
@@ -17,7 +18,7 @@ use crate::supported_versions::SupportedVersions;
 
 /// Size of the header area before the first chunk, in bytes.
 pub(crate) const HEAD_BYTES: u64 = 64 << 10;
-/// Maximum size of the encoded state in one chunk, in bytes.
+/// Maximum size of the content of one chunk after encryption, in bytes.
 pub(crate) const CHUNK_BYTES: usize = 256 << 10;
 const CHUNK_HEADER_BYTES: u64 = 8;
 
@@ -47,8 +48,8 @@ pub(crate) fn file_bytes(content_bytes: u64) -> u64 {
 }
 
 /// Returns the length of the file that holds `state`, or `None` if it cannot be encoded. Blocks.
-pub(crate) fn measure(state: &State) -> Option<u64> {
-    let mut chunks = ChunkWriter::new(None, false);
+pub(crate) fn measure(state: &State, cipher: &DiskCipher) -> Option<u64> {
+    let mut chunks = ChunkWriter::new(None, false, cipher, 0);
     codec::encode_stream(state, &mut chunks).ok()?;
     chunks.end_chunk().ok()?;
     Some(chunks.offset)
@@ -63,7 +64,8 @@ pub(crate) async fn write(
     head: SnapshotHead,
 ) -> io::Result<SnapshotFile> {
     let file = BulkFile::of(disk.open(name).await?);
-    let mut chunks = ChunkWriter::new(Some(file.clone()), disk.path().is_some());
+    let mut chunks =
+        ChunkWriter::new(Some(file.clone()), disk.path().is_some(), disk.cipher(), head.journal_end().entry);
     codec::encode_stream(state, &mut chunks)?;
     chunks.end_chunk()?;
     for (offset, bytes) in std::mem::take(&mut chunks.pending) {
@@ -87,13 +89,17 @@ pub(crate) async fn write(
     Ok(SnapshotFile { disk: disk.clone(), file, name: name.to_owned(), head })
 }
 
-/// Writer that splits its input into checksummed chunks.
+/// Writer that splits its input into encrypted, checksummed chunks.
 struct ChunkWriter {
     /// `None` if the chunks are only counted. A second writer type would compile the encoder of the state twice.
     file: Option<Arc<dyn DiskFile>>,
     /// `true` if the disk completes writes synchronously, so that chunks are written as they fill. Otherwise they are
     /// buffered until the caller can await.
     streams: bool,
+    cipher: DiskCipher,
+    last_entry: u64,
+    /// Size of the input that fills a chunk, in bytes.
+    input_bytes: usize,
     pending: Vec<(u64, Vec<u8>)>,
     buffer: Vec<u8>,
     offset: u64,
@@ -103,10 +109,13 @@ struct ChunkWriter {
 }
 
 impl ChunkWriter {
-    fn new(file: Option<Arc<dyn DiskFile>>, streams: bool) -> Self {
+    fn new(file: Option<Arc<dyn DiskFile>>, streams: bool, cipher: &DiskCipher, last_entry: u64) -> Self {
         Self {
             file,
             streams,
+            cipher: cipher.clone(),
+            last_entry,
+            input_bytes: CHUNK_BYTES - cipher.overhead(),
             pending: Vec::new(),
             buffer: Vec::with_capacity(CHUNK_BYTES),
             offset: HEAD_BYTES,
@@ -120,6 +129,8 @@ impl ChunkWriter {
         if self.buffer.is_empty() {
             return Ok(());
         }
+        let place = Place::Chunk(self.last_entry, self.number);
+        self.cipher.encrypt(self.cipher.active_version(), place, 0, &mut self.buffer);
         let length = u32::try_from(self.buffer.len()).expect("at most CHUNK_BYTES");
         let mut chunk = Vec::with_capacity(self.buffer.len() + 8);
         chunk.extend_from_slice(&length.to_le_bytes());
@@ -145,9 +156,9 @@ impl ChunkWriter {
 
 impl Write for ChunkWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let copied = bytes.len().min(CHUNK_BYTES - self.buffer.len());
+        let copied = bytes.len().min(self.input_bytes - self.buffer.len());
         self.buffer.extend_from_slice(&bytes[..copied]);
-        if self.buffer.len() == CHUNK_BYTES {
+        if self.buffer.len() == self.input_bytes {
             self.end_chunk()?;
         }
         Ok(copied)
@@ -156,7 +167,7 @@ impl Write for ChunkWriter {
     /// Fast path: the encoder writes a few bytes at a time, which almost always fit into the buffer.
     #[inline]
     fn write_all(&mut self, mut bytes: &[u8]) -> io::Result<()> {
-        while self.buffer.len() + bytes.len() >= CHUNK_BYTES {
+        while self.buffer.len() + bytes.len() >= self.input_bytes {
             bytes = &bytes[self.write(bytes)?..];
         }
         self.buffer.extend_from_slice(bytes);
@@ -244,9 +255,11 @@ impl Source {
     }
 }
 
-/// Reader that verifies the content chunk by chunk.
+/// Reader that verifies and decrypts the content chunk by chunk.
 struct ChunkReader {
     source: Source,
+    cipher: DiskCipher,
+    last_entry: u64,
     content_bytes: u64,
     offset: u64,
     number: u64,
@@ -257,9 +270,11 @@ struct ChunkReader {
 }
 
 impl ChunkReader {
-    fn new(source: Source, head: &SnapshotHead) -> Self {
+    fn new(source: Source, head: &SnapshotHead, cipher: &DiskCipher) -> Self {
         Self {
             source,
+            cipher: cipher.clone(),
+            last_entry: head.journal_end().entry,
             content_bytes: head.content_bytes,
             offset: HEAD_BYTES,
             number: 0,
@@ -289,6 +304,8 @@ impl ChunkReader {
             return Err(corrupt(format!("the checksum of chunk {} does not match", self.number)));
         }
         self.digest.update(&self.chunk);
+        let decrypted = self.cipher.decrypt(Place::Chunk(self.last_entry, self.number), 0, &mut self.chunk);
+        self.chunk.truncate(decrypted.map_err(io::Error::other)?);
         self.offset += CHUNK_HEADER_BYTES + u64::from(length);
         self.read_bytes += u64::from(length);
         self.number += 1;
@@ -326,7 +343,7 @@ impl Read for ChunkReader {
 /// Verifies all checksums of the content without decoding the state.
 pub(crate) async fn verify(disk: &Arc<dyn Disk>, snapshot: &SnapshotFile) -> io::Result<()> {
     let source = Source::new(snapshot, disk.path().is_some()).await?;
-    let mut chunks = ChunkReader::new(source, &snapshot.head);
+    let mut chunks = ChunkReader::new(source, &snapshot.head, &NO_CIPHER);
     while chunks.next_chunk()? {}
     chunks.at = chunks.chunk.len();
     chunks.finish(&snapshot.head)
@@ -335,7 +352,7 @@ pub(crate) async fn verify(disk: &Arc<dyn Disk>, snapshot: &SnapshotFile) -> io:
 /// Decodes the state and verifies all checksums.
 pub(crate) async fn load(disk: &Arc<dyn Disk>, snapshot: &SnapshotFile) -> io::Result<State> {
     let source = Source::new(snapshot, disk.path().is_some()).await?;
-    let mut chunks = ChunkReader::new(source, &snapshot.head);
+    let mut chunks = ChunkReader::new(source, &snapshot.head, disk.cipher());
     let state: State = codec::decode_stream(&mut chunks)?;
     chunks.finish(&snapshot.head)?;
     if state.digest() != snapshot.head.state_digest || state.province() != snapshot.head.province {

@@ -4,6 +4,7 @@
 use std::io;
 
 use mpss_domain::StateVersion;
+use mpss_runtime::disk_cipher::DecryptError;
 
 use crate::codec;
 use crate::framed_file;
@@ -15,9 +16,9 @@ use crate::supported_versions::SupportedVersions;
 #[error("{0}")]
 pub(crate) struct OtherVersion(String);
 
-/// Returns `true` if `error` reports an unsupported state version rather than corruption.
+/// Returns `true` if `error` reports an unsupported state version or key version rather than corruption.
 pub(crate) fn is_other_version(error: &io::Error) -> bool {
-    error.get_ref().is_some_and(|inner| inner.is::<OtherVersion>())
+    error.get_ref().is_some_and(|inner| inner.is::<OtherVersion>() || inner.is::<DecryptError>())
 }
 
 pub(super) fn corrupt(detail: impl Into<String>) -> io::Error {

@@ -212,11 +212,17 @@ pub(crate) async fn repair_identity(dir: &Arc<dyn Disk>, all: &[Arc<dyn Disk>]) 
     }
     if province.is_none() {
         let own = Box::pin(Directory::open(dir, &mut EntryPool::default())).await?;
+        // No identity confirms the key, so the snapshot must.
+        if own.snapshot.as_ref().is_some_and(Examination::is_intact)
+            && Box::pin(referenced_blobs(&own.snapshots, &store::name(own.snapshot_end))).await.is_err()
+        {
+            return Ok(false);
+        }
         province = own.snapshot.map(|found| found.head.province);
     }
     let (Some(province), Some((node, disk))) = (province, owners.pop_first()) else { return Ok(false) };
-    let owner = Identity { province, node, disk };
-    if !owners.is_empty() || taken.contains(&owner) {
+    let owner = Identity { province, node, disk, key_check: dir.cipher().key_check() };
+    if !owners.is_empty() || taken.iter().any(|other| *other == owner || other.key_check != owner.key_check) {
         return Ok(false);
     }
     framed_file::write(dir, identity::FILE, &owner).await?;
@@ -498,7 +504,9 @@ mod tests {
     async fn replica(node: u64, terms: &[u64]) -> Device {
         let (device, province) = (Device::default(), ProvinceId::NATIONAL);
         let root = device.open();
-        framed_file::write(&root, identity::FILE, &Identity { province, node, disk: node }).await.unwrap();
+        framed_file::write(&root, identity::FILE, &Identity { province, node, disk: node, key_check: 0 })
+            .await
+            .unwrap();
         framed_file::write(&root, disks::FILE, &KnownDisks::default()).await.unwrap();
         framed_file::write(&root, incarnations::FILE, &KnownIncarnations::default()).await.unwrap();
         let member = Member { raft_address: String::new(), http_url: String::new() };

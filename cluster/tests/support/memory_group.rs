@@ -9,7 +9,7 @@ use mpss_domain::StateVersion;
 use mpss_runtime::memory::{Crash, Device};
 use mpss_runtime::real::TokioSpawner;
 use mpss_runtime::testing::{SingleThreadSpawner, TestRandom, VirtualClock};
-use mpss_runtime::{Env, NodeName, Random};
+use mpss_runtime::{DiskCipher, Env, NodeName, Random, with_cipher};
 use parking_lot::Mutex;
 
 use super::memory_network::MemoryNetwork;
@@ -25,6 +25,8 @@ pub struct MemoryGroup {
     pub state_version_max: BTreeMap<u64, StateVersion>,
     /// Clock offset by node id, in ms.
     pub ahead_ms: BTreeMap<u64, u64>,
+    /// Cipher of the replicas that start from now on.
+    pub cipher: DiskCipher,
     pub clock: VirtualClock,
     pub random: TestRandom,
 }
@@ -53,6 +55,7 @@ impl MemoryGroup {
             tune,
             state_version_max: held.iter().map(|node| (*node, StateVersion::FIRST)).collect(),
             ahead_ms: BTreeMap::new(),
+            cipher: DiskCipher::default(),
             clock: VirtualClock::default(),
             random: TestRandom::default(),
         };
@@ -81,7 +84,7 @@ impl MemoryGroup {
             clock: Arc::new(self.clock.ahead_by(self.ahead_ms.get(&node).copied().unwrap_or_default())),
             random: self.random.fork(address),
             spawner: Arc::new(SingleThreadSpawner(spawner.clone())),
-            disk: device.open(),
+            disk: with_cipher(device.open(), &self.cipher),
             transport: self.network.transport(NodeName { province: province().code(), number: node }, address),
         };
         (env, spawner)

@@ -12,8 +12,9 @@ use mpss_gateways::isag::IsagSpGateway;
 use mpss_gateways::sp::SpGateway;
 use mpss_routing::http::NodeLink;
 use mpss_routing::{Dispatch, DispatchOptions};
-use mpss_runtime::Env;
+use mpss_runtime::{Env, with_cipher};
 use mpss_secrets::card_cipher::CardCipher;
+use mpss_secrets::disk_key;
 use mpss_secrets::password::PasswordChecker;
 use mpss_secrets::password_encryption::PasswordKeys;
 use mpss_secrets::ticket_signer::TicketSigner;
@@ -164,6 +165,7 @@ pub async fn context(
         env.random.fork("dispatch"),
         dispatch_options(&settings, province),
     );
+    let env = Env { disk: with_cipher(env.disk, &disk_key::cipher_of(&settings)), ..env };
     let replica = match external.observer.clone() {
         Some(observer) => Replica::start_observed(options, env.clone(), fatal, observer).await?,
         None => Replica::start(options, env.clone(), fatal).await?,

@@ -16,13 +16,9 @@ pub fn of(settings: &Settings) -> BTreeMap<String, String> {
     ] {
         all.extend(keys.iter().map(|(version, digits)| (format!("{section}.{version}"), digits)));
     }
-    for key in [VersionedKey::Vault, VersionedKey::Tickets] {
+    for key in [VersionedKey::Vault, VersionedKey::Tickets, VersionedKey::Disk] {
         let Some(versions) = settings.key_versions.get(key.name()) else { continue };
-        // Errors name version 1 by the key that `mpss init` writes, such as `vault.key`.
-        let name = |version: &str| {
-            if version == "1" { key.setting().to_owned() } else { format!("{}.keys.{version}", key.name()) }
-        };
-        all.extend(versions.keys.iter().map(|(version, digits)| (name(version), digits)));
+        all.extend(versions.keys.iter().map(|(version, digits)| (setting_of(key, version), digits)));
         all.extend(versions.digest_key.as_ref().map(|digits| (format!("{} or digest_key", key.setting()), digits)));
     }
     let single = [("audit.key", &settings.audit.key), ("accounting.sign_key", &settings.accounting.sign_key)];
@@ -30,6 +26,12 @@ pub fn of(settings: &Settings) -> BTreeMap<String, String> {
         single.into_iter().filter(|(_, digits)| !digits.is_empty()).map(|(name, digits)| (name.to_owned(), digits)),
     );
     all.into_iter().map(|(name, digits)| (name.clone(), one(&name, digits))).collect()
+}
+
+/// Returns the setting of a key version. Version 1 has the name that `mpss init` writes, such as `vault.key`.
+#[must_use]
+pub fn setting_of(key: VersionedKey, version: &str) -> String {
+    if version == "1" { key.setting().to_owned() } else { format!("{}.keys.{version}", key.name()) }
 }
 
 /// Returns the fingerprint of the secret `name`, whose value is `digits` in hex.

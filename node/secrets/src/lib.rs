@@ -7,6 +7,7 @@ pub mod card_cipher;
 pub mod certificate;
 pub mod checkpoint;
 pub mod code_digits;
+pub mod disk_key;
 pub mod fingerprints;
 pub mod long_password;
 pub mod message_signature;

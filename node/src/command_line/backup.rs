@@ -12,14 +12,16 @@ use mpss_config::Settings;
 use mpss_core::context::replica_options;
 use mpss_core::env::real_env;
 use mpss_domain::LogTime;
-use mpss_runtime::Disk;
 use mpss_runtime::real::FileDisk;
 use mpss_runtime::real::handshake::Plaintext;
+use mpss_runtime::{Disk, Env, with_cipher};
+use mpss_secrets::disk_key;
 
 use super::arguments::{PointArguments, RestoreArguments, VerifyArguments};
 use super::exit::{Failure, error_chain};
 use super::known_secrets;
 use super::printer::Printer;
+use super::staff::settings_of;
 
 /// Interval between attempts to open the backup directory.
 const OPEN_RETRY_INTERVAL: Duration = Duration::from_secs(10);
@@ -65,7 +67,8 @@ async fn open_when_usable(dir: &Path, replica: &Replica) -> Arc<dyn Disk> {
 
 /// Reads a whole backup and prints its last log entry.
 pub(super) fn check(arguments: &VerifyArguments, printer: &mut Printer) -> Result<(), Failure> {
-    let from = open(&arguments.from)?;
+    let settings = arguments.config.as_deref().map(settings_of).transpose()?;
+    let from = open(&arguments.from, settings.as_ref())?;
     let to = point(&arguments.point)?;
     let reached = super::client_runtime()?
         .block_on(verify(&from, to, &mut progress_printer()))
@@ -82,7 +85,7 @@ pub(super) fn restore_replica(arguments: &RestoreArguments, printer: &mut Printe
     let settings = Settings::load(Some(&arguments.config), std::env::vars())
         .map_err(|error| Failure::usage(error_chain(&error)))?;
     known_secrets::check(&arguments.from, &settings)?;
-    let from = open(&arguments.from)?;
+    let from = open(&arguments.from, Some(&settings))?;
     let to = point(&arguments.point)?;
     let tolerance = match (arguments.allow_loss, arguments.allow_damage) {
         (true, _) => Tolerance::Loss,
@@ -99,6 +102,7 @@ pub(super) fn restore_replica(arguments: &RestoreArguments, printer: &mut Printe
         // A restore uses no network.
         let env =
             real_env(&settings, Arc::new(Plaintext)).await.map_err(|error| Failure::start(error_chain(&error)))?;
+        let env = Env { disk: with_cipher(env.disk, from.cipher()), ..env };
         let options = replica_options(&settings, settings.node.province_id());
         let mut report = progress_printer();
         restore(&from, to, tolerance, &options, &env, &mut report).await.map_err(|error| match error {
@@ -135,7 +139,8 @@ pub(super) fn is_data_dir(dir: &Path) -> bool {
 }
 
 /// Opens a backup, which can be read while it is written, or locks the data directory of a stopped replica.
-pub(super) fn open(dir: &Path) -> Result<Arc<dyn Disk>, Failure> {
+pub(super) fn open(dir: &Path, settings: Option<&Settings>) -> Result<Arc<dyn Disk>, Failure> {
+    known_secrets::check_disk_keys(dir, settings)?;
     let disk = match is_data_dir(dir).then(|| FileDisk::open(dir)) {
         Some(Err(error)) if error.kind() == ErrorKind::ReadOnlyFilesystem => FileDisk::open_to_read(dir),
         Some(locked) => locked,
@@ -146,7 +151,7 @@ pub(super) fn open(dir: &Path) -> Result<Arc<dyn Disk>, Failure> {
         ErrorKind::NotFound => Failure::usage(format!("{}: {error}", dir.display())),
         _ => Failure::start(format!("{}: {error}", dir.display())),
     })?;
-    Ok(Arc::new(disk))
+    Ok(with_cipher(Arc::new(disk), &settings.map(disk_key::cipher_of).unwrap_or_default()))
 }
 
 fn point(requested: &PointArguments) -> Result<Point, Failure> {

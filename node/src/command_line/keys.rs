@@ -11,7 +11,7 @@ use super::staff::settings_of;
 use super::{Align, Failure, Printer, Table};
 
 /// For each key: its name, the effect of losing it, and when an older version may be removed.
-pub(super) const KEYS: [(&str, &str, &str); 9] = [
+pub(super) const KEYS: [(&str, &str, &str); 10] = [
     ("password", "no password verifies", "once all subscribers and staff have set a password since; else keep it"),
     ("password_encryption", "roaming fails for 10 minutes", "an hour after the last node has switched"),
     (
@@ -20,6 +20,7 @@ pub(super) const KEYS: [(&str, &str, &str); 9] = [
         "a minute from now, and keep a copy for as long as older backups",
     ),
     ("tickets", "tickets must be fetched again", "once the tickets issued earlier are used or expired"),
+    ("disk", "no data directory or backup can be read", "at no time: older data stays encrypted with it"),
     ("portal", "all users must sign in again", "once earlier sessions have expired; removing it sooner signs them out"),
     ("ivr", "calls in progress fail", "ivr.call_lifetime_ms after the last node has switched"),
     ("bank", "the bank needs a new one", PARTNER_HAS_SWITCHED),

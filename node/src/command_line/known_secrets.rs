@@ -57,11 +57,28 @@ fn changed<'a>(known: &Fingerprints, own: &'a Fingerprints) -> Option<&'a str> {
     changed.next().map(|(name, _)| name.as_str())
 }
 
+/// Checks that `settings` have every version of the disk key whose fingerprint is stored in a directory.
+///
+/// # Errors
+/// A [`Failure`] that names the setting.
+pub(super) fn check_disk_keys(dir: &Path, settings: Option<&Settings>) -> Result<(), Failure> {
+    let (known, own) =
+        (read(dir).ok().flatten().unwrap_or_default(), settings.map(fingerprints::of).unwrap_or_default());
+    match known.iter().find(|(name, known)| name.starts_with("disk.") && own.get(*name) != Some(*known)) {
+        Some((setting, _)) => Err(Failure::usage(format!(
+            "setting {setting} is missing or different, and {} is encrypted with it; use --config with the province's keys",
+            dir.display()
+        ))),
+        None => Ok(()),
+    }
+}
+
 /// Compares the configured secrets with the fingerprints stored in a directory, unless they are damaged.
 ///
 /// # Errors
 /// A [`Failure`] that names the setting.
 pub(super) fn check(dir: &Path, settings: &Settings) -> Result<(), Failure> {
+    check_disk_keys(dir, Some(settings))?;
     let file = dir.join(FILE);
     let known = read(dir).map_err(|error| Failure::start(format!("{}: {error}", file.display())))?;
     let known = known.unwrap_or_default();
@@ -137,6 +154,20 @@ mod tests {
         check(dir.path(), &with(&["key", "keys.2"])).expect("both");
         let problems = check(dir.path(), &with(&["digest_key", "keys.2"])).expect_err("the new one alone");
         assert!(problems.to_string().contains("setting vault.key is missing"), "{problems}");
+    }
+
+    #[test]
+    fn disk_key_version_can_be_neither_removed_nor_changed() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let first = format!("{}disk.key = '{}'\n", pepper(1, "5a"), "11".repeat(32));
+        let with_second = |byte: &str| settings(&format!("{first}disk.keys.2 = '{}'", byte.repeat(32)));
+        store(dir.path(), &with_second("22")).expect("stored");
+        check(dir.path(), &with_second("22")).expect("the same keys");
+        for wrong in [settings(&first), with_second("23")] {
+            let failure = check(dir.path(), &wrong).expect_err("other keys");
+            assert!(failure.to_string().contains("setting disk.keys.2 is missing or different"), "{failure}");
+        }
+        assert!(check_disk_keys(dir.path(), None).is_err());
     }
 
     #[test]

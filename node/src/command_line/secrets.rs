@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use mpss_api_types::{Client, endpoints};
 use mpss_cluster::Replica;
-use mpss_config::Settings;
+use mpss_config::{Settings, VersionedKey};
 use mpss_secrets::fingerprints;
 use serde_json::Value;
 
@@ -81,6 +81,15 @@ pub(super) async fn check_at_start(client: &Client, settings: &Settings) -> Resu
     let (own, group) = (fingerprints::of(settings), of_group(client, settings, urls).await);
     if let Some(setting) = group.values().find_map(|theirs| fingerprints::vault_key_mismatch(&own, theirs)) {
         return Err(Failure::usage(format!("setting {setting} is missing; the other nodes encrypt the vault with it")));
+    }
+    // As the leader, this node would write entries that stop every node without its active key.
+    if let Some(disk) = settings.key_versions.get(VersionedKey::Disk.name()) {
+        let setting = fingerprints::setting_of(VersionedKey::Disk, &disk.in_use);
+        if let Some((node, _)) = group.iter().find(|(_, theirs)| !theirs.contains_key(&setting)) {
+            return Err(Failure::usage(format!(
+                "node {node} lacks {setting}; keep disk.active_version at a version that all nodes have (docs/KEYS.md)"
+            )));
+        }
     }
     let found = compare(&own, &group);
     match found.iter().find(|difference| difference.is_wrong_here(1)) {

@@ -9,9 +9,11 @@ use super::client_runtime::client_runtime;
 use super::exit::{Failure, error_chain};
 use super::known_secrets;
 use super::printer::Printer;
+use super::staff::settings_of;
 
 pub(super) fn run(arguments: &VerifyDirectoriesArguments, printer: &mut Printer) -> Result<(), Failure> {
-    let disks = arguments.dirs.iter().map(|dir| open(dir)).collect::<Result<Vec<_>, _>>()?;
+    let settings = arguments.config.as_deref().map(settings_of).transpose()?;
+    let disks = arguments.dirs.iter().map(|dir| open(dir, settings.as_ref())).collect::<Result<Vec<_>, _>>()?;
     let runtime = client_runtime()?;
     if arguments.merge {
         let repairs =

@@ -65,6 +65,7 @@ fn check_auth_mode(settings: &Settings) -> Result<(), NodeError> {
         AuthMode::Production if settings.tls.dir().is_none() => ("production", "tls.dir"),
         AuthMode::Production if settings.audit.key.is_empty() => ("production", "audit.key"),
         AuthMode::Production if settings.portal.key_bytes().is_none() => ("production", "portal.session_key"),
+        AuthMode::Production if settings.disk.key.is_empty() => ("production", "disk.key"),
         _ => return Ok(()),
     };
     Err(NodeError::AuthMode { mode, needs })

@@ -1,12 +1,13 @@
 //! Restart and recovery: SIGKILL of all nodes, a rolling restart by SIGTERM, a suspended leader, and replacement of a
 //! node with a corrupt log.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use mpss_api_types::{Request, endpoints};
+use mpss_cluster::inspect::{is_segment, used_bytes};
 use mpss_tests::fixture::{TIMEOUT, plan, with_cluster};
 use mpss_tests::harness::{Harness, Kind, purchase};
 use mpss_tests::rolling::{self, Shop, open_shop, wait_for_purchases};
@@ -19,7 +20,6 @@ const INTERVAL: Duration = Duration::from_millis(10);
 /// Exit code for a corrupt or unusable data directory; see `mpss --help`.
 const COULD_NOT_START: i32 = 3;
 
-/// Returns a product title that appears verbatim in the Raft log.
 fn title(name: &str) -> String {
     format!("title-of-{name}")
 }
@@ -129,27 +129,20 @@ fn resumed_leader_serves_no_stale_read() {
     });
 }
 
-/// Collects all files below a directory.
-fn files(dir: &Path, found: &mut Vec<PathBuf>) {
-    for entry in std::fs::read_dir(dir).expect("a readable directory") {
-        let path = entry.expect("an entry").path();
-        if path.is_dir() { files(&path, found) } else { found.push(path) }
-    }
-}
-
-/// Flips two bits of the log record that contains `text`, and returns the file name and the offset.
-fn damage(data_dir: &Path, text: &str) -> (String, usize) {
-    let mut found = Vec::new();
-    files(data_dir, &mut found);
-    for path in found.iter().filter(|path| path.components().any(|part| part.as_os_str() == "log")) {
-        let mut bytes = std::fs::read(path).expect("a readable file");
-        if let Some(position) = bytes.windows(text.len()).position(|piece| piece == text.as_bytes()) {
-            bytes[position] ^= 0x30;
-            std::fs::write(path, bytes).expect("a writable file");
-            return (path.file_name().expect("a name").to_string_lossy().into_owned(), position);
-        }
-    }
-    panic!("{text:?} is in none of {found:?}");
+/// Flips two bits of a log record near the end, which later records prove to be durable. Returns the file name and
+/// the offset.
+fn damage(data_dir: &Path) -> (String, usize) {
+    let entries = data_dir.join("log").read_dir().expect("a readable directory");
+    let names = entries.map(|entry| entry.expect("an entry").file_name().to_string_lossy().into_owned());
+    let name = names.filter(|name| is_segment(name)).max().expect("a segment");
+    let path = data_dir.join("log").join(&name);
+    let mut bytes = std::fs::read(&path).expect("a readable file");
+    let start = (0..15).fold(used_bytes(&bytes), |end, _| used_bytes(&bytes[..end - 8]));
+    // The record's term.
+    let position = start + 40;
+    bytes[position] ^= 0x30;
+    std::fs::write(path, bytes).expect("a writable file");
+    (name, position)
 }
 
 async fn stop(node: &Node) {
@@ -166,7 +159,7 @@ fn corrupt_log_is_reported_and_replica_is_replaced() {
 
         let broken = cluster.follower("44").await;
         stop(&broken).await;
-        let (file, position) = damage(&broken.data_dir, &title("damage"));
+        let (file, position) = damage(&broken.data_dir);
         broken.process.start();
         let status = broken.process.wait_for_exit(TIMEOUT).await;
         let log = broken.process.log();
@@ -174,7 +167,7 @@ fn corrupt_log_is_reported_and_replica_is_replaced() {
         let line =
             log.lines().rev().find(|line| line.contains(&file)).unwrap_or_else(|| panic!("{file} is not named\n{log}"));
         let named: Vec<usize> = line.split(|c: char| !c.is_ascii_digit()).filter_map(|n| n.parse().ok()).collect();
-        // The record starts shortly before its text.
+        // The record starts shortly before the damage.
         assert!(
             named.iter().any(|offset| *offset <= position && position - offset < 4_096),
             "{position} is not in {line:?}"

@@ -164,9 +164,9 @@ fn only_backup(dir: &Path) -> Result<String, String> {
 }
 
 /// Waits until a backup contains log entry `least`, and returns its last entry. A backup is empty in its first second.
-async fn backed_up(backup: &str, least: u64) -> u64 {
+async fn backed_up(backup: &str, config: &str, least: u64) -> u64 {
     until("the entry in the backup", TIMEOUT, async || {
-        let checked = tried(&run(binary::mpss(), &["backup", "verify", "--from", backup]))?;
+        let checked = tried(&run(binary::mpss(), &["backup", "verify", "--from", backup, "--config", config]))?;
         let entry = checked.trim().rsplit(' ').next().and_then(|entry| entry.parse::<u64>().ok());
         entry.filter(|entry| *entry >= least).ok_or(checked)
     })
@@ -194,7 +194,7 @@ async fn province_is_restored_from_one_backup() {
     let statement = until("the purchase in the statement", TIMEOUT, async || paid().await).await;
     let backup = until("a backup", TIMEOUT, async || only_backup(&backups)).await;
     let sold = statement["log_index"].as_u64().expect("the entry of the purchase");
-    let reached = backed_up(&backup, sold).await;
+    let reached = backed_up(&backup, &province.file("node-2.toml"), sold).await;
     let known = Path::new(&backup).join("secrets.json");
     until("the secrets are known in the backup", TIMEOUT, async || known.exists().then_some(()).ok_or("not yet")).await;
 

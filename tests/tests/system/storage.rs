@@ -2,6 +2,8 @@
 //! lost, and a loss is reported.
 
 use std::ops::Range;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
 use std::process::{Command, Output};
 use std::slice::from_ref;
 use std::sync::Arc;
@@ -65,6 +67,19 @@ fn damage(node: &Node, frame: &Frame, seeded: &mut SeededRng) -> u64 {
     let offset = frame.offsets.start + seeded.below(frame.offsets.end - frame.offsets.start);
     node.flip_journal_bit(offset).expect("the record is written");
     offset
+}
+
+/// Checks that only the owner can read `path`, and that no file below it, except for billing's, contains `msisdn`.
+fn assert_private(path: &Path, msisdn: &str) {
+    assert_eq!(path.metadata().expect("it exists").permissions().mode() & 0o077, 0, "{}", path.display());
+    if path.is_file() {
+        let (bytes, number) = (std::fs::read(path).expect("readable"), msisdn.parse::<u64>().expect("digits"));
+        for wanted in [msisdn.as_bytes(), number.to_le_bytes().as_slice(), number.to_be_bytes().as_slice()] {
+            assert_eq!(memchr::memmem::find(&bytes, wanted), None, "{}", path.display());
+        }
+    } else if !path.ends_with("cdr") {
+        path.read_dir().expect("readable").for_each(|entry| assert_private(&entry.expect("an entry").path(), msisdn));
+    }
 }
 
 struct Province<'a> {
@@ -142,7 +157,7 @@ impl<'a> Province<'a> {
     }
 
     fn verify(&self, options: &[&str]) -> Output {
-        let mut arguments = vec!["verify"];
+        let mut arguments = vec!["verify", "--config", self.nodes[0].config.to_str().expect("a plain path")];
         arguments.extend_from_slice(options);
         arguments.extend(self.nodes.iter().map(|node| node.data_dir.to_str().expect("a plain path")));
         run(binary::mpss(), &arguments)
@@ -197,6 +212,7 @@ async fn damage_records(harness: Harness<'_>) {
 
     // One copy of the lost record reappears, and every replica loses another record.
     harness.cluster.stop();
+    assert_private(&nodes[0].data_dir, &province.buyer);
     nodes[0].flip_journal_bit(flipped[0]).expect("the damaged record is kept");
     for (node, frame) in nodes.iter().zip(&frames) {
         damage(node, frame, &mut seeded);

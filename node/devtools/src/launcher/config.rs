@@ -166,7 +166,7 @@ impl Layout {
             values.push(("tls.dir", tls_dir(dir).display().to_string()));
         }
         if plan.mode == Mode::Production {
-            values.extend(["audit.key", "portal.session_key"].map(own));
+            values.extend(["audit.key", "disk.key", "portal.session_key"].map(own));
         }
         if plan.has_portal {
             values.extend([("portal.listen", node.portal.to_string()), own("portal.session_key")]);

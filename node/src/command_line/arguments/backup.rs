@@ -30,12 +30,16 @@ pub enum BackupSubcommand {
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  mpss backup verify --from /backup/44-1-5f0c2d7e91a3b846
-  mpss backup verify --from /backup/44-1-5f0c2d7e91a3b846 --to 2026-12-01T10:00:00+08:00")]
+  mpss backup verify --config node-1.toml --from /backup/44-1-5f0c2d7e91a3b846
+  mpss backup verify --config node-1.toml --from /backup/44-1-5f0c2d7e91a3b846 --to 2026-12-01T10:00:00+08:00")]
 pub struct VerifyArguments {
     /// Backup directory, or the data directory of a stopped replica
     #[arg(long, value_name = "DIR")]
     pub from: PathBuf,
+
+    /// Configuration of a node of the province, for its disk.key
+    #[arg(long, value_name = "FILE")]
+    pub config: Option<PathBuf>,
 
     /// The restore point; by default the end of the backup.
     #[command(flatten)]
@@ -73,12 +77,16 @@ pub struct RestoreArguments {
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  mpss verify data-1
-  mpss verify --merge data-1 data-2 data-3 /backup/44-1-5f0c2d7e91a3b846")]
+  mpss verify --config node-1.toml data-1
+  mpss verify --config node-1.toml --merge data-1 data-2 data-3 /backup/44-1-5f0c2d7e91a3b846")]
 pub struct VerifyDirectoriesArguments {
     /// Data directories of stopped nodes, and backups
     #[arg(required = true, value_name = "DIR")]
     pub dirs: Vec<PathBuf>,
+
+    /// Configuration of a node of the province, for its disk.key
+    #[arg(long, value_name = "FILE")]
+    pub config: Option<PathBuf>,
 
     /// Repair each data directory from the others; backups are only read
     #[arg(long)]
