@@ -34,8 +34,8 @@ pub struct HttpSettings {
     pub address_connections_max: usize,
     /// Client certificates of channels (`mpss ca channel`).
     pub channel_certificate: crate::ClientCertificate,
-    /// Maximum number of concurrent TLS handshakes per listener; a new one evicts the oldest. The header timeout
-    /// applies to each.
+    /// Maximum number of concurrent TLS handshakes per listener; a new one evicts the oldest of the busiest address.
+    /// The header timeout applies to each.
     pub handshakes_max: usize,
     /// Maximum number of concurrent requests; further requests get 503 immediately.
     pub requests_in_flight_max: usize,

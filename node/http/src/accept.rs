@@ -4,6 +4,7 @@ use std::future::Future;
 use std::io;
 use std::net::IpAddr;
 
+pub use mpss_runtime::real::handshake::address_key;
 use mpss_runtime::real::handshake::{Acceptor, PeerIdentity, Stream};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
@@ -58,15 +59,5 @@ impl Accept for Acceptor {
     async fn accept(&mut self) -> io::Result<(Self::Stream, RemoteEnd)> {
         let ((stream, certified), address) = self.accept_from().await?;
         Ok((stream, RemoteEnd { address: Some(RemoteAddress(address.ip())), certified }))
-    }
-}
-
-/// Returns the key under which limits count `address`. All IPv6 addresses of one /64 share a key, as do unknown
-/// addresses.
-pub fn address_key(address: Option<IpAddr>) -> u64 {
-    match address.map(|address| address.to_canonical()) {
-        Some(IpAddr::V4(address)) => address.to_bits().into(),
-        Some(IpAddr::V6(address)) => !(address.to_bits() >> 64) as u64,
-        None => u64::MAX,
     }
 }

@@ -191,6 +191,23 @@ async fn idle_pending_handshakes_are_evicted_for_replica() {
 }
 
 #[tokio::test]
+async fn flood_from_one_address_spares_the_pending_handshake_of_another() {
+    let nation = Nation::new();
+    let dir = nation.province(44);
+    let one = Replica::start(raft_listener(&nation.node(&dir, 1))).await;
+    let slow = TcpStream::connect(one.transport.local_addr()).await.unwrap();
+    let mut flood = Vec::new();
+    for _ in 0..3 * LIMITS.pending_max {
+        let socket = tokio::net::TcpSocket::new_v4().unwrap();
+        socket.bind(([127, 0, 0, 2], 0).into()).unwrap();
+        flood.push(socket.connect(one.transport.local_addr()).await.unwrap());
+    }
+    tokio::time::timeout(TIMEOUT, flood[LIMITS.pending_max].read_u8()).await.expect("it was evicted").unwrap_err();
+    let two = raft_listener(&nation.node(&dir, 2));
+    assert!(two.connect(slow, 1).await.is_ok());
+}
+
+#[tokio::test]
 async fn revocation_closes_open_connections_and_survives_old_bundle() {
     let mut nation = Nation::new();
     let (old, new) = (nation.province(44), nation.province(44));

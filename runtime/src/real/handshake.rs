@@ -1,8 +1,9 @@
 //! Connection handshakes: the hook through which TLS authenticates the peer of a socket.
 
-use std::collections::VecDeque;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, VecDeque};
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -57,7 +58,7 @@ pub trait Handshake: Send + Sync + 'static {
 pub struct HandshakeLimits {
     /// Timeout of one handshake.
     pub timeout: Duration,
-    /// Maximum number of concurrent handshakes. At the limit, the oldest is aborted to admit a new one.
+    /// Maximum number of concurrent handshakes. At the limit, a new one evicts the oldest of the busiest address.
     pub pending_max: usize,
 }
 
@@ -81,7 +82,8 @@ pub struct Acceptor {
     listener: TcpListener,
     handshake: Arc<dyn Handshake>,
     pending: JoinSet<Option<(AcceptedConnection, SocketAddr)>>,
-    oldest_first: VecDeque<AbortHandle>,
+    /// The pending handshakes, each with its [`address_key`].
+    oldest_first: VecDeque<(u64, AbortHandle)>,
 }
 
 impl Acceptor {
@@ -120,16 +122,38 @@ impl Acceptor {
     fn start_handshake(&mut self, (socket, address): (TcpStream, SocketAddr)) {
         let handshake = self.handshake.clone();
         let bounds = handshake.limits();
-        self.oldest_first.retain(|task| !task.is_finished());
-        if self.oldest_first.len() >= bounds.pending_max
-            && let Some(oldest) = self.oldest_first.pop_front()
-        {
-            oldest.abort();
-        }
-        self.oldest_first.push_back(self.pending.spawn(async move {
+        let task = self.pending.spawn(async move {
             // Nagle's algorithm would delay small writes by up to 40 ms.
             socket.set_nodelay(true).ok()?;
             tokio::time::timeout(bounds.timeout, handshake.accept(socket)).await.ok()?.ok().zip(Some(address))
-        }));
+        });
+        self.oldest_first.retain(|(_, task)| !task.is_finished());
+        self.oldest_first.push_back((address_key(Some(address.ip())), task));
+        if self.oldest_first.len() > bounds.pending_max {
+            self.evict();
+        }
+    }
+
+    /// Aborts the oldest handshake of the address that has the most, so that a flood displaces only itself.
+    fn evict(&mut self) {
+        let mut by_address = BTreeMap::new();
+        for (index, (address, _)) in self.oldest_first.iter().enumerate() {
+            by_address.entry(*address).or_insert((0_usize, Reverse(index))).0 += 1;
+        }
+        if let Some((_, Reverse(oldest))) = by_address.into_values().max()
+            && let Some((_, task)) = self.oldest_first.remove(oldest)
+        {
+            task.abort();
+        }
+    }
+}
+
+/// Returns the key under which limits count `address`. All IPv6 addresses of one /64 share a key, as do unknown
+/// addresses.
+pub fn address_key(address: Option<IpAddr>) -> u64 {
+    match address.map(|address| address.to_canonical()) {
+        Some(IpAddr::V4(address)) => address.to_bits().into(),
+        Some(IpAddr::V6(address)) => !(address.to_bits() >> 64) as u64,
+        None => u64::MAX,
     }
 }
