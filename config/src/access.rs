@@ -8,6 +8,7 @@ use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
     Key { path: "auth.mode", kind: Kind::OneOf(&["production", "development"]) },
+    Key { path: "auth.local_only", kind: Kind::Boolean },
     Key { path: "operator.client_certificate", kind: Kind::OneOf(&["off", "optional", "required"]) },
     Key { path: "operator.oidc.issuer", kind: Kind::AnyText },
     Key { path: "operator.oidc.client_id", kind: Kind::AnyText },
@@ -22,6 +23,8 @@ pub(crate) const KEYS: &[Key] = &[
 pub struct AuthSettings {
     /// The authentication mode.
     pub mode: AuthMode,
+    /// If `true`, listeners without TLS reject requests that name another host or came through a proxy.
+    pub local_only: bool,
 }
 
 impl AuthSettings {

@@ -40,6 +40,8 @@ async fn node_installs_the_national_number_plan_serves_and_stops() {
     let health = client.get(format!("{url}/healthz")).send().await.unwrap();
     assert!(health.status().is_success());
     drop(health);
+    let rebound = client.get(format!("{url}/healthz")).header("host", "x.example");
+    assert_eq!(rebound.send().await.unwrap().status(), 403);
     node.shutdown().await;
     let after = client.get(format!("{url}/healthz")).send().await;
     assert!(after.is_err(), "the listener is closed: {after:?}");

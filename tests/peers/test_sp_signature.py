@@ -329,7 +329,7 @@ def test_tampered_requests_are_refused_with_their_codes(shop):
         ("another method", other_method, "signature_wrong"),
         ("another path", lambda: sent(*sign(), path=path.replace("refunds", "reversal")), "signature_wrong"),
         ("another query", other_query, "signature_wrong"),
-        ("another host", lambda: changed("Host", "elsewhere.example"), "signature_wrong"),
+        ("another host", lambda: changed("Host", "localhost:1"), "signature_wrong"),
         ("another request id", lambda: changed("Idempotency-Key", "another"), "signature_wrong"),
         ("another content type", lambda: changed("Content-Type", "text/plain"), "signature_wrong"),
         ("another body", other_body, "digest_mismatch"),

@@ -190,6 +190,10 @@ error_codes! {
     CredentialInvalid = 221 "credential_invalid" 401 never "The session or token is invalid or expired" "会话或令牌无效";
     /// The request was accepted and awaits approval.
     AwaitsApproval = 222 "awaits_approval" 202 never "Submitted. It takes effect when a second user approves it" "已提交，复核通过后生效";
+    /// The request has two headers that delimit its body.
+    AmbiguousLength = 350 "ambiguous_length" 400 never "Send either Content-Length or Transfer-Encoding, not both" "Content-Length 与 Transfer-Encoding 不能同时使用";
+    /// A request to a listener without TLS names another host or came through a proxy.
+    LocalOnly = 351 "local_only" 403 never "This listener serves only its own machine: use localhost or a loopback address, and no proxy" "此端口仅限本机直接访问";
 }
 
 #[cfg(test)]

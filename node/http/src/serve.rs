@@ -3,12 +3,14 @@
 use std::convert::Infallible;
 use std::future::Future;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use axum::Router;
 use axum::body::Body;
 use axum::extract::Request;
-use axum::response::Response;
+use axum::http::header::TRANSFER_ENCODING;
+use axum::response::{IntoResponse, Response};
 use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
@@ -21,7 +23,10 @@ use tower::Service;
 
 use crate::accept::{Accept, Authenticated, RemoteEnd, address_key};
 use crate::connection_limit::{ActiveRequest, ConnectionLimit, Progress, Slot};
+use crate::framing::FramingScanner;
+use crate::local_only::is_local;
 use crate::unread_body::SharedBody;
+use crate::{ErrorCode, Problem};
 
 /// Maximum total size of a request's headers, in bytes.
 const HEADERS_BYTES_MAX: usize = 16 * 1024;
@@ -48,6 +53,8 @@ pub struct ServeOptions {
     pub idle_timeout: Duration,
     /// Grace period of a closing listener for requests in progress.
     pub shutdown_timeout: Duration,
+    /// If `true`, requests that name a host other than loopback or came through a proxy get 403.
+    pub local_only: bool,
 }
 
 impl ServeOptions {
@@ -60,6 +67,7 @@ impl ServeOptions {
             header_timeout: Duration::from_millis(settings.header_timeout_ms),
             idle_timeout: IDLE_MAX,
             shutdown_timeout: CLOSING_MAX,
+            local_only: false,
         }
     }
 }
@@ -147,7 +155,13 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
     let limited_address =
         other_end.address.filter(|_| other_end.certified.is_none()).map(|from| address_key(Some(from.0)));
     let progress = slot.progress();
-    let stream = CountingStream { stream, progress: Arc::clone(&progress) };
+    let (is_ambiguous, local_only) = (Arc::new(AtomicBool::new(false)), options.local_only);
+    let stream = CountingStream {
+        stream,
+        progress: Arc::clone(&progress),
+        framing: FramingScanner::default(),
+        is_ambiguous: Arc::clone(&is_ambiguous),
+    };
     let service = {
         let (progress, clock, drain_timeout) = (Arc::clone(&progress), env.clock.clone(), options.header_timeout);
         service_fn(move |request: hyper::Request<Incoming>| {
@@ -163,10 +177,20 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
             }
             let mut request = request.map(Body::new);
             let unread = SharedBody::if_large(request.body_mut());
-            let response = respond(router.clone(), request);
+            let response = if is_ambiguous.load(Ordering::Relaxed) && request.headers().contains_key(TRANSFER_ENCODING)
+            {
+                Err(ErrorCode::AmbiguousLength)
+            } else if local_only && !is_local(&request) {
+                Err(ErrorCode::LocalOnly)
+            } else {
+                Ok(respond(router.clone(), request))
+            };
             let (clock, drain_timeout) = (clock.clone(), drain_timeout);
             async move {
-                let response = response.await;
+                let response = match response {
+                    Ok(response) => response.await,
+                    Err(code) => Ok(Problem::new(code).into_response()),
+                };
                 if response.as_ref().is_ok_and(|response| response.extensions().get::<Authenticated>().is_some()) {
                     active.mark_authenticated();
                 }
@@ -236,10 +260,13 @@ fn respond(mut router: Router, request: Request) -> impl Future<Output = Result<
     router.call(request)
 }
 
-/// A stream that counts the bytes read from it.
+/// A stream that counts and scans the bytes read from it.
 struct CountingStream<S> {
     stream: S,
     progress: Arc<Progress>,
+    framing: FramingScanner,
+    /// Set once `framing` has found a match.
+    is_ambiguous: Arc<AtomicBool>,
 }
 
 impl<S: AsyncRead + Unpin> AsyncRead for CountingStream<S> {
@@ -252,6 +279,9 @@ impl<S: AsyncRead + Unpin> AsyncRead for CountingStream<S> {
         let read = std::pin::Pin::new(&mut self.stream).poll_read(context, buffer);
         let bytes = buffer.filled().len().saturating_sub(before) as u64;
         self.progress.read(bytes);
+        if bytes > 0 && self.framing.scan(&buffer.filled()[before..]) {
+            self.is_ambiguous.store(true, Ordering::Relaxed);
+        }
         read
     }
 }

@@ -43,6 +43,7 @@ async fn open(router: Router, change: impl FnOnce(&mut ServeOptions)) -> TestSer
         header_timeout: Duration::from_millis(100),
         idle_timeout: Duration::from_secs(60),
         shutdown_timeout: Duration::from_secs(10),
+        local_only: false,
     };
     change(&mut options);
     let port = ReservedPort::new().unwrap();
@@ -247,4 +248,45 @@ async fn unauthenticated_connection_above_address_limit_is_closed() {
     };
     stays_open.write_all(GET).await.unwrap();
     assert!(read_until(stays_open, "hello").await.starts_with("HTTP/1.1 200"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn content_length_with_transfer_encoding_gets_400() {
+    let server = open(hello(), |_| {}).await;
+    let (length, chunked) = ("content-length: 5\r\n", "transfer-encoding: chunked\r\n");
+    let request = |headers: &str| format!("POST /echo HTTP/1.1\r\nhost: n\r\n{headers}\r\n2\r\nhi\r\n0\r\n\r\n");
+    for both in [[length, chunked], [chunked, length]] {
+        let mut stream = connect(&server).await;
+        stream.write_all(request(chunked).as_bytes()).await.unwrap();
+        assert!(read_until(&mut stream, "hi").await.starts_with("HTTP/1.1 200"));
+        stream.write_all(request(&both.concat()).as_bytes()).await.unwrap();
+        let text = read_until(&mut stream, "}").await;
+        assert!(text.starts_with("HTTP/1.1 400") && text.contains("ambiguous_length"), "{text}");
+        closed(&mut stream).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn local_listener_rejects_other_hosts_and_proxied_requests() {
+    let server = open(hello(), |options| options.local_only = true).await;
+    for (target, host, status) in [
+        ("/", "LocalHost", 200),
+        ("/", "127.4.0.1:8080", 200),
+        ("/", "[::1]:8080", 200),
+        ("/", "x.example", 403),
+        ("/", "127.0.0.1.x.example", 403),
+        ("/", "localhost:1@x.example", 403),
+        ("/", "0.0.0.0:8080", 403),
+        ("http://x.example/", "localhost", 403),
+        ("/", "localhost\r\nhost: x.example", 403),
+        ("/", "localhost\r\nX-Forwarded-For: 127.0.0.1", 403),
+        ("/", "localhost\r\nforwarded: for=10.0.0.1", 403),
+        ("/", "localhost\r\nx-real-ip: 10.0.0.1", 403),
+    ] {
+        let mut stream = connect(&server).await;
+        let request = format!("GET {target} HTTP/1.1\r\nhost: {host}\r\nconnection: close\r\n\r\n");
+        stream.write_all(request.as_bytes()).await.unwrap();
+        let text = read_until(&mut stream, "hello").await;
+        assert!(text.starts_with(&format!("HTTP/1.1 {status}")), "{request}{text}");
+    }
 }

@@ -104,7 +104,8 @@ impl Servers {
             .chain(portal)
             .chain(restricted)
             .map(|(listener, handshake, router)| {
-                let options = ServeOptions::new(&context.settings.http);
+                let local_only = handshake.is_none() && context.settings.auth.local_only;
+                let options = ServeOptions { local_only, ..ServeOptions::new(&context.settings.http) };
                 let operator = serve(listener, handshake, router, options, context.env.clone(), shut.clone());
                 let (ended, end) = oneshot::channel();
                 let task = async move {

@@ -22,7 +22,7 @@ LENGTH = re.compile(rb"content-length: (\d+)", re.IGNORECASE)
 def request(line, body):
     """Returns the bytes of a request, with `%d` for the number in its idempotency key."""
     content = json.dumps(body)
-    head = f"{line} HTTP/1.1\r\nhost: mpss\r\ncontent-type: application/json\r\ncontent-length: {len(content)}\r\n"
+    head = f"{line} HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: {len(content)}\r\n"
     if token := default_token(*line.split(), content):
         head += f"authorization: Bearer {token}\r\n"
     return f"{head}idempotency-key: {uuid.uuid4().hex[:16]}-%d\r\n\r\n{content.replace('%', '%%')}".encode()

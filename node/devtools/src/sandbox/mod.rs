@@ -70,9 +70,12 @@ async fn serve(arguments: &SandboxArguments, dir: &Path, printer: &mut Printer) 
     let failed = |error: std::io::Error| Failure::start(format!("--listen {}: {error}", arguments.listen));
     let listener = std::net::TcpListener::bind(arguments.listen).map_err(failed)?;
     let url = format!("http://{}", listener.local_addr().map_err(failed)?);
+    // The nodes receive the SP's own `Host` header, because its signature covers it.
+    let local_only = arguments.listen.ip().is_loopback();
+    let plan = settings::plan(arguments.starts_at).set(format!("auth.local_only = {local_only}"));
     let cluster = tokio::select! {
         biased;
-        cluster = DemoCluster::start(dir, settings::plan(arguments.starts_at), |_, _| {}) => cluster?,
+        cluster = DemoCluster::start(dir, plan, |_, _| {}) => cluster?,
         signal = stop.wait() => return Err(Failure::start(format!("{signal} before it was ready"))),
     };
     let caller = development::client("sandbox");
@@ -99,7 +102,8 @@ async fn serve(arguments: &SandboxArguments, dir: &Path, printer: &mut Printer) 
     sandbox.test_data.lock()["inboxes"] = cluster.dirs(|settings| &settings.inbox);
     tokio::spawn(sandbox.subscribers.clone().run(cluster.sms().clone()));
     let (end, ended) = watch::channel(false);
-    tokio::spawn(mpss_simulators::serve(listener, sandbox.router(), ended));
+    let router = if local_only { mpss_http::local_only::restrict(sandbox.router()) } else { sandbox.router() };
+    tokio::spawn(mpss_simulators::serve(listener, router, ended));
     print_instructions(&data, &url, &webhook_url, &cluster, printer);
     if let Some(path) = &arguments.ready_file {
         ready_file::write(path, &sandbox.test_data.lock())?;

@@ -18,7 +18,8 @@ pub(crate) async fn broken_http(harness: Harness<'_>) {
     let pid = node.process.pid();
     let mut seeded = SeededRng::from_environment();
     let trial_balance = harness.send_ok("44", &Request::get("/v1/trial-balance")).await.body["accounts"].clone();
-    let order = "POST /v1/orders HTTP/1.1\r\nhost: n\r\nidempotency-key: h\r\ncontent-type: application/json\r\n";
+    let order =
+        "POST /v1/orders HTTP/1.1\r\nhost: localhost\r\nidempotency-key: h\r\ncontent-type: application/json\r\n";
     let many: String = (0..2_000).fold(String::new(), |mut text, number| {
         write!(text, "x-{number}: y\r\n").expect("a string");
         text
@@ -26,9 +27,9 @@ pub(crate) async fn broken_http(harness: Harness<'_>) {
     let mut pieces: Vec<(String, Vec<u8>)> = [
         ("no HTTP".to_owned(), b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03".to_vec()),
         ("no version".into(), b"GET /healthz\r\n\r\n".to_vec()),
-        ("version 9".into(), b"GET /healthz HTTP/9.9\r\nhost: n\r\n\r\n".to_vec()),
+        ("version 9".into(), b"GET /healthz HTTP/9.9\r\nhost: localhost\r\n\r\n".to_vec()),
         ("HTTP/2 preface".into(), b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec()),
-        ("bare line feeds".into(), b"GET /nowhere HTTP/1.1\nhost: n\n\n".to_vec()),
+        ("bare line feeds".into(), b"GET /nowhere HTTP/1.1\nhost: localhost\n\n".to_vec()),
         ("a header without a colon".into(), b"GET /healthz HTTP/1.1\r\nhost n\r\n\r\n".to_vec()),
         ("a header name with a blank".into(), b"GET /healthz HTTP/1.1\r\nho st: n\r\n\r\n".to_vec()),
         ("a null in a header".into(), b"GET /healthz HTTP/1.1\r\nhost: n\x00m\r\n\r\n".to_vec()),
@@ -48,12 +49,15 @@ pub(crate) async fn broken_http(harness: Harness<'_>) {
             format!("{order}transfer-encoding: chunked\r\n\r\nffffffffffffffff\r\n{{}}").into_bytes(),
         ),
         ("unknown coding".into(), format!("{order}transfer-encoding: gzip\r\n\r\n{{}}").into_bytes()),
-        ("many headers".into(), format!("GET /nowhere HTTP/1.1\r\nhost: n\r\n{many}\r\n").into_bytes()),
+        ("many headers".into(), format!("GET /nowhere HTTP/1.1\r\nhost: localhost\r\n{many}\r\n").into_bytes()),
         (
             "a long header".into(),
             format!("GET /nowhere HTTP/1.1\r\nhost: {}\r\n\r\n", "n".repeat(600_000)).into_bytes(),
         ),
-        ("a long path".into(), format!("GET /{} HTTP/1.1\r\nhost: n\r\n\r\n", "p".repeat(600_000)).into_bytes()),
+        (
+            "a long path".into(),
+            format!("GET /{} HTTP/1.1\r\nhost: localhost\r\n\r\n", "p".repeat(600_000)).into_bytes(),
+        ),
         ("a body that ends early".into(), format!("{order}content-length: 500\r\n\r\n{{\"msisdn\":").into_bytes()),
     ]
     .into();
@@ -108,7 +112,7 @@ async fn slow(address: SocketAddr, order: &str) {
     };
     let dripping = (0..50).map(|number| {
         let begin = match number % 3 {
-            0 => b"GET /healthz HTTP/1.1\r\nhost: n\r\nx-slow: ".to_vec(),
+            0 => b"GET /healthz HTTP/1.1\r\nhost: localhost\r\nx-slow: ".to_vec(),
             1 => b"G".to_vec(),
             _ => format!("{order}content-length: 50\r\n\r\n{{").into_bytes(),
         };

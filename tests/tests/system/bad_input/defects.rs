@@ -36,7 +36,7 @@ fn blaming(codes: &'static [&'static str], field: &str) -> Expectation {
 
 /// Encodes a request with the given headers and body, adding `host`, `authorization` and `content-length`.
 pub(crate) fn request(method: &str, path: &str, headers: &[(&str, &str)], body: &[u8]) -> Vec<u8> {
-    let mut head = format!("{method} {path} HTTP/1.1\r\nhost: node\r\n");
+    let mut head = format!("{method} {path} HTTP/1.1\r\nhost: localhost\r\n");
     for (name, value) in headers {
         write!(head, "{name}: {value}\r\n").expect("a string");
     }

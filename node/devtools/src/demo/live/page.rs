@@ -106,11 +106,12 @@ impl Site {
     }
 
     pub(super) fn router(self) -> Router {
-        Router::new()
+        let router = Router::new()
             .route("/", get(show))
             .route("/be/{role}", post(sign_in_as))
             .route("/kill-leader", post(kill))
-            .with_state(self)
+            .with_state(self);
+        mpss_http::local_only::restrict(router)
     }
 
     fn page(&self, zh: bool) -> Start {
