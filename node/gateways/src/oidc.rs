@@ -4,13 +4,14 @@
 use std::time::Duration;
 
 use data_encoding::BASE64URL_NOPAD;
-use jsonwebtoken::jwk::JwkSet;
+use jsonwebtoken::jwk::{Jwk, KeyOperations, PublicKeyUse};
 use jsonwebtoken::{Algorithm, DecodingKey, Validation};
 use mpss_config::OidcSettings;
 use mpss_secrets::staff_keys::digest;
 use reqwest::{Client, RequestBuilder, Url};
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
+
+use crate::read_json;
 
 const TIMEOUT: Duration = Duration::from_secs(4);
 const ALGORITHMS: [Algorithm; 4] = [Algorithm::RS256, Algorithm::PS256, Algorithm::ES256, Algorithm::EdDSA];
@@ -57,6 +58,32 @@ struct Claims {
     azp: Option<String>,
 }
 
+/// The provider's keys. Each is parsed separately, so that one of an unknown type does not hide the others.
+#[derive(Deserialize)]
+struct KeySet {
+    keys: Vec<serde_json::Value>,
+}
+
+impl KeySet {
+    /// Verifies `token` with the signing keys named `id`, or with all signing keys if it names none.
+    fn verify(self, token: &str, id: Option<&str>, rules: &Validation) -> Result<Claims, OidcError> {
+        let keys = self.keys.into_iter().filter_map(|key| serde_json::from_value::<Jwk>(key).ok());
+        let candidates = keys.filter(|Jwk { common, .. }| {
+            matches!(common.public_key_use, None | Some(PublicKeyUse::Signature))
+                && common.key_operations.as_ref().is_none_or(|operations| operations.contains(&KeyOperations::Verify))
+                && (id.is_none() || common.key_id.as_deref() == id)
+        });
+        let mut errors = Vec::new();
+        for key in candidates {
+            match DecodingKey::from_jwk(&key).and_then(|key| jsonwebtoken::decode::<Claims>(token, &key, rules)) {
+                Ok(verified) => return Ok(verified.claims),
+                Err(error) => errors.push(error.to_string()),
+            }
+        }
+        Err(if errors.is_empty() { "the token's key is unknown".into() } else { errors.join(", ").into() })
+    }
+}
+
 impl<'a> Provider<'a> {
     /// Fetches the discovery document.
     ///
@@ -65,7 +92,7 @@ impl<'a> Provider<'a> {
     pub async fn discover(settings: &'a OidcSettings) -> Result<Self, OidcError> {
         let http = Client::builder().no_proxy().redirect(reqwest::redirect::Policy::none()).timeout(TIMEOUT).build()?;
         let url = format!("{}/.well-known/openid-configuration", settings.issuer.trim_end_matches('/'));
-        let document: Discovery = json(http.get(url)).await?;
+        let document: Discovery = read_json(http.get(url)).await?;
         if document.issuer != settings.issuer {
             return Err(format!("operator.oidc.issuer must be {:?}, the provider's issuer", document.issuer).into());
         }
@@ -103,19 +130,18 @@ impl<'a> Provider<'a> {
             ("redirect_uri", &attempt.redirect_uri),
             ("code_verifier", &attempt.verifier),
         ];
-        let request = self.http.post(&self.document.token_endpoint).basic_auth(client_id, Some(client_secret));
-        let Tokens { id_token } = json(request.form(&form)).await?;
+        let request = authenticate(self.http.post(&self.document.token_endpoint), client_id, client_secret);
+        let Tokens { id_token } = read_json(request.form(&form)).await?;
         let header = jsonwebtoken::decode_header(&id_token)?;
         if !ALGORITHMS.contains(&header.alg) {
             return Err(format!("{:?} is not accepted for ID tokens", header.alg).into());
         }
-        let keys: JwkSet = json(self.http.get(&self.document.jwks_uri)).await?;
-        let key = header.kid.map_or(keys.keys.first(), |id| keys.find(&id)).ok_or("the token's key is unknown")?;
+        let keys: KeySet = read_json(self.http.get(&self.document.jwks_uri)).await?;
         let mut rules = Validation::new(header.alg);
         rules.set_required_spec_claims(&["iss", "aud", "exp", "sub"]);
         rules.set_issuer(&[issuer]);
         rules.set_audience(&[client_id]);
-        let claims = jsonwebtoken::decode::<Claims>(&id_token, &DecodingKey::from_jwk(key)?, &rules)?.claims;
+        let claims = keys.verify(&id_token, header.kid.as_deref(), &rules)?;
         if claims.nonce != attempt.nonce || claims.azp.is_some_and(|party| party != *client_id) {
             return Err("the token belongs to another sign-in".into());
         }
@@ -123,6 +149,42 @@ impl<'a> Provider<'a> {
     }
 }
 
-async fn json<T: DeserializeOwned>(request: RequestBuilder) -> reqwest::Result<T> {
-    request.send().await?.error_for_status()?.json().await
+/// Adds the client's credentials, which are form-encoded before they are joined (RFC 6749, section 2.3.1).
+fn authenticate(request: RequestBuilder, id: &str, secret: &str) -> RequestBuilder {
+    let [id, secret] = [id, secret].map(|text| form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>());
+    request.basic_auth(id, Some(secret))
+}
+
+#[cfg(test)]
+mod tests {
+    use jsonwebtoken::{EncodingKey, Header};
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn client_credentials_are_form_encoded() -> Result<(), OidcError> {
+        let request = crate::client(TIMEOUT)?.post("https://id.example/token");
+        let request = authenticate(request, "urn:mpss", "Ab+cd/ef=").build()?;
+        let expected = data_encoding::BASE64.encode(b"urn%3Ampss:Ab%2Bcd%2Fef%3D");
+        assert_eq!(request.headers()["authorization"], format!("Basic {expected}"));
+        Ok(())
+    }
+
+    #[test]
+    fn token_is_verified_by_any_signing_key_and_by_no_encryption_key() -> Result<(), OidcError> {
+        let key = |byte: u8, purpose: &str| json!({"kty": "oct", "kid": "a", "use": purpose, "k": BASE64URL_NOPAD.encode(&[byte; 32])});
+        let claims = json!({"sub": "mei", "nonce": "n", "exp": 99_999_999_999_u64});
+        for (signer, id, is_valid) in [(3, None, true), (3, Some("a"), true), (3, Some("b"), false), (1, None, false)] {
+            let keys = KeySet { keys: vec![key(1, "enc"), json!({"kty": "SM2"}), key(2, "sig"), key(3, "sig")] };
+            let secret = EncodingKey::from_secret(&[signer; 32])?;
+            let token = jsonwebtoken::encode(&Header::new(Algorithm::HS256), &claims, &secret)?;
+            assert_eq!(
+                keys.verify(&token, id, &Validation::new(Algorithm::HS256)).is_ok(),
+                is_valid,
+                "{signer} {id:?}"
+            );
+        }
+        Ok(())
+    }
 }
