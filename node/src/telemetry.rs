@@ -201,7 +201,7 @@ const SCRAPED_GAUGES: &[(&str, &str)] = &[
 const GAUGES: &[(&str, &str)] = &[
     (
         "mpss_tls_certificate_expiry_timestamp_seconds",
-        "Unix time at which the node's certificate or its CA expires; 0 for none",
+        "Unix time at which a certificate of the node or its CA expires; 0 for none",
     ),
     ("mpss_other_key_requests_total", "Requests signed with a key version other than the active one"),
     ("mpss_tls_revocation_list", "Number of the active revocation list; 0 for none"),

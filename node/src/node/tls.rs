@@ -24,6 +24,8 @@ use super::signing_link::SigningLink;
 const REFRESH_INTERVAL: Duration = Duration::from_mins(1);
 /// A warning is logged daily from this many days before the province's CA expires.
 const WARNING_DAYS: i64 = 180;
+/// The same for a certificate from another CA.
+const EXTERNAL_WARNING_DAYS: i64 = 14;
 const NO_CLIENTS: (ClientKind, ClientCertificate) = (ClientKind::Channel, ClientCertificate::Off);
 
 /// A node's TLS credentials. The default has none, so all traffic is plaintext. Cheap to clone.
@@ -137,14 +139,35 @@ impl NodeTls {
     pub(super) fn refresh_periodically(self, clock: Arc<dyn Clock>) -> impl Future<Output = ()> {
         // Registered before the task moves to its thread: in the demo, only a node's own threads record to that node's
         // metrics.
-        let ends =
-            ["node", "province"].map(|of| metrics::gauge!("mpss_tls_certificate_expiry_timestamp_seconds", "of" => of));
+        let expiry = |of: &'static str| metrics::gauge!("mpss_tls_certificate_expiry_timestamp_seconds", "of" => of);
+        let ends = ["node", "province"].map(expiry);
+        let external = self.credentials.iter().flat_map(|credentials| credentials.external_certificates());
+        let mut external_ends: Vec<_> = external.map(|(of, _)| (expiry(of), i64::MAX)).collect();
         let (list, unusable) =
             (metrics::gauge!("mpss_tls_revocation_list"), metrics::gauge!("mpss_tls_files_unusable"));
         async move {
             let Some(credentials) = self.credentials else { return };
             let mut warned_days = WARNING_DAYS + 1;
+            let mut refreshed: Result<bool, TlsError> = Ok(false);
             loop {
+                let errors: Vec<_> = credentials.reload_external().into_iter().chain(refreshed.clone().err()).collect();
+                unusable.set(u8::from(!errors.is_empty()));
+                for ((of, active), (end, warned)) in
+                    credentials.external_certificates().into_iter().zip(&mut external_ends)
+                {
+                    end.set(active.as_ref().map_or(0, |active| active.not_after) as f64);
+                    let Some(active) = active else { continue };
+                    let days = (active.not_after - clock.real_ms().cast_signed() / 1_000) / DAY;
+                    if std::mem::replace(warned, days) != days && days < EXTERNAL_WARNING_DAYS {
+                        tracing::warn!(of, days, "a certificate in tls.dir expires soon: replace it");
+                    }
+                }
+                for error in errors {
+                    tracing::error!(%error, "tls.dir cannot be used; the previous files remain active");
+                }
+                if refreshed == Ok(true) {
+                    tracing::info!("a new certificate is active");
+                }
                 ends[0].set(credentials.certificate().not_after as f64);
                 if let Some(chain) = credentials.chain() {
                     ends[1].set(chain.ca.not_after as f64);
@@ -163,13 +186,7 @@ impl NodeTls {
                     () = self.renew.notified() => true,
                     () = clock.sleep(REFRESH_INTERVAL) => false,
                 };
-                let refreshed = credentials.refresh(renew);
-                unusable.set(u8::from(refreshed.is_err()));
-                match refreshed {
-                    Ok(true) => tracing::info!("a new certificate is active"),
-                    Ok(false) => {}
-                    Err(error) => tracing::error!(%error, "tls.dir cannot be used; the previous files remain active"),
-                }
+                refreshed = credentials.refresh(renew);
             }
         }
     }
@@ -198,7 +215,9 @@ impl Certificates for OwnCertificates {
     }
 
     fn active(&self) -> String {
-        self.0.certificate().to_pem() + &self.0.chain().map(|chain| chain.to_pem()).unwrap_or_default()
+        let external = self.0.external_certificates().into_iter().filter_map(|(_, active)| Some(active?.to_pem()));
+        let chain = self.0.chain().map(|chain| chain.to_pem());
+        std::iter::once(self.0.certificate().to_pem()).chain(chain).chain(external).collect()
     }
 
     fn install(&self, chain: &str, new_key: Option<&str>) -> Result<(), String> {

@@ -7,14 +7,13 @@ use mpss_config::ClientCertificate;
 use mpss_domain::ProvinceId;
 use mpss_runtime::BoxFuture;
 use mpss_runtime::real::handshake::{AcceptedConnection, Handshake, HandshakeLimits, PeerIdentity, Stream};
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::{Acceptor, ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use tokio::net::TcpStream;
 use tokio_rustls::LazyConfigAcceptor;
 
 use crate::certificate::domain_of;
+use crate::certificate_file::CertificateFile;
 use crate::link::OneHost;
 use crate::rechecked::RecheckedStream;
 use crate::verifier::node_of;
@@ -74,37 +73,18 @@ impl Handshake for CallerTls {
     }
 }
 
-/// The operator's server certificate from a public CA. It can be replaced at run time.
-pub(crate) type ServerCertificate = Arc<arc_swap::ArcSwapOption<CertifiedKey>>;
-
-/// Parses `server.pem`: a certificate chain and its private key.
-pub(crate) fn server_certificate(text: &str) -> Result<Arc<CertifiedKey>, TlsError> {
-    let chain = CertificateDer::pem_slice_iter(text.as_bytes()).collect::<Result<_, _>>().map_err(TlsError::new)?;
-    let key = PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|_| TlsError::new("no private key found"))?;
-    certified(chain, key)
-}
-
-pub(crate) fn certified(
-    chain: Vec<CertificateDer<'static>>,
-    key: PrivateKeyDer<'static>,
-) -> Result<Arc<CertifiedKey>, TlsError> {
-    CertifiedKey::from_der(chain, key, &rustls::crypto::aws_lc_rs::default_provider())
-        .map(Arc::new)
-        .map_err(TlsError::new)
-}
-
 /// Selects the node's certificate for the province's internal names, and the operator's for all others.
 #[derive(Debug)]
 pub(crate) struct SniResolver {
     pub(crate) domain: String,
     pub(crate) node: Arc<CertifiedKey>,
-    pub(crate) server: ServerCertificate,
+    pub(crate) server: Arc<CertificateFile>,
 }
 
 impl ResolvesServerCert for SniResolver {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         let is_internal = hello.server_name().is_some_and(|name| name.ends_with(&self.domain));
-        Some(self.server.load_full().filter(|_| !is_internal).unwrap_or_else(|| self.node.clone()))
+        Some(self.server.active.load_full().filter(|_| !is_internal).unwrap_or_else(|| self.node.clone()))
     }
 }
 

@@ -1,11 +1,14 @@
 //! X.509 certificates: parsing, and the parameters common to all issued certificates.
 
+use std::sync::Arc;
+
 use mpss_domain::ProvinceId;
 use mpss_runtime::Random;
 use mpss_runtime::node_name::DOMAIN;
 use mpss_runtime::real::OsRandom;
 use rcgen::{BasicConstraints, CertificateParams, DistinguishedName, DnType, IsCa, KeyUsagePurpose};
-use rustls::pki_types::CertificateDer;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::sign::CertifiedKey;
 use sha2::{Digest, Sha256};
 use time::OffsetDateTime;
 use x509_parser::prelude::{X509Certificate, X509Name};
@@ -129,4 +132,13 @@ pub(crate) fn ca_params(name: &str, now: i64, days: u16, levels: u8) -> Result<C
 /// Generates an ECDSA P-256 key. rcgen defaults to P-384, whose handshakes cost several times as much.
 pub(crate) fn new_key() -> Result<rcgen::KeyPair, TlsError> {
     rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).map_err(TlsError::new)
+}
+
+pub(crate) fn certified(
+    chain: Vec<CertificateDer<'static>>,
+    key: PrivateKeyDer<'static>,
+) -> Result<Arc<CertifiedKey>, TlsError> {
+    CertifiedKey::from_der(chain, key, &rustls::crypto::aws_lc_rs::default_provider())
+        .map(Arc::new)
+        .map_err(TlsError::new)
 }

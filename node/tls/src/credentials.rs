@@ -18,8 +18,9 @@ use rustls::version::{TLS12, TLS13};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use tokio::sync::Notify;
 
-use crate::caller_tls::{ServerCertificate, SniResolver, certified};
-use crate::certificate::domain_of;
+use crate::caller_tls::SniResolver;
+use crate::certificate::{certified, domain_of};
+use crate::certificate_file::CertificateFile;
 use crate::directory::TlsDir;
 use crate::verifier::NodeVerifier;
 use crate::{CaChain, Certificate, DAY, PaymentKey, ProvinceKey, RevocationList, TlsError};
@@ -34,7 +35,7 @@ pub struct Credentials {
     dir: TlsDir,
     /// Held while files are read or written, so that a new key is never read together with the old bundle.
     files_lock: Mutex<()>,
-    server: ServerCertificate,
+    server: Arc<CertificateFile>,
     /// A revocation list received with the province directory.
     offered: ArcSwapOption<RevocationList>,
     pub(crate) current: ArcSwap<Generation>,
@@ -73,7 +74,7 @@ impl Credentials {
         let key = dir.read_key()?;
         let response = dir.read_chain(&key)?;
         let name = NodeName { province: key.province.code(), number };
-        let server = ServerCertificate::new(dir.read_server()?.into());
+        let server = CertificateFile::open(dir.key.with_file_name("server.pem"))?;
         let current = ArcSwap::from_pointee(Generation::new(
             name,
             Arc::new(key),
@@ -126,8 +127,24 @@ impl Credentials {
         let renewed = renewed.or_else(|error| activate((old.key.clone(), old.chain.clone())).and(Err(error)));
         self.refreshes.fetch_add(1, Ordering::Release);
         self.refreshed.notify_waiters();
-        self.server.store(self.dir.read_server()?);
         renewed
+    }
+
+    fn external_files(&self) -> Vec<(&'static str, &Arc<CertificateFile>)> {
+        vec![("server", &self.server)]
+    }
+
+    /// Reloads the certificates from other CAs, such as `server.pem`. Returns an error for each file that is malformed,
+    /// expired or not yet valid; its previous contents stay active.
+    pub fn reload_external(&self) -> Vec<TlsError> {
+        let now = self.clock.real_ms().cast_signed() / 1_000;
+        self.external_files().into_iter().filter_map(|(_, file)| file.reload(Some(now)).err()).collect()
+    }
+
+    /// Returns the name of each chain from another CA and, if one is active, its certificate that expires first.
+    #[must_use]
+    pub fn external_certificates(&self) -> Vec<(&'static str, Option<Certificate>)> {
+        self.external_files().into_iter().map(|(name, file)| (name, file.first_to_expire())).collect()
     }
 
     /// Calls `change` with the directory and the current time, then activates the changed files.
@@ -199,7 +216,7 @@ impl Generation {
         response: Option<CaChain>,
         former: Option<Certificate>,
         clock: &Arc<dyn Clock>,
-        operators: &ServerCertificate,
+        operators: &Arc<CertificateFile>,
     ) -> Result<Self, TlsError> {
         let issued = seconds(&**clock);
         let (certificate, secret) = key.issue_to(name, issued)?;

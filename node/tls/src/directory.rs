@@ -22,12 +22,6 @@ pub struct TlsDir {
 }
 
 impl TlsDir {
-    /// Reads `server.pem`, if it exists.
-    pub(crate) fn read_server(&self) -> Result<Option<std::sync::Arc<rustls::sign::CertifiedKey>>, TlsError> {
-        let path = self.key.with_file_name("server.pem");
-        path.exists().then(|| read(&path, crate::caller_tls::server_certificate)).transpose()
-    }
-
     /// Computes the file paths without accessing the disk.
     #[must_use]
     pub fn new(dir: &Path, province: ProvinceId) -> Self {
@@ -116,13 +110,13 @@ impl TlsDir {
     }
 }
 
-/// Reads and parses a file.
+/// Reads and parses a file. Byte order marks are removed; a concatenation of files may have several.
 ///
 /// # Errors
 /// An I/O error or the error of `parse`, prefixed with the path.
 pub fn read<T>(path: &Path, parse: impl FnOnce(&str) -> Result<T, TlsError>) -> Result<T, TlsError> {
     let text = fs::read_to_string(path).map(Zeroizing::new).map_err(TlsError::new);
-    text.and_then(|text| parse(&text)).map_err(|error| error.in_file(path))
+    text.and_then(|text| parse(&Zeroizing::new(text.replace('\u{feff}', "")))).map_err(|error| error.in_file(path))
 }
 
 /// Writes a file atomically and durably with mode 600. When run as root, gives the file to the directory's owner, so

@@ -13,6 +13,7 @@
 mod ca_chain;
 mod caller_tls;
 mod certificate;
+mod certificate_file;
 mod credentials;
 pub mod directory;
 mod link;

@@ -332,3 +332,23 @@ fn node_starts_after_interrupted_key_rotation() {
     assert!(dir.install(&response, Some(&key), START).is_err());
     assert_eq!(nation.node(&dir, 1).chain().unwrap().to_pem(), response);
 }
+
+#[test]
+fn server_certificate_is_replaced_only_by_one_that_is_valid_now() {
+    let nation = Nation::new();
+    let dir = nation.province(44);
+    let install = |issued_day: i64| {
+        let key = certificate::new_key().unwrap();
+        let issued = certificate::params("pay", START + issued_day * DAY, 30).unwrap().self_signed(&key).unwrap();
+        let text = format!("\u{feff}{}\u{feff}{}", issued.pem(), key.serialize_pem());
+        write(&dir.key.with_file_name("server.pem"), &text).unwrap();
+    };
+    install(-32);
+    let node = nation.node(&dir, 1);
+    for (issued_day, errors, last_day) in [(-32, 1, -2), (-27, 0, 3), (-32, 1, 3), (5, 1, 3), (0, 0, 30)] {
+        install(issued_day);
+        assert_eq!(node.reload_external().len(), errors, "{issued_day}");
+        let (of, active) = node.external_certificates().remove(0);
+        assert_eq!((of, active.unwrap().not_after), ("server", START + last_day * DAY));
+    }
+}
