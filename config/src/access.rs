@@ -10,7 +10,7 @@ pub(crate) const KEYS: &[Key] = &[
     Key { path: "auth.mode", kind: Kind::OneOf(&["production", "development"]) },
     Key { path: "auth.local_only", kind: Kind::Boolean },
     Key { path: "operator.client_certificate", kind: Kind::OneOf(&["off", "optional", "required"]) },
-    Key { path: "operator.oidc.issuer", kind: Kind::AnyText },
+    Key { path: "operator.oidc.issuer", kind: Kind::UrlOrEmpty },
     Key { path: "operator.oidc.client_id", kind: Kind::AnyText },
     Key { path: "operator.oidc.client_secret", kind: Kind::SecretText },
     Key { path: "audit.key", kind: Kind::LongKeyOrEmpty },
@@ -112,11 +112,9 @@ impl std::fmt::Debug for AuditSettings {
 }
 
 pub(crate) fn check(checked: &mut CheckedValues) {
-    let Some(issuer) = checked.text("operator.oidc.issuer").filter(|issuer| !issuer.is_empty()) else { return };
-    if !["https://", "http://127.0.0.1:"].iter().any(|start| issuer.starts_with(start)) {
-        checked.add("operator.oidc.issuer", "must be empty or begin with https://".to_owned());
-    }
-    if checked.text("operator.oidc.client_id") == Some("") {
+    if checked.text("operator.oidc.issuer").is_some_and(|issuer| !issuer.is_empty())
+        && checked.text("operator.oidc.client_id") == Some("")
+    {
         checked.add("operator.oidc.client_id", "must be set with operator.oidc.issuer".to_owned());
     }
 }

@@ -48,7 +48,14 @@ pub(crate) enum Kind {
     BaseUrl,
     /// A list of `http://host:port` or `https://host:port`.
     PeerUrls,
-    /// `http://host:port/path`, or empty.
+    /// A list of strings; `of` describes them.
+    List {
+        of: &'static str,
+        accepts: fn(&str) -> bool,
+    },
+    /// `tls://host:port`, `host:port`, or empty.
+    PartnerAddressOrEmpty,
+    /// An `https` or `http` URL, or empty.
     UrlOrEmpty,
     /// `host:port`, or empty.
     HostPortOrEmpty,
@@ -148,7 +155,11 @@ impl Kind {
             Self::PeerUrls => format!(
                 "must be a list of 1 to {URLS_MAX} URLs of the form \"http://host:port\" or \"https://host:port\""
             ),
-            Self::UrlOrEmpty => "must be a URL of the form \"http://host:port/path\", or empty".into(),
+            Self::UrlOrEmpty => "must be a URL of the form \"https://host[:port]/path\", or empty".into(),
+            Self::List { of, .. } => format!("must be a list of {of}"),
+            Self::PartnerAddressOrEmpty => {
+                "must be a host and a port such as \"tls://10.44.0.9:7001\", or empty".into()
+            }
             Self::HostPortOrEmpty => "must be a host and a port such as \"10.44.0.9:7001\", or empty".into(),
             Self::Digits { min, max } if min == max => format!("must be {min} digits"),
             Self::Digits { min, max } => format!("must be {min} to {max} digits"),
@@ -186,12 +197,12 @@ impl Kind {
                 ValueKind::String(text) if lenient => text.parse().ok().map(ValueKind::Boolean),
                 _ => None,
             },
+            Self::List { accepts, .. } => {
+                let items = texts_of(value, lenient).filter(|items| items.iter().copied().all(*accepts))?;
+                Some(ValueKind::Array(items.into_iter().map(|item| Value::new(None, item)).collect()))
+            }
             Self::PeerUrls => {
-                let urls: Vec<&str> = match &value.kind {
-                    ValueKind::Array(urls) => urls.iter().map(text_of).collect::<Option<_>>()?,
-                    ValueKind::String(text) if lenient => text.split(',').map(str::trim).collect(),
-                    _ => return None,
-                };
+                let urls = texts_of(value, lenient)?;
                 let is_secure = |url| has_origin_only(url, "https://");
                 let all_valid =
                     (1..=URLS_MAX).contains(&urls.len()) && urls.iter().all(|url| is_base_url(url) || is_secure(url));
@@ -208,7 +219,8 @@ impl Kind {
 
     fn accepts(&self, text: &str) -> bool {
         match self {
-            Self::Number { .. } | Self::PeerUrls | Self::Boolean => false,
+            Self::Number { .. } | Self::List { .. } | Self::PeerUrls | Self::Boolean => false,
+            Self::PartnerAddressOrEmpty => text.is_empty() || is_host_port(text.strip_prefix("tls://").unwrap_or(text)),
             Self::Province => text.parse::<ProvinceId>().is_ok(),
             Self::Directory => !text.is_empty() && !text.contains('\0'),
             Self::DirectoryOrEmpty => !text.contains('\0'),
@@ -242,6 +254,15 @@ fn is_gateway_name(name: &str) -> bool {
         && !name.contains("__")
 }
 
+fn texts_of(value: &Value, lenient: bool) -> Option<Vec<&str>> {
+    match &value.kind {
+        ValueKind::Array(items) => items.iter().map(text_of).collect(),
+        ValueKind::String(text) if lenient && text.is_empty() => Some(Vec::new()),
+        ValueKind::String(text) if lenient => Some(text.split(',').map(str::trim).collect()),
+        _ => None,
+    }
+}
+
 fn text_of(value: &Value) -> Option<&str> {
     match &value.kind {
         ValueKind::String(text) => Some(text),
@@ -249,7 +270,7 @@ fn text_of(value: &Value) -> Option<&str> {
     }
 }
 
-/// Returns `true` for `http://host:port`. Only calls to other provinces support TLS, so `https` is rejected at startup.
+/// Returns `true` for `http://host:port`.
 fn is_base_url(text: &str) -> bool {
     has_origin_only(text, "http://")
 }
@@ -260,12 +281,13 @@ fn has_origin_only(text: &str, scheme: &str) -> bool {
 }
 
 fn is_url(text: &str) -> bool {
-    let Some(rest) = text.strip_prefix("http://") else { return false };
+    let Some(rest) = text.strip_prefix("https://").or_else(|| text.strip_prefix("http://")) else { return false };
     let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
-    is_host_port(authority) && path.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'#')
+    (is_host_port(authority) || is_host_port(&format!("{authority}:443")))
+        && path.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'#')
 }
 
-fn is_host_port(text: &str) -> bool {
+pub(crate) fn is_host_port(text: &str) -> bool {
     let Some((host, port)) = text.rsplit_once(':') else { return false };
     let port_is_valid =
         port.bytes().all(|byte| byte.is_ascii_digit()) && port.parse::<u16>().is_ok_and(|port| port > 0);

@@ -7,7 +7,7 @@ use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
     Key { path: "rails.ismp_url", kind: Kind::UrlOrEmpty },
-    Key { path: "rails.bank_address", kind: Kind::HostPortOrEmpty },
+    Key { path: "rails.bank_address", kind: Kind::PartnerAddressOrEmpty },
     Key { path: "rails.bank_institution", kind: Kind::Digits { min: 8, max: 11 } },
     Key { path: "rails.bank_destination", kind: Kind::Digits { min: 8, max: 11 } },
     Key { path: "rails.bank_terminal", kind: Kind::Letters { exactly: 8 } },
@@ -39,7 +39,7 @@ pub struct RailSettings {
     /// Base URL of the ISMP (Integrated Service Management Platform), which holds phone bills. If it is empty,
     /// phone-bill accounts cannot be opened.
     pub ismp_url: String,
-    /// `host:port` of the bank's front-end or the card switch; empty for none.
+    /// `[tls://]host:port` of the bank's front-end or the card switch; empty for none.
     pub bank_address: String,
     /// Acquiring institution code (field 32).
     pub bank_institution: String,

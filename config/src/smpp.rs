@@ -7,7 +7,7 @@ use crate::check::{CheckedValues, number};
 use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
-    Key { path: "smpp.address", kind: Kind::HostPortOrEmpty },
+    Key { path: "smpp.address", kind: Kind::PartnerAddressOrEmpty },
     Key { path: "smpp.system_id", kind: Kind::AnyText },
     Key { path: "smpp.password", kind: Kind::SecretText },
     Key { path: "smpp.system_type", kind: Kind::AnyText },
@@ -36,7 +36,7 @@ pub(crate) const KEYS: &[Key] = &[
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SmppSettings {
-    /// `host:port` of the SMSC (SMPP 3.4); empty if SMS are sent another way. Only the leader connects.
+    /// `[tls://]host:port` of the SMSC (SMPP 3.4); empty if SMS are sent another way. Only the leader connects.
     pub address: String,
     /// The `system_id` for binding.
     pub system_id: String,

@@ -328,7 +328,7 @@ fn keys_are_refused_without_being_shown() {
 
 #[test]
 fn invalid_strings_are_rejected() {
-    wrong("outbox", "sms_url", "\"h:9000\"", "must be a URL of the form \"http://host:port/path\", or empty");
+    wrong("outbox", "sms_url", "\"h:9000\"", "must be a URL of the form \"https://host[:port]/path\", or empty");
     wrong("telemetry", "log", "\"\"", "must be a non-empty string");
     wrong("telemetry", "format", "\"xml\"", "must be \"text\" or \"json\"");
     let long = "x".repeat(4_097);

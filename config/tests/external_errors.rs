@@ -7,21 +7,21 @@ use crate::valid::{VALID, message};
 
 #[test]
 fn recharge_platform_requires_vault_key() {
-    let url = "[recharge]\nurl = \"http://10.44.0.40:7003\"\n";
+    let url = "[recharge]\nurl = \"https://10.44.0.40:7003\"\n";
     assert_eq!(
         message(url, &[]),
-        ["recharge.url = \"http://10.44.0.40:7003\" (file x.toml, line 9): needs vault.key, which encrypts PINs"]
+        ["recharge.url = \"https://10.44.0.40:7003\" (file x.toml, line 9): needs vault.key, which encrypts PINs"]
     );
     let key = ("MPSS__VAULT__KEY".to_owned(), "00".repeat(32));
     let settings = Settings::parse(&format!("{VALID}{url}"), "file x.toml", [key]).unwrap();
-    assert_eq!(settings.recharge.url, "http://10.44.0.40:7003");
+    assert_eq!(settings.recharge.url, "https://10.44.0.40:7003");
     assert!(Settings::parse(VALID, "file x.toml", []).unwrap().recharge.url.is_empty());
     assert!(message("[recharge]\nurl = \"nowhere\"\n", &[])[0].starts_with("recharge.url = \"nowhere\""));
 }
 
 #[test]
 fn bank_with_example_identity_is_rejected() {
-    let bank = "[rails]\nbank_address = \"10.44.0.30:6001\"\n";
+    let bank = "[rails]\nbank_address = \"tls://10.44.0.30:6001\"\n";
     let errors = message(bank, &[]);
     for key in ["rails.bank_institution", "rails.bank_terminal", "rails.bank_merchant"] {
         assert!(errors.iter().any(|error| error.starts_with(key)), "{key}: {errors:?}");
@@ -49,11 +49,11 @@ fn published_key_requires_a_signing_key() {
 
 #[test]
 fn upp_webhook_requires_a_key() {
-    let url = "[upp]\nwebhook_url = \"http://10.0.0.50:7005/upp/v1/webhooks\"\n";
+    let url = "[upp]\nwebhook_url = \"https://10.0.0.50:7005/upp/v1/webhooks\"\n";
     assert_eq!(
         message(url, &[]),
         [
-            "upp.webhook_url = \"http://10.0.0.50:7005/upp/v1/webhooks\" (file x.toml, line 9): needs upp.inbound_key, which signs webhooks"
+            "upp.webhook_url = \"https://10.0.0.50:7005/upp/v1/webhooks\" (file x.toml, line 9): needs upp.inbound_key, which signs webhooks"
         ]
     );
     let key = ("MPSS__UPP__INBOUND_KEY".to_owned(), "5a".repeat(32));
@@ -71,11 +71,11 @@ fn upp_accounts_require_url_and_key() {
     let section = |text: &str| format!("[upp]\n{text}\n");
     let unreachable = message(&section("virtual_accounts = \"upp\""), &[]);
     assert_eq!(unreachable, ["upp.virtual_accounts = \"upp\" (file x.toml, line 9): needs upp.account_url"]);
-    let url = section("account_url = \"http://10.0.0.50:7005\"");
+    let url = section("account_url = \"https://10.0.0.50:7005\"");
     assert_eq!(
         message(&url, &[]),
         [
-            "upp.account_url = \"http://10.0.0.50:7005\" (file x.toml, line 9): needs upp.inbound_key, which requests are signed with"
+            "upp.account_url = \"https://10.0.0.50:7005\" (file x.toml, line 9): needs upp.inbound_key, which requests are signed with"
         ]
     );
     assert!(message(&section("virtual_accounts = \"there\""), &[])[0].starts_with("upp.virtual_accounts = \"there\""));
@@ -113,17 +113,16 @@ fn isag_sps_are_keyed_by_number() {
 #[test]
 fn smpp_requires_system_id_and_excludes_other_transports() {
     let section = |text: &str| format!("[smpp]\n{text}\n");
-    let nameless = message(&section("address = \"10.0.0.60:2775\""), &[]);
+    let nameless = message(&section("address = \"tls://10.0.0.60:2775\""), &[]);
     assert_eq!(nameless, ["smpp.system_id = \"\" (default): needed with smpp.address"]);
-    let both =
-        "[smpp]\naddress = \"10.0.0.60:2775\"\nsystem_id = \"mpss44\"\n[outbox]\nsms_url = \"http://10.0.0.61:9/\"\n";
+    let both = "[smpp]\naddress = \"tls://10.0.0.60:2775\"\nsystem_id = \"mpss44\"\n[outbox]\nsms_url = \"https://10.0.0.61:9/\"\n";
     let both = message(both, &[]);
     assert!(both.len() == 1 && both[0].contains("only one SMS transport"), "{both:?}");
     // A password that does not fit is refused without being shown.
     let long = message("", &[("MPSS__SMPP__PASSWORD", "secret-secret")]);
     assert_eq!(long, ["smpp.password (environment variable MPSS__SMPP__PASSWORD): must be up to 8 letters of ASCII"]);
     let password = ("MPSS__SMPP__PASSWORD".to_owned(), "secret08".to_owned());
-    let text = format!("{VALID}{}", section("address = \"10.0.0.60:2775\"\nsystem_id = \"mpss44\""));
+    let text = format!("{VALID}{}", section("address = \"tls://10.0.0.60:2775\"\nsystem_id = \"mpss44\""));
     let settings = Settings::parse(&text, "file x.toml", [password]).unwrap();
     assert_eq!(settings.smpp.password().as_str(), "secret08");
     assert!(!format!("{settings:?}").contains("secret08"), "a password is never printed");
@@ -134,7 +133,7 @@ fn smpp_requires_system_id_and_excludes_other_transports() {
 #[test]
 fn isag_sms_requires_credentials_and_excludes_other_transports() {
     let section = |text: &str| format!("[isag_sms]\n{text}\n");
-    let url = "url = \"http://10.0.0.70:8310/SendSmsService/services/SendSms\"";
+    let url = "url = \"https://10.0.0.70:8310/SendSmsService/services/SendSms\"";
     let bare = message(&section(url), &[]);
     assert_eq!(
         bare,
@@ -144,13 +143,14 @@ fn isag_sms_requires_credentials_and_excludes_other_transports() {
             "isag_sms.sp_number = \"\" (default): must be 8 digits, with isag_sms.url",
         ]
     );
-    let notify = "notify_url = \"http://10.44.0.1:8080/isag/services/SmsNotification\"";
+    let notify = "notify_url = \"https://10.44.0.1:8080/isag/services/SmsNotification\"";
     let whole = section(&format!("{url}\n{notify}\nsp_number = \"35100144\""));
     let secret = ("MPSS__ISAG_SMS__SECRET".to_owned(), "isag-secret".to_owned());
     let settings = Settings::parse(&format!("{VALID}{whole}"), "file x.toml", [secret]).unwrap();
     assert_eq!(settings.isag_sms.secret().as_str(), "isag-secret");
     assert!(settings.has_sms_receipts() && !format!("{settings:?}").contains("isag-secret"));
-    for other in ["[outbox]\nsms_url = \"http://10.0.0.61:9/\"", "[smpp]\naddress = \"10.0.0.60:1\"\nsystem_id = \"m\""]
+    for other in
+        ["[outbox]\nsms_url = \"https://10.0.0.61:9/\"", "[smpp]\naddress = \"tls://10.0.0.60:1\"\nsystem_id = \"m\""]
     {
         let both = message(&format!("{whole}{other}\n"), &[("MPSS__ISAG_SMS__SECRET", "s")]);
         assert!(both.len() == 1 && both[0].contains("only one SMS transport"), "{both:?}");
@@ -193,5 +193,45 @@ fn ivr_gateway_keys_are_distinct_and_never_printed() {
         let found = message(&text, &[]);
         assert!(found.len() == 1 && found[0].starts_with(key) && found[0].contains(fragment), "{text}: {found:?}");
         assert!(!found[0].contains("7c7c"), "{found:?}");
+    }
+}
+
+#[test]
+fn plaintext_beyond_loopback_requires_a_listed_host() {
+    let is_refused = |key: &str, value: &str, hosts: &str| {
+        let text = format!("{key} = {value:?}\noutbound.plaintext_hosts = [{hosts}]\n{VALID}");
+        Settings::parse(&text, "test", []).is_err_and(|error| {
+            error.problems().iter().any(|problem| {
+                let message = problem.to_string();
+                message.starts_with(key) && (message.contains("plaintext_hosts") || message.contains("or empty"))
+            })
+        })
+    };
+    let urls = [
+        "accounting.cdr_push_url",
+        "isag_sms.url",
+        "isag_sps.35100123.webhook_url",
+        "operator.oidc.issuer",
+        "outbox.sms_url",
+        "rails.bank_webhook_url",
+        "rails.ismp_url",
+        "recharge.url",
+        "upp.account_url",
+        "upp.webhook_url",
+    ];
+    let urls = urls.map(|key| (key, "http://", "https://partner.example/mpss"));
+    let addresses = ["rails.bank_address", "smpp.address"].map(|key| (key, "", "tls://partner.example:1"));
+    for (key, plain, secure) in urls.into_iter().chain(addresses) {
+        assert!(!is_refused(key, secure, ""), "{key}");
+        for (address, hosts, expected) in [
+            ("10.0.0.9:1", "", true),
+            ("10.0.0.9:1", "'10.0.0.8'", true),
+            ("127.0.0.1.example:1", "", true),
+            ("127.0.0.1:1@x.example", "", true),
+            ("10.0.0.9:1", "'10.0.0.9'", false),
+            ("[::1]:1", "", false),
+        ] {
+            assert_eq!(is_refused(key, &format!("{plain}{address}"), hosts), expected, "{key} {address} {hosts}");
+        }
     }
 }

@@ -21,8 +21,10 @@ const PEPPER: [u8; 32] = [0x5a; 32];
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Returns the lines of a node's configuration file that concern access control. The limits per caller keep their defaults.
-pub(crate) fn settings(province: ProvinceId) -> [String; 3] {
+pub(crate) fn settings(province: ProvinceId) -> [String; 4] {
     [
+        // Simulated SPs have neither addresses nor certificates.
+        "outbound.webhook_exceptions = [\"*\"]".to_owned(),
         "auth.mode = \"production\"".to_owned(),
         format!("password.peppers.1 = \"{}\"", PEPPER.map(|byte| format!("{byte:02x}")).concat()),
         format!("audit.key = \"{:02x}{}\"", province.code(), "a7".repeat(31)),

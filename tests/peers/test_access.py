@@ -273,7 +273,7 @@ def test_roles_see_their_own_pages_and_changes_await_approval(staff):
     expect("the SP's pages", [seller.go(path).status for path in paths], [404, 404, 200, 200, 200])
     key = "26b40b8f93fff3d897112f7ebc582b232dbd72517d082fe83cfb30ddce43d1bb"
     expect("a new key", "awaits_approval" in seller.go("/sp/keys", key_id="a", algorithm="ed25519", public_key=key).body, True)
-    demo.request_as("hua", "POST /v1/sps", {"name": "another", "webhook_url": "http://127.0.0.1:1/"}, "lin")
+    demo.request_as("hua", "POST /v1/sps", {"name": "another", "webhook_url": "https://another.example/"}, "lin")
     other = demo.request_as("hua", "GET /v1/sps")["sps"][-1]["sp_id"]
     expect("another SP's keys", demo.operator.request(f"GET /v1/sps/{other}/keys", demo.session("zhu")).status, 404)
     funds = {"amount": "1.00", "direction": "in", "by": "jin"}
@@ -319,6 +319,12 @@ def test_user_enrols_by_qr_code_signs_in_and_approves(request, staff, width, lan
     expect("the copied cookie", at_nodes(), [200] * 3)
     browser.press("header button")
     expect("after signing out", at_nodes(), [401] * 3)
+
+
+def test_sp_with_plaintext_or_internal_webhook_is_refused(demo):
+    for url in ("http://sp.example/", "https://127.0.0.1:1/admin?x=1", "https://0xa.1/"):
+        response = demo.operator.request("POST /v1/sps", demo.session("hua"), {"name": "inside", "webhook_url": url})
+        expect(url, code_of(response), (400, "invalid_url"))
 
 
 def test_oidc_sign_in_refuses_unknown_accounts_and_forged_tokens(staff):

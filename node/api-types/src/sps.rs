@@ -16,7 +16,7 @@ pub struct AdmitSpRequest<'a> {
     pub name: Str<'a>,
     /// URL of the SP's delivery webhook.
     #[serde(borrow)]
-    #[schema(value_type = String, format = "uri", example = "http://sp.example/webhooks")]
+    #[schema(value_type = String, format = "uri", example = "https://sp.example/webhooks")]
     pub webhook_url: Str<'a>,
 }
 

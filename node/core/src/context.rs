@@ -6,10 +6,11 @@ use std::time::Duration;
 
 use mpss_cluster::scrub::ScrubOptions;
 use mpss_cluster::{Member, Replica, ReplicaOptions, StartError};
-use mpss_config::Settings;
+use mpss_config::{Partner, Settings};
 use mpss_domain::{Command, ProvinceId, Reply, StateVersion};
 use mpss_gateways::isag::IsagSpGateway;
 use mpss_gateways::sp::SpGateway;
+use mpss_gateways::tls::PartnerTls;
 use mpss_routing::http::NodeLink;
 use mpss_routing::{Dispatch, DispatchOptions};
 use mpss_runtime::{Env, with_cipher};
@@ -68,6 +69,8 @@ pub struct Context {
     pub rails: Rails,
     /// Client for service providers.
     pub sps: Arc<dyn SpGateway>,
+    /// TLS configurations for connections to partners.
+    pub partner_tls: PartnerTls,
     /// Verifies the payment passwords of this province's subscribers.
     pub password_verifier: PasswordChecker,
     /// Decrypts payment passwords that other provinces have encrypted.
@@ -180,7 +183,8 @@ pub async fn context(
     if !settings.isag_sps.is_empty() {
         let known = IsagSpRegistry::new(&settings, replica.clone(), pins.clone(), Arc::clone(&env.clock));
         let deadline = settings.outbox.request_timeout();
-        sps = Arc::new(IsagSpGateway::new(Arc::new(known), sps, deadline).map_err(StartupError::no_client)?);
+        let tls = external.partner_tls.of(Partner::Isag);
+        sps = Arc::new(IsagSpGateway::new(Arc::new(known), sps, deadline, &tls).map_err(StartupError::no_client)?);
     }
     let tickets = TicketSigner::of(&settings);
     let home_keys = HomeKeys::default();
@@ -193,6 +197,7 @@ pub async fn context(
         nodes,
         rails,
         sps,
+        partner_tls: external.partner_tls.clone(),
         password_verifier: verifier,
         password_keys,
         home_keys,

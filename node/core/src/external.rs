@@ -12,6 +12,7 @@ use mpss_gateways::recharge::RechargeRail;
 use mpss_gateways::smsc::SmsGateway;
 use mpss_gateways::smsc_client::SmscConnector;
 use mpss_gateways::sp::SpGateway;
+use mpss_gateways::tls::PartnerTls;
 use mpss_gateways::upp::UppWebhooks;
 use mpss_gateways::upp_account::UppRail;
 use mpss_routing::PeerTransport;
@@ -68,6 +69,8 @@ pub struct ExternalSystems {
     pub smsc: Option<SmscConnector>,
     /// Gateway to service providers.
     pub sps: Arc<dyn SpGateway>,
+    /// TLS configurations for connections to partners.
+    pub partner_tls: PartnerTls,
     /// External systems that hold subscribers' money.
     pub rails: Rails,
     /// Observer of applied log entries. `None` in production.
@@ -81,7 +84,7 @@ pub trait Certificates: Send + Sync + 'static {
     /// Returns the payment key in an `mpss-certificates` header, if the root CA has certified it for `province`.
     fn payment_key_of(&self, province: ProvinceId, header: &str) -> Option<[u8; 32]>;
 
-    /// Returns the node's active certificate, followed by the chain issued by the root CA.
+    /// Returns the node's active certificate, the chain issued by the root CA, and its certificates from other CAs.
     fn active(&self) -> String;
 
     /// Activates a chain issued by the root CA, with its new private key if there is one. Blocks on disk I/O.

@@ -6,6 +6,7 @@ use std::time::Duration;
 use reqwest::header::CONTENT_TYPE;
 
 use crate::NoResponse;
+use crate::tls::ClientTls;
 
 /// HTTP client that uploads CDR files to the billing system.
 pub struct CdrPush {
@@ -19,8 +20,8 @@ impl CdrPush {
     ///
     /// # Errors
     /// Fails if the HTTP client cannot be built.
-    pub fn new(url: &str, key: Vec<u8>, timeout: Duration) -> Result<Self, reqwest::Error> {
-        Ok(Self { client: crate::client(timeout)?, url: url.trim_end_matches('/').to_owned(), key })
+    pub fn new(url: &str, key: Vec<u8>, timeout: Duration, tls: &ClientTls) -> Result<Self, reqwest::Error> {
+        Ok(Self { client: tls.http(timeout).build()?, url: url.trim_end_matches('/').to_owned(), key })
     }
 
     /// Uploads a file, without retrying. `at_ms` is the signature's timestamp, in ms since the Unix epoch.

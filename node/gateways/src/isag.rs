@@ -17,6 +17,7 @@ use super::sp::{BillQuery, BillResponse, ShippingRecipient, SpGateway, Webhook, 
 use crate::isag_sps::{IsagSp, IsagSps};
 use crate::parlay_x::{NOTIFY_HEADER, names::CTCC_COMMON, sp_password};
 use crate::soap::{Element, Envelope, XmlWriter, in_envelope};
+use crate::tls::ClientTls;
 
 /// XML namespace of delivery notifications and their responses.
 pub const WEBHOOK_NAMESPACE: &str = "urn:mpss:isag:delivery_notification:v1";
@@ -36,8 +37,13 @@ impl IsagSpGateway {
     ///
     /// # Errors
     /// Fails if the HTTP client cannot be built.
-    pub fn new(sps: Arc<dyn IsagSps>, others: Arc<dyn SpGateway>, timeout: Duration) -> Result<Self, reqwest::Error> {
-        Ok(Self { client: super::client(timeout)?, sps, others })
+    pub fn new(
+        sps: Arc<dyn IsagSps>,
+        others: Arc<dyn SpGateway>,
+        timeout: Duration,
+        tls: &ClientTls,
+    ) -> Result<Self, reqwest::Error> {
+        Ok(Self { client: tls.http(timeout).build()?, sps, others })
     }
 
     /// Returns the SP if it is notified through the ISAG. All notifications in one request are for the same SP.

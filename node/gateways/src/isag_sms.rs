@@ -100,14 +100,6 @@ enum SoapResponse {
     Fault { code: String, variables: Vec<String>, text: String },
 }
 
-/// Builds an HTTP client for the ISAG with a per-request `timeout`.
-///
-/// # Errors
-/// Fails if the HTTP client cannot be built.
-pub fn client(timeout: Duration) -> Result<reqwest::Client, reqwest::Error> {
-    super::client(timeout)
-}
-
 impl IsagSms {
     /// Creates an SMS client that sends through `client`.
     #[must_use]

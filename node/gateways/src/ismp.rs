@@ -22,6 +22,7 @@ use serde::{Deserialize, Serialize};
 
 use super::json_peer::JsonPeer;
 use super::rail::{ExchangeError, RailGateway, RailRequest};
+use crate::tls::ClientTls;
 
 /// Operation on a phone bill.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -239,12 +240,12 @@ impl IsmpRail {
 pub struct HttpIsmp(JsonPeer);
 
 impl HttpIsmp {
-    /// Creates a client for the ISMP at `url`, such as `http://ismp.example:8080`.
+    /// Creates a client for the ISMP at `url`, such as `https://ismp.example:8080`.
     ///
     /// # Errors
     /// Fails if the HTTP client cannot be built.
-    pub fn new(url: &str) -> Result<Self, reqwest::Error> {
-        JsonPeer::new(url).map(Self)
+    pub fn new(url: &str, tls: &ClientTls) -> Result<Self, reqwest::Error> {
+        JsonPeer::new(url, tls).map(Self)
     }
 
     async fn send(&self, request: IsmpRequest, timeout: Duration) -> Result<IsmpResponse, ExchangeError> {

@@ -10,6 +10,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::rail::ExchangeError;
+use crate::tls::ClientTls;
 
 /// A JSON client for one base URL.
 #[derive(Clone)]
@@ -34,13 +35,13 @@ impl std::fmt::Debug for JsonPeer {
 }
 
 impl JsonPeer {
-    /// Creates a client for `url`, such as `http://ismp.example:8080`.
+    /// Creates a client for `url`, such as `https://ismp.example:8080`.
     ///
     /// # Errors
     /// Fails if the HTTP client cannot be built.
-    pub(super) fn new(url: &str) -> Result<Self, reqwest::Error> {
+    pub(super) fn new(url: &str, tls: &ClientTls) -> Result<Self, reqwest::Error> {
         // Each request overrides this timeout.
-        let client = super::client(Duration::from_secs(60))?;
+        let client = tls.http(Duration::from_secs(60)).build()?;
         Ok(Self { client, url: url.trim_end_matches('/').to_owned(), signer: None })
     }
 

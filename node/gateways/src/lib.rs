@@ -4,6 +4,7 @@
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run in the simulator"))]
 
+use std::io;
 use std::time::Duration;
 
 use serde::Serialize;
@@ -27,24 +28,23 @@ pub mod smsc;
 pub mod smsc_client;
 pub mod soap;
 pub mod sp;
+pub mod tls;
 pub mod upp;
 pub mod upp_account;
+pub mod webhook_policy;
 pub mod webhook_signing;
 
 /// Maximum size of a response body, in bytes.
 const RESPONSE_BYTES_MAX: usize = 1 << 20;
 
-/// Maximum number of idle connections per host.
-const IDLE_CONNECTIONS_MAX: usize = 8;
-
-/// Maximum number of idle connections per SP host. One aggregator may serve hundreds of SPs that are notified at once.
-const IDLE_SP_CONNECTIONS_MAX: usize = 256;
-
 /// A request got no usable response and may or may not have arrived. The caller retries it with the same ids.
 #[derive(Debug, thiserror::Error)]
 pub enum NoResponse {
+    /// The request was not sent, because its URL is not allowed.
+    #[error(transparent)]
+    Forbidden(#[from] webhook_policy::ForbiddenUrl),
     /// The request timed out or the connection failed.
-    #[error("no response")]
+    #[error("no response: {}", root_cause(.0))]
     Transport(#[source] reqwest::Error),
     /// The response has a non-2xx status.
     #[error("HTTP status {0}")]
@@ -71,28 +71,18 @@ impl NoResponse {
     }
 }
 
-/// Builds an HTTP client for a gateway. Gateways have `http` URLs, so the system's CA certificates are not loaded.
+/// Builds a client for `http` URLs, as simulators and tools have.
 pub fn client(timeout: Duration) -> Result<reqwest::Client, reqwest::Error> {
-    builder(timeout).tls_certs_only([]).build()
+    tls::ClientTls::default().http(timeout).build()
 }
 
-/// Builds an HTTP client for SPs, which verifies `https` URLs against the system's CA certificates.
-fn sp_client(timeout: Duration) -> Result<reqwest::Client, reqwest::Error> {
-    let builder = || builder(timeout).pool_max_idle_per_host(IDLE_SP_CONNECTIONS_MAX);
-    builder().build().or_else(|error| {
-        tracing::warn!(?error, "this machine has no CA certificates: SPs with https URLs cannot be reached");
-        builder().tls_certs_only([]).build()
-    })
-}
-
-/// Returns a client builder without proxies or redirects: an SP must not be able to redirect us to another host.
-fn builder(timeout: Duration) -> reqwest::ClientBuilder {
-    reqwest::Client::builder()
-        .no_proxy()
-        .tcp_nodelay(true)
-        .redirect(reqwest::redirect::Policy::none())
-        .pool_max_idle_per_host(IDLE_CONNECTIONS_MAX)
-        .timeout(timeout)
+/// Returns the innermost cause of an error, such as the reason why a certificate was rejected.
+fn root_cause(error: &reqwest::Error) -> &(dyn std::error::Error + 'static) {
+    let mut cause: &(dyn std::error::Error + 'static) = error;
+    while let Some(source) = cause.source() {
+        cause = source;
+    }
+    cause
 }
 
 /// Posts JSON and parses the JSON response.
@@ -149,6 +139,12 @@ async fn exchange_any_status(
     request: reqwest::RequestBuilder,
 ) -> Result<(reqwest::StatusCode, Vec<u8>), rail::ExchangeError> {
     let lost = |error: reqwest::Error| {
+        // TLS errors have these kinds. Unlike an outage, they persist until an operator intervenes.
+        if let Some(cause) = root_cause(&error).downcast_ref::<io::Error>()
+            && matches!(cause.kind(), io::ErrorKind::InvalidData | io::ErrorKind::Other)
+        {
+            tracing::warn!(host = error.url().and_then(|url| url.host_str()), %cause, "cannot connect to a partner");
+        }
         if error.is_connect() { rail::ExchangeError::NotSent } else { rail::ExchangeError::Unknown }
     };
     let mut response = request.send().await.map_err(lost)?;

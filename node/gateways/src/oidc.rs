@@ -12,6 +12,7 @@ use reqwest::{Client, RequestBuilder, Url};
 use serde::Deserialize;
 
 use crate::read_json;
+use crate::tls::ClientTls;
 
 const TIMEOUT: Duration = Duration::from_secs(4);
 const ALGORITHMS: [Algorithm; 4] = [Algorithm::RS256, Algorithm::PS256, Algorithm::ES256, Algorithm::EdDSA];
@@ -89,8 +90,9 @@ impl<'a> Provider<'a> {
     ///
     /// # Errors
     /// Fails if the request fails or the document names a different issuer.
-    pub async fn discover(settings: &'a OidcSettings) -> Result<Self, OidcError> {
-        let http = Client::builder().no_proxy().redirect(reqwest::redirect::Policy::none()).timeout(TIMEOUT).build()?;
+    pub async fn discover(settings: &'a OidcSettings, tls: &ClientTls) -> Result<Self, OidcError> {
+        // The discovery document must not direct the client secret or the request for keys to a plaintext URL.
+        let http = tls.http(TIMEOUT).https_only(settings.issuer.starts_with("https://")).build()?;
         let url = format!("{}/.well-known/openid-configuration", settings.issuer.trim_end_matches('/'));
         let document: Discovery = read_json(http.get(url)).await?;
         if document.issuer != settings.issuer {
@@ -173,7 +175,10 @@ mod tests {
 
     #[test]
     fn token_is_verified_by_any_signing_key_and_by_no_encryption_key() -> Result<(), OidcError> {
-        let key = |byte: u8, purpose: &str| json!({"kty": "oct", "kid": "a", "use": purpose, "k": BASE64URL_NOPAD.encode(&[byte; 32])});
+        let key = |byte: u8, purpose: &str| {
+            let secret = BASE64URL_NOPAD.encode(&[byte; 32]);
+            json!({"kty": "oct", "kid": "a", "use": purpose, "k": secret})
+        };
         let claims = json!({"sub": "mei", "nonce": "n", "exp": 99_999_999_999_u64});
         for (signer, id, is_valid) in [(3, None, true), (3, Some("a"), true), (3, Some("b"), false), (1, None, false)] {
             let keys = KeySet { keys: vec![key(1, "enc"), json!({"kty": "SM2"}), key(2, "sig"), key(3, "sig")] };

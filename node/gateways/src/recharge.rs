@@ -26,6 +26,7 @@ use zeroize::Zeroizing;
 
 use super::json_peer::JsonPeer;
 use super::rail::{ExchangeError, RailGateway, RailRequest};
+use crate::tls::ClientTls;
 
 /// Operation on a recharge card.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -249,12 +250,12 @@ impl RailGateway for RechargeRail {
 pub struct HttpRecharge(JsonPeer);
 
 impl HttpRecharge {
-    /// Creates a client for the platform at `url`, such as `http://recharge.example:8080`.
+    /// Creates a client for the platform at `url`, such as `https://recharge.example:8080`.
     ///
     /// # Errors
     /// Fails if the HTTP client cannot be built.
-    pub fn new(url: &str) -> Result<Self, reqwest::Error> {
-        JsonPeer::new(url).map(Self)
+    pub fn new(url: &str, tls: &ClientTls) -> Result<Self, reqwest::Error> {
+        JsonPeer::new(url, tls).map(Self)
     }
 
     async fn send(&self, request: RechargeRequest, timeout: Duration) -> Result<RechargeResponse, ExchangeError> {

@@ -6,6 +6,7 @@ use reqwest::header::CONTENT_TYPE;
 use serde::Serialize;
 
 use super::NoResponse;
+use crate::tls::ClientTls;
 
 /// Sender of webhooks to one URL.
 pub(super) struct SignedWebhookClient {
@@ -19,8 +20,8 @@ impl SignedWebhookClient {
     ///
     /// # Errors
     /// Fails if the HTTP client cannot be built.
-    pub(super) fn new(url: &str, key: Vec<u8>, timeout: Duration) -> Result<Self, reqwest::Error> {
-        Ok(Self { client: super::client(timeout)?, url: url.to_owned(), key })
+    pub(super) fn new(url: &str, key: Vec<u8>, timeout: Duration, tls: &ClientTls) -> Result<Self, reqwest::Error> {
+        Ok(Self { client: tls.http(timeout).build()?, url: url.to_owned(), key })
     }
 
     /// Sends a webhook, without retrying. `at_ms` is the signature's timestamp, in ms since the Unix epoch.

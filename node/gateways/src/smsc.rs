@@ -9,6 +9,7 @@ use mpss_runtime::BoxFuture;
 use serde::{Deserialize, Serialize};
 
 use super::NoResponse;
+use crate::tls::ClientTls;
 
 /// One outbound SMS.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -41,8 +42,8 @@ impl HttpSmsGateway {
     ///
     /// # Errors
     /// Fails if the HTTP client cannot be built.
-    pub fn new(url: &str, timeout: Duration) -> Result<Self, reqwest::Error> {
-        Ok(Self { client: super::client(timeout)?, url: url.to_owned() })
+    pub fn new(url: &str, timeout: Duration, tls: &ClientTls) -> Result<Self, reqwest::Error> {
+        Ok(Self { client: tls.http(timeout).build()?, url: url.to_owned() })
     }
 }
 

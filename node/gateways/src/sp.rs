@@ -17,7 +17,12 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::NoResponse;
+use super::tls::ClientTls;
+use super::webhook_policy::{Destination, WebhookPolicy};
 use super::webhook_signing::WebhookSigner;
+
+/// Maximum number of idle connections per host. One aggregator may serve hundreds of SPs that are notified at once.
+const IDLE_CONNECTIONS_MAX: usize = 256;
 
 /// Type of a notification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -162,7 +167,9 @@ pub trait SpGateway: Send + Sync + 'static {
 /// Calls SPs with JSON over HTTP.
 #[derive(Debug, Clone)]
 pub struct HttpSpGateway {
-    client: reqwest::Client,
+    restricted: reqwest::Client,
+    exempt: reqwest::Client,
+    policy: WebhookPolicy,
     signing: Option<WebhookSigner>,
 }
 
@@ -171,15 +178,30 @@ impl HttpSpGateway {
     ///
     /// # Errors
     /// Fails if the HTTP client cannot be built.
-    pub fn new(timeout: Duration, signing: Option<WebhookSigner>) -> Result<Self, reqwest::Error> {
-        Ok(Self { client: super::sp_client(timeout)?, signing })
+    pub fn new(
+        timeout: Duration,
+        signing: Option<WebhookSigner>,
+        policy: WebhookPolicy,
+        tls: &ClientTls,
+    ) -> Result<Self, reqwest::Error> {
+        let builder = || tls.http(timeout).pool_max_idle_per_host(IDLE_CONNECTIONS_MAX);
+        Ok(Self {
+            restricted: builder().dns_resolver(policy.clone()).build()?,
+            exempt: builder().build()?,
+            policy,
+            signing,
+        })
     }
 
     async fn post<A: DeserializeOwned>(&self, url: &str, body: &impl Serialize) -> Result<A, NoResponse> {
-        let Some(signing) = &self.signing else { return super::post(&self.client, url, body).await };
+        let client = match self.policy.check(url)? {
+            Destination::Restricted => &self.restricted,
+            Destination::Exempt => &self.exempt,
+        };
+        let Some(signing) = &self.signing else { return super::post(client, url, body).await };
         let body = serde_json::to_vec(body).expect("the request serialises to JSON");
         let headers = signing.headers(url, &body);
-        super::read_json(self.client.post(url).headers(headers).body(body)).await
+        super::read_json(client.post(url).headers(headers).body(body)).await
     }
 }
 

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::NoResponse;
 use super::signed_webhooks::SignedWebhookClient;
+use crate::tls::ClientTls;
 
 /// Notification of the final status of a payment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,8 +63,8 @@ impl HttpUppWebhooks {
     ///
     /// # Errors
     /// Fails if the HTTP client cannot be built.
-    pub fn new(url: &str, key: Vec<u8>, timeout: Duration) -> Result<Self, reqwest::Error> {
-        SignedWebhookClient::new(url, key, timeout).map(Self)
+    pub fn new(url: &str, key: Vec<u8>, timeout: Duration, tls: &ClientTls) -> Result<Self, reqwest::Error> {
+        SignedWebhookClient::new(url, key, timeout, tls).map(Self)
     }
 }
 

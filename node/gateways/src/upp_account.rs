@@ -22,6 +22,7 @@ use serde::{Deserialize, Serialize};
 
 use super::json_peer::JsonPeer;
 use super::rail::{ExchangeError, RailGateway, RailRequest};
+use crate::tls::ClientTls;
 
 /// Operation on an account at the UPP.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -224,12 +225,12 @@ impl RailGateway for UppRail {
 pub struct HttpUppAccounts(JsonPeer);
 
 impl HttpUppAccounts {
-    /// Creates a client for the UPP at `url`, such as `http://upp.example:8080`, that signs requests with `key`.
+    /// Creates a client for the UPP at `url`, such as `https://upp.example:8080`, that signs requests with `key`.
     ///
     /// # Errors
     /// Fails if the HTTP client cannot be built.
-    pub fn new(url: &str, key: Vec<u8>, clock: Arc<dyn Clock>) -> Result<Self, reqwest::Error> {
-        Ok(Self(JsonPeer::new(url)?.signed_with(key, clock)))
+    pub fn new(url: &str, key: Vec<u8>, clock: Arc<dyn Clock>, tls: &ClientTls) -> Result<Self, reqwest::Error> {
+        Ok(Self(JsonPeer::new(url, tls)?.signed_with(key, clock)))
     }
 
     async fn send(&self, request: UppRequest, timeout: Duration) -> Result<UppResponse, ExchangeError> {

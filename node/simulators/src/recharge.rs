@@ -364,7 +364,7 @@ mod tests {
             response.json::<serde_json::Value>().await.expect("JSON")
         };
         put("/simulator/recharge/cards/12345678", json!({"worth_fen": 5_000})).await;
-        let link = HttpRecharge::new(&url).expect("a client");
+        let link = HttpRecharge::new(&url, &Default::default()).expect("a client");
         let (long, short) = (Duration::from_secs(20), Duration::from_millis(150));
         let set_aside = call("a", RechargeOperation::SetAside, Some("12345678"), None);
         let query = || RechargeRequest::Query("a".into());
@@ -397,7 +397,7 @@ mod tests {
         let _ = end.send(true);
         drop((link, tester));
         let _ = tokio::time::timeout(Duration::from_secs(5), served).await;
-        let gone = HttpRecharge::new("http://127.0.0.1:1").expect("a client");
+        let gone = HttpRecharge::new("http://127.0.0.1:1", &Default::default()).expect("a client");
         assert_eq!(gone.exchange(query(), short).await, Err(ExchangeError::NotSent), "no listener");
     }
 }

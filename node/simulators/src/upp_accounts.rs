@@ -381,7 +381,10 @@ mod tests {
         let at = format!("{url}/simulator/upp/accounts/{}", subscriber());
         let made = tester.put(&at).json(&json!({"balance_fen": 100})).send().await.expect("a response");
         assert!(made.status().is_success());
-        let link = |key: u8| HttpUppAccounts::new(&url, vec![key; 32], Arc::new(TokioClock::new())).expect("a client");
+        let link = |key: u8| {
+            HttpUppAccounts::new(&url, vec![key; 32], Arc::new(TokioClock::new()), &Default::default())
+                .expect("a client")
+        };
         let (long, short) = (Duration::from_secs(20), Duration::from_millis(150));
         let reserve = call("a", UppOperation::Reserve, 60, None);
         assert_eq!(

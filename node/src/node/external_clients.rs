@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_config::Settings;
+use mpss_config::{Partner, Settings};
 use mpss_core::context::StartupError;
 use mpss_core::external::{ExternalSystems, Rails};
 use mpss_gateways::bank::link::{BankLinkOptions, TcpBankLink};
 use mpss_gateways::bank::rail::{Acquirer, BankRail};
 use mpss_gateways::bank::webhooks::HttpBankWebhooks;
 use mpss_gateways::bank::wire::Wire;
-use mpss_gateways::isag_sms::{self, IsagSms, IsagSmsOptions};
+use mpss_gateways::isag_sms::{IsagSms, IsagSmsOptions};
 use mpss_gateways::ismp::{HttpIsmp, IsmpRail};
 use mpss_gateways::recharge::{HttpRecharge, RechargeRail};
 use mpss_gateways::smpp::link::{LinkOptions, SmppLink};
@@ -18,8 +18,10 @@ use mpss_gateways::smpp::wire::Identity;
 use mpss_gateways::smsc::{HttpSmsGateway, SmsGateway};
 use mpss_gateways::smsc_client::SmscConnector;
 use mpss_gateways::sp::HttpSpGateway;
+use mpss_gateways::tls::PartnerTls;
 use mpss_gateways::upp::HttpUppWebhooks;
 use mpss_gateways::upp_account::{HttpUppAccounts, UppRail};
+use mpss_gateways::webhook_policy::WebhookPolicy;
 use mpss_gateways::webhook_signing::WebhookSigner;
 use mpss_routing::HttpPeers;
 use mpss_runtime::Env;
@@ -29,21 +31,23 @@ use mpss_secrets::card_cipher::CardCipher;
 use super::{NodeError, NodeTls};
 
 /// Creates the configured payment rails.
-fn rails(settings: &Settings, env: &Env) -> Result<Rails, NodeError> {
+fn rails(settings: &Settings, env: &Env, tls: &PartnerTls) -> Result<Rails, NodeError> {
     let rails = &settings.rails;
     let mut configured = Rails::default();
     if !rails.ismp_url.is_empty() {
-        let http = HttpIsmp::new(&rails.ismp_url).map_err(StartupError::no_client)?;
+        let http = HttpIsmp::new(&rails.ismp_url, &tls.of(Partner::Ismp)).map_err(StartupError::no_client)?;
         configured.ismp = Some(Arc::new(IsmpRail::new(Arc::new(http))));
     }
     if let (false, Some(cipher)) = (settings.recharge.url.is_empty(), CardCipher::of(settings)) {
-        let http = HttpRecharge::new(&settings.recharge.url).map_err(StartupError::no_client)?;
+        let http =
+            HttpRecharge::new(&settings.recharge.url, &tls.of(Partner::Recharge)).map_err(StartupError::no_client)?;
         configured.recharge = Some(Arc::new(RechargeRail::new(Arc::new(http), cipher)));
     }
     if !rails.bank_address.is_empty() {
         let acquirer = Acquirer::of(rails)?;
         let options = BankLinkOptions {
             address: rails.bank_address.clone(),
+            tls: tls.of(Partner::Bank),
             institution: acquirer.institution.clone(),
             in_flight_max: rails.bank_in_flight_max,
             connect_timeout: ms(rails.bank_connect_timeout_ms),
@@ -58,7 +62,7 @@ fn rails(settings: &Settings, env: &Env) -> Result<Rails, NodeError> {
         let key = hex::decode(&rails.bank_inbound_key).expect("loaded settings have a key in hex");
         if !rails.bank_webhook_url.is_empty() {
             let timeout = ms(settings.outbox.request_timeout_ms);
-            let webhooks = HttpBankWebhooks::new(&rails.bank_webhook_url, key.clone(), timeout);
+            let webhooks = HttpBankWebhooks::new(&rails.bank_webhook_url, key.clone(), timeout, &tls.of(Partner::Bank));
             configured.bank_webhooks = Some(Arc::new(webhooks.map_err(StartupError::no_client)?));
         }
         configured.bank_inbound_key = Some(key.into());
@@ -66,11 +70,13 @@ fn rails(settings: &Settings, env: &Env) -> Result<Rails, NodeError> {
     if let Some(key) = settings.upp.inbound_key_bytes() {
         if !settings.upp.webhook_url.is_empty() {
             let timeout = ms(settings.outbox.request_timeout_ms);
-            let webhooks = HttpUppWebhooks::new(&settings.upp.webhook_url, key.to_vec(), timeout);
+            let webhooks =
+                HttpUppWebhooks::new(&settings.upp.webhook_url, key.to_vec(), timeout, &tls.of(Partner::Upp));
             configured.upp_webhooks = Some(Arc::new(webhooks.map_err(StartupError::no_client)?));
         }
         if !settings.upp.account_url.is_empty() {
-            let http = HttpUppAccounts::new(&settings.upp.account_url, key.to_vec(), env.clock.clone());
+            let http =
+                HttpUppAccounts::new(&settings.upp.account_url, key.to_vec(), env.clock.clone(), &tls.of(Partner::Upp));
             configured.upp = Some(Arc::new(UppRail::new(Arc::new(http.map_err(StartupError::no_client)?))));
         }
         configured.upp_inbound_key = Some(key.as_slice().into());
@@ -81,29 +87,32 @@ fn rails(settings: &Settings, env: &Env) -> Result<Rails, NodeError> {
 /// Creates the configured clients.
 ///
 /// # Errors
-/// [`StartupError::Io`] if an HTTP client cannot be created.
+/// [`StartupError::Io`] if an HTTP client cannot be created, and [`NodeError::Tls`] for an unusable CA file.
 pub(super) fn external_systems(
     settings: &Settings,
     env: &Env,
     tls: &NodeTls,
 ) -> Result<(ExternalSystems, Arc<HttpPeers>), NodeError> {
     let provinces = settings.other_provinces().into_iter().map(|(province, urls)| (province, urls.peer_urls.clone()));
+    let partner_tls = tls.with_partners()?;
     let outbox = &settings.outbox;
     let timeout = ms(outbox.request_timeout_ms);
     let mut sms: Option<Arc<dyn SmsGateway>> = None;
     if !outbox.sms_url.is_empty() {
-        sms = Some(Arc::new(HttpSmsGateway::new(&outbox.sms_url, timeout).map_err(StartupError::no_client)?));
+        let http = HttpSmsGateway::new(&outbox.sms_url, timeout, &partner_tls.of(Partner::Smsc));
+        sms = Some(Arc::new(http.map_err(StartupError::no_client)?));
     }
     let signer = mpss_secrets::platform_keys::signer(&settings.sp).map_err(|error| StartupError::Io {
         context: "setting sp.webhook_key".into(),
         source: std::io::Error::other(error),
     })?;
     let signing = signer.map(|signer| WebhookSigner::new(signer, env.clone()));
-    let sps = Arc::new(HttpSpGateway::new(timeout, signing).map_err(StartupError::no_client)?);
+    let sps = HttpSpGateway::new(timeout, signing, WebhookPolicy::of(settings), &partner_tls.of(Partner::Sp));
+    let sps = Arc::new(sps.map_err(StartupError::no_client)?);
     let nodes = tls.link();
     let peers = Arc::new(HttpPeers::over(nodes.clone(), Arc::new(TokioClock::new()), provinces.collect()));
-    let rails = rails(settings, env)?;
-    let smsc = smsc_of(settings).map_err(StartupError::no_client)?;
+    let rails = rails(settings, env, &partner_tls)?;
+    let smsc = smsc_of(settings, &partner_tls).map_err(StartupError::no_client)?;
     Ok((
         ExternalSystems {
             peers: peers.clone(),
@@ -111,6 +120,7 @@ pub(super) fn external_systems(
             sms,
             smsc,
             sps,
+            partner_tls,
             rails,
             observer: None,
             certificates: tls.certificates(),
@@ -120,10 +130,10 @@ pub(super) fn external_systems(
 }
 
 /// Returns the factory of the SMS link with delivery receipts, if one is configured: the ISAG, or an SMSC over SMPP.
-fn smsc_of(settings: &Settings) -> Result<Option<SmscConnector>, reqwest::Error> {
+fn smsc_of(settings: &Settings, tls: &PartnerTls) -> Result<Option<SmscConnector>, reqwest::Error> {
     if settings.isag_sms.is_used() {
         let options = IsagSmsOptions::of(&settings.isag_sms);
-        let client = isag_sms::client(ms(settings.isag_sms.response_timeout_ms))?;
+        let client = tls.of(Partner::Isag).http(ms(settings.isag_sms.response_timeout_ms)).build()?;
         return Ok(Some(Arc::new(move |env: &Env| {
             Arc::new(IsagSms::new(client.clone(), options.clone(), Arc::clone(&env.clock)))
         })));
@@ -134,6 +144,7 @@ fn smsc_of(settings: &Settings) -> Result<Option<SmscConnector>, reqwest::Error>
     }
     let options = LinkOptions {
         address: smpp.address.clone(),
+        tls: tls.of(Partner::Smsc),
         identity: Identity {
             system_id: smpp.system_id.clone(),
             password: smpp.password(),
@@ -157,3 +168,6 @@ fn smsc_of(settings: &Settings) -> Result<Option<SmscConnector>, reqwest::Error>
 const fn ms(ms: u64) -> Duration {
     Duration::from_millis(ms)
 }
+
+#[cfg(test)]
+mod tests;

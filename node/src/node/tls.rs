@@ -4,10 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_api::Listener;
-use mpss_config::{ClientCertificate, Settings};
+use mpss_config::{ClientCertificate, Partner, Settings};
 use mpss_core::external::Certificates;
 use mpss_domain::ProvinceId;
 use mpss_domain::directory::RevocationList;
+use mpss_gateways::tls::PartnerTls;
 use mpss_routing::http::{NodeLink, sockets};
 use mpss_runtime::Clock;
 use mpss_runtime::real::TokioClock;
@@ -89,6 +90,15 @@ impl NodeTls {
             },
             limits: handshake_limits(settings),
         })
+    }
+
+    /// Returns the client configurations for partners.
+    pub(super) fn with_partners(&self) -> Result<PartnerTls, TlsError> {
+        let mut partners = PartnerTls::default();
+        for partner in Partner::ALL {
+            partners.insert(partner, mpss_tls::partner_config(self.credentials.as_deref(), partner)?.into());
+        }
+        Ok(partners)
     }
 
     pub(super) fn certificates(&self) -> Option<Arc<dyn Certificates>> {

@@ -77,6 +77,7 @@ pub const TEST_PASSWORD: &str = "739164";
 fn external_systems(peers: &Arc<FakeHome>, smsc: &Arc<SmsSimulator>, sps: &Arc<SpSimulator>) -> ExternalSystems {
     ExternalSystems {
         certificates: None,
+        partner_tls: Default::default(),
         peers: peers.clone(),
         nodes: mpss_routing::http::sockets(),
         sms: Some(smsc.clone()),

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
+use mpss_config::Partner;
 use mpss_domain::ProvinceId;
 use mpss_runtime::{Clock, NodeName};
 use parking_lot::Mutex;
@@ -32,10 +33,12 @@ const RENEWAL_AGE: i64 = 20 * DAY;
 pub struct Credentials {
     pub(crate) name: NodeName,
     pub(crate) clock: Arc<dyn Clock>,
-    dir: TlsDir,
+    pub(crate) dir: TlsDir,
     /// Held while files are read or written, so that a new key is never read together with the old bundle.
     files_lock: Mutex<()>,
     server: Arc<CertificateFile>,
+    /// The client certificates that existed when the node started.
+    pub(crate) for_partners: BTreeMap<Partner, Arc<CertificateFile>>,
     /// A revocation list received with the province directory.
     offered: ArcSwapOption<RevocationList>,
     pub(crate) current: ArcSwap<Generation>,
@@ -75,6 +78,13 @@ impl Credentials {
         let response = dir.read_chain(&key)?;
         let name = NodeName { province: key.province.code(), number };
         let server = CertificateFile::open(dir.key.with_file_name("server.pem"))?;
+        let mut for_partners = BTreeMap::new();
+        for partner in Partner::ALL {
+            let path = dir.partner_file(partner, "client");
+            if path.exists() {
+                for_partners.insert(partner, CertificateFile::open(path)?);
+            }
+        }
         let current = ArcSwap::from_pointee(Generation::new(
             name,
             Arc::new(key),
@@ -89,6 +99,7 @@ impl Credentials {
             dir,
             files_lock: Mutex::default(),
             server,
+            for_partners,
             current,
             offered: ArcSwapOption::empty(),
             refreshes: AtomicU64::new(0),
@@ -131,7 +142,8 @@ impl Credentials {
     }
 
     fn external_files(&self) -> Vec<(&'static str, &Arc<CertificateFile>)> {
-        vec![("server", &self.server)]
+        let clients = self.for_partners.iter().map(|(partner, file)| (partner.name(), file));
+        std::iter::once(("server", &self.server)).chain(clients).collect()
     }
 
     /// Reloads the certificates from other CAs, such as `server.pem`. Returns an error for each file that is malformed,

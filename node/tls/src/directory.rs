@@ -6,6 +6,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
+use mpss_config::Partner;
 use mpss_domain::ProvinceId;
 use zeroize::Zeroizing;
 
@@ -26,6 +27,11 @@ impl TlsDir {
     #[must_use]
     pub fn new(dir: &Path, province: ProvinceId) -> Self {
         Self { province, key: dir.join(format!("{province}.key")), chain: dir.join(format!("{province}.chain.pem")) }
+    }
+
+    /// Returns a path such as `partners/bank.ca.pem`.
+    pub(crate) fn partner_file(&self, partner: Partner, kind: &str) -> PathBuf {
+        self.key.with_file_name("partners").join(format!("{}.{kind}.pem", partner.name()))
     }
 
     /// Reads the province's CA key.

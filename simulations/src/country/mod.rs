@@ -416,6 +416,7 @@ impl Country {
             let link = self.network().link(name);
             let external = ExternalSystems {
                 certificates: None,
+                partner_tls: Default::default(),
                 peers: Arc::new(HttpPeers::over(link.clone(), clock, urls)),
                 nodes: link,
                 sms: Some(self.smsc().clone()),

@@ -45,7 +45,7 @@ pub(super) fn of(country: &Country, name: &str, machine: &Machine) -> Settings {
     line(format!("vault.key = \"{}\"", hex(&VAULT_KEY)));
     if country.plan().upp_accounts.contains(&machine.province) {
         line(format!("upp.inbound_key = \"{}\"", hex(UPP_KEY)));
-        line("upp.account_url = \"http://upp:80\"".to_owned());
+        line("upp.account_url = \"https://upp\"".to_owned());
         line("upp.virtual_accounts = \"upp\"".to_owned());
     }
     if machine.is_initial_member {

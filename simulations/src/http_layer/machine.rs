@@ -162,6 +162,7 @@ impl Machine {
         let urls = others.iter().map(|other| (*other, urls(*other))).collect();
         let external = ExternalSystems {
             certificates: None,
+            partner_tls: Default::default(),
             peers: Arc::new(HttpPeers::over(link.clone(), clock, urls)),
             nodes: link,
             sms: Some(smsc),

@@ -22,6 +22,7 @@ use crate::errors::unexpected;
 pub(crate) mod admission;
 pub(crate) mod keys;
 pub(crate) mod platform_keys;
+mod webhook_target;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
@@ -97,7 +98,7 @@ pub(crate) async fn admit(State(api): State<ApiState>, call: ApiRequest) -> Hand
     let key = call.key()?;
     let input: AdmitSpRequest<'_> = call.json()?;
     let name = text::text("name", input.name.as_str(), text::NAME_CHARS_MAX)?;
-    let webhook_url = text::url("webhook_url", input.webhook_url.as_str())?;
+    let webhook_url = webhook_target::validate(&api.context.settings, input.webhook_url.as_str())?;
     let reply =
         api.propose(call.request(key, &input), Command::AdmitSp(command::AdmitSp { name, webhook_url })).await?;
     let Outcome::Sp(id) = reply.outcome else { return Err(unexpected(&reply)) };

@@ -30,7 +30,8 @@ pub(super) fn routes() -> Vec<Route> {
 /// The certificates and key versions of one node. Contains no secrets.
 #[derive(Serialize, ToSchema)]
 struct NodeKeys {
-    /// The node's certificate, the province's CA, the root CA and the revocation list, in PEM. Empty without TLS.
+    /// The node's certificate, the province's CA, the root CA, the revocation list and certificates from other CAs, in
+    /// PEM. Empty without TLS.
     certificates: String,
     /// Key versions by key name.
     keys: BTreeMap<String, KeyVersions>,

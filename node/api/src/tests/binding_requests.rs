@@ -29,7 +29,7 @@ impl BindingFixture {
         let [node, here] = [(); 2].map(|()| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
         let url_of = |listener: &std::net::TcpListener| format!("http://{}", listener.local_addr().unwrap());
         let (node_url, url) = (url_of(&node), format!("{}/bank/v1/webhooks", url_of(&here)));
-        let webhooks = HttpBankWebhooks::new(&url, KEY.to_vec(), Duration::from_millis(300));
+        let webhooks = HttpBankWebhooks::new(&url, KEY.to_vec(), Duration::from_millis(300), &Default::default());
         test_node.context.rails.bank_webhooks = Some(Arc::new(webhooks.unwrap()));
         test_node.home = Home::new(test_node.context.clone());
         let actors = test_node.actors().await;

@@ -37,10 +37,15 @@ impl UppFixture {
         let [node, here] = [(); 2].map(|()| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
         let url_of = |listener: &std::net::TcpListener| format!("http://{}", listener.local_addr().unwrap());
         let (node_url, url) = (url_of(&node), url_of(&here));
-        let webhooks =
-            HttpUppWebhooks::new(&format!("{url}/upp/v1/webhooks"), KEY.to_vec(), Duration::from_millis(300));
+        let webhooks = HttpUppWebhooks::new(
+            &format!("{url}/upp/v1/webhooks"),
+            KEY.to_vec(),
+            Duration::from_millis(300),
+            &Default::default(),
+        );
         test_node.context.rails.upp_webhooks = Some(Arc::new(webhooks.unwrap()));
-        let accounts = HttpUppAccounts::new(&url, KEY.to_vec(), test_node.context.env.clock.clone()).unwrap();
+        let accounts =
+            HttpUppAccounts::new(&url, KEY.to_vec(), test_node.context.env.clock.clone(), &Default::default()).unwrap();
         test_node.context.rails.upp = Some(Arc::new(UppRail::new(Arc::new(accounts))));
         test_node.home = Home::new(test_node.context.clone());
         let actors = test_node.actors().await;

@@ -133,6 +133,7 @@ impl Layout {
             }
         }
         lines.extend(peer_urls.iter().map(|(province, urls)| format!("provinces.{province}.peer_urls = {urls:?}")));
+        lines.push(format!("outbound.webhook_exceptions = [\"{}\"]", self.simulator(Simulator::Sp)));
         if plan.mode != Mode::Production {
             values.push(("auth.mode", "development".to_owned()));
             lines.extend(UNLIMITED_CALLERS.map(str::to_owned));

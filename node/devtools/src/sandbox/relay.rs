@@ -8,6 +8,8 @@ use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use mpss_config::Partner;
+use mpss_gateways::tls::ClientTls;
 use mpss_runtime::real::{OsRandom, TokioClock};
 use mpss_runtime::{Clock, Random};
 use mpss_secrets::message_signature::{CONTENT_DIGEST, Message, SignKey, Signature, Signer, WINDOW_S, content_digest};
@@ -91,7 +93,8 @@ impl WebhookRelay {
         if !matches!(url.scheme(), "http" | "https") || url.host_str().is_none() {
             return Err(refused("expected an http or https URL".to_owned()));
         }
-        let client = mpss_gateways::client(TIMEOUT).map_err(|error| Failure::start(error.to_string()))?;
+        let tls = ClientTls::from(mpss_tls::partner_config(None, Partner::Sp)?);
+        let client = tls.http(TIMEOUT).build().map_err(|error| Failure::start(error.to_string()))?;
         let webhooks = Mutex::new(FifoMap::new(WEBHOOKS_MAX));
         Ok(Self {
             client,

@@ -18,8 +18,7 @@ use std::time::Duration;
 use mpss_domain::LogTime;
 use mpss_runtime::{BoxFuture, Clock, Env, TaskHandle};
 use parking_lot::Mutex;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
+use tokio::io::AsyncReadExt;
 use tokio::sync::{Notify, Semaphore, mpsc, oneshot, watch};
 
 use super::iso8583::{
@@ -29,6 +28,7 @@ use super::iso8583::{
 use super::rail::BankLink;
 use super::wire::{IncomingFrame, Wire};
 use crate::rail::ExchangeError;
+use crate::tls::{ClientTls, Reader};
 
 /// Capacity of the queue of late responses; the oldest is dropped first.
 const LATE_MAX: usize = 1_024;
@@ -36,8 +36,10 @@ const LATE_MAX: usize = 1_024;
 /// Configuration of the connection to the bank.
 #[derive(Debug, Clone)]
 pub struct BankLinkOptions {
-    /// Address of the bank, as `host:port`.
+    /// Address of the bank, as `tls://host:port` or `host:port`.
     pub address: String,
+    /// TLS configuration for a `tls://` address.
+    pub tls: ClientTls,
     /// Our acquiring institution.
     pub institution: Institution,
     /// Maximum number of requests in flight.
@@ -206,7 +208,7 @@ struct Connector {
 /// Why a connection was closed.
 #[derive(Debug, thiserror::Error)]
 enum Disconnect {
-    #[error("connection error")]
+    #[error("connection error: {0}")]
     Broken(#[from] io::Error),
     #[error("the bank closed the connection")]
     Closed,
@@ -270,11 +272,9 @@ impl Connector {
     }
 
     async fn run_connection(&self, failures: &mut u32) -> Result<(), Disconnect> {
-        let connecting = TcpStream::connect(self.options.address.as_str());
+        let connecting = self.options.tls.connect(&self.options.address);
         let (clock, timeout) = (&*self.env.clock, self.options.connect_timeout);
-        let stream = within(clock, timeout, connecting).await.ok_or(Disconnect::Timeout)??;
-        stream.set_nodelay(true)?;
-        let (mut reader, mut writer) = stream.into_split();
+        let (mut reader, mut writer) = within(clock, timeout, connecting).await.ok_or(Disconnect::Timeout)??;
         let mut received = Vec::new();
 
         // Sign on before accepting any other traffic.
@@ -333,11 +333,7 @@ impl Connector {
     }
 
     /// Receives the next frame. Cancel-safe: partial input stays in `received`.
-    async fn next(
-        &self,
-        reader: &mut tokio::net::tcp::OwnedReadHalf,
-        received: &mut Vec<u8>,
-    ) -> Result<IncomingFrame, Disconnect> {
+    async fn next(&self, reader: &mut Reader, received: &mut Vec<u8>) -> Result<IncomingFrame, Disconnect> {
         loop {
             if let Some((incoming, bytes)) = self.wire.decode(received)? {
                 received.drain(..bytes);

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::NoResponse;
 use crate::signed_webhooks::SignedWebhookClient;
+use crate::tls::ClientTls;
 
 /// Status change of a card binding.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -66,8 +67,8 @@ impl HttpBankWebhooks {
     ///
     /// # Errors
     /// Fails if the HTTP client cannot be built.
-    pub fn new(url: &str, key: Vec<u8>, timeout: Duration) -> Result<Self, reqwest::Error> {
-        SignedWebhookClient::new(url, key, timeout).map(Self)
+    pub fn new(url: &str, key: Vec<u8>, timeout: Duration, tls: &ClientTls) -> Result<Self, reqwest::Error> {
+        SignedWebhookClient::new(url, key, timeout, tls).map(Self)
     }
 }
 

@@ -101,7 +101,8 @@ impl Fixture {
             notify_url: "http://10.44.0.1:8080/isag/services/SmsNotification".into(),
             refuses_known_correlators: true,
         };
-        let gateway = IsagSms::new(client(Duration::from_secs(10)).unwrap(), options, Arc::new(TokioClock::new()));
+        let gateway =
+            IsagSms::new(crate::client(Duration::from_secs(10)).unwrap(), options, Arc::new(TokioClock::new()));
         Self { isag, gateway }
     }
 

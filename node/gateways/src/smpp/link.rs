@@ -27,6 +27,7 @@ use super::session::Session;
 use super::wire::{Identity, command};
 use crate::rail::ExchangeError;
 use crate::smsc_client::{CancelResult, InboundEvent, SmscClient, Submission, SubmissionFormat, SubmitResult};
+use crate::tls::ClientTls;
 
 /// Maximum number of unacknowledged inbound PDUs. Further ones get a temporary error and are redelivered.
 const UNACKNOWLEDGED_MAX: usize = 512;
@@ -34,8 +35,10 @@ const UNACKNOWLEDGED_MAX: usize = 512;
 /// Configuration of the connection to the SMSC.
 #[derive(Debug, Clone)]
 pub struct LinkOptions {
-    /// Address of the SMSC, as `host:port`.
+    /// Address of the SMSC, as `tls://host:port` or `host:port`.
     pub address: String,
+    /// TLS configuration for a `tls://` address.
+    pub tls: ClientTls,
     /// Our `system_id`, password and system type.
     pub identity: Identity,
     /// Maximum number of requests in flight.

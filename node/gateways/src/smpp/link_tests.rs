@@ -98,6 +98,7 @@ async fn fixture(window: usize) -> Fixture {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let options = LinkOptions {
         address: listener.local_addr().unwrap().to_string(),
+        tls: Default::default(),
         identity: identity(),
         window,
         response_timeout: Duration::from_millis(400),

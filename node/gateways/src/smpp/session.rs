@@ -8,14 +8,14 @@ use bytes::BytesMut;
 use mpss_runtime::Env;
 use rusmpp::pdus::{DeliverSm, DeliverSmResp};
 use rusmpp::{Command, CommandStatus, Pdu};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
+use tokio::io::AsyncReadExt;
 use tokio::sync::mpsc;
 
 use super::link::{LinkOptions, PduSender, QueuedPdu, Shared, is_session_error, status_hex, within};
 use super::receipt::parse_event;
 use super::wire::{BadLength, Frame, PDU_BYTES_MAX, bytes_of, command, parse_frame};
 use crate::smsc_client::{AckHandle, InboundEvent};
+use crate::tls::Reader;
 
 /// The background task that maintains the session.
 pub(super) struct Session {
@@ -28,7 +28,7 @@ pub(super) struct Session {
 /// Why a connection was closed.
 #[derive(Debug, thiserror::Error)]
 enum Disconnect {
-    #[error("connection error")]
+    #[error("connection error: {0}")]
     Broken(#[from] io::Error),
     #[error("the SMSC closed the connection")]
     Closed,
@@ -48,8 +48,6 @@ enum Disconnect {
 
 /// The bit of a command id that marks a response.
 const RESPONSE_BIT: u32 = 0x8000_0000;
-
-type Reader = tokio::net::tcp::OwnedReadHalf;
 
 impl Session {
     pub(super) async fn run(self) {
@@ -75,10 +73,8 @@ impl Session {
 
     async fn run_connection(&self, failures: &mut u32) -> Result<(), Disconnect> {
         let (clock, timeout) = (&*self.env.clock, self.options.connect_timeout);
-        let connecting = TcpStream::connect(self.options.address.as_str());
-        let stream = within(clock, timeout, connecting).await.ok_or(Disconnect::Timeout)??;
-        stream.set_nodelay(true)?;
-        let (mut reader, mut writer) = stream.into_split();
+        let connecting = self.options.tls.connect(&self.options.address);
+        let (mut reader, mut writer) = within(clock, timeout, connecting).await.ok_or(Disconnect::Timeout)??;
         let mut received = BytesMut::new();
 
         // Bind before accepting any other traffic.

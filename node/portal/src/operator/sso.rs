@@ -5,6 +5,7 @@ use axum::http::HeaderMap;
 use axum::http::header::HOST;
 use axum::response::Response;
 use mpss_api::ApiProblem;
+use mpss_config::Partner;
 use mpss_gateways::oidc::{Attempt, OidcError, Provider};
 use mpss_http::ErrorCode;
 
@@ -38,7 +39,7 @@ async fn provider(request: &PageRequest) -> Result<Provider<'_>, ApiProblem> {
         return Err(ErrorCode::UnknownRoute.into());
     }
     request.portal.api.admit_sign_in(None, &request.address)?;
-    Provider::discover(settings).await.map_err(unavailable)
+    Provider::discover(settings, &request.portal.context.partner_tls.of(Partner::Oidc)).await.map_err(unavailable)
 }
 
 pub(super) async fn begin(headers: HeaderMap, request: PageRequest) -> Response {

@@ -1,6 +1,7 @@
 use axum::body::Body;
 use axum::http::Request;
 use http_body_util::BodyExt;
+use mpss_gateways::webhook_policy::WebhookPolicy;
 use serde_json::{Value, json};
 use tower::ServiceExt;
 
@@ -263,7 +264,8 @@ async fn webhooks_need_valid_signature_once_keys_are_set() {
     let key = |algorithm, byte| SignKey::new(algorithm, &[byte; 32]).expect("a key");
     let gateway = |key: Option<SignKey>| {
         let signer = key.map(|key| WebhookSigner::new(Signer { key_id: "mpss-1".into(), key }, env.clone()));
-        HttpSpGateway::new(Duration::from_secs(20), signer).expect("a client")
+        HttpSpGateway::new(Duration::from_secs(20), signer, WebhookPolicy::unrestricted(), &Default::default())
+            .expect("a client")
     };
     for algorithm in [SpKeyAlgorithm::Ed25519, SpKeyAlgorithm::Sm2Sm3] {
         let public = hex::encode(key(algorithm, 1).verify_key().public_bytes().expect("public"));

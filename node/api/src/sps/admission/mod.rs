@@ -21,6 +21,7 @@ use crate::access::{Route, route};
 use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::errors::unexpected;
+use crate::sps::webhook_target;
 
 pub(crate) mod documents;
 pub(crate) mod policy;
@@ -50,7 +51,7 @@ pub(crate) struct ApplicationRequest<'a> {
     name: Str<'a>,
     /// The URL that delivery webhooks are posted to.
     #[serde(borrow)]
-    #[schema(value_type = String, format = "uri", example = "http://sp.example/webhooks")]
+    #[schema(value_type = String, format = "uri", example = "https://sp.example/webhooks")]
     webhook_url: Str<'a>,
     /// Name of the contact person.
     #[serde(borrow)]
@@ -132,7 +133,7 @@ pub(crate) async fn submit(State(api): State<ApiState>, call: ApiRequest) -> Han
     let key = call.key()?;
     let input: ApplicationRequest<'_> = call.json()?;
     let name = text::text("name", input.name.as_str(), text::NAME_CHARS_MAX)?;
-    let webhook_url = text::url("webhook_url", input.webhook_url.as_str())?;
+    let webhook_url = webhook_target::validate(&api.context.settings, input.webhook_url.as_str())?;
     let contact = Contact {
         name: text::text("contact_name", input.contact_name.as_str(), text::NAME_CHARS_MAX)?,
         phone: text::code("contact_phone", input.contact_phone.as_str())?,

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use mpss_config::Partner;
 use mpss_domain::Command;
 use mpss_domain::command::RecordCdrFiles;
 use mpss_gateways::cdr_push::CdrPush;
@@ -70,7 +71,8 @@ async fn commit(term: &LeadershipTerm, command: RecordCdrFiles) -> Result<(), Ac
 pub(in crate::accounting) async fn run_pusher(context: Context, term: LeadershipTerm) {
     let settings = &context.settings.accounting;
     let key = settings.cdr_push_key_bytes().map(|key| key.to_vec()).unwrap_or_default();
-    let billing = match CdrPush::new(&settings.cdr_push_url, key, PUSH_TIMEOUT) {
+    let tls = context.partner_tls.of(Partner::Billing);
+    let billing = match CdrPush::new(&settings.cdr_push_url, key, PUSH_TIMEOUT, &tls) {
         Ok(billing) => billing,
         Err(error) => return tracing::error!(%error, "cannot create an HTTP client"),
     };

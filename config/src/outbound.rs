@@ -1,0 +1,117 @@
+//! Connections to partners: where plaintext is allowed, and where webhooks may go.
+
+use serde::Deserialize;
+
+use crate::check::CheckedValues;
+use crate::host::{host_of, is_loopback};
+use crate::key::{Key, Kind, is_host_port};
+
+pub(crate) const KEYS: &[Key] = &[
+    Key {
+        path: "outbound.plaintext_hosts",
+        kind: Kind::List { of: "hosts without a port", accepts: |host| is_host_port(&format!("{host}:1")) },
+    },
+    Key {
+        path: "outbound.webhook_networks",
+        kind: Kind::List {
+            of: "networks such as \"10.44.3.0/24\", or \"public\"",
+            accepts: |network| network == "public" || network.parse::<ipnet::IpNet>().is_ok(),
+        },
+    },
+    Key {
+        path: "outbound.webhook_exceptions",
+        kind: Kind::List { of: "\"host:port\" or \"*\"", accepts: |address| address == "*" || is_host_port(address) },
+    },
+];
+
+/// Section `[outbound]`.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct OutboundSettings {
+    /// Hosts of partners that may be reached without TLS.
+    pub plaintext_hosts: Vec<String>,
+    /// Networks in which the webhooks of SPs may be: CIDR notation, or `public`.
+    pub webhook_networks: Vec<String>,
+    /// `host:port` of webhooks that may be in any network and need no TLS; `*` for all.
+    pub webhook_exceptions: Vec<String>,
+}
+
+/// A kind of external system. Each has its own trusted CAs and client certificate.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Partner {
+    /// The bank's ISO 8583 host and its webhook.
+    Bank,
+    /// The billing system, which receives CDR files.
+    Billing,
+    /// The ISAG, for SMS and for notifications to SPs.
+    Isag,
+    /// The ISMP.
+    Ismp,
+    /// The OpenID Connect provider.
+    Oidc,
+    /// The recharge platform.
+    Recharge,
+    /// The SMSC, over SMPP or HTTP.
+    Smsc,
+    /// The webhooks of all SPs.
+    Sp,
+    /// The UPP.
+    Upp,
+}
+
+impl Partner {
+    /// All partners.
+    pub const ALL: [Self; 9] = [
+        Self::Bank,
+        Self::Billing,
+        Self::Isag,
+        Self::Ismp,
+        Self::Oidc,
+        Self::Recharge,
+        Self::Smsc,
+        Self::Sp,
+        Self::Upp,
+    ];
+
+    /// Returns the name used in file names and metrics.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Bank => "bank",
+            Self::Billing => "billing",
+            Self::Isag => "isag",
+            Self::Ismp => "ismp",
+            Self::Oidc => "oidc",
+            Self::Recharge => "recharge",
+            Self::Smsc => "smsc",
+            Self::Sp => "sp",
+            Self::Upp => "upp",
+        }
+    }
+}
+
+/// Checks that every URL and partner address among `keys` uses TLS, unless its host is exempt.
+pub(crate) fn check(checked: &mut CheckedValues, keys: &[&[Key]]) {
+    let exempt = checked.texts("outbound.plaintext_hosts");
+    for key in keys.iter().copied().flatten() {
+        let secure = match key.kind {
+            Kind::UrlOrEmpty => "https://",
+            Kind::PartnerAddressOrEmpty => "tls://",
+            _ => continue,
+        };
+        let paths: Vec<String> = match key.path.split_once(".*.") {
+            Some((section, _)) => checked.names(section).into_iter().map(|name| key.path.replace('*', name)).collect(),
+            None => vec![key.path.to_owned()],
+        };
+        for path in paths {
+            let Some(text) = checked.text(&path).filter(|text| !text.is_empty() && !text.starts_with(secure)) else {
+                continue;
+            };
+            let host = host_of(text.trim_start_matches("http://").split('/').next().unwrap_or_default());
+            if !is_loopback(host) && !exempt.iter().any(|known| known.eq_ignore_ascii_case(host)) {
+                let expected = format!("must begin with {secure}, unless outbound.plaintext_hosts lists {host:?}");
+                checked.add(&path, expected);
+            }
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! Connections to partners, over TLS if their URL begins with `https://` or their address with `tls://`.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use mpss_config::Partner;
+use mpss_runtime::real::handshake::Stream;
+use rustls::ClientConfig;
+use rustls::pki_types::ServerName;
+use tokio::io::{AsyncWriteExt, ReadHalf, WriteHalf};
+use tokio::net::TcpStream;
+use tokio_rustls::TlsConnector;
+
+/// Maximum number of idle connections per host.
+const IDLE_CONNECTIONS_MAX: usize = 8;
+
+/// The TLS configurations of all partners. Cheap to clone.
+#[derive(Debug, Clone, Default)]
+pub struct PartnerTls(Arc<BTreeMap<Partner, ClientTls>>);
+
+impl PartnerTls {
+    /// Sets the configuration of `partner`.
+    pub fn insert(&mut self, partner: Partner, tls: ClientTls) {
+        Arc::make_mut(&mut self.0).insert(partner, tls);
+    }
+
+    /// Returns the configuration of `partner`, or the default.
+    #[must_use]
+    pub fn of(&self, partner: Partner) -> ClientTls {
+        self.0.get(&partner).cloned().unwrap_or_default()
+    }
+}
+
+/// The trusted CAs and the client certificate for one partner. The default trusts no server.
+#[derive(Debug, Clone, Default)]
+pub struct ClientTls(Option<Arc<ClientConfig>>);
+
+impl From<ClientConfig> for ClientTls {
+    fn from(config: ClientConfig) -> Self {
+        Self(Some(Arc::new(config)))
+    }
+}
+
+impl ClientTls {
+    /// Returns an HTTP client builder without proxies or redirects: a partner must not be able to redirect a request to
+    /// another host.
+    pub fn http(&self, timeout: Duration) -> reqwest::ClientBuilder {
+        let builder = reqwest::Client::builder()
+            .no_proxy()
+            .tcp_nodelay(true)
+            .redirect(reqwest::redirect::Policy::none())
+            .pool_max_idle_per_host(IDLE_CONNECTIONS_MAX)
+            .timeout(timeout);
+        match &self.0 {
+            Some(config) => builder.tls_backend_preconfigured(ClientConfig::clone(config)),
+            None => builder.tls_certs_only([]),
+        }
+    }
+
+    /// Connects to `tls://host:port`, or in plaintext to `host:port`.
+    pub(crate) async fn connect(&self, address: &str) -> io::Result<(Reader, Writer)> {
+        let secure = address.strip_prefix("tls://");
+        let socket = TcpStream::connect(secure.unwrap_or(address)).await?;
+        socket.set_nodelay(true)?;
+        let Some(address) = secure else { return Ok(split(Box::new(socket))) };
+        let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
+        let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
+        let config = self.0.clone().ok_or_else(|| io::Error::other("no CA is trusted"))?;
+        let stream = TlsConnector::from(config).connect(name, socket).await?;
+        Ok(split(Box::new(stream)))
+    }
+}
+
+fn split(stream: Box<dyn Stream>) -> (Reader, Writer) {
+    let (reader, writer) = tokio::io::split(stream);
+    (reader, Writer(writer))
+}
+
+/// The receiving half of a connection.
+pub(crate) type Reader = ReadHalf<Box<dyn Stream>>;
+
+/// The sending half of a connection.
+pub(crate) struct Writer(WriteHalf<Box<dyn Stream>>);
+
+impl Writer {
+    /// Writes and flushes a message. TLS might otherwise hold it until the next one.
+    pub(crate) async fn write_all(&mut self, message: &[u8]) -> io::Result<()> {
+        self.0.write_all(message).await?;
+        self.0.flush().await
+    }
+}

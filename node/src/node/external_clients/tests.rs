@@ -1,0 +1,82 @@
+//! The configured clients against a TLS server that requires a client certificate.
+
+#![allow(clippy::unwrap_used, reason = "tests")]
+
+use mpss_config::AuthMode;
+use mpss_gateways::NoResponse;
+use mpss_runtime::real::{TcpTransport, TokioSpawner, env_over};
+use mpss_tls::ProvinceKey;
+use mpss_tls::directory::{TlsDir, write};
+use rustls::pki_types::PrivatePkcs8KeyDer;
+use rustls::server::WebPkiClientVerifier;
+use rustls::{RootCertStore, ServerConfig};
+use tokio::io::AsyncReadExt;
+use tokio::net::TcpListener;
+use tokio_rustls::TlsAcceptor;
+
+use super::*;
+
+/// Returns a server for `name`, and the certificate and key that it both presents and requires.
+fn server(name: &str) -> (TlsAcceptor, String) {
+    let own = rcgen::generate_simple_self_signed([name.to_owned()]).unwrap();
+    let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
+    let mut anchors = RootCertStore::empty();
+    anchors.add(own.cert.der().clone()).unwrap();
+    let clients = WebPkiClientVerifier::builder_with_provider(Arc::new(anchors), provider.clone()).build().unwrap();
+    let key = PrivatePkcs8KeyDer::from(own.signing_key.serialize_der());
+    let config = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
+    let config = config.with_client_cert_verifier(clients).with_single_cert(vec![own.cert.der().clone()], key.into());
+    (TlsAcceptor::from(Arc::new(config.unwrap())), [own.cert.pem(), own.signing_key.serialize_pem()].concat())
+}
+
+/// Returns `true` if the client of `partner` sends data to a server whose certificate is for `name` and is in the CA
+/// file of `trusted_for`.
+async fn sends_data(partner: Partner, trusted_for: Partner, name: &str) -> bool {
+    let (dir, data_dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let (address, (acceptor, pem)) = (listener.local_addr().unwrap(), server(name));
+    let mut settings = mpss_test_province::settings(data_dir.path(), address);
+    let province = settings.node.province_id();
+    write(&TlsDir::new(dir.path(), province).key, &ProvinceKey::generate(province).unwrap().to_pem()).unwrap();
+    write(&dir.path().join(format!("partners/{}.ca.pem", trusted_for.name())), &pem).unwrap();
+    write(&dir.path().join(format!("partners/{}.client.pem", partner.name())), &pem).unwrap();
+    settings.tls = serde_json::from_value(serde_json::json!({ "dir": dir.path() })).unwrap();
+    settings.auth.mode = AuthMode::Production;
+    settings.outbound.webhook_networks = vec!["127.0.0.1/32".to_owned()];
+    settings.outbox.request_timeout_ms = 60_000;
+    settings.smpp.connect_timeout_ms = 60_000;
+    settings.rails.bank_connect_timeout_ms = 60_000;
+    match partner {
+        Partner::Bank => settings.rails.bank_address = format!("tls://{address}"),
+        Partner::Smsc => settings.smpp.address = format!("tls://{address}"),
+        _ => {}
+    }
+    let transport = Arc::new(TcpTransport::bind("127.0.0.1:0").await.unwrap());
+    let env = env_over(data_dir.path(), transport, Arc::new(TokioSpawner::new())).unwrap();
+    let (external, _) = external_systems(&settings, &env, &NodeTls::open(&settings).unwrap()).unwrap();
+    let _smsc = external.smsc.as_ref().map(|connect| connect(&env));
+    let notify = async {
+        if partner == Partner::Sp {
+            let plaintext = external.sps.notify(&format!("http://{address}/"), Vec::new()).await;
+            assert!(matches!(plaintext, Err(NoResponse::Forbidden(_))));
+            external.sps.notify(&format!("https://{address}/"), Vec::new()).await.unwrap_err();
+        }
+    };
+    let receive = async {
+        let (socket, _) = listener.accept().await?;
+        acceptor.accept(socket).await?.read_u8().await
+    };
+    tokio::join!(notify, Box::pin(receive)).1.is_ok()
+}
+
+#[tokio::test]
+async fn partner_gets_data_only_with_its_own_ca_and_name() {
+    for partner in [Partner::Bank, Partner::Smsc, Partner::Sp] {
+        for (trusted_for, name, expected) in
+            [(partner, "127.0.0.1", true), (partner, "other.example", false), (Partner::Upp, "127.0.0.1", false)]
+        {
+            let has_sent = Box::pin(sends_data(partner, trusted_for, name)).await;
+            assert_eq!(has_sent, expected, "{partner:?} {trusted_for:?} {name}");
+        }
+    }
+}
