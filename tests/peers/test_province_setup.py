@@ -54,7 +54,7 @@ def test_documented_commands_set_up_users_and_authentication(request, mpss):
     an, bao = (enrol(name, run(f"user first {name} --config {nodes[0].config}")[0]) for name in ("an", "bao"))
     run(f"user first eve --config {nodes[0].config}", code=1)
     wei = enrol("wei", *approved("user add wei --role operator", an))
-    channel, monitor = approved("token channel app", wei)[0], run("token create prometheus --role operator", wei)[0]
+    channel, monitor = approved("token channel app", wei)[0], run("token create prometheus --role monitor", wei)[0]
 
     expect("plain HTTP", accepts_plain_http(f"http://{hosts[0]}:{port}"), False)
     public, metrics = ListenerClient(f"https://{hosts[0]}:{port}", "", "server.crt"), ListenerClient(f"http://{hosts[0]}:{port + 6}", "44", CA)

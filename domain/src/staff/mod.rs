@@ -180,7 +180,7 @@ pub enum Holder {
     Script {
         /// The user who created the token and is responsible for it.
         maker: Name,
-        /// The token's roles. Each is effective only while the owner has it.
+        /// The token's roles. Each is effective only while the owner may delegate it.
         roles: Vec<Role>,
     },
     /// A channel, such as an app backend, a WAP gateway or an agent's counter.

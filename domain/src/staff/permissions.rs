@@ -35,7 +35,7 @@ impl CallerType {
 /// A special treatment of a permission.
 #[derive(Debug, PartialEq, Eq)]
 enum Flag {
-    /// Tokens cannot have the permission. For approvals and the creation of credentials.
+    /// Tokens cannot have the permission. For approvals, the creation of credentials and the suspension of users.
     UsersOnly,
     /// A read is written to the audit log before it is served. For personal data and the audit log itself.
     AuditedRead,
@@ -82,7 +82,7 @@ macro_rules! permissions {
     };
 }
 
-const EVERY_ROLE: [Role; 9] = Role::ALL;
+const EVERY_ROLE: [Role; 9] = Role::OF_USERS;
 
 permissions! {
     // Variant "name" [makers] => [checkers] [caller types] [flags] "Chinese title" "English title"
@@ -134,8 +134,8 @@ permissions! {
 
     PlanInstall "number_plan.install" [Operator, National] => [Operator, National] [] [] "更新号段表" "Install a number plan";
     NumberPort "number.port" [Operator, National] => [Operator, National] [] [] "携号转网" "Port a number";
-    GroupRead "group.read" [Operator, National, Auditor] => [] [Replica] [] "查看集群" "Read the group's status";
-    MetricsRead "metrics.read" [Operator, National, Auditor] => [] [] [] "读取监控指标" "Read metrics";
+    GroupRead "group.read" [Operator, National, Auditor, Monitor] => [] [Replica] [] "查看集群" "Read the group's status";
+    MetricsRead "metrics.read" [Operator, National, Auditor, Monitor] => [] [] [] "读取监控指标" "Read metrics";
     LeaderTransfer "leader.transfer" [Operator] => [] [Replica] [] "切换主节点" "Transfer leadership";
     GroupChange "group.change" [Operator] => [Operator, Security] [Replica] [] "变更集群成员" "Change the group's members";
     ScrubStart "storage.scrub" [Operator] => [] [] [] "启动数据巡检" "Start a scrub of a node's disks";
@@ -149,7 +149,7 @@ permissions! {
     UserAdd "user.add" [Security] => [Security] [] [UsersOnly] "新增人员" "Add a user";
     UserRole "user.role" [Security] => [Security] [] [UsersOnly] "变更角色" "Set a user's roles";
     UserFactor "user.factor" [Security] => [Security] [] [UsersOnly] "重置登录凭据" "Reinvite a user, even a suspended one";
-    UserSuspend "user.suspend" [Security, Operator] => [] [] [] "停用人员" "Suspend a user";
+    UserSuspend "user.suspend" [Security, Operator] => [] [] [UsersOnly] "停用人员" "Suspend a user";
     UserRecover "user.recover" [] => [] [Replica] [] "紧急恢复登录" "Invite the first two users; from two nodes, reinvite any user";
     TokenCreate "token.create" EVERY_ROLE => [] [] [UsersOnly] "创建令牌" "Create a token with one's own roles";
     TokenRevoke "token.revoke" [Security, Operator] => [] [] [] "吊销令牌" "Revoke a token";

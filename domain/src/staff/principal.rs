@@ -18,9 +18,9 @@ impl State {
             }
             Actor::Token(name) => match &self.token(name).filter(|token| token.is_valid_at(now))?.created.holder {
                 Holder::Script { maker, roles } => {
-                    let mut principal = self.principal_of(Actor::User(*maker), now)?;
-                    principal.roles.retain(|role| roles.contains(role));
-                    Some(Principal { actor, ..principal })
+                    let principal = self.principal_of(Actor::User(*maker), now)?;
+                    let roles = roles.iter().copied().filter(|role| role.is_delegable_by(&principal.roles)).collect();
+                    Some(Principal { actor, roles, ..principal })
                 }
                 Holder::Channel { daily_cash_limit } => {
                     let kind = if daily_cash_limit.is_positive() { CallerType::Agent } else { CallerType::Channel };

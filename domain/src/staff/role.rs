@@ -23,11 +23,19 @@ pub enum Role {
     Sp,
     /// Operations of the national platform (全国运维).
     National,
+    /// Monitoring, which only reads metrics and status (监控). For tokens; no user has it.
+    Monitor,
 }
 
 impl Role {
     /// All roles, in declaration order.
-    pub const ALL: [Self; 9] = {
+    pub const ALL: [Self; 10] = {
+        use Role::*;
+        [Operator, Security, Reviewer, Service1, Service2, Finance, Auditor, Sp, National, Monitor]
+    };
+
+    /// The roles that users can have.
+    pub const OF_USERS: [Self; 9] = {
         use Role::*;
         [Operator, Security, Reviewer, Service1, Service2, Finance, Auditor, Sp, National]
     };
@@ -35,8 +43,25 @@ impl Role {
     /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
-        ["operator", "security", "reviewer", "service_1", "service_2", "finance", "auditor", "sp", "national"]
-            [self as usize]
+        [
+            "operator",
+            "security",
+            "reviewer",
+            "service_1",
+            "service_2",
+            "finance",
+            "auditor",
+            "sp",
+            "national",
+            "monitor",
+        ][self as usize]
+    }
+
+    /// Returns `true` if a user with the roles `owner` may give this role to a token.
+    #[must_use]
+    pub fn is_delegable_by(self, owner: &[Self]) -> bool {
+        use Role::*;
+        owner.iter().any(|own| *own == self || matches!((self, *own), (Monitor, Operator | National | Auditor)))
     }
 
     /// Returns `true` if one user must not have both roles.

@@ -20,7 +20,7 @@ pub(crate) fn create_token(state: &mut State, command: &CreateToken) -> Result<O
     }
     if let Holder::Script { maker, roles } = &command.holder {
         let own = &state.staff_user(*maker).ok_or(Refusal::UserNotFound)?.grant.roles;
-        if !roles.iter().all(|role| own.contains(role)) {
+        if !roles.iter().all(|role| role.is_delegable_by(own)) {
             return Err(Refusal::NotPermitted);
         }
         if old.is_none() && names_of(state, *maker).len() >= TOKENS_PER_USER_MAX {

@@ -119,7 +119,7 @@ pub(super) fn put(state: &mut State, name: Name, user: StaffUser) {
 
 fn check_grant(state: &State, Grant { roles, sp, .. }: &Grant) -> Result<(), Refusal> {
     let conflict = roles.iter().any(|one| roles.iter().any(|other| one.conflicts_with(*other)));
-    let misplaced = roles.contains(&Role::National) && !state.province.is_national();
+    let misplaced = roles.contains(&Role::Monitor) || roles.contains(&Role::National) && !state.province.is_national();
     if roles.is_empty() || conflict || misplaced || roles.contains(&Role::Sp) != sp.is_some() {
         return Err(Refusal::RolesConflict);
     }

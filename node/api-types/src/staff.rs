@@ -42,7 +42,7 @@ pub struct UserRoles {
 #[serde(deny_unknown_fields)]
 #[schema(example = json!({ "roles": ["auditor"], "days": 90 }))]
 pub struct TokenTerms {
-    /// The token's roles. The caller must have each of them.
+    /// The token's roles. The caller must have each of them, except monitor, which needs operator, national or auditor.
     pub roles: Vec<String>,
     /// Validity, 1 to 730 days.
     pub days: u16,

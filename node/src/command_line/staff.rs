@@ -79,7 +79,7 @@ fn table(rows: &Value, columns: &[&str]) -> Table {
         match value {
             Value::Null => String::new(),
             Value::String(text) => text.clone(),
-            Value::Array(all) if all.len() == Role::ALL.len() && all[0] == Role::ALL[0].name() => {
+            Value::Array(all) if all.len() == Role::OF_USERS.len() && all[0] == Role::ALL[0].name() => {
                 "every role".to_owned()
             }
             Value::Array(all) => all.iter().map(cell).collect::<Vec<_>>().join(" "),

@@ -12,7 +12,8 @@ use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(show, BooksRead)]
+    // `mpss status` checks that the books balance.
+    vec![route!(show, BooksRead | MetricsRead)]
 }
 
 /// The trial balance at one log index. Debits equal credits.

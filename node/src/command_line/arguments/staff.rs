@@ -144,7 +144,7 @@ pub enum TokenSubcommand {
         /// Name and restrictions
         #[command(flatten)]
         token: TokenArguments,
-        /// A role that you hold; may be repeated
+        /// A role that you hold, or monitor; may be repeated
         #[arg(long, required = true)]
         role: Vec<String>,
     },

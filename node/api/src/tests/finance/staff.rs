@@ -3,7 +3,7 @@
 use axum::Extension;
 use mpss_domain::command::ChangeUser;
 use mpss_domain::staff::users::UserChange;
-use mpss_domain::staff::{Actor, Grant, Role};
+use mpss_domain::staff::{Actor, Grant, Permission, Role};
 use mpss_domain::{Command, Outcome};
 
 use super::*;
@@ -87,4 +87,23 @@ async fn sp_users_read_only_their_own_settlements() {
         execute(&other, TestRequest::get(&path)).await.is(404);
     }
     execute(&own, TestRequest::get("/v1/settlements")).await.problem(403, "not_permitted");
+}
+
+#[tokio::test(start_paused = true)]
+async fn monitor_token_reads_only_status_and_no_token_suspends_a_user() {
+    let api = TestApi::open().await;
+    let create = |role: &str| change("PUT", &format!("/v1/tokens/{role}"), json!({"roles": [role], "days": 1}));
+    api.execute(create("monitor").token(MAKER)).await.problem(403, "not_permitted");
+    let monitor = api.execute(create("monitor").token("dev-operator")).await.is(200).text("secret");
+    for path in ["/v1/cluster", "/v1/trial-balance"] {
+        api.execute(TestRequest::get(path).token(&monitor)).await.is(200);
+    }
+    let state = api.state();
+    let principal = state.principal_of(Actor::Token("monitor".parse().unwrap()), state.now()).unwrap();
+    let held: Vec<_> = Permission::ALL.iter().copied().filter(|held| principal.may_initiate(*held)).collect();
+    assert_eq!(held, [Permission::GroupRead, Permission::MetricsRead]);
+
+    let script = api.execute(create("operator").token("dev-operator")).await.is(200).text("secret");
+    api.post_as(&script, "/v1/users/mei/suspend", "script", json!({})).await.problem(403, "not_permitted");
+    api.post_as("dev-operator", "/v1/users/mei/suspend", "user", json!({})).await.is(200);
 }
