@@ -163,7 +163,7 @@ permissions! {
 
     AccountingRead "accounting.read" [Operator, Finance, Auditor] => [] [] [] "查看对账与结算" "Read runs, differences, suspense, terms, settlements and reports";
     DayRead "day.read" [Operator, National, Finance, Auditor] => [] [] [] "查看轧账" "Read days, certificates, positions and custody";
-    CdrRead "cdr.read" [Finance, Auditor] => [] [] [] "读取话单" "List and fetch CDR files";
+    CdrRead "cdr.read" [Finance, Auditor] => [] [] [AuditedRead] "读取话单" "List and fetch CDR files";
     CdrClose "cdr.close" [Finance] => [] [] [] "截断话单文件" "Close the open CDR file now";
     CdrReceipt "cdr.receipt" [Finance] => [] [] [] "提交话单回执" "Submit billing's receipt for a CDR file";
     ReconUpload "recon.upload" [Finance, Sp] => [] [] [] "上传对账文件" "Upload a counterparty's file";

@@ -112,6 +112,9 @@ impl AccessCheck<'_> {
         match kind {
             "settlements" => self.find(id, Refusal::SettlementNotFound, settlement).await,
             "payout-files" => self.find(id, Refusal::SettlementNotFound, |_, _: mpss_domain::PayoutFileId| None).await,
+            "cdr-files" => {
+                Ok(Row { id: id.parse::<u64>().ok().map(|file| format!("cdr-file:{file}")), ..Row::default() })
+            }
             "subscribers" => number(id),
             "accounts" => self.find(id, Refusal::AccountNotFound, account).await,
             "orders" => self.find(id, Refusal::OrderNotFound, order).await,

@@ -107,3 +107,14 @@ async fn monitor_token_reads_only_status_and_no_token_suspends_a_user() {
     api.post_as(&script, "/v1/users/mei/suspend", "script", json!({})).await.problem(403, "not_permitted");
     api.post_as("dev-operator", "/v1/users/mei/suspend", "user", json!({})).await.is(200);
 }
+
+#[tokio::test(start_paused = true)]
+async fn read_of_a_cdr_file_is_audited() {
+    let api = TestApi::open_for_finance().await;
+    api.account(1, 10).await;
+    let number = api.send("/v1/cdr-files/close", json!({})).await.is(200).json()["number"].to_string();
+    api.get(&format!("/v1/cdr-files/{number}")).await.is(200);
+    let (log, file) = (api.get("/v1/audit").await.is(200).json(), format!("cdr-file:{number}"));
+    let mut lines = log["lines"].as_array().unwrap().iter().filter_map(Value::as_str);
+    assert!(lines.any(|line| ["cdr.read", "cai", file.as_str()].iter().all(|part| line.contains(part))), "{log}");
+}
