@@ -93,8 +93,10 @@ fn defer(state: &mut State, maker: Name, deferred: &Command, case: &Case) -> Res
     if recent().filter(|row| row.status == ApprovalStatus::Pending).count() >= PENDING_COMMANDS_MAX {
         return Err(Refusal::UserQuotaExceeded);
     }
-    let earlier =
-        recent().filter(|row| row.customer == case.customer && !matches!(row.status, ApprovalStatus::Rejected(..)));
+    let earlier = recent().filter(|row| {
+        row.customer == case.customer
+            && !matches!(row.status, ApprovalStatus::Rejected(..) | ApprovalStatus::Failed(..))
+    });
     let total = earlier.fold(case.returned, |sum, row| sum + row.returned);
     let is_large = case.returned.is_positive() && total >= state.approval_policy().finance_from;
     let approvers = if is_large { &[Role::Finance][..] } else { case.permission.rule().checkers };
@@ -139,8 +141,11 @@ fn decide(state: &mut State, actor: Actor, decision: &DecideApproval) -> Result<
             AuditOutcome::Refused("rejected"),
         );
     } else if let Err(refusal) = record::record(state, record, result) {
-        // The request stays pending, since the cause may be temporary.
-        state.staff.requests.insert(row.id, row);
+        if refusal.is_transient() {
+            state.staff.requests.insert(row.id, row);
+        } else {
+            fail(state, row, checker, refusal);
+        }
         return Err(refusal);
     } else if let Some((order, customer)) = case.order.zip(case.customer) {
         let approval = Approval { maker: row.maker, checker, index: state.index };
@@ -151,6 +156,16 @@ fn decide(state: &mut State, actor: Actor, decision: &DecideApproval) -> Result<
     }
     requests::schedule_removal(state, &row);
     Ok(Outcome::Done)
+}
+
+/// Ends a request whose rule refused it, and releases what its award, adjustment or settlement holds.
+fn fail(state: &mut State, row: ApprovalRequest, checker: Name, refusal: Refusal) {
+    // A rejection is refused only if the row is gone, and then nothing is held.
+    let _ = apply_decision(state, &row, checker, false);
+    requests::schedule_removal(state, &row);
+    let (id, status) = (row.id, ApprovalStatus::Failed(checker, state.now, refusal));
+    state.staff.requests.insert(id, ApprovalRequest { status, ..row });
+    store_result(state, id, &Outcome::Refused(refusal));
 }
 
 /// Runs the stored command if approved, or applies the decision to the pending award, adjustment or settlement.
@@ -168,12 +183,16 @@ fn apply_decision(state: &mut State, row: &ApprovalRequest, checker: Name, appro
 /// Runs an approved command and stores its outcome for the maker.
 fn run_stored_command(state: &mut State, id: ApprovalId, command: &[u8]) -> Result<Outcome, Refusal> {
     let outcome = decode(command).decide(state)?;
+    store_result(state, id, &outcome);
+    Ok(outcome)
+}
+
+fn store_result(state: &mut State, id: ApprovalId, outcome: &Outcome) {
     let mut encoded = Vec::new();
-    encoding::encode_onto(&outcome, &mut encoded);
+    encoding::encode_onto(outcome, &mut encoded);
     if let Some(row) = state.staff.requests.get_mut(&id) {
         row.result = Some((encoded.into(), state.index));
     }
-    Ok(outcome)
 }
 
 fn decode(command: &[u8]) -> Command {
@@ -246,7 +265,9 @@ impl State {
                 if matches!(row.pending, ApprovalSubject::Adjustment(_))
                     && self.is_mutant(crate::base::mutant::Mutant::CorrectionPostedTwice) => {}
             ApprovalStatus::Pending | ApprovalStatus::Expired => return Err(Refusal::ApprovalExpired),
-            ApprovalStatus::Approved(..) | ApprovalStatus::Rejected(..) => return Err(Refusal::ApprovalDecided),
+            ApprovalStatus::Approved(..) | ApprovalStatus::Rejected(..) | ApprovalStatus::Failed(..) => {
+                return Err(Refusal::ApprovalDecided);
+            }
         }
         if !approves {
             return Ok(());

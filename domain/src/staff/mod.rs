@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::ids::{AdjustmentId, ApprovalId, AwardId, Msisdn, OrderId, SettlementId, SpId};
 use crate::base::money::Money;
+use crate::base::refusal::Refusal;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 
@@ -295,6 +296,8 @@ pub enum ApprovalStatus {
     Rejected(Name, LogTime),
     /// Expired without a decision.
     Expired,
+    /// Approved, but refused by its rule; holds the checker, the time and the refusal.
+    Failed(Name, LogTime, Refusal),
 }
 
 /// Maker-checker settings. They can only be stricter than the default.

@@ -151,11 +151,10 @@ pub(crate) fn check_approval_requests(state: &State) -> Result<(), String> {
             }
             (ApprovalStatus::Pending, None) => Ok(()),
             (_, Some(at)) if has_timer(at) || has_timer(at.plus_ms(RETENTION_MS)) => Ok(()),
-            (ApprovalStatus::Approved(_, at) | ApprovalStatus::Rejected(_, at), None)
-                if has_timer(at.plus_ms(RETENTION_MS)) =>
-            {
-                Ok(())
-            }
+            (
+                ApprovalStatus::Approved(_, at) | ApprovalStatus::Rejected(_, at) | ApprovalStatus::Failed(_, at, _),
+                None,
+            ) if has_timer(at.plus_ms(RETENTION_MS)) => Ok(()),
             _ => Err(format!("{} would never be removed", row.id)),
         }
     })

@@ -77,7 +77,7 @@ impl Reference {
         self.actor.map_or_else(|| "node".to_owned(), |name| name.to_string())
     }
 
-    /// An approval runs the command. If that is refused, the request goes on waiting.
+    /// An approval runs the command. A refusal ends the request, unless it is transient.
     fn decide_request(&mut self, checker: Name, decision: &DecideApproval) -> Result<Outcome, Refusal> {
         let request = self.approvals.get(&decision.approval).ok_or(Refusal::ApprovalNotFound)?.clone();
         if decision.approved && checker == request.maker {
@@ -91,7 +91,11 @@ impl Reference {
         }
         if decision.approved {
             self.actor = Some(request.maker);
-            self.decide(&request.command)?;
+            if let Err(refusal) = self.decide(&request.command) {
+                let is_decided = !refusal.is_transient();
+                self.approvals.insert(decision.approval, ApprovalRequest { is_decided, ..request });
+                return Err(refusal);
+            }
             let returned = match &request.command {
                 Command::ReverseOrder(reversal) => Some(reversal.order),
                 Command::RefundOrder(refund) => Some(refund.order),

@@ -152,11 +152,15 @@ where
     let body = Bytes::from_static(br#"{"approved":true}"#);
     let decision =
         transport(PeerCall { method: "POST".to_owned(), path: format!("{path}/decision"), headers, body }).await?;
-    if decision.status != 200 {
+    // The repeated request also returns the refusal of an approved command.
+    if !matches!(decision.status, 200 | 422) {
         return Ok(decision);
     }
 
     let mut result = transport(call).await?;
+    if decision.status != 200 && result.status == 202 {
+        return Ok(decision);
+    }
     result.headers.retain(|(name, _)| name != REPLAYED || first.header(REPLAYED).is_some());
     Ok(result)
 }

@@ -38,7 +38,7 @@ pub struct ApprovalResponse {
     pub approval_id: String,
     /// The name of the permission that the operation requires.
     pub permission: String,
-    /// `waiting`, `done`, `rejected` or `expired`.
+    /// `waiting`, `done`, `rejected`, `expired`, or `failed` if the operation was refused on approval.
     #[schema(example = "waiting")]
     pub status: String,
     /// The ids of the records that the operation concerns.
@@ -60,7 +60,7 @@ pub struct ApprovalResponse {
     pub postings: Vec<ApprovalPosting>,
     /// While pending: the SMS that it would send. Empty for users of an SP.
     pub sms: Vec<String>,
-    /// The error code with which an approval by the caller would be refused now.
+    /// The error code with which an approval by the caller would be refused now. For a failed request, the cause.
     pub refusal: Option<String>,
     /// Only for the checker of an invitation: the activation code that the invited user needs in addition to the
     /// maker's link.
@@ -107,6 +107,7 @@ impl ApprovalResponse {
             ApprovalStatus::Approved(checker, _) => ("done", Some(checker)),
             ApprovalStatus::Rejected(checker, _) => ("rejected", Some(checker)),
             ApprovalStatus::Expired => ("expired", None),
+            ApprovalStatus::Failed(checker, ..) => ("failed", Some(checker)),
         };
         let mut body = Self {
             approval_id: row.id.to_string(),
@@ -120,7 +121,10 @@ impl ApprovalResponse {
             expires_at: row.expires_at.map(|at| at.to_string()),
             ..Self::default()
         };
-        let mut decision = state.check_decision(row, caller, true);
+        let mut decision = match row.status {
+            ApprovalStatus::Failed(.., refusal) => Err(refusal),
+            _ => state.check_decision(row, caller, true),
+        };
         if row.status == ApprovalStatus::Pending {
             body.changes = ApprovalChange::between([&case.before, &case.after]);
             // The preview reveals a subscriber's balance and kind of account, which an SP may not read.

@@ -118,3 +118,18 @@ async fn read_of_a_cdr_file_is_audited() {
     let mut lines = log["lines"].as_array().unwrap().iter().filter_map(Value::as_str);
     assert!(lines.any(|line| ["cdr.read", "cai", file.as_str()].iter().all(|part| line.contains(part))), "{log}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn request_that_is_refused_on_approval_fails_with_the_cause() {
+    let api = TestApi::open().await;
+    let sp = api.send("/v1/sps", json!({"name": "one", "webhook_url": "https://sp.example"})).await.text("sp_id");
+    let pool = format!("/v1/sps/{sp}/prize-pool");
+    api.send(&pool, json!({"amount": "7.00", "direction": "in"})).await.is(200);
+    let withdraw = |key: &'static str| api.post_as(MAKER, &pool, key, json!({"amount": "7.00", "direction": "out"}));
+    let (first, second) = (withdraw("first").await.is(202), withdraw("second").await.is(202));
+    api.decide(&first.json(), true, CHECKER).await.is(200);
+    api.decide(&second.json(), true, CHECKER).await.problem(422, "pool_too_small");
+    let shown = api.execute(TestRequest::get(second.header("location").unwrap()).token(MAKER)).await.json();
+    assert_eq!([&shown["status"], &shown["refusal"]], ["failed", "pool_too_small"]);
+    withdraw("second").await.problem(422, "pool_too_small");
+}
