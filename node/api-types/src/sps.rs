@@ -151,6 +151,9 @@ pub struct ApplicationResponse {
     /// Last four digits of the settlement account.
     #[schema(example = "1234")]
     pub settlement_account_last_four: String,
+    /// The full account number; only for a user who may decide the application now.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub settlement_account: Option<String>,
     /// Staff user who entered the application.
     pub entered_by: String,
     /// Time of the application.

@@ -15,6 +15,7 @@ use mpss_core::serving::Serving;
 use mpss_core::sms::SmsCommands;
 use mpss_core::staff::StaffAuth;
 use mpss_domain::number_plan::NumberInfo;
+use mpss_domain::sps::admission::SettlementAccount;
 use mpss_domain::{Command, LogTime, Msisdn, Operator, ProvinceId, Reply};
 use mpss_http::in_flight::InFlight;
 use mpss_http::rate_limit::RateLimiter;
@@ -152,6 +153,13 @@ impl ApiParts {
     /// Counts a request against the rate limit of one subscriber or account.
     pub(crate) fn admit(&self, owner: u64) -> Result<(), Problem> {
         self.rates.admit(owner, self.context.env.clock.monotonic())
+    }
+
+    /// Returns the full number of a bank account for its checker, or a warning if this node cannot decrypt it.
+    pub(crate) fn account_number(&self, holder: &str, account: &SettlementAccount) -> String {
+        let number =
+            self.context.pins.as_ref().and_then(|vault| vault.decrypt_bank_account(holder, &account.number).ok());
+        number.as_ref().map_or("unreadable: check vault.key before approving", |number| number.as_str()).to_owned()
     }
 
     /// Returns `province` if it is not this node's province.

@@ -129,7 +129,9 @@ fn reencrypt(group: &Group, printer: &mut Printer) -> Result<(), Failure> {
             )));
         }
         if waiting > 0 {
-            return Err(Failure::check(format!("{waiting} SP keys await approval: have them decided first")));
+            return Err(Failure::check(format!(
+                "{waiting} SP keys or payout accounts await approval: have them decided first"
+            )));
         }
         if reencrypted == 0 {
             return Ok(());

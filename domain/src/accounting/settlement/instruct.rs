@@ -160,11 +160,13 @@ pub struct SetPayoutAccount {
 
 impl StaffCommand for SetPayoutAccount {
     fn case(&self, state: &State) -> Case {
-        let describe = |(holder, account): (&str, &SettlementAccount)| json!({ "bank": account.bank, "last_four": account.last_four, "name": holder });
-        let current = state.payout_account(&self.counterparty, state.payout_account_version(&self.counterparty));
+        let describe = |(holder, account): (&str, &SettlementAccount), version: u32| json!({ "bank": account.bank, "last_four": account.last_four, "name": holder, "version": version });
+        // Without the version, another number with the same last digits would look like no change.
+        let version = state.payout_account_version(&self.counterparty);
+        let current = state.payout_account(&self.counterparty, version);
         Case::new(Permission::AgreementSet, &self.counterparty)
-            .before(current.map(describe))
-            .after(describe((&self.account.holder, &self.account.account)))
+            .before(current.map(|account| describe(account, version)))
+            .after(describe((&self.account.holder, &self.account.account), version + 1))
     }
 }
 

@@ -106,7 +106,10 @@ impl StaffCommand for SetSpKey {
             SpKeyMaterial::Secret(_) => None,
         };
         Case::of_sp(Permission::SpKeySet, self.sp).after(
-            json!({ "algorithm": self.algorithm.name(), "key_id": self.key.to_string(), "public_key": public_key }),
+            json!({
+            "algorithm": self.algorithm.name(), "key_id": self.key.to_string(), "public_key": public_key,
+            "valid_from": self.valid_from.map(|at| at.to_string()), "valid_until": self.valid_until.map(|at| at.to_string()),
+        }),
         )
     }
 }

@@ -53,7 +53,7 @@ pub struct ApprovalResponse {
     pub checker: Option<String>,
     /// The time at which the request expires undecided. Requests for awards, adjustments and settlements do not expire.
     pub expires_at: Option<String>,
-    /// While pending: the values that the operation would change.
+    /// While pending: the values that the operation would change. Only a checker receives full account numbers.
     pub changes: Vec<ApprovalChange>,
     /// While pending: the postings that it would make in this province, except those that depend on another system's
     /// response. Empty for users of an SP.
@@ -100,7 +100,7 @@ impl ApprovalResponse {
     /// The page size of the list of approval requests.
     pub const PAGE: usize = 50;
 
-    fn of(state: &ProvinceState, row: &ApprovalRequest, caller: &Principal) -> Self {
+    fn of(api: &ApiState, state: &ProvinceState, row: &ApprovalRequest, caller: &Principal) -> Self {
         let case = row.case(state);
         let (status, checker) = match row.status {
             ApprovalStatus::Pending => ("waiting", None),
@@ -127,6 +127,9 @@ impl ApprovalResponse {
         };
         if row.status == ApprovalStatus::Pending {
             body.changes = ApprovalChange::between([&case.before, &case.after]);
+            if decision.is_ok() {
+                body.changes.extend(account_number_change(api, state, row));
+            }
             // The preview reveals a subscriber's balance and kind of account, which an SP may not read.
             if caller.sp.is_none() {
                 decision = decision.and(body.add_preview(state, row));
@@ -189,6 +192,17 @@ impl ApprovalChange {
     }
 }
 
+/// Returns the full account numbers if the request changes a payout account. The state has them only encrypted.
+fn account_number_change(api: &ApiState, state: &ProvinceState, row: &ApprovalRequest) -> Option<ApprovalChange> {
+    let Command::SetPayoutAccount(new) = row.command()? else { return None };
+    let current = state.payout_account(&new.counterparty, state.payout_account_version(&new.counterparty));
+    Some(ApprovalChange {
+        field: "number".to_owned(),
+        before: current.map(|(holder, account)| api.account_number(holder, account)).unwrap_or_default(),
+        after: api.account_number(&new.account.holder, &new.account.account),
+    })
+}
+
 fn may_see(caller: &Principal, row: &ApprovalRequest) -> bool {
     row.maker == caller.name || caller.has_any(&row.approvers) || caller.has_any(&[Role::Auditor])
 }
@@ -208,7 +222,10 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         .approval_requests()
         .filter(|row| Some(row.id) > after && row.status == ApprovalStatus::Pending && may_see(caller, row));
     Ok(response::found(
-        &rows.take(ApprovalResponse::PAGE).map(|row| ApprovalResponse::of(&state, row, caller)).collect::<Vec<_>>(),
+        &rows
+            .take(ApprovalResponse::PAGE)
+            .map(|row| ApprovalResponse::of(&api, &state, row, caller))
+            .collect::<Vec<_>>(),
     ))
 }
 
@@ -223,7 +240,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let state = api.context.replica.read_linearizable(Clone::clone).await.map_err(RequestError::from)?;
     let row = state.approval_request(id).filter(|row| may_see(caller, row));
     let row = row.ok_or_else(|| Problem::refused(Refusal::ApprovalNotFound).for_path_resource())?;
-    let mut body = ApprovalResponse::of(&state, row, caller);
+    let mut body = ApprovalResponse::of(&api, &state, row, caller);
     if let (Some(Command::ChangeUser(input)), ApprovalStatus::Approved(checker, _)) = (&row.command(), row.status)
         && let UserChange::Add(_, invitation) | UserChange::Invite(invitation) = &input.change
         && caller.actor == Actor::User(checker)

@@ -107,7 +107,7 @@ struct ReencryptionResult {
     reencrypted: usize,
     /// Number of values that no key version can decrypt.
     unreadable: usize,
-    /// Number of SP keys that await approval and are not in the vault yet.
+    /// Number of SP keys and payout accounts that await approval and are not in the vault yet.
     waiting: usize,
 }
 
@@ -122,9 +122,10 @@ async fn reencrypt(State(api): State<ApiState>, call: ApiRequest) -> HandlerResu
     let (cipher, random) = (context.pins.clone().ok_or(ErrorCode::VaultNotConfigured)?, context.env.random.clone());
     let state = context.replica.read_linearizable(Clone::clone).await.map_err(RequestError::from)?;
     let work = move || {
-        let waiting = state
-            .approval_requests()
-            .filter(|row| row.status == ApprovalStatus::Pending && matches!(row.command(), Some(Command::SetSpKey(_))));
+        let waiting = state.approval_requests().filter(|row| {
+            row.status == ApprovalStatus::Pending
+                && matches!(row.command(), Some(Command::SetSpKey(_) | Command::SetPayoutAccount(_)))
+        });
         let (mut result, mut values) =
             (ReencryptionResult { waiting: waiting.count(), ..ReencryptionResult::default() }, Vec::new());
         for (slot, old) in state.encrypted_values() {

@@ -28,6 +28,8 @@ async fn sp_is_admitted_by_a_checker_and_its_account_number_stays_hidden() {
     let path = requested.header("location").unwrap().to_owned();
     let shown = api.get(&path).await.is(200);
     assert!(!String::from_utf8_lossy(&shown.bytes).contains(ACCOUNT));
+    let for_checker = api.execute(TestRequest::get(&path).token("dev-reviewer-2")).await.is(200).json();
+    assert_eq!(for_checker["settlement_account"], ACCOUNT);
     let shown = shown.json();
     assert_eq!((&shown["status"], &shown["settlement_account_last_four"]), (&json!("in_review"), &json!("8812")));
     assert_eq!(shown["documents"][0], application()["documents"][1]);

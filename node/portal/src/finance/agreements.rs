@@ -56,6 +56,7 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("shares", "分成", "Share"),
     ("name", "户名", "Account holder"),
     ("bank", "开户行", "Bank"),
+    ("number", "账号", "Account number"),
     ("last_four", "账号末四位", "Last four digits"),
     ("records_max", "话单文件条数上限", "Maximum records per CDR file"),
     ("bytes_max", "话单文件字节上限", "Maximum bytes per CDR file"),

@@ -31,7 +31,8 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
 
 fn add_application(request: &PageRequest, page: &mut PageBuilder<'_>, application: &ApplicationResponse) {
     let ApplicationResponse { application_id, contact_name, contact_phone, settlement_bank, .. } = application;
-    let account = format!("{settlement_bank} **** {}", application.settlement_account_last_four);
+    let masked = format!("**** {}", application.settlement_account_last_four);
+    let account = format!("{settlement_bank} {}", application.settlement_account.as_ref().unwrap_or(&masked));
     page.heading(&application.name);
     page.facts(vec![
         (request.t("联系人", "Contact"), Cell::text(format!("{contact_name} {contact_phone}"))),

@@ -1,5 +1,5 @@
 //! Bank accounts for payouts to counterparties (accounting 5.6). An account number is in plaintext only in the request
-//! body and in payout files.
+//! body, for its checker, and in payout files.
 
 use axum::extract::State;
 use mpss_api_types::PayoutAccountRequest;

@@ -1,5 +1,5 @@
 //! SP onboarding. One user enters an application with documents, and another approves it with a risk
-//! grade. The settlement account number is plaintext only in the request.
+//! grade. The settlement account number is plaintext only in the request and for that reviewer.
 
 use axum::extract::State;
 use mpss_api_types::{ApplicationListResponse, ApplicationResponse, SpDocument};
@@ -8,6 +8,7 @@ use mpss_domain::base::encrypted::EncryptedBankAccount;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::sps::admission::review::RequestAdmission;
 use mpss_domain::sps::admission::{AdmissionStatus, Contact, SettlementAccount, SpApplication};
+use mpss_domain::staff::{Name, Permission, Principal};
 use mpss_domain::{Command, Outcome, ProvinceId, Refusal, SpApplicationId, SpId};
 use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::json::{Secret, Str};
@@ -68,13 +69,22 @@ pub(crate) struct ApplicationRequest<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 64, example = "中国工商银行广州分行")]
     settlement_bank: Str<'a>,
-    /// The settlement account number: 8 to 32 digits. Responses show only the last four.
+    /// The settlement account number: 8 to 32 digits. Only its reviewer sees more than the last four.
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{8,32}$", example = "440100012345")]
     settlement_account: Secret<'a>,
 }
 
-fn application_response(row: &SpApplication, log_index: u64) -> ApplicationResponse {
+fn application_response(
+    api: &ApiState,
+    caller: &Principal,
+    row: &SpApplication,
+    log_index: u64,
+) -> ApplicationResponse {
+    let maker = row.by.parse::<Name>().ok();
+    let is_checker = row.status == AdmissionStatus::InReview
+        && caller.may_initiate(Permission::SpAdmit)
+        && maker != Some(caller.name);
     let (sp_id, risk_grade, rejected_because, reviewed_by) = match &row.status {
         AdmissionStatus::InReview => (None, None, None, None),
         AdmissionStatus::Rejected { reason, by, .. } => (None, None, Some(reason.clone()), Some(by.clone())),
@@ -96,6 +106,7 @@ fn application_response(row: &SpApplication, log_index: u64) -> ApplicationRespo
         documents: row.documents.iter().map(sp_document).collect(),
         settlement_bank: row.account.bank.clone(),
         settlement_account_last_four: row.account.last_four.clone(),
+        settlement_account: is_checker.then(|| api.account_number(&row.name, &row.account)),
         entered_by: row.by.clone(),
         at: row.at.to_string(),
         province: row.id.province().unwrap_or(ProvinceId::NATIONAL).to_string(),
@@ -164,9 +175,10 @@ pub(crate) async fn submit(State(api): State<ApiState>, call: ApiRequest) -> Han
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
-    let id: SpApplicationId = call.id()?;
-    let read =
-        |state: &mpss_domain::State| state.sp_application(id).map(|row| application_response(row, state.index()));
+    let (caller, id): (_, SpApplicationId) = (call.staff()?, call.id()?);
+    let read = |state: &mpss_domain::State| {
+        state.sp_application(id).map(|row| application_response(&api, caller, row, state.index()))
+    };
     let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
     Ok(response::found(&found.ok_or_else(|| Problem::refused(Refusal::SpApplicationNotFound).for_path_resource())?))
 }
@@ -193,8 +205,9 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let mut found = view.sp_applications().filter(|row| {
         after.is_none_or(|after| row.id > after) && status.is_none_or(|status| row.status.name() == status)
     });
-    let log_index = view.index();
-    let applications: Vec<_> = found.by_ref().take(limit).map(|row| application_response(row, log_index)).collect();
+    let (caller, log_index) = (call.staff()?, view.index());
+    let applications: Vec<_> =
+        found.by_ref().take(limit).map(|row| application_response(&api, caller, row, log_index)).collect();
     let more = found.next().is_some();
     let next_cursor = applications.last().filter(|_| more).map(|body| body.application_id.clone());
     Ok(response::found(&ApplicationListResponse { applications, next_cursor, log_index }))

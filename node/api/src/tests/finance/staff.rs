@@ -133,3 +133,20 @@ async fn request_that_is_refused_on_approval_fails_with_the_cause() {
     assert_eq!([&shown["status"], &shown["refusal"]], ["failed", "pool_too_small"]);
     withdraw("second").await.problem(422, "pool_too_small");
 }
+
+#[tokio::test(start_paused = true)]
+async fn payout_account_with_the_same_last_digits_is_shown_in_full_only_to_its_checker() {
+    let api = TestApi::open_for_finance().await;
+    let sp = api.send("/v1/sps", json!({"name": "one", "webhook_url": "https://sp.example"})).await.text("sp_id");
+    let (path, old, new) = (format!("/v1/sps/{sp}/payout-account"), "622200001234", "622299991234");
+    api.agree(&path, json!({"bank": "ICBC", "number": old})).await;
+    api.execute(change("PUT", &path, json!({"bank": "ICBC", "number": new})).token(MAKER)).await.is(202);
+    let version = json!({"field": "version", "before": "1", "after": "2"});
+    let number = json!({"field": "number", "before": old, "after": new});
+    for (token, changes) in
+        [(CHECKER, json!([version, number])), (MAKER, json!([version])), ("dev-auditor", json!([version]))]
+    {
+        assert_eq!(api.execute(TestRequest::get("/v1/approvals").token(token)).await.json()[0]["changes"], changes);
+    }
+    assert!(!api.get("/v1/audit").await.is(200).json().to_string().contains(new));
+}
