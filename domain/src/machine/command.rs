@@ -94,7 +94,7 @@ pub use crate::sms::record::RecordSmsResults;
 pub use crate::sps::admission::AdmissionPolicy;
 pub use crate::sps::admission::documents::RenewDocument;
 pub use crate::sps::admission::review::{DecideAdmission, RequestAdmission};
-pub use crate::sps::admit::{AdmitSp, SetSpSuspended};
+pub use crate::sps::admit::{AdmitSp, SetSpSuspended, SetWebhookUrl};
 pub use crate::sps::keys::SetSpKey;
 pub use crate::sps::keys::set::RevokeSpKey;
 use crate::staff::case::{Case, StaffCommand};
@@ -301,6 +301,7 @@ commands! {
     plain Recall(Recall) => cold::recall::recall;
     staff AcceptJournalLoss(AcceptJournalLoss) => cold::losses::accept_loss;
     staff ReleasePayouts(Box<ReleasePayouts>) => restore::release::release_payouts;
+    staff SetWebhookUrl(SetWebhookUrl) => sps::admit::set_webhook_url;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

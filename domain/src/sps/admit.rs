@@ -1,4 +1,4 @@
-//! Direct admission, suspension and resumption of SPs (`docs/SPEC.md` §3).
+//! Direct admission, suspension and resumption of SPs, and their webhook URLs (`docs/SPEC.md` §3).
 
 use crate::base::ids::SpId;
 use crate::base::refusal::Refusal;
@@ -70,4 +70,32 @@ pub(crate) fn set_sp_suspended(
     state.sps.by_id.get_mut(&id).expect("just found").suspended = suspended;
     national_products::changes::sp_changed(state, id);
     Ok(Outcome::Sp(id))
+}
+
+/// Command to change an SP's webhook URL. It requires maker-checker approval, because the receiver confirms deliveries
+/// and states the amounts of bills.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct SetWebhookUrl {
+    /// The SP to change.
+    pub sp: SpId,
+    /// The new URL.
+    pub webhook_url: String,
+}
+
+impl StaffCommand for SetWebhookUrl {
+    fn case(&self, state: &State) -> Case {
+        Case::of_sp(Permission::SpWebhook, self.sp)
+            .before(state.sp(self.sp).map(|sp| json!({ "webhook_url": sp.webhook_url })))
+            .after(json!({ "webhook_url": self.webhook_url }))
+    }
+}
+
+/// Changes an SP's webhook URL, also for the webhooks that are still queued.
+///
+/// # Errors
+/// [`Refusal::SpNotFound`].
+pub(crate) fn set_webhook_url(state: &mut State, command: &SetWebhookUrl) -> Result<Outcome, Refusal> {
+    state.sps.by_id.get_mut(&command.sp).ok_or(Refusal::SpNotFound)?.webhook_url.clone_from(&command.webhook_url);
+    state.entry.digest.feed(command);
+    Ok(Outcome::Done)
 }

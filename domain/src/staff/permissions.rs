@@ -122,6 +122,7 @@ permissions! {
     SpDocument "sp.document" [Reviewer, Operator] => [Reviewer] [] [] "更新商户证照" "Renew an SP's document";
     SpSuspend "sp.suspend" [Reviewer, Operator, Service2] => [] [] [] "暂停商户" "Suspend an SP";
     SpResume "sp.resume" [Reviewer] => [Operator] [] [] "恢复商户" "Resume an SP";
+    SpWebhook "sp.webhook" [Reviewer, Sp] => [Reviewer] [] [] "修改商户通知地址" "Change an SP's webhook URL";
     SpKeySet "sp_key.set" [Sp, Reviewer] => [Security] [] [] "设置商户密钥" "Set an SP's key";
     SpKeyRevoke "sp_key.revoke" [Sp, Reviewer, Security] => [] [] [] "停用商户密钥" "Revoke an SP's key";
 

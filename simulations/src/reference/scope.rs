@@ -108,6 +108,7 @@ impl Reference {
             | Command::Confirm(_)
             | Command::ChargeReservation(_)
             | Command::RevokeSpKey(_)
+            | Command::SetWebhookUrl(_)
             | Command::RecordInboundSms(_)
             | Command::ReplyBySms(_)
             | Command::RequestAdmission(_)

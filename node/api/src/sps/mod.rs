@@ -1,4 +1,4 @@
-//! Endpoints for SPs (service providers): admit, get, suspend and resume.
+//! Endpoints for SPs (service providers): admit, get, suspend, resume and change the webhook URL.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -8,10 +8,11 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::sps::Sp;
 use mpss_domain::sps::admission::RiskGrade;
 use mpss_domain::{Command, LogTime, Outcome, ProvinceId, Refusal, SpId, command};
+use mpss_http::approval::OperationResult;
 use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::text;
 use mpss_http::{Problem, response};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
@@ -31,6 +32,7 @@ pub(super) fn routes() -> Vec<Route> {
         route!(show, SpRead).forward_by_id::<SpId>().unmasked(),
         route!(suspend, SpSuspend).forward_by_id::<SpId>(),
         route!(resume, SpResume).forward_by_id::<SpId>(),
+        route!(set_webhook, SpWebhook).forward_by_id::<SpId>(),
     ]
 }
 
@@ -215,4 +217,30 @@ async fn set_suspended(api: ApiState, call: ApiRequest, suspended: bool) -> Hand
     let reply = api.propose(call.request(key, &()), command).await.map_err(Problem::for_path_resource)?;
     let body = SpStatusChange { sp_id: AsString(sp), status: status(suspended), log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
+}
+
+/// A request to change an SP's webhook URL.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SetSpWebhook)]
+struct WebhookRequest {
+    /// The new URL.
+    #[schema(format = "uri", example = "https://sp.example/webhooks")]
+    webhook_url: String,
+}
+
+/// Change an SP's webhook URL.
+///
+/// Takes effect once a reviewer approves, also for the webhooks that are still queued.
+#[utoipa::path(
+    put, path = "/v1/sps/{id}/webhook", tag = "catalogue", operation_id = "set_sp_webhook",
+    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    request_body = WebhookRequest,
+    responses((status = 200, description = "Approved; the response to a repeated request", body = OperationResult)),
+)]
+async fn set_webhook(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (key, sp, input): (_, SpId, WebhookRequest) = (call.key()?, call.id()?, call.json()?);
+    let webhook_url = text::url("webhook_url", input.webhook_url.as_str())?;
+    let command = Command::SetWebhookUrl(command::SetWebhookUrl { sp, webhook_url });
+    crate::staff::submit(&api, call.request(key, &input), command, None).await
 }

@@ -150,3 +150,22 @@ async fn payout_account_with_the_same_last_digits_is_shown_in_full_only_to_its_c
     }
     assert!(!api.get("/v1/audit").await.is(200).json().to_string().contains(new));
 }
+
+#[tokio::test(start_paused = true)]
+async fn webhook_url_changes_only_after_approval() {
+    let api = TestApi::open().await;
+    let (old, new) = ("https://old.example/webhooks", "https://new.example/webhooks");
+    let sp = api.send("/v1/sps", json!({"name": "one", "webhook_url": old})).await.text("sp_id");
+    let other = api.send("/v1/sps", json!({"name": "other", "webhook_url": old})).await.text("sp_id");
+    mpss_core::staff::built_in::add_sp_user(&api.node.context, sp.parse().unwrap()).await.unwrap();
+    let set = |sp: &str, url: &str| {
+        change("PUT", &format!("/v1/sps/{sp}/webhook"), json!({"webhook_url": url})).token("dev-sp")
+    };
+    api.execute(set(&other, new)).await.problem(404, "sp_not_found");
+    api.execute(set(&sp, "ftp://new.example")).await.is(400);
+    let pending = api.execute(set(&sp, new)).await.is(202).json();
+    let path = format!("/v1/sps/{sp}");
+    assert_eq!(api.get(&path).await.text("webhook_url"), old);
+    api.decide(&pending, true, "dev-reviewer").await.is(200);
+    assert_eq!(api.get(&path).await.text("webhook_url"), new);
+}
