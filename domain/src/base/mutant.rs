@@ -96,6 +96,12 @@ mutants! {
     ItemClosedWithoutPosting = "item-closed-without-posting";
     /// An adjustment that is approved twice is posted twice.
     CorrectionPostedTwice = "correction-posted-twice";
+    /// One user funds a prize pool without a checker.
+    PoolFundedAlone = "pool-funded-alone";
+    /// One user changes a payout account without a checker.
+    PayoutRedirectedAlone = "payout-redirected-alone";
+    /// An approval threshold applies to each command instead of its maker's daily total.
+    ThresholdPerCommand = "threshold-per-command";
     /// A delivery is priced by the fee plan of the next day.
     FeeByTomorrowsPlan = "fee-by-tomorrows-plan";
     /// The requesting province dates its clearing entries with its own business day.

@@ -55,6 +55,14 @@ pub(crate) fn execute(state: &mut State, actor: Actor, reason: &str, command: &C
             Command::TopUpCash(cash) => {
                 tokens::within_cash_limit(state, (maker, cash.amount), |state| command.decide(state))
             }
+            #[cfg(feature = "mutants")]
+            Command::FundPool(_) if state.is_mutant(crate::base::mutant::Mutant::PoolFundedAlone) => {
+                command.decide(state)
+            }
+            #[cfg(feature = "mutants")]
+            Command::SetPayoutAccount(_) if state.is_mutant(crate::base::mutant::Mutant::PayoutRedirectedAlone) => {
+                command.decide(state)
+            }
             _ if case.permission.always_needs_approval() => defer(state, maker, command, &case),
             _ => command.decide(state),
         }
@@ -80,7 +88,8 @@ fn check_maker(principal: Option<Principal>, case: &Case) -> Result<Name, Refusa
 }
 
 fn check_no_conflict_of_interest(principal: &Principal, case: &Case) -> Result<(), Refusal> {
-    if case.customer.is_some() && case.customer == principal.msisdn { Err(Refusal::ConflictOfInterest) } else { Ok(()) }
+    let is_affected = principal.msisdn.is_some_and(|own| case.customer == Some(own) || case.customers.contains(&own));
+    if is_affected { Err(Refusal::ConflictOfInterest) } else { Ok(()) }
 }
 
 /// Stores a command for approval, if it would succeed now.

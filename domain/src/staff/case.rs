@@ -31,6 +31,8 @@ pub struct Case {
     pub before: Value,
     /// The requested value; may be null.
     pub after: Value,
+    /// The affected subscribers, if there are several.
+    pub(crate) customers: Vec<Msisdn>,
     /// The SP that owns all affected rows. Users of an SP are refused unless it is theirs.
     pub(crate) sp: Option<SpId>,
     /// The only user who may issue the command, if it concerns that user's own credentials.
@@ -51,6 +53,7 @@ impl Case {
             customer: None,
             before: Value::Null,
             after: Value::Null,
+            customers: Vec::new(),
             sp: None,
             owner: None,
             order: None,
@@ -74,6 +77,10 @@ impl Case {
 
     pub(crate) fn customer(self, customer: Option<Msisdn>) -> Self {
         Self { customer, ..self }
+    }
+
+    pub(crate) fn customers(self, customers: Vec<Msisdn>) -> Self {
+        if customers.len() == 1 { self.customer(Some(customers[0])) } else { Self { customers, ..self } }
     }
 
     pub(crate) fn before(self, before: impl Serialize) -> Self {

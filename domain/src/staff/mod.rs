@@ -28,6 +28,7 @@ mod principal;
 pub mod requests;
 mod role;
 pub mod sign_in;
+pub(crate) mod thresholds;
 pub mod tokens;
 pub mod users;
 
@@ -52,6 +53,27 @@ pub(crate) struct StaffRows {
     policy: ApprovalPolicy,
     /// Number of initial users that a single node has invited.
     initial_users: u8,
+    /// What each user has recently moved without a checker.
+    unchecked: Table<Name, Vec<UncheckedAmount>, 32>,
+}
+
+/// The operations that share a running total.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum UncheckedKind {
+    Awards,
+    Adjustments,
+    /// Automatic payments to subscribers that rest on a file that the user uploaded.
+    AutomaticPayments,
+    /// Settlements with the counterparty that has this key.
+    Settlements(u64),
+}
+
+/// A part of a running total, with the time of its last addition.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+struct UncheckedAmount {
+    kind: UncheckedKind,
+    at: LogTime,
+    amount: Money,
 }
 
 pub use crate::base::ids::StaffName as Name;

@@ -39,7 +39,7 @@ enum Flag {
     UsersOnly,
     /// A read is written to the audit log before it is served. For personal data and the audit log itself.
     AuditedRead,
-    /// The rule runs at once, and opens an approval request itself if the amount reaches a configured threshold.
+    /// The rule runs at once, and opens an approval request itself if its maker's daily total reaches a threshold.
     FromThreshold,
 }
 
@@ -112,6 +112,7 @@ permissions! {
     ProductWithdraw "product.withdraw" [Reviewer, Sp] => [] [] [] "下架商品" "Withdraw a product";
     ProductDelete "product.delete" [Reviewer, Sp] => [] [] [] "删除商品" "Delete a product";
     DrawSet "draw.set" [Reviewer, Sp] => [] [] [] "设置期次" "Set a lottery's draw";
+    DrawReopen "draw.reopen" [Reviewer, Sp] => [Finance] [] [] "重开已截止的期次" "Reopen a closed draw";
     DrawCancel "draw.cancel" [Reviewer, Sp] => [Finance] [] [] "取消期次并退款" "Cancel a draw and return its bets";
     CardsLoad "cards.load" [Reviewer, Sp] => [] [] [] "导入卡密" "Load PIN cards";
 
@@ -127,7 +128,7 @@ permissions! {
     SpKeyRevoke "sp_key.revoke" [Sp, Reviewer, Security] => [] [] [] "停用商户密钥" "Revoke an SP's key";
 
     AwardRead "award.read" [Finance, Auditor, Sp] => [] [] [AuditedRead] "查看派奖与奖池" "Read an award or a prize pool";
-    PoolIn "prize_pool.in" [Finance] => [] [] [] "奖池注资" "Fund a prize pool";
+    PoolIn "prize_pool.in" [Finance] => [Finance] [] [] "奖池注资" "Fund a prize pool";
     PoolOut "prize_pool.out" [Finance] => [Finance] [] [] "奖池提款" "Withdraw from a prize pool";
     AwardRequest "award.request" [Finance, Sp] => [Finance] [] [FromThreshold] "申请派奖" "Award a prize (approval from a threshold)";
     BooksRead "books.read" [Operator, National, Finance, Auditor] => [] [] [] "查看账务与策略" "Read trial balance, clearing and policies";
@@ -172,6 +173,7 @@ permissions! {
     AgreementSet "agreement.set" [Operator, Finance] => [Finance] [] [] "修改协议与费率" "Change an agreement, a fee plan, a layout, a payout account or the accounting policy";
     SettlementCreate "settlement.create" [Finance] => [Finance] [] [FromThreshold] "生成结算单" "Create a settlement (approval from a threshold)";
     PayoutRelease "payout.release" [Finance] => [] [] [AuditedRead] "出款" "Instruct payouts, read their file with its account numbers, record the bank's result";
+    PayoutRepeat "payout.repeat" [Finance] => [Finance] [] [] "退票后重新出款" "Instruct a returned payout again";
     PayoutResume "payout.resume" [Finance] => [Finance] [] [] "恢复出款" "Release the payouts that are held after a restore";
     SpOwn "sp.own" [Sp] => [] [] [] "查看本商户结算" "Read an SP's own statements and settlements";
 }

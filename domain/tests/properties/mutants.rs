@@ -138,6 +138,16 @@ fn payment_code_used_twice_is_detected() {
 }
 
 #[test]
+fn missing_checker_fails_the_single_user_script() {
+    for mutant in [Mutant::PoolFundedAlone, Mutant::PayoutRedirectedAlone, Mutant::ThresholdPerCommand] {
+        let steps = format!("\nprovince 44\nmutant {}\n", mutant.name());
+        let script = include_str!("../scripts/76_single_user.txt").replace("\nprovince 44\n", &steps);
+        let result = std::panic::catch_unwind(|| crate::script::run_script(mutant.name(), &script));
+        assert!(result.is_err(), "{} was not found", mutant.name());
+    }
+}
+
+#[test]
 fn missing_fence_hold_and_deduction_fail_the_restore_script() {
     for mutant in [Mutant::NumbersNotFenced, Mutant::PayoutsNotHeld, Mutant::LostPayoutNotDeducted] {
         let steps = format!("\nrestore\nmutant {}\n", mutant.name());

@@ -217,6 +217,7 @@ impl Runner {
                 let mut terms =
                     Agreement { version, ..Agreement::default_for(self.counterparty(step.name(0)?)?, BusinessDay(0)) };
                 terms.wait_files = step.get("wait").map_or(Ok(1), number)?;
+                terms.auto_max = step.maybe_money("auto_max")?.unwrap_or(terms.auto_max);
                 terms.approval_from = step.maybe_money("approval_from")?.unwrap_or(terms.approval_from);
                 terms.authority = step.get("authority").and_then(Authority::from_name).unwrap_or(terms.authority);
                 (terms.tolerance, terms.write_off_auto) = (amount("tolerance")?, amount("write_off_auto")?);

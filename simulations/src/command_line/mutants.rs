@@ -14,6 +14,10 @@ pub(super) fn names() -> Vec<&'static str> {
         Mutant::NumbersNotFenced,
         Mutant::PayoutsNotHeld,
         Mutant::LostPayoutNotDeducted,
+        // These need a dishonest employee.
+        Mutant::PoolFundedAlone,
+        Mutant::PayoutRedirectedAlone,
+        Mutant::ThresholdPerCommand,
     ];
     let can_trigger = |mutant: &&Mutant| !excluded.contains(*mutant);
     let domain = Mutant::ALL.iter().filter(can_trigger).map(|mutant| mutant.name());

@@ -2,7 +2,7 @@
 
 use mpss_domain::fulfilment::lottery::Draw;
 use mpss_domain::products::{Application, Terms};
-use mpss_domain::{LogTime, Outcome, ProductId, Refusal, State};
+use mpss_domain::{Command, LogTime, Outcome, ProductId, Refusal, State};
 
 use super::Reference;
 use super::difference::same;
@@ -21,6 +21,12 @@ impl Reference {
         self.draws.insert(product, draw);
         self.closing.insert((product, draw.id), draw.closes_at);
         Ok(Outcome::Product(product))
+    }
+
+    /// Returns `true` if the command sets a draw that has closed, which needs approval.
+    pub(super) fn reopens_draw(&self, command: &Command) -> bool {
+        let Command::SetDraw(request) = command else { return false };
+        self.closing.get(&(request.product, request.draw.id)).is_some_and(|closes_at| *closes_at <= self.now)
     }
 
     /// Returns the open draw if the product is currently a lottery.

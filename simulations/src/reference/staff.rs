@@ -62,7 +62,7 @@ impl Reference {
         if let Command::DecideApproval(decision) = command {
             return self.decide_request(maker, decision);
         }
-        if !needs_approval(command) {
+        if !needs_approval(command) && !self.reopens_draw(command) {
             return self.decide(command);
         }
         self.clone().decide(command)?;

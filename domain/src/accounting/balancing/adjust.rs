@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::accounting::balancing::{
-    Adjustment, AdjustmentStatus, DECISIONS_MAX, Decision, DifferenceStatus, DoubtOutcome, Resolution, resolutions,
-    suspense,
+    Adjustment, AdjustmentStatus, DECISIONS_MAX, Decision, Difference, DifferenceStatus, DoubtOutcome, Resolution,
+    resolutions, suspense,
 };
 use crate::accounting::reconciliation::Class;
 use crate::base::ids::{AdjustmentId, DifferenceId, Msisdn};
@@ -16,7 +16,7 @@ use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::rails::call::{Phase, Subject};
 use crate::staff::case::{Case, StaffCommand};
-use crate::staff::{ApprovalSubject, Name, Permission, requests};
+use crate::staff::{ApprovalSubject, Name, Permission, UncheckedKind, requests, thresholds};
 use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
@@ -35,8 +35,8 @@ impl StaffCommand for Adjust {
             .iter()
             .map(|decision| (decision.difference.to_string(), decision.resolution.name()))
             .collect();
-        let customer = only_customer(state, self.decisions.iter());
-        Case::new(Permission::ReconAdjust, "differences").customer(customer).after(resolutions)
+        let customers = customers_of(state, self.decisions.iter());
+        Case::new(Permission::ReconAdjust, "differences").customers(customers).after(resolutions)
     }
 }
 
@@ -96,12 +96,14 @@ pub(crate) fn adjust(state: &mut State, command: &Adjust) -> Result<Outcome, Ref
     }
     // No refusal is possible after this point.
     let row = Adjustment { by: state.entry.actor_name(), ..new_adjustment(state, &command.decisions) };
-    let needs_checker = command.decisions.iter().any(|decision| {
+    let moves_money = |decision: &&Decision| !matches!(decision.resolution, Resolution::Claim | Resolution::Explain);
+    let threshold_of = |decision: &Decision| {
         let counterparty = &state.difference(decision.difference).expect("just checked").counterparty;
-        let from = state.terms_on(counterparty, state.open_day()).approval_from;
-        decision.resolution.always_needs_approval()
-            || !matches!(decision.resolution, Resolution::Claim | Resolution::Explain) && row.fen() >= from
-    });
+        state.terms_on(counterparty, state.open_day()).approval_from
+    };
+    let threshold = command.decisions.iter().filter(moves_money).map(threshold_of).min();
+    let needs_checker = command.decisions.iter().any(|decision| decision.resolution.always_needs_approval())
+        || threshold.is_some_and(|from| !thresholds::try_spend(state, UncheckedKind::Adjustments, row.fen(), from));
     if !needs_checker {
         return Ok(post(state, row));
     }
@@ -125,7 +127,7 @@ pub(crate) fn approval_case(state: &State, row: &Adjustment) -> Case {
     let decisions = || row.decisions.iter().map(|(decision, _)| decision);
     let resolutions: BTreeSet<_> = decisions().map(|decision| decision.resolution.name()).collect();
     let reason = decisions().map(|decision| &decision.note).find(|note| !note.is_empty()).cloned();
-    Case { reason, ..Case::new(Permission::ReconAdjust, row.id) }.customer(only_customer(state, decisions())).after(
+    Case { reason, ..Case::new(Permission::ReconAdjust, row.id) }.customers(customers_of(state, decisions())).after(
         json!({
             "amount": row.fen().to_string(), "differences": row.decisions.len(), "resolutions": resolutions,
             "reverses": row.reverses.map(|id| id.to_string()),
@@ -133,10 +135,9 @@ pub(crate) fn approval_case(state: &State, row: &Adjustment) -> Case {
     )
 }
 
-/// Returns the affected subscriber if there is exactly one decision.
-fn only_customer<'a>(state: &State, mut decisions: impl Iterator<Item = &'a Decision>) -> Option<Msisdn> {
-    let only = decisions.next().filter(|_| decisions.next().is_none())?;
-    state.difference(only.difference)?.msisdn
+/// Returns the affected subscribers.
+fn customers_of<'a>(state: &State, decisions: impl Iterator<Item = &'a Decision>) -> Vec<Msisdn> {
+    decisions.filter_map(|decision| state.difference(decision.difference)?.msisdn).collect()
 }
 
 /// Applies the decision on an adjustment's approval request.
@@ -253,9 +254,24 @@ pub(crate) fn auto_resolve(state: &mut State, id: DifferenceId, day: BusinessDay
     };
     if let Some(resolution) = resolution.filter(|resolution| state.is_possible(row, *resolution, None)) {
         let note = format!("agreement version {}", terms.version);
+        // One user can forge a file, so what it pays to subscribers is limited. The rest is left to staff.
+        let uploader =
+            resolutions::pays_subscriber(state, row, resolution).then(|| uploader_of(state, row, day)).flatten();
+        let (amount, limit) = (row.item.abs(), terms.auto_max);
+        if let Some(user) = uploader
+            && !thresholds::try_spend_as(state, user, UncheckedKind::AutomaticPayments, amount, limit)
+        {
+            return;
+        }
         let adjustment = new_adjustment(state, &[Decision { difference: id, resolution, note, sp: None }]);
         post(state, adjustment);
     }
+}
+
+/// Returns a staff user who uploaded one of the files up to `day` on which a difference rests.
+fn uploader_of(state: &State, row: &Difference, day: BusinessDay) -> Option<Name> {
+    let runs = state.runs_of(&row.counterparty).filter(|run| (row.day.min(day)..=day).contains(&run.day));
+    runs.filter_map(|run| run.files.last()?.2.parse::<Name>().ok()).find(|name| state.staff_user(*name).is_some())
 }
 
 /// Writes off the total by which a run's matched lines differ within the tolerance, whenever a file changes it. The

@@ -89,6 +89,11 @@ impl State {
     }
 }
 
+/// Returns `true` if `resolution` sends money to a subscriber.
+pub(super) fn pays_subscriber(state: &State, row: &Difference, resolution: Resolution) -> bool {
+    matches!(move_of(state, row, resolution, None), Some(Move::Refund | Move::PayAgain | Move::CreditWallet(_)))
+}
+
 /// Posts a validated decision.
 pub(super) fn post(state: &mut State, id: AdjustmentId, decision: &Decision) {
     let row = state.difference(decision.difference).expect("the command has found it").clone();

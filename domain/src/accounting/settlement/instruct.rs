@@ -34,8 +34,15 @@ pub struct InstructPayouts {
 }
 
 impl StaffCommand for InstructPayouts {
-    fn case(&self, _: &State) -> Case {
-        Case::new(Permission::PayoutRelease, "payouts").after(json!({ "settlements": self.settlements.len() }))
+    fn case(&self, state: &State) -> Case {
+        // One user can record a return that never happened, or forge the statement, so paying again takes two.
+        let rows = self.settlements.iter().filter_map(|id| state.settlement(*id));
+        let repeated: Vec<_> = rows
+            .filter(|row| row.payout_reference.is_some())
+            .map(|row| format!("{} {} {}", row.id, row.counterparty, row.payout))
+            .collect();
+        Case::new(if repeated.is_empty() { Permission::PayoutRelease } else { Permission::PayoutRepeat }, "payouts")
+            .after(json!({ "repeated": repeated, "settlements": self.settlements.len() }))
     }
 }
 

@@ -16,7 +16,7 @@ use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::ledger::LedgerAccount;
 use crate::staff::case::{Case, StaffCommand};
-use crate::staff::{ApprovalSubject, Name, Permission, requests};
+use crate::staff::{ApprovalSubject, Name, Permission, UncheckedKind, requests, thresholds};
 use crate::state::State;
 use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
@@ -139,7 +139,9 @@ pub(crate) fn settle(state: &mut State, command: &Settle) -> Result<Outcome, Ref
     let row = Settlement { id: state.ids.issue(state.now, state.province), by: state.entry.actor_name(), ..row };
     let id = row.id;
     write::party_mut(state, &command.counterparty).last_settlement = Some(id);
-    if row.payout + row.expected >= approval_from {
+    let kind = UncheckedKind::Settlements(command.counterparty.key().0);
+    let needs_checker = !thresholds::try_spend(state, kind, row.payout + row.expected, approval_from);
+    if needs_checker {
         let approval = Some(requests::open(state, ApprovalSubject::Settlement(id), &approval_case(&row)));
         expected::store(state, Settlement { approval, ..row });
     } else {

@@ -23,6 +23,7 @@ use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 impl State {
     /// Returns the product's most recently opened draw, which may have closed.
@@ -55,7 +56,13 @@ pub struct SetDraw {
 
 impl StaffCommand for SetDraw {
     fn case(&self, state: &State) -> Case {
-        Case::of_product(state, Permission::DrawSet, self.product)
+        // The result of a closed draw may be known, so reopening it allows sure bets and refunds of lost ones.
+        let current = state.draw_record(self.product, self.draw.id).map(|known| known.closes_at);
+        let permission =
+            if current.is_some_and(|at| at <= state.now) { Permission::DrawReopen } else { Permission::DrawSet };
+        Case::of_product(state, permission, self.product)
+            .before(current.map(|at| json!({ "closes_at": at.to_string() })))
+            .after(json!({ "closes_at": self.draw.closes_at.to_string(), "draw_id": self.draw.id.to_string() }))
     }
 }
 

@@ -19,7 +19,7 @@ use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        route!(set, DrawSet).forward_by_id::<ProductId>().unmasked(),
+        route!(set, DrawSet | DrawReopen).forward_by_id::<ProductId>().unmasked(),
         route!(show, CatalogueRead).forward_by_id::<ProductId>(),
         route!(cancel, DrawCancel).forward_by_id::<ProductId>().unmasked(),
     ]

@@ -177,8 +177,8 @@ fn add_resolution_form(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &
     let from = Cell::money(console.state.terms_on(&row.counterparty, console.today()).approval_from).plain_text();
     page.heading(console.t("差错处理", "Resolve"));
     page.hint(&console.t(
-        format!("金额达到 {from} 须由他人复核。"),
-        format!("Amounts of {from} or more require approval by another user."),
+        format!("24 小时内累计金额达到 {from} 须由他人复核。"),
+        format!("Another user must approve once your total within 24 hours reaches {from}."),
     ));
     let note = Field::text("note", console.t("说明", "Note")).value(submitted.get("note")).required();
     page.form(form.field(note).button(console.t("提交", "Submit")));

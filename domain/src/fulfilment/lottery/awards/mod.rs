@@ -46,7 +46,7 @@ pub struct AwardPolicy {
     pub tax_free_up_to: Money,
     /// Tax rate in parts per million.
     pub tax_ppm: u32,
-    /// Smallest prize that needs maker-checker approval, in fen.
+    /// Smallest prize, or total of one user's prizes within a day, that needs maker-checker approval, in fen.
     pub approval_from: Money,
     /// Kinds of account to try, in order, if the winner has none of the requested kind.
     pub fallback: Vec<AccountKind>,

@@ -17,7 +17,7 @@ use crate::restore::hold;
 use crate::sps::events;
 use crate::sps::events::SpEvent;
 use crate::staff::case::{Case, StaffCommand};
-use crate::staff::{ApprovalSubject, Name, Permission, requests};
+use crate::staff::{ApprovalSubject, Name, Permission, UncheckedKind, requests, thresholds};
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::{ManualChange, PostingReason};
@@ -133,8 +133,8 @@ pub(crate) fn request_award(state: &mut State, command: &RequestAward) -> Result
     let (home, epoch) = (order.home, order.epoch);
     draws::bet_awarded(state, command.order);
     let policy = state.award_policy();
-    let needs_checker = command.prize >= policy.approval_from;
-    let tax = policy.tax_on(command.prize);
+    let (tax, threshold) = (policy.tax_on(command.prize), policy.approval_from);
+    let needs_checker = !thresholds::try_spend(state, UncheckedKind::Awards, command.prize, threshold);
     let id: AwardId = state.ids.issue(state.now, state.province);
     let mut award = Award {
         id,

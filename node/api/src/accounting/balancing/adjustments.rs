@@ -139,7 +139,7 @@ fn created_response((row, reply): (Adjustment, Reply)) -> axum::response::Respon
 
 /// Resolve differences.
 ///
-/// Resolves all or none. Approval is needed at or above the agreement's `approval_from_fen`, and always for
+/// Resolves all or none. Approval is needed once the user's daily total reaches the agreement's `approval_from_fen`, and always for
 /// `credit_wallet` and `charge_sp`.
 #[utoipa::path(
     post, path = "/v1/adjustments", tag = "accounting", operation_id = "create_adjustment", request_body = AdjustRequest,

@@ -172,7 +172,7 @@ struct SettleRequest {
 
 /// Create a settlement.
 ///
-/// Approval is needed at or above the agreement's `approval_from_fen`.
+/// Approval is needed once the user's daily total for the counterparty reaches the agreement's `approval_from_fen`.
 #[utoipa::path(
     post, path = "/v1/settlements", tag = "accounting", operation_id = "create_settlement", request_body = SettleRequest,
     responses((status = 201, description = "Drawn, or approved", body = SettlementResponse)),

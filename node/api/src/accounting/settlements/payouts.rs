@@ -23,7 +23,7 @@ use crate::errors::unexpected;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        route!(instruct, PayoutRelease).unmasked(),
+        route!(instruct, PayoutRelease | PayoutRepeat).unmasked(),
         route!(show, PayoutRelease).unmasked(),
         route!(record, PayoutRelease).forward_by_id::<SettlementId>().unmasked(),
     ]
@@ -139,7 +139,7 @@ async fn file_response(
 /// Instruct payouts.
 ///
 /// Returns the file for the bank, with its id in `Location` and `Mpss-Payout-File-Id`, or its description if only JSON
-/// is accepted. The settlements then count as sent.
+/// is accepted. The settlements then count as sent. A file with a returned payout needs approval.
 #[utoipa::path(
     post, path = "/v1/payout-files", tag = "accounting", operation_id = "instruct_payouts", request_body = InstructPayoutsRequest,
     responses((status = 201, description = "Instructed", content((PayoutFileResponse<'_> = "application/json"), (String = "application/xml"), (String = "text/csv")))),

@@ -113,7 +113,7 @@ pub(crate) fn key_of(sp: SpId, reference: &str) -> u128 {
 
 /// Award a prize for a bet (派奖).
 ///
-/// The prize pool is debited. An award at or above the policy's threshold needs a second user's approval.
+/// The prize pool is debited. Approval is needed once the user's awards within a day reach the policy's threshold.
 #[utoipa::path(
     post, path = "/v1/awards", tag = "awards", operation_id = "request_award",
     request_body = CreateAwardRequest<'_>,

@@ -1,0 +1,45 @@
+//! Running totals of what each user has moved without a checker, so that splitting an amount does not avoid approval.
+
+use crate::base::money::Money;
+use crate::staff::{DAY_MS, Name, UncheckedAmount, UncheckedKind};
+use crate::state::State;
+
+/// Amounts within one such period share a row, which bounds the number of rows, in ms. An amount therefore counts for
+/// 24 to 25 hours.
+const PERIOD_MS: u64 = 3_600_000;
+
+/// Returns `true` if the current command may move `amount` without a checker, and then counts it. Only users and their
+/// tokens have a total: an SP's server pays any number of small prizes from its own pool.
+pub(crate) fn try_spend(state: &mut State, kind: UncheckedKind, amount: Money, threshold: Money) -> bool {
+    match state.entry.actor.filter(|_| state.entry.staff.is_some()) {
+        Some(maker) => try_spend_as(state, maker, kind, amount, threshold),
+        None => amount < threshold,
+    }
+}
+
+/// Adds `amount` to the user's total of the last day and returns `true`, unless that would reach `threshold`.
+pub(crate) fn try_spend_as(
+    state: &mut State,
+    user: Name,
+    kind: UncheckedKind,
+    amount: Money,
+    threshold: Money,
+) -> bool {
+    #[cfg(feature = "mutants")]
+    if state.is_mutant(crate::base::mutant::Mutant::ThresholdPerCommand) {
+        return amount < threshold;
+    }
+    let at = state.now;
+    let rows = state.staff.unchecked.get_or_insert_with(user, Vec::new);
+    rows.retain(|row| at.ms_since(row.at) < DAY_MS);
+    let total = rows.iter().filter(|row| row.kind == kind).fold(amount, |sum, row| sum + row.amount);
+    if total >= threshold {
+        return false;
+    }
+    match rows.iter_mut().find(|row| row.kind == kind && row.at.0 / PERIOD_MS == at.0 / PERIOD_MS) {
+        Some(row) => *row = UncheckedAmount { kind, at, amount: row.amount + amount },
+        None => rows.push(UncheckedAmount { kind, at, amount }),
+    }
+    state.entry.digest.feed(&(user, kind, total));
+    true
+}
