@@ -73,7 +73,7 @@ async fn purchase_at(replica: &Replica) -> CommandEnvelope {
     let terms = Terms { sp, title, application, scope, price: amount, delivery_deadline_ms: 60_000 };
     let upload = Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
     let Outcome::Product(product) = apply(upload).await else { panic!("not uploaded") };
-    apply(Command::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
+    apply(Command::ReviewProduct(command::ReviewProduct { product, rejected: None, version: None })).await;
     apply(Command::PublishProduct(command::PublishProduct { product })).await;
     let command = Command::PlaceOrder(command::Purchase {
         msisdn: buyer.account.msisdn,

@@ -154,7 +154,7 @@ fn sell_something(machine: &mut Machine) -> ProductId {
     };
     let upload = Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
     let Outcome::Product(product) = machine.apply(vec![upload], false).remove(0) else { panic!("uploaded") };
-    let review = Command::ReviewProduct(command::ReviewProduct { product, rejected: None });
+    let review = Command::ReviewProduct(command::ReviewProduct { product, rejected: None, version: None });
     machine.apply(vec![review, Command::PublishProduct(command::PublishProduct { product })], false);
     product
 }

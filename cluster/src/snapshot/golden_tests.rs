@@ -102,7 +102,7 @@ fn sample_state() -> State {
     else {
         panic!("uploaded")
     };
-    apply(5, None, Command::ReviewProduct(command::ReviewProduct { product, rejected: None }));
+    apply(5, None, Command::ReviewProduct(command::ReviewProduct { product, rejected: None, version: None }));
     apply(5, None, Command::PublishProduct(command::PublishProduct { product }));
     let buying = Command::PlaceOrder(command::Purchase {
         msisdn: msisdn(1),

@@ -181,6 +181,9 @@ refusals! {
         "A national product is uploaded at the national platform, any other at a province.";
     /// The SP exists already or is not suspended.
     WrongSpStatus = 5010 "wrong_sp_status" never "商户状态不允许该操作" "The SP's status does not allow this step.";
+    /// The product has newer terms than the reviewer has read.
+    ProductChanged = 5330 "product_changed" never "商品已被修改，请查看最新版本后再审核"
+        "The product has changed. Read it again, and name its newest version in the review.";
 
     /// There is no such order.
     OrderNotFound = 6001 "order_not_found" missing "订单不存在" "There is no such order.";

@@ -185,6 +185,8 @@ pub struct ReviewProduct {
     pub product: ProductId,
     /// The reason for a rejection, or `None` to approve.
     pub rejected: Option<String>,
+    /// The version of the terms that the reviewer has read, counting from 1; `None` for any.
+    pub version: Option<u32>,
 }
 
 impl StaffCommand for ReviewProduct {
@@ -196,10 +198,11 @@ impl StaffCommand for ReviewProduct {
 /// Approves a product, or rejects it with a reason.
 ///
 /// # Errors
-/// In this order: [`Refusal::ProductNotFound`], [`Refusal::WrongProductStatus`], [`Refusal::DecidedByMaker`].
+/// In this order: [`Refusal::ProductNotFound`], [`Refusal::WrongProductStatus`], [`Refusal::DecidedByMaker`],
+/// [`Refusal::ProductChanged`].
 pub(crate) fn review_product(
     state: &mut State,
-    ReviewProduct { product, rejected }: &ReviewProduct,
+    ReviewProduct { product, rejected, version }: &ReviewProduct,
 ) -> Result<Outcome, Refusal> {
     let id = *product;
     let rejected = rejected.as_deref();
@@ -208,6 +211,9 @@ pub(crate) fn review_product(
         return Err(Refusal::WrongProductStatus);
     }
     check_not_maker(state.entry.actor, product.uploaded_by.split(NAME_SEPARATOR))?;
+    if version.is_some_and(|version| version as usize != product.versions.len()) {
+        return Err(Refusal::ProductChanged);
+    }
     state.products.by_id.get_mut(&id).expect("just found").status = match rejected {
         Some(reason) => ProductStatus::Rejected { reason: reason.to_owned() },
         None => ProductStatus::Approved,

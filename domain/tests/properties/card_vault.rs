@@ -160,7 +160,11 @@ impl Fixture {
                 target: command::UploadTarget::Existing(product),
                 terms,
             }));
-            self.world.submit(Command::ReviewProduct(command::ReviewProduct { product, rejected: None }));
+            self.world.submit(Command::ReviewProduct(command::ReviewProduct {
+                product,
+                rejected: None,
+                version: None,
+            }));
             self.world.submit(Command::PublishProduct(command::PublishProduct { product }));
         }
     }

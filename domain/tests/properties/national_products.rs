@@ -121,7 +121,11 @@ impl Fixture {
             }
             Move::Review(product) => {
                 let Some((product, _)) = self.newest(product) else { return };
-                self.platform.submit(Command::ReviewProduct(command::ReviewProduct { product, rejected: None }));
+                self.platform.submit(Command::ReviewProduct(command::ReviewProduct {
+                    product,
+                    rejected: None,
+                    version: None,
+                }));
             }
             Move::Publish(product) => {
                 let Some((product, _)) = self.newest(product) else { return };

@@ -146,7 +146,7 @@ impl World {
         else {
             panic!("not uploaded")
         };
-        self.submit(Command::ReviewProduct(command::ReviewProduct { product, rejected: None }));
+        self.submit(Command::ReviewProduct(command::ReviewProduct { product, rejected: None, version: None }));
         assert_eq!(
             self.submit(Command::PublishProduct(command::PublishProduct { product })),
             Outcome::Product(product)

@@ -38,6 +38,7 @@ impl Runner {
             "review" => Command::ReviewProduct(command::ReviewProduct {
                 product: self.product(name),
                 rejected: step.get("reject").map(str::to_owned),
+                version: step.get("version").map(str::parse).transpose().map_err(|_| "version= is a number")?,
             }),
             "publish" => Command::PublishProduct(command::PublishProduct { product: self.product(name) }),
             "delete" => Command::DeleteProduct(command::DeleteProduct { product: self.product(name) }),

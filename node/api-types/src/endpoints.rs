@@ -318,13 +318,13 @@ pub fn product(id: &str) -> Request<ProductResponse> {
 
 /// Approves a product that is in review.
 pub fn approve_product(id: &str) -> Request {
-    let body = ReviewProductRequest { decision: "approve".into(), reason: None };
+    let body = ReviewProductRequest { decision: "approve".into(), reason: None, version: None };
     Request::at("POST", &["products", id, "review"]).json(body)
 }
 
 /// Rejects a product that is in review.
 pub fn reject_product(id: &str, reason: &str) -> Request {
-    let body = ReviewProductRequest { decision: "reject".into(), reason: Some(reason.into()) };
+    let body = ReviewProductRequest { decision: "reject".into(), reason: Some(reason.into()), version: None };
     Request::at("POST", &["products", id, "review"]).json(body)
 }
 

@@ -63,6 +63,10 @@ pub struct ReviewProductRequest<'a> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, max_length = 200)]
     pub reason: Option<Str<'a>>,
+    /// The version of the terms that is approved; default 1. It must be the product's newest.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = 1)]
+    pub version: Option<u32>,
 }
 
 /// Products available to a subscriber.

@@ -10,6 +10,7 @@ use crate::lang::Lang;
 /// A product with its merchant's name.
 pub(crate) struct ProductRow {
     pub(crate) product_id: String,
+    pub(crate) version: usize,
     pub(crate) title: String,
     pub(crate) sp: SpId,
     pub(crate) merchant: String,
@@ -31,6 +32,7 @@ impl ProductRow {
         let sp = state.sp(terms.sp);
         Self {
             product_id: product.id.to_string(),
+            version: product.versions.len(),
             title: terms.title.clone(),
             sp: terms.sp,
             merchant: sp.map_or_else(String::new, |sp| sp.name.clone()),

@@ -278,7 +278,7 @@ impl TestNode {
             Terms { sp, title: "a thing".into(), application, scope, price: Money::yuan(1), delivery_deadline_ms };
         let upload = Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
         let Outcome::Product(product) = self.propose(upload).await.outcome else { panic!("no product") };
-        self.propose(Command::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
+        self.propose(Command::ReviewProduct(command::ReviewProduct { product, rejected: None, version: None })).await;
         self.propose(Command::PublishProduct(command::PublishProduct { product })).await;
         product
     }

@@ -304,8 +304,8 @@ impl Reference {
                 command::UploadTarget::Existing(product) => self.upload(Some(product), &upload.terms),
                 command::UploadTarget::Referenced(reference) => self.upload_listed(reference, upload),
             },
-            Command::ReviewProduct(command::ReviewProduct { product, rejected }) => {
-                self.review(*product, rejected.as_ref())
+            Command::ReviewProduct(command::ReviewProduct { product, rejected, version }) => {
+                self.review(*product, rejected.as_ref(), *version)
             }
             Command::PublishProduct(command::PublishProduct { product }) => self.publish(*product),
             Command::WithdrawProduct(command::WithdrawProduct { product }) => self.withdraw(*product),

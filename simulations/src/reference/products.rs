@@ -86,7 +86,12 @@ impl Reference {
     }
 
     /// Checks, in order: product, status, reviewer.
-    pub(super) fn review(&mut self, id: ProductId, rejected: Option<&String>) -> Result<Outcome, Refusal> {
+    pub(super) fn review(
+        &mut self,
+        id: ProductId,
+        rejected: Option<&String>,
+        version: Option<u32>,
+    ) -> Result<Outcome, Refusal> {
         let by = &*self.actor_name();
         let is_uploader = |product: &Product| product.uploaded_by.split('、').any(|name| name == by);
         let own = self.actor.is_some() && self.products.get(&id).is_some_and(is_uploader);
@@ -96,6 +101,9 @@ impl Reference {
         }
         if own {
             return Err(Refusal::DecidedByMaker);
+        }
+        if version.is_some_and(|version| u32::try_from(product.versions.len()) != Ok(version)) {
+            return Err(Refusal::ProductChanged);
         }
         product.status = match rejected {
             None => ProductStatus::Approved,

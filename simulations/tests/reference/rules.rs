@@ -44,7 +44,11 @@ impl Walk {
                 else {
                     unreachable!("the terms are right")
                 };
-                province.propose_internal(Command::ReviewProduct(command::ReviewProduct { product, rejected: None }));
+                province.propose_internal(Command::ReviewProduct(command::ReviewProduct {
+                    product,
+                    rejected: None,
+                    version: None,
+                }));
                 province.propose_internal(Command::PublishProduct(command::PublishProduct { product }));
             }
         }
@@ -109,11 +113,11 @@ impl Walk {
             }
             5 => Command::WithdrawProduct(command::WithdrawProduct { product }),
             6 => Command::PublishProduct(command::PublishProduct { product }),
-            7 => Command::ReviewProduct(command::ReviewProduct { product, rejected: Some("no".into()) }),
+            7 => Command::ReviewProduct(command::ReviewProduct { product, rejected: Some("no".into()), version: None }),
             _ => match status {
                 Some(ProductStatus::Approved) => Command::PublishProduct(command::PublishProduct { product }),
                 Some(ProductStatus::InReview) | None => {
-                    Command::ReviewProduct(command::ReviewProduct { product, rejected: None })
+                    Command::ReviewProduct(command::ReviewProduct { product, rejected: None, version: None })
                 }
                 Some(ProductStatus::Published) if !suspended => return,
                 Some(ProductStatus::Published) => {

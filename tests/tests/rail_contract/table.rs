@@ -89,7 +89,7 @@ impl Cell {
         };
         let upload = command::UploadProduct { target: command::UploadTarget::New, terms };
         let Reply::Product(product) = self.apply(Command::UploadProduct(upload)) else { panic!("not uploaded") };
-        self.apply(Command::ReviewProduct(command::ReviewProduct { product, rejected: None }));
+        self.apply(Command::ReviewProduct(command::ReviewProduct { product, rejected: None, version: None }));
         assert_eq!(self.apply(Command::PublishProduct(command::PublishProduct { product })), Reply::Product(product));
         product
     }

@@ -270,7 +270,8 @@ pub(crate) async fn review(State(api): State<ApiState>, call: ApiRequest) -> Han
     };
     let status = if approve { ProductStatus::Approved.name() } else { "rejected" };
     let request = call.request(key, &input);
-    step(&api, request, product, Command::ReviewProduct(command::ReviewProduct { product, rejected }), status).await
+    let review = command::ReviewProduct { product, rejected, version: input.version.or(approve.then_some(1)) };
+    step(&api, request, product, Command::ReviewProduct(review), status).await
 }
 
 /// Publish an approved product (上架).

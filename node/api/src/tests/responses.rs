@@ -135,7 +135,8 @@ async fn product_life_cycle_from_upload_to_withdrawal() {
     better["price"] = json!("3.00");
     let change = TestRequest::change("PUT", format!("/v1/products/{product}"), "change", &better);
     assert_eq!(api.execute(change).await.is(200).json()["status"], "in_review");
-    let approve = json!({"decision": "approve"});
+    api.post(&path("review"), "unread", json!({"decision": "approve"})).await.problem(422, "product_changed");
+    let approve = json!({"decision": "approve", "version": 2});
     assert_eq!(api.post(&path("review"), "approve", approve).await.is(200).json()["status"], "approved");
     let response = api.execute(TestRequest::post(path("publish"), "publish", &Value::Null).body("")).await.is(200);
     assert_eq!(response.json()["status"], "published");

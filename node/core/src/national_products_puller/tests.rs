@@ -51,7 +51,7 @@ impl NationalPlatform {
         };
         let upload = Command::UploadProduct(command::UploadProduct { target: product.into(), terms });
         let Outcome::Product(product) = self.execute(upload) else { panic!("no product") };
-        self.execute(Command::ReviewProduct(command::ReviewProduct { product, rejected: None }));
+        self.execute(Command::ReviewProduct(command::ReviewProduct { product, rejected: None, version: None }));
         self.execute(Command::PublishProduct(command::PublishProduct { product }));
         product
     }

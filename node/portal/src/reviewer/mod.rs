@@ -37,6 +37,9 @@ async fn submit(request: &PageRequest, reviewer: &str, [of, action]: [&str; 2]) 
                 body[field] = value.into();
             }
         }
+        if let Ok(version) = request.form.get("version").parse::<u32>() {
+            body["version"] = version.into();
+        }
         body
     });
     let key = request.idempotency_key(reviewer)?;

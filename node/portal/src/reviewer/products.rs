@@ -78,7 +78,7 @@ fn forms(request: &PageRequest, row: &ProductRow) -> Vec<Form> {
     let path = |action: &str| format!("/review/products/{}/{action}", row.product_id);
     match row.status {
         "in_review" => vec![
-            Form::post(path("review")).approving(request.t("通过", "Approve")),
+            Form::post(path("review")).hidden("version", [row.version]).approving(request.t("通过", "Approve")),
             Form::rejection(request.lang, &path("review")),
         ],
         "approved" => {

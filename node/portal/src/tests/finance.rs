@@ -42,7 +42,9 @@ impl Fixture {
         );
 
         let product = site.upload(sp, "tea <b>", "zhu").await;
-        site.node.propose(Command::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
+        site.node
+            .propose(Command::ReviewProduct(command::ReviewProduct { product, rejected: None, version: None }))
+            .await;
         site.node.propose(Command::PublishProduct(command::PublishProduct { product })).await;
         let (mut buyer, mut orders) = (site.signed_in(1).await, Vec::new());
         for _ in 0..3 {

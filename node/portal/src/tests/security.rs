@@ -102,7 +102,7 @@ async fn user_content_is_escaped() {
     let site = Site::open().await;
     let seller = site.sp("<script>sells").await;
     let product = site.upload(seller, "<script>is sold", "alice").await;
-    site.node.propose(Command::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
+    site.node.propose(Command::ReviewProduct(command::ReviewProduct { product, rejected: None, version: None })).await;
     site.node.propose(Command::PublishProduct(command::PublishProduct { product })).await;
     let mut browser = site.signed_in(1).await;
     for path in ["/".to_owned(), format!("/products/{product}"), "/?number=%22%3E%3Cscript%3E&lang=en".to_owned()] {

@@ -81,7 +81,9 @@ async fn merchant_sees_only_own_products_and_orders() {
     let other = site.sp("second").await;
     let (own, others) = (site.upload(sp, "own thing", "zhu").await, site.upload(other, "other thing", "lucy").await);
     for product in [own, others] {
-        site.node.propose(Command::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
+        site.node
+            .propose(Command::ReviewProduct(command::ReviewProduct { product, rejected: None, version: None }))
+            .await;
         site.node.propose(Command::PublishProduct(command::PublishProduct { product })).await;
     }
     let mut buyer = site.signed_in(1).await;
@@ -155,7 +157,7 @@ async fn merchant_refunds_and_exports_own_orders() {
     let (site, sp) = site().await;
     let _actors = site.node.actors().await;
     let (own, others) = (site.upload(sp, "=1+1", "lucy").await, site.node.product(Scope::Local).await);
-    let review = command::ReviewProduct { product: own, rejected: None };
+    let review = command::ReviewProduct { product: own, rejected: None, version: None };
     site.node.propose(Command::ReviewProduct(review)).await;
     site.node.propose(Command::PublishProduct(command::PublishProduct { product: own })).await;
     let mut buyer = site.signed_in(1).await;

@@ -42,7 +42,7 @@ async fn orders_and_statement_show_product_titles() {
     let site = Site::open().await;
     let (one, other) = (site.node.product(Scope::Local).await, site.sp("seller two").await);
     let second = site.upload(other, "second thing", "lucy").await;
-    let review = command::ReviewProduct { product: second, rejected: None };
+    let review = command::ReviewProduct { product: second, rejected: None, version: None };
     site.node.propose(Command::ReviewProduct(review)).await;
     site.node.propose(Command::PublishProduct(command::PublishProduct { product: second })).await;
     let mut browser = site.signed_in(1).await;

@@ -100,7 +100,10 @@ async fn price_change_does_not_affect_a_repeated_charge() {
     });
     fixture.node.propose(upload).await;
     let product = fixture.product;
-    fixture.node.propose(mpss_domain::Command::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
+    fixture
+        .node
+        .propose(mpss_domain::Command::ReviewProduct(command::ReviewProduct { product, rejected: None, version: None }))
+        .await;
     fixture.node.propose(mpss_domain::Command::PublishProduct(command::PublishProduct { product })).await;
     fixture.charges("R1", &charge).await.success("chargeAmount", &parlay_x());
     assert_eq!(fixture.charges("R2", &charge).await.fault_line(), "SVC0007");
