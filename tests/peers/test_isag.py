@@ -352,17 +352,15 @@ def test_declined_unconfirmed_or_uncovered_charge_returns_its_fault(shop):
     def poor_agrees():
         with concurrent.futures.ThreadPoolExecutor(1) as threads:
             future = threads.submit(lambda: sp.fault("chargeAmount", **poor_parts))
-            code = poor.code
-            found = until("a confirmation SMS or an immediate refusal", TIMEOUT, lambda: code() or future.done())
-            if isinstance(found, str):
-                body = {"msisdn": poor.msisdn, "code": found, "decision": "agree"}
-                poor.province.request("POST", "/v1/confirmations", body)
+            body = {"msisdn": poor.msisdn, "code": until("a confirmation SMS", TIMEOUT, poor.code), "decision": "agree"}
+            poor.province.request("POST", "/v1/confirmations", body)
             return future.result()
 
     expect("insufficient funds", poor_agrees(), "POL1000")
     expect("the balance", poor.balance(), PRICE - 1)
     unknown = {**parts(buyer), "endUserIdentifier": "18900809999"}
-    expect("no account", sp.fault("chargeAmount", **unknown), "POL1009 account_not_found")
+    no_account = Sp(shop.province, "parlayx", "AmountCharging", node=2).fault("chargeAmount", **unknown)
+    expect("no account looks like no reply", no_account, result)
 
 
 def test_invalid_message_part_returns_its_fault(shop):

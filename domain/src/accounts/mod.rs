@@ -1,5 +1,6 @@
 //! Subscribers and their accounts: communication, stored value, bank (`docs/SPEC.md` §2, source §4.4, §5.1).
 
+pub(crate) mod attempts;
 pub(crate) mod back_office_freeze;
 pub(crate) mod cash;
 pub(crate) mod cash_top_up;
@@ -34,6 +35,8 @@ pub(crate) struct AccountRows {
     /// The number of customer codes issued.
     pub(crate) customers: u64,
     pub(crate) subscribers: Table<Msisdn, Subscriber, 64>,
+    /// Number of attempts by day, phone number and kind.
+    pub(crate) attempts: Table<(BusinessDay, (Msisdn, Attempt)), u8, 64>,
     pub(crate) by_id: Table<AccountId, Account, 32>,
     pub(crate) transfers: Table<TransferId, Transfer, 64>,
     /// Transfers from other provinces.
@@ -44,6 +47,21 @@ pub(crate) struct AccountRows {
     pub(crate) cash_spent: Table<AccountId, Money, 64>,
     /// Accounts frozen by the bank or customer service, with the name of the party that froze each.
     pub(crate) back_office_freezes: Table<AccountId, String, 32>,
+}
+
+/// A kind of attempt that is limited per phone number and business day.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum Attempt {
+    /// A purchase confirmation to which the subscriber has not replied.
+    ConfirmationSms,
+    /// A wrong confirmation code that names its order. Any caller can send one.
+    OrderCode,
+    /// A wrong confirmation code without an order, counted once for each open confirmation.
+    ReplyCode,
+    /// A wrong code for a card binding.
+    BindingCode,
+    /// A password for a number that has none.
+    Password,
 }
 
 /// The three kinds of account. All support the same operations: reserve, capture, release, reverse, credit and query.

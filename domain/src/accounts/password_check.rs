@@ -1,8 +1,8 @@
 //! Payment password lockout (`docs/SPEC.md` §2). A failed attempt is counted in the log before the caller gets a
 //! response, so parallel requests cannot bypass the attempt limit.
 
-use crate::accounts::movement;
 use crate::accounts::password::{Credential, PasswordCheck};
+use crate::accounts::{Attempt, attempts, movement};
 use crate::base::ids::{AccountId, Msisdn};
 use crate::base::refusal::Refusal;
 use crate::base::table::Slot;
@@ -72,18 +72,47 @@ pub struct CheckPassword {
 /// Applies a password verification for a sign-in. A correct password changes nothing.
 ///
 /// # Errors
-/// In this order: those of [`home_check::check_home_is_here`]; [`Refusal::AccountNotFound`] if the number never had an
-/// account; those of [`check_password`].
+/// In this order: those of [`home_check::check_home_is_here`]; those of [`check_password_of`].
 pub(crate) fn check_sign_in_password(
     state: &mut State,
     &CheckPassword { msisdn, password_check }: &CheckPassword,
 ) -> Result<Outcome, Refusal> {
     home_check::check_home_is_here(state, msisdn)?;
-    let subscriber = state.accounts.subscribers.find(&msisdn).ok_or(Refusal::AccountNotFound)?;
+    check_password_of(state, msisdn, password_check)?;
+    Ok(Outcome::Done)
+}
+
+/// Like [`check_password`], for any number. For a number without a password every attempt is wrong and counts towards
+/// the same lock, so the refusals do not reveal who is a subscriber.
+pub(crate) fn check_password_of(
+    state: &mut State,
+    msisdn: Msisdn,
+    password_check: PasswordCheck,
+) -> Result<(), Refusal> {
+    let Some(subscriber) = state.accounts.subscribers.find(&msisdn) else {
+        #[cfg(feature = "mutants")]
+        if state.is_mutant(crate::base::mutant::Mutant::AccountRevealedBeforeProof) {
+            return Err(Refusal::AccountNotFound);
+        }
+        check_unlocked(state, msisdn)?;
+        attempts::count(state, msisdn, Attempt::Password);
+        return Err(Refusal::WrongPassword);
+    };
     let accounts = state.accounts.subscribers.at(subscriber).accounts;
     let newest = accounts.into_iter().flatten().max().expect("a subscriber has had an account");
-    check_password(state, subscriber, newest, password_check)?;
-    Ok(Outcome::Done)
+    check_password(state, subscriber, newest, password_check)
+}
+
+/// Checks that wrong passwords have not locked a number, which need not be a subscriber's.
+///
+/// # Errors
+/// [`Refusal::PasswordLocked`].
+pub(crate) fn check_unlocked(state: &State, msisdn: Msisdn) -> Result<(), Refusal> {
+    match state.subscriber(msisdn).map(|subscriber| subscriber.credential.locked_until) {
+        Some(until) if until > state.now => Err(Refusal::PasswordLocked(until)),
+        Some(_) => Ok(()),
+        None => attempts::check(state, msisdn, Attempt::Password, 1),
+    }
 }
 
 /// Checks the password of the account's owner and returns the owner's number.

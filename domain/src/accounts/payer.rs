@@ -77,32 +77,13 @@ pub(crate) fn check_payer(
         present::check_code(state, code, presenter, msisdn, selector, amount)?;
     }
     // The slots stay valid until the debit, because no subscriber or account is inserted or removed in between.
-    let subscriber = state.accounts.subscribers.find(&msisdn).ok_or(Refusal::AccountNotFound)?;
-    let id = match selector {
-        AccountSelector::Id(id) => Some(id),
-        AccountSelector::Kind(kind) => state.accounts.subscribers.at(subscriber).accounts[kind as usize],
+    let Some((subscriber, id, account)) = find_account(state, msisdn, selector) else {
+        return Err(refuse_without_account(state, msisdn, authorization));
     };
-    let (id, account) =
-        id.and_then(|id| state.accounts.by_id.find(&id).map(|slot| (id, slot))).ok_or(Refusal::AccountNotFound)?;
-    let row = state.accounts.by_id.at(account);
-    if row.msisdn != msisdn {
-        return Err(Refusal::AccountNotFound);
-    }
-    let rail = match row.kind {
-        AccountKind::StoredValue => state.link(id).map(|link| link.source.rail()),
-        AccountKind::Communication | AccountKind::Bank => {
-            Some(state.link(id).ok_or(Refusal::AccountKindUnsupported)?.source.rail())
-        }
-    };
-    let limit = row.per_payment_limit;
+    let limit = state.accounts.by_id.at(account).per_payment_limit;
     match authorization {
         Authorization::Code(..) => {}
-        Authorization::Consent => {
-            let locked_until = state.accounts.subscribers.at(subscriber).credential.locked_until;
-            if locked_until > state.now {
-                return Err(Refusal::PasswordLocked(locked_until));
-            }
-        }
+        Authorization::Consent => password_check::check_unlocked(state, msisdn)?,
         Authorization::Password(password_check) | Authorization::Bill(_, Some(password_check)) => {
             password_check::check_password(state, subscriber, id, password_check)?;
         }
@@ -117,6 +98,12 @@ pub(crate) fn check_payer(
         }
     }
     let (row, owner) = (state.accounts.by_id.at(account), state.accounts.subscribers.at(subscriber));
+    let rail = match row.kind {
+        AccountKind::StoredValue => state.link(id).map(|link| link.source.rail()),
+        AccountKind::Communication | AccountKind::Bank => {
+            Some(state.link(id).ok_or(Refusal::AccountKindUnsupported)?.source.rail())
+        }
+    };
     let (today, is_local) = (state.now.business_day(), rail.is_none());
     let bill = match authorization {
         Authorization::Password(_) | Authorization::Consent | Authorization::Code(..) => {
@@ -134,4 +121,28 @@ pub(crate) fn check_payer(
         }
     };
     Ok(Payer { id, account, subscriber, rail, bill, _checked: () })
+}
+
+/// Returns the subscriber's slot, and the id and slot of the selected account if it is the subscriber's.
+fn find_account(state: &State, msisdn: Msisdn, selector: AccountSelector) -> Option<(Slot, AccountId, Slot)> {
+    let subscriber = state.accounts.subscribers.find(&msisdn)?;
+    let id = match selector {
+        AccountSelector::Id(id) => id,
+        AccountSelector::Kind(kind) => state.accounts.subscribers.at(subscriber).accounts[kind as usize]?,
+    };
+    let account = state.accounts.by_id.find(&id)?;
+    (state.accounts.by_id.at(account).msisdn == msisdn).then_some((subscriber, id, account))
+}
+
+/// Returns the refusal for a missing account. Only a caller with the subscriber's proof learns that it is missing.
+fn refuse_without_account(state: &mut State, msisdn: Msisdn, authorization: Authorization) -> Refusal {
+    let proof = match authorization {
+        Authorization::Code(..) => Ok(()),
+        Authorization::Consent => password_check::check_unlocked(state, msisdn),
+        Authorization::Password(check) | Authorization::Bill(_, Some(check)) => {
+            password_check::check_password_of(state, msisdn, check)
+        }
+        Authorization::Bill(_, None) => password_check::check_unlocked(state, msisdn).and(Err(Refusal::PasswordNeeded)),
+    };
+    proof.err().unwrap_or(Refusal::AccountNotFound)
 }

@@ -67,7 +67,7 @@ fn decrement_open_orders(account: &mut Account) {
 ///
 /// # Errors
 /// Checks in this order: amount; [`Refusal::PayerIsPayee`]; the payer's number and home; the payee's number and home;
-/// the payer's account, password, status, limits and funds, as for a purchase; and [`check_payee`] for a local payee.
+/// the payer's password, account, status, limits and funds, as for a purchase; and [`check_payee`] for a local payee.
 pub(crate) fn transfer_money(state: &mut State, command: &TransferOrder) -> Result<Outcome, Refusal> {
     command.amount.check_request()?;
     if command.payer == command.payee {

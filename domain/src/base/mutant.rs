@@ -78,6 +78,10 @@ mutants! {
     UppOrderPaidTwice = "upp-order-paid-twice";
     /// A UPP order that arrives after its own reversal is still paid.
     LateUppPaymentRevives = "late-upp-payment-revives";
+    /// SMS codes can be requested and guessed without a daily limit.
+    SmsCodesUnlimited = "sms-codes-unlimited";
+    /// A number without an account gets its own refusal before any proof.
+    AccountRevealedBeforeProof = "account-revealed-before-proof";
     /// A one-time payment code can pay repeatedly until it expires.
     CodePaysTwice = "code-pays-twice";
     /// The capture or reversal of a call uses the replacement card instead of the call's original card.

@@ -328,7 +328,7 @@ refusals! {
     /// The bill was already paid through this platform.
     BillPaid = 10454 "bill_paid" never "账单已缴费" "The bill is already paid.";
     /// The bill requires the password: it is too large, or the first one for this customer.
-    PasswordNeeded = 10455 "password_needed" never "请输入支付密码" "The payment password is required for this bill.";
+    PasswordNeeded = 10455 "password_needed" never "请输入支付密码" "The payment password is required for this purchase.";
 
     /// The UPP's order number was used before with other content.
     UppOrderMismatch = 10501 "upp_order_mismatch" never "统一支付平台订单内容不一致"
@@ -588,6 +588,13 @@ refusals! {
     /// The lost payouts of a release are not those on the custody statements.
     LostPayoutsDiffer = 11129 "lost_payouts_differ" never "请按备付金对账单逐笔填写丢失的出款、金额及收款方"
         "List each lost payout on the custody statements once, with its amount and its payee.";
+
+    /// The number has reached its daily limit of wrong SMS codes. A correct code is refused too.
+    SmsCodesLocked = 11310 "sms_codes_locked" retry "验证码错误次数过多，请明天再试"
+        "Too many wrong codes were entered today. Try again tomorrow.";
+    /// The number has reached its daily limit of unused SMS codes.
+    SmsLimitReached = 11311 "sms_limit_reached" retry "今日验证码短信已达上限，请明天再试"
+        "Too many codes were requested today. Try again tomorrow.";
 }
 
 impl Refusal {

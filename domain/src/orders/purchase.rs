@@ -16,17 +16,19 @@
 //! 3. the product: [`Refusal::ProductNotFound`], [`Refusal::ProductNotPublished`]
 //! 4. its SP: [`Refusal::SpSuspended`]
 //! 5. the scope: [`Refusal::NotVisible`]
-//! 6. the vault's stock: [`Refusal::OutOfStock`]; the bill: [`Refusal::BillNeeded`], [`Refusal::NotForBills`],
+//! 6. the vault's stock: [`Refusal::OutOfStock`], or [`Refusal::PasswordNeeded`] if it is too low to await a
+//!    confirmation; the bill: [`Refusal::BillNeeded`], [`Refusal::NotForBills`],
 //!    [`Refusal::BillBeingPaid`], [`Refusal::BillPaid`]; the recipient: [`Refusal::RecipientNeeded`],
 //!    [`Refusal::ProductNotShippable`]; with a payment code, the product's kind: [`Refusal::NotPayPerUse`]; the SP's
 //!    backlog: [`Refusal::SpBusy`]; the draw of a bet: [`Refusal::DrawClosed`]
 //!
 //! The home province then runs [`payer::check_payer`], for local and remote orders alike. With a payment code,
-//! [`payment_codes::present::check_code`] replaces steps 7 and 8.
+//! [`payment_codes::present::check_code`] replaces step 7. Up to that step, a number without an account gets the same
+//! refusals as any other.
 //!
-//! 7. the account: [`Refusal::AccountNotFound`], [`Refusal::AccountKindUnsupported`]
-//! 8. the password: [`Refusal::PasswordLocked`], [`Refusal::PasswordChanged`], [`Refusal::WrongPassword`]; for a bill
+//! 7. the password: [`Refusal::PasswordLocked`], [`Refusal::PasswordChanged`], [`Refusal::WrongPassword`]; for a bill
 //!    without a password: [`Refusal::PasswordLocked`], [`Refusal::PasswordNeeded`]
+//! 8. the account: [`Refusal::AccountNotFound`], [`Refusal::AccountKindUnsupported`]
 //! 9. the account's status: [`Refusal::AccountPending`], [`Refusal::AccountFrozen`], [`Refusal::AccountClosed`]
 //! 10. the account's limits, or for a bill the bill limits: [`Refusal::PerPaymentLimitExceeded`], then
 //!     [`Refusal::DailyLimitExceeded`]
@@ -116,6 +118,12 @@ fn check_purchase(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> 
     if from_vault && !pin_cards::reservation::has_in_stock(state, product.id, purchase.quantity) {
         return Err(Refusal::OutOfStock);
     }
+    if from_vault
+        && matches!(purchase.kind, PurchaseKind::Confirmed(_))
+        && !pin_cards::reservation::may_reserve_unconfirmed(state, product.id, purchase.quantity)
+    {
+        return Err(Refusal::PasswordNeeded);
+    }
     bills::queries::check_bill(state, terms, purchase.kind.bill().as_ref())?;
     shipping::steps::check_recipient(terms, purchase.kind.recipient())?;
     if matches!(purchase.kind, PurchaseKind::Code(_)) && terms.application != Application::PayPerUse {
@@ -165,7 +173,7 @@ fn place_local_for_confirmation(
     quote: &Quote,
     terms: ConfirmationRequest,
 ) -> Result<Outcome, Refusal> {
-    confirmation::request::check_confirmable(state, purchase.msisdn, purchase.account, quote.amount)?;
+    confirmation::request::check_confirmable(state, purchase.msisdn)?;
 
     // All checks have passed; nothing below may fail.
     let mut order = new_order(state, purchase, quote);

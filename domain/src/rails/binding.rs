@@ -14,7 +14,7 @@ use crate::accounts::Language;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::accounts::open_account::OpenAccount;
 use crate::accounts::password::{PasswordCheck, PasswordVerifier};
-use crate::accounts::{AccountKind, AccountStatus, Tier, movement, open_account};
+use crate::accounts::{AccountKind, AccountStatus, Attempt, Tier, attempts, movement, open_account};
 use crate::base::ids::{BindingId, EffectId, Msisdn, RailName, TopUpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -140,12 +140,14 @@ pub struct ConfirmBinding {
 /// Confirms the waiting binding and opens an account funded by its card.
 ///
 /// # Errors
-/// In this order: [`Refusal::BindingNotFound`]; [`Refusal::WrongCode`], which counts as a failed attempt; then the
-/// errors of opening an account.
+/// In this order: [`Refusal::BindingNotFound`]; [`Refusal::SmsCodesLocked`]; [`Refusal::WrongCode`], which counts as a
+/// failed attempt; then the errors of opening an account.
 pub(crate) fn confirm_binding(state: &mut State, command: &ConfirmBinding) -> Result<Outcome, Refusal> {
     let binding = state.waiting_binding(command.msisdn).ok_or(Refusal::BindingNotFound)?;
     let (id, code_matches) = (binding.id, binding.code == command.code);
+    attempts::check(state, command.msisdn, Attempt::BindingCode, 1)?;
     if !code_matches {
+        attempts::count(state, command.msisdn, Attempt::BindingCode);
         let row = state.rails.bindings.get_mut(&id).expect("just found");
         row.failed_codes += 1;
         let last = row.failed_codes >= CODE_FAILURES_MAX;

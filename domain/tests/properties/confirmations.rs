@@ -10,8 +10,8 @@ use mpss_domain::orders::confirmation::{CODE_FAILURES_MAX, CONFIRM_WITHIN_MS, Co
 use mpss_domain::orders::paid::RESERVED_MS;
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{
-    Channel, Command, LogTime, Money, OrderId, OrderStatus, Outcome, PaymentId, PaymentStatus, ProductId, Purchase,
-    Refusal, ReversalId, Scope,
+    BusinessDay, Channel, Command, LogTime, Money, OrderId, OrderStatus, Outcome, PaymentId, PaymentStatus, ProductId,
+    Purchase, Refusal, ReversalId, Scope,
 };
 use proptest::prelude::*;
 
@@ -114,6 +114,10 @@ struct Fixture {
     product: ProductId,
     requests: Vec<ModelConfirmation>,
     serial: u16,
+    /// Confirmations without a reply, by payer and day.
+    unanswered: BTreeMap<(u64, BusinessDay), usize>,
+    /// Comparisons with a wrong code, by payer and day.
+    compared: BTreeMap<(u64, BusinessDay), usize>,
 }
 
 impl Fixture {
@@ -125,7 +129,7 @@ impl Fixture {
             let account = world.open(msisdn(44, payer), Some((1_000, 1_000)));
             world.top_up(account, 100);
         }
-        Self { world, product, requests: Vec::new(), serial: 0 }
+        Self { world, product, requests: Vec::new(), serial: 0, unanswered: BTreeMap::new(), compared: BTreeMap::new() }
     }
 
     /// Returns a subscriber's available balance: the top-up less the amounts held, paid or delivered.
@@ -142,9 +146,9 @@ impl Fixture {
         })
     }
 
-    fn may_request(&self, payer: u64, pieces: u32) -> Result<(), Refusal> {
-        if self.available(payer) < i64::from(pieces) * PRICE {
-            return Err(Refusal::InsufficientFunds);
+    fn may_request(&self, payer: u64) -> Result<(), Refusal> {
+        if self.unanswered.get(&self.today(payer)) == Some(&20) {
+            return Err(Refusal::SmsLimitReached);
         }
         if self.open(payer).count() >= OPEN_MAX { Err(Refusal::ConfirmationsOpen) } else { Ok(()) }
     }
@@ -152,6 +156,10 @@ impl Fixture {
     /// Returns the confirmation code of a payment.
     fn code_of(&self, payment: PaymentId) -> u32 {
         self.world.state.confirmation(payment).expect("it was requested").code
+    }
+
+    fn today(&self, payer: u64) -> (u64, BusinessDay) {
+        (payer, self.now().business_day())
     }
 
     fn now(&self) -> LogTime {
@@ -174,7 +182,7 @@ impl Fixture {
                     password_check: None,
                     kind: command::PurchaseKind::Confirmed(ConfirmationRequest { code: pieces, reserve }),
                 };
-                let may = self.may_request(payer, pieces);
+                let may = self.may_request(payer);
                 match (self.world.submit(Command::PlaceOrder(purchase)), may) {
                     (Outcome::Order(order), Ok(())) => {
                         let payment = self.world.state.order(order).expect("accepted").payment;
@@ -206,7 +214,7 @@ impl Fixture {
                         confirmation: ConfirmationRequest { code: pieces, reserve },
                     },
                 };
-                let may = self.may_request(payer, pieces);
+                let may = self.may_request(payer);
                 match (self.world.submit(Command::Pay(Box::new(request.clone()))), may) {
                     (Outcome::ConfirmationRequested(id), Ok(())) => {
                         prop_assert_eq!(id, payment);
@@ -296,16 +304,28 @@ impl Fixture {
     }
 
     fn note(&mut self, payer: u64, pieces: u32, reserve: bool, payment: PaymentId, order: OrderId, here: bool) {
-        let code = self.code_of(payment);
+        let (code, today) = (self.code_of(payment), self.today(payer));
+        *self.unanswered.entry(today).or_default() += 1;
         let status = ModelStatus::Requested { wrong: 0, until: self.now().plus_ms(CONFIRM_WITHIN_MS) };
         self.requests.push(ModelConfirmation { payer, code, pieces, reserve, payment, order, here, status });
     }
 
     fn reply(&mut self, payer: u64, code: u32, agreed: bool) -> Result<(), TestCaseError> {
-        let outcome = self.world.submit(Command::Confirm(command::Confirm { msisdn: msisdn(44, payer), code, agreed }));
+        let outcome = self.world.submit(Command::Confirm(command::Confirm {
+            msisdn: msisdn(44, payer),
+            order: None,
+            code,
+            agreed,
+        }));
         let now = self.now();
         if self.open(payer).next().is_none() {
             prop_assert_eq!(outcome, Outcome::Refused(Refusal::NothingToConfirm));
+            return Ok(());
+        }
+        let today = self.today(payer);
+        let compared = self.compared.get(&today).copied().unwrap_or(0) + self.open(payer).count();
+        if compared > 15 {
+            prop_assert_eq!(outcome, Outcome::Refused(Refusal::SmsCodesLocked));
             return Ok(());
         }
         let has_code = |requested: &ModelConfirmation| {
@@ -315,6 +335,7 @@ impl Fixture {
         };
         let Some(which) = self.requests.iter().position(has_code) else {
             prop_assert_eq!(outcome, Outcome::Refused(Refusal::WrongCode));
+            self.compared.insert(today, compared);
             for requested in self.requests.iter_mut().filter(|requested| requested.payer == payer) {
                 if let ModelStatus::Requested { wrong, until } = requested.status {
                     let wrong = wrong + 1;
@@ -327,6 +348,7 @@ impl Fixture {
             }
             return Ok(());
         };
+        self.unanswered.entry(today).and_modify(|count| *count = count.saturating_sub(1));
         let funds = self.available(payer);
         let requested = &mut self.requests[which];
         let enough = funds >= i64::from(requested.pieces) * PRICE;

@@ -23,6 +23,7 @@ mod replay;
 mod sms_status;
 mod sms_wording;
 mod staff;
+mod subscriber_proof;
 mod tickets;
 mod upp;
 mod versions;

@@ -78,9 +78,8 @@ const FAULTS: [(u8, Fault); 19] = [
             }
         }),
     ),
-    (8, ("account_not_found", |a| a.account = AccountSelector::Kind(mpss_domain::AccountKind::Bank))),
     (
-        9,
+        8,
         ("password_locked", |a| {
             let account = a.world.state.select_account(a.buyer, STORED_VALUE).map(|account| account.id);
             for _ in 0..5 {
@@ -93,8 +92,9 @@ const FAULTS: [(u8, Fault); 19] = [
             }
         }),
     ),
-    (10, ("password_changed", |a| a.password_check.verifier_version = 7)),
-    (11, ("wrong_password", |a| a.password_check.matches = false)),
+    (9, ("password_changed", |a| a.password_check.verifier_version = 7)),
+    (10, ("wrong_password", |a| a.password_check.matches = false)),
+    (11, ("account_not_found", |a| a.account = AccountSelector::Kind(mpss_domain::AccountKind::Bank))),
     (
         12,
         ("account_frozen", |a| {
@@ -230,9 +230,9 @@ fn roaming_payment_with_two_faults_returns_earlier_refusal() {
         ("amount_out_of_range", |_, pay| pay.amount = Money::ZERO),
         ("wrong_platform_for_scope", |_, pay| pay.scope = Scope::National),
         ("not_visible", |_, pay| pay.location = province(44)),
-        ("account_not_found", |_, pay| pay.account = AccountSelector::Kind(mpss_domain::AccountKind::Bank)),
         ("password_changed", |_, pay| pay.password_check = PasswordCheck { verifier_version: 7, matches: false }),
         ("wrong_password", |_, pay| pay.password_check = WRONG),
+        ("account_not_found", |_, pay| pay.account = AccountSelector::Kind(mpss_domain::AccountKind::Bank)),
         ("account_frozen", |world, pay| {
             let account = world.state.select_account(pay.msisdn, STORED_VALUE).expect("opened").id;
             world.submit(Command::FreezeAccount(command::FreezeAccount {

@@ -4,7 +4,7 @@
 //! request-confirm o1 buyer=alice product=ticket quantity=2 code=111111      an SP or web page initiates; `reserve` only holds
 //! request-confirm-for p1 payer=alice amount=10.00 code=222222               another province requests a confirmation
 //! agree alice code=111111                                       the subscriber confirms
-//! disagree alice code=111111
+//! disagree alice code=111111 order=o1
 //! charge o1 quantity=1                                          the SP charges the reservation
 //! see-confirmations alice o1,p1                                         the pending confirmations
 //! ```
@@ -58,6 +58,7 @@ impl Runner {
             }),
             command => Command::Confirm(command::Confirm {
                 msisdn: self.msisdn(step.name(0)?)?,
+                order: step.get("order").map(|name| self.order(name)),
                 code,
                 agreed: command == "agree",
             }),

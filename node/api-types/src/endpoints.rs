@@ -180,8 +180,13 @@ pub fn order(id: &str) -> Request<OrderResponse> {
 }
 
 /// Confirms or declines a purchase with the code sent by SMS.
-pub fn confirm_order(msisdn: &str, code: &str, decision: &str) -> Request<ConfirmationResponse> {
-    let body = ConfirmOrderRequest { msisdn: msisdn.into(), code: code.into(), decision: decision.into() };
+pub fn confirm_order(msisdn: &str, order: &str, code: &str, decision: &str) -> Request<ConfirmationResponse> {
+    let body = ConfirmOrderRequest {
+        msisdn: msisdn.into(),
+        order_id: Some(order.into()),
+        code: code.into(),
+        decision: decision.into(),
+    };
     Request::at("POST", &["confirmations"]).json(body)
 }
 

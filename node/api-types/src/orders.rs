@@ -114,6 +114,10 @@ pub struct ConfirmOrderRequest<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "18912345678")]
     pub msisdn: Str<'a>,
+    /// The order that the code is for. Required unless the request has a channel's token.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "O20260101120000000-44-00001")]
+    pub order_id: Option<Str<'a>>,
     /// The six-digit code sent by SMS.
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]

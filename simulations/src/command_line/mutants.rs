@@ -8,12 +8,14 @@ pub(super) fn names() -> Vec<&'static str> {
     use mpss_domain::base::mutant::Mutant;
 
     // Domain tests cover these. The first needs a recharge platform that stays silent past its timeout, but in the
-    // simulation every system responds eventually. The others need a restore.
+    // simulation every system responds eventually. The others need a restore or an attacker.
     let excluded = [
         Mutant::RechargeLostAfterTimeout,
         Mutant::NumbersNotFenced,
         Mutant::PayoutsNotHeld,
         Mutant::LostPayoutNotDeducted,
+        Mutant::SmsCodesUnlimited,
+        Mutant::AccountRevealedBeforeProof,
         // These need a dishonest employee.
         Mutant::PoolFundedAlone,
         Mutant::PayoutRedirectedAlone,

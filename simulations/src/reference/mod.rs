@@ -96,6 +96,8 @@ pub struct Reference {
     policy: Policy,
     plan: NumberPlan,
     subscribers: BTreeMap<Msisdn, SubscriberModel>,
+    /// Times of the password attempts for numbers that have no password.
+    guesses: BTreeMap<Msisdn, Vec<LogTime>>,
     wallets: BTreeMap<AccountId, Wallet>,
     frozen: BTreeSet<AccountId>,
     sps: BTreeMap<SpId, Sp>,
@@ -148,6 +150,7 @@ impl Reference {
             policy: Policy::default(),
             plan: NumberPlan::default(),
             subscribers: BTreeMap::new(),
+            guesses: BTreeMap::new(),
             wallets: BTreeMap::new(),
             frozen: BTreeSet::new(),
             sps: BTreeMap::new(),

@@ -41,8 +41,27 @@ impl Reference {
     /// Checks the password for a session. A lock is recorded on the subscriber's newest account.
     pub(super) fn sign_in(&mut self, msisdn: Msisdn, check_result: PasswordCheck) -> Result<Outcome, Refusal> {
         self.check_at_home(msisdn)?;
-        let newest = self.subscribers.get(&msisdn).and_then(|subscriber| subscriber.accounts.last());
-        self.check_password(msisdn, *newest.ok_or(Refusal::AccountNotFound)?, check_result).map(|()| Outcome::Done)
+        self.check_password_of(msisdn, check_result).map(|()| Outcome::Done)
+    }
+
+    /// Checks the password of any number. Without a subscriber every password is wrong, and the number locks too.
+    pub(super) fn check_password_of(&mut self, msisdn: Msisdn, check_result: PasswordCheck) -> Result<(), Refusal> {
+        if let Some(&newest) = self.subscribers.get(&msisdn).and_then(|subscriber| subscriber.accounts.last()) {
+            return self.check_password(msisdn, newest, check_result);
+        }
+        self.check_unlocked(msisdn)?;
+        self.guesses.entry(msisdn).or_default().push(self.now);
+        Err(Refusal::WrongPassword)
+    }
+
+    /// Checks that wrong passwords have not locked a number today.
+    pub(super) fn check_unlocked(&self, msisdn: Msisdn) -> Result<(), Refusal> {
+        let today = self.guesses.get(&msisdn).into_iter().flatten().filter(|at| day_of(**at) == day_of(self.now));
+        let is_locked = match self.subscribers.get(&msisdn) {
+            Some(subscriber) => self.now < subscriber.locked_until,
+            None => today.count() >= usize::from(self.policy.password_failures_max),
+        };
+        if is_locked { Err(Refusal::PasswordLocked(next_day(self.now))) } else { Ok(()) }
     }
 
     /// Checks the password and returns the owner of the account.

@@ -181,7 +181,7 @@ impl Reference {
         self.products.get(&product).and_then(|product| product.versions.last())
     }
 
-    /// Runs the checks of the home province, from the account on.
+    /// Runs the checks of the home province, from the password on.
     pub(super) fn check_payer(
         &mut self,
         msisdn: Msisdn,
@@ -193,8 +193,16 @@ impl Reference {
             AccountSelector::Id(id) => Some(id),
             AccountSelector::Kind(kind) => self.newest_account(msisdn, kind),
         };
-        let id = named.ok_or(Refusal::AccountNotFound)?;
-        let wallet = self.wallets.get(&id).filter(|wallet| wallet.msisdn == msisdn).ok_or(Refusal::AccountNotFound)?;
+        let Some(id) = named.filter(|id| self.wallets.get(id).is_some_and(|wallet| wallet.msisdn == msisdn)) else {
+            // Only the password reveals that the account is missing.
+            return match by {
+                Authorization::Password(check_result) | Authorization::Bill(_, Some(check_result)) => {
+                    self.check_password_of(msisdn, check_result).and(Err(Refusal::AccountNotFound))
+                }
+                Authorization::Bill(_, None) => self.check_unlocked(msisdn).and(Err(Refusal::PasswordNeeded)),
+            };
+        };
+        let wallet = &self.wallets[&id];
         if wallet.kind != AccountKind::StoredValue {
             return Err(Refusal::AccountKindUnsupported);
         }

@@ -26,6 +26,12 @@ pub(crate) fn has_in_stock(state: &State, product: ProductId, quantity: u32) -> 
     skips_stock_check(state) || for_sale(state, product, quantity).len() == quantity as usize
 }
 
+/// Returns `true` if at most half of the unsold cards would be reserved after `quantity` more. Any caller can place an
+/// order that awaits confirmation, so such orders must not take the whole stock.
+pub(crate) fn may_reserve_unconfirmed(state: &State, product: ProductId, quantity: u32) -> bool {
+    state.pin_cards.stocks.get(&product).is_some_and(|stock| stock.reserved + 2 * u64::from(quantity) <= stock.in_stock)
+}
+
 /// Returns the next cards to sell, by expiry and then loading order. Skips expired cards whose timer has not fired yet.
 fn for_sale(state: &State, product: ProductId, quantity: u32) -> Vec<CardSerial> {
     let first = (product, state.now.business_day(), CardSerial(0));

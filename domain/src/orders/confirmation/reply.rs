@@ -1,9 +1,9 @@
 //! 二次确认, purchase confirmation: the subscriber's reply, expiry and cancellation.
 
 use crate::accounts::movement::OpenOrders;
-use crate::accounts::payer;
 use crate::accounts::payer::{Authorization, Debit};
-use crate::base::ids::{Msisdn, PaymentId, ReversalId};
+use crate::accounts::{Attempt, attempts, payer};
+use crate::base::ids::{Msisdn, OrderId, PaymentId, ReversalId};
 use crate::base::refusal::Refusal;
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
@@ -22,6 +22,8 @@ use serde::{Deserialize, Serialize};
 pub struct Confirm {
     /// The phone number that sent the reply.
     pub msisdn: Msisdn,
+    /// The order that the code is for. With `None`, as in a reply by SMS, the code selects the order.
+    pub order: Option<OrderId>,
     /// The confirmation code as the subscriber sent it back: six digits.
     pub code: u32,
     /// `true` if the subscriber agrees, `false` if the subscriber declines.
@@ -31,19 +33,31 @@ pub struct Confirm {
 /// Applies the subscriber's reply to the confirmation that has this code.
 ///
 /// # Errors
-/// In this order: those of [`home_check::check_home_is_here`]; [`Refusal::NothingToConfirm`]; [`Refusal::WrongCode`],
-/// counted against all open confirmations of the subscriber; [`Refusal::ConfirmationExpired`]. If the subscriber
-/// agrees, steps 7 to 11 of [`crate::orders::purchase`] follow, with only [`Refusal::PasswordLocked`] in step 8; a
+/// In this order: those of [`home_check::check_home_is_here`]; [`Refusal::NothingToConfirm`]; [`Refusal::SmsCodesLocked`];
+/// [`Refusal::WrongCode`], counted against each confirmation that it was compared with;
+/// [`Refusal::ConfirmationExpired`]. If the subscriber
+/// agrees, steps 7 to 11 of [`crate::orders::purchase`] follow, with only [`Refusal::PasswordLocked`] in step 7; a
 /// refusal there declines the order.
-pub(crate) fn confirm(state: &mut State, &Confirm { msisdn, code, agreed }: &Confirm) -> Result<Outcome, Refusal> {
+pub(crate) fn confirm(
+    state: &mut State,
+    &Confirm { msisdn, order, code, agreed }: &Confirm,
+) -> Result<Outcome, Refusal> {
     home_check::check_home_is_here(state, msisdn)?;
-    if state.confirmations_of(msisdn).next().is_none() {
+    let open: Vec<Confirmation> =
+        state.confirmations_of(msisdn).filter(|row| order.is_none_or(|order| row.order == order)).cloned().collect();
+    if open.is_empty() {
         return Err(Refusal::NothingToConfirm);
     }
-    let Some(row) = state.confirmations_of(msisdn).find(|row| row.code == code).cloned() else {
-        count_wrong_code(state, msisdn);
+    // The limits are separate, so that anonymous guesses do not block the subscriber's reply by SMS.
+    let attempt = if order.is_some() { Attempt::OrderCode } else { Attempt::ReplyCode };
+    attempts::check(state, msisdn, attempt, open.len())?;
+    let Some(row) = open.iter().find(|row| row.code == code).cloned() else {
+        for row in open {
+            count_wrong_code(state, row, attempt);
+        }
         return Err(Refusal::WrongCode);
     };
+    attempts::release(state, msisdn, Attempt::ConfirmationSms);
     if row.until <= state.now {
         close_confirmation(state, &row, Refusal::ConfirmationExpired);
         return Err(Refusal::ConfirmationExpired);
@@ -139,16 +153,14 @@ fn remove_confirmation(state: &mut State, row: &Confirmation) {
     state.entry.digest.feed(&row.payment);
 }
 
-/// Counts a wrong code against all open confirmations of the subscriber, to limit guessing.
-fn count_wrong_code(state: &mut State, msisdn: Msisdn) {
-    let open: Vec<PaymentId> = state.confirmations_of(msisdn).map(|row| row.payment).collect();
-    for payment in open {
-        let row = state.orders.confirmations.rows.get_mut(&payment).expect("just found");
-        row.failed_codes += 1;
-        let row = row.clone();
-        state.entry.digest.feed(&row);
-        if row.failed_codes >= CODE_FAILURES_MAX {
-            close_confirmation(state, &row, Refusal::ConfirmationRefused);
-        }
+/// Counts a wrong code against a confirmation and against the daily limit of its number.
+fn count_wrong_code(state: &mut State, mut row: Confirmation, attempt: Attempt) {
+    attempts::count(state, row.msisdn, attempt);
+    row.failed_codes += 1;
+    state.entry.digest.feed(&row);
+    if row.failed_codes >= CODE_FAILURES_MAX {
+        close_confirmation(state, &row, Refusal::ConfirmationRefused);
+    } else {
+        state.orders.confirmations.rows.insert(row.payment, row);
     }
 }

@@ -1,10 +1,7 @@
 //! 二次确认, purchase confirmation: the request to the subscriber.
 
-use crate::accounts::AccountSelector;
-use crate::accounts::payer;
-use crate::accounts::payer::Authorization;
+use crate::accounts::{Attempt, attempts};
 use crate::base::ids::Msisdn;
-use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::orders::confirmation::{CONFIRM_WITHIN_MS, Confirmation, ConfirmationRequest, OPEN_MAX};
 use crate::orders::pay_request::PayRequest;
@@ -14,18 +11,17 @@ use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
 
-/// Checks that a confirmation may be requested, so that no SMS is sent for a payment that would be refused anyway.
+/// Checks that a confirmation may be requested. The caller has proved nothing, so the result must not depend on the
+/// number's accounts; they are checked when the code arrives.
 ///
 /// # Errors
-/// Steps 7 to 11 of [`crate::orders::purchase`], with only [`Refusal::PasswordLocked`] in step 8; then
-/// [`Refusal::ConfirmationsOpen`].
-pub(crate) fn check_confirmable(
-    state: &mut State,
-    msisdn: Msisdn,
-    account: AccountSelector,
-    amount: Money,
-) -> Result<(), Refusal> {
-    payer::check_payer(state, msisdn, account, Authorization::Consent, amount)?;
+/// [`Refusal::SmsLimitReached`], then [`Refusal::ConfirmationsOpen`].
+pub(crate) fn check_confirmable(state: &State, msisdn: Msisdn) -> Result<(), Refusal> {
+    #[cfg(feature = "mutants")]
+    if state.is_mutant(crate::base::mutant::Mutant::AccountRevealedBeforeProof) && state.subscriber(msisdn).is_none() {
+        return Err(Refusal::AccountNotFound);
+    }
+    attempts::check(state, msisdn, Attempt::ConfirmationSms, 1)?;
     if state.confirmations_of(msisdn).count() >= OPEN_MAX { Err(Refusal::ConfirmationsOpen) } else { Ok(()) }
 }
 
@@ -39,7 +35,7 @@ pub(crate) fn request_for_province(
     merchant: &str,
     terms: ConfirmationRequest,
 ) -> Result<Outcome, Refusal> {
-    check_confirmable(state, request.msisdn, request.account, request.amount)?;
+    check_confirmable(state, request.msisdn)?;
     let row = Confirmation {
         payment: request.payment,
         order: request.order,
@@ -59,8 +55,8 @@ pub(crate) fn request_for_province(
     Ok(Outcome::ConfirmationRequested(payment))
 }
 
-/// Stores a confirmation and sends its SMS. The code is incremented until it is unique among the subscriber's open
-/// confirmations, so that it identifies the purchase.
+/// Stores a confirmation and, if the number is a subscriber's, sends its SMS. The code is incremented until it is unique
+/// among the number's open confirmations, so that it identifies the purchase.
 pub(crate) fn request_confirmation(state: &mut State, row: Confirmation, merchant: &str) {
     let open: Vec<u32> = state.confirmations_of(row.msisdn).map(|row| row.code).collect();
     let mut code = row.code % 1_000_000;
@@ -71,19 +67,22 @@ pub(crate) fn request_confirmation(state: &mut State, row: Confirmation, merchan
     state.timers.insert(Timer::new(row.until, TimerKind::ConfirmationExpiry(row.payment)), ());
     state.entry.digest.feed(&row);
     let Confirmation { msisdn, amount, until, reserve, .. } = row;
-    sms::notify::notify_number(
-        state,
-        msisdn,
-        SmsContent::ConfirmPurchase {
-            order: row.order,
-            merchant: merchant.to_owned(),
-            title: row.title.clone(),
-            amount,
-            code,
-            until,
-            reserve,
-        },
-    );
+    attempts::count(state, msisdn, Attempt::ConfirmationSms);
+    if state.subscriber(msisdn).is_some() {
+        sms::notify::notify(
+            state,
+            msisdn,
+            SmsContent::ConfirmPurchase {
+                order: row.order,
+                merchant: merchant.to_owned(),
+                title: row.title.clone(),
+                amount,
+                code,
+                until,
+                reserve,
+            },
+        );
+    }
     let rows = &mut state.orders.confirmations;
     rows.by_msisdn.insert((msisdn, row.payment), ());
     rows.rows.insert(row.payment, row);

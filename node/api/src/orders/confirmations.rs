@@ -4,7 +4,7 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use mpss_api_types::{ConfirmOrderRequest, ConfirmationResponse};
-use mpss_domain::Outcome;
+use mpss_domain::{OrderId, Outcome};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 
@@ -21,7 +21,8 @@ const DECISIONS: [(&str, bool); 2] = [("agree", true), ("refuse", false)];
 
 /// Confirm or decline a purchase (二次确认).
 ///
-/// Requires the code from the confirmation SMS. Three wrong codes decline all of the subscriber's pending purchases.
+/// Requires the code from the confirmation SMS. Three wrong codes decline the order. After ten in a day,
+/// the number's orders can be confirmed only by SMS, by voice or through a channel.
 #[utoipa::path(
     post, path = "/v1/confirmations", tag = "orders", operation_id = "confirm_purchase",
     request_body = ConfirmOrderRequest<'_>,
@@ -31,14 +32,19 @@ pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> Ha
     let key = call.key()?;
     let input: ConfirmOrderRequest<'_> = call.json()?;
     let msisdn = field::msisdn("msisdn", input.msisdn.as_str())?;
-    let code = code_of(input.code.reveal())?;
+    let code = field::sms_code("code", input.code.reveal())?;
     let agreed = field::choice("decision", input.decision.as_str(), &DECISIONS)?;
+    let order = input.order_id.as_ref().map(|id| field::id::<OrderId>("order_id", id.as_str())).transpose()?;
+    // A wrong code without an order counts against all orders of the number. A forwarding node has made this check.
+    if order.is_none() && call.caller.principal().is_none() && !call.is_forwarded() {
+        return Err(Problem::field(ErrorCode::MissingField, "order_id", "required without a channel's token"));
+    }
     api.admit(msisdn.number())?;
     if let Some(owner) = api.remote_home(msisdn)? {
         return api.forward(&call, owner).await;
     }
     // The request id covers the code, so that another code under the same key is a different request.
-    let reply = api.home.confirm(call.request(key, &(&input, code)), msisdn, code, agreed).await?;
+    let reply = api.home.confirm(call.request(key, &(&input, code)), msisdn, order, code, agreed).await?;
     let Outcome::ConfirmationReply(choice) = &reply.outcome else { return Err(unexpected(&reply)) };
     let body = ConfirmationResponse {
         order_id: choice.order.to_string(),
@@ -48,10 +54,4 @@ pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> Ha
         log_index: reply.index,
     };
     Ok(response::changed(StatusCode::CREATED, &body, &reply))
-}
-
-fn code_of(digits: &str) -> Result<u32, Problem> {
-    let six = digits.len() == 6 && digits.bytes().all(|byte| byte.is_ascii_digit());
-    let code = six.then(|| digits.parse().ok()).flatten();
-    code.ok_or_else(|| Problem::field(ErrorCode::InvalidValue, "code", "six digits"))
 }

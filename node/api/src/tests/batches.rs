@@ -139,5 +139,5 @@ async fn batch_counts_against_address_rate_limit() {
     let names = outcomes(
         &execute(&client.router_for(crate::Listener::Public), TestRequest::post(PATH, "k", &guesses)).await.is(200),
     );
-    assert_eq!((names[0].as_str(), names[199].as_str()), ("account_not_found", "too_many_requests"));
+    assert_eq!((names[0].as_str(), names[199].as_str()), ("wrong_password", "too_many_requests"));
 }

@@ -20,8 +20,8 @@ fn without_password(last: u64, product: &str) -> Value {
     body
 }
 
-pub(super) fn confirmation(last: u64, code: &str, decision: &str) -> Value {
-    json!({"msisdn": local(last).to_string(), "code": code, "decision": decision})
+pub(super) fn confirmation(order: &str, code: &str, decision: &str) -> Value {
+    json!({"msisdn": local(1).to_string(), "order_id": order, "code": code, "decision": decision})
 }
 
 impl TestApi {
@@ -49,17 +49,21 @@ async fn confirmation_code_pays_once() {
     let requested = api.post("/v1/orders", "request-1", without_password(1, &product)).await.is(201);
     assert_eq!(requested.json()["order_id"], json!(order), "the same request, the same order");
     let code = api.code_sent();
-    let reported = api.post("/v1/confirmations", "yes", confirmation(1, &code, "agree")).await.is(201);
+    let reported = api.post("/v1/confirmations", "yes", confirmation(&order, &code, "agree")).await.is(201);
     let body = reported.json();
     assert_eq!(
         (&body["order_id"], &body["amount"], &body["decision"]),
         (&json!(order), &json!("1.00"), &json!("agree"))
     );
     assert_eq!(api.status(&order).await, "delivering");
-    let again = api.post("/v1/confirmations", "yes", confirmation(1, &code, "agree")).await.is(201);
+    let again = api.post("/v1/confirmations", "yes", confirmation(&order, &code, "agree")).await.is(201);
     assert_eq!(again.bytes, reported.bytes, "the response is replayed");
-    api.post("/v1/confirmations", "more", confirmation(1, &code, "agree")).await.problem(422, "nothing_to_confirm");
-    api.post("/v1/confirmations", "yes", confirmation(1, "999999", "agree")).await.problem(422, "duplicate_request");
+    api.post("/v1/confirmations", "more", confirmation(&order, &code, "agree"))
+        .await
+        .problem(422, "nothing_to_confirm");
+    api.post("/v1/confirmations", "yes", confirmation(&order, "999999", "agree"))
+        .await
+        .problem(422, "duplicate_request");
     assert_eq!(api.get(&format!("/v1/accounts/{account}")).await.is(200).json()["balance"], "9.00");
 }
 
@@ -70,17 +74,19 @@ async fn refusal_and_wrong_codes_move_no_money() {
     let product = api.product(Scope::Local).await;
     let refused = api.place_unconfirmed("refused", 1, &product).await;
     let code = api.code_sent();
-    api.post("/v1/confirmations", "no", confirmation(1, &code, "refuse")).await.is(201);
+    api.post("/v1/confirmations", "no", confirmation(&refused, &code, "refuse")).await.is(201);
     assert_eq!(api.status(&refused).await, "declined");
     let guessed = api.place_unconfirmed("guessed", 1, &product).await;
     let right: u32 = api.code_sent().parse().unwrap();
     for wrong in 1..=3 {
         let wrong_code = format!("{:06}", (right + wrong) % 1_000_000);
         let key = format!("guess-{wrong}");
-        api.post("/v1/confirmations", &key, confirmation(1, &wrong_code, "agree")).await.problem(422, "wrong_code");
+        api.post("/v1/confirmations", &key, confirmation(&guessed, &wrong_code, "agree"))
+            .await
+            .problem(422, "wrong_code");
     }
     assert_eq!(api.status(&guessed).await, "declined");
-    api.post("/v1/confirmations", "late", confirmation(1, &format!("{right:06}"), "agree"))
+    api.post("/v1/confirmations", "late", confirmation(&guessed, &format!("{right:06}"), "agree"))
         .await
         .problem(422, "nothing_to_confirm");
     assert_eq!(api.get(&format!("/v1/accounts/{account}")).await.is(200).json()["balance"], "10.00");
@@ -106,12 +112,38 @@ async fn invalid_confirmation_names_the_field() {
         ("code", json!("12345"), "invalid_value"),
         ("code", json!("12345x"), "invalid_value"),
         ("decision", json!("perhaps"), "invalid_choice"),
+        ("order_id", json!("1"), "invalid_id"),
         ("msisdn", json!("1"), "invalid_msisdn"),
     ] {
-        let mut body = confirmation(1, "123456", "agree");
+        let mut body = confirmation("O20260101120000000-44-00001", "123456", "agree");
         body[field] = value;
         let response = api.post("/v1/confirmations", "bad", body).await;
         assert_eq!(response.status.as_u16(), 400, "{}", String::from_utf8_lossy(&response.bytes));
         assert_eq!((response.json()["code"].as_str(), response.json()["field"].as_str()), (Some(code), Some(field)));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn code_without_its_order_is_accepted_only_from_a_channel() {
+    let api = TestApi::open().await;
+    api.account(1, 10).await;
+    api.place_unconfirmed("order", 1, &api.product(Scope::Local).await).await;
+    let body = json!({"msisdn": local(1).to_string(), "code": api.code_sent(), "decision": "agree"});
+    api.post("/v1/confirmations", "a", body.clone()).await.problem(400, "missing_field");
+    api.post_as("dev-channel", "/v1/confirmations", "b", body).await.is(201);
+}
+
+#[tokio::test(start_paused = true)]
+async fn anonymous_requests_reveal_neither_account_nor_balance() {
+    let api = TestApi::open().await;
+    api.account(1, 10).await;
+    api.account(2, 0).await;
+    let product = api.product(Scope::Local).await;
+    for last in 1..=3 {
+        api.place_unconfirmed(&format!("order-{last}"), last, &product).await;
+        let mut guess = json!({"msisdn": local(last).to_string(), "payment_password": "123456"});
+        api.post("/v1/sessions", "session", guess.clone()).await.problem(422, "wrong_password");
+        guess["code"] = json!("000000");
+        api.post("/v1/bindings/confirm", "binding", guess).await.problem(400, "weak_password");
     }
 }

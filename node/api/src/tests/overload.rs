@@ -62,11 +62,11 @@ async fn rate_limit_of_one_subscriber_does_not_affect_others() {
             response.problem(429, "too_many_requests");
             assert_eq!((response.header("mpss-not-done"), response.header("retry-after")), (Some("1"), Some("1")));
         } else {
-            response.problem(422, "account_not_found");
+            response.problem(422, if n - slowed < 5 { "wrong_password" } else { "password_locked" });
         }
     }
     assert!((10..=18).contains(&slowed), "{slowed}");
-    api.post("/v1/orders", "other", purchase(2, &product)).await.problem(422, "account_not_found");
+    api.post("/v1/orders", "other", purchase(2, &product)).await.problem(422, "wrong_password");
 }
 
 #[tokio::test(start_paused = true)]

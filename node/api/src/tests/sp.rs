@@ -476,7 +476,7 @@ async fn sp_charge_waits_for_confirmation_and_its_result_is_an_event() {
     let known = api.as_sp(&partner, TestRequest::get("/v1/sp/requests/c1")).await.is(200).json();
     assert_eq!(known["order_id"], json!(order));
     let code = api.code_sent();
-    api.post("/v1/confirmations", "yes", confirmations::confirmation(1, &code, "agree")).await.is(201);
+    api.post("/v1/confirmations", "yes", confirmations::confirmation(&order, &code, "agree")).await.is(201);
     let shown = api.as_sp(&partner, TestRequest::get(requested.header("location").unwrap())).await.is(200).json();
     assert_eq!(shown["status"], "delivering");
 
@@ -488,7 +488,7 @@ async fn sp_charge_waits_for_confirmation_and_its_result_is_an_event() {
     let part = || TestRequest::post(path.clone(), "part", &json!({"quantity": 1}));
     api.as_sp(&other, part()).await.problem(404, "order_not_found");
     let code = api.code_sent();
-    api.post("/v1/confirmations", "yes-2", confirmations::confirmation(1, &code, "agree")).await.is(201);
+    api.post("/v1/confirmations", "yes-2", confirmations::confirmation(&reserved, &code, "agree")).await.is(201);
     let charged = api.as_sp(&partner, part()).await.is(200).json();
     assert_eq!((&charged["status"], &charged["amount"]), (&json!("delivering"), &json!("1.00")));
     let again = api.as_sp(&partner, charge(&partner.product, "c2", true)).await.is(201);
@@ -496,7 +496,13 @@ async fn sp_charge_waits_for_confirmation_and_its_result_is_an_event() {
 
     let requested = api.as_sp(&partner, charge(&partner.product, "c3", false)).await.is(201).json();
     let code = api.code_sent();
-    api.post("/v1/confirmations", "no", confirmations::confirmation(1, &code, "refuse")).await.is(201);
+    api.post(
+        "/v1/confirmations",
+        "no",
+        confirmations::confirmation(requested["order_id"].as_str().unwrap(), &code, "refuse"),
+    )
+    .await
+    .is(201);
     // Wait for the event after the third, because the journal store lags the log.
     let waited = TestRequest::get("/v1/sp/events?after=3").header("prefer", "wait=20");
     api.as_sp(&partner, waited).await.is(200);

@@ -23,7 +23,7 @@ async fn sp_charges_for_its_own_products_under_its_own_keys() {
     let request = || TestRequest::post("/v1/sp/charge-batches", "k", &lines);
     api.execute(request()).await.is(401);
     let response = api.as_sp(&partner, request()).await.is(200);
-    assert_eq!(outcomes(&response), ["awaiting_confirmation", "account_not_found", "product_not_found"]);
+    assert_eq!(outcomes(&response), ["awaiting_confirmation", "awaiting_confirmation", "product_not_found"]);
     assert_eq!(
         outcomes(&api.as_sp(&other, request()).await),
         ["product_not_found", "product_not_found", "awaiting_confirmation"]
@@ -57,5 +57,5 @@ async fn each_line_counts_against_sp_rate_limit() {
     let partner = api.partner(SpKeyAlgorithm::Ed25519, 1).await;
     let lines = batch((0..200).map(|last| (format!("k{last}"), charge(last, &partner.product))));
     let names = outcomes(&api.as_sp(&partner, TestRequest::post("/v1/sp/charge-batches", "k", &lines)).await.is(200));
-    assert_eq!((names[0].as_str(), names[199].as_str()), ("account_not_found", "too_many_requests"));
+    assert_eq!((names[0].as_str(), names[199].as_str()), ("awaiting_confirmation", "too_many_requests"));
 }

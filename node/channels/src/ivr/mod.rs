@@ -162,7 +162,7 @@ impl IvrEngine {
                 Ok((vec![PromptPart::Say(sentence)], Some(reply)))
             }
             CallOperation::Confirm { code, agreed } => {
-                let reply = self.home.confirm(request, caller, code, agreed).await?;
+                let reply = self.home.confirm(request, caller, None, code, agreed).await?;
                 Ok((confirmation_prompts(&reply.outcome), Some(reply)))
             }
         }

@@ -386,7 +386,7 @@ impl TestPeer {
     /// Replies to the subscriber's latest confirmation request.
     async fn confirm(&self, agreed: bool) {
         let code = self.node.context.replica.read(|state| state.confirmations_of(local(1)).last().unwrap().code);
-        self.node.home.confirm(self.node.request(), local(1), code, agreed).await.unwrap();
+        self.node.home.confirm(self.node.request(), local(1), None, code, agreed).await.unwrap();
     }
 }
 

@@ -3,7 +3,7 @@
 use mpss_domain::command;
 use mpss_domain::orders::confirmation::ConfirmationRequest;
 use mpss_domain::orders::pay_request::{PayRequest, PaymentKind};
-use mpss_domain::{Command, Msisdn, Outcome, Reply, State};
+use mpss_domain::{Command, Msisdn, OrderId, Outcome, Reply, State};
 
 use super::Home;
 use crate::caller::{Caller, CallerRequest};
@@ -37,7 +37,7 @@ impl Home {
         }
     }
 
-    /// Records the subscriber's yes or no to the purchase identified by `code`.
+    /// Records the subscriber's yes or no to `order` or, without one, to the purchase identified by `code`.
     ///
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.
@@ -45,9 +45,10 @@ impl Home {
         &self,
         request: CallerRequest,
         msisdn: Msisdn,
+        order: Option<OrderId>,
         code: u32,
         agreed: bool,
     ) -> Result<Reply, RequestError> {
-        self.propose(request, Command::Confirm(command::Confirm { msisdn, code, agreed })).await
+        self.propose(request, Command::Confirm(command::Confirm { msisdn, order, code, agreed })).await
     }
 }

@@ -114,8 +114,8 @@ impl Home {
     pub async fn open_account(&self, request: CallerRequest, params: OpenAccount) -> Result<Reply, RequestError> {
         let OpenAccount { msisdn, kind, tier, language, password, per_payment_limit, daily_limit } = params;
         self.home_of(msisdn)?;
-        let is_new = self.context.replica.read(|state| state.subscriber(msisdn).is_none());
-        if is_new && password.is_trivial(msisdn) {
+        // No current password is weak. Checking only new ones would reveal who is a subscriber.
+        if password.is_trivial(msisdn) {
             return Err(RequestError::weak_password("payment_password"));
         }
         let verifier = self.context.password_verifier.verifier(msisdn, &password, &*self.context.env.random);
@@ -274,8 +274,8 @@ impl Home {
     /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn confirm_binding(&self, request: CallerRequest, params: ConfirmBinding) -> Result<Reply, RequestError> {
         let ConfirmBinding { msisdn, code, password, per_payment_limit, daily_limit } = params;
-        let is_new = self.context.replica.read(|state| state.subscriber(msisdn).is_none());
-        if is_new && password.is_trivial(msisdn) {
+        // No current password is weak. Checking only new ones would reveal who is a subscriber.
+        if password.is_trivial(msisdn) {
             return Err(RequestError::weak_password("payment_password"));
         }
         let verifier = self.context.password_verifier.verifier(msisdn, &password, &*self.context.env.random);

@@ -156,7 +156,7 @@ impl SmsCommands {
         code: u32,
         agreed: bool,
     ) -> CommandResult {
-        let reply = self.home.confirm(request, msisdn, code, agreed).await?;
+        let reply = self.home.confirm(request, msisdn, None, code, agreed).await?;
         let Outcome::ConfirmationReply(confirmation) = reply.outcome else { return Ok(None) };
         if !confirmation.agreed {
             return Ok(Some(SmsReply::Confirmed(Keyword::No)));

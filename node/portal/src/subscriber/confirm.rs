@@ -14,12 +14,12 @@ pub(super) async fn decide(mut request: PageRequest) -> Response {
     };
     let number = own.msisdn.to_string();
     let decision = if request.form.get("decision") == "refuse" { "refuse" } else { "agree" };
-    let call = endpoints::confirm_order(&number, request.form.get("code"), decision);
+    let order = own.order.order_id.to_string();
+    let call = endpoints::confirm_order(&number, &order, request.form.get("code"), decision);
     let done = match request.idempotency_key(&number) {
         Ok(key) => request.api().call(call.with_key(key)).await,
         Err(problem) => Err(problem),
     };
-    let order = own.order.order_id.to_string();
     match done {
         Ok(confirmed) => {
             if !own.authenticated && confirmed.order_id == order {

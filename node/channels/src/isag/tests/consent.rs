@@ -12,7 +12,7 @@ impl Fixture {
             (all.len() == open).then(|| *all.last().unwrap())
         };
         let code = self.node.until("confirmation requested", pending_code).await;
-        let reply = self.node.home.confirm(self.node.request(), local(1), code, agreed).await.unwrap();
+        let reply = self.node.home.confirm(self.node.request(), local(1), None, code, agreed).await.unwrap();
         let Outcome::ConfirmationReply(confirmation) = reply.outcome else { panic!("{reply:?}") };
         confirmation.order
     }

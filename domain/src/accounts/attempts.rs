@@ -1,0 +1,60 @@
+//! Daily limits per phone number on sending and guessing SMS codes (`docs/decisions/0902-subscriber-proof.md`).
+//!
+//! Numbers without an account are counted too, so that a limit does not reveal who is a subscriber.
+
+use crate::accounts::Attempt;
+use crate::base::ids::Msisdn;
+use crate::base::refusal::Refusal;
+use crate::base::table::Table;
+use crate::base::time::BusinessDay;
+use crate::state::State;
+
+/// Number of expired rows that a write removes. A write adds at most one row, so expired rows do not accumulate.
+const PRUNED_PER_WRITE: usize = 4;
+
+/// Checks that `count` more attempts are within today's limit.
+///
+/// # Errors
+/// The refusal of this kind of attempt.
+pub(crate) fn check(state: &State, msisdn: Msisdn, attempt: Attempt, count: usize) -> Result<(), Refusal> {
+    #[cfg(feature = "mutants")]
+    if state.is_mutant(crate::base::mutant::Mutant::SmsCodesUnlimited) {
+        return Ok(());
+    }
+    let today = state.now.business_day();
+    let (max, refusal) = match attempt {
+        Attempt::ConfirmationSms => (20, Refusal::SmsLimitReached),
+        Attempt::OrderCode | Attempt::BindingCode => (10, Refusal::SmsCodesLocked),
+        Attempt::ReplyCode => (15, Refusal::SmsCodesLocked),
+        Attempt::Password => {
+            (usize::from(state.policy.password_failures_max), Refusal::PasswordLocked(today.next().start()))
+        }
+    };
+    let used = state.accounts.attempts.get(&(today, (msisdn, attempt))).copied().unwrap_or(0);
+    if usize::from(used) + count > max { Err(refusal) } else { Ok(()) }
+}
+
+/// Counts one attempt against today's limit.
+pub(crate) fn count(state: &mut State, msisdn: Msisdn, attempt: Attempt) {
+    let today = state.now.business_day();
+    prune(&mut state.accounts.attempts, today);
+    let used = state.accounts.attempts.get_or_insert_with((today, (msisdn, attempt)), || 0);
+    *used = used.saturating_add(1);
+    state.entry.digest.feed(&(msisdn, attempt, *used));
+}
+
+/// Returns one attempt to today's limit.
+pub(crate) fn release(state: &mut State, msisdn: Msisdn, attempt: Attempt) {
+    let key = (state.now.business_day(), (msisdn, attempt));
+    if let Some(used) = state.accounts.attempts.remove(&key).filter(|used| *used > 1) {
+        state.accounts.attempts.insert(key, used - 1);
+    }
+}
+
+/// Removes a few rows of the days before `today`.
+pub(super) fn prune<K: Ord + Copy, V: Clone>(table: &mut Table<(BusinessDay, K), V, 64>, today: BusinessDay) {
+    for _ in 0..PRUNED_PER_WRITE {
+        let Some(key) = table.first().map(|(key, _)| *key).filter(|key| key.0 < today) else { return };
+        table.remove(&key);
+    }
+}
