@@ -9,6 +9,7 @@ use crate::key::{Key, Kind};
 pub(crate) const KEYS: &[Key] = &[
     Key { path: "auth.mode", kind: Kind::OneOf(&["production", "development"]) },
     Key { path: "auth.local_only", kind: Kind::Boolean },
+    Key { path: "auth.verifying_channels", kind: Kind::AnyText },
     Key { path: "operator.client_certificate", kind: Kind::OneOf(&["off", "optional", "required"]) },
     Key { path: "operator.oidc.issuer", kind: Kind::UrlOrEmpty },
     Key { path: "operator.oidc.client_id", kind: Kind::AnyText },
@@ -25,9 +26,17 @@ pub struct AuthSettings {
     pub mode: AuthMode,
     /// If `true`, listeners without TLS reject requests that name another host or came through a proxy.
     pub local_only: bool,
+    /// Comma-separated names of the channels that open accounts without an SMS code.
+    pub verifying_channels: String,
 }
 
 impl AuthSettings {
+    /// Returns `true` if `verifying_channels` lists this channel.
+    #[must_use]
+    pub fn is_verifying_channel(&self, name: &str) -> bool {
+        self.verifying_channels.split(',').any(|listed| listed.trim() == name)
+    }
+
     /// Returns `true` in development mode.
     #[must_use]
     pub fn is_development(&self) -> bool {

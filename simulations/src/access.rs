@@ -26,6 +26,7 @@ pub(crate) fn settings(province: ProvinceId) -> [String; 4] {
         // Simulated SPs have neither addresses nor certificates.
         "outbound.webhook_exceptions = [\"*\"]".to_owned(),
         "auth.mode = \"production\"".to_owned(),
+        format!("auth.verifying_channels = {:?}", CHANNEL.name),
         format!("password.peppers.1 = \"{}\"", PEPPER.map(|byte| format!("{byte:02x}")).concat()),
         format!("audit.key = \"{:02x}{}\"", province.code(), "a7".repeat(31)),
     ]

@@ -30,6 +30,7 @@ from support.secure_demo import PASSWORD, Demo, ListenerClient, PageClient, acce
 
 SETTINGS = {
     "audit.checkpoint_ms": 1_000,
+    "auth.verifying_channels": "app, wap, counter",
     "http.channel_certificate": "optional",
     "http.user_requests_per_second": 1_000,
     "http.token_requests_per_second": 1_000,
@@ -103,6 +104,8 @@ def test_unauthenticated_requests_are_refused_at_every_listener(sale):
     expect("tokens of development mode", {code_of(response) for response in built_in}, {(401, "credential_invalid")})
     expect("HEAD", demo.public.request(f"HEAD /v1/subscribers/{number}").status, 401)
     top_up = lambda channel, **more: code_of(demo.public.request(next(iter(attacks)), demo.tokens[channel], cash | more))
+    by_agent = demo.public.request("POST /v1/accounts", demo.tokens["counter"], attacks["POST /v1/accounts"])
+    expect("a stranger's account, by an agent in auth.verifying_channels", code_of(by_agent), (422, "sms_code_needed"))
     expect("cash top-up by a channel that is not an agent", top_up("app"), FORBIDDEN)
     expect("cash top-up in another agent's name", top_up("counter", agent_id="app"), (400, "unknown_field"))
     expect("cash top-up above the agent's limit", top_up("counter", amount="5000.00"), (422, "agent_limit_exceeded"))

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from support import processes
 from support.checks import TIMEOUT, expect, until
-from support.secure_demo import ListenerClient, PageClient, accepts_plain_http, cli, one_time_code
+from support.secure_demo import ListenerClient, PageClient, accepts_plain_http, cli, code_of, one_time_code
 from support.tls_nation import HTTP_SETTINGS, SETTINGS, Node
 
 CA, PASSWORD = "44/tls/44.pem", "correct horse battery"
@@ -59,7 +59,8 @@ def test_documented_commands_set_up_users_and_authentication(request, mpss):
     expect("plain HTTP", accepts_plain_http(f"http://{hosts[0]}:{port}"), False)
     public, metrics = ListenerClient(f"https://{hosts[0]}:{port}", "", "server.crt"), ListenerClient(f"http://{hosts[0]}:{port + 6}", "44", CA)
     public.name = "pay.example.com"
-    public.request_ok("POST /v1/accounts", channel, {"msisdn": "18922000001", "kind": "virtual", "payment_password": "739164"})
+    opening = public.request("POST /v1/accounts", channel, {"msisdn": "18922000001", "kind": "virtual", "payment_password": "739164"})
+    expect("the channel's first request", code_of(opening), (422, "sms_code_needed"))
     metrics.request_ok("GET /metrics")
     run("status " + " ".join(f"--url {listener.url}" for listener in listeners), {"MPSS_TOKEN": monitor})
     expect("the lists", ["prometheus" in run("token list", an)[0], "wei" in run("user list", an)[0]], [True, True])

@@ -26,6 +26,8 @@ pub(crate) fn check(state: &State, msisdn: Msisdn, attempt: Attempt, count: usiz
         Attempt::ConfirmationSms => (20, Refusal::SmsLimitReached),
         Attempt::OrderCode | Attempt::BindingCode => (10, Refusal::SmsCodesLocked),
         Attempt::ReplyCode => (15, Refusal::SmsCodesLocked),
+        Attempt::OpeningSms => (5, Refusal::SmsLimitReached),
+        Attempt::OpeningCode => (5, Refusal::SmsCodesLocked),
         Attempt::Password => {
             (usize::from(state.policy.password_failures_max), Refusal::PasswordLocked(today.next().start()))
         }

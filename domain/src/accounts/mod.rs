@@ -9,6 +9,7 @@ pub(crate) mod close_account;
 pub(crate) mod freeze_account;
 pub(crate) mod movement;
 pub(crate) mod open_account;
+pub(crate) mod opening_code;
 pub mod password;
 pub(crate) mod password_check;
 pub(crate) mod payer;
@@ -37,6 +38,8 @@ pub(crate) struct AccountRows {
     pub(crate) subscribers: Table<Msisdn, Subscriber, 64>,
     /// Number of attempts by day, phone number and kind.
     pub(crate) attempts: Table<(BusinessDay, (Msisdn, Attempt)), u8, 64>,
+    /// Account opening codes and their expiry, by day of expiry and phone number.
+    pub(crate) opening_codes: Table<(BusinessDay, Msisdn), (u32, LogTime), 64>,
     pub(crate) by_id: Table<AccountId, Account, 32>,
     pub(crate) transfers: Table<TransferId, Transfer, 64>,
     /// Transfers from other provinces.
@@ -62,6 +65,10 @@ pub(crate) enum Attempt {
     BindingCode,
     /// A password for a number that has none.
     Password,
+    /// An account opening code that was sent and not used.
+    OpeningSms,
+    /// A wrong account opening code.
+    OpeningCode,
 }
 
 /// The three kinds of account. All support the same operations: reserve, capture, release, reverse, credit and query.

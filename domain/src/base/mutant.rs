@@ -82,6 +82,8 @@ mutants! {
     SmsCodesUnlimited = "sms-codes-unlimited";
     /// A number without an account gets its own refusal before any proof.
     AccountRevealedBeforeProof = "account-revealed-before-proof";
+    /// A channel opens an account without the SMS code.
+    AccountOpenedWithoutProof = "account-opened-without-proof";
     /// A one-time payment code can pay repeatedly until it expires.
     CodePaysTwice = "code-pays-twice";
     /// The capture or reversal of a call uses the replacement card instead of the call's original card.

@@ -595,6 +595,9 @@ refusals! {
     /// The number has reached its daily limit of unused SMS codes.
     SmsLimitReached = 11311 "sms_limit_reached" retry "今日验证码短信已达上限，请明天再试"
         "Too many codes were requested today. Try again tomorrow.";
+    /// The account opens only with the code that has just been sent to the number.
+    SmsCodeNeeded = 11312 "sms_code_needed" never "验证码已发送，请输入短信验证码"
+        "A code was sent to the number. Send a new request with it in sms_code.";
 }
 
 impl Refusal {

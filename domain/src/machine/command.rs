@@ -35,6 +35,7 @@ pub use crate::accounts::change_account::ChangeAccount;
 pub use crate::accounts::close_account::CloseAccount;
 pub use crate::accounts::freeze_account::{FreezeAccount, UnfreezeAccount};
 pub use crate::accounts::open_account::OpenAccount;
+pub use crate::accounts::opening_code::{OpenAccountByCode, OpeningCode};
 pub use crate::accounts::password_check::CheckPassword;
 pub use crate::accounts::policy::Policy;
 pub use crate::accounts::real_name::RecordTier;
@@ -302,6 +303,7 @@ commands! {
     staff AcceptJournalLoss(AcceptJournalLoss) => cold::losses::accept_loss;
     staff ReleasePayouts(Box<ReleasePayouts>) => restore::release::release_payouts;
     staff SetWebhookUrl(SetWebhookUrl) => sps::admit::set_webhook_url;
+    plain OpenAccountByCode(Box<OpenAccountByCode>) => accounts::opening_code::open_account_by_code;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

@@ -1,15 +1,18 @@
 //! Invalidates the PIN cards and one-time codes that the lost group may have used.
 
+use crate::base::table::Table;
 use crate::fulfilment::pin_cards::reservation;
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
 
-/// Withdraws the cards in stock, and makes payment codes and purchase confirmations expire now.
+/// Withdraws the cards in stock, and makes account opening codes, payment codes and purchase confirmations expire now.
 pub(super) fn invalidate(state: &mut State) {
     state.restore.last_card = state.pin_cards.last_card;
     for serial in state.pin_cards.available.iter().map(|(key, ())| key.2).collect::<Vec<_>>() {
         reservation::withdraw_card(state, serial);
     }
+
+    state.accounts.opening_codes = Table::default();
 
     let now = state.now;
     let codes = &mut state.payment_codes;

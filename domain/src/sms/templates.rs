@@ -73,6 +73,12 @@ impl SmsContent {
                 let title = title_zh(title);
                 format!("您购买{title}使用{}支付{amount}元成功。订单号{order}。", kind_zh(*kind))
             }
+            Self::ConfirmOpening { code, until } => {
+                format!(
+                    "开户验证码{code:06}，{}前有效。凭此码可设置支付密码并从话费扣款，如非本人办理请勿告知他人。",
+                    time_zh(*until)
+                )
+            }
             Self::ConfirmBinding { last_four, code, until } => {
                 format!(
                     "您尾号{last_four}的银行卡申请绑定本号码用于支付，验证码{code:06}，{}前有效。如非本人操作请勿告知他人。",
@@ -212,6 +218,12 @@ impl SmsContent {
             Self::PaidExternal { order, title, amount, kind } => {
                 let title = title_en(title);
                 format!("You paid {amount} yuan for {title} by your {}. Order {order}.", kind_en(*kind))
+            }
+            Self::ConfirmOpening { code, until } => {
+                format!(
+                    "Code {code:06} opens an account that can charge your phone bill, until {}. If you did not ask for it, do not share it.",
+                    time_en(*until)
+                )
             }
             Self::ConfirmBinding { last_four, code, until } => {
                 format!(
@@ -606,6 +618,13 @@ pub enum SmsContent {
         /// Resulting available balance, in fen.
         balance: Money,
     },
+    /// A channel asks to open an account for this number.
+    ConfirmOpening {
+        /// The six-digit code.
+        code: u32,
+        /// Log time at which the code expires.
+        until: LogTime,
+    },
 }
 
 impl SmsContent {
@@ -613,7 +632,9 @@ impl SmsContent {
     #[must_use]
     pub const fn valid_until(&self) -> Option<LogTime> {
         match self {
-            Self::ConfirmBinding { until, .. } | Self::ConfirmPurchase { until, .. } => Some(*until),
+            Self::ConfirmBinding { until, .. }
+            | Self::ConfirmOpening { until, .. }
+            | Self::ConfirmPurchase { until, .. } => Some(*until),
             _ => None,
         }
     }

@@ -119,6 +119,11 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
             "You paid 12.30 yuan for \"双色球\" by your phone bill account. Order O20261123020000000-44-00007.",
         ),
         (
+            SmsContent::ConfirmOpening { code: 42, until: midnight },
+            "开户验证码000042，2026年11月24日00:00前有效。凭此码可设置支付密码并从话费扣款，如非本人办理请勿告知他人。",
+            "Code 000042 opens an account that can charge your phone bill, until 2026-11-24 00:00. If you did not ask for it, do not share it.",
+        ),
+        (
             SmsContent::ConfirmBinding { last_four: "1234".into(), code: 42, until: midnight },
             "您尾号1234的银行卡申请绑定本号码用于支付，验证码000042，2026年11月24日00:00前有效。如非本人操作请勿告知他人。",
             "The bank card ending in 1234 is to be bound to this number. Code 000042, valid until 2026-11-24 00:00. If this was not you, do not share it.",

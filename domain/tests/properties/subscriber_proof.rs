@@ -181,3 +181,18 @@ fn unlimited_guesses_and_revealed_accounts_are_detected() {
     let probe = |balance| with(Mutant::AccountRevealedBeforeProof, balance).probe();
     assert_ne!(probe(None), probe(Some(64)));
 }
+
+#[cfg(feature = "mutants")]
+#[test]
+fn account_opened_without_the_code_is_detected() {
+    for mutant in [None, Some(mpss_domain::base::mutant::Mutant::AccountOpenedWithoutProof)] {
+        let mut world = World::new(44);
+        world.state.set_mutant(mutant);
+        let Command::OpenAccount(opening) = crate::properties::world::opening(msisdn(44, 0), None) else {
+            unreachable!("an opening")
+        };
+        let code = command::OpeningCode::Entered(0);
+        world.submit(Command::OpenAccountByCode(Box::new(command::OpenAccountByCode { opening, code })));
+        assert_eq!(world.state.subscriber(msisdn(44, 0)).is_some(), mutant.is_some());
+    }
+}

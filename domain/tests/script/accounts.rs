@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! open alice msisdn=18900000001 tier=full daily=100.00 per_payment=60.00
+//! open bob msisdn=18900000002 send=111111        a channel has this code sent; `code=111111` enters it
 //! change alice daily=50.00 new_password=yes password=wrong -> refused wrong_password
 //! freeze alice for=1h
 //! sign-in msisdn=18900000001 password=wrong -> refused wrong_password
@@ -34,7 +35,7 @@ impl Runner {
     pub(super) fn account_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {
         if step.keyword == "open" {
             let msisdn = self.msisdn(step.need("msisdn")?)?;
-            return Ok(Command::OpenAccount(command::OpenAccount {
+            let opening = command::OpenAccount {
                 msisdn,
                 kind: match step.get("kind") {
                     Some("communication") => AccountKind::Communication,
@@ -48,7 +49,14 @@ impl Runner {
                 per_payment_limit: step.maybe_money("per_payment")?,
                 daily_limit: step.maybe_money("daily")?,
                 funding: None,
-            }));
+            };
+            let number = |text: &str| text.parse::<u32>().map_err(|_| "a code is a number");
+            let code = match (step.get("send"), step.get("code")) {
+                (Some(code), _) => command::OpeningCode::New(number(code)?),
+                (None, Some(code)) => command::OpeningCode::Entered(number(code)?),
+                (None, None) => return Ok(Command::OpenAccount(opening)),
+            };
+            return Ok(Command::OpenAccountByCode(Box::new(command::OpenAccountByCode { opening, code })));
         }
         if step.keyword == "sign-in" {
             let msisdn = self.msisdn(step.need("msisdn")?)?;

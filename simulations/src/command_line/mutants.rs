@@ -16,6 +16,7 @@ pub(super) fn names() -> Vec<&'static str> {
         Mutant::LostPayoutNotDeducted,
         Mutant::SmsCodesUnlimited,
         Mutant::AccountRevealedBeforeProof,
+        Mutant::AccountOpenedWithoutProof,
         // These need a dishonest employee.
         Mutant::PoolFundedAlone,
         Mutant::PayoutRedirectedAlone,

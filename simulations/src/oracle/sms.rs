@@ -68,6 +68,7 @@ impl Property for SmsDelivery {
                 if !matches!(
                     content,
                     SmsContent::ConfirmBinding { .. }
+                        | SmsContent::ConfirmOpening { .. }
                         | SmsContent::Approved(..)
                         | SmsContent::AwardWaiting { .. }
                         | SmsContent::AwardTooLarge { .. }

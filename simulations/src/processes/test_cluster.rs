@@ -34,6 +34,7 @@ pub fn production_plan(binary: &Path, provinces: &[&str], replicas: u64) -> Plan
     Plan { has_smpp: true, starts_at, ..Plan::new(runner, &provinces, replicas) }
         .mode(Mode::Production)
         .shared_machine()
+        .set("auth.verifying_channels = \"app\"")
         .set(format!("telemetry.log = {log:?}"))
         .set(format!("sp.webhook_key = {:?}", "5e".repeat(32)))
         // One user of each role does the work of a whole department.

@@ -106,6 +106,7 @@ impl Reference {
             | Command::CountGuess(_)
             | Command::TopUpByBank(_)
             | Command::Confirm(_)
+            | Command::OpenAccountByCode(_)
             | Command::ChargeReservation(_)
             | Command::RevokeSpKey(_)
             | Command::SetWebhookUrl(_)

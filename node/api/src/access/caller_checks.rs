@@ -1,6 +1,7 @@
 //! Checks of the authenticated caller that handlers make after parsing a request.
 
 use mpss_core::caller::CallerIdentity;
+use mpss_core::staff::built_in::CHANNEL;
 use mpss_domain::audit::events::AuditEvent;
 use mpss_domain::staff::{CallerType, Permission, Principal};
 use mpss_domain::{Msisdn, ProvinceId, Refusal};
@@ -56,6 +57,19 @@ impl ApiParts {
             }
             CallerIdentity::Staff(..) => self.check_province(self.remote_home(msisdn)?),
             _ => Ok(()),
+        }
+    }
+
+    /// Returns `true` if the caller is the subscriber, or a channel that is trusted to verify numbers itself. A cash agent
+    /// never is.
+    pub(crate) fn has_verified_number(&self, call: &ApiRequest, msisdn: Msisdn) -> bool {
+        match &call.caller.identity {
+            CallerIdentity::Subscriber(own) => *own == msisdn,
+            CallerIdentity::Staff(principal, _) if principal.channel == Some(CallerType::Channel) => {
+                let (auth, name) = (&self.context.settings.auth, principal.name.to_string());
+                auth.is_verifying_channel(&name) || (auth.is_development() && name == CHANNEL.name)
+            }
+            _ => false,
         }
     }
 

@@ -47,6 +47,9 @@ const LANGUAGES: [(&str, Language); 2] = [("zh", Language::Chinese), ("en", Lang
 /// Open an account (开户).
 ///
 /// Any node accepts the request. The account is opened in the subscriber's home province.
+///
+/// A channel's request without the subscriber's session sends a code to the number and gets `sms_code_needed`. Send it
+/// again within ten minutes, with `sms_code` and a new idempotency key.
 #[utoipa::path(
     post, path = "/v1/accounts", tag = "accounts", operation_id = "open_account",
     request_body = OpenAccountRequest<'_>,
@@ -70,13 +73,20 @@ pub(crate) async fn open(State(api): State<ApiState>, call: ApiRequest) -> Handl
         language: (input.language.as_ref())
             .map_or(Ok(Language::default()), |choice| field::choice("language", choice.as_str(), &LANGUAGES))?,
     };
+    let code = input.sms_code.as_ref().map(|code| field::sms_code("sms_code", code.reveal())).transpose()?;
     api.check_number(&call, open.msisdn)?;
     api.admit(open.msisdn.number())?;
     if let Some(owner) = api.remote_home(open.msisdn)? {
         return api.forward(&call, owner).await;
     }
     Box::pin(api.audit_request(&call, Permission::AccountOpen, open.kind.name().to_owned(), Some(open.msisdn))).await?;
-    let reply = api.home.open_account(call.request(key, &input), open).await?;
+    // The request id covers the code, so that another code under the same key is a different request.
+    let request = call.request(key, &(&input, code));
+    let reply = if api.has_verified_number(&call, open.msisdn) {
+        api.home.open_account(request, open).await?
+    } else {
+        api.home.open_account_by_code(request, open, code).await?
+    };
     account_changed(&api, StatusCode::CREATED, &reply).await
 }
 

@@ -1,4 +1,4 @@
-//! Purchases that the subscriber confirms by SMS, through the public API.
+//! Purchases and new accounts that the subscriber confirms by SMS, through the public API.
 
 use mpss_domain::{Effect, EffectId, SmsContent, State};
 
@@ -7,7 +7,10 @@ use super::*;
 /// Returns the code in the newest confirmation SMS.
 fn code_in(state: &State) -> Option<String> {
     let requested = state.effects_from(EffectId(0)).filter_map(|row| match &row.effect {
-        Effect::Sms { content: SmsContent::ConfirmPurchase { code, .. }, .. } => Some(format!("{code:06}")),
+        Effect::Sms {
+            content: SmsContent::ConfirmPurchase { code, .. } | SmsContent::ConfirmOpening { code, .. },
+            ..
+        } => Some(format!("{code:06}")),
         _ => None,
     });
     requested.last()
@@ -146,4 +149,19 @@ async fn anonymous_requests_reveal_neither_account_nor_balance() {
         guess["code"] = json!("000000");
         api.post("/v1/bindings/confirm", "binding", guess).await.problem(400, "weak_password");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn agent_sets_a_first_password_only_with_the_code_sent_to_the_number() {
+    let api = TestApi::open().await;
+    let mut body = json!({"msisdn": local(1).to_string(), "kind": "virtual", "payment_password": TEST_PASSWORD});
+    api.post_as("dev-agent", "/v1/accounts", "first", body.clone()).await.problem(422, "sms_code_needed");
+    let code = api.code_sent();
+    // A retry does not replace the code.
+    api.post_as("dev-agent", "/v1/accounts", "first", body.clone()).await.problem(422, "sms_code_needed");
+    body["sms_code"] = json!(if code == "000000" { "000001" } else { "000000" });
+    api.post_as("dev-agent", "/v1/accounts", "guess", body.clone()).await.problem(422, "wrong_code");
+    assert!(api.node.context.replica.read(|state| state.subscriber(local(1)).is_none()));
+    body["sms_code"] = json!(code);
+    api.post_as("dev-agent", "/v1/accounts", "second", body).await.is(201);
 }

@@ -107,11 +107,35 @@ impl Home {
         Self { context }
     }
 
-    /// Opens an account. For a new subscriber this sets the password; otherwise the password must match.
+    /// Opens an account for a caller that holds the phone. For a new subscriber this sets the password;
+    /// otherwise the password must match.
     ///
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn open_account(&self, request: CallerRequest, params: OpenAccount) -> Result<Reply, RequestError> {
+        Box::pin(self.open(request, params, None)).await
+    }
+
+    /// Like [`Self::open_account`], with an SMS code as the proof. Without `code`, sends one to the number.
+    ///
+    /// # Errors
+    /// [`Refusal::SmsCodeNeeded`] once a code is sent; otherwise as [`Self::open_account`].
+    pub async fn open_account_by_code(
+        &self,
+        request: CallerRequest,
+        params: OpenAccount,
+        code: Option<u32>,
+    ) -> Result<Reply, RequestError> {
+        let code = code.map_or_else(|| command::OpeningCode::New(self.six_digits()), command::OpeningCode::Entered);
+        Box::pin(self.open(request, params, Some(code))).await
+    }
+
+    async fn open(
+        &self,
+        request: CallerRequest,
+        params: OpenAccount,
+        code: Option<command::OpeningCode>,
+    ) -> Result<Reply, RequestError> {
         let OpenAccount { msisdn, kind, tier, language, password, per_payment_limit, daily_limit } = params;
         self.home_of(msisdn)?;
         // No current password is weak. Checking only new ones would reveal who is a subscriber.
@@ -128,7 +152,7 @@ impl Home {
             AccountKind::StoredValue | AccountKind::Bank => None,
         };
         let build = |check| {
-            Command::OpenAccount(command::OpenAccount {
+            let opening = command::OpenAccount {
                 msisdn,
                 kind,
                 tier,
@@ -138,7 +162,11 @@ impl Home {
                 per_payment_limit,
                 daily_limit,
                 funding: funding.clone(),
-            })
+            };
+            match code {
+                Some(code) => Command::OpenAccountByCode(Box::new(command::OpenAccountByCode { opening, code })),
+                None => Command::OpenAccount(opening),
+            }
         };
         propose_verified(&self.context, &request, Owner::Number(msisdn), password, build).await
     }
