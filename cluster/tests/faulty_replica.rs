@@ -148,6 +148,28 @@ async fn impersonating_node_cannot_stop_replica() {
         send(province, number).await.expect_err("a response would reveal the disk id");
     }
     assert_eq!(*group.nodes[&1].fatal.lock(), None);
-    send(44, 2).await.expect("replica 2 itself is believed");
-    assert!(group.nodes[&1].reason().await.contains("lives on another disk"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn false_disk_ids_from_a_member_do_not_stop_replica() {
+    let group = MemoryGroup::start(3).await;
+    let leader = group.leader().await;
+    let follower = leader % 3 + 1;
+    for name in ["the leader learns the disk id", "and uses it"] {
+        let index = propose(group.replica(leader), admit(name)).await.index;
+        until(group.replica(leader), "the entry there", |status| status.replicated[&follower] >= index).await;
+    }
+    // Sends a vote request with a wrong disk id for `to`, and returns the disk id in the refusal.
+    let send = async |from: u64, from_disk: u64, to: u64| {
+        let mut envelope = vec![1_u8, 2, 44];
+        envelope.extend([0, from, from_disk, to, 7].into_iter().flat_map(u64::to_le_bytes));
+        let transport = group.network.transport(NodeName { province: 44, number: from }, "elsewhere");
+        let response = transport.call(to, &address(to), envelope.into(), support::TIMEOUT).await.expect("a response");
+        assert_eq!(response[1], 1, "a refusal");
+        assert_eq!(*group.nodes[&to].fatal.lock(), None);
+        u64::from_le_bytes(response[2..10].try_into().expect("8 bytes"))
+    };
+    let leader_disk = send(follower, 7, leader).await;
+    send(leader, leader_disk, follower).await;
+    propose(group.replica(follower), admit("after")).await;
 }

@@ -79,7 +79,7 @@ def crc32c(data):
 def frame(sender, to_disk=0, kind=11):
     """Returns a 60-byte Raft frame for replica 1 of province 44.
 
-    With a foreign `to_disk`, an accepted frame stops the replica. Without one, the frame names another group and only
+    With a foreign `to_disk`, the frame claims a wiped disk. Without one, the frame names another group and only
     gets a response.
     """
     envelope = struct.pack("<BBB5Q", 1, kind, 44, 0 if to_disk else 7, sender, 7, 1, to_disk)

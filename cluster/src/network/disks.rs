@@ -1,7 +1,7 @@
 //! Group id, and the disk id of each replica. A node id is bound to its disk permanently: a replica that returns with
 //! an empty disk has lost its votes and acknowledged entries, and must not vote again under its old id.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -27,6 +27,8 @@ const DISKS_MAX: usize = 1_024;
 pub(crate) struct Disks {
     group: AtomicU64,
     known: RwLock<BTreeMap<u64, u64>>,
+    /// The peers that have addressed this process by its disk id.
+    confirmed_by: RwLock<BTreeSet<u64>>,
     /// Requests a rewrite of the file.
     changed: mpsc::Sender<()>,
     /// Serializes writes of the file.
@@ -72,7 +74,16 @@ impl Disks {
         };
         let (changed, changes) = mpsc::channel(1);
         let writing = tokio::sync::Mutex::default();
-        Ok((Self { group: AtomicU64::new(known.group), known: RwLock::new(known.disks), changed, writing }, changes))
+        Ok((
+            Self {
+                group: AtomicU64::new(known.group),
+                known: RwLock::new(known.disks),
+                confirmed_by: RwLock::default(),
+                changed,
+                writing,
+            },
+            changes,
+        ))
     }
 
     /// Returns the group id, or 0 if it is not known yet.
@@ -112,6 +123,19 @@ impl Disks {
                 true
             }
         }
+    }
+
+    /// Records that `node` has addressed this replica by its disk id.
+    pub(crate) fn record_confirmation(&self, node: u64) {
+        if !self.is_confirmed_by(node) {
+            self.confirmed_by.write().insert(node);
+        }
+    }
+
+    /// Returns `true` if `node` has addressed this replica by its disk id. A recorded id never changes, so a later
+    /// claim by `node` that it knows another disk is false.
+    pub(crate) fn is_confirmed_by(&self, node: u64) -> bool {
+        self.confirmed_by.read().contains(&node)
     }
 
     /// Rewrites the file if it is damaged or missing, and returns `true` if it was.

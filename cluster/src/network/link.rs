@@ -101,7 +101,9 @@ impl Link {
             // The request may have been executed, but this build cannot decode the response.
             .map_err(|error| LinkError::Unknown(format!("replica {to} responded {error}")))?;
         match result {
-            Err(Refusal::UnknownDisk { .. }) => {
+            Err(Refusal::UnknownDisk { .. })
+                if self.disks.check_or_record(to, disk) && !self.disks.is_confirmed_by(to) =>
+            {
                 self.fatal.report(format!(
                     "replica {} of province {} is known to replica {to} with another disk: its number must not be used \
                      again after the disk was lost; join with a new number",

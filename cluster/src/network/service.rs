@@ -163,6 +163,12 @@ impl Service {
                 return Ok(());
             }
         }
+        if !link.disks.check_or_record(envelope.from, envelope.from_disk) {
+            return Err(Refusal::UnknownDisk { node: envelope.from });
+        }
+        if is_other_disk && link.disks.is_confirmed_by(envelope.from) {
+            return Err(Refusal::OtherDisk { node: link.node });
+        }
         if is_other_disk {
             link.fatal.report(format!(
                 "replica {} of province {} lives on another disk than the one replica {} knows it by: its number must \
@@ -173,8 +179,8 @@ impl Service {
             ));
             return Err(Refusal::OtherDisk { node: link.node });
         }
-        if !link.disks.check_or_record(envelope.from, envelope.from_disk) {
-            return Err(Refusal::UnknownDisk { node: envelope.from });
+        if envelope.to_disk == link.disk {
+            link.disks.record_confirmation(envelope.from);
         }
         if link.fatal.is_reported() {
             return Err(Refusal::Stopped);
