@@ -275,12 +275,13 @@ def test_invalid_certificates_are_refused_and_counted_by_reason(tls, bad_cas):
         (certificate("app.channel.44", CA_44), "not_a_node"),
         (certificate("n2.44", stolen), "revoked"),
     ]
-    sichuan, code = certificate("n2.51", CA_51), {"serving": "11", "payment_code": "514400000000000000"}
+    sichuan, code = certificate("n1.51", CA_51), {"serving": "11", "payment_code": "514400000000000000"}
     cases = [(listener, *case) for listener in tls.node.ports for case in at_both] + [
         ("raft", certificate("n2.44", CA_44), "other_replica", frame(1, to_disk=7)),
         ("raft", sichuan, "other_province"),
         ("peer", sichuan, "bad_signature"),
         ("peer", sichuan, "not_your_province", post("/peer/v1/payment-codes", code)),
+        ("peer", sichuan, "bad_revocation_list", post("/peer/v1/revocations", "not a list")),
     ]
     for case in cases:
         tls.expect_refused(*case)

@@ -235,6 +235,12 @@ impl Certificates for OwnCertificates {
     }
 
     fn import_list(&self, list: &str) -> Result<(), String> {
+        let chain = self.0.chain().ok_or("this province has no root yet: run mpss join nation first")?;
+        mpss_tls::RevocationList::from_pem(list, &chain.root).map_err(|error| {
+            metrics::counter!("mpss_tls_refused_total", "listener" => "peer", "reason" => "bad_revocation_list")
+                .increment(1);
+            error.to_string()
+        })?;
         // A refresh drops all pooled connections, so another province must not be able to trigger one at will.
         if self.0.offer_list(list) { self.change(|dir, _| dir.import_list(list)) } else { Ok(()) }
     }

@@ -33,7 +33,18 @@ pub(super) async fn cosign(State(PeerState { context, .. }): State<PeerState>, m
         context.propose(&CallerRequest::without_id(message.caller), Command::WitnessTree(Box::new(command))).await?;
     if reply.outcome == Outcome::Refused(Refusal::AuditLogDiverged) {
         metrics::counter!("mpss_audit_logs_diverged_total", "of" => head.province.to_string()).increment(1);
-        tracing::error!(alarm = "audit_not_witnessed", of = %head.province, head.size, "a province's audit log has diverged");
+        // The alarm is raised even if this replica lags.
+        let _ = context.replica.read_at(reply.index, |_| ()).await;
+        let witnessed = context.replica.read(|state| state.witnessed_tree(head.province));
+        tracing::error!(
+            alarm = "audit_not_witnessed",
+            of = %head.province,
+            claimed_size = head.size,
+            claimed_root = %hex::encode(head.root),
+            witnessed_size = witnessed.size(),
+            witnessed_root = %hex::encode(witnessed.root()),
+            "a province's audit log has diverged"
+        );
     }
     let known = context.replica.read_at(accepted(reply)?.index, |state| state.witnessed_tree(head.province)).await;
     let known = Head::of(head.province, &known.map_err(RequestError::from)?);
