@@ -290,6 +290,14 @@ def test_invalid_certificates_are_refused_and_counted_by_reason(tls, bad_cas):
         send_and_receive(non_member, frame(9, to_disk=7)), send_and_receive(non_member, frame(9, to_disk=7, kind=1))
     refusals = until("the refusal is counted", TIMEOUT, lambda: tls.node.metric("mpss_tls_refused_total", reason="not_in_group"))
     expect("refusals of a non-member", refusals, 1)
+    for name, path in (("n9.51", "transfers"), ("n9.51", "forwarded"), ("n9.44", "directory")):
+        presented = certificate(name, CA_51 if name.endswith("51") else CA_44)
+
+        def is_refused():
+            with connect(tls.node, "peer", presented) as connection:
+                return b"is not a member" in send_and_receive(connection, post(f"/peer/v1/{path}", {}))
+
+        until(f"{name} is refused at {path}", TIMEOUT, is_refused)
     expect("health", tls.node.request("/healthz")[0], 200)
     expect("the payee's balance", tls.balance("44"), balance)
 

@@ -98,7 +98,8 @@ impl Servers {
                 .find(|(known, _)| *known == operator)
                 .map(|(_, router)| (listener, at(operator), router.clone()))
         });
-        let peer = (listeners.peer, tls.with_provinces(&context.settings), services.peer);
+        let members_only = peer::members::restrict(services.peer, context.clone());
+        let peer = (listeners.peer, tls.with_provinces(&context.settings), members_only);
         let tasks = [(listeners.public, at(Listener::Public), services.public), peer]
             .into_iter()
             .chain(portal)

@@ -76,6 +76,7 @@ mod close;
 mod days;
 pub mod directory;
 pub mod forwarded;
+pub mod members;
 mod signature;
 mod witness;
 

@@ -1,0 +1,151 @@
+//! Refuses nodes that their group has removed. A removed node still has a valid certificate, so the receiver asks the
+//! caller's province for its members. This needs neither the node directory nor the national platform.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::{Request, State};
+use axum::middleware::{self, Next};
+use axum::response::IntoResponse;
+use axum::routing::get;
+use axum::{Json, Router};
+use bytes::Bytes;
+use futures::StreamExt;
+use futures::lock::Mutex;
+use futures::stream::FuturesUnordered;
+use mpss_core::context::Context;
+use mpss_domain::ProvinceId;
+use mpss_http::{ErrorCode, Problem};
+use mpss_routing::PeerCall;
+use mpss_runtime::NodeName;
+
+const PATH: &str = "/peer/v1/members";
+/// Interval between queries while the callers are members.
+const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
+/// Interval between queries while a caller is not listed. It may just have been added.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// Timeout of a query. The province's requests wait for it.
+const QUERY_TIMEOUT: Duration = Duration::from_millis(500);
+/// Time for which a list is used after its province has stopped responding. It must end, because a restored group may
+/// have other numbers and addresses.
+const STALE_MAX: Duration = Duration::from_mins(10);
+
+/// The cached members of one province. Times are monotonic.
+#[derive(Default)]
+struct MemberList {
+    numbers: Option<Vec<u64>>,
+    queried_at: Option<Duration>,
+    failing_since: Option<Duration>,
+}
+
+impl MemberList {
+    fn admits(&self, number: u64) -> bool {
+        self.numbers.as_ref().is_none_or(|numbers| numbers.contains(&number))
+    }
+
+    fn needs_query(&self, number: u64, now: Duration) -> bool {
+        let interval = if self.admits(number) { REFRESH_INTERVAL } else { RETRY_INTERVAL };
+        self.queried_at.is_none_or(|at| now >= at + interval)
+    }
+
+    fn update(&mut self, response: Option<Vec<u64>>, now: Duration) {
+        self.queried_at = Some(now);
+        if response.is_some() || now >= *self.failing_since.get_or_insert(now) + STALE_MAX {
+            (self.numbers, self.failing_since) = (response, None);
+        }
+    }
+}
+
+struct MemberCheck {
+    context: Context,
+    lists: parking_lot::Mutex<BTreeMap<ProvinceId, Arc<Mutex<MemberList>>>>,
+}
+
+/// Restricts `router` to current members of the caller's group, and adds the endpoint that lists this group's members.
+pub fn restrict(router: Router, context: Context) -> Router {
+    let check = Arc::new(MemberCheck { context, lists: parking_lot::Mutex::default() });
+    // The list is exempt, or two provinces would wait for each other.
+    router.layer(middleware::from_fn_with_state(check.clone(), admit)).route(PATH, get(list).with_state(check))
+}
+
+async fn list(State(check): State<Arc<MemberCheck>>) -> Result<Json<Vec<u64>>, Problem> {
+    check.own_members().map(Json).ok_or_else(|| Problem::detailed(ErrorCode::Unavailable, "this node has no leader"))
+}
+
+async fn admit(State(check): State<Arc<MemberCheck>>, request: Request, next: Next) -> axum::response::Response {
+    let caller =
+        request.extensions().get::<NodeName>().and_then(|node| Some((ProvinceId::new(node.province)?, node.number)));
+    if let Some((province, number)) = caller
+        && !check.is_member(province, number).await
+    {
+        metrics::counter!("mpss_tls_refused_total", "listener" => "peer", "reason" => "not_in_group").increment(1);
+        let detail = format!("node {number} is not a member of province {province}; use a node that is");
+        return Problem::detailed(ErrorCode::NotYourProvince, detail).into_response();
+    }
+    next.run(request).await
+}
+
+impl MemberCheck {
+    /// Returns `None` without a leader: this node may have missed its own removal.
+    fn own_members(&self) -> Option<Vec<u64>> {
+        let replica = &self.context.replica;
+        let status = replica.watch().borrow().clone();
+        let is_current = replica.contact().has_leader && status.voters.contains_key(&status.node);
+        is_current.then(|| status.voters.keys().chain(status.learners.keys()).copied().collect())
+    }
+
+    async fn is_member(&self, province: ProvinceId, number: u64) -> bool {
+        let entry = Arc::clone(self.lists.lock().entry(province).or_default());
+        let mut members = entry.lock().await;
+        let clock = &self.context.env.clock;
+        if members.needs_query(number, clock.monotonic()) {
+            let response = self.query(province).await;
+            members.update(response, clock.monotonic());
+        }
+        members.admits(number)
+    }
+
+    /// Asks all known nodes of `province` at once, so that a dead one causes no delay, and returns the first list.
+    async fn query(&self, province: ProvinceId) -> Option<Vec<u64>> {
+        if province == self.context.province {
+            return self.own_members();
+        }
+        let urls = self.context.peer_urls().remove(&province)?;
+        let call =
+            PeerCall { method: "GET".to_owned(), path: PATH.to_owned(), headers: Vec::new(), body: Bytes::new() };
+        let mut replies = FuturesUnordered::new();
+        for url in &urls {
+            replies.push(self.context.nodes.send_to_province(province, url, &call, QUERY_TIMEOUT));
+        }
+        while let Some(reply) = replies.next().await {
+            if let Ok(reply) = reply
+                && reply.status == 200
+            {
+                return serde_json::from_slice(&reply.body).ok();
+            }
+        }
+        None
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn removed_node_is_refused_until_its_province_is_silent_for_too_long() {
+        let (mut members, at) = (MemberList::default(), Duration::from_secs);
+        assert!(members.needs_query(3, at(0)));
+        members.update(Some(vec![1, 2, 3]), at(0));
+        assert!(members.admits(3) && !members.needs_query(3, at(4)) && members.needs_query(3, at(5)));
+        assert!(!members.needs_query(4, at(0)) && members.needs_query(4, at(1)));
+        members.update(Some(vec![1, 2, 4]), at(5));
+        for second in [1_000, 1_599] {
+            members.update(None, at(second));
+            assert!(members.admits(4) && !members.admits(3));
+        }
+        members.update(None, at(1_600));
+        assert!(members.admits(7));
+    }
+}
