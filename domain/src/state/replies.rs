@@ -16,6 +16,17 @@ impl State {
 
     /// Looks up a request. `order` is the order that its command refers to, if any.
     pub(crate) fn look_up(&mut self, request: Request, order: Option<OrderId>) -> RequestLookup {
+        let found = self.find_request(request, order);
+        if matches!(found, RequestLookup::Duplicate(_) | RequestLookup::OtherContent)
+            && let Some(first) = self.find_reply(request.key).cloned()
+            && self.requests.limit_guesses(self.now, request, &first)
+        {
+            return RequestLookup::OtherContent;
+        }
+        found
+    }
+
+    fn find_request(&mut self, request: Request, order: Option<OrderId>) -> RequestLookup {
         if self.cold.policy.is_none() {
             return self.requests.look_up(self.now, request, order);
         }

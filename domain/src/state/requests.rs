@@ -15,6 +15,10 @@ use crate::state::outcome::Outcome;
 /// Log time that one generation covers, in ms.
 const GENERATION_MS: u64 = 24 * 3_600_000;
 
+/// Number of repetitions with another password after which a stored reply is no longer returned. They are guesses that
+/// the password lockout does not see.
+const PASSWORD_MISMATCHES_MAX: u8 = 5;
+
 /// The stored reply to the first execution of a request.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct StoredReply {
@@ -30,6 +34,9 @@ struct Generation {
     /// Maps a request key to its reply's key in `replies`.
     numbers: Table<u128, u64, 64>,
     replies: Table<u64, StoredReply, 64>,
+    /// Repetitions with another password, by request key and the log index of its reply. The reply may be older or
+    /// evicted, but never outlives this generation.
+    mismatches: Table<(u128, u64), u8, 64>,
 }
 
 impl Generation {
@@ -126,6 +133,20 @@ impl Requests {
         earlier.map_or(RequestLookup::New(ReplySlot::Generation(newest, slot)), |response| request.compare(response))
     }
 
+    /// Counts a repetition of `first` with another password. Returns `true` if there have been too many.
+    pub(super) fn limit_guesses(&mut self, now: LogTime, request: Request, first: &StoredReply) -> bool {
+        let key = (request.key, first.index);
+        let count: u8 = self.generations.values().filter_map(|generation| generation.mismatches.get(&key)).sum();
+        if count >= PASSWORD_MISMATCHES_MAX {
+            return true;
+        }
+        if request.differs_only_in_password(first.content) {
+            let generation = self.generations.entry(now.0 / GENERATION_MS).or_default();
+            *generation.mismatches.get_or_insert_with(key, || 0) += 1;
+        }
+        false
+    }
+
     pub(super) fn reply_to(&self, key: u128) -> Option<&StoredReply> {
         self.generations.values().rev().find_map(|generation| generation.get(key))
     }
@@ -156,6 +177,18 @@ pub(crate) fn is_past_window(at: LogTime, now: LogTime, window_ms: u64) -> bool 
 }
 
 impl Request {
+    /// Adds a keyed digest of the request's payment password to the upper half of its content digest.
+    #[must_use]
+    pub fn with_password_tag(self, tag: u32) -> Self {
+        Self { content: self.content ^ (u64::from(tag) << 32), ..self }
+    }
+
+    /// Returns `true` if `content` is that of the same request with another password tag.
+    #[must_use]
+    pub fn differs_only_in_password(self, content: u64) -> bool {
+        (32..64).contains(&(self.content ^ content).trailing_zeros())
+    }
+
     pub(super) fn compare(self, response: &StoredReply) -> RequestLookup {
         if response.content == self.content {
             RequestLookup::Duplicate(response.clone())
@@ -171,6 +204,6 @@ pub struct Request {
     /// First 16 bytes of the SHA-256 of the caller's key.
     pub key: u128,
     /// First 8 bytes of the SHA-256 of the request's content in canonical form, **without** any password: the digest of
-    /// a 6-digit secret could be brute-forced.
+    /// a 6-digit secret could be brute-forced. See [`Self::with_password_tag`].
     pub content: u64,
 }

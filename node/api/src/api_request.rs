@@ -7,7 +7,7 @@ use axum::http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, Method};
 use bytes::Bytes;
-use mpss_core::caller::{Caller, CallerIdentity, CallerRequest};
+use mpss_core::caller::{Caller, CallerIdentity, CallerRequest, in_namespace_of};
 use mpss_domain::base::time::IdError;
 use mpss_domain::{Msisdn, ProvinceId, Request as RequestId, SpId};
 use mpss_http::body::{BodyLimits, read_body};
@@ -22,6 +22,9 @@ use serde::{Deserialize, Serialize};
 use crate::access::credential::Credential;
 use crate::api_state::ApiState;
 use crate::path_limits;
+
+/// The header in which a forwarding province names the channel that it has authenticated.
+pub(crate) const FORWARDED_CHANNEL: &str = "mpss-forwarded-channel";
 
 /// An API request with its body and authenticated caller.
 pub(crate) struct ApiRequest {
@@ -102,7 +105,29 @@ impl ApiRequest {
 
     /// Returns the request id: the idempotency key with a digest of the parsed request.
     pub(super) fn request_id(&self, key: RequestKey, input: &impl Serialize) -> RequestId {
-        key.with_content(self.method().as_str(), self.target(), input)
+        self.request_id_at(self.target(), key, input)
+    }
+
+    /// Returns the id of a request to `target`, in the caller's namespace. Staff get theirs in
+    /// [`CallerRequest::command`], anonymous callers in [`CallerRequest::about`] and SPs in [`RequestKey::of_sp`].
+    pub(super) fn request_id_at(&self, target: &str, key: RequestKey, input: &impl Serialize) -> RequestId {
+        let id = |key: RequestKey| key.with_content(self.method().as_str(), target, input);
+        match &self.caller.identity {
+            CallerIdentity::Subscriber(msisdn) => in_namespace_of(msisdn.number(), id(key)),
+            CallerIdentity::Bank => id(key.in_namespace("bank")),
+            CallerIdentity::Upp => id(key.in_namespace("upp")),
+            CallerIdentity::Smsc => id(key.in_namespace("smsc")),
+            _ => id(self.channel_name().map_or(key, |name| key.in_namespace(&name))),
+        }
+    }
+
+    /// Returns a name that identifies the calling channel, even if it belongs to the forwarding province.
+    pub(crate) fn channel_name(&self) -> Option<String> {
+        if let Some(principal) = self.caller.principal() {
+            return principal.channel.map(|_| principal.to_string());
+        }
+        let name = self.headers().get(FORWARDED_CHANNEL)?.to_str().ok()?;
+        Some(format!("{}/{name}", self.forwarded_by()?))
     }
 
     /// Parses the body, which must be one JSON object.

@@ -91,7 +91,7 @@ impl<'a> Line<'a> {
     /// Like [`ApiRequest::request`]. Each SP has its own namespace of idempotency keys.
     pub(super) fn request(&self, input: &impl Serialize) -> CallerRequest {
         let key = self.sp().map_or(self.key, |sp| self.key.of_sp(sp));
-        CallerRequest::new(self.batch.caller.clone(), key.with_content("POST", self.path, input))
+        CallerRequest::new(self.batch.caller.clone(), self.batch.request_id_at(self.path, key, input))
     }
 
     /// Returns the line as a single request, for forwarding.

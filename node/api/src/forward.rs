@@ -15,7 +15,7 @@ use mpss_http::validation::request_id::IDEMPOTENCY_KEY;
 use mpss_http::{ErrorCode, Problem};
 use mpss_routing::{PeerCall, PeerReply};
 
-use crate::api_request::{ApiRequest, HandlerResult};
+use crate::api_request::{ApiRequest, FORWARDED_CHANNEL, HandlerResult};
 use crate::api_state::ApiParts;
 
 /// The request headers that are forwarded.
@@ -52,6 +52,7 @@ impl ApiParts {
             Some((name.as_str().to_owned(), value.to_owned()))
         });
         let more = more.map(|(name, value)| (name.to_owned(), value.to_owned()));
+        let headers = headers.chain(call.channel_name().map(|name| (FORWARDED_CHANNEL.to_owned(), name)));
         let peer_call = PeerCall {
             method: call.method().as_str().to_owned(),
             path: call.target().to_owned(),

@@ -142,6 +142,16 @@ impl CallerRequest {
         Self { caller, id: None }
     }
 
+    /// Moves an anonymous caller's idempotency key into the namespace of the number, account or order that the request
+    /// is about. Other callers have a namespace of their own.
+    #[must_use]
+    pub fn about(mut self, subject: u64) -> Self {
+        if matches!(self.caller.identity, CallerIdentity::Anonymous) {
+            self.id = self.id.map(|id| in_namespace_of(subject, id));
+        }
+        self
+    }
+
     /// Wraps `cmd` in an envelope with the caller's idempotency key and authenticated origin.
     #[must_use]
     pub fn command(&self, cmd: Command) -> CommandEnvelope {
@@ -171,6 +181,13 @@ impl CallerRequest {
         };
         CommandEnvelope { request, origin, command: cmd }
     }
+}
+
+/// Moves a request id into the namespace of a phone number, account or order. The key is already a SHA-256 digest, so
+/// a second hash would only add to the cost of a purchase.
+#[must_use]
+pub fn in_namespace_of(subject: u64, id: RequestId) -> RequestId {
+    RequestId { key: id.key ^ u128::from(subject).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835), ..id }
 }
 
 impl fmt::Display for Caller {

@@ -25,6 +25,7 @@ pub mod mutant;
 pub mod national_products;
 pub mod national_products_puller;
 pub mod outbox;
+mod password_request;
 pub mod request_error;
 pub mod serving;
 pub mod sms;

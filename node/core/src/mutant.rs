@@ -13,15 +13,18 @@ pub enum Mutant {
     ClaimedProvinceTrusted,
     /// The first CDR file that a replica writes after a leader change lacks a record.
     CdrLostAtLeaderChange,
+    /// A stored reply is returned whatever the password of the repetition.
+    ReplayWithoutPassword,
 }
 
 impl Mutant {
     /// All mutants.
-    pub const ALL: [Self; 4] = [
+    pub const ALL: [Self; 5] = [
         Self::SmsDroppedOnCrash,
         Self::ReversalLostOnLeaderChange,
         Self::ClaimedProvinceTrusted,
         Self::CdrLostAtLeaderChange,
+        Self::ReplayWithoutPassword,
     ];
 
     /// Returns the name used on the command line.
@@ -32,6 +35,7 @@ impl Mutant {
             Self::ReversalLostOnLeaderChange => "reversal-lost-on-leader-change",
             Self::ClaimedProvinceTrusted => "claimed-province-trusted",
             Self::CdrLostAtLeaderChange => "cdr-lost-at-leader-change",
+            Self::ReplayWithoutPassword => "replay-without-password",
         }
     }
 

@@ -21,6 +21,9 @@ const DOMAIN: &[u8] = b"mpss-payment-password-v1";
 /// Domain separation label for digests of inbound SMS.
 const INBOUND_SMS_DOMAIN: &[u8] = b"mpss-inbound-sms-v1";
 
+/// Domain separation label for the tags that bind a password to a request.
+const REQUEST_DOMAIN: &[u8] = b"mpss-request-password-v1";
+
 /// Dummy tag for unknown subscribers, so that verification takes the same time.
 const DUMMY_TAG: [u8; 32] = [0; 32];
 
@@ -155,6 +158,18 @@ thread_local! {
 }
 
 impl PasswordChecker {
+    /// Returns a keyed digest of the password of the request with `key`. It uses the oldest pepper, so that a retry
+    /// during a rotation has the same digest on every node.
+    #[must_use]
+    pub fn request_tag(&self, key: u128, password: &PaymentPassword) -> u32 {
+        let mut mac = self.peppers[0].1.clone();
+        mac.update(REQUEST_DOMAIN);
+        mac.update(&key.to_be_bytes());
+        mac.update(password.0.as_slice());
+        let [a, b, c, d, ..]: [u8; 32] = mac.finalize().into_bytes().into();
+        u32::from_be_bytes([a, b, c, d])
+    }
+
     /// Returns a digest that identifies an inbound SMS. The text may contain a password, so the digest is keyed with
     /// the pepper to prevent brute force.
     pub fn inbound_sms_digest(&self, from: Msisdn, text: &str) -> InboundDigest {

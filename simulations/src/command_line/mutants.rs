@@ -30,6 +30,8 @@ pub(super) fn names() -> Vec<&'static str> {
         .chain(runtime)
         .chain(cluster)
         .chain(mpss_core::mutant::Mutant::ALL.iter().map(|mutant| mutant.name()))
+        // No workload repeats a request with another password.
+        .filter(|name| *name != "replay-without-password")
         .collect()
 }
 

@@ -12,6 +12,8 @@ struct FirstReply {
     outcome: Outcome,
     index: u64,
     at: LogTime,
+    /// Repetitions with another password. After five, the reply is withheld.
+    guesses: u32,
 }
 
 #[derive(Default)]
@@ -31,7 +33,7 @@ impl Idempotency {
         // A request on an order is remembered as long as the order, any other for the duplicate window.
         let of_order =
             matches!(command.command, Command::ReverseOrder(_) | Command::RefundOrder(_) | Command::RevealCards(_));
-        let first = self.known.get(&(province, request.key));
+        let first = self.known.get_mut(&(province, request.key));
         let first = first.filter(|first| of_order || at.ms_since(first.at) <= window_ms);
         let Some(first) = first else {
             if reply.replayed {
@@ -40,12 +42,13 @@ impl Idempotency {
             let transient = matches!(reply.outcome, Outcome::Refused(refusal) if refusal.is_transient());
             if !transient && reply.outcome != Outcome::Refused(Refusal::DuplicateRequest) {
                 let outcome = reply.outcome.clone();
-                let first = FirstReply { content: request.content, outcome, index: reply.index, at };
+                let first = FirstReply { content: request.content, outcome, index: reply.index, at, guesses: 0 };
                 self.known.insert((province, request.key), first);
             }
             return None;
         };
-        if first.content != request.content {
+        first.guesses += u32::from(request.differs_only_in_password(first.content));
+        if first.content != request.content || first.guesses >= 5 {
             let refused = reply.outcome == Outcome::Refused(Refusal::DuplicateRequest);
             return (!refused)
                 .then(|| format!("a request id of entry {} was accepted with other content", first.index));

@@ -17,12 +17,14 @@ struct FirstReply {
     at: LogTime,
     index: u64,
     outcome: Outcome,
+    /// Repetitions with another password. After five, the reply is withheld.
+    guesses: u32,
 }
 
 impl FirstReply {
     /// Returns `true` if `found` is what this stored reply would produce.
     fn explains(&self, request: Request, found: &Reply) -> bool {
-        if self.content == request.content {
+        if self.content == request.content && self.guesses < 5 {
             found.replayed && found.index == self.index
         } else {
             found.outcome == Outcome::Refused(Refusal::DuplicateRequest)
@@ -68,10 +70,15 @@ impl Replies {
         if self.by_key.get(&request.key).is_some_and(|first| over(first) && !first.explains(request, found)) {
             self.by_key.remove(&request.key);
         }
+        if let Some(first) = self.by_key.get_mut(&request.key) {
+            first.guesses += u32::from(request.differs_only_in_password(first.content));
+        }
         let first = self.by_key.get(&request.key).or_else(|| self.by_order.get(&(order?, request.key)));
         match first {
             None => Lookup::Unknown,
-            Some(first) if first.content == request.content => Lookup::Same(first.outcome.clone(), first.index),
+            Some(first) if first.content == request.content && first.guesses < 5 => {
+                Lookup::Same(first.outcome.clone(), first.index)
+            }
             Some(_) => Lookup::OtherContent,
         }
     }
@@ -85,7 +92,7 @@ impl Replies {
         index: u64,
         outcome: &Outcome,
     ) {
-        let first = FirstReply { content: request.content, at, index, outcome: outcome.clone() };
+        let first = FirstReply { content: request.content, at, index, outcome: outcome.clone(), guesses: 0 };
         if let Some(order) = order {
             self.by_order.insert((order, request.key), first.clone());
         }

@@ -279,7 +279,10 @@ impl SubscriberWorkload {
         let requested = if flow == Flow::National { self.location } else { product.province };
         let purchase = self.order(&product, if random.chance(100_000) { 3 } else { 1 });
         let Some(first) = self.place_order(flow, requested, key, &purchase).await else { return };
-        self.last = Some((requested, key.to_owned(), purchase.clone()));
+        // A wrong password leaves the request id free, and an undecided order may still turn out to have one.
+        if first.text("code") != "wrong_password" && first.text("status") != "paying" {
+            self.last = Some((requested, key.to_owned(), purchase.clone()));
+        }
         // Occasionally, a duplicate request.
         if random.chance(self.rules.twice)
             && let Some(again) = self.send(flow, requested, key, &purchase).await

@@ -195,8 +195,7 @@ pub(crate) async fn close(State(api): State<ApiState>, call: ApiRequest) -> Hand
     if agent.is_some() {
         Box::pin(api.audit_request(&call, Permission::AccountUse, format!("pay out {account}"), None)).await?;
     }
-    // Agents share one key space. With the name in the digest, one agent never receives another's stored response.
-    let request = call.request(key, &(&input, &agent));
+    let request = call.request(key, &input);
     let reply = api.home.close_account(request, account, password, agent).await;
     account_changed(&api, StatusCode::OK, &reply.map_err(of_path)?).await
 }

@@ -225,8 +225,7 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
             return bank_top_up::accept(&api, &call, &input, (account, money), password).await;
         }
     };
-    // Agents share one key space. With the name in the digest, one agent never receives another's stored response.
-    let request = call.request(key, &(&input, call.staff_name()?));
+    let request = call.request(key, &input);
     let reply = api.home.top_up_cash(request, account, money).await.map_err(of_path)?;
     let Outcome::ToppedUp { top_up, account, amount, balance } = reply.outcome else {
         return Err(unexpected(&reply));

@@ -44,8 +44,7 @@ pub(crate) async fn issue(State(api): State<ApiState>, call: ApiRequest) -> Hand
     let reply = api.home.issue_code(call.request(key, &input), cipher, issue).await.map_err(of_path)?;
     let Outcome::PaymentCode(view) = &reply.outcome else { return Err(unexpected(&reply)) };
     if reply.replayed {
-        // A replay skips the password check, but this response is worth money: a guessed idempotency key must not
-        // reveal it.
+        // This response is worth money, so the password must also still be valid.
         let owner =
             api.context.replica.read_at(reply.index, |state| state.account(account).map(|row| row.msisdn)).await;
         let password = field::password("payment_password", input.payment_password.reveal())?;

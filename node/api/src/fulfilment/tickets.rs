@@ -109,7 +109,7 @@ pub(crate) async fn check(State(api): State<ApiState>, call: ApiRequest) -> Hand
     let ticket = api.ticket_signer()?.read(input.code.as_str()).ok_or_else(unsigned)?;
     let id = call.request_id(key, &input);
     let command = Command::CheckTicket(command::CheckTicket { ticket, gate: id.key });
-    let reply = api.propose(CallerRequest::new(call.caller.clone(), id), command).await?;
+    let reply = api.propose(CallerRequest::new(call.caller.clone(), id).about(named.bits()), command).await?;
     let Outcome::TicketChecked(ticket, at) = reply.outcome else { return Err(unexpected(&reply)) };
     let read = |state: &ProvinceState| Some(state.terms_of(state.order(ticket.order)?)?.title.clone());
     let title = api.context.replica.read_at_with_cold(reply.index, ticket.order, read).await;

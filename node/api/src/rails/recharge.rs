@@ -3,6 +3,7 @@
 
 use mpss_api_types::TopUpRequest;
 use mpss_domain::AccountId;
+use mpss_domain::base::ids::IssuedId;
 use mpss_http::{ErrorCode, Problem};
 use mpss_secrets::card_cipher::CardPin;
 
@@ -35,7 +36,7 @@ pub(crate) async fn accept(
     }
     let cipher = api.context.pins.as_ref().ok_or_else(|| Problem::new(ErrorCode::VaultNotConfigured))?;
     // The request id covers a keyed digest, because the PIN must not be stored in plaintext.
-    let request = call.request(call.key()?, &(input, cipher.recharge_card(&pin)));
+    let request = call.request(call.key()?, &(input, cipher.recharge_card(&pin))).about(account.bits());
     let reply = api.home.top_up_by_card(request, cipher, account, &pin).await;
     drop(pin);
     let reply = reply.map_err(|error| of_field(error.into()))?;

@@ -90,7 +90,7 @@ async fn every_change_is_replayed_later() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn cash_request_repeated_by_another_agent_is_refused() {
+async fn callers_with_the_same_key_do_not_affect_each_other() {
     let api = TestApi::open().await;
     let terms = json!({"daily_limit": "100.00", "days": 1});
     let create = TestRequest::change("PUT", "/v1/channels/kiosk", "create", &terms).token("dev-operator");
@@ -100,14 +100,25 @@ async fn cash_request_repeated_by_another_agent_is_refused() {
     let other_agent = created["secret"].as_str().unwrap();
 
     let account = api.account(1, 0).await;
-    for (step, status, body) in [
-        ("top-ups", 201, json!({"method": "cash", "amount": "50.00"})),
-        ("close", 200, json!({"payment_password": TEST_PASSWORD, "pay_out": true})),
-    ] {
-        let path = format!("/v1/accounts/{account}/{step}");
-        api.post_as("dev-agent", &path, step, body.clone()).await.is(status);
-        api.post_as(other_agent, &path, step, body).await.problem(422, "duplicate_request");
+    let product = api.product(Scope::Local).await;
+    let buy = |last| TestRequest::post("/v1/orders", "1004", &purchase(last, &product));
+    api.execute(buy(1)).await.problem(422, "insufficient_funds");
+    api.account(2, 10).await;
+    let cash = json!({"method": "cash", "amount": "50.00"});
+    let top_up = TestRequest::post(format!("/v1/accounts/{account}/top-ups"), "1004", &cash);
+    let forwarded = |name: &str| buy(1).header("mpss-forwarded", "44").header("mpss-forwarded-channel", name);
+    for request in
+        [top_up.clone().token("dev-agent"), top_up.token(other_agent), buy(2), forwarded("a"), forwarded("b")]
+    {
+        twice(&api, 201, || request.clone(), None).await;
     }
+    api.execute(buy(1).header("mpss-forwarded-channel", "a")).await.problem(400, "invalid_value");
+
+    let funded = api.account(3, 10).await;
+    let path = format!("/v1/accounts/{funded}/close");
+    let close = json!({"payment_password": TEST_PASSWORD, "pay_out": true});
+    api.post_as("dev-agent", &path, "close", close.clone()).await.is(200);
+    api.post_as(other_agent, &path, "close", close).await.is(422);
 }
 
 #[tokio::test(start_paused = true)]
@@ -142,7 +153,7 @@ async fn product_and_policy_changes_are_replayed() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn white_space_field_order_and_password_do_not_change_the_request() {
+async fn white_space_and_field_order_do_not_change_the_request() {
     let api = TestApi::open().await;
     let account = api.account(1, 0).await;
     let path = format!("/v1/accounts/{account}/top-ups");
@@ -150,13 +161,22 @@ async fn white_space_field_order_and_password_do_not_change_the_request() {
     let first = api.execute(request(r#"{"method":"cash","amount":"1.00"}"#)).await.is(201);
     let again = api.execute(request(" {\n\"amount\" : \"\\u0031.00\",\t\"method\":\"cash\"} ")).await.is(201);
     assert_eq!((again.bytes, again.headers.contains_key("idempotent-replayed")), (first.bytes, true));
+}
 
+#[tokio::test(start_paused = true)]
+async fn replay_needs_the_same_password_and_allows_five_guesses() {
+    let api = TestApi::open().await;
+    let account = api.account(1, 0).await;
     let freeze = |digits: &str| {
         TestRequest::post(format!("/v1/accounts/{account}/freeze"), "f", &json!({"payment_password": digits}))
     };
+    api.execute(freeze("444445")).await.problem(422, "wrong_password");
     let first = api.execute(freeze(TEST_PASSWORD)).await.is(200);
-    // No digest of a six-digit secret is stored, so a request with another one counts as a repetition.
-    assert_eq!(api.execute(freeze("555555")).await.is(200).bytes, first.bytes);
+    for _ in 0..5 {
+        assert_eq!(api.execute(freeze(TEST_PASSWORD)).await.is(200).bytes, first.bytes);
+        api.execute(freeze("555555")).await.problem(422, "duplicate_request");
+    }
+    api.execute(freeze(TEST_PASSWORD)).await.problem(422, "duplicate_request");
 }
 
 #[tokio::test(start_paused = true)]

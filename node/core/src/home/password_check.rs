@@ -4,11 +4,13 @@
 //! change before the command is applied. `apply` then detects the outdated verifier version, counts no attempt and
 //! refuses with `password_changed`, and verification is repeated once after a linearizable read.
 
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{AccountId, Command, Msisdn, Outcome, PasswordCheck, Refusal, Reply};
 use mpss_secrets::password::PaymentPassword;
 
 use crate::caller::CallerRequest;
 use crate::context::Context;
+use crate::password_request::PasswordRequest;
 use crate::request_error::{RequestError, accepted};
 
 /// The subscriber whose payment password is checked.
@@ -28,6 +30,27 @@ fn dummy_msisdn() -> Msisdn {
 /// Verifies `password` and proposes the command that `build` makes from the result. Retries once if the verifier has
 /// changed in the meantime. The password is zeroized before this returns.
 pub(crate) async fn propose_verified(
+    context: &Context,
+    request: &CallerRequest,
+    owner: Owner,
+    password: PaymentPassword,
+    build: impl Fn(PasswordCheck) -> Command + Send + Sync,
+) -> Result<Reply, RequestError> {
+    let subject = match owner {
+        Owner::Number(msisdn) => msisdn.number(),
+        Owner::Account(account) => account.bits(),
+    };
+    let mut bound = PasswordRequest::new(context, request.clone(), subject, Some(&password));
+    loop {
+        let result = propose_bound(context, &bound.request, owner, password.clone(), &build).await;
+        if !bound.skip_failed_attempt(context, &result).await? {
+            return result;
+        }
+    }
+}
+
+/// Like [`propose_verified`], for the request of a [`PasswordRequest`].
+pub(crate) async fn propose_bound(
     context: &Context,
     request: &CallerRequest,
     owner: Owner,

@@ -27,7 +27,8 @@ use mpss_secrets::password::PaymentPassword;
 use crate::caller::CallerRequest;
 use crate::context::Context;
 use crate::home::Home;
-use crate::home::password_check::{Owner, propose_verified};
+use crate::home::password_check::{Owner, propose_bound};
+use crate::password_request::PasswordRequest;
 use crate::request_error::{RequestError, accepted};
 
 mod bills;
@@ -124,18 +125,33 @@ impl Serving {
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn place_order(&self, request: CallerRequest, mut params: PlaceOrder) -> Result<Reply, RequestError> {
-        if let OrderKind::Bill(bill) = params.kind {
-            params.kind = OrderKind::Bill(self.check_bill(&request, params.product, bill).await?);
-        }
         // Moved out, so that it is zeroized once it is verified or encrypted, not only when the response is sent.
         let mut input = PasswordInput { is_absent: params.password.is_none(), password: params.password.take() };
-        let order_route = self.resolve_route(&params)?;
-        let first = self.try_place(&request, &params, &mut input, order_route).await;
+        let mut bound = PasswordRequest::new(&self.context, request, params.msisdn.number(), input.password.as_ref());
+        loop {
+            let result = self.route_and_place(&bound.request, &mut params, &mut input).await;
+            if !bound.skip_failed_attempt(&self.context, &result).await? {
+                return result;
+            }
+        }
+    }
+
+    async fn route_and_place(
+        &self,
+        request: &CallerRequest,
+        params: &mut PlaceOrder,
+        input: &mut PasswordInput,
+    ) -> Result<Reply, RequestError> {
+        if let OrderKind::Bill(bill) = params.kind {
+            params.kind = OrderKind::Bill(self.check_bill(request, params.product, bill).await?);
+        }
+        let order_route = self.resolve_route(params)?;
+        let first = self.try_place(request, params, input, order_route).await;
         let result = match first {
             // This replica's number plan was outdated when the route was chosen.
             Err(RequestError::Refused { refusal: Refusal::NotHome, .. }) => {
                 self.context.replica.read_linearizable(|_| ()).await?;
-                self.try_place(&request, &params, &mut input, self.resolve_route(&params)?).await
+                self.try_place(request, params, input, self.resolve_route(params)?).await
             }
             result => result,
         };
@@ -188,7 +204,7 @@ impl Serving {
                 Some(password) => {
                     let build = |check| build(Some(check));
                     let owner = Owner::Number(msisdn);
-                    propose_verified(&self.context, request, owner, password.clone(), build).await?
+                    propose_bound(&self.context, request, owner, password.clone(), build).await?
                 }
                 None => self.propose(request, build(None)).await?,
             };

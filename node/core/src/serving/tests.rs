@@ -65,6 +65,22 @@ async fn visitor_is_debited_once_by_the_home_province() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn wrong_password_neither_takes_a_request_id_nor_replays_it() {
+    let node = TestNode::start().await;
+    node.open(local(1), Money::yuan(10)).await;
+    for (buyer, scope) in [(local(1), Scope::Local), (visitor(1), Scope::Roaming)] {
+        let (product, request) = (node.product(scope).await, node.request());
+        let buy = |digits: &str| node.serving.place_order(request.clone(), purchase(buyer, product, digits));
+        node.peers.behave(HomeFaults::Refuses(Refusal::WrongPassword.number()));
+        assert_eq!(result_name(&buy("862539").await), "wrong_password");
+        node.peers.behave(HomeFaults::Responds);
+        let first = buy(TEST_PASSWORD).await.unwrap();
+        assert_eq!(result_name(&buy("862540").await), "duplicate_request");
+        assert_eq!(buy(TEST_PASSWORD).await.unwrap(), Reply { replayed: true, ..first });
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn declined_payment_is_refused_with_its_order_also_on_retry() {
     let node = TestNode::start().await;
     let product = node.product(Scope::Roaming).await;

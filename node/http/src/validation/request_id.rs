@@ -51,6 +51,13 @@ impl RequestKey {
         Self(u128::from_be_bytes(digest[..16].try_into().expect("SHA-256 has 32 bytes")))
     }
 
+    /// Returns the key in the namespace `name`.
+    pub fn in_namespace(self, name: &str) -> Self {
+        let digest = Sha256::new().chain_update(b"mpss-namespace").chain_update(self.0.to_be_bytes());
+        let digest = digest.chain_update(name).finalize();
+        Self(u128::from_be_bytes(digest[..16].try_into().expect("SHA-256 has 32 bytes")))
+    }
+
     /// Returns the value that the state stores.
     pub const fn number(self) -> u128 {
         self.0
