@@ -153,11 +153,17 @@ def test_partners_authenticate_over_tls(sale):
     listener.request_ok(f"GET {path}", headers={"signature-input": f"s={terms}", "signature": f"s=:{signature}:"})
     wsdl = "GET /isag/services/AmountCharging?wsdl"
     expect("the ISAG's WSDL", (f"{listener.url}/isag" in listener.request_ok(wsdl), demo.public.request(wsdl).status), (True, 404))
-    key, now = bytes.fromhex(tomllib.loads((demo.data / "00-1.toml").read_text())["upp"]["inbound_key"]), time.time_ns() // 10**6
     payer = {"msisdn": sale.other[0], "account_kind": "virtual", "payment_password": PASSWORD}
     body = json.dumps(payer | {"order_number": "U1", "amount_fen": 100, "title": "tea"})
-    signature = hmac.digest(key, f"{now}\nPOST\n/v1/upp/payments\n{body}".encode(), "sha256").hex()
-    demo.listener("sp", "00").request_ok("POST /v1/upp/payments", None, body, {"mpss-signature": f"t={now},v1={signature}"})
+
+    def pay(*provinces):
+        now = time.time_ns() // 10**6
+        keys = [tomllib.loads((demo.data / f"{code}-1.toml").read_text())["upp"]["inbound_key"] for code in provinces]
+        content = f"{now}\nPOST\n/v1/upp/payments\nU1\n{body}".encode()
+        header = f"t={now}" + "".join(",v1=" + hmac.digest(bytes.fromhex(key), content, "sha256").hex() for key in keys)
+        return demo.listener("sp", "00").request("POST /v1/upp/payments", None, body, {"idempotency-key": "U1", "mpss-signature": header}).status
+
+    expect("a forwarded payment without and with the home province's key", (pay("00", "51"), pay("00", "44")), (401, 201))
 
 
 def test_debits_between_provinces_need_a_signature_that_openssl_verifies(sale):

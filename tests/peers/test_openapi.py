@@ -113,8 +113,8 @@ def prepare(nation):
         "password": PASSWORD,
         "sp_key_id": key_id,
         "sp_secret": secret,
-        "bank_key": nation.settings("rails", "bank_inbound_key"),
-        "upp_key": nation.settings("upp", "inbound_key"),
+        "bank_keys": list(nation.urls["inbound_keys"]["bank"].values()),
+        "upp_keys": list(nation.urls["inbound_keys"]["upp"].values()),
         "provinces": ["00", *nation.urls["provinces"]],
     }
 

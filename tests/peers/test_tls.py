@@ -396,8 +396,8 @@ def test_key_rotation_keeps_old_values_valid_until_the_old_key_is_removed(tls):
 
     def upp_key_accepted(key):
         now = time.time_ns() // 10**6
-        signature = hmac.digest(bytes.fromhex(key), f"{now}\nPOST\n/v1/upp/payments\n{{}}".encode(), "sha256").hex()
-        return code_of(listener.request("POST /v1/upp/payments", None, "{}", {"mpss-signature": f"t={now},v1={signature}"}))[1] != "bad_signature"
+        signature = hmac.digest(bytes.fromhex(key), f"{now}\nPOST\n/v1/upp/payments\nk\n{{}}".encode(), "sha256").hex()
+        return code_of(listener.request("POST /v1/upp/payments", None, "{}", {"idempotency-key": "k", "mpss-signature": f"t={now},v1={signature}"}))[1] != "bad_signature"
 
     def old_values_accepted():
         """Returns whether a ticket, a cookie and a UPP signature made with key version 1 are each accepted."""

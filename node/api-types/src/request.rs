@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 
 use bytes::Bytes;
 use mpss_routing::PeerCall;
-use mpss_secrets::shared_key_signature::signed;
+use mpss_secrets::shared_key_signature::{signed, with_request_id};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Serialize;
 use serde_json::Value;
@@ -136,7 +136,8 @@ impl<T> Request<T> {
         let mut headers = self.headers.clone();
         headers.extend(self.key.clone().map(|key| ("idempotency-key".to_owned(), key)));
         if let Some(key) = &self.signing_key {
-            headers.push(("mpss-signature".to_owned(), signed(key, now_ms, self.method, &self.path, &self.body)));
+            let target = with_request_id(&self.path, self.key.as_deref());
+            headers.push(("mpss-signature".to_owned(), signed(key, now_ms, self.method, &target, &self.body)));
         }
         PeerCall { method: self.method.to_owned(), path: self.path.clone(), headers, body: self.body.clone() }
     }

@@ -1,14 +1,18 @@
 //! Shared-key HMAC signatures on requests from and to the bank, the UPP and the billing system.
 //!
 //! `mpss-signature: t=1795399200000,v1=…` carries the time in ms since the Unix epoch and the hex HMAC-SHA256 of
-//! `{t}\n{METHOD}\n{path and query}\n{body}`. A signature is valid for five minutes; within that window, the request id
-//! makes a replay harmless.
+//! `{t}\n{METHOD}\n{path and query}\n{request id}\n{body}`; a request without an `Idempotency-Key` omits that line. A
+//! signature is valid for five minutes; within that window, the request id makes a replay harmless.
+//!
+//! Each province has its own key. A request that will be forwarded has one `v1` for each province that handles it.
 
 use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;
 
 /// Maximum difference between a signature's timestamp and our clock, in ms.
 const SIGNATURE_MS: u64 = 5 * 60_000;
+/// Maximum number of signatures in a header that are checked; enough for all provinces.
+const SIGNATURES_MAX: usize = 40;
 
 /// Verifies the `mpss-signature` value `header` at time `now` (ms since the Unix epoch).
 ///
@@ -24,18 +28,39 @@ pub fn verify(key: &[u8], header: &str, now: u64, method: &str, target: &str, bo
         return Err("the timestamp differs from the server's clock by more than five minutes");
     }
     let expected = signature_of(key, at, method, target, body);
+    let others = parts.filter(|(name, _)| *name == "v1").map(|(_, value)| value);
+    let mut all = std::iter::once(signature).chain(others).take(SIGNATURES_MAX);
     // `verify_slice` compares in constant time.
-    match hex::decode(signature) {
-        Ok(given) if expected.verify_slice(&given).is_ok() => Ok(()),
-        _ => Err("the signature is wrong"),
+    if all.any(|given| hex::decode(given).is_ok_and(|given| expected.clone().verify_slice(&given).is_ok())) {
+        Ok(())
+    } else {
+        Err(
+            "no signature matches; sign the request and its Idempotency-Key with the key of each province that handles it",
+        )
     }
+}
+
+/// Returns the `target` to sign or verify for a request with the `Idempotency-Key` `request_id`.
+#[must_use]
+pub fn with_request_id(target: &str, request_id: Option<&str>) -> String {
+    request_id.map_or_else(|| target.to_owned(), |id| format!("{target}\n{id}"))
 }
 
 /// Returns the `mpss-signature` value for a request. `at` is in ms since the Unix epoch.
 #[must_use]
 pub fn signed(key: &[u8], at: u64, method: &str, target: &str, body: &[u8]) -> String {
-    let signature = signature_of(key, at, method, target, body).finalize().into_bytes();
-    format!("t={at},v1={}", hex::encode(signature))
+    signed_by_all(&[key], at, method, target, body)
+}
+
+/// Like [`signed`], with one signature for each of `keys`.
+#[must_use]
+pub fn signed_by_all(keys: &[impl AsRef<[u8]>], at: u64, method: &str, target: &str, body: &[u8]) -> String {
+    let mut header = format!("t={at}");
+    for key in keys {
+        header.push_str(",v1=");
+        header.push_str(&hex::encode(signature_of(key.as_ref(), at, method, target, body).finalize().into_bytes()));
+    }
+    header
 }
 
 fn signature_of(key: &[u8], at: u64, method: &str, target: &str, body: &[u8]) -> Hmac<Sha256> {
@@ -57,7 +82,14 @@ mod tests {
         for wrong in
             [format!("{header}0"), format!("{header}x"), format!("{header}00"), header[..header.len() - 1].into()]
         {
-            assert_eq!(check(&wrong), Err("the signature is wrong"), "{wrong}");
+            assert!(check(&wrong).is_err_and(|detail| detail.starts_with("no signature matches")), "{wrong}");
         }
+    }
+
+    #[test]
+    fn request_is_valid_only_in_the_provinces_that_it_is_signed_for() {
+        let header = signed_by_all(&[b"00", b"51"], 7, "POST", "/path", b"body");
+        let valid = [b"00", b"51", b"44"].map(|key| verify(key, &header, 7, "POST", "/path", b"body").is_ok());
+        assert_eq!(valid, [true, true, false]);
     }
 }

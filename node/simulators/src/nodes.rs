@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use mpss_api_types::{Client, Request};
-use mpss_secrets::shared_key_signature::signed;
+use mpss_secrets::shared_key_signature::{signed_by_all, with_request_id};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -39,13 +39,13 @@ pub(super) struct Nodes {
 impl Nodes {
     /// Creates a client for the nodes at `urls` that signs requests with `key`.
     pub(super) fn new(urls: &[String], key: Vec<u8>) -> Self {
-        Self::with_http(reqwest::Client::builder().tls_certs_only([]), urls, key)
+        Self::with_http(reqwest::Client::builder().tls_certs_only([]), urls, vec![key])
     }
 
-    /// Like [`Nodes::new`], with the TLS settings of `http`.
-    pub(super) fn with_http(http: reqwest::ClientBuilder, urls: &[String], key: Vec<u8>) -> Self {
+    /// Like [`Nodes::new`], with the TLS settings of `http` and the keys of several provinces.
+    pub(super) fn with_http(http: reqwest::ClientBuilder, urls: &[String], keys: Vec<Vec<u8>>) -> Self {
         let client = Client::with_http("simulator", http.no_proxy().tcp_nodelay(true));
-        Self { client, urls: urls.to_vec(), last: AtomicUsize::new(0), key: SharedKey::new(key) }
+        Self { client, urls: urls.to_vec(), last: AtomicUsize::new(0), key: SharedKey::new(keys) }
     }
 
     /// Returns the HMAC key of its requests.
@@ -69,8 +69,9 @@ impl Nodes {
     }
 
     async fn send_to(&self, url: &str, method: &'static str, target: &str, key: &str, body: Vec<u8>) -> NodeResponse {
+        let covered = with_request_id(target, (method != "GET").then_some(key));
         // `Request::signed` would use the machine's clock.
-        let signature = signed(&self.key.bytes, self.key.now_ms(), method, target, &body);
+        let signature = signed_by_all(&self.key.keys, self.key.now_ms(), method, &covered, &body);
         let mut request = Request::new(method, target).header("mpss-signature", signature);
         if method != "GET" {
             request = request.with_key(key).body("application/json", body);

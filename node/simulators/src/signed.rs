@@ -10,16 +10,17 @@ use mpss_runtime::Clock;
 use mpss_runtime::real::TokioClock;
 use mpss_secrets::shared_key_signature::verify;
 
-/// An HMAC key, with the clock used to create and verify its signatures.
+/// A peer's HMAC keys, with the clock used to create and verify its signatures.
 pub(super) struct SharedKey {
-    pub(super) bytes: Vec<u8>,
+    /// One key for each province.
+    pub(super) keys: Vec<Vec<u8>>,
     /// The machine's clock if unset.
     clock: OnceLock<Arc<dyn Clock>>,
 }
 
 impl SharedKey {
-    pub(super) fn new(bytes: Vec<u8>) -> Self {
-        Self { bytes, clock: OnceLock::new() }
+    pub(super) fn new(keys: Vec<Vec<u8>>) -> Self {
+        Self { keys, clock: OnceLock::new() }
     }
 
     /// Uses `clock` from now on. Only the first call has an effect.
@@ -59,6 +60,8 @@ impl<S: Send + Sync> FromRequestParts<S> for SignedRequest {
 impl SignedRequest {
     /// Returns `true` if the request has a fresh, valid signature by `key` over `body`.
     pub(super) fn is_signed_by(&self, key: &SharedKey, body: &[u8]) -> bool {
-        verify(&key.bytes, &self.header, key.now_ms(), self.method.as_str(), &self.target, body).is_ok()
+        key.keys
+            .iter()
+            .any(|bytes| verify(bytes, &self.header, key.now_ms(), self.method.as_str(), &self.target, body).is_ok())
     }
 }

@@ -215,7 +215,7 @@ impl SmsSimulator {
         let body = serde_json::to_vec(&body).expect("two strings serialize as JSON");
         let mut response = None;
         for _ in 0..text.times.clamp(1, TIMES_MAX) {
-            let key = format!("words-{}", self.next_key());
+            let key = format!("sms-{}-{}", nodes.key().now_ms(), self.next_key());
             response = Some(nodes.request("POST", "/v1/sms/inbound", &key, &body).await);
         }
         response

@@ -157,14 +157,14 @@ impl UppSimulator {
     /// Creates a UPP that sends requests to the nodes at `urls`, with failover, and signs them with `key`.
     #[must_use]
     pub fn new(seed: u64, urls: &[String], key: Vec<u8>) -> Self {
-        Self::with_http(reqwest::Client::builder().tls_certs_only([]), seed, urls, key)
+        Self::with_http(reqwest::Client::builder().tls_certs_only([]), seed, urls, vec![key])
     }
 
-    /// Like [`UppSimulator::new`], with the TLS settings of `http`.
+    /// Like [`UppSimulator::new`], with the TLS settings of `http` and the keys of several provinces.
     #[must_use]
-    pub fn with_http(http: reqwest::ClientBuilder, seed: u64, urls: &[String], key: Vec<u8>) -> Self {
-        let accounts = UppAccounts::new(seed, key.clone());
-        let nodes = Nodes::with_http(http, urls, key);
+    pub fn with_http(http: reqwest::ClientBuilder, seed: u64, urls: &[String], keys: Vec<Vec<u8>>) -> Self {
+        let accounts = UppAccounts::new(seed, keys.clone());
+        let nodes = Nodes::with_http(http, urls, keys);
         Self { book: Arc::default(), faults: Arc::new(FaultInjector::new(seed)), accounts, nodes: Arc::new(nodes) }
     }
 

@@ -204,11 +204,11 @@ pub struct UppAccounts {
 }
 
 impl UppAccounts {
-    /// Creates a simulator without accounts. HTTP requests must be signed with `key`.
+    /// Creates a simulator without accounts. HTTP requests must be signed with one of `keys`.
     #[must_use]
-    pub fn new(seed: u64, key: Vec<u8>) -> Self {
+    pub fn new(seed: u64, keys: Vec<Vec<u8>>) -> Self {
         let injector = Arc::new(FaultInjector::new(seed));
-        Self { book: Arc::default(), faults: injector, owners: Arc::default(), key: Arc::new(SharedKey::new(key)) }
+        Self { book: Arc::default(), faults: injector, owners: Arc::default(), key: Arc::new(SharedKey::new(keys)) }
     }
 
     /// Returns the account API and the test control endpoints.
@@ -375,7 +375,7 @@ mod tests {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
         let url = format!("http://{}", listener.local_addr().expect("bound"));
         let (end, ended) = tokio::sync::watch::channel(false);
-        let upp = UppAccounts::new(1, vec![7; 32]);
+        let upp = UppAccounts::new(1, vec![vec![7; 32]]);
         let served = tokio::spawn(super::super::serve(listener, upp.router(), ended));
         let tester = reqwest::Client::new();
         let at = format!("{url}/simulator/upp/accounts/{}", subscriber());

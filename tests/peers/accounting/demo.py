@@ -42,9 +42,9 @@ class Demo(DemoProcess):
         subscriber = self.here.subscriber()
         card = {"bank": "01020000", "card_token": card_of(subscriber), "card_last_four": subscriber.msisdn[-4:], "mode": mode}
         binding, at = card | {"msisdn": subscriber.msisdn, "holder_checked": True}, int(time.time() * 1000)
-        signed = f"{at}\nPOST\n/v1/bank/bindings\n{json.dumps(binding)}".encode()
-        mac = hmac.new(bytes.fromhex(self.ready["inbound_keys"]["bank"]), signed, hashlib.sha256).hexdigest()
-        self.here.request_ok("POST /v1/bank/bindings", binding, mpss_signature=f"t={at},v1={mac}")
+        signed = f"{at}\nPOST\n/v1/bank/bindings\nbind-{subscriber.msisdn}\n{json.dumps(binding)}".encode()
+        mac = hmac.new(bytes.fromhex(self.ready["inbound_keys"]["bank"]["44"]), signed, hashlib.sha256).hexdigest()
+        self.here.request_ok("POST /v1/bank/bindings", binding, idempotency_key=f"bind-{subscriber.msisdn}", mpss_signature=f"t={at},v1={mac}")
         code = until("the SMS with the code arrives", TIMEOUT, lambda: re.search(r"(?<![\d.-])\d{6}(?![\d-])", self.sms_text(subscriber)))[0]
         self.here.request_ok("POST /v1/bindings/confirm", {"msisdn": subscriber.msisdn, "code": code, "payment_password": PASSWORD})
         return subscriber

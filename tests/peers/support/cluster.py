@@ -138,7 +138,8 @@ class Cluster:
             for node in self.nodes:
                 if signed:
                     now = int(time.time() * 1000)
-                    mac = hmac.new(BANK_KEY, f"{now}\n{method}\n{path}\n".encode() + (content or b""), hashlib.sha256)
+                    id_line = "" if method == "GET" else headers["idempotency-key"] + "\n"
+                    mac = hmac.new(BANK_KEY, f"{now}\n{method}\n{path}\n{id_line}".encode() + (content or b""), hashlib.sha256)
                     headers["mpss-signature"] = f"t={now},v1={mac.hexdigest()}"
                 with contextlib.suppress(OSError, http.client.HTTPException):
                     response = development.send(functools.partial(self.request_once, node), method, path, content, headers)

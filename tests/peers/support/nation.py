@@ -3,8 +3,6 @@
 import functools
 import itertools
 import json
-import os
-import tomllib
 import urllib.error
 import urllib.request
 
@@ -48,11 +46,6 @@ class Nation(DemoProcess):
         if status not in (200, 201, 202):
             raise CheckFailed(f"{arguments}: {status} {body}")
         return body
-
-    def settings(self, section, key):
-        """Returns a setting from the configuration file of a node."""
-        with open(os.path.join(self.data, f"{SERVING}-1.toml"), "rb") as file:
-            return tomllib.load(file)[section][key]
 
     def numbers_of(self, home, count):
         """Returns `count` phone numbers whose home province is `home`, found by querying the number plan."""

@@ -143,10 +143,12 @@ class SigningAuth(requests.auth.AuthBase):
         """Returns the `mpss-signature` header of the bank, the UPP and the SMSC."""
         url = urllib.parse.urlsplit(request.url)
         target = url.path + (f"?{url.query}" if url.query else "")
-        secret = PREPARED["upp_key"] if url.path.startswith("/v1/upp/") else PREPARED["bank_key"]
+        keys = PREPARED["upp_keys"] if url.path.startswith("/v1/upp/") else PREPARED["bank_keys"]
         at = int(time.time() * 1000)
+        if "idempotency-key" in request.headers:
+            target += "\n" + str(request.headers["idempotency-key"]).strip(" \t")
         content = f"{at}\n{request.method}\n{target}\n".encode() + self.body(request)
-        return f"t={at},v1={hmac.new(bytes.fromhex(secret), content, hashlib.sha256).hexdigest()}"
+        return f"t={at}" + "".join(f",v1={hmac.new(bytes.fromhex(key), content, hashlib.sha256).hexdigest()}" for key in keys)
 
     def sign_rfc9421(self, request):
         """Signs the request with http-message-signatures."""

@@ -127,7 +127,7 @@ impl Fixture {
                 (Peer::Ismp(ismp), Some(Arc::new(IsmpRail::new(Arc::new(link)))))
             }
             Rail::Upp => {
-                let upp = UppAccounts::new(1, vec![7; 32]);
+                let upp = UppAccounts::new(1, vec![vec![7; 32]]);
                 upp.book.lock().set_account(msisdn(), VirtualAccount { balance_fen: MONEY.as_fen(), reserved_fen: 0 });
                 let link = SwitchableLink { link: upp.clone(), down: down.clone() };
                 (Peer::Upp(upp), Some(Arc::new(UppRail::new(Arc::new(link)))))

@@ -3,8 +3,6 @@
 
 #![allow(clippy::print_stdout, reason = "the test prints a summary")]
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 use mpss_api_types::{Request, Response, yuan};
 use mpss_tests::fixture::{TIMEOUT, plan, with_cluster};
 use mpss_tests::harness::{Harness, Job, Kind, NewProduct};
@@ -28,18 +26,8 @@ fn on_the_web(key: &str, visitor: &str, product: &str) -> Job {
 /// Delivers an inbound SMS as the home province's SMSC would.
 async fn sends(harness: Harness<'_>, key: &str, from: &str, text: &str) -> Response {
     let body = json!({ "from": from, "text": text });
-    let request = Request::post("/v1/sms/inbound", body.clone()).with_key(key);
-    let bytes = serde_json::to_vec(&body).expect("JSON");
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970");
-    let at = u64::try_from(now.as_millis()).expect("not that late");
-    let signature = mpss_secrets::shared_key_signature::signed(
-        &harness.cluster.secret(Secret::Sms),
-        at,
-        "POST",
-        "/v1/sms/inbound",
-        &bytes,
-    );
-    harness.send_ok("51", &request.header("mpss-signature", signature)).await
+    let secret = harness.cluster.secret(Secret::Sms("51".parse().expect("a province")));
+    harness.send_ok("51", &Request::post("/v1/sms/inbound", body).with_key(key).signed(&secret)).await
 }
 
 /// Waits for a confirmation request SMS with a code other than `before`, and returns the code.

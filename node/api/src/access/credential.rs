@@ -4,7 +4,7 @@
 use mpss_config::VersionedKey;
 use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_http::{ErrorCode, Problem};
-use mpss_secrets::shared_key_signature::verify;
+use mpss_secrets::shared_key_signature::{verify, with_request_id};
 
 use crate::api_request::ApiRequest;
 use crate::api_state::ApiParts;
@@ -90,7 +90,9 @@ impl ApiParts {
         let refused = |detail: &'static str| Err(Problem::field(ErrorCode::BadSignature, "mpss-signature", detail));
         let Some(key) = key else { return refused(no_key_detail) };
         let given = call.headers().get("mpss-signature").and_then(|value| value.to_str().ok()).unwrap_or_default();
-        match verify(key, given, self.real_ms(), call.method().as_str(), call.target(), &call.body) {
+        let request_id = call.headers().get("idempotency-key").and_then(|value| value.to_str().ok());
+        let target = with_request_id(call.target(), request_id);
+        match verify(key, given, self.real_ms(), call.method().as_str(), &target, &call.body) {
             Ok(()) => Ok(()),
             Err(detail) => refused(detail),
         }

@@ -78,7 +78,8 @@ const SP_SIGNATURE: (&str, &str) = (
 /// The security scheme for the bank, the UPP, the SMSC and voice gateways.
 const SHARED_KEY: (&str, &str) = (
     "shared_key",
-    "`t=MILLISECONDS,v1=HMAC` with the HMAC-SHA256 in hex of `MILLISECONDS\\nMETHOD\\nTARGET\\n` and the body, using the caller's shared key.",
+    "`t=MILLISECONDS,v1=HMAC` with the HMAC-SHA256 in hex of `MILLISECONDS\\nMETHOD\\nTARGET\\nIDEMPOTENCY-KEY\\n` and the body, using the key that the caller shares with the province. \
+     A request without an `Idempotency-Key` omits that line. A request that is forwarded needs one `v1` for each province that handles it.",
 );
 
 /// The description of the security scheme for subscribers, channels, staff users and scripts.

@@ -12,6 +12,7 @@ use mpss_domain::{AccountId, BindingId, BindingRequestId, Msisdn, Outcome, Refus
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field::{self, AsString};
 use mpss_http::validation::json::Str;
+use mpss_http::validation::request_id::RequestKey;
 use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem, response};
 use serde::{Deserialize, Serialize};
@@ -214,10 +215,10 @@ pub(crate) struct PushTopUpRequest<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "50.00")]
     amount: Str<'a>,
-    /// The bank's reference, which identifies the top-up in its reconciliation file.
-    #[serde(borrow, default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "20260101000042")]
-    bank_reference: Option<Str<'a>>,
+    /// The bank's unique reference, which identifies the top-up here and in its reconciliation file.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "20260101000042")]
+    bank_reference: Str<'a>,
 }
 
 /// A top-up that the bank has pushed.
@@ -236,19 +237,20 @@ pub(crate) struct PushTopUpResponse {
 
 /// Push a top-up into a virtual account (划账充值).
 ///
-/// Called by the bank.
+/// Called by the bank. `bank_reference` serves as the request id: a repetition gets the first response, whatever its
+/// `Idempotency-Key`.
 #[utoipa::path(
     post, path = "/v1/bank/top-ups", tag = "bank", operation_id = "push_top_up",
     request_body = PushTopUpRequest<'_>,
     responses((status = 201, description = "Credited", body = PushTopUpResponse)),
 )]
 pub(crate) async fn push(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    let key = call.key()?;
+    call.key()?;
     let input: PushTopUpRequest<'_> = call.json()?;
     let msisdn = field::msisdn("msisdn", input.msisdn.as_str())?;
     let money = amount("amount", input.amount.as_str())?;
-    let reference =
-        input.bank_reference.as_ref().map(|text| text::code("bank_reference", text.as_str())).transpose()?;
+    let reference = text::code("bank_reference", input.bank_reference.as_str())?;
+    let key = RequestKey::of_reference(&reference);
     if let Some(owner) = api.remote_home(msisdn)? {
         return api.forward(&call, owner).await;
     }

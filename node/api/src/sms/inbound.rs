@@ -2,7 +2,6 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
-use mpss_core::caller::CallerRequest;
 use mpss_domain::Msisdn;
 use mpss_http::validation::field;
 use mpss_http::validation::json::{Secret, Str};
@@ -51,14 +50,14 @@ pub(crate) struct InboundSmsResponse {
 /// Process an inbound SMS (上行短信).
 ///
 /// Called by the SMSC, signed. Identical messages from one number within two minutes are executed and replied to once,
-/// regardless of their idempotency keys.
+/// regardless of their idempotency keys. With the same key they are duplicates for 72 hours.
 #[utoipa::path(
     post, path = "/v1/sms/inbound", tag = "accounts", operation_id = "receive_sms",
     request_body = InboundSmsRequest<'_>,
     responses((status = 200, description = "Received, executed and replied to", body = InboundSmsResponse)),
 )]
 pub(crate) async fn receive(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
-    call.key()?;
+    let key = call.key()?;
     let input: InboundSmsRequest<'_> = call.json()?;
     // Networks format numbers in various ways.
     let from = input.from.as_str();
@@ -68,6 +67,9 @@ pub(crate) async fn receive(State(api): State<ApiState>, call: ApiRequest) -> Ha
         return Err(Problem::field(ErrorCode::InvalidText, "text", format!("up to {MESSAGE_CHARS_MAX} characters")));
     }
     api.admit(from.number())?;
-    let reply = api.sms_commands.receive(CallerRequest::without_id(call.caller.clone()), from, text).await?;
+    // A signature outlives the detection of duplicates by their text, so the signed key must identify the message too.
+    let digest = api.context.password_verifier.inbound_sms_digest(from, text);
+    let request = call.request(key.in_namespace(&digest.0.to_string()), &());
+    let reply = api.sms_commands.receive(request, from, text).await?;
     Ok(response::changed(StatusCode::OK, &InboundSmsResponse { status: "received", log_index: reply.index }, &reply))
 }

@@ -178,9 +178,7 @@ async fn only_the_bank_can_respond_to_binding_request() {
     fixture.api.post(path, "u", body.clone()).await.problem(401, "bad_signature");
     let signed = |request: TestRequest| {
         let at = fixture.api.node.context.env.clock.wall_ms();
-        let signature =
-            mpss_secrets::shared_key_signature::signed(&KEY, at, request.method, &request.path, &request.body);
-        request.header("mpss-signature", signature)
+        request.signed(&KEY, at)
     };
     fixture.api.execute(signed(TestRequest::post(path, "s", &body))).await.problem(404, "binding_request_not_found");
     let response = fixture.api.execute(signed(TestRequest::post(path, "w", &json!({"reason": "bored"})))).await;

@@ -15,9 +15,7 @@ impl TestApi {
     /// Signs a request as the bank.
     fn signed(&self, request: TestRequest) -> TestRequest {
         let at = self.node.context.env.clock.wall_ms();
-        let signature =
-            mpss_secrets::shared_key_signature::signed(&KEY, at, request.method, &request.path, &request.body);
-        request.header("mpss-signature", signature)
+        request.signed(&KEY, at)
     }
 
     async fn bank(&self, method: &'static str, path: &str, key: &str, body: Value) -> TestResponse {

@@ -58,9 +58,7 @@ impl GatewayCall {
 impl TestApi {
     fn signed_step(&self, path: &str, body: &Value, counterparty: &[u8]) -> TestRequest {
         let now = self.node.context.env.clock.wall_ms();
-        let bytes = serde_json::to_vec(body).unwrap();
-        let signature = mpss_secrets::shared_key_signature::signed(counterparty, now, "POST", path, &bytes);
-        TestRequest::post(path, "any", body).header("mpss-signature", signature)
+        TestRequest::post(path, "any", body).signed(counterparty, now)
     }
 
     fn start_call(&self, call: &str, from: impl std::fmt::Display) -> GatewayCall {
@@ -342,11 +340,10 @@ async fn voicexml_gateway_gets_document_and_submits_its_form() {
             form.push_str(&format!("&{name}={}", value.replace('+', "%2B").replace(':', "%3A")));
         }
         let now = api.node.context.env.clock.wall_ms();
-        let signature = mpss_secrets::shared_key_signature::signed(&KEY, now, "POST", &call.path(), form.as_bytes());
         let request = TestRequest::post(call.path(), "any", &Value::Null)
             .header("content-type", "application/x-www-form-urlencoded")
-            .header("mpss-signature", signature)
-            .body(form);
+            .body(form)
+            .signed(&KEY, now);
         xml = String::from_utf8(api.execute(as_voicexml(request)).await.is(200).bytes.to_vec()).unwrap();
     }
     assert!(xml.contains("prompts/zh-CN/account_frozen.wav") && xml.contains("账户已冻结"), "{xml}");

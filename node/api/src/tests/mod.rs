@@ -158,6 +158,14 @@ impl TestRequest {
         Self { subscriber: Some(msisdn), ..self }
     }
 
+    /// Signs the request with a partner's key. `at` is in ms since the Unix epoch.
+    fn signed(self, key: &[u8], at: u64) -> Self {
+        use mpss_secrets::shared_key_signature::{signed, with_request_id};
+        let id = self.headers.iter().find(|(name, _)| *name == "idempotency-key").map(|(_, id)| id.as_str());
+        let signature = signed(key, at, self.method, &with_request_id(&self.path, id), &self.body);
+        self.header("mpss-signature", signature)
+    }
+
     fn without(mut self, name: &str) -> Self {
         self.headers.retain(|(known, _)| *known != name);
         self

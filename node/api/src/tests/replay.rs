@@ -206,3 +206,22 @@ async fn same_key_on_another_resource_is_another_request() {
     api.post(&format!("/v1/accounts/{account}/freeze"), "same", body.clone()).await.is(200);
     api.post(&format!("/v1/accounts/{account}/unfreeze"), "same", body).await.problem(422, "duplicate_request");
 }
+
+#[tokio::test(start_paused = true)]
+async fn pushed_top_up_is_credited_once_whatever_its_key() {
+    const KEY: [u8; 32] = [9; 32];
+    let mut node = TestNode::start().await;
+    node.context.rails.bank_inbound_key = Some(KEY.as_slice().into());
+    let api = TestApi::with_node(node, |_| {});
+    api.account(1, 0).await;
+    let now = api.node.context.env.clock.wall_ms();
+    let push = |key: &str, body: &Value| TestRequest::post("/v1/bank/top-ups", key, body).signed(&KEY, now);
+    let mut body = json!({"msisdn": local(1).to_string(), "amount": "100.00"});
+    api.execute(push("a", &body)).await.problem(400, "missing_field");
+    body["bank_reference"] = json!("R1");
+    let first = api.execute(push("a", &body)).await.is(201);
+    api.execute(push("a", &body).header("idempotency-key", "b")).await.problem(401, "bad_signature");
+    assert_eq!(api.execute(push("b", &body)).await.is(201).bytes, first.bytes);
+    body["amount"] = json!("1.00");
+    api.execute(push("c", &body)).await.problem(422, "duplicate_request");
+}

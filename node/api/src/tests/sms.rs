@@ -22,9 +22,7 @@ async fn sms_api() -> TestApi {
 impl TestApi {
     fn inbound_sms(&self, key: &str, body: &Value, counterparty: &[u8]) -> TestRequest {
         let now = self.node.context.env.clock.wall_ms();
-        let bytes = serde_json::to_vec(body).unwrap();
-        let signature = mpss_secrets::shared_key_signature::signed(counterparty, now, "POST", PATH, &bytes);
-        TestRequest::post(PATH, key, body).header("mpss-signature", signature)
+        TestRequest::post(PATH, key, body).signed(counterparty, now)
     }
 
     async fn receive_sms(&self, key: &str, last: u64, text: &str) -> TestResponse {
@@ -69,6 +67,16 @@ async fn inbound_sms_needs_smsc_signature() {
         api.execute(api.inbound_sms("k6", &invalid_sender, &KEY)).await.problem(400, "invalid_msisdn").as_deref(),
         Some("from")
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn captured_inbound_sms_is_a_duplicate_while_its_signature_is_valid() {
+    let api = sms_api().await;
+    api.account(1, 10).await;
+    let request = api.inbound_sms("k", &json!({"from": local(1).to_string(), "text": "YE"}), &KEY);
+    api.execute(request.clone()).await.is(200);
+    api.node.context.env.clock.sleep(Duration::from_secs(130)).await;
+    assert_eq!(api.execute(request).await.is(200).header("idempotent-replayed"), Some("true"));
 }
 
 #[tokio::test(start_paused = true)]

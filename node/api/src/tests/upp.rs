@@ -276,7 +276,7 @@ async fn unsigned_upp_request_is_rejected() {
     let bytes = serde_json::to_vec(&body).unwrap();
     let target = "/v1/upp/payments";
     let sign = |key: &[u8], at, target: &str, body: &[u8]| {
-        mpss_secrets::shared_key_signature::signed(key, at, "POST", target, body)
+        mpss_secrets::shared_key_signature::signed(key, at, "POST", &format!("{target}\nk"), body)
     };
     let request = |signature: String| TestRequest::post(target, "k", &body).header("mpss-signature", signature);
     let before = here.api.node.commands();
@@ -386,8 +386,9 @@ async fn upp_request_for_another_province_is_forwarded_with_its_signature() {
         assert_eq!(province.code(), 51, "{}", call.path);
         let signature = call.headers.iter().find(|(name, _)| name == "mpss-signature").expect("it is forwarded");
         let now = here.api.node.context.env.clock.wall_ms();
+        let target = mpss_secrets::shared_key_signature::with_request_id(&call.path, call.header("idempotency-key"));
         let valid =
-            mpss_secrets::shared_key_signature::verify(&KEY, &signature.1, now, &call.method, &call.path, &call.body);
+            mpss_secrets::shared_key_signature::verify(&KEY, &signature.1, now, &call.method, &target, &call.body);
         assert_eq!(valid, Ok(()), "{}: home must be able to verify it", call.path);
     }
 }
@@ -522,12 +523,10 @@ async fn order_from_before_a_move_stays_at_former_home_province() {
     // The numbers move back. As the former home, this province reports its own orders and pays no new one.
     here.api.node.install_plan(10, vec![range(local(0).prefix(), 44), range(visitor(0).prefix(), 51)]).await;
     let former = async |method: &'static str, target: String, body: &Value| {
-        let bytes = if method == "GET" { Vec::new() } else { serde_json::to_vec(body).unwrap() };
         let now = here.api.node.context.env.clock.wall_ms();
-        let signature = mpss_secrets::shared_key_signature::signed(&KEY, now, method, &target, &bytes);
         let sent = if method == "GET" { TestRequest::get(target) } else { TestRequest::post(target, "late", body) };
         let sent = sent.header("mpss-forwarded", "51").header("mpss-former-home", "1");
-        here.api.execute(sent.header("mpss-signature", signature)).await
+        here.api.execute(sent.signed(&KEY, now)).await
     };
     let response = former("GET", format!("/v1/upp/payments/N2?msisdn={}", visitor(1)), &Value::Null).await;
     assert_eq!(response.is(200).json()["status"], "captured");

@@ -354,7 +354,7 @@ impl Home {
         self.propose(request, Command::UnbindCard(command::UnbindCard { binding })).await
     }
 
-    /// Credits a top-up pushed by the bank (划账充值). `reference` is the bank's own transaction number, if any.
+    /// Credits a top-up pushed by the bank (划账充值). `reference` is the bank's own transaction number.
     ///
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.
@@ -363,10 +363,9 @@ impl Home {
         request: CallerRequest,
         msisdn: Msisdn,
         amount: Money,
-        reference: Option<String>,
+        reference: String,
     ) -> Result<Reply, RequestError> {
-        let command =
-            Command::PushTopUp(command::PushTopUp { msisdn, amount, reference: reference.unwrap_or_default() });
+        let command = Command::PushTopUp(command::PushTopUp { msisdn, amount, reference });
         self.propose(request, command).await
     }
 

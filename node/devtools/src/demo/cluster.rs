@@ -89,7 +89,9 @@ impl DemoCluster {
         let others = provinces().into_iter().filter(|province| !province.is_national());
         let urls: Value = others.map(|province| (province.to_string(), self.urls(province))).collect();
         let portals: Value = provinces().into_iter().map(|code| (code.to_string(), portals(self, code))).collect();
-        let key = |secret: Secret| hex::encode(self.secret(secret));
+        let key = |secret: fn(ProvinceId) -> Secret| -> Value {
+            provinces().into_iter().map(|code| (code.to_string(), hex::encode(self.secret(secret(code))))).collect()
+        };
         json!({
             "national": self.urls(ProvinceId::NATIONAL),
             "provinces": urls,

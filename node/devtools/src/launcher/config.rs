@@ -29,12 +29,12 @@ pub type Routes<'a> = &'a dyn Fn(&Node, &Node) -> Addresses;
 /// A secret that the nodes share with a simulator or a client.
 #[derive(Debug, Clone, Copy)]
 pub enum Secret {
-    /// The HMAC key of the bank's requests.
-    Bank,
-    /// The HMAC key of the SMSC's requests.
-    Sms,
-    /// The HMAC key of the UPP's requests.
-    Upp,
+    /// The HMAC key of the bank's requests to a province.
+    Bank(ProvinceId),
+    /// The HMAC key of the SMSC's requests to a province.
+    Sms(ProvinceId),
+    /// The HMAC key of the UPP's requests to a province.
+    Upp(ProvinceId),
     /// The password pepper of a province, from which its staff sessions are derived.
     Pepper(ProvinceId),
 }
@@ -160,7 +160,7 @@ impl Layout {
             ("listen.operator", node.operator.to_string()),
             ("listen.metrics", node.metrics.to_string()),
             ("password.peppers.1", shared(Secret::Pepper(node.province_id()))),
-            ("outbox.sms_inbound_key", shared(Secret::Sms)),
+            ("outbox.sms_inbound_key", shared(Secret::Sms(node.province_id()))),
         ];
         values.extend(["accounting.sign_key", "password_encryption.keys.1", "tickets.key", "vault.key"].map(own));
         if plan.mode != Mode::Plaintext {
@@ -186,9 +186,9 @@ impl Layout {
                 ("rails.bank_institution", format!("4802{province}00")),
                 ("rails.bank_terminal", format!("DEMO{province}01")),
                 ("rails.bank_merchant", format!("898{province}0148140001")),
-                ("rails.bank_inbound_key", shared(Secret::Bank)),
+                ("rails.bank_inbound_key", shared(Secret::Bank(node.province_id()))),
                 ("recharge.url", url(Simulator::Recharge, "")),
-                ("upp.inbound_key", shared(Secret::Upp)),
+                ("upp.inbound_key", shared(Secret::Upp(node.province_id()))),
                 ("upp.webhook_url", url(Simulator::Upp, "/upp/v1/webhooks")),
                 ("upp.account_url", url(Simulator::Upp, "")),
             ]);

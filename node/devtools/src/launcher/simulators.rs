@@ -58,7 +58,8 @@ impl Simulators {
             sps = sps.with_feed(Arc::new(SpEvents(nodes.to_vec())));
         }
         serve(Simulator::Sp, sps.router())?;
-        let sms = SmsSimulator::new().with_nodes(&urls(INBOUND_SMS_PROVINCE), key(Secret::Sms));
+        let sms_key = key(Secret::Sms(ProvinceId::new(INBOUND_SMS_PROVINCE).expect("a province code")));
+        let sms = SmsSimulator::new().with_nodes(&urls(INBOUND_SMS_PROVINCE), sms_key);
         serve(Simulator::Sms, sms.router())?;
         if plan.has_smpp {
             tokio::spawn(mpss_simulators::sms::serve_smpp(bind(Simulator::Smpp)?, sms.clone()));
@@ -70,12 +71,13 @@ impl Simulators {
                 Mode::Production => tls_url(ProvinceId::NATIONAL, node.sp.port()),
                 Mode::Development | Mode::Plaintext => node.url(),
             });
-            let upp = UppSimulator::with_http(http, 0, &Vec::from_iter(national), key(Secret::Upp));
+            let keys = plan.provinces.iter().map(|(province, _)| key(Secret::Upp(*province))).collect();
+            let upp = UppSimulator::with_http(http, 0, &Vec::from_iter(national), keys);
             serve(Simulator::Upp, upp.with_clock(clock.clone()).router())?;
 
             let bank = BankSimulator::new(0).with_clock(clock.clone());
             let provinces = plan.provinces.iter().map(|(province, _)| (*province, urls(province.code())));
-            let pushes = TopUpSimulator::new(&bank, provinces, &key(Secret::Bank));
+            let pushes = TopUpSimulator::new(&bank, provinces, |province| key(Secret::Bank(province)));
             serve(Simulator::Bank, bank.router().merge(pushes.router()))?;
             let wire = Arc::new(Wire::of(&mpss_config::RailSettings::defaults()).map_err(failed)?);
             tokio::spawn(mpss_simulators::bank::serve(bind(Simulator::BankHost)?, bank, wire, stopped.clone()));

@@ -51,6 +51,11 @@ impl RequestKey {
         Self(u128::from_be_bytes(digest[..16].try_into().expect("SHA-256 has 32 bytes")))
     }
 
+    /// Derives a key from a partner's own transaction number.
+    pub fn of_reference(reference: &str) -> Self {
+        Self(0).in_namespace(reference)
+    }
+
     /// Returns the key in the namespace `name`.
     pub fn in_namespace(self, name: &str) -> Self {
         let digest = Sha256::new().chain_update(b"mpss-namespace").chain_update(self.0.to_be_bytes());

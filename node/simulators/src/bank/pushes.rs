@@ -35,14 +35,14 @@ struct Push {
 }
 
 impl TopUpSimulator {
-    /// Creates the endpoint for `bank`, which reaches each province at the given URLs and signs with `key`.
+    /// Creates the endpoint for `bank`, which reaches each province at the given URLs and signs with its `key`.
     #[must_use]
     pub fn new(
         bank: &BankSimulator,
         provinces: impl IntoIterator<Item = (ProvinceId, Vec<String>)>,
-        key: &[u8],
+        key: impl Fn(ProvinceId) -> Vec<u8>,
     ) -> Self {
-        let provinces = provinces.into_iter().map(|(province, urls)| (province, Nodes::new(&urls, key.to_vec())));
+        let provinces = provinces.into_iter().map(|(province, urls)| (province, Nodes::new(&urls, key(province))));
         Self { host: bank.host.clone(), provinces: Arc::new(provinces.collect()), booked: Arc::default() }
     }
 

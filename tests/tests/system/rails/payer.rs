@@ -139,8 +139,8 @@ async fn bind(harness: Harness<'_>, home: &str, msisdn: &str, mode: &str) -> (St
         "msisdn": msisdn, "bank": "01020000", "card_token": token, "card_last_four": &token[15..], "mode": mode,
         "holder_checked": true,
     });
-    let request =
-        Request::post(PATH, body).with_key(format!("bind-{msisdn}")).signed(&harness.cluster.secret(Secret::Bank));
+    let key = harness.cluster.secret(Secret::Bank(home.parse().expect("a province")));
+    let request = Request::post(PATH, body).with_key(format!("bind-{msisdn}")).signed(&key);
     harness.send_ok(home, &request).await;
     let code = poll::until(&format!("{msisdn} is sent a code"), TIMEOUT, async || {
         let messages = harness.cluster.sms_of(msisdn).await.to_string();

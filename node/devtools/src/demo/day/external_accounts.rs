@@ -74,7 +74,7 @@ async fn bind(
         binding_request_id: None,
     };
     let started = Instant::now();
-    let request = endpoints::bank_bind_card(&body).signed(&runner.cluster.secret(Secret::Bank));
+    let request = endpoints::bank_bind_card(&body).signed(&runner.cluster.secret(Secret::Bank(subscriber.home)));
     let requested = runner.caller.send(&urls, &request).await?;
     if runner.expect_success(&actor, "has a card bound by the bank", requested).is_none() {
         return Ok(false);
