@@ -56,7 +56,7 @@ impl State {
             cut::open_first_day(self);
             self.restore.origin = self.now;
         }
-        fence::begin_entry(self);
+        fence::begin_entry(self, batch.at);
         self.requests.rotate(self.now, self.policy.duplicate_window_ms);
         #[cfg(feature = "mutants")]
         let cuts_first =

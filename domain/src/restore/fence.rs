@@ -59,9 +59,10 @@ pub fn prepare_restore(state: &mut State) {
 }
 
 /// Fences the numbers in the first entry after a restore. Must precede the day cut, which numbers CDR files.
-pub(crate) fn begin_entry(state: &mut State) {
+pub(crate) fn begin_entry(state: &mut State, leader_time: LogTime) {
     let Some(point) = state.restore.unfenced.take() else { return };
     state.restore.hold = state.restore.hold.map(|hold| PayoutHold { until: state.now, ..hold });
+    state.restore.started_at = leader_time;
     single_use::invalidate(state);
     #[cfg(feature = "mutants")]
     if state.is_mutant(crate::base::mutant::Mutant::NumbersNotFenced) {
@@ -100,12 +101,32 @@ pub(crate) fn begin_entry(state: &mut State) {
     state.entry.digest.feed(&state.restore);
 }
 
+impl State {
+    /// Returns `true` if `time` is before the start of a restored group. A session from then is invalid, because the
+    /// lost group may have revoked it.
+    #[must_use]
+    pub fn precedes_restore(&self, time: LogTime) -> bool {
+        time < self.restore.started_at
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     const HOUR_MS: u64 = 3_600_000;
     const YEAR_MS: u64 = 365 * 24 * HOUR_MS;
+
+    #[test]
+    fn sessions_from_before_the_first_entry_precede_the_restore() {
+        let mut state = State::new(crate::base::ids::ProvinceId::NATIONAL);
+        state.now = LogTime(56 * YEAR_MS);
+        let start = state.now.plus_ms(HOUR_MS);
+        assert!(!state.precedes_restore(state.now));
+        prepare_restore(&mut state);
+        begin_entry(&mut state, start);
+        assert!(state.precedes_restore(LogTime(start.0 - 1)) && !state.precedes_restore(start));
+    }
 
     #[test]
     fn second_restore_to_a_later_point_continues_above_the_first() {

@@ -91,6 +91,8 @@ pub(crate) struct RestoreRows {
     pub(crate) origin: LogTime,
     /// The restore point, until the first entry of the new group has fenced the numbers.
     pub(crate) unfenced: Option<LogTime>,
+    /// The leader's clock at the first entry after the last restore. Log time may be ahead of it.
+    pub(crate) started_at: LogTime,
     pub(crate) hold: Option<PayoutHold>,
     /// The holds that have ended. The bank may still execute or return a payout of their periods.
     pub(crate) released: Vec<PayoutHold>,

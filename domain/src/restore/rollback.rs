@@ -8,6 +8,7 @@ use crate::base::ids::SettlementId;
 use crate::base::money::Money;
 use crate::base::time::LogTime;
 use crate::orders::OrderEvent;
+use crate::staff::Permission;
 use crate::state::journal::{JournalBody, JournalRecord};
 
 /// What happened after a restore point, as far as the source of the restore shows it.
@@ -21,6 +22,8 @@ pub struct Rollback {
     files: Vec<CdrFile>,
     settlements: BTreeMap<SettlementId, Settlement>,
     payouts: BTreeMap<u64, Settlement>,
+    /// One line for each change that may have withdrawn access.
+    access_changes: Vec<String>,
 }
 
 impl Rollback {
@@ -48,6 +51,7 @@ impl Rollback {
                     }
                     self.settlements.insert(row.id, *row);
                 }
+                JournalBody::Audited { record, .. } => self.access_changes.extend(access_change(&record)),
                 _ => {}
             }
         }
@@ -83,6 +87,42 @@ impl Rollback {
         lines.extend(self.payouts.iter().map(|(reference, row)| {
             format!("  payout {reference:016} to {}: {} yuan, settlement {}", row.counterparty, row.payout, row.id)
         }));
+        lines.extend_from_slice(&self.access_changes);
         lines
+    }
+}
+
+/// Describes an audit record if it has suspended, revoked or replaced a user, token, channel, SP or key.
+fn access_change(record: &str) -> Option<String> {
+    const CHANGES: [Permission; 11] = [
+        Permission::UserRole,
+        Permission::UserFactor,
+        Permission::UserSuspend,
+        Permission::UserRecover,
+        Permission::TokenCreate,
+        Permission::TokenRevoke,
+        Permission::ChannelSet,
+        Permission::ChannelRevoke,
+        Permission::SpSuspend,
+        Permission::SpKeySet,
+        Permission::SpKeyRevoke,
+    ];
+    let record: serde_json::Value = serde_json::from_str(record).ok()?;
+    let action = record["action"].as_str()?;
+    (record["outcome"] == "done" && CHANGES.iter().any(|change| change.rule().name == action))
+        .then(|| format!("  access change to repeat: {action} {}", record["about"]))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_completed_access_changes_are_listed() {
+        let line = |action: &str, outcome: &str| {
+            access_change(&serde_json::json!({"about": ["mei"], "action": action, "outcome": outcome}).to_string())
+        };
+        assert_eq!(line("user.suspend", "done").as_deref(), Some(r#"  access change to repeat: user.suspend ["mei"]"#));
+        assert_eq!((line("user.suspend", "refused"), line("user.sign_in", "done")), (None, None));
     }
 }

@@ -2,11 +2,13 @@
 
 use crate::base::table::Table;
 use crate::fulfilment::pin_cards::reservation;
+use crate::staff::sign_in;
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
 
-/// Withdraws the cards in stock, and makes account opening codes, payment codes and purchase confirmations expire now.
+/// Withdraws the cards in stock, and makes staff, account opening and payment codes and purchase confirmations expire now.
 pub(super) fn invalidate(state: &mut State) {
+    sign_in::invalidate_codes(state, state.restore.started_at);
     state.restore.last_card = state.pin_cards.last_card;
     for serial in state.pin_cards.available.iter().map(|(key, ())| key.2).collect::<Vec<_>>() {
         reservation::withdraw_card(state, serial);

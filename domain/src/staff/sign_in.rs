@@ -116,3 +116,17 @@ fn consume_factor(user: &mut StaffUser, command: &SignIn) -> Result<&'static str
         }
     }
 }
+
+/// Invalidates all invitations and recovery codes, and the one-time codes that a node may have accepted until `now`.
+pub(crate) fn invalidate_codes(state: &mut State, now: LogTime) {
+    // A time step is 30 s, and nodes accept the next step's code too.
+    let step = now.0 / 30_000 + 1;
+    for (name, mut user) in state.staff_users().map(|(name, user)| (*name, user.clone())).collect::<Vec<_>>() {
+        user.step = user.step.max(step);
+        user.invitation = None;
+        if let Some(factors) = &mut user.factors {
+            factors.recovery_codes.clear();
+        }
+        put(state, name, user);
+    }
+}

@@ -7,7 +7,7 @@ use std::time::Duration;
 use mpss_cluster::scrub::ScrubOptions;
 use mpss_cluster::{Member, Replica, ReplicaOptions, StartError};
 use mpss_config::{Partner, Settings};
-use mpss_domain::{Command, ProvinceId, Reply, StateVersion};
+use mpss_domain::{Command, LogTime, ProvinceId, Reply, StateVersion};
 use mpss_gateways::isag::IsagSpGateway;
 use mpss_gateways::sp::SpGateway;
 use mpss_gateways::tls::PartnerTls;
@@ -104,6 +104,13 @@ impl Context {
         let (sender, receiver) = tokio::sync::oneshot::channel();
         let _running = self.env.spawner.spawn_dedicated(name, Box::pin(async move { drop(sender.send(work())) }));
         receiver.await.map_err(|_| RequestError::Unavailable("the node is shutting down".to_owned()))
+    }
+
+    /// Returns `true` if a session that began at `real_ms` has been ended by a restore from backup.
+    #[must_use]
+    pub fn precedes_restore(&self, real_ms: u64) -> bool {
+        let time = LogTime(self.env.clock.wall_ms_of(real_ms));
+        self.replica.read(|state| state.precedes_restore(time))
     }
 
     /// Returns `true` if the settings or the directory have an address for `province`.

@@ -146,6 +146,7 @@ impl PageRequest {
             let found = cookies_of(headers).find(|(known, _)| *known == name);
             let session = portal.session_keys.decrypt(&name, found?.1)?;
             let valid = session.is_valid(now, portal.settings()) && portal.is_unrevoked(&session.identity);
+            let valid = valid && !portal.context.precedes_restore(session.begun_ms);
             session_expired |= !valid;
             valid.then_some(session)
         };

@@ -17,8 +17,9 @@ pub(super) fn describe(restored: RestoreReport) -> Vec<String> {
         "held: payouts, until the custody statements from {} to the day of that start are reconciled and two users release them (POST /v1/payout-hold/release, docs/RESTORE.md)",
         reached.at.business_day()
     ));
+    lines.push("ended: all sessions, staff invitations and recovery codes".to_owned());
     lines.push(
-        "not listed: users, tokens and passwords are rolled back too; repeat every later suspension and revocation"
+        "valid again: the users, tokens, SP keys and passwords of the restore point; repeat every later suspension and revocation, listed or not"
             .to_owned(),
     );
     lines

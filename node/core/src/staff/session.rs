@@ -64,6 +64,9 @@ impl StaffAuth {
     #[must_use]
     pub fn open_session(&self, token: &str) -> Option<Session> {
         let session: Session = serde_json::from_slice(&self.keys.decrypt(PURPOSE, issuer_of(token)?.1)?).ok()?;
+        if self.context.precedes_restore(session.begun_ms) {
+            return None;
+        }
         let age = |since| self.real_ms().saturating_sub(since);
         (age(session.used_ms) <= Session::IDLE_MS && age(session.begun_ms) <= Session::LIFETIME_MS).then_some(session)
     }

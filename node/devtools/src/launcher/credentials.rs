@@ -72,8 +72,9 @@ impl<'a> Issuer<'a> {
             return Some(channel_token(self.province, self.pepper, channel));
         }
         let user = USERS.into_iter().find(|user| user.token == token)?;
-        // The highest log index counts as later than the user's last sign-out.
-        let session = Session::new(SessionHolder::User(user.name.to_owned(), u64::MAX), self.now_ms);
+        // The highest log index counts as later than the user's last sign-out, and the start as later than the first
+        // entry of a group that has just been restored.
+        let session = Session::new(SessionHolder::User(user.name.to_owned(), u64::MAX), self.now_ms + 60_000);
         Some(session.encrypt(self.province, &StaffKeys::new(&[(1, self.pepper.to_vec().into())]), self.random))
     }
 
