@@ -91,7 +91,7 @@ def test_unauthenticated_requests_are_refused_at_every_listener(sale):
         "POST /v1/cluster/members": {"change": "transfer_leadership", "node": 2},
     }
     listeners = [demo.listener(name) for name in ("public", "sp", "operator", "metrics")] + [demo.listener("public", "11")]
-    attacker = demo.listener("peer", certificate=demo.stolen_certificate("51"))
+    attacker = demo.listener("peer", certificate=demo.stolen_certificate("51", "n1"))
     for line, body in attacks.items():
         expect(line, {code_of(listener.request(line, None, body)) for listener in listeners}, {UNAUTHENTICATED, NO_ROUTE})
         claims = {"mpss-forwarded": "51", "mpss-forwarded-request": line, "mpss-forwarded-for": number}
@@ -498,7 +498,7 @@ def test_witness_refuses_a_diverging_audit_log(audit):
     demo = audit.demo
     key = Ed25519PrivateKey.from_private_bytes(bytes.fromhex(tomllib.loads((demo.data / "44-1.toml").read_text())["audit"]["key"]))
     key_id = bytes.fromhex((audit.directory / "keys.pem").read_text().split("+")[1])
-    witness = demo.listener("peer", "00", certificate=demo.stolen_certificate("44"))
+    witness = demo.listener("peer", "00", certificate=demo.stolen_certificate("44", "n1"))
 
     def submit(lines, after):
         signature = base64.b64encode(key_id + key.sign(head_of(lines).encode())).decode()

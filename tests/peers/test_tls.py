@@ -157,7 +157,7 @@ class TlsFixture:
         before = count()
         with connect(self.node, listener, presented) as connection:
             response = send_and_receive(connection, request or self.attack[listener])
-        statuses = {"not_your_province": b"HTTP/1.1 403", "bad_signature": b"HTTP/1.1 401"}
+        statuses = {"not_your_province": b"HTTP/1.1 403", "bad_signature": b"HTTP/1.1 401", "bad_revocation_list": b"HTTP/1.1 400"}
         expect(f"{reason} at {listener}", response[:12], statuses.get(reason, b""))
         until(f"{reason} is counted at {listener}", TIMEOUT, lambda: count() > before)
 

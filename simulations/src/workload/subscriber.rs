@@ -279,10 +279,7 @@ impl SubscriberWorkload {
         let requested = if flow == Flow::National { self.location } else { product.province };
         let purchase = self.order(&product, if random.chance(100_000) { 3 } else { 1 });
         let Some(first) = self.place_order(flow, requested, key, &purchase).await else { return };
-        // A wrong password leaves the request id free, and an undecided order may still turn out to have one.
-        if first.text("code") != "wrong_password" && first.text("status") != "paying" {
-            self.last = Some((requested, key.to_owned(), purchase.clone()));
-        }
+        self.last = Some((requested, key.to_owned(), purchase.clone()));
         // Occasionally, a duplicate request.
         if random.chance(self.rules.twice)
             && let Some(again) = self.send(flow, requested, key, &purchase).await
@@ -545,10 +542,15 @@ impl SubscriberWorkload {
     /// Reuses an idempotency key with other content, which must be refused.
     async fn conflict(&mut self) {
         let Some((requested, key, purchase)) = self.last.clone() else { return };
-        let purchase = purchase.with_field("quantity", 7);
-        let response = self.send(Flow::Conflict, requested, &key, &purchase).await;
+        let other = purchase.clone().with_field("quantity", 7);
+        let response = self.send(Flow::Conflict, requested, &key, &other).await;
         let Some(response) = response else { return };
         if response.text("code") != "duplicate_request" {
+            // An order that was accepted as `paying` and then declined for its password leaves the key free.
+            let first = self.send(Flow::Conflict, requested, &key, &purchase).await;
+            if first.is_none_or(|first| first.text("code") == "wrong_password") {
+                return;
+            }
             let what = format!("request {key} was sent with other content: {} {}", response.status, response.body);
             self.session.update_log(|reported| reported.contradictions.push(what));
         }
