@@ -15,6 +15,7 @@ pub(crate) mod password_check;
 pub(crate) mod payer;
 pub mod policy;
 pub(crate) mod real_name;
+pub(crate) mod sign_out;
 pub mod transfer;
 pub(crate) mod transfer_money;
 

@@ -142,6 +142,7 @@ fn register(state: &mut State, opening: &OpenAccount) {
             failures: 0,
             failures_day: BusinessDay(0),
             locked_until: LogTime(0),
+            sign_outs: 0,
         },
         accounts: [None; 3],
     };

@@ -46,4 +46,14 @@ pub struct Credential {
     pub failures_day: BusinessDay,
     /// Log time at which the lock ends; in the past if the password is not locked.
     pub locked_until: LogTime,
+    /// Number of times that the subscriber has signed out.
+    pub sign_outs: u32,
+}
+
+impl Credential {
+    /// Returns the version of valid sessions. It increases with each password change and each sign-out.
+    #[must_use]
+    pub const fn session_version(&self) -> u32 {
+        self.version.saturating_add(self.sign_outs)
+    }
 }

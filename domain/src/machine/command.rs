@@ -39,6 +39,7 @@ pub use crate::accounts::opening_code::{OpenAccountByCode, OpeningCode};
 pub use crate::accounts::password_check::CheckPassword;
 pub use crate::accounts::policy::Policy;
 pub use crate::accounts::real_name::RecordTier;
+pub use crate::accounts::sign_out::RevokeSessions;
 pub use crate::accounts::transfer_money::{CreditTransfer, RecordTransferCredit, TransferOrder};
 pub use crate::audit::Checkpoint;
 pub use crate::audit::events::RecordAuditEvents;
@@ -304,6 +305,7 @@ commands! {
     staff ReleasePayouts(Box<ReleasePayouts>) => restore::release::release_payouts;
     staff SetWebhookUrl(SetWebhookUrl) => sps::admit::set_webhook_url;
     plain OpenAccountByCode(Box<OpenAccountByCode>) => accounts::opening_code::open_account_by_code;
+    plain RevokeSessions(RevokeSessions) => accounts::sign_out::revoke_sessions;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

@@ -65,6 +65,9 @@ impl Runner {
                 password_check: self.password_check(step, msisdn),
             }));
         }
+        if step.keyword == "sign-out" {
+            return Ok(Command::RevokeSessions(command::RevokeSessions { msisdn: self.msisdn(step.need("msisdn")?)? }));
+        }
         if step.keyword == "checked" {
             let msisdn = self.msisdn(step.need("msisdn")?)?;
             return Ok(Command::RecordTier(command::RecordTier { msisdn, tier: tier(step) }));

@@ -8,11 +8,12 @@ use axum::http::header::LOCATION;
 use axum::response::Response;
 use http_body_util::BodyExt;
 use mpss_api_types::Request;
-use mpss_core::caller::Caller;
+use mpss_core::caller::{Caller, CallerRequest};
 use mpss_core::request_error::RequestError;
 use mpss_core::staff::StaffAuth;
+use mpss_domain::command::RevokeSessions;
 use mpss_domain::staff::Name;
-use mpss_domain::{Msisdn, Refusal};
+use mpss_domain::{Command, Msisdn, Refusal};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem};
 use serde::Deserialize;
@@ -107,7 +108,7 @@ impl InProcessClient {
         Ok(response)
     }
 
-    /// Authenticates a subscriber of this province. Returns the phone number and the version of the password.
+    /// Authenticates a subscriber of this province. Returns the phone number and the session version.
     pub async fn sign_in(&self, msisdn: &str, password: &str) -> Result<(Msisdn, u32), ApiProblem> {
         let (msisdn, password) = (field::msisdn("msisdn", msisdn)?, field::password("payment_password", password)?);
         self.state.admit(msisdn.number())?;
@@ -116,6 +117,14 @@ impl InProcessClient {
         }
         let version = self.state.home.sign_in(self.caller.clone(), msisdn, password).await.map_err(Problem::from)?;
         Ok((msisdn, version))
+    }
+
+    /// Revokes all sessions of an authenticated subscriber on all nodes.
+    pub async fn sign_out(&self, msisdn: Msisdn) -> Result<(), ApiProblem> {
+        // No idempotency key: a replayed response would leave a later session valid.
+        let request = CallerRequest::without_id(self.caller.clone());
+        self.state.propose(request, Command::RevokeSessions(RevokeSessions { msisdn })).await?;
+        Ok(())
     }
 
     /// Returns the service that verifies staff credentials.

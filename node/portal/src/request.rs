@@ -25,7 +25,7 @@ use super::lang::Lang;
 use super::layout::{FormError, Layout, Message, MessagePage, status_of};
 use super::portal::{Portal, PortalParts, Site};
 use super::routes::FINANCE_NAV;
-use super::session::{Identity, Session, random_id};
+use super::session::{Identity, Session, is_revoked, random_id};
 use super::upload::{self, Upload};
 
 /// Name of the CSRF token field.
@@ -120,6 +120,15 @@ impl FromRequest<Portal> for PageRequest {
                 "too_many_requests",
             ));
         }
+        // The local state may not have a sign-out at another node yet.
+        for cookie in [Cookie::Subscriber, Cookie::Buyer] {
+            let Some(holder) = request.slot(cookie).and_then(Session::holder) else { continue };
+            let revoked = portal.api.read(move |state| is_revoked(state, holder)).await;
+            if revoked.map_err(|problem| request.error_page(&problem))? {
+                request.session_expired = true;
+                request.set(cookie, None);
+            }
+        }
         if is_write(&parts.method) {
             request.read_form(&parts, body).await?;
         }
@@ -145,7 +154,7 @@ impl PageRequest {
             let name = portal.cookie_name(cookie);
             let found = cookies_of(headers).find(|(known, _)| *known == name);
             let session = portal.session_keys.decrypt(&name, found?.1)?;
-            let valid = session.is_valid(now, portal.settings()) && portal.is_unrevoked(&session.identity);
+            let valid = session.is_valid(now, portal.settings()) && portal.is_unrevoked(&session);
             let valid = valid && !portal.context.precedes_restore(session.begun_ms);
             session_expired |= !valid;
             valid.then_some(session)
@@ -345,8 +354,18 @@ impl PageRequest {
             Identity::Buyer { .. } => Cookie::Buyer,
             Identity::Staff { .. } => Cookie::Staff,
         };
-        let session = Session::begin(identity, self.portal.real_ms(), &*self.portal.context.env.random);
+        let mut session = Session::begin(identity, self.portal.real_ms(), &*self.portal.context.env.random);
+        if let Identity::Buyer { msisdn, authenticated: true, .. } = session.identity {
+            let replica = &self.portal.context.replica;
+            session.buyer_version =
+                replica.read(|state| Some(state.subscriber(Msisdn::new(msisdn)?)?.credential.session_version()));
+        }
         self.set(cookie, Some(session));
+    }
+
+    /// Returns the subscribers of this province who are authenticated in this browser: signed in, or as a buyer.
+    pub(crate) fn session_holders(&self) -> Vec<Msisdn> {
+        self.subscriber.iter().chain(&self.buyer).filter_map(Session::holder).map(|(msisdn, _)| msisdn).collect()
     }
 
     /// Clears this area's session cookies and the guest cookie.
@@ -531,18 +550,11 @@ impl PortalParts {
     }
 
     /// Returns false if the session has been revoked, for example by a password change.
-    fn is_unrevoked(&self, identity: &Identity) -> bool {
-        match identity {
-            Identity::Guest | Identity::Buyer { .. } => true,
+    fn is_unrevoked(&self, session: &Session) -> bool {
+        match session.identity {
             // Checked against the state later, after rate limiting.
             Identity::Staff { .. } => self.site == Site::Staff,
-            Identity::Subscriber { msisdn, password } => {
-                let Some(msisdn) = Msisdn::new(*msisdn) else { return false };
-                self.context.replica.read(|state| {
-                    // A lagging replica may have an older password version than the session.
-                    state.subscriber(msisdn).is_none_or(|row| row.credential.version <= *password)
-                })
-            }
+            _ => session.holder().is_none_or(|holder| !self.context.replica.read(|state| is_revoked(state, holder))),
         }
     }
 }

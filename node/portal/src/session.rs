@@ -3,6 +3,7 @@
 use data_encoding::HEXLOWER;
 use mpss_config::PortalSettings;
 use mpss_core::staff;
+use mpss_domain::{Msisdn, State};
 use mpss_runtime::Random;
 use mpss_secrets::token::{TokenCipher, is_same, mac};
 use serde::{Deserialize, Serialize};
@@ -23,8 +24,8 @@ const DIGEST_CHARS: usize = 40;
 pub(crate) enum Identity {
     /// An anonymous visitor, who needs a session for CSRF tokens.
     Guest,
-    /// A subscriber of this province, with the version of the password used to sign in.
-    Subscriber { msisdn: u64, password: u32 },
+    /// A subscriber of this province, with the session version at the time of the sign-in.
+    Subscriber { msisdn: u64, version: u32 },
     /// A guest who placed `order`. `authenticated` is true once the payment password or SMS code was given.
     Buyer { msisdn: u64, order: String, authenticated: bool },
     /// A staff user, with the log index of the sign-in.
@@ -39,6 +40,8 @@ pub(crate) struct Session {
     pub(crate) begun_ms: u64,
     /// Time of last use recorded in the cookie, in ms since 1970.
     pub(crate) used_ms: u64,
+    /// The session version of an authenticated buyer who is a subscriber of this province.
+    pub(crate) buyer_version: Option<u32>,
     nonce: [u8; 16],
 }
 
@@ -46,7 +49,16 @@ impl Session {
     pub(crate) fn begin(identity: Identity, now_ms: u64, random: &dyn Random) -> Self {
         let mut nonce = [0; 16];
         random.fill(&mut nonce);
-        Self { identity, begun_ms: now_ms, used_ms: now_ms, nonce }
+        Self { identity, begun_ms: now_ms, used_ms: now_ms, buyer_version: None, nonce }
+    }
+
+    /// Returns the number and session version of an authenticated subscriber of this province.
+    pub(crate) fn holder(&self) -> Option<(Msisdn, u32)> {
+        match self.identity {
+            Identity::Subscriber { msisdn, version } => Some((Msisdn::new(msisdn)?, version)),
+            Identity::Buyer { msisdn, .. } => Msisdn::new(msisdn).zip(self.buyer_version),
+            Identity::Guest | Identity::Staff { .. } => None,
+        }
     }
 
     /// Returns true if neither the idle nor the absolute timeout has passed.
@@ -58,6 +70,12 @@ impl Session {
         // Saturates because the issuing node's clock may be slightly ahead.
         now_ms.saturating_sub(self.used_ms) <= idle_ms && now_ms.saturating_sub(self.begun_ms) <= whole_ms
     }
+}
+
+/// Returns true if the subscriber has signed out or changed the password since a session of this version began.
+pub(crate) fn is_revoked(state: &State, (msisdn, version): (Msisdn, u32)) -> bool {
+    // A lagging replica may have an older version than the session.
+    state.subscriber(msisdn).is_some_and(|row| row.credential.session_version() > version)
 }
 
 /// Keys for session cookies, CSRF tokens and idempotency keys.

@@ -246,6 +246,7 @@ mod tests {
                 failures: 0,
                 failures_day: BusinessDay(0),
                 locked_until: LogTime(0),
+                sign_outs: 0,
             },
             accounts: [None; 3],
         }

@@ -104,6 +104,7 @@ impl Reference {
             | Command::RefuseBindingRequest(_)
             | Command::IssueCode(_)
             | Command::CountGuess(_)
+            | Command::RevokeSessions(_)
             | Command::TopUpByBank(_)
             | Command::Confirm(_)
             | Command::OpenAccountByCode(_)

@@ -170,8 +170,9 @@ impl AccessCheck<'_> {
             return self.roaming_subscriber(issuer, token).await;
         }
         let session = self.api.staff.open_session(token).ok_or(INVALID)?;
-        let SessionHolder::Subscriber(msisdn, password) = session.of else { return Err(INVALID.into()) };
-        self.read_credential(|state| (state.subscriber(msisdn)?.credential.version == password).then_some(())).await?;
+        let SessionHolder::Subscriber(msisdn, version) = session.of else { return Err(INVALID.into()) };
+        self.read_credential(|state| (state.subscriber(msisdn)?.credential.session_version() == version).then_some(()))
+            .await?;
         Ok((msisdn, Some(self.api.staff.renew_session(session))))
     }
 

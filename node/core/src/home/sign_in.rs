@@ -11,7 +11,7 @@ use crate::request_error::RequestError;
 
 impl Home {
     /// Authenticates a caller with the password of `msisdn`. There is no request id, so every call counts as an
-    /// attempt. Returns the password's version, so that the session can be revoked when the password changes.
+    /// attempt. Returns the session version, so that a password change or a sign-out revokes the session.
     ///
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.
@@ -25,7 +25,7 @@ impl Home {
         let reply =
             propose_verified(&self.context, &CallerRequest::without_id(caller), Owner::Number(msisdn), password, build)
                 .await?;
-        let version = |state: &mpss_domain::State| state.subscriber(msisdn).map(|row| row.credential.version);
+        let version = |state: &mpss_domain::State| state.subscriber(msisdn).map(|row| row.credential.session_version());
         Ok(self.context.replica.read_at(reply.index, version).await?.unwrap_or_default())
     }
 }

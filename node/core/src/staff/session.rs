@@ -14,7 +14,7 @@ const PURPOSE: &str = "session";
 pub enum SessionHolder {
     /// A staff user's name, and the log index of the sign-in.
     User(String, u64),
-    /// A subscriber, and the version of the password used to sign in.
+    /// A subscriber, and the session version at the time of the sign-in.
     Subscriber(Msisdn, u32),
 }
 

@@ -54,8 +54,8 @@ pub(super) async fn change(mut request: PageRequest) -> PageResult {
         request.api().sign_in(&msisdn.to_string(), new).await
     };
     match done.await {
-        Ok((msisdn, password)) => {
-            request.begin_session(Identity::Subscriber { msisdn: msisdn.number(), password });
+        Ok((msisdn, version)) => {
+            request.begin_session(Identity::Subscriber { msisdn: msisdn.number(), version });
             Ok(request.redirect("/accounts"))
         }
         Err(problem) => {

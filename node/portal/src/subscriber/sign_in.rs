@@ -7,7 +7,7 @@ use mpss_api::ApiProblem;
 use mpss_http::ErrorCode;
 
 use crate::layout::{FormError, Layout};
-use crate::request::PageRequest;
+use crate::request::{PageRequest, PageResult};
 use crate::session::Identity;
 
 #[derive(Template)]
@@ -32,8 +32,8 @@ fn render(request: &PageRequest, status: StatusCode, error: Option<FormError>) -
 
 pub(super) async fn submit(mut request: PageRequest) -> Response {
     match authenticate(&request).await {
-        Ok((msisdn, password)) => {
-            request.begin_session(Identity::Subscriber { msisdn, password });
+        Ok((msisdn, version)) => {
+            request.begin_session(Identity::Subscriber { msisdn, version });
             request.redirect("/")
         }
         Err(problem) => {
@@ -83,7 +83,11 @@ fn sign_in_error(request: &PageRequest, problem: &ApiProblem) -> FormError {
     }
 }
 
-pub(crate) async fn sign_out(mut request: PageRequest) -> Response {
+pub(crate) async fn sign_out(mut request: PageRequest) -> PageResult {
+    for msisdn in request.session_holders() {
+        let revoked = request.api_of_buyer(msisdn).sign_out(msisdn).await;
+        request.or_error_page(revoked)?;
+    }
     request.end_session();
-    request.redirect("/")
+    Ok(request.redirect("/"))
 }

@@ -64,7 +64,7 @@ async fn session_is_invalid_after_timeout_key_change_or_password_change() {
     let (keys, settings) = (SessionKeys::new(&[0x8d; 32]), &site.node.context.settings.portal);
     let session = keys.decrypt(&cookie, &value).unwrap();
     let now = session.used_ms;
-    let identity = || Identity::Subscriber { msisdn: local(1).number(), password: 1 };
+    let identity = || Identity::Subscriber { msisdn: local(1).number(), version: 1 };
     for (used, started_at, valid) in [
         (now, now, true),
         (now - settings.idle_ms + 5_000, now - settings.idle_ms + 5_000, true),
@@ -95,6 +95,24 @@ async fn session_is_invalid_after_timeout_key_change_or_password_change() {
     };
     site.node.home.change_account(site.node.request(), change).await.unwrap();
     browser.get("/accounts").await.assert_error(401, "not_signed_in");
+}
+
+#[tokio::test(start_paused = true)]
+async fn copied_cookies_are_invalid_after_sign_out() {
+    let site = Site::open().await;
+    let product = site.node.product(Scope::Local).await;
+    let (mut browser, mut other, mut guest) = (site.signed_in(1).await, site.signed_in(2).await, site.browser());
+    let number = local(1).to_string();
+    let form = [("msisdn", number.as_str()), ("how", "password"), ("payment_password", TEST_PASSWORD)];
+    let order = guest.submit("/sign-in", &format!("/products/{product}/buy"), &form).await.location;
+    let mut copy = Browser { cookies: browser.cookies.clone(), ..site.browser() };
+    assert_eq!([copy.get("/accounts").await.status, guest.get(&order).await.status], [StatusCode::OK; 2]);
+
+    browser.submit("/accounts", "/sign-out", &[]).await;
+    browser.sign_in(local(1), TEST_PASSWORD).await;
+    copy.get("/accounts").await.assert_error(401, "not_signed_in");
+    guest.get(&order).await.assert_error(404, "not_signed_in");
+    assert_eq!([browser.get("/accounts").await.status, other.get("/accounts").await.status], [StatusCode::OK; 2]);
 }
 
 #[tokio::test(start_paused = true)]
