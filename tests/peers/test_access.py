@@ -268,7 +268,11 @@ def test_refund_needs_a_second_user_and_is_paid_once(staff):
     approvals = demo.request_as("mei", f"GET /v1/orders/{order}")["approvals"]
     expect("maker and checker in the order", [(one["maker"], one["checker"]) for one in approvals], [("mei", "chen")])
     smsc = ListenerClient(tomllib.loads((demo.data / "44-1.toml").read_text())["outbox"]["sms_url"], "", None)
-    until("an SMS names maker and checker", TIMEOUT, lambda: f"{order}的退款已由客服mei受理，并经chen复核" in str(smsc.request_ok(f"GET /simulator/sms/{staff.buyer[0]}")))
+    numbers = {user["name"]: str(user["staff_number"]) for user in demo.request_as("wei", "GET /v1/users")}
+    maker, checker = numbers["mei"], numbers["chen"]
+    approvals = demo.public.request_ok(f"GET /v1/orders/{order}", staff.buyer[2])["approvals"]
+    expect("the buyer sees staff numbers", [(one["maker"], one["checker"]) for one in approvals], [(maker, checker)])
+    until("an SMS has the staff numbers", TIMEOUT, lambda: f"{order}的退款已由工号{maker}受理，并经工号{checker}复核" in str(smsc.request_ok(f"GET /simulator/sms/{staff.buyer[0]}")))
     stricter = {"version": 1, "finance_from": "900.00", "approval_ttl_ms": 3_600_000}
     demo.request_as("wei", "PUT /v1/approval-policy", stricter, "cai")
     expect("the policy", demo.request_as("cai", "GET /v1/approval-policy"), stricter)

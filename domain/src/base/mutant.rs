@@ -86,6 +86,8 @@ mutants! {
     AccountOpenedWithoutProof = "account-opened-without-proof";
     /// A one-time payment code can pay repeatedly until it expires.
     CodePaysTwice = "code-pays-twice";
+    /// Wrong passwords from any address lock a staff user out at every address.
+    StaffLockedByName = "staff-locked-by-name";
     /// The capture or reversal of a call uses the replacement card instead of the call's original card.
     ReplacementCardUsed = "replacement-card-used";
     /// The UPP is not notified of the result of a pending payment.

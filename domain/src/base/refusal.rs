@@ -491,7 +491,7 @@ refusals! {
     /// The invitation is not this user's open invitation.
     InvitationUnknown = 11012 "invitation_unknown" never "邀请链接无效或已过期" "The invitation is wrong, used or expired.";
     /// Sign-in failed. The cause is recorded only in the audit log.
-    SignInRefused = 11013 "sign_in_refused" never "用户名、密码或动态码错误；连续错误5次将锁定15分钟" "Wrong name, password or code. Five wrong attempts lock a name for 15 minutes.";
+    SignInRefused = 11013 "sign_in_refused" never "用户名、密码或动态码错误；连续错误5次将锁定15分钟" "Wrong name, password or code. After five wrong attempts, wait 15 minutes.";
     /// The first step of a user recovery was recorded; it must be repeated on a second node.
     SecondNodeNeeded = 11014 "second_node_needed" never "请在10分钟内于另一节点再次执行" "Recorded. Repeat the request on another node within ten minutes.";
     /// The user already has 200 pending approval requests or 32 tokens.

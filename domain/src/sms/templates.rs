@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::{AccountKind, Language};
-use crate::base::ids::{Msisdn, OrderId, StaffName, TrackingNumber, TransferId};
+use crate::base::ids::{Msisdn, OrderId, TrackingNumber, TransferId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
@@ -103,7 +103,7 @@ impl SmsContent {
             Self::AwardWaiting { order, amount } => {
                 format!("恭喜您中奖！订单{order}奖金{amount}元（税后）待领取：开通或解冻账户后自动到账。")
             }
-            Self::Approved(order, by) => format!("订单{order}的退款已由客服{}受理，并经{}复核。", by[0], by[1]),
+            Self::Approved(order, by) => format!("订单{order}的退款已由工号{}受理，并经工号{}复核。", by[0], by[1]),
             Self::AwardTooLarge { order, amount } => {
                 format!(
                     "恭喜您中奖！订单{order}奖金{amount}元（税后）待领取：到账后账户余额将超过上限，请先使用余额，或办理实名核验提高上限，之后自动到账；奖金本身超过上限的，请联系客服领取。"
@@ -254,7 +254,7 @@ impl SmsContent {
                 )
             }
             Self::Approved(order, by) => {
-                format!("Order {order}: your refund was handled by {} and approved by {}.", by[0], by[1])
+                format!("Order {order}: your refund was handled by staff no. {} and approved by no. {}.", by[0], by[1])
             }
             Self::AwardTooLarge { order, amount } => {
                 format!(
@@ -602,8 +602,8 @@ pub enum SmsContent {
         /// The prize in fen, after tax.
         amount: Money,
     },
-    /// Staff approved a refund of this order; the names are the maker's and the checker's.
-    Approved(OrderId, Box<[StaffName; 2]>),
+    /// Staff approved a refund of this order; the staff numbers are the maker's and the checker's.
+    Approved(OrderId, [u32; 2]),
     /// Reconciliation refunded a charge without an order to an externally funded account.
     AdjustmentRefunded {
         /// Amount returned, in fen.

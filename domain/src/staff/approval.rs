@@ -160,7 +160,8 @@ fn decide(state: &mut State, actor: Actor, decision: &DecideApproval) -> Result<
         let approval = Approval { maker: row.maker, checker, index: state.index };
         state.staff.approvals.insert((order, row.id), approval);
         if case.returned.is_positive() {
-            notify_number(state, customer, SmsContent::Approved(order, Box::new([row.maker, checker])));
+            let numbers = [row.maker, checker].map(|name| state.staff_number(name));
+            notify_number(state, customer, SmsContent::Approved(order, numbers));
         }
     }
     requests::schedule_removal(state, &row);

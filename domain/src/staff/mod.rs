@@ -23,6 +23,7 @@ use crate::base::time::{BusinessDay, LogTime};
 
 pub mod approval;
 pub mod case;
+mod lockout;
 pub mod permissions;
 mod principal;
 pub mod requests;
@@ -164,6 +165,8 @@ pub struct Grant {
 /// A staff user of the operator or of an SP.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct StaffUser {
+    /// The staff number (工号), which customers see instead of the sign-in name.
+    pub number: u32,
     /// Current roles and restrictions.
     pub grant: Grant,
     /// Whether the user is suspended, and therefore has no permissions.
@@ -176,8 +179,7 @@ pub struct StaffUser {
     pub sessions_from: u64,
     /// Client certificates issued before this time are invalid.
     invited_at: LogTime,
-    failures: u8,
-    locked_until: LogTime,
+    lockout: lockout::Lockout,
     /// Time step of the last accepted one-time code.
     step: u64,
     /// The node that made the first recovery request, and the time of that request.

@@ -12,11 +12,6 @@ use crate::staff::{Factors, Name, Permission, SecretDigest, StaffUser};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
-/// Number of consecutive failures that lock a user.
-const FAILURES_MAX: u8 = 5;
-/// Duration of the lockout, in ms.
-const LOCK_MS: u64 = 900_000;
-
 /// Command to accept an invitation and set the user's authentication factors.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Enrol {
@@ -54,7 +49,7 @@ pub struct SignIn {
 /// The result of verifying a user's credentials at a node.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub enum SignInResult {
-    /// The password or the code is wrong.
+    /// The password is wrong.
     Wrong,
     /// The password is correct, and the one-time code matches this time step (RFC 6238).
     Code(u64),
@@ -64,6 +59,8 @@ pub enum SignInResult {
     Company,
     /// The password is correct, and the user's client certificate was issued at this time.
     Certificate(LogTime),
+    /// The password is correct, but the one-time code is wrong or missing.
+    WrongCode,
 }
 
 /// Records a sign-in attempt. All failures return the same refusal, to prevent user enumeration; the audit record has
@@ -74,13 +71,16 @@ pub(crate) fn sign_in(state: &mut State, command: &SignIn) -> Result<Outcome, Re
     let actor = known.as_ref().map_or_else(|| UNKNOWN.to_owned(), |_| command.name.to_string());
     let result = known.ok_or("unknown name").and_then(|mut user| {
         // The lockout prevents guessing; the identity provider has its own.
-        if state.now < user.locked_until && command.result != SignInResult::Company {
+        if user.lockout.is_locked(&command.address, state.now) && command.result != SignInResult::Company {
             return Err("locked");
         }
         let result = consume_factor(&mut user, command);
-        user.failures = if result.is_ok() { 0 } else { user.failures + 1 };
-        if user.failures == FAILURES_MAX {
-            (user.failures, user.locked_until) = (0, state.now.plus_ms(LOCK_MS));
+        let has_password = command.result != SignInResult::Wrong;
+        #[cfg(feature = "mutants")]
+        let has_password = has_password || state.is_mutant(crate::base::mutant::Mutant::StaffLockedByName);
+        match result {
+            Ok(_) => user.lockout.record_success(&command.address),
+            Err(_) => user.lockout.record_failure(&command.address, has_password, state.now),
         }
         put(state, command.name, user);
         result
@@ -102,7 +102,7 @@ fn consume_factor(user: &mut StaffUser, command: &SignIn) -> Result<&'static str
         SignInResult::Company => Ok("company account"),
         SignInResult::Certificate(issued) if issued < user.invited_at => Err("certificate from before the invitation"),
         SignInResult::Certificate(_) => Ok("client certificate"),
-        SignInResult::Wrong => Err("wrong password or code"),
+        SignInResult::Wrong | SignInResult::WrongCode => Err("wrong password or code"),
         SignInResult::Code(step) if step <= user.step => Err("code used before"),
         SignInResult::Code(step) => {
             user.step = step;

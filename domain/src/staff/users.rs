@@ -6,14 +6,16 @@ use serde_json::json;
 use crate::audit::record::{self, AuditRecord};
 use crate::base::ids::Msisdn;
 use crate::base::refusal::Refusal;
-use crate::base::time::LogTime;
 use crate::staff::case::{Case, StaffCommand};
+use crate::staff::lockout::Lockout;
 use crate::staff::{DAY_MS, Grant, Name, Permission, Role, SecretDigest, StaffUser, requests, tokens};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
 /// Number of users that a single node may add. Further users are added by existing ones.
 const INITIAL_USERS: u8 = 2;
+/// Staff number of the first user.
+const FIRST_NUMBER: u32 = 1_001;
 /// Time within which a second node must request the same recovery, in ms.
 const RECOVERY_MS: u64 = 600_000;
 
@@ -74,14 +76,14 @@ pub(crate) fn change_user(state: &mut State, command: &ChangeUser) -> Result<Out
     let mut user = match (&command.change, state.staff_user(command.name)) {
         (UserChange::Add(..), Some(_)) => return Err(Refusal::NameTaken),
         (UserChange::Add(grant, _), None) => StaffUser {
+            number: FIRST_NUMBER + state.staff.users.len() as u32,
             grant: grant.clone(),
             suspended: false,
             factors: None,
             invitation: None,
             sessions_from: 0,
             invited_at: state.now,
-            failures: 0,
-            locked_until: LogTime(0),
+            lockout: Lockout::default(),
             step: 0,
             recovery: None,
         },
@@ -92,7 +94,7 @@ pub(crate) fn change_user(state: &mut State, command: &ChangeUser) -> Result<Out
         UserChange::Add(_, digest) | UserChange::Invite(digest) => {
             user.invitation = Some((*digest, state.now.plus_ms(DAY_MS)));
             (user.factors, user.recovery, user.suspended) = (None, None, false);
-            (user.failures, user.locked_until, user.step) = (0, LogTime(0), 0);
+            (user.lockout, user.step) = (Lockout::default(), 0);
             user.invited_at = state.now;
             // An attacker with the old factors may have created tokens.
             tokens::revoke_all_of(state, command.name);
@@ -170,6 +172,12 @@ impl State {
     #[must_use]
     pub fn staff_user(&self, name: Name) -> Option<&StaffUser> {
         self.staff.users.get(&name)
+    }
+
+    /// Returns the staff number of a user, or 0 if there is no such user.
+    #[must_use]
+    pub fn staff_number(&self, name: Name) -> u32 {
+        self.staff_user(name).map_or(0, |user| user.number)
     }
 
     /// Returns the user with this company account.

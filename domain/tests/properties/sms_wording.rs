@@ -164,9 +164,9 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
             "You have won! 12.30 yuan after tax for order O20261123020000000-44-00007 is waiting: your balance would exceed its limit. Spend some of it, or have your identity verified for a higher one. If the prize alone exceeds it, call customer service.",
         ),
         (
-            SmsContent::Approved(order, Box::new(["mei", "chen"].map(|name| name.parse().expect("a name")))),
-            "订单O20261123020000000-44-00007的退款已由客服mei受理，并经chen复核。",
-            "Order O20261123020000000-44-00007: your refund was handled by mei and approved by chen.",
+            SmsContent::Approved(order, [1_001, 1_002]),
+            "订单O20261123020000000-44-00007的退款已由工号1001受理，并经工号1002复核。",
+            "Order O20261123020000000-44-00007: your refund was handled by staff no. 1001 and approved by no. 1002.",
         ),
         (
             SmsContent::RechargedByCard { amount, balance },

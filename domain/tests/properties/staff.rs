@@ -139,10 +139,14 @@ impl Fixture {
     }
 
     fn sign_in(&mut self, password_check: SignInResult) -> bool {
+        self.sign_in_from("10.0.0.1", password_check)
+    }
+
+    fn sign_in_from(&mut self, address: &str, password_check: SignInResult) -> bool {
         let verified_at = self.world.state.staff_user(name("mei")).expect("a user").sessions_from;
         self.apply(Command::SignIn(Box::new(SignIn {
             name: name("mei"),
-            address: String::new(),
+            address: address.to_owned(),
             verified_at,
             result: password_check,
         }))) == "done"
@@ -303,6 +307,29 @@ fn sign_in_codes_are_single_use_and_five_failures_lock() {
         [mpss_domain::LogTime(1), fixture.world.at].map(|issued| fixture.sign_in(Certificate(issued))),
         [false, true]
     );
+}
+
+#[test]
+fn wrong_passwords_lock_a_user_only_at_their_address() {
+    let mut fixture = Fixture::new();
+    for network in 1..=70 {
+        for host in 1..=5 {
+            assert!(!fixture.sign_in_from(&format!("2001:db8:{network}::{host}"), SignInResult::Wrong));
+        }
+    }
+    assert!(fixture.sign_in(SignInResult::Code(1)));
+    assert!(!fixture.sign_in_from("2001:db8:70::6", SignInResult::Code(2)));
+}
+
+#[test]
+fn wrong_codes_with_the_password_lock_a_user_at_every_address() {
+    let mut fixture = Fixture::new();
+    for host in 1..=5 {
+        assert!(!fixture.sign_in_from(&format!("192.0.2.{host}"), SignInResult::WrongCode));
+    }
+    assert!(!fixture.sign_in(SignInResult::Code(1)));
+    fixture.wait(15 * 60_000);
+    assert!(fixture.sign_in(SignInResult::Code(1)));
 }
 
 #[test]

@@ -179,9 +179,9 @@ pub struct ConfirmationResponse {
 pub struct OrderApproval {
     /// Id of the approval request.
     pub approval_id: String,
-    /// Staff user who requested the change (maker).
+    /// Staff user who requested the change (maker). Subscribers and SPs get the staff number instead of the name.
     pub maker: String,
-    /// Staff user who approved the change (checker).
+    /// Staff user who approved the change (checker), in the same form.
     pub checker: String,
     /// The log index of its entries in the timeline.
     pub log_index: u64,

@@ -21,6 +21,8 @@ pub(super) fn names() -> Vec<&'static str> {
         Mutant::PoolFundedAlone,
         Mutant::PayoutRedirectedAlone,
         Mutant::ThresholdPerCommand,
+        // These need an attacker who guesses.
+        Mutant::StaffLockedByName,
     ];
     let can_trigger = |mutant: &&Mutant| !excluded.contains(*mutant);
     let domain = Mutant::ALL.iter().filter(can_trigger).map(|mutant| mutant.name());

@@ -122,6 +122,7 @@ pub struct Reference {
     incoming: BTreeMap<TransferId, IncomingTransfer>,
     vault: Vault,
     approvals: BTreeMap<mpss_domain::ApprovalId, staff::ApprovalRequest>,
+    staff_numbers: BTreeMap<mpss_domain::staff::Name, u32>,
     /// The authenticated actor of the current command; `None` for the node itself.
     actor: Option<mpss_domain::staff::Name>,
     outbox: Outbox,
@@ -170,6 +171,7 @@ impl Reference {
             incoming: BTreeMap::new(),
             vault: Vault::default(),
             approvals: BTreeMap::new(),
+            staff_numbers: BTreeMap::new(),
             actor: None,
             outbox: Outbox::default(),
             replies: Replies::default(),
@@ -236,6 +238,7 @@ impl Reference {
             return now(Outcome::Refused(Refusal::SpBusy), self.index);
         }
         if is_day_close(&command.command) || staff::is_unmodelled(&command.command) {
+            self.number_user(&command.command, &found.outcome);
             return found.clone();
         }
         let Some(request) = command.request else {

@@ -72,6 +72,17 @@ impl Reference {
         Ok(Outcome::ApprovalPending(id))
     }
 
+    /// Numbers users from 1001, in the order in which they are added.
+    pub(super) fn number_user(&mut self, command: &Command, outcome: &Outcome) {
+        let name = match (command, outcome) {
+            (Command::ChangeUser(change), Outcome::Done) => change.name,
+            (Command::RecoverUser(recovery), Outcome::Done) => recovery.name,
+            _ => return,
+        };
+        let next = 1_001 + self.staff_numbers.len() as u32;
+        self.staff_numbers.entry(name).or_insert(next);
+    }
+
     /// Returns the name under which records show the actor of the current command.
     pub(super) fn actor_name(&self) -> String {
         self.actor.map_or_else(|| "node".to_owned(), |name| name.to_string())
@@ -102,7 +113,8 @@ impl Reference {
                 _ => None,
             };
             if let Some(order) = returned {
-                let text = SmsContent::Approved(order, Box::new([request.maker, checker]));
+                let number = |name: Name| self.staff_numbers.get(&name).copied().unwrap_or_default();
+                let text = SmsContent::Approved(order, [request.maker, checker].map(number));
                 self.send_sms_to_number(self.orders[&order].msisdn, text);
             }
         }

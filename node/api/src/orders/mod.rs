@@ -179,7 +179,15 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let id: OrderId = call.id()?;
     let wait = requested_wait(call.headers());
     let (found, index) = api.order_now(id, wait.unwrap_or_default()).await?;
-    let mut response = response::found(&found.now(index));
+    let mut body = found.now(index);
+    // Only the operator's own staff may learn sign-in names.
+    if call.caller.principal().is_none_or(|principal| principal.sp.is_some()) {
+        for name in body.approvals.iter_mut().flat_map(|approval| [&mut approval.maker, &mut approval.checker]) {
+            let number = api.context.replica.read(|state| name.parse().map_or(0, |name| state.staff_number(name)));
+            *name = number.to_string();
+        }
+    }
+    let mut response = response::found(&body);
     if let Some(wait) = wait {
         preference_applied(&mut response, wait);
     }

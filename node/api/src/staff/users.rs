@@ -50,6 +50,9 @@ fn grant(user: &UserRoles) -> Result<Grant, Problem> {
 struct UserInfo {
     /// The user name.
     name: String,
+    /// The staff number (工号), which customers see instead of the name.
+    #[schema(example = 1001)]
+    staff_number: u32,
     /// `invited`, `active` or `suspended`.
     #[schema(example = "active")]
     status: &'static str,
@@ -67,6 +70,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let state = api.context.replica.read_linearizable(Clone::clone).await.map_err(RequestError::from)?;
     let users = state.staff_users().map(|(name, row)| UserInfo {
         name: name.to_string(),
+        staff_number: row.number,
         status: match (row.suspended, &row.factors, &row.grant.company_account) {
             (true, ..) => "suspended",
             (false, None, None) => "invited",

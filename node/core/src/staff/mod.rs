@@ -147,11 +147,11 @@ impl StaffAuth {
         let check = match self.hashed(move || long_password::verify(&password, &hash)).await? {
             false => SignInResult::Wrong,
             true if code.len() == CODE_DIGITS => {
-                totp_step(totp, code, self.real_ms()).map_or(SignInResult::Wrong, SignInResult::Code)
+                totp_step(totp, code, self.real_ms()).map_or(SignInResult::WrongCode, SignInResult::Code)
             }
             true if code.is_empty() => match client.filter(|client| *client.name == name.to_string()) {
                 Some(own) => SignInResult::Certificate(LogTime(self.context.env.clock.wall_ms_of(own.issued_ms))),
-                None => SignInResult::Wrong,
+                None => SignInResult::WrongCode,
             },
             true => SignInResult::Recovery(digest(&code.to_ascii_uppercase())),
         };
