@@ -88,6 +88,8 @@ mutants! {
     CodePaysTwice = "code-pays-twice";
     /// Wrong passwords from any address lock a staff user out at every address.
     StaffLockedByName = "staff-locked-by-name";
+    /// Wrong recharge PINs of other callers lock out the account's owner.
+    PinFailuresShared = "pin-failures-shared";
     /// The capture or reversal of a call uses the replacement card instead of the call's original card.
     ReplacementCardUsed = "replacement-card-used";
     /// The UPP is not notified of the result of a pending payment.

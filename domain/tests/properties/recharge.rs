@@ -156,8 +156,12 @@ impl Race {
     fn want(&mut self, card: u128) {
         self.keys += 1;
         let account = self.accounts[self.draw.below(self.accounts.len())];
-        let command =
-            Command::TopUpByCard(command::TopUpByCard { account, card: RechargeCard::new(card), pin: encrypted(card) });
+        let command = Command::TopUpByCard(command::TopUpByCard {
+            account,
+            card: RechargeCard::new(card),
+            pin: encrypted(card),
+            requester: None,
+        });
         let request = Some(Request { key: self.keys, content: 7 });
         self.wants.push(PendingRequest { command: CommandEnvelope::new(request, command), card });
     }
@@ -393,6 +397,7 @@ fn parallel_pin_guesses_do_not_exceed_the_limit() {
             account: race.accounts[0],
             card: RechargeCard::new(7),
             pin: encrypted(7),
+            requester: None,
         });
         let more = race.replica.submit(more);
         let is_locked = matches!(more, Outcome::Refused(Refusal::RechargeLocked(_)));

@@ -18,10 +18,16 @@ impl Runner {
         let card: u128 = step.need("card")?.parse().map_err(|_| "a card is a number")?;
         let pin = if step.get("pin") == Some("none") { Vec::new() } else { card.to_be_bytes().to_vec() };
         let account = self.account(step.need("account")?)?;
+        let requester = match step.get("from") {
+            Some("anonymous") => None,
+            Some(subscriber) => Some(self.msisdn(subscriber)?),
+            None => self.state.account(account).map(|row| row.msisdn),
+        };
         Ok(Command::TopUpByCard(command::TopUpByCard {
             account,
             card: RechargeCard::new(card),
             pin: EncryptedPin::new(pin),
+            requester,
         }))
     }
 

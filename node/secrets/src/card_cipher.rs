@@ -506,7 +506,8 @@ mod tests {
         assert_eq!(card, cipher.recharge_card(&pin("730955118842907716")));
         assert_ne!(card, cipher.recharge_card(&pin("730955118842907717")));
         assert_ne!(card, CardCipher::new(&[2; 32]).recharge_card(&secret), "the digest depends on the key");
-        let command = Command::TopUpByCard(command::TopUpByCard { account: account(1), card, pin: encrypted });
+        let command =
+            Command::TopUpByCard(command::TopUpByCard { account: account(1), card, pin: encrypted, requester: None });
         assert!(!format!("{command:?}").contains("730955"), "{command:?}");
     }
 

@@ -22,6 +22,7 @@ pub(super) fn names() -> Vec<&'static str> {
         Mutant::PayoutRedirectedAlone,
         Mutant::ThresholdPerCommand,
         // These need an attacker who guesses.
+        Mutant::PinFailuresShared,
         Mutant::StaffLockedByName,
     ];
     let can_trigger = |mutant: &&Mutant| !excluded.contains(*mutant);

@@ -33,7 +33,8 @@ use crate::base::refusal::Refusal;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 
-/// Number of wrong PINs in one business day that locks top-ups by recharge card until the next day.
+/// Number of wrong PINs in one business day that locks top-ups by recharge card until the next day. The
+/// account's owner has one count, and all other callers share another.
 pub const PIN_FAILURES_MAX: u8 = 5;
 
 /// Identifier of a recharge card: the first 16 bytes of a keyed digest of its PIN, computed before proposal. The PIN
@@ -97,6 +98,8 @@ pub struct Recharge {
     pub account: AccountId,
     /// The subscriber's number.
     pub msisdn: Msisdn,
+    /// Whether the caller was authenticated as that subscriber.
+    pub by_owner: bool,
     /// Keyed digest of the card's PIN.
     pub card: RechargeCard,
     /// The card's PIN, encrypted for the account; empty once the hold is final.
@@ -125,8 +128,8 @@ pub struct Recharges {
     pub(crate) cards: Table<RechargeCard, TopUpId, 64>,
     /// Top-ups that are checking or using, by account.
     pub(crate) open: Table<(AccountId, TopUpId), (), 64>,
-    /// Number of wrong PINs, by business day and subscriber.
-    pub(crate) failures: Table<(BusinessDay, Msisdn), u8, 64>,
+    /// Number of wrong PINs, by business day, subscriber and [`Recharge::by_owner`].
+    pub(crate) failures: Table<(BusinessDay, Msisdn, bool), u8, 64>,
     /// Total value of redeemed cards whose rows were pruned, in fen.
     pub(crate) pruned: Money,
 }

@@ -32,6 +32,8 @@ pub struct TopUpByCard {
     pub card: RechargeCard,
     /// The card's PIN, encrypted for the account.
     pub pin: EncryptedPin,
+    /// The authenticated subscriber who entered the PIN, if any.
+    pub requester: Option<Msisdn>,
 }
 
 /// Accepts a top-up and queues a hold on the card at the recharge platform.
@@ -43,7 +45,7 @@ pub struct TopUpByCard {
 /// [`Refusal::BalanceLimitExceeded`] if the account is already at its cap.
 pub(crate) fn top_up_by_card(
     state: &mut State,
-    &TopUpByCard { account: id, card, ref pin }: &TopUpByCard,
+    &TopUpByCard { account: id, card, ref pin, requester }: &TopUpByCard,
 ) -> Result<Outcome, Refusal> {
     if !pin.is_well_formed() {
         return Err(Refusal::RechargeCardUnknown);
@@ -56,7 +58,10 @@ pub(crate) fn top_up_by_card(
     rails::calls::check_held_locally(state, id)?;
     let msisdn = account.msisdn;
     home_check::check_home_is_here(state, msisdn)?;
-    let wrong = wrong_pins(state, msisdn);
+    let by_owner = requester == Some(msisdn);
+    #[cfg(feature = "mutants")]
+    let by_owner = by_owner || state.is_mutant(crate::base::mutant::Mutant::PinFailuresShared);
+    let wrong = wrong_pins(state, msisdn, by_owner);
     if wrong >= PIN_FAILURES_MAX {
         return Err(Refusal::RechargeLocked(state.now.business_day().next().start()));
     }
@@ -65,7 +70,10 @@ pub(crate) fn top_up_by_card(
         return Err(if credited { Refusal::RechargeCardUsed } else { Refusal::RechargeCardInUse });
     }
     // Count unchecked PINs as wrong, so that parallel requests do not allow more guesses.
-    let checking = state.recharges_open(id).filter(|row| row.status == RechargeStatus::Checking).count();
+    let checking = state
+        .recharges_open(id)
+        .filter(|row| row.status == RechargeStatus::Checking && row.by_owner == by_owner)
+        .count();
     if usize::from(wrong) + checking >= usize::from(PIN_FAILURES_MAX) {
         return Err(Refusal::TooManyRecharges);
     }
@@ -79,6 +87,7 @@ pub(crate) fn top_up_by_card(
         id: top_up,
         account: id,
         msisdn,
+        by_owner,
         card,
         pin: pin.clone(),
         status: RechargeStatus::Checking,
@@ -216,7 +225,7 @@ fn credit_recharge(state: &mut State, id: TopUpId, against: LedgerAccount) {
 
 fn refuse_recharge(state: &mut State, id: TopUpId, refusal: Refusal) {
     let row = state.recharge(id).expect("the caller has found it");
-    let (account, msisdn) = (row.account, row.msisdn);
+    let (account, msisdn, by_owner) = (row.account, row.msisdn, row.by_owner);
     #[cfg(feature = "mutants")]
     if row.status.is_final() {
         return;
@@ -225,8 +234,8 @@ fn refuse_recharge(state: &mut State, id: TopUpId, refusal: Refusal) {
     account.open_orders = account.open_orders.checked_sub(1).expect("every open top-up was counted");
     finish_recharge(state, id, RechargeStatus::Refused(refusal));
     free_card(state, id);
-    let locked = refusal == Refusal::RechargeCardUnknown && count_wrong_pin(state, msisdn);
-    if locked {
+    let locked = refusal == Refusal::RechargeCardUnknown && count_wrong_pin(state, msisdn, by_owner);
+    if locked && by_owner {
         let until = state.now.business_day().next().start();
         sms::notify::notify(state, msisdn, SmsContent::RechargeLocked { until });
     } else {
@@ -255,15 +264,15 @@ fn free_card(state: &mut State, id: TopUpId) {
     }
 }
 
-/// Returns the number of wrong PINs that the subscriber entered today.
-fn wrong_pins(state: &State, msisdn: Msisdn) -> u8 {
-    state.rails.recharges.failures.get(&(state.now.business_day(), msisdn)).copied().unwrap_or_default()
+/// Returns the number of wrong PINs entered today by the subscriber, or by others for the subscriber.
+fn wrong_pins(state: &State, msisdn: Msisdn, by_owner: bool) -> u8 {
+    state.rails.recharges.failures.get(&(state.now.business_day(), msisdn, by_owner)).copied().unwrap_or_default()
 }
 
 /// Counts a wrong PIN. Returns `true` if this one triggers the lockout.
-fn count_wrong_pin(state: &mut State, msisdn: Msisdn) -> bool {
-    let wrong = wrong_pins(state, msisdn).saturating_add(1);
-    let key = (state.now.business_day(), msisdn);
+fn count_wrong_pin(state: &mut State, msisdn: Msisdn, by_owner: bool) -> bool {
+    let wrong = wrong_pins(state, msisdn, by_owner).saturating_add(1);
+    let key = (state.now.business_day(), msisdn, by_owner);
     state.entry.digest.feed(&(key, wrong));
     state.rails.recharges.failures.insert(key, wrong);
     wrong == PIN_FAILURES_MAX
@@ -280,7 +289,7 @@ fn change_recharge<R>(state: &mut State, id: TopUpId, change: impl FnOnce(&mut R
 pub(crate) fn prune_recharges_due(state: &State, retention_ms: u64) -> Option<LogTime> {
     use crate::base::ids::IssuedId;
     let row = state.rails.recharges.rows.first().map(|(id, _)| id.issued_at().plus_ms(retention_ms));
-    let day = state.rails.recharges.failures.first().map(|((day, _), _)| day.next().start());
+    let day = state.rails.recharges.failures.first().map(|((day, ..), _)| day.next().start());
     [row, day].into_iter().flatten().min()
 }
 
@@ -307,7 +316,7 @@ pub(crate) fn prune_recharges(state: &mut State, before: LogTime, rows_max: usiz
         }
     }
     let today = state.now.business_day();
-    let old = state.rails.recharges.failures.iter().map(|(key, _)| *key).take_while(|(day, _)| *day < today);
+    let old = state.rails.recharges.failures.iter().map(|(key, _)| *key).take_while(|(day, ..)| *day < today);
     for key in old.take(rows_max).collect::<Vec<_>>() {
         state.rails.recharges.failures.remove(&key);
     }

@@ -218,6 +218,15 @@ impl ApiParts {
             .is_ok_and(|number_info| number_info.is_some_and(|number_info| number_info.home == province))
     }
 
+    /// Returns the subscriber of this province whose valid session came with a request that does not need one.
+    pub(crate) async fn session_holder(&self, call: &ApiRequest) -> Result<Option<Msisdn>, Problem> {
+        let holder = session(call.headers()).and_then(|token| self.staff.open_session(token)).map(|found| found.of);
+        let Some(SessionHolder::Subscriber(msisdn, version)) = holder else { return Ok(None) };
+        let read =
+            |state: &State| (state.subscriber(msisdn)?.credential.session_version() == version).then_some(msisdn);
+        Ok(self.context.replica.read_linearizable(read).await.map_err(RequestError::from)?)
+    }
+
     /// Returns the header that identifies the caller of a forwarded request, if it is a subscriber.
     ///
     /// # Errors
@@ -232,7 +241,10 @@ impl ApiParts {
                     None => Some((FORWARDED_FOR_HEADER.to_owned(), msisdn.to_string())),
                 }
             }
-            _ => None,
+            // An optional session goes only to the province that issued it.
+            _ => session(call.headers())
+                .filter(|token| issuer_of(token).is_some_and(|(issuer, _)| issuer == to))
+                .map(|token| (SESSION.to_string(), token.to_owned())),
         })
     }
 }

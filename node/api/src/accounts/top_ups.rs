@@ -187,7 +187,8 @@ const IN_CASH: &str = "in cash";
 /// Top up a virtual account (充值).
 ///
 /// A cash top-up completes immediately. A recharge card or bank card needs a request to an external system, and the
-/// result is available at `Location`. An SP cannot reverse a top-up.
+/// result is available at `Location`. An SP cannot reverse a top-up. Send the owner's session with a recharge card, so
+/// that wrong PINs of other callers do not lock the request out.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/top-ups", tag = "accounts", operation_id = "top_up_account",
     params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),

@@ -37,7 +37,8 @@ pub(crate) async fn accept(
     let cipher = api.context.pins.as_ref().ok_or_else(|| Problem::new(ErrorCode::VaultNotConfigured))?;
     // The request id covers a keyed digest, because the PIN must not be stored in plaintext.
     let request = call.request(call.key()?, &(input, cipher.recharge_card(&pin))).about(account.bits());
-    let reply = api.home.top_up_by_card(request, cipher, account, &pin).await;
+    let session = api.session_holder(call).await?;
+    let reply = api.home.top_up_by_card(request, cipher, account, &pin, session).await;
     drop(pin);
     let reply = reply.map_err(|error| of_field(error.into()))?;
     top_up_accepted(api, &reply).await

@@ -218,3 +218,18 @@ async fn invalid_recharge_request_names_the_field() {
     here.api.get("/v1/top-ups/U20260101120000000-44-00001").await.problem(404, "top_up_not_found");
     here.api.get("/v1/top-ups/x").await.problem(400, "invalid_id");
 }
+
+#[tokio::test(start_paused = true)]
+async fn anonymous_wrong_pins_do_not_lock_out_the_owners_session() {
+    let here = RechargeFixture::open().await;
+    let alice = here.api.account(1, 0).await;
+    for guess in 0..5 {
+        let pin = format!("2000000{guess}");
+        here.final_state(&here.top_up(&alice, &pin, &pin).await.is(202)).await;
+    }
+    here.top_up(&alice, "anonymous", PIN).await.problem(422, "recharge_locked");
+    let sign_in = json!({"msisdn": local(1).to_string(), "payment_password": TEST_PASSWORD});
+    let session = here.api.post("/v1/sessions", "session", sign_in).await.is(200).json();
+    let path = format!("/v1/accounts/{alice}/top-ups");
+    here.api.post_as(session["token"].as_str().unwrap(), &path, "own", by_card(PIN)).await.is(202);
+}

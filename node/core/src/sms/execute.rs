@@ -130,7 +130,7 @@ impl SmsCommands {
             return Err(RequestError::refused(Refusal::RailUnavailable));
         };
         let account = self.account(owner, Some(AccountKind::StoredValue)).await?;
-        self.home.top_up_by_card(request, cipher, account, &pin).await?;
+        self.home.top_up_by_card(request, cipher, account, &pin, None).await?;
         Ok(None)
     }
 
