@@ -22,6 +22,9 @@ pub(crate) const KEYS: &[Key] = &[
     number("http.user_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
     number("http.token_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
     number("http.province_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
+    number("http.address_failures_max", 0, 1_000_000, "failures (0 for no limit)"),
+    number("http.channel_failures_max", 0, 1_000_000, "failures (0 for no limit)"),
+    number("http.payment_code_failures_max", 0, 1_000_000, "failures (0 for no limit)"),
 ];
 
 /// Limits of the HTTP listeners.
@@ -45,7 +48,7 @@ pub struct HttpSettings {
     pub header_timeout_ms: u64,
     /// Timeout for handling a request, in ms.
     pub request_timeout_ms: u64,
-    /// Rate limit per subscriber, in requests per second; 0 for no limit.
+    /// Rate limit per subscriber and caller, in requests per second; 0 for no limit.
     pub subscriber_requests_per_second: u32,
     /// Rate limit per unauthenticated IP address, in requests per second; 0 for no limit.
     pub address_requests_per_second: u32,
@@ -58,6 +61,12 @@ pub struct HttpSettings {
     /// Rate limit per province, separately for its own and for forwarded requests, in requests per second; 0 for no
     /// limit.
     pub province_requests_per_second: u32,
+    /// Wrong passwords and SMS codes per IP address in 15 minutes, at the API and the portal together; 0 for no limit.
+    pub address_failures_max: u32,
+    /// Wrong passwords and SMS codes per channel, and of the UPP, in 15 minutes; 0 for no limit.
+    pub channel_failures_max: u32,
+    /// Unknown payment codes per channel in 24 hours; 0 for no limit.
+    pub payment_code_failures_max: u32,
 }
 
 impl HttpSettings {

@@ -18,8 +18,6 @@ pub(crate) const KEYS: &[Key] = &[
     number("portal.address_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
     number("portal.requests_in_flight_max", 1, 100_000, "requests"),
     number("portal.form_bytes_max", 1_024, 1_048_576, "bytes"),
-    number("portal.address_failures_max", 1, 100_000, "attempts"),
-    number("portal.lock_ms", 1_000, 86_400_000, "ms"),
     number("portal.hashes_at_once_max", 1, 64, "passwords"),
 ];
 
@@ -44,10 +42,6 @@ pub struct PortalSettings {
     pub requests_in_flight_max: usize,
     /// Maximum size of a form, in bytes.
     pub form_bytes_max: usize,
-    /// Number of failed sign-ins that lock an IP address out of this node.
-    pub address_failures_max: u32,
-    /// Duration of a lockout, and the period over which failures are counted, in ms.
-    pub lock_ms: u64,
     /// Maximum number of staff passwords that are hashed concurrently; each takes about 20 MB and tens of ms.
     pub hashes_at_once_max: usize,
 }

@@ -53,6 +53,8 @@ fn defaults_have_the_documented_values() {
     );
     assert_eq!((listener.header_timeout_ms, listener.request_timeout_ms), (5_000, 15_000));
     assert_eq!(listener.subscriber_requests_per_second, 20);
+    assert_eq!((listener.address_failures_max, listener.channel_failures_max), (30, 1_000));
+    assert_eq!(listener.payment_code_failures_max, 100);
     let dispatch = &settings.dispatch;
     assert_eq!((dispatch.attempt_timeout_ms, dispatch.payment_timeout_ms), (2_000, 4_000));
     assert_eq!((dispatch.backoff_min_ms, dispatch.backoff_max_ms), (50, 2_000));

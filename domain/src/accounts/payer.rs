@@ -14,7 +14,7 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::table::Slot;
 use crate::fulfilment::bills::{BillCustomer, BillPayer, allowance};
-use crate::fulfilment::payment_codes::{PaymentCode, Presenter, present};
+use crate::fulfilment::payment_codes::{PaymentCode, present};
 use crate::ledger::LedgerAccount;
 use crate::state::State;
 
@@ -27,8 +27,8 @@ pub(crate) enum Authorization {
     Bill(Option<BillCustomer>, Option<PasswordCheck>),
     /// By purchase confirmation (二次确认); the account's limits apply.
     Consent,
-    /// By a one-time payment code; the account's limits apply.
-    Code(PaymentCode, Presenter),
+    /// By a one-time payment code, with the other province that presents it; the account's limits apply.
+    Code(PaymentCode, Option<ProvinceId>),
 }
 
 /// A checked payer: the account and the slots of its rows.

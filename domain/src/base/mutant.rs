@@ -90,6 +90,10 @@ mutants! {
     StaffLockedByName = "staff-locked-by-name";
     /// Wrong recharge PINs of other callers lock out the account's owner.
     PinFailuresShared = "pin-failures-shared";
+    /// Callers have no failure budget, so one of them can lock any number of passwords.
+    GuessesUnlimited = "guesses-unlimited";
+    /// All callers share one failure budget and each subscriber's rate limit.
+    CallerLimitsShared = "caller-limits-shared";
     /// The capture or reversal of a call uses the replacement card instead of the call's original card.
     ReplacementCardUsed = "replacement-card-used";
     /// The UPP is not notified of the result of a pending payment.

@@ -10,7 +10,6 @@ use crate::base::ids::{AccountId, IssuedId, OrderId, PaymentId, RefundId, Revers
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::fulfilment::payment_codes;
-use crate::fulfilment::payment_codes::Presenter;
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
 use crate::number_plan::visibility::{Scope, visible};
@@ -129,7 +128,7 @@ fn try_pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> 
         PaymentKind::Bill { customer, without_password } => {
             Authorization::Bill(customer, (!without_password).then_some(request.password_check))
         }
-        PaymentKind::Code(code) => Authorization::Code(code, Presenter::Province(serving)),
+        PaymentKind::Code(code) => Authorization::Code(code, Some(serving)),
         PaymentKind::Confirmed { ref merchant, confirmation: terms } => {
             return confirmation::request::request_for_province(state, request, merchant, terms);
         }

@@ -41,7 +41,6 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::fulfilment::lottery::{Draw, draws};
-use crate::fulfilment::payment_codes::Presenter;
 use crate::fulfilment::pin_cards::reservation::CARDS_PER_ORDER_MAX;
 use crate::fulfilment::{bills, payment_codes, pin_cards, shipping};
 use crate::number_plan::home_check;
@@ -145,7 +144,7 @@ fn check_purchase(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> 
 fn place_local(state: &mut State, purchase: &Purchase, quote: &Quote) -> Result<Outcome, Refusal> {
     let authorization = match purchase.kind {
         // The code is missing if the proposer assumed another home province; this refusal makes it retry.
-        PurchaseKind::Code(code) => Authorization::Code(code.ok_or(Refusal::PasswordChanged)?, Presenter::Sp(quote.sp)),
+        PurchaseKind::Code(code) => Authorization::Code(code.ok_or(Refusal::PasswordChanged)?, None),
         PurchaseKind::Bill { ref bill, without_password } => {
             Authorization::Bill(bill.customer, if without_password { None } else { Some(purchase.password()?) })
         }

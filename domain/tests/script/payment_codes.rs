@@ -4,13 +4,13 @@
 //! code c1 account=alice amount=20.00            alice requests a code for up to this amount
 //! buy o1 product=ride code=c1                   a terminal presents it with an order
 //! pay-by-code p1 code=c1 amount=5.00            another province presents it
-//! guess by=51 times=3                           an SP or a province presents unknown codes
+//! guess by=51 times=3                           another province presents unknown codes
 //! see-code c1 open
 //! ```
 
 use mpss_domain::base::encrypted::EncryptedCode;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::fulfilment::payment_codes::{IssueCode, PaymentCode, Presenter};
+use mpss_domain::fulfilment::payment_codes::{IssueCode, PaymentCode};
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{
     AccountId, AccountSelector, Channel, Command, CommandEnvelope, LogTime, Msisdn, Purchase, Scope, command,
@@ -46,11 +46,7 @@ impl Runner {
 
     pub(super) fn code_command(&mut self, step: &ScriptStep<'_>) -> Result<Command, String> {
         if step.keyword == "guess" {
-            let by = step.need("by")?;
-            let by = match self.sps.get(by) {
-                Some(sp) => Presenter::Sp(*sp),
-                None => Presenter::Province(province(by)?),
-            };
+            let by = province(step.need("by")?)?;
             let times: u32 = step.get("times").map_or(Ok(1), str::parse).map_err(|_| "times is a number")?;
             for _ in 1..times {
                 self.apply(CommandEnvelope::internal(Command::CountGuess(command::CountGuess { by })));

@@ -2,6 +2,7 @@
 
 use std::str::FromStr;
 
+use axum::body::Body;
 use axum::extract::{FromRequest, FromRequestParts, RawPathParams, Request};
 use axum::http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use axum::http::request::Parts;
@@ -20,7 +21,8 @@ use mpss_secrets::message_signature::Fault;
 use serde::{Deserialize, Serialize};
 
 use crate::access::credential::Credential;
-use crate::api_state::ApiState;
+use crate::access::guesses::Source;
+use crate::api_state::{ApiParts, ApiState};
 use crate::path_limits;
 
 /// The header in which a forwarding province names the channel that it has authenticated.
@@ -44,13 +46,7 @@ impl FromRequest<ApiState> for ApiRequest {
             Ok(params) => params.iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
             Err(_) => return Err(Problem::detailed(ErrorCode::InvalidId, "the path is not UTF-8")),
         };
-        let body = if is_write(&parts.method) {
-            let bytes_max = path_limits::body_bytes_max(parts.uri.path()).unwrap_or(api.options.body_bytes_max);
-            let bounds = BodyLimits { bytes_max, timeout: api.options.body_timeout };
-            read_body(&parts.headers, body, &bounds, &*api.context.env.clock).await?
-        } else {
-            Bytes::new()
-        };
+        let body = api.read_body(&parts, body).await?;
         // Only the access middleware and the portal can insert this extension.
         let known = parts.extensions.remove::<Caller>();
         let credential = parts.extensions.get::<Credential>().copied();
@@ -60,6 +56,18 @@ impl FromRequest<ApiState> for ApiRequest {
         }
         call.caller.record();
         Ok(call)
+    }
+}
+
+impl ApiParts {
+    /// Reads the body of a write, within the size limit of its path. The body of a read is ignored.
+    pub(crate) async fn read_body(&self, parts: &Parts, body: Body) -> Result<Bytes, Problem> {
+        if !is_write(&parts.method) {
+            return Ok(Bytes::new());
+        }
+        let bytes_max = path_limits::body_bytes_max(parts.uri.path()).unwrap_or(self.options.body_bytes_max);
+        let bounds = BodyLimits { bytes_max, timeout: self.options.body_timeout };
+        read_body(&parts.headers, body, &bounds, &*self.context.env.clock).await
     }
 }
 
@@ -78,6 +86,11 @@ impl ApiRequest {
             CallerIdentity::Sp(sp) => Ok(sp),
             _ => Err(Fault::Missing.into()),
         }
+    }
+
+    /// Returns the sender, as limits count it.
+    pub(crate) fn source(&self) -> Source {
+        Source::of_request(&self.caller, &self.parts)
     }
 
     pub(crate) fn method(&self) -> &Method {

@@ -18,11 +18,12 @@ use mpss_domain::number_plan::NumberInfo;
 use mpss_domain::sps::admission::SettlementAccount;
 use mpss_domain::{Command, LogTime, Msisdn, Operator, ProvinceId, Reply};
 use mpss_http::in_flight::InFlight;
-use mpss_http::rate_limit::RateLimiter;
+use mpss_http::rate_limit::{RateLimiter, key_of};
 use mpss_http::{ErrorCode, Problem};
 use mpss_secrets::message_signature::Nonces;
 
 use crate::access::caller_rates::CallerRates;
+use crate::access::guesses::{GuessLimits, Source};
 use crate::node::daily_sales::DailySalesCache;
 use crate::node::leader::LeaderLink;
 use crate::products::national_cache::NationalCache;
@@ -99,6 +100,7 @@ pub(crate) struct ApiParts {
     pub(crate) today: DailySalesCache,
     pub(crate) staff: StaffAuth,
     pub(super) caller_rates: CallerRates,
+    pub(crate) guesses: GuessLimits,
     rates: RateLimiter,
 }
 
@@ -116,6 +118,7 @@ impl ApiState {
             today: DailySalesCache::default(),
             staff: StaffAuth::new(context.clone()),
             caller_rates: CallerRates::new(&context),
+            guesses: GuessLimits::new(&context),
             sms_commands: SmsCommands::new(context.clone()),
             calls: IvrEngine::new(context.clone()),
             home,
@@ -150,9 +153,13 @@ impl ApiParts {
         self.context.env.clock.real_ms()
     }
 
-    /// Counts a request against the rate limit of one subscriber or account.
-    pub(crate) fn admit(&self, owner: u64) -> Result<(), Problem> {
-        self.rates.admit(owner, self.context.env.clock.monotonic())
+    /// Counts a request against the rate limit of one subscriber or account. Each source has its own bucket, so that
+    /// no caller can use up the subscriber's.
+    pub(crate) fn admit(&self, source: Source, owner: u64) -> Result<(), Problem> {
+        if source == Source::Forwarded {
+            return Ok(());
+        }
+        self.rates.admit(key_of((source, owner)), self.context.env.clock.monotonic())
     }
 
     /// Returns the full number of a bank account for its checker, or a warning if this node cannot decrypt it.

@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
+use crate::access::guesses::{Guess, Secret, Source};
 use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 
@@ -81,6 +82,11 @@ impl<'a> Line<'a> {
     /// Parses the line's body.
     pub(super) fn json<T: Deserialize<'a>>(&self) -> Result<T, Problem> {
         json::parse(self.input.body.get().as_bytes())
+    }
+
+    /// Like [`ApiRequest::source`].
+    pub(super) fn source(&self) -> Source {
+        self.batch.source()
     }
 
     /// Like [`ApiRequest::sp`].
@@ -176,6 +182,8 @@ pub(crate) struct BatchResponse<'a> {
 pub(super) trait BatchKind {
     /// The path of the single request.
     const PATH: &'static str;
+    /// The kind of secret that a line may present.
+    const SECRET: Option<Secret> = None;
     /// A validated line.
     type Input: Send;
 
@@ -216,7 +224,7 @@ pub(super) async fn handle<K: BatchKind>(api: &ApiState, call: &ApiRequest) -> H
 
     let results = Mutex::new(results);
     let all = futures::stream::iter(by_subscriber)
-        .for_each_concurrent(CONCURRENT_LINES, |lines| execute_in_order::<K>(api, lines, &results));
+        .for_each_concurrent(CONCURRENT_LINES, |lines| execute_in_order::<K>(api, call.source(), lines, &results));
     tokio::select! {
         biased;
         () = all => {}
@@ -233,12 +241,29 @@ pub(super) async fn handle<K: BatchKind>(api: &ApiState, call: &ApiRequest) -> H
 /// final.
 async fn execute_in_order<K: BatchKind>(
     api: &ApiState,
+    source: Source,
     lines: Vec<(usize, K::Input)>,
     results: &Mutex<Vec<LineOutcome>>,
 ) {
     for (position, input) in lines {
+        let begun = match K::SECRET {
+            Some(secret) => api.guesses.begin(secret, source).await,
+            None => Ok(Guess::NONE),
+        };
+        let guess = match begun {
+            Ok(guess) => guess,
+            Err(problem) => {
+                results.lock()[position] = LineOutcome::Refused(problem);
+                continue;
+            }
+        };
         results.lock()[position] = LineOutcome::Refused(ErrorCode::OutcomeUnknown.into());
         let outcome = K::execute(api, input).await.unwrap_or_else(LineOutcome::Refused);
+        match &outcome {
+            LineOutcome::Accepted(..) => guess.finish(None),
+            LineOutcome::Refused(problem) => guess.finish(Some(problem.code())),
+            LineOutcome::RefusedRemotely(document) => guess.finish_with_document(document.get().as_bytes()),
+        }
         results.lock()[position] = outcome;
     }
 }

@@ -1,6 +1,8 @@
 //! In-process transport of the public API, for the portal. Requests pass the same routes, handlers and per-subscriber
 //! limits as those of a listener, and are not retried.
 
+use std::net::IpAddr;
+
 use axum::Router;
 use axum::body::Body;
 use axum::http::StatusCode;
@@ -13,13 +15,16 @@ use mpss_core::request_error::RequestError;
 use mpss_core::staff::StaffAuth;
 use mpss_domain::command::RevokeSessions;
 use mpss_domain::staff::Name;
-use mpss_domain::{Command, Msisdn, Refusal};
+use mpss_domain::{Command, Msisdn, Refusal, Reply};
+use mpss_http::accept::RemoteAddress;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem};
+use mpss_runtime::real::handshake::Client;
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use tower::ServiceExt;
 
+use crate::access::guesses::{Secret, Source};
 use crate::api_state::ApiState;
 
 /// The public API without a socket. Cheap to clone.
@@ -28,6 +33,7 @@ pub struct InProcessClient {
     pub(super) state: ApiState,
     router: Router,
     caller: Caller,
+    address: Option<IpAddr>,
 }
 
 /// An error of the public API, as in-process callers see it.
@@ -66,13 +72,13 @@ impl From<ErrorCode> for ApiProblem {
 
 impl InProcessClient {
     pub(super) fn new(state: ApiState, router: Router) -> Self {
-        Self { state, router, caller: Caller::ANONYMOUS }
+        Self { state, router, caller: Caller::ANONYMOUS, address: None }
     }
 
-    /// Returns a client that sends requests as `caller`.
+    /// Returns a client that sends requests as `caller` from `address`.
     #[must_use]
-    pub fn as_caller(&self, caller: Caller) -> Self {
-        Self { caller, ..self.clone() }
+    pub fn as_caller(&self, caller: Caller, address: Option<IpAddr>) -> Self {
+        Self { caller, address, ..self.clone() }
     }
 
     /// Sends a request and deserializes the response.
@@ -102,7 +108,10 @@ impl InProcessClient {
         let builder = axum::http::Request::builder().method(request.method).uri(message.path);
         let builder = message.headers.into_iter().fold(builder, |builder, (name, value)| builder.header(name, value));
         let request = builder.extension(self.caller.clone()).body(file.unwrap_or_else(|| message.body.into()));
-        let request = request.map_err(|_| ApiProblem::from(ErrorCode::InvalidId))?;
+        let mut request = request.map_err(|_| ApiProblem::from(ErrorCode::InvalidId))?;
+        if let Some(address) = self.address {
+            request.extensions_mut().insert(RemoteAddress(address));
+        }
         // Boxed, so that the future of a page does not contain that of a purchase.
         let Ok(response) = Box::pin(self.router.clone().oneshot(request)).await;
         Ok(response)
@@ -111,12 +120,27 @@ impl InProcessClient {
     /// Authenticates a subscriber of this province. Returns the phone number and the session version.
     pub async fn sign_in(&self, msisdn: &str, password: &str) -> Result<(Msisdn, u32), ApiProblem> {
         let (msisdn, password) = (field::msisdn("msisdn", msisdn)?, field::password("payment_password", password)?);
-        self.state.admit(msisdn.number())?;
+        let source = Source::new(&self.caller, self.address);
+        self.state.admit(source, msisdn.number())?;
         if self.state.remote_home(msisdn)?.is_some() {
             return Err(Problem::refused(Refusal::NotHome).with_field("msisdn").into());
         }
-        let version = self.state.home.sign_in(self.caller.clone(), msisdn, password).await.map_err(Problem::from)?;
-        Ok((msisdn, version))
+        let guess = self.state.guesses.begin(Secret::Password, source).await?;
+        let version = self.state.home.sign_in(self.caller.clone(), msisdn, password).await.map_err(Problem::from);
+        guess.finish(version.as_ref().err().map(Problem::code));
+        Ok((msisdn, version?))
+    }
+
+    /// Signs in a staff user, within the same limits as the API.
+    pub async fn sign_in_staff(
+        &self,
+        name: Name,
+        password: &str,
+        code: &str,
+        address: &str,
+        client: Option<&Client>,
+    ) -> Result<Reply, ApiProblem> {
+        Ok(self.state.sign_in_staff(name, password, code, address, client).await?)
     }
 
     /// Revokes all sessions of an authenticated subscriber on all nodes.

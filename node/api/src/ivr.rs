@@ -189,7 +189,7 @@ pub(crate) async fn step(State(api): State<ApiState>, call: ApiRequest) -> Handl
         json = call.json::<StepRequest<'_>>()?;
         parse_json(&json, gateway, call.param("call"))?
     };
-    api.admit(parsed.of.caller.number())?;
+    api.admit(call.source(), parsed.of.caller.number())?;
     let step_result = api.step(&key, &parsed).await?;
     metrics::counter!("mpss_ivr_steps_total", "next" => next_name(step_result.next.action)).increment(1);
     Ok(api.step_response(&call, &key, &parsed, &step_result))

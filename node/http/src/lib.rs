@@ -14,6 +14,7 @@ pub mod approval;
 pub mod body;
 mod connection_limit;
 pub mod error_code;
+pub mod failure_budget;
 mod framing;
 pub mod guard;
 pub mod in_flight;

@@ -1,5 +1,6 @@
 //! Rate limiting: one token bucket per key, in a table of fixed size.
 
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
 use mpss_runtime::Random;
@@ -73,6 +74,13 @@ impl RateLimiter {
             }
         }
     }
+}
+
+/// Returns the key under which limits count `value`, such as a name or a pair of keys.
+pub fn key_of(value: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
 }
 
 fn slot_of(key: u64, seed: u64) -> usize {

@@ -36,7 +36,6 @@ mod headers;
 mod labels;
 mod lang;
 mod layout;
-mod lockout;
 mod merchant;
 mod operator;
 mod orders;
@@ -56,7 +55,6 @@ mod upload;
 mod tests;
 
 use headers::with_headers;
-use lockout::Lockout;
 use portal::{Portal, PortalParts, Site};
 use routes::{GET, Pages};
 use session::SessionKeys;
@@ -117,13 +115,11 @@ fn router_of(site: Site, context: Context, api: InProcessClient) -> Option<(Rout
         timeout_header: None,
         timeout_of_path: |_| None,
     }));
-    let (random, lock) = (&*context.env.random, Duration::from_millis(settings.lock_ms));
     let parts = PortalParts {
         api,
         session_keys,
         body: BodyLimits { bytes_max: settings.form_bytes_max, timeout: body_timeout },
-        addresses: RateLimiter::new(settings.address_requests_per_second, random),
-        from: Lockout::new(settings.address_failures_max, lock, random),
+        addresses: RateLimiter::new(settings.address_requests_per_second, &*context.env.random),
         site,
         context,
     };

@@ -8,7 +8,6 @@ use mpss_core::context::Context;
 use mpss_http::body::BodyLimits;
 use mpss_http::rate_limit::RateLimiter;
 
-use crate::lockout::Lockout;
 use crate::session::SessionKeys;
 
 /// Shared state of the portal pages. Cheap to clone.
@@ -21,8 +20,6 @@ pub(crate) struct PortalParts {
     pub(crate) session_keys: SessionKeys,
     pub(crate) body: BodyLimits,
     pub(crate) addresses: RateLimiter,
-    /// Failed sign-in attempts by client address.
-    pub(crate) from: Lockout,
     pub(crate) site: Site,
 }
 

@@ -16,7 +16,7 @@ use mpss_core::staff::principal_in_session;
 use mpss_domain::Msisdn;
 use mpss_domain::staff::{Permission, Principal};
 use mpss_http::ErrorCode;
-use mpss_http::accept::RemoteAddress;
+use mpss_http::accept::{RemoteAddress, address_key};
 use mpss_http::body::read_body;
 use mpss_http::guard::is_write;
 
@@ -112,8 +112,8 @@ impl FromRequest<Portal> for PageRequest {
         let address = address_of(&parts.headers, parts.extensions.get::<RemoteAddress>(), header);
         let mut request = Self::begin(portal, parts.uri.path(), parts.uri.query().unwrap_or_default(), &parts.headers);
         (request.id, request.address) = (id, address);
-        let hash = request.address.bytes().fold(0_u64, |sum, byte| sum.wrapping_mul(131).wrapping_add(byte.into()));
-        if portal.addresses.admit(hash, portal.context.env.clock.monotonic()).is_err() {
+        let key = address_key(request.address.parse().ok());
+        if portal.addresses.admit(key, portal.context.env.clock.monotonic()).is_err() {
             return Err(request.message(
                 StatusCode::TOO_MANY_REQUESTS,
                 request.t("请求过于频繁，请稍后再试。", "Too many requests. Please try again in a moment."),
@@ -283,12 +283,13 @@ impl PageRequest {
             Area::Subscribers => self.subscriber().map(CallerIdentity::Subscriber),
         };
         let caller = identity.map_or(Caller::ANONYMOUS, |identity| Caller::new(identity, AuthMethod::Session));
-        self.portal.api.as_caller(caller)
+        self.portal.api.as_caller(caller, self.address.parse().ok())
     }
 
     /// Returns an API client authenticated as the buyer of an order, who may be a guest.
     pub(crate) fn api_of_buyer(&self, msisdn: Msisdn) -> InProcessClient {
-        self.portal.api.as_caller(Caller::new(CallerIdentity::Subscriber(msisdn), AuthMethod::Session))
+        let caller = Caller::new(CallerIdentity::Subscriber(msisdn), AuthMethod::Session);
+        self.portal.api.as_caller(caller, self.address.parse().ok())
     }
 
     /// Returns a value that identifies this browser, signed in or not.

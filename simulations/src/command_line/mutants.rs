@@ -22,6 +22,8 @@ pub(super) fn names() -> Vec<&'static str> {
         Mutant::PayoutRedirectedAlone,
         Mutant::ThresholdPerCommand,
         // These need an attacker who guesses.
+        Mutant::CallerLimitsShared,
+        Mutant::GuessesUnlimited,
         Mutant::PinFailuresShared,
         Mutant::StaffLockedByName,
     ];

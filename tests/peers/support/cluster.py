@@ -72,6 +72,7 @@ class Cluster:
             "auth.mode": "development",
             **{f"http.{caller}_requests_per_second": 0 for caller in ("address", "channel", "user")},
             "http.subscriber_requests_per_second": 0,
+            "http.address_failures_max": 0,
             "http.request_timeout_ms": 60_000,
             "replication.segment_bytes": 8 << 20,
             # A busy machine must not cause an election in the middle of a test.

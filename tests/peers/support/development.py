@@ -5,8 +5,7 @@ import re
 
 # The first pattern that matches "METHOD /path" gives the token. A review or decision goes to the second user of the role.
 TOKENS = [
-    (r"POST /v1/confirmations$", "dev-channel"),
-    (r"POST /v1/accounts$", "dev-channel"),
+    (r"POST /v1/(accounts|confirmations|pay-per-use/orders)$", "dev-channel"),
     (r"GET /v1/(products/.*/(bill|draw)|orders/.*/tickets|accounts/.*/bank-balance|number-plan/.*)$", None),
     (r"GET /v1/(accounts|subscribers|orders|transfers|top-ups|bindings|sms)\b|\w+ /v1/subscribers/", "dev-service"),
     (r"POST /v1/orders/.*/(reversal|refunds|delivery|shipment)$", "dev-supervisor"),

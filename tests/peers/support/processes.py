@@ -123,6 +123,7 @@ class DemoProcess(AllInOne):
         "replication.propose_timeout_ms": 10_000,
         "http.address_requests_per_second": 100_000,
         "http.subscriber_requests_per_second": 100_000,
+        "http.address_failures_max": 100_000,
         "http.address_connections_max": 1_024,
         "http.request_timeout_ms": 60_000,
         "dispatch.attempt_timeout_ms": 20_000,

@@ -8,9 +8,10 @@
 //! A code replaces both the subscriber's number and the password. It is identified by a keyed digest computed before
 //! proposal; logs and snapshots contain its digits only in encrypted form, in the response to the subscriber.
 //!
-//! An unknown code counts as a guess; a used or expired one does not. Guesses are counted per presenter (an SP or
-//! another province) and business day, and [`CODE_FAILURES_MAX`] of them lock the presenter out until the next day. With
-//! thirteen random digits and a million open codes, one day's guesses hit a code with a probability of 1 in 1000.
+//! An unknown code counts as a guess; a used or expired one does not. Each node limits the guesses of its own tills.
+//! Another province may fail to do so, so its guesses are counted here, and [`CODE_FAILURES_MAX`] of them lock it out
+//! until the next business day. With thirteen random digits and a million open codes, they hit a code with a
+//! probability of 1 in 1000.
 
 pub(crate) mod check;
 pub(crate) mod issue;
@@ -23,7 +24,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::accounts::password::PasswordCheck;
 use crate::base::encrypted::EncryptedCode;
-use crate::base::ids::{AccountId, Msisdn, PaymentId, ProvinceId, SpId};
+use crate::base::ids::{AccountId, Msisdn, PaymentId, ProvinceId};
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
@@ -34,7 +35,7 @@ pub const VALIDITY_MS: u64 = 60_000;
 /// Maximum number of open codes per subscriber.
 pub const OPEN_MAX: usize = 3;
 
-/// Number of guesses in one business day that locks out an SP or another province.
+/// Number of guesses in one business day that locks out another province.
 pub const CODE_FAILURES_MAX: u32 = 10_000;
 
 /// Time for which an expired code is retained, to distinguish it from an unknown one, in ms.
@@ -58,15 +59,6 @@ impl fmt::Debug for PaymentCode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "code {:08x}", self.0 >> 96)
     }
-}
-
-/// The party that presents a code. Guesses are counted per presenter.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum Presenter {
-    /// An SP that is served here.
-    Sp(SpId),
-    /// The serving province that forwards the code.
-    Province(ProvinceId),
 }
 
 /// The stored record of a payment code.
@@ -122,6 +114,6 @@ pub struct PaymentCodes {
     pub(crate) by_msisdn: Table<(Msisdn, PaymentCode), (), 64>,
     /// Index by expiry time.
     pub(crate) by_expiry: Table<(LogTime, PaymentCode), (), 128>,
-    /// Number of guesses, by business day and presenter.
-    pub(crate) failures: Table<(BusinessDay, Presenter), u32, 64>,
+    /// Number of guesses, by business day and serving province.
+    pub(crate) failures: Table<(BusinessDay, ProvinceId), u32, 64>,
 }

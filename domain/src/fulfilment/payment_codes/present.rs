@@ -1,27 +1,28 @@
 //! Verification and use of a payment code in its home province, for a local order or another province's.
 
 use crate::accounts::AccountSelector;
-use crate::base::ids::{Msisdn, PaymentId};
+use crate::base::ids::{Msisdn, PaymentId, ProvinceId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::fulfilment::payment_codes::{CODE_FAILURES_MAX, PaymentCode, Presenter};
+use crate::fulfilment::payment_codes::{CODE_FAILURES_MAX, PaymentCode};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
 impl State {
-    /// Checks that a presenter is not locked out today.
+    /// Checks that a serving province is not locked out today.
     ///
     /// # Errors
     /// [`Refusal::PaymentCodesLocked`].
-    pub fn check_presenter(&self, by: Presenter) -> Result<(), Refusal> {
+    pub fn check_presenter(&self, by: ProvinceId) -> Result<(), Refusal> {
         let today = self.now.business_day();
         let wrong = self.payment_codes.failures.get(&(today, by)).copied().unwrap_or_default();
         if wrong < CODE_FAILURES_MAX { Ok(()) } else { Err(Refusal::PaymentCodesLocked(today.next().start())) }
     }
 }
 
-/// Verifies a code for a payment of `amount` (fen). Does not consume the code; [`use_code`] does.
+/// Verifies a code for a payment of `amount` (fen). Does not consume the code; [`use_code`] does. `by` is the
+/// serving province if it is another one; only its guesses are counted.
 ///
 /// # Errors
 /// In this order: [`Refusal::PaymentCodesLocked`]; [`Refusal::PaymentCodeUnknown`], counted as a guess, also for the
@@ -30,15 +31,15 @@ impl State {
 pub(crate) fn check_code(
     state: &mut State,
     code: PaymentCode,
-    by: Presenter,
+    by: Option<ProvinceId>,
     msisdn: Msisdn,
     account: AccountSelector,
     amount: Money,
 ) -> Result<(), Refusal> {
-    state.check_presenter(by)?;
+    by.map_or(Ok(()), |by| state.check_presenter(by))?;
     let known = state.payment_code(code).filter(|row| row.msisdn == msisdn);
     let Some(row) = known.filter(|row| account == AccountSelector::Id(row.account)).cloned() else {
-        return Err(count_guess(state, by));
+        return Err(by.map_or(Refusal::PaymentCodeUnknown, |by| count_guess(state, by)));
     };
     #[cfg(feature = "mutants")]
     let row = crate::fulfilment::payment_codes::IssuedCode {
@@ -67,8 +68,8 @@ pub(crate) fn use_code(state: &mut State, code: PaymentCode, payment: PaymentId)
 /// Command to count the presentation of an unknown payment code. Runs in the code's home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct CountGuess {
-    /// The presenter to count it for.
-    pub by: Presenter,
+    /// The serving province to count it for.
+    pub by: ProvinceId,
 }
 
 /// Applies [`crate::Command::CountGuess`].
@@ -80,7 +81,7 @@ pub(crate) fn record_guess(state: &mut State, &CountGuess { by }: &CountGuess) -
     Err(count_guess(state, by))
 }
 
-fn count_guess(state: &mut State, by: Presenter) -> Refusal {
+fn count_guess(state: &mut State, by: ProvinceId) -> Refusal {
     let key = (state.now.business_day(), by);
     let wrong = state.payment_codes.failures.get(&key).copied().unwrap_or_default() + 1;
     state.entry.digest.feed(&(key, wrong));

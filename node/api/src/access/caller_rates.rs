@@ -3,7 +3,7 @@
 use mpss_core::context::Context;
 use mpss_http::rate_limit::RateLimiter;
 
-/// Sign-in attempts per second for one user name.
+/// Sign-in attempts per second for one user name from one IP address.
 const SIGN_INS_PER_NAME: u32 = 1;
 /// Sign-in attempts per second from one IP address.
 const SIGN_INS_PER_ADDRESS: u32 = 5;

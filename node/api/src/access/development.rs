@@ -24,10 +24,12 @@ use crate::api_state::ApiParts;
 use crate::routes::ROUTES;
 
 /// Settings that lift the limits per caller, for tools that send a whole population's requests from one address as a few users.
-pub const UNLIMITED_CALLERS: [&str; 5] = [
+pub const UNLIMITED_CALLERS: [&str; 7] = [
     "http.address_connections_max = 1000000",
     "http.address_requests_per_second = 0",
     "http.channel_requests_per_second = 0",
+    "http.address_failures_max = 0",
+    "http.channel_failures_max = 0",
     "http.user_requests_per_second = 0",
     "http.province_requests_per_second = 0",
 ];
@@ -102,7 +104,7 @@ pub fn default_token(call: &PeerCall) -> Option<&'static str> {
     match operation.id.as_str() {
         // `send` approves stored commands itself, so this is an award, an adjustment or a settlement.
         "decide_approval" => return Some("dev-finance-2"),
-        "open_account" => return Some(CHANNEL.token),
+        "open_account" | "place_order_by_code" => return Some(CHANNEL.token),
         "top_up_account" => return (body()["method"] == "cash").then_some(AGENT.token),
         "close_account" => return (body()["pay_out"] == true).then_some(AGENT.token),
         _ => {}

@@ -5,10 +5,12 @@
 //!    404           401            429           403           404              └─▶ forward ─┘
 //! ```
 //!
+//! A request with a password or a code also needs room in its sender's failure budget.
 //! The state machine checks the permission for a write again when it applies the command.
 
 use std::net::IpAddr;
 
+use axum::body::Body;
 use axum::extract::{FromRequest, MatchedPath, Request, State};
 use axum::http::header::{
     AUTHORIZATION, CACHE_CONTROL, STRICT_TRANSPORT_SECURITY, WWW_AUTHENTICATE, X_FRAME_OPTIONS, X_XSS_PROTECTION,
@@ -31,6 +33,7 @@ mod caller_checks;
 pub(crate) mod caller_rates;
 pub(crate) mod credential;
 pub mod development;
+pub(crate) mod guesses;
 mod identity;
 mod listener;
 mod masking;
@@ -42,6 +45,7 @@ use crate::TO_LEADER;
 use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::routes::ROUTES;
+use guesses::{Guess, Source};
 pub use listener::Listener;
 use operations::Operation;
 pub(super) use operations::{Route, route};
@@ -111,17 +115,26 @@ async fn handle(api: &ApiState, listener: Option<Listener>, request: Request, ne
     let (caller, session) = check.authorize().await?;
     let is_masked = operation.is_masked_for(&caller, listener);
     let is_staff = caller.principal().is_some();
+    let (body, guess) = match operation.secret() {
+        Some(secret) => {
+            // The body comes first, so that a slow sender does not hold a part of the budget.
+            let body = api.read_body(&check.parts, body).await?;
+            (Body::from(body), api.guesses.begin(secret, Source::of_request(&caller, &check.parts)).await?)
+        }
+        None => (body, Guess::NONE),
+    };
     check.parts.extensions.insert(caller);
     if let Some(credential) = operation.credential {
         check.parts.extensions.insert(credential);
     }
     let owner = check.remote_owner().await;
     let request = Request::from_parts(check.parts, body);
-    let mut response = match owner {
+    let response = match owner {
         Ok(None) => next.run(request).await,
         Ok(Some(province)) => Box::pin(forward(api, request, province)).await.into_response(),
         Err(problem) => problem.into_response(),
     };
+    let mut response = guess.finish_with_response(response).await?;
     response.headers_mut().extend(session.and_then(|token| Some((SESSION, HeaderValue::try_from(token).ok()?))));
     if is_staff || operation.permissions == [Permission::PartnerCall] && response.status().is_success() {
         response.extensions_mut().insert(mpss_http::accept::Authenticated);

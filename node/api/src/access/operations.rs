@@ -18,6 +18,7 @@ use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouter};
 
 use super::Listener;
 use super::credential::Credential;
+use super::guesses::Secret;
 use super::masking::Masking;
 use crate::api_state::{ApiParts, ApiState};
 
@@ -146,6 +147,16 @@ pub(crate) type Operations = BTreeMap<String, Vec<Operation>>;
 impl Operation {
     pub(super) fn is_open_to(&self, caller_type: CallerType) -> bool {
         self.permissions.iter().any(|permission| permission.rule().caller_types.contains(&caller_type))
+    }
+
+    /// Returns the kind of secret that a request may present.
+    pub(super) fn secret(&self) -> Option<Secret> {
+        match self.permissions[0] {
+            // Each line of a batch is counted separately.
+            AccountUse | AccountOpen if self.id != "place_orders" => Some(Secret::Password),
+            CodePresent => Some(Secret::PaymentCode),
+            _ => None,
+        }
     }
 
     pub(super) fn is_served_at(&self, listener: Listener) -> bool {

@@ -1,31 +1,47 @@
 //! Rate limits by caller type. Each node counts separately.
 
 use mpss_core::caller::{Caller, CallerIdentity};
+use mpss_domain::Reply;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::staff::{Name, Principal};
+use mpss_domain::staff::{Actor, Name, Principal};
 use mpss_http::Problem;
 use mpss_http::accept::address_key;
-use mpss_http::rate_limit::RateLimiter;
+use mpss_http::rate_limit::{RateLimiter, key_of};
+use mpss_runtime::real::handshake::Client;
 
 use super::AccessCheck;
 use super::caller_rates::CallerRates;
+use super::guesses::{Secret, Source};
 use crate::api_request::ApiRequest;
 use crate::api_state::ApiParts;
-
-fn key_of(name: impl ToString) -> u64 {
-    let digest = mpss_secrets::staff_keys::digest(&name.to_string());
-    u64::from_be_bytes(std::array::from_fn(|index| digest[index]))
-}
 
 impl ApiParts {
     fn charge(&self, kind: fn(&CallerRates) -> &RateLimiter, key: u64) -> Result<(), Problem> {
         kind(&self.caller_rates).admit(key, self.context.env.clock.monotonic())
     }
 
-    /// Counts a sign-in attempt against the limits per address and per user name.
+    /// Counts a sign-in attempt against the limits per address, and per user name at that address.
     pub(crate) fn admit_sign_in(&self, name: Option<Name>, address: &str) -> Result<(), Problem> {
-        self.charge(|rates| &rates.sign_in_addresses, address_key(address.parse().ok()))?;
-        name.map_or(Ok(()), |name| self.charge(|rates| &rates.sign_in_names, key_of(name)))
+        let address = address_key(address.parse().ok());
+        self.charge(|rates| &rates.sign_in_addresses, address)?;
+        name.map_or(Ok(()), |name| self.charge(|rates| &rates.sign_in_names, key_of((name, address))))
+    }
+
+    /// Signs in a staff user, within the rate limits and the failure budget of `address`.
+    pub(crate) async fn sign_in_staff(
+        &self,
+        name: Name,
+        password: &str,
+        code: &str,
+        address: &str,
+        client: Option<&Client>,
+    ) -> Result<Reply, Problem> {
+        self.admit_sign_in(Some(name), address)?;
+        let source = Source::new(&Caller::ANONYMOUS, address.parse().ok());
+        let guess = self.guesses.begin(Secret::StaffPassword, source).await?;
+        let result = self.staff.sign_in(name, password, code, address, client).await.map_err(Problem::from);
+        guess.finish(result.as_ref().err().map(Problem::code));
+        result
     }
 }
 
@@ -40,7 +56,8 @@ impl Bucket {
             None if principal.is_user() => |rates| &rates.users,
             None => |rates| &rates.tokens,
         };
-        Self(kind, key_of(principal.actor))
+        let (Actor::User(name) | Actor::Token(name)) = principal.actor;
+        Self(kind, key_of(name))
     }
 }
 

@@ -75,7 +75,7 @@ pub(crate) async fn open(State(api): State<ApiState>, call: ApiRequest) -> Handl
     };
     let code = input.sms_code.as_ref().map(|code| field::sms_code("sms_code", code.reveal())).transpose()?;
     api.check_number(&call, open.msisdn)?;
-    api.admit(open.msisdn.number())?;
+    api.admit(call.source(), open.msisdn.number())?;
     if let Some(owner) = api.remote_home(open.msisdn)? {
         return api.forward(&call, owner).await;
     }
@@ -134,7 +134,7 @@ pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Han
         let detail = "provide new_payment_password, daily_limit or per_payment_limit";
         return Err(Problem::detailed(ErrorCode::NothingToChange, detail));
     }
-    api.admit(account.bits())?;
+    api.admit(call.source(), account.bits())?;
     let reply = api.home.change_account(call.request(key, &input), change).await;
     account_changed(&api, StatusCode::OK, &reply.map_err(of_path)?).await
 }
@@ -153,7 +153,7 @@ pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> Han
     let input: FreezeAccountRequest<'_> = call.json()?;
     let password = field::password("payment_password", input.payment_password.reveal())?;
     let until: Option<LogTime> = input.until.as_ref().map(|text| field::time("until", text.as_str())).transpose()?;
-    api.admit(account.bits())?;
+    api.admit(call.source(), account.bits())?;
     let reply = api.home.freeze(call.request(key, &input), account, password, until).await;
     account_changed(&api, StatusCode::OK, &reply.map_err(of_path)?).await
 }
@@ -169,7 +169,7 @@ pub(crate) async fn unfreeze(State(api): State<ApiState>, call: ApiRequest) -> H
     let (key, account): (_, AccountId) = (call.key()?, call.id()?);
     let input: UnfreezeAccountRequest<'_> = call.json()?;
     let password = field::password("payment_password", input.payment_password.reveal())?;
-    api.admit(account.bits())?;
+    api.admit(call.source(), account.bits())?;
     let reply = api.home.unfreeze(call.request(key, &input), account, password).await;
     account_changed(&api, StatusCode::OK, &reply.map_err(of_path)?).await
 }
@@ -188,7 +188,7 @@ pub(crate) async fn close(State(api): State<ApiState>, call: ApiRequest) -> Hand
     let input: CloseAccountRequest<'_> = call.json()?;
     let password = field::password("payment_password", input.payment_password.reveal())?;
     let agent = input.pay_out.then(|| api.cash_agent(&call, account.province())).transpose()?;
-    api.admit(account.bits())?;
+    api.admit(call.source(), account.bits())?;
     if let Some(owner) = api.remote_province(account.province()) {
         return api.forward(&call, owner).await;
     }

@@ -34,7 +34,7 @@ pub(crate) fn routes() -> Vec<Route> {
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let msisdn = call.msisdn()?;
-    api.admit(msisdn.number())?;
+    api.admit(call.source(), msisdn.number())?;
     let wall = api.wall_time();
     let found = api.context.replica.read_linearizable(|state| {
         let now = state.now().max(wall);

@@ -215,7 +215,7 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
             TopUpPayment::BankCard(money, password)
         }
     };
-    api.admit(account.bits())?;
+    api.admit(call.source(), account.bits())?;
     if let Some(owner) = api.remote_province(account.province()) {
         return api.forward(&call, owner).await;
     }

@@ -54,7 +54,7 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
     let payee = field::msisdn("payee_msisdn", input.payee_msisdn.as_str())?;
     let money = amount("amount", input.amount.as_str())?;
     let password = field::password("payment_password", input.payment_password.reveal())?;
-    api.admit(payer.number())?;
+    api.admit(call.source(), payer.number())?;
     if let Some(owner) = api.remote_home(payer)? {
         return api.forward(&call, owner).await;
     }

@@ -19,7 +19,7 @@ use crate::api_state::ApiState;
 use crate::errors::{of_path, unexpected};
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(issue, AccountUse).forward_by_id::<AccountId>(), route!(place, AccountUse)]
+    vec![route!(issue, AccountUse).forward_by_id::<AccountId>(), route!(place, CodePresent)]
 }
 
 /// Issue a one-time payment code (付款码).
@@ -39,7 +39,7 @@ pub(crate) async fn issue(State(api): State<ApiState>, call: ApiRequest) -> Hand
         amount: amount("amount", input.amount.as_str())?,
         password: field::password("payment_password", input.payment_password.reveal())?,
     };
-    api.admit(account.bits())?;
+    api.admit(call.source(), account.bits())?;
     let cipher = api.context.pins.as_ref().ok_or_else(|| Problem::new(ErrorCode::VaultNotConfigured))?;
     let reply = api.home.issue_code(call.request(key, &input), cipher, issue).await.map_err(of_path)?;
     let Outcome::PaymentCode(view) = &reply.outcome else { return Err(unexpected(&reply)) };
@@ -65,7 +65,8 @@ pub(crate) async fn issue(State(api): State<ApiState>, call: ApiRequest) -> Hand
 
 /// Place an order paid by a payment code.
 ///
-/// For vending machines and similar devices. The one-time code replaces the phone number and password.
+/// For vending machines and similar devices. The one-time code replaces the phone number and password. The device
+/// authenticates as a channel of the product's province, and unknown codes count against that channel.
 #[utoipa::path(
     post, path = "/v1/pay-per-use/orders", tag = "orders", operation_id = "place_order_by_code",
     request_body = OrderByCodeRequest<'_>,
@@ -74,18 +75,15 @@ pub(crate) async fn issue(State(api): State<ApiState>, call: ApiRequest) -> Hand
 pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
     let input: OrderByCodeRequest<'_> = call.json()?;
-    let requested_at = call.forwarded_by().unwrap_or_else(|| api.here());
     let malformed = || Problem::field(ErrorCode::InvalidValue, "payment_code", "not a valid payment code");
     let order = OrderByCode {
         product: field::id::<ProductId>("product_id", input.product_id.as_str())?,
         quantity: field::within("quantity", input.quantity, 1..=QUANTITY_MAX)?,
         code: CodeDigits::parse(input.payment_code.reveal()).ok_or_else(malformed)?,
         location: (input.location.as_ref())
-            .map_or(Ok(requested_at), |province| field::province("location", province.as_str()))?,
+            .map_or(Ok(api.here()), |province| field::province("location", province.as_str()))?,
     };
-    if let Some(owner) = api.remote_province(order.product.province()) {
-        return api.forward(&call, owner).await;
-    }
+    api.check_province(order.product.province())?;
     // The request id covers a keyed digest of the code, because the code itself must not be stored.
     let cipher = api.context.pins.as_ref().ok_or_else(|| Problem::new(ErrorCode::VaultNotConfigured))?;
     let request = call.request(key, &(&input, cipher.digest([order.code.reveal()])));

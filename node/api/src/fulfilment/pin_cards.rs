@@ -173,7 +173,7 @@ pub(crate) async fn reveal(State(api): State<ApiState>, call: ApiRequest) -> Han
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
     let input: RevealCardsRequest<'_> = call.json()?;
     let buyer = field::msisdn("msisdn", input.msisdn.as_str())?;
-    api.admit(buyer.number())?;
+    api.admit(call.source(), buyer.number())?;
     let cipher = api.card_cipher()?;
     // Decrypt first: once the reveal is recorded, the order cannot be undone even if decryption fails.
     api.context.replica.read(|state| decrypt_cards(state, id, cipher))?;

@@ -47,7 +47,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let query = call.query(&["msisdn"])?;
     let id: OrderId = call.id()?;
     let buyer = field::msisdn("msisdn", query.required("msisdn")?)?;
-    api.admit(buyer.number())?;
+    api.admit(call.source(), buyer.number())?;
     let signer = api.ticket_signer()?;
     let read = |state: &ProvinceState| {
         let order = state.order(id).ok_or(Refusal::OrderNotFound)?;

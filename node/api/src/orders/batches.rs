@@ -13,6 +13,7 @@ use mpss_routing::PeerReply;
 use serde::Deserialize;
 
 use super::validate_order;
+use crate::access::guesses::Secret;
 use crate::access::{Route, route};
 use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
@@ -52,12 +53,13 @@ enum Order {
 
 impl BatchKind for Orders {
     const PATH: &'static str = "/v1/orders";
+    const SECRET: Option<Secret> = Some(Secret::Password);
     type Input = Order;
 
     fn read(api: &ApiState, line: &Line<'_>) -> Result<(Msisdn, Order), Problem> {
         let input: PlaceOrderRequest<'_> = line.json()?;
         let order = validate_order(&input, api.here())?;
-        api.admit(order.msisdn.number())?;
+        api.admit(line.source(), order.msisdn.number())?;
         Ok(match api.remote_province(order.product.province()) {
             Some(province) => (order.msisdn, Order::Remote(Box::new(line.to_single_request()), province)),
             None => (order.msisdn, Order::Local(line.request(&input), order)),

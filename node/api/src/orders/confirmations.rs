@@ -39,7 +39,7 @@ pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> Ha
     if order.is_none() && call.caller.principal().is_none() && !call.is_forwarded() {
         return Err(Problem::field(ErrorCode::MissingField, "order_id", "required without a channel's token"));
     }
-    api.admit(msisdn.number())?;
+    api.admit(call.source(), msisdn.number())?;
     if let Some(owner) = api.remote_home(msisdn)? {
         return api.forward(&call, owner).await;
     }

@@ -148,7 +148,7 @@ pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Hand
     // The forwarding province is the default location. It travels in a header, so that the body and the request id are
     // the same at every node.
     let order = validate_order(&input, call.forwarded_by().unwrap_or_else(|| api.here()))?;
-    api.admit(order.msisdn.number())?;
+    api.admit(call.source(), order.msisdn.number())?;
     if let Some(owner) = api.remote_province(order.product.province()) {
         return api.forward(&call, owner).await;
     }

@@ -36,9 +36,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let msisdn = field::msisdn("msisdn", query.required("msisdn")?)?;
     let location = query.get("location").map_or(Ok(api.here()), |province| field::province("location", province))?;
     let explain = query.flag("explain")?;
-    if !call.is_forwarded() {
-        api.admit(msisdn.number())?;
-    }
+    api.admit(call.source(), msisdn.number())?;
     let view = api.context.replica.read_linearizable(mpss_domain::State::clone).await.map_err(RequestError::from)?;
     if view.plan().epoch == 0 {
         return Err(Problem::detailed(ErrorCode::Unavailable, "no number plan is installed yet"));

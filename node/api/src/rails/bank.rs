@@ -339,7 +339,7 @@ pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> Ha
         daily_limit: limit("daily_limit", &input.daily_limit)?,
         per_payment_limit: limit("per_payment_limit", &input.per_payment_limit)?,
     };
-    api.admit(confirm.msisdn.number())?;
+    api.admit(call.source(), confirm.msisdn.number())?;
     if let Some(owner) = api.remote_home(confirm.msisdn)? {
         return api.forward(&call, owner).await;
     }

@@ -61,7 +61,7 @@ fn card_of(state: &ProvinceState, id: AccountId) -> Result<Card, Refusal> {
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let id: AccountId = call.id()?;
-    api.admit(id.bits())?;
+    api.admit(call.source(), id.bits())?;
     let found = api.context.replica.read_linearizable(|state| card_of(state, id)).await.map_err(RequestError::from)?;
     let card = found.map_err(|refusal| Problem::refused(refusal).for_path_resource())?;
     let bank = api.context.rails.bank.clone().ok_or_else(|| Problem::refused(Refusal::RailUnavailable))?;

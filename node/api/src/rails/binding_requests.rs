@@ -78,7 +78,7 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
     let malformed = || Problem::field(ErrorCode::InvalidValue, "card_number", "not a valid card number");
     let number = Pan::new(input.card_number.reveal()).filter(Pan::is_luhn_valid).ok_or_else(malformed)?;
     api.check_number(&call, msisdn)?;
-    api.admit(msisdn.number())?;
+    api.admit(call.source(), msisdn.number())?;
     if let Some(owner) = api.remote_home(msisdn)? {
         return api.forward(&call, owner).await;
     }

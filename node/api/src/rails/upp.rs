@@ -10,6 +10,7 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use axum::response::IntoResponse;
 use mpss_api_types::{ConfirmUppRequest, PayUppRequest, RefundUppRequest, ReverseUppRequest};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
@@ -25,6 +26,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::access::credential::Credential;
+use crate::access::guesses::Secret;
 use crate::access::{Route, route};
 use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::{ApiParts, ApiState};
@@ -176,12 +178,17 @@ pub(crate) async fn pay(State(api): State<ApiState>, call: ApiRequest) -> Handle
         password_check: PasswordCheck { verifier_version: 0, matches: false },
     };
     let password = field::password("payment_password", input.payment_password.reveal())?;
-    api.admit(order.msisdn.number())?;
-    if let Some(response) = api.forward_upp(&call, order.number, order.msisdn).await? {
-        return Ok(response);
+    api.admit(call.source(), order.msisdn.number())?;
+    let guess = api.guesses.begin(Secret::Password, call.source()).await?;
+    let result: HandlerResult = async {
+        if let Some(response) = api.forward_upp(&call, order.number, order.msisdn).await? {
+            return Ok(response);
+        }
+        let reply = api.home.pay_upp(call.request(key, &input), order, password).await?;
+        paid(&reply)
     }
-    let reply = api.home.pay_upp(call.request(key, &input), order, password).await?;
-    paid(&reply)
+    .await;
+    guess.finish_with_response(result.into_response()).await
 }
 
 /// Get an order of the UPP.

@@ -66,7 +66,7 @@ pub(crate) async fn receive(State(api): State<ApiState>, call: ApiRequest) -> Ha
     if text.chars().count() > MESSAGE_CHARS_MAX {
         return Err(Problem::field(ErrorCode::InvalidText, "text", format!("up to {MESSAGE_CHARS_MAX} characters")));
     }
-    api.admit(from.number())?;
+    api.admit(call.source(), from.number())?;
     // A signature outlives the detection of duplicates by their text, so the signed key must identify the message too.
     let digest = api.context.password_verifier.inbound_sms_digest(from, text);
     let request = call.request(key.in_namespace(&digest.0.to_string()), &());

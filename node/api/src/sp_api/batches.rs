@@ -59,7 +59,7 @@ impl BatchKind for Charges {
     fn read(api: &ApiState, line: &Line<'_>) -> Result<(Msisdn, Self::Input), Problem> {
         let input: SpChargeRequest<'_> = line.json()?;
         let charge = charges::validate(&input, line.sp()?, api.here())?;
-        api.admit(charge.msisdn.number())?;
+        api.admit(line.source(), charge.msisdn.number())?;
         Ok((charge.msisdn, (line.request(&input), charge)))
     }
 

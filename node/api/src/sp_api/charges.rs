@@ -56,7 +56,7 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
     let key = own_key(sp, &call)?;
     let input: SpChargeRequest<'_> = call.json()?;
     let charge = validate(&input, sp, api.here())?;
-    api.admit(charge.msisdn.number())?;
+    api.admit(call.source(), charge.msisdn.number())?;
     let reply = api.serving.request_charge(call.request(key, &input), charge).await?;
     let Outcome::Order(id) = reply.outcome else { return Err(unexpected(&reply)) };
     let found = api.sp_order_of(&reply, id).await?;

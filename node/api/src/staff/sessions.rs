@@ -50,7 +50,7 @@ async fn begin(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let body: SessionRequest<'_> = call.json()?;
     let msisdn = field::msisdn("msisdn", &body.msisdn)?;
     let password = field::password("payment_password", body.payment_password.reveal())?;
-    api.admit(msisdn.number())?;
+    api.admit(call.source(), msisdn.number())?;
     if let Some(home_province) = api.remote_home(msisdn)? {
         return api.forward(&call, home_province).await;
     }
@@ -95,10 +95,8 @@ async fn sign_in(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
         .get::<mpss_http::accept::RemoteAddress>()
         .map(|from| from.0.to_string())
         .unwrap_or_default();
-    api.admit_sign_in(Some(name), &address)?;
     let reply = api
-        .staff
-        .sign_in(name, body.password.reveal(), body.code.reveal(), &address, call.parts.extensions.get())
+        .sign_in_staff(name, body.password.reveal(), body.code.reveal(), &address, call.parts.extensions.get())
         .await?;
     Ok(response::changed(StatusCode::OK, &NewSession::of(&api, SessionHolder::User(body.name, reply.index)), &reply))
 }

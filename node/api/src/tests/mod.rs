@@ -41,6 +41,7 @@ mod draws;
 mod finance;
 mod forwarding;
 mod fuzz;
+mod guessing;
 mod ivr;
 mod lost_records;
 mod national_products;

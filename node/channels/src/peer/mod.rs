@@ -44,7 +44,6 @@ use mpss_domain::base::ids::{AnyId, IssuedId};
 use mpss_domain::base::time::IdError;
 use mpss_domain::command;
 use mpss_domain::fulfilment::bills::BillCustomer;
-use mpss_domain::fulfilment::payment_codes::Presenter;
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{
     AccountSelector, AwardId, Money, OrderId, Outcome, PasswordCheck, PaymentId, PaymentStatus, ProvinceId, RefundId,
@@ -359,7 +358,7 @@ async fn code_owner(State(peer): State<PeerState>, message: Message) -> HandlerR
     let serving: ProvinceId = message.serving(&request.serving)?;
     let code = peer.code(&request.payment_code)?;
     let log_index = peer.context.replica.read(mpss_domain::State::index);
-    match peer.home.code_owner(&message.caller, Presenter::Province(serving), &code).await {
+    match peer.home.code_owner(&message.caller, Some(serving), &code).await {
         Ok(row) => {
             let owner = CodeOwnerMessage { msisdn: row.msisdn.to_string(), account_id: row.account.to_string() };
             Ok(encoded(&PeerResponse { result: PeerResult::CodeOf(owner), log_index }))

@@ -2,9 +2,9 @@
 
 use mpss_domain::command;
 use mpss_domain::fulfilment::payment_codes;
-use mpss_domain::fulfilment::payment_codes::{IssuedCode, Presenter};
+use mpss_domain::fulfilment::payment_codes::IssuedCode;
 use mpss_domain::orders::pay_request::{PayRequest, PaymentKind};
-use mpss_domain::{AccountId, Command, Money, Outcome, PasswordCheck, Refusal, Reply, State};
+use mpss_domain::{AccountId, Command, Money, Outcome, PasswordCheck, ProvinceId, Refusal, Reply, State};
 use mpss_secrets::card_cipher::CardCipher;
 use mpss_secrets::code_digits::CodeDigits;
 use mpss_secrets::password::PaymentPassword;
@@ -49,7 +49,8 @@ impl Home {
         propose_verified(&self.context, &request, Owner::Account(account), password, build).await
     }
 
-    /// Looks up a presented code that is still usable. A wrong guess is counted before the error is returned.
+    /// Looks up a presented code that is still usable. If another province, `by`, presents it, a wrong guess is
+    /// counted before the error is returned.
     ///
     /// # Errors
     /// [`Refusal::PaymentCodesLocked`], [`Refusal::PaymentCodeUnknown`], [`Refusal::PaymentCodeUsed`],
@@ -57,13 +58,13 @@ impl Home {
     pub async fn code_owner(
         &self,
         caller: &Caller,
-        by: Presenter,
+        by: Option<ProvinceId>,
         digits: &CodeDigits,
     ) -> Result<IssuedCode, RequestError> {
         let cipher = self.context.pins.as_ref().ok_or(RequestError::refused(Refusal::PaymentCodeUnknown))?;
         let code = cipher.payment_code(digits);
         let query = |state: &State| {
-            state.check_presenter(by)?;
+            by.map_or(Ok(()), |by| state.check_presenter(by))?;
             Ok(state.payment_code(code).map(|row| (row.clone(), state.now())))
         };
         let found: Result<_, Refusal> = self.context.replica.read_linearizable(query).await?;
@@ -72,11 +73,10 @@ impl Home {
             Some((row, now)) if now >= row.until => Err(RequestError::refused(Refusal::PaymentCodeExpired)),
             Some((row, _)) => Ok(row),
             None => {
-                self.propose(
-                    CallerRequest::without_id(caller.clone()),
-                    Command::CountGuess(command::CountGuess { by }),
-                )
-                .await?;
+                if let Some(by) = by {
+                    let count = Command::CountGuess(command::CountGuess { by });
+                    self.propose(CallerRequest::without_id(caller.clone()), count).await?;
+                }
                 Err(RequestError::refused(Refusal::PaymentCodeUnknown))
             }
         }

@@ -8,7 +8,6 @@
 //!
 //! A retried request is recognized before the code is looked up, because by then the code is used.
 
-use mpss_domain::fulfilment::payment_codes::Presenter;
 use mpss_domain::{AccountSelector, Channel, Command, Outcome, ProductId, ProvinceId, Purchase, Refusal, Reply, State};
 use mpss_routing::CodeOwner;
 use mpss_secrets::code_digits::CodeDigits;
@@ -43,17 +42,17 @@ impl Serving {
     }
 
     async fn try_place_by_code(&self, request: CallerRequest, params: OrderByCode) -> Result<Reply, RequestError> {
-        let query = |state: &State| {
-            let sp = state.product(params.product).map(|product| product.terms().sp);
-            (request.id.and_then(|id| state.stored_reply(id)), sp)
-        };
+        let query =
+            |state: &State| (request.id.and_then(|id| state.stored_reply(id)), state.product(params.product).is_some());
         self.context.replica.recall_response(request.id).await?;
-        let (first, sp) = self.context.replica.read(query);
+        let (first, has_product) = self.context.replica.read(query);
         if let Some(first) = first {
             return self.complete_payment(accepted(first)?, params.code).await;
         }
-        let sp = sp.ok_or(RequestError::refused(Refusal::ProductNotFound))?;
-        let owner = self.owner_of(&request.caller, &params.code, Presenter::Sp(sp)).await?;
+        if !has_product {
+            return Err(RequestError::refused(Refusal::ProductNotFound));
+        }
+        let owner = self.owner_of(&request.caller, &params.code).await?;
         let here = self.context.province;
         let home = params.code.home();
         let epoch = self.context.replica.read(|state| state.plan().epoch);
@@ -84,10 +83,10 @@ impl Serving {
         }
     }
 
-    async fn owner_of(&self, caller: &Caller, code: &CodeDigits, by: Presenter) -> Result<CodeOwner, RequestError> {
+    async fn owner_of(&self, caller: &Caller, code: &CodeDigits) -> Result<CodeOwner, RequestError> {
         let home = code.home();
         if home == self.context.province {
-            let row = self.home.code_owner(caller, by, code).await?;
+            let row = self.home.code_owner(caller, None, code).await?;
             return Ok(CodeOwner { msisdn: row.msisdn, account: row.account });
         }
         if !self.context.is_connected(home) {

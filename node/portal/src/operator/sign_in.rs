@@ -55,19 +55,12 @@ pub(super) async fn submit(client: Option<Extension<Client>>, request: PageReque
         let result = api.staff().sign_in_built_in(name, &request.address).await;
         return start_session(request, result.map_err(ApiProblem::from));
     }
-    let admitted = async {
-        let name: Name =
-            form.get("name").to_ascii_lowercase().parse().map_err(|_| RequestError::refused(Refusal::SignInRefused))?;
-        api.admit_sign_in(Some(name), &request.address)?;
-        Ok(name)
-    };
-    let name = match admitted.await {
-        Ok(name) => name,
-        Err(problem) => return render(&request, Some(&problem)),
+    let Ok(name) = form.get("name").to_ascii_lowercase().parse::<Name>() else {
+        return render(&request, Some(&ApiProblem::from(RequestError::refused(Refusal::SignInRefused))));
     };
     let code = mpss_domain::without_grouping(form.get("one_time_code"));
-    let result = api.staff().sign_in(name, form.get("password"), &code, &request.address, client.as_deref()).await;
-    start_session(request, result.map(|reply| (name, reply)).map_err(ApiProblem::from))
+    let result = api.sign_in_staff(name, form.get("password"), &code, &request.address, client.as_deref()).await;
+    start_session(request, result.map(|reply| (name, reply)))
 }
 
 pub(super) fn start_session(mut request: PageRequest, result: Result<(Name, Reply), ApiProblem>) -> Response {

@@ -4,7 +4,6 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_http::ErrorCode;
 
 use crate::layout::{FormError, Layout};
 use crate::request::{PageRequest, PageResult};
@@ -31,9 +30,10 @@ fn render(request: &PageRequest, status: StatusCode, error: Option<FormError>) -
 }
 
 pub(super) async fn submit(mut request: PageRequest) -> Response {
-    match authenticate(&request).await {
+    let result = request.api().sign_in(&request.form.number("msisdn"), request.form.get("payment_password")).await;
+    match result {
         Ok((msisdn, version)) => {
-            request.begin_session(Identity::Subscriber { msisdn, version });
+            request.begin_session(Identity::Subscriber { msisdn: msisdn.number(), version });
             request.redirect("/")
         }
         Err(problem) => {
@@ -48,24 +48,6 @@ pub(super) async fn submit(mut request: PageRequest) -> Response {
             render(&request, status, Some(sign_in_error(&request, &problem)))
         }
     }
-}
-
-/// Verifies the credentials and returns the number and its password version.
-async fn authenticate(request: &PageRequest) -> Result<(u64, u32), ApiProblem> {
-    let (portal, form) = (&request.portal, &request.form);
-    // The log counts failures per number; this limits one address trying many numbers.
-    if !portal.from.begin(&request.address, portal.context.env.clock.monotonic()) {
-        return Err(ErrorCode::TooManyRequests.into());
-    }
-    let done = portal.api.sign_in(&form.number("msisdn"), form.get("payment_password")).await;
-    // Only wrong credentials count as failures.
-    let guessed = |problem: &ApiProblem| {
-        matches!(problem.code.as_str(), "wrong_password" | "account_not_found" | "password_locked")
-    };
-    if !done.as_ref().is_err_and(guessed) {
-        portal.from.release(&request.address);
-    }
-    done.map(|(msisdn, password)| (msisdn.number(), password))
 }
 
 fn sign_in_error(request: &PageRequest, problem: &ApiProblem) -> FormError {

@@ -202,3 +202,15 @@ async fn form_without_cookies_returns_cookies_needed() {
     browser.cookies.clear();
     browser.post("/sign-in", &form).await.assert_error(403, "cookies_needed");
 }
+
+#[tokio::test(start_paused = true)]
+async fn sign_in_and_checkout_share_the_failure_budget() {
+    let site = Site::open_with(|settings| settings.http.address_failures_max = 2).await;
+    let product = site.node.product(Scope::Local).await;
+    let mut browser = site.signed_in(1).await;
+    let form = [("how", "password"), ("payment_password", "000001")];
+    let (page, path) = (format!("/products/{product}"), format!("/products/{product}/buy"));
+    browser.submit(&page, &path, &form).await.assert_error(422, "wrong_password");
+    site.browser().sign_in(local(1), "000001").await.assert_error(422, "wrong_password");
+    site.browser().sign_in(local(1), TEST_PASSWORD).await.assert_error(429, "too_many_requests");
+}

@@ -1,0 +1,153 @@
+//! Limits on guessing. A wrong password or code is charged to its sender, at the node that first receives the request.
+
+use std::net::IpAddr;
+use std::time::Duration;
+
+use axum::http::request::Parts;
+use axum::response::Response;
+use http_body_util::BodyExt;
+use mpss_core::caller::{Caller, CallerIdentity};
+use mpss_core::context::Context;
+use mpss_domain::Refusal;
+use mpss_domain::base::ids::IssuedId;
+use mpss_http::accept::{RemoteAddress, address_key};
+use mpss_http::failure_budget::{Attempt, FailureBudget};
+use mpss_http::rate_limit::key_of;
+use mpss_http::{ErrorCode, Problem};
+use mpss_routing::wire::FORWARDED_HEADER;
+
+/// Time in which a budget for passwords refills.
+const PASSWORD_PERIOD: Duration = Duration::from_secs(900);
+/// Time in which a budget for payment codes refills.
+const PAYMENT_CODE_PERIOD: Duration = Duration::from_secs(86_400);
+/// The refusals that count as a wrong guess. An unknown account counts, so that the budget does not reveal it.
+const WRONG_GUESSES: [Refusal; 5] = [
+    Refusal::WrongPassword,
+    Refusal::WrongCode,
+    Refusal::AccountNotFound,
+    Refusal::PaymentCodeUnknown,
+    Refusal::SignInRefused,
+];
+
+/// The sender of a request, as limits count it.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum Source {
+    /// An anonymous caller, with the key of its address.
+    Anonymous(u64),
+    /// An authenticated subscriber, with the key of its address.
+    Subscriber(u64),
+    /// A channel, a partner or staff, with the key of its name.
+    Named(u64),
+    /// Another province, which has already limited the sender. A limit here would be shared by all of its callers.
+    Forwarded,
+}
+
+impl Source {
+    pub(crate) fn new(caller: &Caller, address: Option<IpAddr>) -> Self {
+        #[cfg(feature = "mutants")]
+        if mpss_domain::base::mutant::Mutant::CallerLimitsShared.is_enabled() {
+            return Self::Anonymous(0);
+        }
+        match &caller.identity {
+            CallerIdentity::Anonymous => Self::Anonymous(address_key(address)),
+            CallerIdentity::Subscriber(_) => Self::Subscriber(address_key(address)),
+            CallerIdentity::Staff(principal, _) => Self::Named(key_of(principal.name)),
+            CallerIdentity::Sp(sp) => Self::Named(sp.bits()),
+            partner => Self::Named(key_of(std::mem::discriminant(partner))),
+        }
+    }
+
+    pub(crate) fn of_request(caller: &Caller, parts: &Parts) -> Self {
+        // The access middleware accepts this header only from nodes.
+        if parts.headers.contains_key(FORWARDED_HEADER) {
+            return Self::Forwarded;
+        }
+        Self::new(caller, parts.extensions.get::<RemoteAddress>().map(|from| from.0))
+    }
+}
+
+/// A kind of secret that has its own failure budgets.
+#[derive(Clone, Copy)]
+pub(crate) enum Secret {
+    /// A payment password, or a code from an SMS.
+    Password,
+    PaymentCode,
+    StaffPassword,
+}
+
+/// The failure budgets of one node; `None` where the limit is disabled.
+pub(crate) struct GuessLimits {
+    addresses: Option<FailureBudget>,
+    channels: Option<FailureBudget>,
+    payment_codes: Option<FailureBudget>,
+    staff: Option<FailureBudget>,
+}
+
+impl GuessLimits {
+    pub(crate) fn new(context: &Context) -> Self {
+        let http = &context.settings.http;
+        let budget = |failures_max, period| FailureBudget::new(failures_max, period, context.env.clock.clone());
+        Self {
+            addresses: budget(http.address_failures_max, PASSWORD_PERIOD),
+            channels: budget(http.channel_failures_max, PASSWORD_PERIOD),
+            payment_codes: budget(http.payment_code_failures_max, PAYMENT_CODE_PERIOD),
+            staff: budget(http.address_failures_max, PASSWORD_PERIOD),
+        }
+    }
+
+    /// Starts a request that presents a secret.
+    ///
+    /// # Errors
+    /// [`ErrorCode::TooManyRequests`] if `source` has used up its budget.
+    pub(crate) async fn begin(&self, secret: Secret, source: Source) -> Result<Guess<'_>, Problem> {
+        #[cfg(feature = "mutants")]
+        if mpss_domain::base::mutant::Mutant::GuessesUnlimited.is_enabled() {
+            return Ok(Guess::NONE);
+        }
+        let (Source::Anonymous(key) | Source::Subscriber(key) | Source::Named(key)) = source else {
+            return Ok(Guess::NONE);
+        };
+        let budget = match (secret, source) {
+            (Secret::Password, Source::Named(_)) => &self.channels,
+            (Secret::Password, _) => &self.addresses,
+            (Secret::PaymentCode, _) => &self.payment_codes,
+            (Secret::StaffPassword, _) => &self.staff,
+        };
+        let Some(budget) = budget else { return Ok(Guess::NONE) };
+        Ok(Guess(Some(budget.begin(key).await?)))
+    }
+}
+
+/// A request whose secret may turn out to be wrong. It must be finished on every path, or it counts as cancelled.
+#[must_use]
+pub(crate) struct Guess<'a>(Option<Attempt<'a>>);
+
+impl Guess<'_> {
+    /// A request that no budget applies to.
+    pub(crate) const NONE: Self = Self(None);
+
+    /// Finishes with the request's error code, if it has one.
+    pub(crate) fn finish(self, code: Option<&str>) {
+        if let Some(attempt) = self.0 {
+            attempt.finish(code.is_some_and(|code| WRONG_GUESSES.iter().any(|refusal| refusal.code() == code)));
+        }
+    }
+
+    /// Finishes with a problem document, which may come from another province.
+    pub(crate) fn finish_with_document(self, document: &[u8]) {
+        let document: serde_json::Value = serde_json::from_slice(document).unwrap_or_default();
+        self.finish(document["code"].as_str());
+    }
+
+    /// Finishes with a response, and returns it unchanged.
+    pub(crate) async fn finish_with_response(self, response: Response) -> Result<Response, Problem> {
+        if self.0.is_none() || !response.status().is_client_error() {
+            self.finish(None);
+            return Ok(response);
+        }
+        let (parts, body) = response.into_parts();
+        let document = body.collect().await.map_err(|_| ErrorCode::Internal)?.to_bytes();
+        self.finish_with_document(&document);
+        Ok(Response::from_parts(parts, document.into()))
+    }
+}

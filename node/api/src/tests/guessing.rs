@@ -1,0 +1,118 @@
+//! Measurements of what one sender can guess or lock, with the default limits.
+
+use axum::Extension;
+use futures::future::join_all;
+use mpss_core::staff::built_in::{AGENT, CHANNEL};
+use mpss_domain::products::Application;
+use mpss_http::accept::RemoteAddress;
+use mpss_secrets::code_digits::CodeDigits;
+use mpss_test_province::{guangdong, sichuan, visitor};
+
+use super::*;
+
+const WRONG: &str = "000001";
+
+/// Starts a province. Addresses have no rate limit, so that an attack needs no time.
+async fn open() -> TestApi {
+    let node = TestNode::start_with(|settings| settings.http.address_failures_max = 30).await;
+    TestApi::with_node(node, |options| options.subscriber_requests_per_second = 20)
+}
+
+/// Returns the API as a client at 192.0.2.`host` reaches it.
+pub(super) fn client_at(api: &TestApi, host: u8) -> Router {
+    let address = RemoteAddress([192, 0, 2, host].into());
+    Router::new().fallback_service(api.router.clone()).layer(Extension(address))
+}
+
+fn sign_in(msisdn: Msisdn, password: &str) -> TestRequest {
+    TestRequest::post("/v1/sessions", "k", &json!({"msisdn": msisdn.to_string(), "payment_password": password}))
+}
+
+fn count(responses: &[TestResponse], code: &str) -> usize {
+    responses.iter().filter(|response| response.json()["code"] == code).count()
+}
+
+#[tokio::test(start_paused = true)]
+async fn all_addresses_together_get_five_password_guesses_a_day() {
+    let api = open().await;
+    api.account(1, 0).await;
+    let clients: Vec<_> = (1..=20).map(|host| client_at(&api, host)).collect();
+    for _ in 0..2 {
+        let responses = join_all(clients.iter().map(|client| execute(client, sign_in(local(1), WRONG)))).await;
+        assert_eq!((count(&responses, "wrong_password"), count(&responses, "password_locked")), (5, 15));
+        execute(&clients[0], sign_in(local(1), TEST_PASSWORD)).await.problem(422, "password_locked");
+        api.node.advance_time(86_400_000).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn parallel_spraying_stops_after_thirty_guesses_and_spares_other_addresses() {
+    let api = open().await;
+    for last in 0..20 {
+        api.account(last, 0).await;
+    }
+    let attacker = client_at(&api, 1);
+    let responses = join_all((0..60).map(|turn| execute(&attacker, sign_in(local(turn % 20), WRONG)))).await;
+    assert_eq!((count(&responses, "wrong_password"), count(&responses, "too_many_requests")), (30, 30));
+    execute(&attacker, sign_in(local(1), TEST_PASSWORD)).await.problem(429, "too_many_requests");
+    execute(&client_at(&api, 2), sign_in(local(1), TEST_PASSWORD)).await.is(200);
+}
+
+#[tokio::test(start_paused = true)]
+async fn forwarded_requests_and_batch_lines_share_the_budget() {
+    let api = open().await;
+    let product = api.product(Scope::Local).await;
+    api.peers.replies(Reply::Responds(422, Vec::new(), json!({"code": "wrong_password"}).to_string()));
+    let freeze = "/v1/accounts/A20260101120000000-51-00001/freeze";
+    for last in 0..5 {
+        api.execute(sign_in(visitor(last), WRONG)).await.is(422);
+        api.post(freeze, "k", json!({"payment_password": WRONG})).await.is(422);
+    }
+    let mut lines = Vec::new();
+    for last in 0..30 {
+        api.account(last, 0).await;
+        let mut body = purchase(last, if last < 10 { "G20260101120000000-00-00001" } else { product.as_str() });
+        body["payment_password"] = json!(WRONG);
+        lines.push(json!({"request_id": format!("line-{last}"), "body": body}));
+    }
+    let batch = api.post("/v1/order-batches", "k", json!({"requests": lines})).await.is(200).json();
+    let results = batch["results"].as_array().unwrap();
+    let with = |code: &str| results.iter().filter(|line| line["problem"]["code"] == code).count();
+    assert_eq!((with("wrong_password"), with("too_many_requests")), (20, 10));
+}
+
+#[tokio::test(start_paused = true)]
+async fn flood_for_a_number_does_not_use_up_its_owners_rate() {
+    let api = open().await;
+    api.account(1, 0).await;
+    let (attacker, path) = (client_at(&api, 1), format!("/v1/catalogue?msisdn={}", local(1)));
+    let flood = join_all((0..100).map(|_| execute(&attacker, TestRequest::get(path.as_str())))).await;
+    assert!(count(&flood, "too_many_requests") > 0);
+    let owner = client_at(&api, 2);
+    for response in join_all((0..40).map(|_| execute(&owner, sign_in(local(1), TEST_PASSWORD)))).await {
+        response.is(200);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn till_gets_a_hundred_code_guesses_and_locks_out_only_itself() {
+    let api = open().await;
+    let account = api.account(1, 100).await;
+    let product = api.node.product_for(Application::PayPerUse, Scope::Local).await.to_string();
+    let present = |code: &str| {
+        let body = json!({"product_id": product, "quantity": 1, "payment_code": code});
+        TestRequest::post("/v1/pay-per-use/orders", code, &body)
+    };
+    let guess = |home: ProvinceId| present(CodeDigits::draw(home, &*api.node.context.env.random).reveal());
+    api.execute(guess(guangdong()).anonymous()).await.problem(401, "credential_needed");
+    api.execute(guess(guangdong()).header("mpss-forwarded", "51")).await.problem(401, "credential_needed");
+
+    let responses = join_all((0..120).map(|_| api.execute(guess(guangdong()).token(AGENT.token)))).await;
+    assert_eq!((count(&responses, "payment_code_unknown"), count(&responses, "too_many_requests")), (100, 20));
+    api.execute(guess(sichuan()).token(AGENT.token)).await.problem(429, "too_many_requests");
+    assert!(api.peers.calls().is_empty());
+
+    let issue = json!({"payment_password": TEST_PASSWORD, "amount": "20.00"});
+    let issued = api.post(&format!("/v1/accounts/{account}/payment-codes"), "code", issue).await.is(201).json();
+    api.execute(present(issued["payment_code"].as_str().unwrap()).token(CHANNEL.token)).await.is(201);
+}

@@ -1,0 +1,174 @@
+//! Failure budgets: a leaky bucket per caller that only wrong guesses fill.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use mpss_runtime::Clock;
+use parking_lot::Mutex;
+
+use crate::{ErrorCode, Problem};
+
+/// Number of keys at which the emptier half of the buckets is dropped. Keys never share a bucket, because an attacker
+/// with many addresses could then lock out every caller.
+const KEYS_MAX: usize = 65_536;
+/// Interval at which an attempt checks whether earlier ones have finished.
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
+/// An attempt that is cancelled sooner counts as failed: its caller may have disconnected to avoid the count. A later
+/// cancellation is a timeout, and an outage must not lock callers out.
+const EARLY_CANCEL: Duration = Duration::from_secs(1);
+
+#[derive(Default)]
+struct Bucket {
+    /// Monotonic time at which all failures have leaked out.
+    empty_at: Duration,
+    /// Number of unfinished attempts.
+    pending: u32,
+}
+
+/// The failures that each caller may still have at this node.
+pub struct FailureBudget {
+    period: Duration,
+    /// Time in which one failure leaks out.
+    cost: Duration,
+    clock: Arc<dyn Clock>,
+    buckets: Mutex<BTreeMap<u64, Bucket>>,
+}
+
+impl FailureBudget {
+    /// Creates a budget of `failures_max` per key that refills evenly over `period`. Returns `None` for 0, which means
+    /// no limit.
+    pub fn new(failures_max: u32, period: Duration, clock: Arc<dyn Clock>) -> Option<Self> {
+        Some(Self { period, cost: period.checked_div(failures_max)?, clock, buckets: Mutex::default() })
+    }
+
+    /// Starts an attempt. Waits while unfinished attempts could use up the budget, so that parallel guesses cannot
+    /// exceed it.
+    ///
+    /// # Errors
+    /// [`ErrorCode::TooManyRequests`] if the budget is used up, with the time until the next attempt.
+    pub async fn begin(&self, key: u64) -> Result<Attempt<'_>, Problem> {
+        loop {
+            let now = self.clock.monotonic();
+            if self.reserve(key, now)? {
+                return Ok(Attempt { budget: self, key, begun: now, failed: None });
+            }
+            self.clock.sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    fn reserve(&self, key: u64, now: Duration) -> Result<bool, Problem> {
+        let mut buckets = self.buckets.lock();
+        if buckets.len() >= KEYS_MAX {
+            let mut times: Vec<_> = buckets.values().map(|bucket| bucket.empty_at).collect();
+            let median = *times.select_nth_unstable(KEYS_MAX / 2).1;
+            buckets.retain(|_, bucket| bucket.pending > 0 || bucket.empty_at > median);
+        }
+        let bucket = buckets.entry(key).or_default();
+        let level = bucket.empty_at.saturating_sub(now) + self.cost;
+        if level > self.period {
+            metrics::counter!("mpss_guesses_refused_total").increment(1);
+            let detail = "too many wrong passwords or codes from this caller; wait for the time in Retry-After";
+            return Err(Problem::detailed(ErrorCode::TooManyRequests, detail).retry_after(level - self.period));
+        }
+        let fits = level + self.cost * bucket.pending <= self.period;
+        bucket.pending += u32::from(fits);
+        Ok(fits)
+    }
+}
+
+/// A reservation of one failure in a [`FailureBudget`].
+pub struct Attempt<'a> {
+    budget: &'a FailureBudget,
+    key: u64,
+    begun: Duration,
+    failed: Option<bool>,
+}
+
+impl Attempt<'_> {
+    /// Ends the attempt, and counts it if it has failed.
+    pub fn finish(mut self, failed: bool) {
+        self.failed = Some(failed);
+        drop(self);
+    }
+}
+
+impl Drop for Attempt<'_> {
+    fn drop(&mut self) {
+        let now = self.budget.clock.monotonic();
+        let mut buckets = self.budget.buckets.lock();
+        let Some(bucket) = buckets.get_mut(&self.key) else { return };
+        bucket.pending -= 1;
+        if self.failed.unwrap_or(now < self.begun + EARLY_CANCEL) {
+            bucket.empty_at = bucket.empty_at.max(now) + self.budget.cost;
+        } else if bucket.pending == 0 && bucket.empty_at <= now {
+            buckets.remove(&self.key);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt;
+    use mpss_runtime::testing::VirtualClock;
+
+    use super::*;
+
+    fn budget(failures_max: u32, period_s: u64) -> FailureBudget {
+        FailureBudget::new(failures_max, Duration::from_secs(period_s), Arc::new(VirtualClock::default()))
+            .expect("a limit")
+    }
+
+    /// Fails until the budget refuses, and returns the number of failures.
+    async fn exhaust(budget: &FailureBudget, key: u64) -> u32 {
+        let mut failures = 0;
+        while let Ok(attempt) = budget.begin(key).await {
+            attempt.finish(true);
+            failures += 1;
+        }
+        failures
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn day_of_guessing_stays_within_the_documented_bounds() {
+        for (failures_max, period_s, per_day) in [(30, 900, 2_910), (1_000, 900, 97_000), (100, 86_400, 200)] {
+            let budget = budget(failures_max, period_s);
+            let mut failures = exhaust(&budget, 1).await;
+            for _ in 0..24 * 60 {
+                tokio::time::advance(Duration::from_secs(60)).await;
+                failures += exhaust(&budget, 1).await;
+            }
+            assert_eq!((failures, exhaust(&budget, 2).await), (per_day, failures_max));
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn attempt_waits_while_earlier_ones_could_use_up_the_budget() {
+        let budget = budget(1, 900);
+        let first = budget.begin(1).await.expect("unused");
+        assert!(budget.begin(1).now_or_never().is_none());
+        first.finish(false);
+        assert_eq!(exhaust(&budget, 1).await, 1);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn early_disconnect_counts_and_timeout_does_not() {
+        let budget = budget(3, 900);
+        drop(budget.begin(1).await);
+        let slow = budget.begin(2).await;
+        tokio::time::advance(EARLY_CANCEL).await;
+        drop(slow);
+        assert_eq!((exhaust(&budget, 1).await, exhaust(&budget, 2).await), (2, 3));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn flood_of_keys_neither_frees_nor_locks_other_callers() {
+        let budget = budget(3, 900);
+        exhaust(&budget, 0).await;
+        for key in 1..=KEYS_MAX as u64 {
+            budget.begin(key).await.expect("a new key").finish(true);
+        }
+        assert!(budget.buckets.lock().len() < KEYS_MAX);
+        assert_eq!((exhaust(&budget, 0).await, exhaust(&budget, u64::MAX).await), (0, 3));
+    }
+}
