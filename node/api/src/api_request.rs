@@ -46,13 +46,13 @@ impl FromRequest<ApiState> for ApiRequest {
             Ok(params) => params.iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
             Err(_) => return Err(Problem::detailed(ErrorCode::InvalidId, "the path is not UTF-8")),
         };
-        let body = api.read_body(&parts, body).await?;
         // Only the access middleware and the portal can insert this extension.
         let known = parts.extensions.remove::<Caller>();
         let credential = parts.extensions.get::<Credential>().copied();
-        let mut call = Self { parts, body, params, caller: known.unwrap_or(Caller::ANONYMOUS) };
-        if let Some(credential) = credential {
-            call.caller = api.authenticate(&call, credential).await?;
+        let mut call = Self { parts, body: Bytes::new(), params, caller: known.unwrap_or(Caller::ANONYMOUS) };
+        match credential {
+            Some(credential) => Box::pin(api.admit_partner(&mut call, body, credential)).await?,
+            None => call.body = api.read_body(&call.parts, body).await?,
         }
         call.caller.record();
         Ok(call)

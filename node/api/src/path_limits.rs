@@ -18,7 +18,9 @@ pub(crate) fn body_bytes_max(path: &str) -> Option<usize> {
         // More than the maximum number of lines can need.
         "/v1/product-files" | "/v1/sp/product-files" | "/v1/difference-files" => 8 * MIB,
         // About 1 KiB per line of a batch.
-        _ if path.ends_with("-batches") || path.ends_with("/award-files") => MIB,
+        "/v1/order-batches" => MIB,
+        _ if path.starts_with("/v1/sp/") && path.ends_with("-batches") => MIB,
+        _ if path.starts_with("/v1/sps/") && path.ends_with("/award-files") => MIB,
         _ if path.starts_with("/v1/cdr-files/") && path.ends_with("/receipt") => RECEIPT_BYTES_MAX,
         // About 300 000 lines.
         _ if path.starts_with(SP_RECONCILIATION_FILES) => 32 * MIB,

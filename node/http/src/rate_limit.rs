@@ -48,6 +48,15 @@ impl RateLimiter {
     /// # Errors
     /// [`ErrorCode::TooManyRequests`], with the time until the next token.
     pub fn admit(&self, key: u64, now: Duration) -> Result<(), Problem> {
+        self.take(key, TOKEN, now)
+    }
+
+    /// Like [`Self::admit`], but leaves the token in the bucket. For a limit that counts only failed requests.
+    pub fn check(&self, key: u64, now: Duration) -> Result<(), Problem> {
+        self.take(key, 0, now)
+    }
+
+    fn take(&self, key: u64, cost: u64, now: Duration) -> Result<(), Problem> {
         if self.slots.is_empty() {
             return Ok(());
         }
@@ -57,22 +66,22 @@ impl RateLimiter {
         let mut slots = self.slots[slot / SLOTS_PER_LOCK].lock();
         let bucket = &mut slots[slot % SLOTS_PER_LOCK];
         if bucket.key != key {
+            // A check must not evict the bucket of another key.
+            if cost == 0 {
+                return Ok(());
+            }
             *bucket = Bucket { key, tokens: full, filled_ms: now_ms };
         }
         // `per_second` tokens per second are `per_second` thousandths per millisecond.
         let refill = now_ms.saturating_sub(bucket.filled_ms).saturating_mul(self.per_second);
         bucket.tokens = bucket.tokens.saturating_add(refill).min(full);
         bucket.filled_ms = now_ms;
-        match bucket.tokens.checked_sub(TOKEN) {
-            Some(left) => {
-                bucket.tokens = left;
-                Ok(())
-            }
-            None => {
-                let missing_ms = (TOKEN - bucket.tokens).div_ceil(self.per_second);
-                Err(Problem::new(ErrorCode::TooManyRequests).retry_after(Duration::from_millis(missing_ms)))
-            }
+        if bucket.tokens < TOKEN {
+            let missing_ms = (TOKEN - bucket.tokens).div_ceil(self.per_second);
+            return Err(Problem::new(ErrorCode::TooManyRequests).retry_after(Duration::from_millis(missing_ms)));
         }
+        bucket.tokens -= cost;
+        Ok(())
     }
 }
 

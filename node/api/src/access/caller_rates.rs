@@ -11,6 +11,8 @@ const SIGN_INS_PER_ADDRESS: u32 = 5;
 /// The rate limiters of one node, by caller type.
 pub(crate) struct CallerRates {
     pub(super) addresses: RateLimiter,
+    /// Partner requests that failed authentication, by address.
+    pub(super) bad_signatures: RateLimiter,
     pub(super) subscribers: RateLimiter,
     pub(super) channels: RateLimiter,
     pub(super) users: RateLimiter,
@@ -26,6 +28,7 @@ impl CallerRates {
             (&context.settings.http, |per_second| RateLimiter::new(per_second, &*context.env.random));
         Self {
             addresses: rates(listener.address_requests_per_second),
+            bad_signatures: rates(listener.address_requests_per_second),
             subscribers: rates(listener.subscriber_requests_per_second),
             channels: rates(listener.channel_requests_per_second),
             users: rates(listener.user_requests_per_second),

@@ -1,11 +1,15 @@
-//! Authentication of partners by request signature. The route declares the credential, which is verified after the body
-//! has been read and before the handler runs.
+//! Authentication of partners by request signature. The route declares the credential, which is verified before the
+//! handler runs.
 
+use axum::body::Body;
 use mpss_config::VersionedKey;
 use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
+use mpss_http::guard::is_write;
 use mpss_http::{ErrorCode, Problem};
+use mpss_secrets::message_signature::check_digest;
 use mpss_secrets::shared_key_signature::{verify, with_request_id};
 
+use super::guesses::Source;
 use crate::api_request::ApiRequest;
 use crate::api_state::ApiParts;
 
@@ -25,11 +29,49 @@ pub(crate) enum Credential {
 }
 
 impl ApiParts {
+    /// Sets the body and the caller of a partner's request. Failures count against the rate limit of its address.
+    ///
+    /// # Errors
+    /// [`ErrorCode::TooManyRequests`], and the errors of [`ApiParts::read_body`] and [`ApiParts::authenticate`].
+    pub(crate) async fn admit_partner(
+        &self,
+        call: &mut ApiRequest,
+        body: Body,
+        credential: Credential,
+    ) -> Result<(), Problem> {
+        let (failures, clock) = (&self.caller_rates.bad_signatures, &self.context.env.clock);
+        let address = if let Source::Anonymous(address) = call.source() { Some(address) } else { None };
+        if let Some(address) = address {
+            failures.check(address, clock.monotonic())?;
+        }
+        let result = self.read_signed(call, body, credential).await;
+        let is_rejected = result.as_ref().is_err_and(|problem| !matches!(problem.status(), 429 | 500..));
+        if let Some(address) = address.filter(|_| is_rejected) {
+            failures.admit(address, clock.monotonic())?;
+        }
+        result
+    }
+
+    async fn read_signed(&self, call: &mut ApiRequest, body: Body, credential: Credential) -> Result<(), Problem> {
+        if credential == Credential::Sp {
+            // An SP may send large files, so nothing is buffered before its signature over the headers is verified.
+            call.caller = self.authenticate(call, credential).await?;
+            call.body = self.read_body(&call.parts, body).await?;
+            if is_write(call.method()) {
+                check_digest(call.headers(), Some(&call.body[..]))?;
+            }
+        } else {
+            call.body = self.read_body(&call.parts, body).await?;
+            call.caller = self.authenticate(call, credential).await?;
+        }
+        Ok(())
+    }
+
     /// Verifies the request's signature and returns the partner that signed it.
     ///
     /// # Errors
     /// [`ErrorCode::BadSignature`], or for an SP the errors of [`ApiParts::signed_by`].
-    pub(crate) async fn authenticate(&self, call: &ApiRequest, credential: Credential) -> Result<Caller, Problem> {
+    async fn authenticate(&self, call: &ApiRequest, credential: Credential) -> Result<Caller, Problem> {
         let settings = &self.context.settings;
         let shared = |identity: CallerIdentity, key: Option<&[u8]>, no_key_detail: &'static str| {
             let signed = self.verify_shared_key(call, key, no_key_detail).or_else(|problem| {

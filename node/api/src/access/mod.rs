@@ -169,7 +169,7 @@ impl AccessCheck<'_> {
         let permission = self.operation.permissions[0];
         let is_local_monitor =
             permission == Permission::MetricsRead && self.api.context.settings.listen.metrics.ip().is_loopback();
-        // A partner's signature covers the body, so it is verified after the body has been read.
+        // A partner's signature covers the body, so the extractor that reads the body verifies it.
         if is_local_monitor || matches!(permission, Permission::HealthRead | Permission::PartnerCall) {
             return Ok((Caller::ANONYMOUS, None));
         }

@@ -35,7 +35,7 @@ pub(super) mod requests;
 const TARGET_BYTES_MAX: usize = 4 << 10;
 
 impl ApiParts {
-    /// Verifies the request's signature and returns the SP that signed it.
+    /// Verifies the signature over the request's headers and returns the SP that signed it. The body is not checked.
     ///
     /// The key is finally checked with a linearizable read, so that a revocation takes effect on all nodes at once.
     /// Later reads are at least as new.
@@ -63,7 +63,7 @@ impl ApiParts {
         };
         let now_s = self.real_ms() / 1_000;
         let kind = if is_write(call.method()) { Kind::Write } else { Kind::Read };
-        let presented = ParsedSignature::read(&message, &call.body, kind, now_s)?;
+        let presented = ParsedSignature::read_headers(&message, kind, now_s)?;
         let (sp, id) = presented.key_id.split_once('/').ok_or(Fault::UnknownKey)?;
         let sp: SpId = sp.parse().map_err(|_| Fault::UnknownKey)?;
         let id = crate::sps::keys::key_id(id).map_err(|_| Fault::UnknownKey)?;

@@ -21,7 +21,7 @@ async fn open() -> TestApi {
 /// Returns the API as a client at 192.0.2.`host` reaches it.
 pub(super) fn client_at(api: &TestApi, host: u8) -> Router {
     let address = RemoteAddress([192, 0, 2, host].into());
-    Router::new().fallback_service(api.router.clone()).layer(Extension(address))
+    api.router.clone().layer(Extension(address))
 }
 
 fn sign_in(msisdn: Msisdn, password: &str) -> TestRequest {

@@ -411,6 +411,40 @@ async fn sp_awards_prizes_only_for_its_own_bets() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn body_is_not_read_without_a_valid_signature() {
+    let api = TestApi::open().await;
+    let partner = api.partner(SpKeyAlgorithm::Ed25519, 1).await;
+    let forger = Signer { key_id: partner.signer.key_id.clone(), key: private(SpKeyAlgorithm::Ed25519, 9) };
+    let upload = || TestRequest::post("/v1/sp/reconciliation-files/2026-11-22", "k", &json!({}));
+    // The body never arrives, so a node that reads it times out.
+    for (sent, status) in
+        [(upload(), 401_u16), (api.sign(&forger, upload()), 401), (api.sign(&partner.signer, upload()), 408)]
+    {
+        let request = Request::builder().method(sent.method).uri(sent.path);
+        let request = sent.headers.into_iter().fold(request, |request, (name, value)| request.header(name, value));
+        let never = Body::from_stream(futures::stream::pending::<Result<bytes::Bytes, std::io::Error>>());
+        assert_eq!(api.router.clone().oneshot(request.body(never).unwrap()).await.unwrap().status(), status);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_bad_signatures_count_against_the_address_rate() {
+    let node = TestNode::start_with(|settings| settings.http.address_requests_per_second = 20).await;
+    let api = TestApi::with_node(node, |_| {});
+    let partner = api.partner(SpKeyAlgorithm::HmacSha256, 1).await;
+    let events = || TestRequest::get("/v1/sp/events");
+    for (host, request) in [(1, events()), (2, TestRequest::post("/v1/bank/top-ups", "k", &json!({})))] {
+        let attacker = guessing::client_at(&api, host);
+        let responses = futures::future::join_all((0..50).map(|_| execute(&attacker, request.clone()))).await;
+        let with = |status: u16| responses.iter().filter(|response| response.status == status).count();
+        assert_eq!((with(401), with(429)), (40, 10));
+    }
+    for _ in 0..50 {
+        api.as_sp(&partner, events()).await.is(200);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn sp_over_its_rate_limit_gets_429() {
     let node = TestNode::start_with(|settings| settings.sp.requests_per_second = 1).await;
     let api = TestApi::with_node(node, |_| {});

@@ -31,13 +31,13 @@ use mpss_gateways::isag_sps::IsagSps;
 use mpss_gateways::parlay_x::names::{Family, Interface, Namespaces};
 use mpss_gateways::parlay_x::{NOTIFY_HEADER, REQUEST_HEADER};
 use mpss_gateways::soap::{Envelope, in_envelope};
-use mpss_http::accept::OverTls;
+use mpss_http::accept::{OverTls, RemoteAddress, address_key};
 use mpss_http::body::{BodyLimits, read_body};
 use mpss_http::guard::{Guard, GuardConfig};
 use mpss_http::in_flight::InFlight;
 use mpss_http::pacer::Pacer;
 use mpss_http::problem::PROBLEM_JSON;
-use mpss_http::rate_limit::RateLimiter;
+use mpss_http::rate_limit::{RateLimiter, key_of};
 use mpss_http::route_metrics::RouteMetrics;
 use send_sms::{SmsOperation, SmsRequest};
 use sms_notification::Notification;
@@ -85,6 +85,8 @@ struct IsagParts {
     body: BodyLimits,
     /// Rate limit of each SP for sending SMS.
     sms_rates: RateLimiter,
+    /// Rate limit of failed authentications, by address and claimed SP: all SPs behind an ISAG have its address.
+    failures: RateLimiter,
 }
 
 /// Returns the ISAG router and its counter of requests in flight.
@@ -116,8 +118,9 @@ fn router_with(
         timeout_of_path: |_| None,
     }));
     let sms_rates = RateLimiter::new(isag.sms_requests_per_second, &*context.env.random);
+    let failures = RateLimiter::new(http.address_requests_per_second, &*context.env.random);
     let inbound_sms = SmsCommands::new(context.clone());
-    let parts = IsagParts { context, serving, purchases, login, inbound_sms, body, sms_rates };
+    let parts = IsagParts { context, serving, purchases, login, inbound_sms, body, sms_rates, failures };
     let router = Router::new()
         .route(PATH, get(describe).post(handle))
         .layer(guard)
@@ -182,7 +185,8 @@ async fn handle(State(isag): State<IsagState>, Path(name): Path<String>, request
     let interface = interface_named(&name).filter(|interface| *interface != Interface::SmsNotification || used);
     let Some(interface) = interface else { return StatusCode::NOT_FOUND.into_response() };
     let (parts, body) = request.into_parts();
-    match isag.0.respond(interface, &parts.headers, body).await {
+    let address = address_key(parts.extensions.get::<RemoteAddress>().map(|from| from.0));
+    match isag.0.respond(interface, address, &parts.headers, body).await {
         Ok(body) => xml(StatusCode::OK, body),
         Err((fault, names)) => {
             tracing::info!(interface = interface.name(), code = fault.code(), text = fault.text(), "returned a fault");
@@ -207,6 +211,7 @@ impl IsagParts {
     async fn respond(
         &self,
         interface: Interface,
+        address: u64,
         headers: &HeaderMap,
         body: Body,
     ) -> Result<String, (Fault, Namespaces)> {
@@ -223,15 +228,21 @@ impl IsagParts {
             return Err(named(Fault::Soap("soapenv:MustUnderstand", header.name.clone())));
         }
         let header = RequestHeader::read(&envelope.headers).map_err(named)?;
+        let sender = key_of((address, header.sp.as_deref().filter(|_| interface != Interface::SmsNotification)));
+        self.failures.check(sender, clock.monotonic()).map_err(|_| named(Code::NoResources.with([])))?;
+        let counted = |fault: Fault| match self.failures.admit(sender, clock.monotonic()) {
+            Ok(()) => named(fault),
+            Err(_) => named(Code::NoResources.with([])),
+        };
         if interface == Interface::SmsNotification {
-            let caller = self.authenticate_isag(&header).map_err(named)?;
+            let caller = self.authenticate_isag(&header).map_err(counted)?;
             caller.record();
             let notification = Notification::read(&envelope.body).map_err(named)?;
             self.handle_notification(caller, &header, &notification).await.map_err(named)?;
             return Ok(success_response(interface, notification.operation(), names, None));
         }
         let (wall, monotonic) = (LogTime(clock.real_ms()), clock.monotonic());
-        let sp = self.login.admit(&header, &message, wall, monotonic).map_err(named)?;
+        let sp = self.login.admit(&header, &message, wall, monotonic).map_err(counted)?;
         let caller = Caller::new(CallerIdentity::Sp(sp.sp), self.login.auth_method());
         caller.record();
         if interface == Interface::SendSms {

@@ -15,7 +15,11 @@ pub fn content_digest(body: &[u8]) -> String {
 }
 
 /// Verifies `body` against the header. At least one digest must use a supported algorithm, and all such must match.
-pub(super) fn check(headers: &HeaderMap, body: &[u8]) -> Result<(), Fault> {
+/// Without a body, only the format of the header is checked.
+///
+/// # Errors
+/// [`Fault::DigestMissing`], [`Fault::Malformed`] or [`Fault::DigestMismatch`].
+pub fn check_digest(headers: &HeaderMap, body: Option<&[u8]>) -> Result<(), Fault> {
     let mut values = headers.get_all(super::CONTENT_DIGEST).iter();
     let value = values.next().ok_or(Fault::DigestMissing)?;
     let text = value.to_str().ok().filter(|_| values.next().is_none());
@@ -23,16 +27,16 @@ pub(super) fn check(headers: &HeaderMap, body: &[u8]) -> Result<(), Fault> {
     let digests = digests.ok_or(Fault::Malformed("Content-Digest must be a single RFC 9530 dictionary"))?;
     let mut known = 0;
     for (algorithm, entry) in &digests {
-        let expected: Vec<u8> = match algorithm.as_str() {
-            "sha-256" => Sha256::digest(body).to_vec(),
-            "sha-512" => Sha512::digest(body).to_vec(),
+        let expected: Option<Vec<u8>> = match algorithm.as_str() {
+            "sha-256" => body.map(|body| Sha256::digest(body).to_vec()),
+            "sha-512" => body.map(|body| Sha512::digest(body).to_vec()),
             _ => continue,
         };
         known += 1;
         let ListEntry::Item(Item { bare_item: BareItem::ByteSequence(given), .. }) = entry else {
             return Err(Fault::DigestMismatch);
         };
-        if !bool::from(expected.ct_eq(given.as_slice())) {
+        if expected.is_some_and(|expected| !bool::from(expected.ct_eq(given.as_slice()))) {
             return Err(Fault::DigestMismatch);
         }
     }

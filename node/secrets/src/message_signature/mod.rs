@@ -24,7 +24,7 @@ mod sign;
 mod tests;
 
 pub use base::Message;
-pub use content_digest::content_digest;
+pub use content_digest::{check_digest, content_digest};
 pub use fault::Fault;
 pub use key::{InvalidKey, SignKey, VerifyKey};
 pub use nonces::{NonceFault, Nonces};

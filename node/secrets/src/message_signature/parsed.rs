@@ -46,7 +46,7 @@ impl Kind {
     }
 }
 
-/// A parsed signature whose coverage, age and body digest are valid, but which is not verified yet.
+/// A parsed signature whose coverage and age are valid, but which is not verified yet.
 #[derive(Debug)]
 pub struct ParsedSignature {
     /// Id of the claimed signing key.
@@ -66,6 +66,15 @@ impl ParsedSignature {
     /// # Errors
     /// Returns the first [`Fault`] found.
     pub fn read(message: &Message<'_>, body: &[u8], kind: Kind, now_s: u64) -> Result<Self, Fault> {
+        Self::parse(message, Some(body), kind, now_s)
+    }
+
+    /// Like [`Self::read`], before the body has arrived. The caller must then pass the body to [`super::check_digest`].
+    pub fn read_headers(message: &Message<'_>, kind: Kind, now_s: u64) -> Result<Self, Fault> {
+        Self::parse(message, None, kind, now_s)
+    }
+
+    fn parse(message: &Message<'_>, body: Option<&[u8]>, kind: Kind, now_s: u64) -> Result<Self, Fault> {
         let (input, signature) = parse_single_signature(message.headers)?;
         if input.items.len() > COMPONENTS_MAX {
             return Err(Fault::TooLarge);
@@ -85,7 +94,7 @@ impl ParsedSignature {
             return Err(Fault::Expired);
         }
         if kind != Kind::Read {
-            content_digest::check(message.headers, body)?;
+            content_digest::check_digest(message.headers, body)?;
         }
         let base = message.base(&input)?;
         Ok(Self { key_id, nonce, created_s, algorithm, base, signature })
