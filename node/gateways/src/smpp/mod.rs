@@ -8,6 +8,7 @@
 
 pub mod alphabet;
 pub mod fuzz;
+mod inbound_text;
 pub mod link;
 pub mod receipt;
 pub mod segmentation;

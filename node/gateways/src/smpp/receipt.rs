@@ -8,6 +8,7 @@ use rusmpp::tlvs::TlvValue;
 use zeroize::Zeroizing;
 
 use super::alphabet::{coding, read, without_class};
+use super::inbound_text;
 use super::wire::message_of;
 use crate::smsc_client::SmscEvent;
 
@@ -27,7 +28,7 @@ pub fn parse_event(deliver: &DeliverSm, prefix: &str) -> Option<SmscEvent> {
     let coding = u8::from(deliver.data_coding);
     match u8::from(deliver.esm_class) & KIND {
         0 if !has_receipt_tlvs(deliver) => {
-            Some(SmscEvent::InboundSms { from: from?, text: Zeroizing::new(read(coding, &message)) })
+            Some(SmscEvent::InboundSms { from: from?, text: inbound_text::decode(coding, &message) })
         }
         0 | RECEIPT | INTERMEDIATE => {
             // Some SMSCs do not swap the original's source and destination in the receipt.
