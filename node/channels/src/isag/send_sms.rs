@@ -73,17 +73,24 @@ impl SmsOperation {
             return Err(Code::Address.with(["addresses"]));
         }
         let text = once(body, "message")?.and_then(Element::trimmed_text).ok_or_else(|| Fault::input("message"))?;
+        let text = text.replace("\r\n", "\n").chars().map(for_handset).collect::<Result<String, _>>()?;
         // SMS length is counted in UTF-16 units, so an emoji counts as two.
         if text.encode_utf16().count() > SP_MESSAGE_CHARS_MAX {
             return Err(Code::TooLong.with([&SP_MESSAGE_CHARS_MAX.to_string()]));
         }
-        // Normalize line endings.
-        let text = text.replace("\r\n", "\n").replace('\r', "\n");
-        if text.chars().any(|character| character.is_control() && character != '\n') {
-            return Err(Fault::input("message"));
-        }
         // `senderName` is ignored: each SMS is prefixed with the SP's registered name.
         Ok(Self::Send { to, text })
+    }
+}
+
+/// Maps every line break to a line feed and a tab to a space, which all handsets show.
+fn for_handset(character: char) -> Result<char, Fault> {
+    match character {
+        '\t' => Ok(' '),
+        '\u{2028}' | '\u{2029}' => Ok('\n'),
+        _ if !character.is_control() => Ok(character),
+        _ if character.is_whitespace() => Ok('\n'),
+        _ => Err(Fault::input(&format!("message: remove the control character U+{:04X}", u32::from(character)))),
     }
 }
 

@@ -88,11 +88,13 @@ async fn sms_is_sent_once_per_number_with_the_sp_name() {
 #[tokio::test(start_paused = true)]
 async fn line_breaks_are_normalized() {
     let fixture = Fixture::open().await;
-    for (name, end) in [("T-1", "\n"), ("T-2", "\r\n"), ("T-3", "&#13;&#10;")] {
+    for (name, end) in [("T-1", "\n"), ("T-2", "\r\n"), ("T-3", "&#13;&#10;"), ("T-4", "&#x85;")] {
         fixture.sends(name, &[&local(1).to_string()], &format!("第一行商品{end}第二行")).await;
         let (_, _, content) = fixture.waiting().pop().unwrap();
         assert!(content.ends_with("第一行商品\n第二行"), "{content:?}");
     }
+    fixture.sends("T-5", &[&local(1).to_string()], "商品&#9;5元").await;
+    assert!(fixture.waiting().pop().unwrap().2.ends_with("商品 5元"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -162,7 +164,10 @@ async fn invalid_request_sends_no_sms() {
         (parts(&[&here, &there], "商"), "SVC0004 addresses"),
         (parts(&many, "商"), "POL0003 addresses"),
         (parts(&[&here], ""), "SVC0002 message"),
-        (parts(&[&here], "商\u{7}").replace('\u{7}', "&#9;商"), "SVC0002 message"),
+        (
+            parts(&[&here], "商\u{7}").replace('\u{7}', "&#x9b;商"),
+            "SVC0002 message: remove the control character U+009B",
+        ),
         (parts(&[&here], &"商".repeat(301)), "SVC0280 300"),
         // Each emoji counts as two characters.
         (parts(&[&here], &"😀".repeat(151)), "SVC0280 300"),
