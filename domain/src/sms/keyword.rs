@@ -43,7 +43,7 @@ pub enum Keyword {
 pub struct Usage {
     /// The command.
     pub keyword: Keyword,
-    /// Keywords, in upper case: pinyin, Chinese, English.
+    /// Keywords, in upper case: pinyin, Chinese, English, then any synonyms.
     pub keywords: &'static [&'static str],
     /// Usage in Chinese.
     pub zh: &'static str,
@@ -54,8 +54,8 @@ pub struct Usage {
 /// All commands, in the order of the help reply.
 pub const TABLE: &[Usage] = &[
     usage(Keyword::Open, &["KT", "开通", "OPEN"], "KT 密码", "OPEN password"),
-    usage(Keyword::Balance, &["YE", "余额", "BALANCE"], "YE", "BALANCE"),
-    usage(Keyword::Statement, &["MX", "明细", "STATEMENT"], "MX", "STATEMENT"),
+    usage(Keyword::Balance, &["YE", "余额", "BALANCE", "余额查询", "查询余额", "查余额"], "YE", "BALANCE"),
+    usage(Keyword::Statement, &["MX", "明细", "STATEMENT", "明细查询", "查询明细", "查明细"], "MX", "STATEMENT"),
     usage(Keyword::TopUp, &["CZ", "充值", "TOPUP"], "CZ 卡密，CZ 号码 卡密", "TOPUP card, TOPUP number card"),
     usage(Keyword::Pay, &["ZF", "支付", "PAY"], "ZF 号码 金额 密码", "PAY number amount password"),
     usage(Keyword::Yes, &["Y", "是", "YES"], "Y 确认码", "Y code"),

@@ -34,6 +34,15 @@ pub fn parse_amount(text: &str) -> Result<Money, InvalidAmount> {
         .ok_or(InvalidAmount("the amount exceeds the maximum for one request"))
 }
 
+/// Returns `true` for `1,234.50`. A comma elsewhere could be a decimal separator.
+#[must_use]
+pub fn has_thousands(amount: &str) -> bool {
+    let whole = amount.split('.').next().unwrap_or_default();
+    let mut groups = whole.split(',');
+    let first = groups.next().unwrap_or_default();
+    (1..=3).contains(&first.len()) && whole.contains(',') && groups.all(|group| group.len() == 3)
+}
+
 /// An amount in wire format: yuan with two decimal places.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Yuan(pub Money);

@@ -1,5 +1,6 @@
 //! HTML forms and query strings: `application/x-www-form-urlencoded`.
 
+use mpss_core::amount::has_thousands;
 use mpss_domain::{Msisdn, half_width, without_grouping};
 use zeroize::Zeroizing;
 
@@ -77,31 +78,18 @@ const AMOUNTS: [&str; 3] = ["amount", "per_payment_limit", "daily_limit"];
 /// Normalizes full-width digits, digit grouping and currency signs. Other input is left for validation to reject.
 fn normalize(name: &str, value: String) -> String {
     if DIGITS.contains(&name) {
-        let bilingual_error = Zeroizing::new(without_grouping(&value));
+        let bare = Zeroizing::new(without_grouping(&value));
         // The SMS says "reply Y123456".
-        let bilingual_error =
-            if name == "code" { bilingual_error.trim_start_matches(['Y', 'y']) } else { &bilingual_error };
-        if !bilingual_error.is_empty() && bilingual_error.bytes().all(|byte| byte.is_ascii_digit()) {
-            return bilingual_error.to_owned();
+        let bare = if name == "code" { bare.trim_start_matches(['Y', 'y']) } else { &bare };
+        if !bare.is_empty() && bare.bytes().all(|byte| byte.is_ascii_digit()) {
+            return bare.to_owned();
         }
     } else if AMOUNTS.contains(&name) {
         let plain: String = value.chars().map(half_width).filter(|letter| !letter.is_whitespace()).collect();
-        let bilingual_error = plain.trim_start_matches(['¥', '￥']).trim_end_matches('元');
-        return if has_thousands(bilingual_error) {
-            bilingual_error.replace(',', "")
-        } else {
-            bilingual_error.to_owned()
-        };
+        let bare = plain.trim_start_matches(['¥', '￥']).trim_end_matches('元');
+        return if has_thousands(bare) { bare.replace(',', "") } else { bare.to_owned() };
     }
     value
-}
-
-/// Returns true for `1,234.50`. A comma elsewhere could be a decimal separator.
-fn has_thousands(amount: &str) -> bool {
-    let whole = amount.split('.').next().unwrap_or_default();
-    let mut groups = whole.split(',');
-    let first = groups.next().unwrap_or_default();
-    (1..=3).contains(&first.len()) && whole.contains(',') && groups.all(|group| group.len() == 3)
 }
 
 fn decoded(text: &str) -> Option<String> {

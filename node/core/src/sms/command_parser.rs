@@ -1,25 +1,50 @@
-//! Parser of SMS commands. Accepts full-width digits and letters, any case, and spaces, `#`, `*` or nothing between the
-//! arguments. The keywords come from the table in `mpss_domain::sms::keyword`.
+//! Parser of SMS commands. The keywords come from the table in `mpss_domain::sms::keyword`.
+//!
+//! A command is its letters and digits, in any case and width. Any other character is a separator, unless it could
+//! change an amount or cast doubt on a command that can do harm.
 
 use mpss_domain::accounts::Language;
 use mpss_domain::sms::keyword::{Keyword, TABLE};
 use mpss_domain::sms::reply::SmsReply;
-use mpss_domain::{AccountKind, Money, Msisdn, half_width, without_grouping};
+use mpss_domain::{AccountKind, Money, Msisdn, half_width};
 use mpss_secrets::card_cipher::CardPin;
 use mpss_secrets::password::PaymentPassword;
 use zeroize::Zeroizing;
 
-use crate::amount::parse_amount;
+use crate::amount::{has_thousands, parse_amount};
 
-/// Punctuation that is significant; all other punctuation only separates. Dropping `-` or `%` would change an amount,
-/// and a question mark is not consent.
-const SIGNIFICANT_SYMBOLS: &str = ".-%?";
+/// Symbols that turn a number into something other than an amount in yuan.
+const FOREIGN_UNITS: &str = "%‰$€£";
 
-/// Symbols that mean "no".
-const NEGATIVE_SYMBOLS: &str = "❌✖✗✘👎🙅🚫";
+/// Words for yuan, before or after an amount.
+const YUAN: [&str; 11] = ["元", "块", "圆", "整", "元整", "圆整", "块钱", "人民币", "YUAN", "RMB", "CNY"];
 
-/// Polite endings that are ignored. Any other trailing content changes the command.
-const COURTESIES: [&str; 9] = ["谢谢您", "谢谢你", "谢谢", "多谢", "谢了", "好的", "THANK YOU", "THANKS", "THX"];
+/// Symbols that mean a question or "no", and the replacement for undecodable text, which may mean anything.
+const DOUBTS: &str = "?¿﹖⁇⁈⁉❓❔×✕✖✗✘❌❎⛔👎🙅🚫🛑\u{fffd}";
+
+/// Polite words that are ignored before and after a command.
+const COURTESIES: [&str; 17] = [
+    "谢谢您",
+    "谢谢你",
+    "谢谢",
+    "謝謝",
+    "多谢",
+    "感谢",
+    "谢了",
+    "好的",
+    "您好",
+    "你好",
+    "请",
+    "THANK YOU",
+    "THANKS",
+    "THX",
+    "PLEASE",
+    "PLS",
+    "OK",
+];
+
+/// Number of digits in a password or a code.
+const CODE_DIGITS: usize = 6;
 
 /// Maximum length of a command after normalization, in characters. Longer input is rejected.
 const CHARS_MAX: usize = 160;
@@ -56,47 +81,100 @@ pub(crate) enum SmsCommand {
 /// Parses an SMS into its language and command. An incomplete command yields `Some(Err(reply))`, and input that is not
 /// a command yields `None`.
 pub(crate) fn parse(input: &str) -> (Language, Option<Result<SmsCommand, SmsReply>>) {
-    let plain = normalize(input);
-    let plain = without_courtesies(&plain);
-    let Some((keyword, word, rest)) = keyword_of(plain) else { return (language_of(plain, None), None) };
-    let parts: Vec<&str> = rest.split_whitespace().collect();
-    let takes_number = matches!(keyword, Keyword::Pay | Keyword::TopUp);
-    let in_front = number_in_front(&parts).filter(|_| takes_number).map(|(number, rest)| (number.to_string(), rest));
-    let parts = match &in_front {
-        Some((number, rest)) => std::iter::once(number.as_str()).chain(rest.iter().copied()).collect(),
-        None => parts,
+    let (plain, is_doubtful) = normalize(input);
+    let Some((keyword, word, rest)) = keyword_of(without_courtesies(&plain)) else {
+        return (language_of(&plain, None), None);
     };
-    (language_of(plain, Some(word)), Some(parse_arguments(keyword, &parts)))
+    let read = |text: &str| parse_words(keyword, text);
+    let separated = || Zeroizing::new(rest.replace(|letter: char| !letter.is_alphanumeric(), " "));
+    let command = match keyword {
+        Keyword::Help | Keyword::Balance | Keyword::Accounts | Keyword::Statement | Keyword::Freeze | Keyword::No => {
+            read(&separated())
+        }
+        _ if is_doubtful => Err(SmsReply::Usage(keyword)),
+        // The two readings give different numbers of arguments, so at most one is valid.
+        Keyword::Pay | Keyword::Limits => {
+            read(&Zeroizing::new(rest.replace([',', '。'], " "))).or_else(|_| read(&with_plain_amounts(rest)))
+        }
+        _ => read(&separated()),
+    };
+    (language_of(&plain, Some(word)), Some(command))
 }
 
-/// Normalizes input to upper case and half width, with a single space for each run of separators.
-fn normalize(input: &str) -> Zeroizing<String> {
-    let mut plain = Zeroizing::new(String::with_capacity(input.len()));
+/// Normalizes input to upper case and half width, with one space for each run of separators and between a word and a
+/// number. Keeps the symbols that may belong to an amount. Also returns whether the input expresses doubt.
+fn normalize(input: &str) -> (Zeroizing<String>, bool) {
+    let mut plain = Zeroizing::new(String::with_capacity(2 * input.len()));
     let mut letters = input.chars().map(half_width).filter(|letter| !is_zero_width(*letter)).peekable();
+    let (mut previous, mut is_doubtful) = (' ', false);
     while let Some(letter) = letters.next() {
-        let before_digit = letters.peek().is_some_and(|next| next.is_numeric());
+        let next = letters.peek().copied().unwrap_or(' ');
+        is_doubtful |= DOUBTS.contains(letter);
         match letter {
-            letter if NEGATIVE_SYMBOLS.contains(letter) => plain.push('?'),
-            // A full stop, not a decimal point.
-            '.' if !before_digit => plain.push(' '),
-            letter if letter.is_alphanumeric() || SIGNIFICANT_SYMBOLS.contains(letter) => {
-                plain.extend(letter.to_uppercase())
+            _ if letter.is_alphanumeric() => {
+                if previous.is_alphanumeric() && previous.is_numeric() != letter.is_numeric() {
+                    plain.push(' ');
+                }
+                plain.extend(letter.to_uppercase());
+            }
+            _ if FOREIGN_UNITS.contains(letter) => plain.push(letter),
+            ',' | '。' if previous.is_numeric() && next.is_numeric() => plain.push(letter),
+            '.' | '。' if !previous.is_alphabetic() && next.is_numeric() => plain.push('.'),
+            '-' | '−' if !previous.is_alphanumeric() && (next.is_numeric() || "¥￥".contains(next)) => {
+                plain.push('-')
             }
             _ if plain.ends_with(' ') => {}
             _ => plain.push(' '),
         }
-        // A currency unit ends the amount.
-        if matches!(letter, '元' | '块' | '圆') && before_digit {
-            plain.push(' ');
-        }
+        previous = letter;
         if plain.chars().count() > CHARS_MAX {
-            // The truncated rest could negate the command, so make it invalid.
-            plain.push_str(" ?");
-            break;
+            // The truncated rest could negate the command.
+            return (plain, true);
         }
     }
-    let trimmed = plain.trim().to_owned();
-    Zeroizing::new(trimmed)
+    (plain, is_doubtful)
+}
+
+/// Reads `1,234` as one number, and the full stop of a Chinese keyboard in `12。5` as a decimal point.
+fn with_plain_amounts(text: &str) -> Zeroizing<String> {
+    let mut plain = Zeroizing::new(String::with_capacity(text.len() + 1));
+    for word in Zeroizing::new(text.replace('。', ".")).split_whitespace() {
+        plain.push_str(&Zeroizing::new(word.replace(',', if has_thousands(word) { "" } else { " " })));
+        plain.push(' ');
+    }
+    plain
+}
+
+/// Parses the words after a keyword, joining the groups of a phone number, a password or a code.
+fn parse_words(keyword: Keyword, text: &str) -> Result<SmsCommand, SmsReply> {
+    let has_amounts = matches!(keyword, Keyword::Pay | Keyword::Limits);
+    let words: Vec<&str> = text.split_whitespace().filter(|word| !(has_amounts && YUAN.contains(word))).collect();
+    let in_front = number_in_front(&words).filter(|_| matches!(keyword, Keyword::Pay | Keyword::TopUp));
+    let (number, mut words) =
+        in_front.map_or((None, words.as_slice()), |(number, rest)| (Some(number.to_string()), rest));
+    let codes_max = match keyword {
+        Keyword::TopUp => 0,
+        _ if has_amounts => 1,
+        _ => usize::MAX,
+    };
+    let mut codes = Vec::new();
+    while codes.len() < codes_max
+        && let Some((rest, groups)) = code_at_end(words)
+    {
+        codes.push(Zeroizing::new(groups.concat()));
+        words = rest;
+    }
+    let codes = codes.iter().rev().map(|code| code.as_str());
+    let parts: Vec<&str> = number.as_deref().into_iter().chain(words.iter().copied()).chain(codes).collect();
+    parse_arguments(keyword, &parts)
+}
+
+/// Splits off the last words if together they are a password or a code.
+fn code_at_end<'a>(words: &'a [&'a str]) -> Option<(&'a [&'a str], &'a [&'a str])> {
+    (0..words.len()).rev().take(CODE_DIGITS).map(|start| words.split_at(start)).find(|(_, groups)| {
+        let mut bytes = groups.iter().flat_map(|group| group.bytes());
+        bytes.clone().count() == CODE_DIGITS && bytes.all(|byte| byte.is_ascii_digit())
+    })
 }
 
 /// Returns `true` for zero-width characters, which often come with pasted input.
@@ -105,17 +183,20 @@ const fn is_zero_width(letter: char) -> bool {
 }
 
 fn without_courtesies(mut plain: &str) -> &str {
-    while let Some(rest) = COURTESIES.iter().find_map(|ending| plain.strip_suffix(ending)) {
-        plain = rest.trim_end();
+    loop {
+        plain = plain.trim_matches(|letter: char| !letter.is_alphanumeric());
+        match COURTESIES.iter().find_map(|word| plain.strip_suffix(*word).or_else(|| plain.strip_prefix(*word))) {
+            Some(rest) => plain = rest,
+            None => return plain,
+        }
     }
-    plain
 }
 
 /// Splits off a leading phone number, which may be grouped (`189 0000 0002`) or have a country code. Returns `None` if
 /// there is no number, or if nothing follows it, in which case it is a card PIN.
 fn number_in_front<'a>(parts: &'a [&'a str]) -> Option<(Msisdn, &'a [&'a str])> {
     let parts = parts.strip_prefix(&["86"]).or_else(|| parts.strip_prefix(&["0086"])).unwrap_or(parts);
-    let is_grouped = parts.len() >= 3 && parts[..3].iter().map(|part| part.len()).eq([3, 4, 4]);
+    let is_grouped = parts.len() >= 3 && parts[..3].iter().all(|part| (3..=5).contains(&part.len()));
     let (number, rest) = parts.split_at_checked(if is_grouped { 3 } else { 1 })?;
     // This may be a secret, so it is zeroized.
     let number = Msisdn::parse_lenient(&Zeroizing::new(number.concat()))?;
@@ -149,14 +230,9 @@ fn language_of(plain: &str, word: Option<&str>) -> Language {
 fn parse_arguments(keyword: Keyword, parts: &[&str]) -> Result<SmsCommand, SmsReply> {
     let usage_reply = || SmsReply::Usage(keyword);
     let password = |text: &str| PaymentPassword::parse(text).ok_or_else(usage_reply);
-    let money = |text: &str| {
-        let text = text.strip_prefix("RMB").unwrap_or(text);
-        let text = text.strip_suffix(['整', '钱']).unwrap_or(text);
-        let bare = ["元", "块", "圆", "YUAN", "RMB"].iter().find_map(|unit| text.strip_suffix(unit));
-        parse_amount(bare.unwrap_or(text)).map_err(|_| usage_reply())
-    };
+    let money = |text: &str| parse_amount(text).map_err(|_| usage_reply());
     let code = |text: &str| -> Result<u32, SmsReply> {
-        let six = text.len() == 6 && text.bytes().all(|byte| byte.is_ascii_digit());
+        let six = text.len() == CODE_DIGITS && text.bytes().all(|byte| byte.is_ascii_digit());
         if six { text.parse().map_err(|_| usage_reply()) } else { Err(usage_reply()) }
     };
     let (kind, plain_parts) = match parts.split_first() {
@@ -166,15 +242,13 @@ fn parse_arguments(keyword: Keyword, parts: &[&str]) -> Result<SmsCommand, SmsRe
         },
         None => (None, parts),
     };
+    // A query can do no harm, so words may follow it. Digits suggest that another command was meant.
+    let has_digits = parts.iter().any(|part| part.contains(char::is_numeric));
     match (keyword, plain_parts) {
         (Keyword::Help, _) => Ok(SmsCommand::Help),
-        (Keyword::Balance, []) => Ok(SmsCommand::Balance),
-        (Keyword::Accounts, []) => Ok(SmsCommand::Accounts),
-        (Keyword::Statement, []) => Ok(SmsCommand::Statement),
-        // Two groups of three digits, as codes are displayed.
-        (Keyword::Open, [first, second]) if first.len() == 3 && second.len() == 3 => {
-            Ok(SmsCommand::Open { kind, password: password(&Zeroizing::new([*first, *second].concat()))? })
-        }
+        (Keyword::Balance, _) if !has_digits => Ok(SmsCommand::Balance),
+        (Keyword::Accounts, _) if !has_digits => Ok(SmsCommand::Accounts),
+        (Keyword::Statement, _) if !has_digits => Ok(SmsCommand::Statement),
         // The password may optionally be repeated.
         (Keyword::Open, [first, again]) if first != again => Err(SmsReply::PasswordsDiffer),
         (Keyword::Open, [first] | [first, _]) => Ok(SmsCommand::Open { kind, password: password(first)? }),
@@ -196,19 +270,18 @@ fn parse_arguments(keyword: Keyword, parts: &[&str]) -> Result<SmsCommand, SmsRe
             amount: money(sum)?,
             password: password(given)?,
         }),
-        (Keyword::TopUp, [pin]) => top_up(&Zeroizing::new(without_grouping(pin))).ok_or_else(usage_reply),
+        (Keyword::TopUp, [pin]) => top_up(pin).ok_or_else(usage_reply),
         // PINs are printed in groups.
         (Keyword::TopUp, [first, groups @ ..]) => {
             let payee = first.parse::<Msisdn>().ok();
             let pin = Zeroizing::new(if payee.is_some() { groups.concat() } else { parts.concat() });
-            let pin = Zeroizing::new(without_grouping(&pin));
             Ok(SmsCommand::TopUp { payee, pin: CardPin::parse_recharge(&pin).ok_or_else(usage_reply)? })
         }
         (Keyword::Bind, [sent, given]) => Ok(SmsCommand::Bind { code: code(sent)?, password: password(given)? }),
         // Never guess which charge is meant.
         (Keyword::Yes | Keyword::No, []) => Err(SmsReply::CodeNeeded(keyword)),
-        (Keyword::Yes | Keyword::No, groups) => {
-            Ok(SmsCommand::Confirm { code: code(&groups.concat())?, agreed: keyword == Keyword::Yes })
+        (Keyword::Yes | Keyword::No, [sent]) => {
+            Ok(SmsCommand::Confirm { code: code(sent)?, agreed: keyword == Keyword::Yes })
         }
         _ => Err(usage_reply()),
     }

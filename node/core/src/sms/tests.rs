@@ -96,6 +96,39 @@ fn command_is_parsed_in_all_spellings() {
 }
 
 #[test]
+fn any_punctuation_separates_in_a_command_without_an_amount() {
+    let symbols = ('\0'..='\u{ff}').chain('\u{2000}'..='\u{206f}').chain('\u{3000}'..='\u{3020}').chain('！'..='･');
+    for s in symbols.filter(|symbol| !symbol.is_alphanumeric()) {
+        assert!(matches!(command(&format!("{s}余额{s}")), SmsCommand::Balance), "{s:?}");
+        let SmsCommand::Freeze { password, .. } = command(&format!("{s}DJ{s}739{s}164{s}")) else { panic!("{s:?}") };
+        assert_eq!(password.reveal(), "739164");
+    }
+    for content in ["Y-123456", "Y.123456", "Y123-456-", "好的，Y123456", "Y 12 34 56 ok"] {
+        assert!(matches!(command(content), SmsCommand::Confirm { code: 123_456, agreed: true }), "{content}");
+    }
+    for content in ["请查询余额", "您好，余额 还有多少？", "balance please"] {
+        assert!(matches!(command(content), SmsCommand::Balance), "{content}");
+    }
+    assert!(matches!(command("GM 739 164 591 837"), SmsCommand::Password { .. }));
+    for content in ["Y123456❓", "⛔Y123456", "Y123456 \u{fffd}"] {
+        assert_eq!(error_reply(content), SmsReply::Usage(Keyword::Yes), "{content}");
+    }
+}
+
+#[test]
+fn amount_is_read_as_written_or_refused() {
+    for (written, fen) in [("12 元", 1_200), ("CNY 12", 1_200), ("12。5", 1_250), ("¥1,200.50", 120_050)] {
+        let content = format!("ZF-1890-000-0002 {written} 739 164");
+        let SmsCommand::Pay { amount, .. } = command(&content) else { panic!("{content}") };
+        assert_eq!(amount, Money::fen(fen), "{content}");
+    }
+    for written in ["−5", "-¥5", "。5", "$5", "5‰", "1,5", "12块5", "1万", "5-6", "1 200", "5?"] {
+        let reply = error_reply(&format!("ZF 18900000002 {written} 739164"));
+        assert_eq!(reply, SmsReply::Usage(Keyword::Pay), "{written}");
+    }
+}
+
+#[test]
 fn recharge_pin_may_follow_a_phone_number() {
     let cards = [
         ("CZ123456789012345678", None, "123456789012345678"),
