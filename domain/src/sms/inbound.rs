@@ -16,8 +16,8 @@ use serde::{Deserialize, Serialize};
 /// Deduplication window for identical messages from one number, in ms of log time.
 pub const DEDUPLICATION_MS: u64 = 120_000;
 
-/// Time within which an identical message of any kind is treated as a redelivery, in ms of log time. A subscriber
-/// cannot read two replies and retype the first command faster than this.
+/// Time within which an identical message of any kind is treated as a redelivery, in ms of log time. The SMS channel
+/// records a protective command under a new digest if it must run again sooner.
 pub const REPEATED_MS: u64 = 20_000;
 
 /// Maximum number of distinct messages from one number in [`DEDUPLICATION_MS`]; further ones are refused.

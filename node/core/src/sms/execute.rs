@@ -22,7 +22,11 @@ type CommandResult = Result<Option<SmsReply>, RequestError>;
 impl SmsCommands {
     /// Selects the account to close or to set limits on. Without `kind`, a closed account is still selected, so that
     /// the command never falls through to a different account. A kind is skipped only if the subscriber never had it.
-    async fn account_to_change(&self, of: Msisdn, kind: Option<AccountKind>) -> Result<AccountId, RequestError> {
+    pub(super) async fn account_to_change(
+        &self,
+        of: Msisdn,
+        kind: Option<AccountKind>,
+    ) -> Result<AccountId, RequestError> {
         let query = move |state: &State| {
             let find = |kind| state.select_account(of, AccountSelector::Kind(kind)).map(|account| account.id);
             kind.map_or_else(|| DEFAULT_KINDS.into_iter().find_map(find), find)
@@ -31,7 +35,7 @@ impl SmsCommands {
     }
 
     /// Selects the subscriber's open account of `kind`, or the default one.
-    async fn account(&self, of: Msisdn, kind: Option<AccountKind>) -> Result<AccountId, RequestError> {
+    pub(super) async fn account(&self, of: Msisdn, kind: Option<AccountKind>) -> Result<AccountId, RequestError> {
         let find = |state: &State, kind: AccountKind| {
             let account = state.select_account(of, AccountSelector::Kind(kind))?;
             (account.status != AccountStatus::Closed).then_some(account.id)

@@ -29,6 +29,7 @@ use crate::request_error::{RequestError, accepted};
 pub(crate) mod command_parser;
 mod execute;
 mod queries;
+mod repeated;
 
 #[cfg(test)]
 mod tests;
@@ -75,7 +76,8 @@ impl SmsCommands {
         self.process(None, request, from, content).await
     }
 
-    /// Like [`Self::receive`]. `refused` is the number of an identical, refused SMS, and makes this one count as new.
+    /// Like [`Self::receive`]. `refused` is the number of an identical SMS that was refused or undone, and makes this
+    /// one count as new.
     async fn process(
         &self,
         refused: Option<u64>,
@@ -116,6 +118,14 @@ impl SmsCommands {
             let since = |digest| self.context.replica.read(|state| state.inbound_age_ms(from, digest));
             payment.and_then(since).is_some_and(|ms| ms > REPEATED_MS)
         };
+        if duplicate
+            && !reply.replayed
+            && home == self.context.province
+            && self.must_repeat(from, number, content).await?
+        {
+            return Box::pin(self.process(Some(number), CallerRequest::without_id(request.caller), from, content))
+                .await;
+        }
         let duplicate = duplicate || reply.replayed;
         let result = if duplicate { "duplicate" } else { "received" };
         metrics::counter!("mpss_sms_inbound_total", "result" => result).increment(1);

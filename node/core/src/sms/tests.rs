@@ -310,6 +310,32 @@ async fn duplicate_sms_has_no_effect_and_no_reply() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn undone_protection_is_repeated_at_once_and_never_lifted_by_a_duplicate() {
+    let node = TestNode::start().await;
+    let me = local(1);
+    node.open(me, Money::yuan(10)).await;
+    for (content, reply) in [
+        ("XE 20 50 739164", Some("单笔限额20.00元")),
+        ("XE 30 50 739164", Some("单笔限额30.00元")),
+        ("XE 20 50 739164", Some("单笔限额20.00元")),
+        ("XE 30 50 739164", Some("本次未重复执行")),
+        ("DJ 739164", Some("已冻结")),
+        ("JD 739164", Some("已解冻")),
+        ("DJ 739164", Some("已冻结")),
+        ("DJ 739164", None),
+        ("JD 739164", Some("本次未重复执行")),
+        ("JD 739164", None),
+        ("解冻 739164", Some("已解冻")),
+        ("DJ 739164", Some("已冻结")),
+    ] {
+        let sent = node.send_sms(me, content).await;
+        assert_eq!(sent.len(), usize::from(reply.is_some()), "{content}: {sent:?}");
+        assert!(reply.is_none_or(|reply| sent[0].contains(reply)), "{content}: {sent:?}");
+    }
+    assert_eq!(node.account_of(me).unwrap().0, AccountStatus::Frozen { until: None });
+}
+
+#[tokio::test(start_paused = true)]
 async fn resent_payment_is_executed_only_if_the_first_was_refused() {
     let node = TestNode::start().await;
     let (me, other) = (local(1), local(2));
