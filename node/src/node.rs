@@ -34,10 +34,12 @@ mod listeners;
 mod plan;
 mod servers;
 mod signing_link;
+mod smsc_session;
 mod tls;
 
 pub use listeners::Listeners;
 pub use servers::Services;
+use smsc_session::SmscSession;
 pub use tls::NodeTls;
 
 /// Time that a stopping leader waits for its successor.
@@ -100,6 +102,7 @@ pub struct Node {
     context: Context,
     servers: servers::Servers,
     actors: Tree,
+    smsc: SmscSession,
     _gauges: Task,
     _directory: Option<Task>,
     fatal: watch::Receiver<Option<String>>,
@@ -114,10 +117,12 @@ impl Node {
     pub fn start(settings: Settings, env: Env, listeners: Listeners) -> BoxFuture<'static, Result<Self, NodeError>> {
         // Boxed, so that other crates do not compile the body again (`docs/BUILDING.md`, rule 1).
         Box::pin(async move {
-            let (external, peers) = external_clients::external_systems(&settings, &env, &listeners.tls)?;
+            let (mut external, peers) = external_clients::external_systems(&settings, &env, &listeners.tls)?;
             let tls = settings.nation.has_directory().then(|| listeners.tls.clone());
+            let smsc = SmscSession::default();
+            external.smsc = external.smsc.map(|connect| smsc.track(connect));
             let node = Self::start_with(settings, env, listeners, external).await?;
-            Ok(Self { _directory: tls.map(|tls| directory::start(&node.context, peers, tls)), ..node })
+            Ok(Self { _directory: tls.map(|tls| directory::start(&node.context, peers, tls)), smsc, ..node })
         })
     }
 
@@ -164,7 +169,15 @@ impl Node {
         let services = Services::new(&context, home, serving);
         let gauges = gauges::start(&context);
         Ok((
-            Self { context, servers: servers::Servers::none(), actors, _gauges: gauges, _directory: None, fatal },
+            Self {
+                context,
+                servers: servers::Servers::none(),
+                actors,
+                smsc: SmscSession::default(),
+                _gauges: gauges,
+                _directory: None,
+                fatal,
+            },
             services,
         ))
     }
@@ -196,6 +209,7 @@ impl Node {
         self.servers.close().await;
         transfer_leadership(&self.context).await;
         self.actors.stop().await;
+        self.smsc.closed(&*self.context.env.clock).await;
         self.context.replica.shutdown().await;
     }
 

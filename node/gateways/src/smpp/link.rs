@@ -17,10 +17,11 @@ use std::time::Duration;
 
 use mpss_domain::Msisdn;
 use mpss_domain::sms::receipt::ReceiptStatus;
-use mpss_runtime::{BoxFuture, Clock, Env, TaskHandle};
+use mpss_runtime::{BoxFuture, Clock, Env};
 use parking_lot::Mutex;
 use rusmpp::{Command, CommandStatus, Pdu};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
+use tokio_util::sync::CancellationToken;
 
 use super::receipt::status_of_state;
 use super::session::Session;
@@ -31,6 +32,9 @@ use crate::tls::ClientTls;
 
 /// Maximum number of unacknowledged inbound PDUs. Further ones get a temporary error and are redelivered.
 const UNACKNOWLEDGED_MAX: usize = 512;
+
+/// Time that a dropped link waits for the response to its `unbind`.
+pub const UNBIND_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Configuration of the connection to the SMSC.
 #[derive(Debug, Clone)]
@@ -95,6 +99,8 @@ pub(super) struct Shared {
     pub(super) connected_since: watch::Sender<Option<Duration>>,
     sequence: AtomicU32,
     pub(super) unacknowledged: Arc<Semaphore>,
+    /// Cancelled when the link is dropped.
+    pub(super) closing: CancellationToken,
 }
 
 impl Shared {
@@ -116,13 +122,13 @@ impl Drop for PendingGuard<'_> {
     }
 }
 
-/// An SMPP session that is maintained until dropped.
+/// An SMPP session that is maintained until dropped. It then unbinds in the background, and
+/// [`SmscClient::connected_since`] becomes `None` within [`UNBIND_TIMEOUT`].
 pub struct SmppLink {
     shared: Arc<Shared>,
     options: LinkOptions,
     clock: Arc<dyn Clock>,
     inbound: tokio::sync::Mutex<mpsc::UnboundedReceiver<InboundEvent>>,
-    task: TaskHandle,
 }
 
 impl std::fmt::Debug for SmppLink {
@@ -133,7 +139,7 @@ impl std::fmt::Debug for SmppLink {
 
 impl Drop for SmppLink {
     fn drop(&mut self) {
-        self.task.abort();
+        self.shared.closing.cancel();
         metrics::gauge!("mpss_smpp_connected").set(0);
     }
 }
@@ -149,11 +155,12 @@ impl SmppLink {
             connected_since: watch::Sender::new(None),
             sequence: AtomicU32::new(0),
             unacknowledged: Arc::new(Semaphore::new(UNACKNOWLEDGED_MAX)),
+            closing: CancellationToken::new(),
         });
         let (inbound_sender, inbound) = mpsc::unbounded_channel();
         let session = Session { shared: shared.clone(), options: options.clone(), env: env.clone(), inbound_sender };
-        let task = env.spawner.spawn("smpp session", Box::pin(async move { session.run().await }));
-        Self { shared, options, clock: env.clock.clone(), inbound: tokio::sync::Mutex::new(inbound), task }
+        env.spawner.spawn("smpp session", Box::pin(async move { session.run().await }));
+        Self { shared, options, clock: env.clock.clone(), inbound: tokio::sync::Mutex::new(inbound) }
     }
 
     async fn send_request(&self, pdu: Pdu) -> Result<Command, ExchangeError> {

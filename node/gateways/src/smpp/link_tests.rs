@@ -212,6 +212,22 @@ async fn unbind_is_acknowledged_and_link_reconnects() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn dropped_link_unbinds_and_closes_with_or_without_a_response() {
+    for responds in [true, false] {
+        let fixture = fixture(8).await;
+        let mut smsc = fixture.open().await;
+        let mut connected = fixture.link.connected_since();
+        drop(fixture.link);
+        let unbind = smsc.receive_matching(|pdu| matches!(pdu, Pdu::Unbind)).await;
+        if responds {
+            smsc.reply(&unbind, CommandStatus::EsmeRok, Pdu::UnbindResp).await;
+        }
+        smsc.until_closed().await;
+        connected.wait_for(Option::is_none).await.unwrap();
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn request_with_bind_sequence_number_is_not_bind_response() {
     let fixture = fixture(8).await;
     let mut smsc = Smsc { stream: fixture.listener.accept().await.unwrap().0, received: BytesMut::new() };

@@ -11,7 +11,7 @@ use rusmpp::{Command, CommandStatus, Pdu};
 use tokio::io::AsyncReadExt;
 use tokio::sync::mpsc;
 
-use super::link::{LinkOptions, PduSender, QueuedPdu, Shared, is_session_error, status_hex, within};
+use super::link::{LinkOptions, PduSender, QueuedPdu, Shared, UNBIND_TIMEOUT, is_session_error, status_hex, within};
 use super::receipt::parse_event;
 use super::wire::{BadLength, Frame, PDU_BYTES_MAX, bytes_of, command, parse_frame};
 use crate::smsc_client::{AckHandle, InboundEvent};
@@ -53,9 +53,16 @@ impl Session {
     pub(super) async fn run(self) {
         let mut failures = 0_u32;
         loop {
-            let reason = self.run_connection(&mut failures).await;
-            metrics::gauge!("mpss_smpp_connected").set(0);
+            let reason = tokio::select! {
+                biased;
+                () = self.close_deadline() => Ok(()),
+                reason = self.run_connection(&mut failures) => reason,
+            };
             self.shared.connected_since.send_replace(None);
+            if self.shared.closing.is_cancelled() {
+                return;
+            }
+            metrics::gauge!("mpss_smpp_connected").set(0);
             self.shared.out.send_replace(None);
             // Fail the requests in flight: their responses can no longer arrive.
             self.shared.waiting.lock().clear();
@@ -68,6 +75,15 @@ impl Session {
                 self.options.reconnect_min.saturating_mul(1 << (failures - 1).min(16)).min(self.options.reconnect_max);
             let jitter = self.env.random.below(u64::try_from(backoff.as_millis()).unwrap_or(1) / 2 + 1);
             self.env.clock.sleep(backoff / 2 + Duration::from_millis(jitter)).await;
+        }
+    }
+
+    /// Completes when the link has been dropped and a bound session has had its time to unbind.
+    async fn close_deadline(&self) {
+        self.shared.closing.cancelled().await;
+        let is_bound = self.shared.connected_since.borrow().is_some();
+        if is_bound {
+            self.env.clock.sleep(UNBIND_TIMEOUT).await;
         }
     }
 
@@ -104,6 +120,7 @@ impl Session {
 
         let mut enquiry_pending = false;
         loop {
+            let is_drained = outgoing.is_empty();
             tokio::select! {
                 frame = next(&mut reader, &mut received) => {
                     enquiry_pending = false;
@@ -116,12 +133,26 @@ impl Session {
                 }
                 queued = outgoing.recv() => {
                     let Some(QueuedPdu { pdu, state, until }) = queued else { return Ok(()) };
-                    // An expired or abandoned PDU is dropped; its caller sees it as not sent.
-                    if clock.monotonic() > until || !state.begin() {
+                    // An expired or abandoned PDU is dropped; its caller sees it as not sent. After the link is
+                    // dropped, only acknowledgements are written, because another node may already be the leader.
+                    let is_orphan = self.shared.closing.is_cancelled() && !matches!(pdu.pdu(), Some(Pdu::DeliverSmResp(_)));
+                    if is_orphan || clock.monotonic() > until || !state.begin() {
                         self.shared.waiting.lock().remove(&pdu.sequence_number());
                         continue;
                     }
                     writer.write_all(&bytes_of(&pdu)).await?;
+                }
+                () = self.shared.closing.cancelled(), if is_drained => {
+                    // An SMSC that limits an account's sessions may otherwise refuse the next leader's bind.
+                    let sequence = self.shared.next_sequence();
+                    writer.write_all(&bytes_of(&command(sequence, Pdu::Unbind))).await?;
+                    writer.flush().await?;
+                    loop {
+                        let frame = next(&mut reader, &mut received).await?;
+                        if frame.command & RESPONSE_BIT != 0 && frame.sequence == sequence {
+                            return Ok(());
+                        }
+                    }
                 }
                 () = clock.sleep(self.options.enquire) => {
                     if std::mem::replace(&mut enquiry_pending, true) {
