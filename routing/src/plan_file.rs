@@ -6,8 +6,8 @@
 //! ```
 //!
 //! A file is accepted whole or rejected at the first invalid line and field, because a partial plan would send money to
-//! the wrong province. A byte order mark and CRLF line endings, which spreadsheets add, are the only deviations
-//! tolerated.
+//! the wrong province. What spreadsheets add is ignored: a byte order mark, any line ending, quotes and spaces around a
+//! cell, empty cells at the end of a line, and empty rows.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -68,7 +68,6 @@ pub fn parse_plan(text: &str, epoch: u64) -> Result<NumberPlan, PlanFileError> {
     const FILE: PlanFile = PlanFile::NumberPlan;
     let mut ranges: Vec<NumberRange> = Vec::new();
     for line in Lines::after_header(FILE, text, PLAN_HEADER)? {
-        let line = line?;
         let [first, last, province, operator] = line.columns()?;
         let first = prefix(line, "first_prefix", first)?;
         let last = prefix(line, "last_prefix", last)?;
@@ -112,7 +111,6 @@ pub fn parse_portability(text: &str, plan: &NumberPlan) -> Result<BTreeMap<Msisd
     let mut ported = BTreeMap::new();
     let mut lines = BTreeMap::new();
     for line in Lines::after_header(PlanFile::Portability, text, PORTABILITY_HEADER)? {
-        let line = line?;
         let [msisdn, operator, from] = line.columns()?;
         // Accept only the plain 11-digit form: mixed notations indicate a badly assembled file.
         let number = (msisdn.len() == 11).then(|| msisdn.parse::<Msisdn>().ok()).flatten();
@@ -190,10 +188,20 @@ struct Line<'a> {
 }
 
 impl<'a> Line<'a> {
+    /// Returns the cells up to the last one that is not empty. No valid value contains a comma or a quote.
+    fn cells(self) -> impl Iterator<Item = &'a str> {
+        let cells = self.text.split(',').map(|cell| {
+            let cell = cell.trim();
+            cell.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).unwrap_or(cell)
+        });
+        let filled = cells.clone().rev().skip_while(|cell| cell.is_empty()).count();
+        cells.take(filled)
+    }
+
     fn columns<const N: usize>(self) -> Result<[&'a str; N], PlanFileError> {
-        let columns: Vec<&str> = self.text.split(',').take(N + 1).collect();
+        let columns: Vec<&str> = self.cells().take(N + 1).collect();
         columns.try_into().map_err(|_| {
-            let found = self.text.split(',').count();
+            let found = self.cells().count();
             error(self.file, self.number, None, format!("{found} columns where {N} are expected"))
         })
     }
@@ -203,11 +211,11 @@ impl<'a> Line<'a> {
     }
 }
 
-/// The lines of a file after its header.
+/// The non-empty lines of a file after its header.
 struct Lines<'a> {
     file: PlanFile,
     number: usize,
-    rest: Option<&'a str>,
+    rest: &'a str,
 }
 
 impl<'a> Lines<'a> {
@@ -217,44 +225,33 @@ impl<'a> Lines<'a> {
             return Err(error(file, 1, None, reason));
         }
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-        if text.is_empty() {
-            return Err(error(file, 1, None, "the file is empty"));
-        }
-        let mut lines = Self { file, number: 0, rest: Some(text) };
-        let found = lines.next_line().map_or("", |line| line.text);
-        if found != header {
-            return Err(error(file, 1, None, format!("the header is {}, not {header:?}", quoted(found))));
+        let mut lines = Self { file, number: 0, rest: text };
+        let first = lines.next().ok_or_else(|| error(file, 1, None, "the file is empty"))?;
+        let matching = first.cells().zip(header.split(',')).take_while(|(found, wanted)| found == wanted).count();
+        let found = first.cells().nth(matching);
+        if found.is_some() || matching < header.split(',').count() {
+            let found = found.map_or_else(|| "missing".to_owned(), quoted);
+            let reason = format!("column {} of the header is {found}; the header must be {header:?}", matching + 1);
+            return Err(error(file, first.number, None, reason));
         }
         Ok(lines)
-    }
-
-    fn next_line(&mut self) -> Option<Line<'a>> {
-        let rest = self.rest?;
-        let text = match rest.split_once('\n') {
-            Some((line, rest)) => {
-                // A trailing newline does not start another line.
-                self.rest = (!rest.is_empty()).then_some(rest);
-                line.strip_suffix('\r').unwrap_or(line)
-            }
-            None => {
-                self.rest = None;
-                rest.strip_suffix('\r').unwrap_or(rest)
-            }
-        };
-        self.number += 1;
-        Some(Line { file: self.file, number: self.number, text })
     }
 }
 
 impl<'a> Iterator for Lines<'a> {
-    type Item = Result<Line<'a>, PlanFileError>;
+    type Item = Line<'a>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        let line = self.next_line()?;
-        if line.text.is_empty() {
-            return Some(Err(error(self.file, line.number, None, "the line is empty")));
+        while !self.rest.is_empty() {
+            let length = self.rest.bytes().position(|byte| matches!(byte, b'\r' | b'\n')).unwrap_or(self.rest.len());
+            let (text, rest) = self.rest.split_at(length);
+            self.rest = rest.strip_prefix("\r\n").or_else(|| rest.get(1..)).unwrap_or_default();
+            self.number += 1;
+            if text.contains(|character: char| !(character.is_whitespace() || matches!(character, ',' | '"'))) {
+                return Some(Line { file: self.file, number: self.number, text });
+            }
         }
-        Some(Ok(line))
+        None
     }
 }
 
@@ -325,8 +322,8 @@ mod tests {
         for (body, expected) in [
             ("", "number plan, line 2: there is no range after the header"),
             ("1330000,1330009,44\n", "number plan, line 2: 3 columns where 4 are expected"),
-            ("1330000,1330009,44,china-telecom,\n", "number plan, line 2: 5 columns where 4 are expected"),
-            ("\n", "number plan, line 2: the line is empty"),
+            ("1330000,1330009,44,china-telecom,x\n", "number plan, line 2: 5 columns where 4 are expected"),
+            ("\n", "number plan, line 2: there is no range after the header"),
             (
                 "133000,1330009,44,china-telecom\n",
                 "number plan, line 2, first_prefix: \"133000\" has not 7 digits that start with 1",
@@ -366,8 +363,8 @@ mod tests {
                  china-broadnet, china-telecom-mvno, china-mobile-mvno, china-unicom-mvno",
             ),
             (
-                "1330000,1330009,44,china-telecom \n",
-                "number plan, line 2, operator: \"china-telecom \" is none of china-telecom, china-mobile, \
+                "1330000,1330009,44,china telecom\n",
+                "number plan, line 2, operator: \"china telecom\" is none of china-telecom, china-mobile, \
                  china-unicom, china-broadnet, china-telecom-mvno, china-mobile-mvno, china-unicom-mvno",
             ),
         ] {
@@ -383,7 +380,7 @@ mod tests {
                 "number plan, line 3, first_prefix: 1320000 is smaller than the line before, 1330000: ranges ascend",
             ),
             ("garbage\n", "number plan, line 3: 1 columns where 4 are expected"),
-            ("\n", "number plan, line 3: the line is empty"),
+            (",,\r\ngarbage", "number plan, line 4: 1 columns where 4 are expected"),
         ] {
             assert_eq!(error_of(&format!("{valid_line}{second}")), expected);
         }
@@ -394,11 +391,16 @@ mod tests {
         for (text, expected) in [
             ("", "number plan, line 1: the file is empty"),
             ("\u{feff}", "number plan, line 1: the file is empty"),
-            ("\n", "number plan, line 1: the header is \"\", not \"first_prefix,last_prefix,province,operator\""),
+            ("\n", "number plan, line 1: the file is empty"),
             (
-                "first,last,province,operator\n",
-                "number plan, line 1: the header is \"first,last,province,operator\", \
-                 not \"first_prefix,last_prefix,province,operator\"",
+                "first_prefix,last_prefix,province,operator,note\n",
+                "number plan, line 1: column 5 of the header is \"note\"; \
+                 the header must be \"first_prefix,last_prefix,province,operator\"",
+            ),
+            (
+                "first_prefix,last_prefix,province\n",
+                "number plan, line 1: column 4 of the header is missing; \
+                 the header must be \"first_prefix,last_prefix,province,operator\"",
             ),
         ] {
             assert_eq!(parse_plan(text, 1).expect_err(text).to_string(), expected);
@@ -424,7 +426,7 @@ mod tests {
     }
 
     #[test]
-    fn byte_order_mark_and_crlf_are_tolerated() {
+    fn additions_of_spreadsheets_are_ignored() {
         let plain = format!("{HEADER}1330000,1330009,44,china-telecom\n1330010,1330010,11,china-mobile\n");
         let expected = parse_plan(&plain, 5).expect("valid");
         assert_eq!(expected.epoch, 5);
@@ -432,11 +434,14 @@ mod tests {
             plain.replace('\n', "\r\n"),
             format!("\u{feff}{plain}"),
             plain.trim_end().to_owned(),
+            plain.replace('\n', "\r"),
+            plain.replace('\n', ",,\n,,,,,\n\n"),
+            plain.replace("44", " \"44\" ").replace('\n', ",\"\"\n"),
             format!("\u{feff}{}", plain.replace('\n', "\r\n").trim_end()),
         ] {
             assert_eq!(parse_plan_bytes(text.as_bytes(), 5), Ok(expected.clone()), "{text:?}");
         }
-        // A carriage return anywhere else is invalid content.
+        // A carriage return ends the line wherever it is.
         assert!(parse_plan(&plain.replace(",44,", ",44\r,"), 5).is_err());
     }
 

@@ -126,8 +126,11 @@ pub(crate) fn read(file: &mut dyn Read, validator: &mut LineValidator<'_>) -> Re
         balances.moved_fen += i128::from(statement::movement_fen(&line));
         validator.line(at, &Line { unreadable: unreadable.as_ref(), ..line })?;
     };
-    if let Some(text) = lines.next()? {
-        return Err(Fault::new(text.number, "", "unexpected data after the total line").into());
+    while let Some(text) = lines.next()? {
+        // A spreadsheet may add rows of empty cells.
+        if text.bytes.is_empty() || text.bytes.iter().any(|byte| *byte != b',') {
+            return Err(Fault::new(text.number, "", "unexpected data after the total line").into());
+        }
     }
     if validator.is_valid() {
         balances.verify()?;

@@ -103,9 +103,14 @@ impl Fields {
         split.map_err(|reason| Fault::new(line.number, column(self.len()), reason))
     }
 
-    /// Checks that the line has exactly one field per column.
+    /// Returns `true` if all fields from a zero-based index on are empty.
+    pub(crate) fn is_empty_from(&self, at: usize) -> bool {
+        self.ranges.iter().skip(at).all(|range| range.start == range.end)
+    }
+
+    /// Checks that the line has one field per column. Spreadsheets may add empty ones.
     pub(crate) fn one_for_each(&self, line: u64, columns: &[impl AsRef<str>]) -> Result<(), Fault> {
-        if self.len() == columns.len() {
+        if self.len() >= columns.len() && self.is_empty_from(columns.len()) {
             return Ok(());
         }
         let reason = format!("{} fields instead of {}", self.len(), columns.len());

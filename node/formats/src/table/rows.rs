@@ -115,6 +115,7 @@ fn walk(
 ) -> Result<u64, ReadError> {
     let mut lines = TextLines::new(file, limits);
     let mut fields = Fields::default();
+    let mut header_fields = 0;
     let skip_lines = if part == Part::Head { table.skip_lines } else { 0 };
     if part == Part::Head && table.header.is_none() {
         part = Part::Details;
@@ -126,13 +127,17 @@ fn walk(
             continue;
         };
         let begins = |mark: Option<&String>| mark.is_some_and(|mark| text.starts_with(mark));
-        if at <= skip_lines || text.is_empty() || begins(table.comment.as_ref()) {
+        if at <= skip_lines
+            || text.chars().all(|letter| Some(letter) == table.delimiter)
+            || begins(table.comment.as_ref())
+        {
             each(ScannedLine::Comment(at, &text))?;
             continue;
         }
         let totals = table.totals.as_ref().filter(|totals| begins(Some(&totals.begin)));
         let found = match (part, totals) {
             (Part::Head, _) if begins(table.header.as_ref()) => {
+                header_fields = table.delimiter.map_or(0, |delimiter| text.split(delimiter).count());
                 part = Part::Details;
                 continue;
             }
@@ -148,7 +153,7 @@ fn walk(
                 split_totals(table, at, &text, &mut fields)
                     .map(|()| ScannedLine::Totals(Row { at, table, fields: &fields }))
             }
-            (Part::Details, None) => split(table, &line, &text, &mut fields)
+            (Part::Details, None) => split(table, &line, &text, header_fields, &mut fields)
                 .map(|()| ScannedLine::Detail(Row { at, table, fields: &fields })),
         };
         each(found.unwrap_or_else(ScannedLine::Fault))?;
@@ -174,11 +179,19 @@ fn delimited(at: u64, text: &str, delimiter: char, fields: &mut Fields) -> Resul
     split.map_err(|reason| Fault::new(at, (fields.len() + 1).to_string(), reason))
 }
 
-fn split(table: &Table, line: &TextLine<'_>, text: &str, fields: &mut Fields) -> Result<(), Fault> {
+fn split(
+    table: &Table,
+    line: &TextLine<'_>,
+    text: &str,
+    header_fields: usize,
+    fields: &mut Fields,
+) -> Result<(), Fault> {
     let at = line.number;
     if let (Some(delimiter), Some(columns)) = (table.delimiter, table.columns) {
         delimited(at, text, delimiter, fields)?;
-        if fields.len() != columns {
+        // A spreadsheet pads the header too. In a single row, an extra field may come from a delimiter in a value.
+        let is_padded = header_fields > columns && fields.len() == header_fields && fields.is_empty_from(columns);
+        if fields.len() != columns && !is_padded {
             let column = fields.len().min(columns) + 1;
             return Err(Fault::new(at, column.to_string(), format!("{} fields instead of {columns}", fields.len())));
         }

@@ -40,6 +40,7 @@ fn allowed_syntax_variants_yield_same_lines() {
         sample().replace('\'', ""),
         sample().replace("15:42:10+08:00", "07:42:10.120Z"),
         sample().replace("23T15:42:10+08:00", "22T23:12:10-08:30"),
+        sample().replace('\n', ",,\n") + ",,,,\n",
         quoted,
     ] {
         assert_eq!(reader.lines(file.as_bytes()), reader.lines(golden("canonical")), "{file}");

@@ -129,3 +129,10 @@ fn invalid_layout_error_names_key() {
         assert_eq!(Layout::parse(&example().replace(from, to)).expect_err(to).key, key);
     }
 }
+
+#[test]
+fn empty_cells_and_rows_of_a_spreadsheet_are_ignored() {
+    let (reader, file) = (Reader::of("wechat_trade"), golden("wechat_trade"));
+    let padded: String = String::from_utf8_lossy(file).lines().flat_map(|line| [line, ",,\n,,,\n"]).collect();
+    assert_eq!(reader.lines(padded.as_bytes()), reader.lines(file));
+}
