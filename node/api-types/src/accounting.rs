@@ -55,7 +55,7 @@ pub struct PayoutAccountRequest<'a> {
     pub bank: String,
     /// Account number. Only its last four digits are ever shown.
     #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{8,32}$", example = "440100012345")]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^([0-9][ -]?){8,32}$", example = "440100012345")]
     pub number: Secret<'a>,
 }
 

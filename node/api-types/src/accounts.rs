@@ -45,7 +45,7 @@ pub struct TopUpRequest<'a> {
     pub amount: Option<Str<'a>>,
     /// The recharge card's PIN, 8 to 32 digits; required for a recharge card.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = Password, pattern = "^[0-9]{8,32}$")]
+    #[schema(value_type = Option<String>, format = Password, pattern = "^([0-9][ -]?){8,32}$")]
     pub card_pin: Option<Secret<'a>>,
     /// The payment password; required for a bank card.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -178,7 +178,7 @@ pub struct BindCardRequest<'a> {
     pub bank: Str<'a>,
     /// Card number: 13 to 19 digits, including the check digit.
     #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{13,19}$", example = "4111111111111111")]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^([0-9][ -]?){13,19}$", example = "4111111111111111")]
     pub card_number: Secret<'a>,
 }
 
@@ -564,7 +564,7 @@ pub struct ConfirmBindingRequest<'a> {
     pub msisdn: Str<'a>,
     /// The six-digit code from the SMS.
     #[serde(borrow)]
-    #[schema(value_type = String, required = true, pattern = "^[0-9]{6}$", example = "042042")]
+    #[schema(value_type = String, required = true, pattern = "^([0-9][ -]?){6}$", example = "042042")]
     pub code: Secret<'a>,
     /// Six digits: the subscriber's payment password, or a new one if there is none yet.
     #[serde(borrow)]

@@ -175,7 +175,7 @@ pub struct OrderByCodeRequest<'a> {
     pub quantity: u32,
     /// The buyer's payment code: 18 digits, of which the last is a check digit.
     #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{18}$", example = "514401234567890124")]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^([0-9][ -]?){18}$", example = "514401234567890124")]
     pub payment_code: Secret<'a>,
     /// The province where the machine is. Defaults to the province of the receiving node.
     #[serde(default, skip_serializing_if = "Option::is_none")]

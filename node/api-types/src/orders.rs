@@ -120,7 +120,7 @@ pub struct ConfirmOrderRequest<'a> {
     pub order_id: Option<Str<'a>>,
     /// The six-digit code sent by SMS.
     #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^([0-9][ -]?){6}$")]
     pub code: Secret<'a>,
     /// `agree` or `refuse`.
     #[serde(borrow)]

@@ -9,8 +9,8 @@ use crate::strings::Secret;
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SignIn<'a> {
-    /// The user name.
-    #[schema(pattern = "^[a-z0-9_-]{1,32}$", example = "mei")]
+    /// The user name, in any case.
+    #[schema(pattern = "^[A-Za-z0-9_-]{1,32}$", example = "mei")]
     pub name: String,
     /// The password.
     #[serde(borrow)]

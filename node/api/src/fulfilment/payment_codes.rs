@@ -79,7 +79,7 @@ pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Hand
     let order = OrderByCode {
         product: field::id::<ProductId>("product_id", input.product_id.as_str())?,
         quantity: field::within("quantity", input.quantity, 1..=QUANTITY_MAX)?,
-        code: CodeDigits::parse(input.payment_code.reveal()).ok_or_else(malformed)?,
+        code: CodeDigits::parse(&field::ungrouped(input.payment_code.reveal())).ok_or_else(malformed)?,
         location: (input.location.as_ref())
             .map_or(Ok(api.here()), |province| field::province("location", province.as_str()))?,
     };

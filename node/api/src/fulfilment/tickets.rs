@@ -101,12 +101,13 @@ pub(crate) async fn check(State(api): State<ApiState>, call: ApiRequest) -> Hand
     let input: CheckTicketRequest<'_> = call.json()?;
     // Only the province that sold the ticket can verify its signature.
     let unsigned = || Problem::refused(Refusal::TicketNotFound);
-    let named = TicketSigner::order_named(input.code.as_str()).ok_or_else(unsigned)?;
+    let code = field::ungrouped(input.code.as_str());
+    let named = TicketSigner::order_named(&code).ok_or_else(unsigned)?;
     let province = named.province().ok_or_else(unsigned)?;
     if let Some(owner) = api.remote_province(Some(province)) {
         return api.forward(&call, owner).await;
     }
-    let ticket = api.ticket_signer()?.read(input.code.as_str()).ok_or_else(unsigned)?;
+    let ticket = api.ticket_signer()?.read(&code).ok_or_else(unsigned)?;
     let id = call.request_id(key, &input);
     let command = Command::CheckTicket(command::CheckTicket { ticket, gate: id.key });
     let reply = api.propose(CallerRequest::new(call.caller.clone(), id).about(named.bits()), command).await?;

@@ -331,7 +331,7 @@ pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> Ha
     let key = call.key()?;
     let input: ConfirmBindingRequest<'_> = call.json()?;
     let limit = |name, text: &Option<Str<'_>>| text.as_ref().map(|text| amount(name, text.as_str())).transpose();
-    let code = digits("code", input.code.reveal(), 6..=6)?.parse().expect("six digits are a number");
+    let code = digits("code", &field::ungrouped(input.code.reveal()), 6..=6)?.parse().expect("six digits are a number");
     let confirm = ConfirmBinding {
         msisdn: field::msisdn("msisdn", input.msisdn.as_str())?,
         code,

@@ -76,7 +76,8 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
     let msisdn = field::msisdn("msisdn", input.msisdn.as_str())?;
     let bank = digits("bank", input.bank.as_str(), 8..=11)?.to_owned();
     let malformed = || Problem::field(ErrorCode::InvalidValue, "card_number", "not a valid card number");
-    let number = Pan::new(input.card_number.reveal()).filter(Pan::is_luhn_valid).ok_or_else(malformed)?;
+    let number =
+        Pan::new(&field::ungrouped(input.card_number.reveal())).filter(Pan::is_luhn_valid).ok_or_else(malformed)?;
     api.check_number(&call, msisdn)?;
     api.admit(call.source(), msisdn.number())?;
     if let Some(owner) = api.remote_home(msisdn)? {

@@ -4,6 +4,7 @@
 use mpss_api_types::TopUpRequest;
 use mpss_domain::AccountId;
 use mpss_domain::base::ids::IssuedId;
+use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem};
 use mpss_secrets::card_cipher::CardPin;
 
@@ -19,7 +20,7 @@ pub(crate) fn card_of(input: &TopUpRequest<'_>) -> Result<CardPin, Problem> {
     let pin = required_field("card_pin", input.card_pin.as_ref(), BY_RECHARGE_CARD)?;
     let malformed =
         || Problem::field(ErrorCode::InvalidValue, "card_pin", "the PIN of a recharge card has 8 to 32 digits");
-    CardPin::parse_recharge(pin.reveal()).ok_or_else(malformed)
+    CardPin::parse_recharge(&field::ungrouped(pin.reveal())).ok_or_else(malformed)
 }
 
 /// Accepts a top-up by recharge card. The result is sent by SMS and can be queried.

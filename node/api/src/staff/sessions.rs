@@ -88,7 +88,7 @@ async fn show(call: ApiRequest) -> HandlerResult {
 async fn sign_in(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.key()?;
     let body: SignIn<'_> = call.json()?;
-    let name = super::name("name", &body.name)?;
+    let name = super::name("name", &body.name.to_ascii_lowercase())?;
     let address = call
         .parts
         .extensions
@@ -96,9 +96,14 @@ async fn sign_in(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
         .map(|from| from.0.to_string())
         .unwrap_or_default();
     let reply = api
-        .sign_in_staff(name, body.password.reveal(), body.code.reveal(), &address, call.parts.extensions.get())
+        // The enrolment page trims the password too.
+        .sign_in_staff(name, body.password.reveal().trim(), body.code.reveal(), &address, call.parts.extensions.get())
         .await?;
-    Ok(response::changed(StatusCode::OK, &NewSession::of(&api, SessionHolder::User(body.name, reply.index)), &reply))
+    Ok(response::changed(
+        StatusCode::OK,
+        &NewSession::of(&api, SessionHolder::User(name.to_string(), reply.index)),
+        &reply,
+    ))
 }
 
 /// Revoke all sessions of the caller on all nodes.

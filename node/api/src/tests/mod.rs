@@ -61,6 +61,7 @@ mod sp_admission;
 mod sp_batches;
 mod storage;
 mod tickets;
+mod typed_values;
 mod upp;
 
 /// The API of a province with one replica, and the fake provinces to which it forwards.

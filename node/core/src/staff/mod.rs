@@ -5,7 +5,7 @@ use std::sync::Arc;
 use mpss_domain::command::{Enrol, SignIn};
 use mpss_domain::staff::sign_in::SignInResult;
 use mpss_domain::staff::{Actor, Factors, Name, Principal, SecretDigest};
-use mpss_domain::{Command, LogTime, Refusal, Reply, State};
+use mpss_domain::{Command, LogTime, Refusal, Reply, State, without_grouping};
 use mpss_runtime::real::handshake::Client;
 use mpss_secrets::long_password;
 use mpss_secrets::staff_keys::{StaffKeys, digest, draw, totp_step};
@@ -82,7 +82,10 @@ impl StaffAuth {
     #[must_use]
     pub fn is_approver_code(&self, invitation: &str, code: &str) -> bool {
         !invitation.starts_with(NEEDS_APPROVER)
-            || is_same(self.approver_code(&digest(invitation)).as_bytes(), code.to_ascii_lowercase().as_bytes())
+            || is_same(
+                self.approver_code(&digest(invitation)).as_bytes(),
+                without_grouping(code).to_ascii_lowercase().as_bytes(),
+            )
     }
 
     /// Checks an invitation without consuming it.
@@ -143,6 +146,9 @@ impl StaffAuth {
             .ok()
             .and_then(|text| text.split_once(' '))
             .unwrap_or((long_password::DUMMY_HASH, ""));
+        // Authenticator apps show a code in groups.
+        let code = Zeroizing::new(without_grouping(code));
+        let code = code.as_str();
         let (password, hash) = (Zeroizing::new(password.to_owned()), hash.to_owned());
         let check = match self.hashed(move || long_password::verify(&password, &hash)).await? {
             false => SignInResult::Wrong,

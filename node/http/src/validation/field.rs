@@ -5,9 +5,10 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 
 use mpss_domain::base::time::IdError;
-use mpss_domain::{AccountKind, LogTime, Msisdn, ProvinceId};
+use mpss_domain::{AccountKind, LogTime, Msisdn, ProvinceId, half_width, without_grouping};
 use mpss_secrets::password::PaymentPassword;
 use serde::{Serialize, Serializer};
+use zeroize::Zeroizing;
 
 use crate::{ErrorCode, Problem};
 
@@ -44,10 +45,19 @@ pub fn password(field: &'static str, text: &str) -> Result<PaymentPassword, Prob
         .ok_or_else(|| Problem::field(ErrorCode::InvalidPassword, field, "a payment password has six digits"))
 }
 
-/// Validates a bank account number of 8 to 32 digits. The error never echoes the input.
-pub fn bank_account<'a>(field: &'static str, text: &'a str) -> Result<&'a str, Problem> {
-    if (8..=32).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit()) {
-        Ok(text)
+/// Removes the grouping from a code or number that a person has copied from a card, a screen or a letter.
+#[must_use]
+pub fn ungrouped(text: &str) -> Zeroizing<String> {
+    Zeroizing::new(without_grouping(text))
+}
+
+/// Parses a bank account number of 8 to 32 digits, which may be grouped. The error never echoes the input.
+pub fn bank_account(field: &'static str, text: &str) -> Result<Zeroizing<String>, Problem> {
+    // An account number has no check digit, so the `.00` of a spreadsheet would make it another valid number.
+    let has_point = text.chars().any(|character| half_width(character) == '.');
+    let digits = ungrouped(text);
+    if !has_point && (8..=32).contains(&digits.len()) && digits.bytes().all(|byte| byte.is_ascii_digit()) {
+        Ok(digits)
     } else {
         Err(Problem::field(ErrorCode::InvalidValue, field, "an account number has 8 to 32 digits"))
     }
@@ -143,6 +153,16 @@ mod tests {
             assert!(text.is_empty() || !format!("{problem:?}").contains(text), "{text}");
         }
         assert!(password("payment_password", "000000").is_ok());
+    }
+
+    #[test]
+    fn bank_account_may_be_grouped_but_has_no_decimals() {
+        for text in ["6222 0202 0011", "6222-0202-0011\n", "\u{202d}６２２２\u{a0}0202\u{3000}0011"] {
+            assert_eq!(bank_account("number", text).expect(text).as_str(), "622202020011");
+        }
+        for text in ["622202020011.00", "6.22202E+11", "6222 020", "6222 **** 0011"] {
+            assert_eq!(rejection(bank_account("number", text)), ("invalid_value", "number".into()), "{text}");
+        }
     }
 
     #[test]

@@ -58,8 +58,8 @@ pub(super) async fn submit(client: Option<Extension<Client>>, request: PageReque
     let Ok(name) = form.get("name").to_ascii_lowercase().parse::<Name>() else {
         return render(&request, Some(&ApiProblem::from(RequestError::refused(Refusal::SignInRefused))));
     };
-    let code = mpss_domain::without_grouping(form.get("one_time_code"));
-    let result = api.sign_in_staff(name, form.get("password"), &code, &request.address, client.as_deref()).await;
+    let code = form.get("one_time_code");
+    let result = api.sign_in_staff(name, form.get("password"), code, &request.address, client.as_deref()).await;
     start_session(request, result.map(|reply| (name, reply)))
 }
 

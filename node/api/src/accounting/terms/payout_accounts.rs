@@ -75,6 +75,7 @@ async fn set_of(api: &ApiState, call: &ApiRequest, counterparty: Counterparty) -
     let name = request.name.as_deref().map(|name| text::text("name", name, text::NAME_CHARS_MAX)).transpose()?;
     let bank = text::text("bank", &request.bank, text::NAME_CHARS_MAX)?;
     let number = field::bank_account("number", request.number.reveal())?;
+    let number = number.as_str();
     let vault = api.card_cipher()?;
     // The keyed digest stands in for the account number, so that a repeated request is recognized.
     let content = (&request, vault.digest([counterparty.to_string().as_str(), number]));

@@ -71,7 +71,7 @@ pub(crate) struct ApplicationRequest<'a> {
     settlement_bank: Str<'a>,
     /// The settlement account number: 8 to 32 digits. Only its reviewer sees more than the last four.
     #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{8,32}$", example = "440100012345")]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^([0-9][ -]?){8,32}$", example = "440100012345")]
     settlement_account: Secret<'a>,
 }
 
@@ -152,6 +152,7 @@ pub(crate) async fn submit(State(api): State<ApiState>, call: ApiRequest) -> Han
     let documents = input.documents.iter().map(validate_document).collect::<Result<Vec<_>, _>>()?;
     let bank = text::text("settlement_bank", input.settlement_bank.as_str(), text::NAME_CHARS_MAX)?;
     let account = field::bank_account("settlement_account", input.settlement_account.reveal())?;
+    let account = account.as_str();
     let cipher = api.card_cipher()?;
     let number: EncryptedBankAccount = cipher.encrypt_bank_account(&name, account, &*api.context.env.random);
     // The request id covers a keyed digest, because the account number must not be stored in plaintext.
