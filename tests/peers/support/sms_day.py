@@ -132,6 +132,8 @@ class Subscriber:
         if kind == 0:
             self.send_sms(f"DJ {PASSWORD}")
             self.status("frozen")
+            # SMPP has no id for an inbound SMS, so a freeze that is redelivered after the unfreeze would run again.
+            until("the freeze is acknowledged", TIMEOUT, lambda: self.msisdn not in self.cluster.gateway.state().get("mayRedeliver", []))
             self.send_sms(f"jd　{PASSWORD}")
             self.status("active")
             self.expect_sms("frozen", "unfrozen")

@@ -218,6 +218,7 @@ function snapshot() {
   }
   return {
     counts, states, undelivered, bound: bound.length, sources: [...sources], inbound: inbound.length,
+    mayRedeliver: inbound.filter((one) => !one.settled).map((one) => one.from),
     inboundPending: inbound.filter((one) => !one.done).length, handsets: Object.fromEntries(handsets),
     withoutReceiptRequest: [...messages.values()].filter((message) => message.registeredDelivery !== 1).length,
     validityHours: [...new Set([...messages.values()].map((message) => message.validityHours))],
@@ -230,7 +231,7 @@ function receiveInbound(one) {
   const pdu = { source_addr: COUNTRY + one.from, destination_addr: source, esm_class: 0, short_message: one.text };
   // ASCII text uses the default alphabet, other text UCS2.
   pdu.data_coding = /^[\x20-\x7e]*$/.test(one.text) ? 0 : 8;
-  deliver(pdu, (again) => { entry.done = true; if (again) counts.inboundAgain += 1; });
+  deliver(pdu, (again) => { entry.done = true; entry.settled = !again; if (again) counts.inboundAgain += 1; });
 }
 
 const control = http.createServer((request, response) => {
