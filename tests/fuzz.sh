@@ -27,11 +27,14 @@ decoders=("$@")
 work="$(mktemp -d -t mpss-fuzz-XXXXXX)"
 failed=()
 for decoder in "${decoders[@]}"; do
-    mkdir -p "$work/$decoder/corpus" "$work/$decoder/found"
+    corpus="$work/$decoder/corpus"
+    mkdir -p "$corpus" "$work/$decoder/found"
+    # These run a whole node and cover hundreds of handlers.
+    case $decoder in api_request | portal_request) factor=6 ;; *) factor=1 ;; esac
     log="$work/$decoder/log"
-    if MPSS_FUZZ_TARGET="$decoder" "$target_dir/$host/$directory/mpss-fuzz" \
-        "$work/$decoder/corpus" "tests/seeds/$decoder" \
-        -max_total_time="$seconds" -timeout=10 -rss_limit_mb=2048 -max_len=65536 -print_final_stats=1 \
+    if MPSS_FUZZ_TARGET="$decoder" MPSS_FUZZ_CORPUS="$corpus" TMPDIR="$work/$decoder" \
+        "$target_dir/$host/$directory/mpss-fuzz" "$corpus" \
+        -max_total_time="$((seconds * factor))" -timeout=10 -rss_limit_mb=2048 -max_len=65536 -print_final_stats=1 \
         -artifact_prefix="$work/$decoder/found/" >"$log" 2>&1; then
         runs="$(sed -n 's/^stat::number_of_executed_units: //p' "$log")"
         covered="$(grep -o 'cov: [0-9]*' "$log" | tail -1)"

@@ -61,13 +61,7 @@ mod versions;
 #[cfg(test)]
 mod golden;
 
-/// Decoders of all disk and wire formats, for fuzzing. No input may cause a panic.
-pub mod fuzz {
-    pub use crate::codec::{CodecError, decode_batch as batch};
-    pub use crate::log::recovery::fuzz_segment as segment;
-    pub use crate::network::wire::{fuzz_request as request, fuzz_response as response};
-    pub use crate::snapshot::head::fuzz_head as snapshot_head;
-}
+pub mod fuzz;
 
 pub use apply_observer::{AppliedEntry, ApplyObserver};
 pub use contact::Contact;

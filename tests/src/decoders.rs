@@ -8,6 +8,17 @@ use mpss_routing::{plan_file, wire};
 
 use crate::seeded::SeededRng;
 
+mod files;
+mod node;
+mod request_seeds;
+mod signed;
+
+pub use node::stop_node;
+
+/// The name and content of an input. It must be rejected if the name begins with `bad`, may be rejected if it begins
+/// with `any`, and must otherwise be accepted.
+pub type Seed = (String, Vec<u8>);
+
 /// A fuzz target.
 #[derive(Debug, Clone, Copy)]
 pub struct Decoder {
@@ -15,25 +26,92 @@ pub struct Decoder {
     pub name: &'static str,
     /// Returns `true` if the input was decoded. Panics if a decoded value does not survive a round trip.
     pub decode: fn(&[u8]) -> bool,
+    /// Number of mutated inputs in an ordinary test run.
+    pub rounds: usize,
+    /// Returns the seeds that are derived from the code or its golden files, and so follow their changes.
+    derived_seeds: fn() -> Vec<Seed>,
+}
+
+impl Decoder {
+    const fn new(name: &'static str, decode: fn(&[u8]) -> bool) -> Self {
+        Self { name, decode, rounds: 4_000, derived_seeds: Vec::new }
+    }
+
+    const fn with_rounds(self, rounds: usize) -> Self {
+        Self { rounds, ..self }
+    }
+
+    const fn with_seeds(self, derived_seeds: fn() -> Vec<Seed>) -> Self {
+        Self { derived_seeds, ..self }
+    }
+
+    /// Returns the committed and the derived seeds. Those that may be rejected come last, because they may change what
+    /// a node accepts.
+    ///
+    /// # Panics
+    /// Panics if they cannot be read.
+    #[must_use]
+    pub fn seeds(&self) -> Vec<Seed> {
+        let mut seeds = [files_in(&seed_dir(self.name)), (self.derived_seeds)()].concat();
+        seeds.sort_by_key(|(name, _)| name.starts_with("any"));
+        seeds
+    }
 }
 
 /// All fuzz targets.
 pub const ALL: &[Decoder] = &[
-    Decoder { name: "number_plan", decode: number_plan },
-    Decoder { name: "portability", decode: portability },
-    Decoder { name: "peer_messages", decode: peer_messages },
-    Decoder { name: "settings", decode: settings },
-    Decoder { name: "log_batch", decode: log_batch },
-    Decoder { name: "log_segment", decode: log_segment },
-    Decoder { name: "replica_request", decode: mpss_cluster::fuzz::request },
-    Decoder { name: "replica_response", decode: mpss_cluster::fuzz::response },
-    Decoder { name: "iso8583", decode: mpss_gateways::bank::iso8583::fuzz::decodes },
-    Decoder { name: "message_signature", decode: mpss_secrets::message_signature::fuzz::decodes },
-    Decoder { name: "isag_message", decode: mpss_channels::isag::fuzz::accepts },
-    Decoder { name: "smpp", decode: mpss_gateways::smpp::fuzz::decodes },
-    Decoder { name: "sms_command", decode: mpss_core::sms::is_command },
-    Decoder { name: "snapshot_head", decode: mpss_cluster::fuzz::snapshot_head },
+    Decoder::new("number_plan", number_plan),
+    Decoder::new("portability", portability),
+    Decoder::new("peer_messages", peer_messages),
+    Decoder::new("settings", settings),
+    Decoder::new("log_batch", log_batch),
+    Decoder::new("log_segment", log_segment),
+    Decoder::new("replica_request", mpss_cluster::fuzz::request),
+    Decoder::new("replica_response", mpss_cluster::fuzz::response),
+    Decoder::new("iso8583", mpss_gateways::bank::iso8583::fuzz::decodes),
+    Decoder::new("message_signature", mpss_secrets::message_signature::fuzz::decodes),
+    Decoder::new("isag_message", mpss_channels::isag::fuzz::accepts),
+    Decoder::new("smpp", mpss_gateways::smpp::fuzz::decodes),
+    Decoder::new("sms_command", mpss_core::sms::is_command),
+    Decoder::new("snapshot_head", mpss_cluster::fuzz::snapshot_head),
+    Decoder::new("snapshot_state", mpss_cluster::fuzz::snapshot_state).with_rounds(200).with_seeds(files::state_seeds),
+    Decoder::new("metadata", mpss_cluster::fuzz::metadata).with_seeds(files::metadata_seeds),
+    Decoder::new("journal", files::journal).with_seeds(files::journal_seeds),
+    Decoder::new("replica_frame", replica_frame).with_rounds(200).with_seeds(replica_frame_seeds),
+    Decoder::new("canonical_file", files::canonical)
+        .with_rounds(100)
+        .with_seeds(|| files::golden(&["canonical", "custody"])),
+    Decoder::new("table_file", files::table).with_rounds(100).with_seeds(|| files::golden(&files::TABLES)),
+    Decoder::new("camt053", files::camt053).with_rounds(100).with_seeds(|| files::golden(&["camt053"])),
+    Decoder::new("mt940", files::mt940).with_rounds(100).with_seeds(|| files::golden(&["mt940"])),
+    Decoder::new("layout", files::layout).with_rounds(50).with_seeds(files::layout_seeds),
+    Decoder::new("cdr_receipt", files::cdr_receipt),
+    Decoder::new("spreadsheet", files::spreadsheet).with_rounds(100),
+    Decoder::new("x509", signed::x509).with_rounds(200),
+    Decoder::new("close_certificate", signed::close_certificate).with_rounds(100).with_seeds(signed::close_seeds),
+    Decoder::new("audit_export", signed::audit_export).with_rounds(100).with_seeds(signed::audit_seeds),
+    Decoder::new("partner_response", mpss_gateways::fuzz::is_response).with_rounds(500),
+    Decoder::new("province_response", mpss_core::fuzz::is_response).with_rounds(500),
+    Decoder::new("api_request", node::api_request).with_rounds(100).with_seeds(request_seeds::of_api),
+    Decoder::new("portal_request", node::portal_request).with_rounds(50).with_seeds(request_seeds::of_portal),
+    Decoder::new("peer_request", node::peer_request).with_rounds(100),
 ];
+
+/// Returns the decoder that `MPSS_FUZZ_TARGET` names, and writes its seeds to `MPSS_FUZZ_CORPUS` if that is set.
+///
+/// # Panics
+/// Panics if there is no such decoder, or a seed cannot be written.
+#[must_use]
+pub fn from_environment() -> fn(&[u8]) -> bool {
+    let name = std::env::var("MPSS_FUZZ_TARGET").expect("MPSS_FUZZ_TARGET names a decoder");
+    let decoder = by_name(&name).unwrap_or_else(|| panic!("there is no decoder {name:?}"));
+    if let Some(corpus) = std::env::var_os("MPSS_FUZZ_CORPUS") {
+        for (number, (_, bytes)) in decoder.seeds().into_iter().enumerate() {
+            std::fs::write(Path::new(&corpus).join(format!("seed-{number}")), bytes).expect("a writable corpus");
+        }
+    }
+    decoder.decode
+}
 
 /// Returns the decoder with this name.
 #[must_use]
@@ -47,14 +125,9 @@ pub fn seed_dir(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("seeds").join(name)
 }
 
-/// Returns all seeds of a decoder, sorted by file name.
-///
-/// # Panics
-/// Panics if they cannot be read.
-#[must_use]
-pub fn seeds(name: &str) -> Vec<(String, Vec<u8>)> {
-    let dir = seed_dir(name);
-    let entries = std::fs::read_dir(&dir).unwrap_or_else(|error| panic!("{}: {error}", dir.display()));
+/// Returns the files of a directory, sorted by name.
+fn files_in(dir: &Path) -> Vec<Seed> {
+    let entries = std::fs::read_dir(dir).unwrap_or_else(|error| panic!("{}: {error}", dir.display()));
     let mut seeds: Vec<_> = entries
         .map(|entry| {
             let path = entry.expect("a readable directory").path();
@@ -144,6 +217,14 @@ fn peer_messages(bytes: &[u8]) -> bool {
         assert_eq!(wire::refusal_from_wire(number, detail.as_deref()), Some(refusal));
     }
     understood.contains(&true)
+}
+
+fn replica_frame(bytes: &[u8]) -> bool {
+    mpss_runtime::real::tcp::unframed(bytes.into()).is_ok()
+}
+
+fn replica_frame_seeds() -> Vec<Seed> {
+    vec![("request".to_owned(), mpss_runtime::real::tcp::framed(&"payload".into()).to_vec())]
 }
 
 fn log_batch(bytes: &[u8]) -> bool {

@@ -16,7 +16,7 @@ use crate::stored::{Identity, LogIdRow};
 
 /// Contents of the file `manifest`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Manifest {
+pub(crate) struct Manifest {
     pub(super) identity: Identity,
     /// The journal offset of each snapshot, by its last entry.
     pub(super) snapshots: BTreeMap<LogIdRow, u64>,

@@ -12,7 +12,7 @@ mod error;
 mod files;
 pub(crate) mod inspection;
 mod journal_sum;
-mod manifest;
+pub(crate) mod manifest;
 #[cfg(feature = "mutants")]
 pub mod mutant;
 pub(crate) mod position;

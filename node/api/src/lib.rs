@@ -57,6 +57,7 @@ mod tests;
 
 pub use access::{Listener, development, with_browser_headers};
 pub use api_state::{HttpOptions, MetricsText};
+pub use docs::sample::examples;
 pub use in_process_client::{ApiProblem, InProcessClient};
 pub use node::leader::TO_LEADER;
 pub use staff::approvals::{ApprovalChange, ApprovalPosting, ApprovalResponse};

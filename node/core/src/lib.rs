@@ -17,6 +17,7 @@ pub mod context;
 pub mod effect_worker;
 pub mod env;
 pub mod external;
+pub mod fuzz;
 pub mod home;
 pub mod home_keys;
 pub mod isag_sps;

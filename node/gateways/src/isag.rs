@@ -130,7 +130,7 @@ fn write_webhook(xml: &mut XmlWriter, webhook: &Webhook) {
 }
 
 /// Parses the SP's response. Entries without an order id or a result are skipped.
-fn parse_response(bytes: &[u8]) -> Result<Vec<WebhookResult>, NoResponse> {
+pub(crate) fn parse_response(bytes: &[u8]) -> Result<Vec<WebhookResult>, NoResponse> {
     let body = Envelope::read(bytes).map_err(NoResponse::SoapError)?.body;
     if body.name != format!("{NOTIFY}Response") {
         return Err(NoResponse::SoapError(crate::soap::SoapError::Shape("not a response to a delivery notification")));

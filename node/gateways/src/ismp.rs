@@ -186,7 +186,7 @@ fn call_of(request: &RailRequest) -> IsmpCall {
     }
 }
 
-fn interpret(response: IsmpCallResult, step: CallStep) -> CallResult {
+pub(crate) fn interpret(response: IsmpCallResult, step: CallStep) -> CallResult {
     match response {
         IsmpCallResult::Approved { reference } => CallResult::Approved { reference },
         // There is no reservation to cancel, which counts as success.

@@ -12,6 +12,7 @@ use serde::de::DeserializeOwned;
 
 pub mod bank;
 pub mod cdr_push;
+pub mod fuzz;
 pub mod isag;
 pub mod isag_sms;
 pub mod isag_sps;

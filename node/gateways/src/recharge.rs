@@ -208,7 +208,7 @@ impl RechargeRail {
     }
 }
 
-fn interpret(response: RechargeResponse, step: CallStep) -> CallResult {
+pub(crate) fn interpret(response: RechargeResponse, step: CallStep) -> CallResult {
     match response {
         RechargeResponse::Approved { reference, amount_fen } => match amount_fen {
             Some(fen) if step == CallStep::Hold => CallResult::CardValue { reference, amount: Money::fen(fen) },

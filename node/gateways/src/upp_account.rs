@@ -193,7 +193,7 @@ fn call_of(request: &RailRequest) -> UppCall {
     }
 }
 
-fn interpret(response: UppCallResult, step: CallStep) -> CallResult {
+pub(crate) fn interpret(response: UppCallResult, step: CallStep) -> CallResult {
     match response {
         UppCallResult::Approved { reference } => CallResult::Approved { reference },
         // There is no reservation to release, which counts as success.

@@ -44,6 +44,7 @@ pub use arguments::{
     RootArguments, ServeArguments, StatusArguments, Subcommand, VerifyArguments, VerifyCloseArguments,
     VerifyDirectoriesArguments,
 };
+pub use audit::verify::verify as verify_audit_export;
 pub use books::TrialBalance;
 pub use client_runtime::client_runtime;
 pub use exit::{Exit, Failure, error_chain};

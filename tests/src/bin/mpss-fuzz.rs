@@ -1,16 +1,11 @@
-//! libFuzzer over one decoder, named by `MPSS_FUZZ_TARGET`; started by `fuzz.sh`.
+//! libFuzzer over one decoder; started by `fuzz.sh`. Only that script compiles this file, so it contains no logic.
 
 #![no_main]
 
 use std::sync::LazyLock;
 
-use mpss_tests::decoders::{self, Decoder};
+static DECODE: LazyLock<fn(&[u8]) -> bool> = LazyLock::new(mpss_tests::decoders::from_environment);
 
-static TARGET: LazyLock<&Decoder> = LazyLock::new(|| {
-    let name = std::env::var("MPSS_FUZZ_TARGET").expect("MPSS_FUZZ_TARGET names a decoder");
-    decoders::by_name(&name).unwrap_or_else(|| panic!("there is no decoder {name:?}"))
-});
-
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
-    (TARGET.understands)(bytes);
+libfuzzer_sys::fuzz_target!(init: { LazyLock::force(&DECODE); }, |bytes: &[u8]| {
+    (*DECODE)(bytes);
 });

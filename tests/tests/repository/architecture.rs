@@ -54,7 +54,7 @@ const MAY_USE: &[(&str, &str)] = &[
     ),
     (
         "tests",
-        "domain runtime config routing cluster secrets api-types gateways formats simulators core http channels api simulations",
+        "domain runtime config routing cluster secrets api-types gateways formats simulators core http channels api portal tls node test-province simulations",
     ),
 ];
 

@@ -6,9 +6,6 @@
 use mpss_tests::decoders::{self, Decoder};
 use mpss_tests::seeded::SeededRng;
 
-/// Number of mutated and random inputs per decoder.
-const ROUNDS: usize = 4_000;
-
 fn read(decoder: &Decoder, bytes: &[u8], origin: &str) -> bool {
     std::panic::catch_unwind(|| (decoder.decode)(bytes))
         .unwrap_or_else(|_| panic!("{} panics on {origin}: {:?}", decoder.name, String::from_utf8_lossy(bytes)))
@@ -17,13 +14,20 @@ fn read(decoder: &Decoder, bytes: &[u8], origin: &str) -> bool {
 #[test]
 fn every_decoder_has_valid_and_invalid_seeds() {
     for decoder in decoders::ALL {
-        let seeds = decoders::seeds(decoder.name);
+        let seeds = decoder.seeds();
         for (name, bytes) in &seeds {
             let understood = read(decoder, bytes, name);
             // A seed's name gives the expected result, so that a decoder that rejects everything fails the test.
-            assert_eq!(understood, !name.starts_with("bad"), "{}/{name}", decoder.name);
+            if !name.starts_with("any") {
+                assert_eq!(understood, !name.starts_with("bad"), "{}/{name}", decoder.name);
+            }
         }
-        assert!(seeds.iter().any(|(name, _)| !name.starts_with("bad")), "{} has no valid seed", decoder.name);
+        decoders::stop_node();
+        assert!(
+            seeds.iter().any(|(name, _)| !name.starts_with("bad") && !name.starts_with("any")),
+            "{} has no valid seed",
+            decoder.name
+        );
         assert!(seeds.iter().any(|(name, _)| name.starts_with("bad")), "{} has no bad seed", decoder.name);
     }
 }
@@ -42,9 +46,9 @@ fn mutated_and_random_inputs_never_panic() {
     let seeded = SeededRng::from_environment();
     for decoder in decoders::ALL {
         let mut seeded = seeded.fork(decoder.name);
-        let seeds = decoders::seeds(decoder.name);
+        let seeds = decoder.seeds();
         let (mut understood, mut refused) = (0, 0);
-        for _ in 0..ROUNDS {
+        for _ in 0..decoder.rounds {
             let bytes = if seeded.one_in(8) {
                 seeded.bytes(512)
             } else {
@@ -53,6 +57,7 @@ fn mutated_and_random_inputs_never_panic() {
             };
             if read(decoder, &bytes, "damage") { understood += 1 } else { refused += 1 }
         }
+        decoders::stop_node();
         eprintln!("{:20} {understood} understood, {refused} refused", decoder.name);
         assert!(refused > 0, "{} refuses nothing", decoder.name);
     }

@@ -1,4 +1,4 @@
-//! Checks that span the whole repository and start no node: the architecture rules, the decoder corpus and the
+//! Checks that span the whole repository and start no server: the architecture rules, the decoder corpus and the
 //! `ship` profile.
 
 mod architecture;

@@ -15,7 +15,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 mod reference;
-mod sample;
+pub(crate) mod sample;
 
 use crate::access::{Route, route};
 use crate::api_state::ApiState;

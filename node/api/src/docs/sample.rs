@@ -14,6 +14,12 @@ pub(super) enum Kind {
     Response,
 }
 
+/// Returns two examples of a schema of the OpenAPI `document`: without and with its optional fields.
+#[must_use]
+pub fn examples(document: &Value, schema: &Value) -> [Value; 2] {
+    [Kind::Request, Kind::Response].map(|kind| of(document, schema, kind, 0))
+}
+
 /// Returns an example value of `schema`.
 pub(super) fn of(document: &Value, schema: &Value, sample: Kind, depth: u8) -> Value {
     if let Some(example) = schema.get("example") {

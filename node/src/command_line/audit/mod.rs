@@ -22,7 +22,7 @@ use super::arguments::staff::{AuditSubcommand, OperatorArguments};
 use super::staff::{OperatorClient, settings_of};
 use super::{Failure, Printer};
 
-mod verify;
+pub(super) mod verify;
 
 pub(super) fn run(
     operator: &OperatorArguments,

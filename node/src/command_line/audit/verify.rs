@@ -10,7 +10,7 @@ use mpss_domain::audit::tree::{Hash, Tree, leaf};
 use mpss_secrets::checkpoint::{Head, VerifierKey};
 
 /// Returns a summary of a valid export, or its first fault.
-pub(super) fn verify(dir: &Path, trusted: &[VerifierKey]) -> Result<String, String> {
+pub fn verify(dir: &Path, trusted: &[VerifierKey]) -> Result<String, String> {
     let unreadable = |name: &str, error: std::io::Error| format!("{}: {error}", dir.join(name).display());
     let read = |name| std::fs::read_to_string(dir.join(name)).map_err(|error| unreadable(name, error));
     let note = read("checkpoints")?;
@@ -76,5 +76,7 @@ fn proof(text: &str) -> Option<(Tree, Vec<Hash>)> {
     let mut lines = text.lines();
     let mut fields = lines.next()?.split(' ');
     let before = Tree::resume(fields.next()?.parse().ok()?, fields.map(hash).collect::<Option<_>>()?)?;
-    Some((before, lines.map(hash).collect::<Option<Vec<_>>>().filter(|leaves| !leaves.is_empty())?))
+    let leaves = lines.map(hash).collect::<Option<Vec<_>>>().filter(|leaves| !leaves.is_empty())?;
+    before.size().checked_add(leaves.len() as u64 + 1)?;
+    Some((before, leaves))
 }

@@ -59,7 +59,7 @@ pub struct BucketEntries {
 
 /// The fields of a clearing entry that its digest covers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Event {
+pub(crate) struct Event {
     pub(super) kind: ClearingKind,
     pub(super) id: AnyId,
     pub(super) amount: Money,
@@ -67,7 +67,7 @@ pub(super) struct Event {
 
 impl Event {
     /// Parses an element of [`BucketEntries::lines`].
-    pub(super) fn parse(text: &str) -> Option<Self> {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
         use ClearingKind::{Prize, Purchase, Refund, Reversal, Transfer};
         let mut fields = text.splitn(3, '|');
         let kind = ClearingKind::from_name(fields.next()?)?;

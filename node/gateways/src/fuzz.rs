@@ -1,0 +1,21 @@
+//! Fuzzing entry point for the HTTP responses of SPs and payment rails.
+
+use mpss_domain::rails::call::CallStep;
+
+use crate::{isag, ismp, parse_json, recharge, sp, upp_account};
+
+/// Parses `bytes` as the response of each system. Returns `true` if one of them may send it.
+#[must_use]
+pub fn is_response(bytes: &[u8]) -> bool {
+    let mut is_valid = isag::parse_response(bytes).is_ok()
+        | parse_json::<Vec<sp::WebhookResult>>(bytes).is_ok()
+        | parse_json::<sp::BillResponse>(bytes).is_ok()
+        | parse_json::<ismp::IsmpLine>(bytes).is_ok()
+        | parse_json::<upp_account::UppAccount>(bytes).is_ok();
+    for step in [CallStep::Hold, CallStep::Debit, CallStep::Capture, CallStep::Undo] {
+        is_valid |= parse_json(bytes).map(|response| ismp::interpret(response, step)).is_ok()
+            | parse_json(bytes).map(|response| recharge::interpret(response, step)).is_ok()
+            | parse_json(bytes).map(|response| upp_account::interpret(response, step)).is_ok();
+    }
+    is_valid
+}
