@@ -240,7 +240,7 @@ struct WebhookRequest {
 )]
 async fn set_webhook(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, sp, input): (_, SpId, WebhookRequest) = (call.key()?, call.id()?, call.json()?);
-    let webhook_url = text::url("webhook_url", input.webhook_url.as_str())?;
+    let webhook_url = webhook_target::validate(&api.context.settings, input.webhook_url.as_str())?;
     let command = Command::SetWebhookUrl(command::SetWebhookUrl { sp, webhook_url });
     crate::staff::submit(&api, call.request(key, &input), command, None).await
 }
