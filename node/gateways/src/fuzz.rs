@@ -1,7 +1,9 @@
 //! Fuzzing entry point for the HTTP responses of SPs and payment rails.
 
 use mpss_domain::rails::call::CallStep;
+use reqwest::header::{HeaderMap, HeaderValue, RETRY_AFTER};
 
+use crate::retry_after::RetryAfter;
 use crate::{isag, ismp, parse_json, recharge, sp, upp_account};
 
 /// Parses `bytes` as the response of each system. Returns `true` if one of them may send it.
@@ -17,5 +19,6 @@ pub fn is_response(bytes: &[u8]) -> bool {
             | parse_json(bytes).map(|response| recharge::interpret(response, step)).is_ok()
             | parse_json(bytes).map(|response| upp_account::interpret(response, step)).is_ok();
     }
-    is_valid
+    let headers: HeaderMap = HeaderValue::from_bytes(bytes).into_iter().map(|value| (RETRY_AFTER, value)).collect();
+    is_valid | RetryAfter::of(429, &headers).map(|after| after.pause(0)).is_some()
 }

@@ -146,7 +146,6 @@ impl Session {
                     // An SMSC that limits an account's sessions may otherwise refuse the next leader's bind.
                     let sequence = self.shared.next_sequence();
                     writer.write_all(&bytes_of(&command(sequence, Pdu::Unbind))).await?;
-                    writer.flush().await?;
                     loop {
                         let frame = next(&mut reader, &mut received).await?;
                         if frame.command & RESPONSE_BIT != 0 && frame.sequence == sequence {
