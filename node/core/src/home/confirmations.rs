@@ -49,6 +49,7 @@ impl Home {
         code: u32,
         agreed: bool,
     ) -> Result<Reply, RequestError> {
-        self.propose(request.about(msisdn.number()), Command::Confirm(command::Confirm { msisdn, order, code, agreed })).await
+        self.propose(request.about(msisdn.number()), Command::Confirm(command::Confirm { msisdn, order, code, agreed }))
+            .await
     }
 }

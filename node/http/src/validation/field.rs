@@ -34,6 +34,7 @@ pub fn province(field: &'static str, text: &str) -> Result<ProvinceId, Problem> 
 
 /// Parses a six-digit code from an SMS. The error never echoes the input.
 pub fn sms_code(field: &'static str, text: &str) -> Result<u32, Problem> {
+    let text = ungrouped(text);
     let is_six_digits = text.len() == 6 && text.bytes().all(|byte| byte.is_ascii_digit());
     let code = text.parse::<u32>().ok().filter(|_| is_six_digits);
     code.ok_or_else(|| Problem::field(ErrorCode::InvalidValue, field, "six digits"))

@@ -57,8 +57,8 @@ fn sign_in_error(request: &PageRequest, problem: &ApiProblem) -> FormError {
         code: code.to_owned(),
     };
     match problem.code.as_str() {
-        // Does not reveal whether the number is registered.
-        "wrong_password" | "account_not_found" => error("payment_password", request.t("手机号码或支付密码错误。", "Incorrect phone number or payment password."), "wrong_password"),
+        // A number that is not registered gets the same refusal.
+        "wrong_password" => error("payment_password", request.t("手机号码或支付密码错误。", "Incorrect phone number or payment password."), "wrong_password"),
         "not_home" => error("msisdn", request.t("该号码为外省号码，无需登录即可购买商品。账户和交易明细请到归属省门户查询。", "This number is registered in another province. You can buy here without signing in; to see your accounts and transactions, use your home province's site."), "not_home"),
         "too_many_requests" => error("", request.t("尝试次数过多，请稍后再试。", "Too many attempts. Please try again later."), "too_many_requests"),
         _ => FormError::of(problem, request.lang),
