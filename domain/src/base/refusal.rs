@@ -327,7 +327,8 @@ refusals! {
     BillBeingPaid = 10453 "bill_being_paid" retry "账单正在缴费中" "Another order is paying this bill.";
     /// The bill was already paid through this platform.
     BillPaid = 10454 "bill_paid" never "账单已缴费" "The bill is already paid.";
-    /// The password is required: the bill is too large or the first for its customer, or few PIN cards remain.
+    /// The password is required: the bill is too large or the first for its customer, few PIN cards remain, or an
+    /// anonymous caller orders a roaming product.
     PasswordNeeded = 10455 "password_needed" never "请输入支付密码" "The payment password is required for this purchase.";
 
     /// The UPP's order number was used before with other content.

@@ -8,7 +8,7 @@ use crate::accounts::payer;
 use crate::accounts::payer::{Authorization, Debit};
 use crate::base::ids::{AccountId, IssuedId, OrderId, PaymentId, RefundId, ReversalId};
 use crate::base::money::Money;
-use crate::base::refusal::Refusal;
+use crate::base::refusal::{HiddenReason, Refusal};
 use crate::fulfilment::payment_codes;
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
@@ -80,7 +80,8 @@ fn replay_payment(stored: &Payment, request: &PayRequest) -> Result<Outcome, Ref
 /// In this order: [`Refusal::PaymentMismatch`] if the id's issuer is not the serving province, or is this province; for
 /// a known id, the stored result, [`Refusal::PaymentMismatch`] or [`Refusal::AlreadyReversed`];
 /// [`Refusal::RequestTooOld`]; then the checks of amount, number and scope, and steps 7 to 11 of
-/// [`crate::orders::purchase`]. From the amount on, a refusal is stored under the payment id unless it is transient.
+/// [`crate::orders::purchase`]; last, the location. From the amount on, a refusal is stored under the payment id unless
+/// it is transient.
 /// A retry with a payment code gets the same response although the code is used.
 pub(crate) fn pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> {
     if request.payment.province() != Some(request.serving) || request.serving == state.province {
@@ -121,7 +122,14 @@ fn try_pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> 
     if (request.scope == Scope::National) != request.serving.is_national() {
         return Err(Refusal::WrongPlatformForScope);
     }
-    visible(request.scope, request.serving, state.province, request.location).map_err(Refusal::NotVisible)?;
+    let visibility =
+        visible(request.scope, request.serving, state.province, request.location).map_err(Refusal::NotVisible);
+    // Only a caller who passes the payer's checks may learn where the subscriber is.
+    if visibility != Err(Refusal::NotVisible(HiddenReason::NotVisiting))
+        || matches!(request.kind, PaymentKind::Confirmed { .. })
+    {
+        visibility?;
+    }
     let &PayRequest { payment, serving, msisdn, account, amount, .. } = request;
     let authorization = match request.kind {
         PaymentKind::Plain | PaymentKind::Hold => Authorization::Password(request.password_check),
@@ -134,6 +142,7 @@ fn try_pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> 
         }
     };
     let payer = payer::check_payer(state, msisdn, account, authorization, amount)?;
+    visibility?;
 
     // All checks have passed; nothing below may fail.
     if let PaymentKind::Code(code) = request.kind {

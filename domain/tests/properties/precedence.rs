@@ -229,7 +229,6 @@ fn roaming_payment_with_two_faults_returns_earlier_refusal() {
     let faults: [PaymentFault; 9] = [
         ("amount_out_of_range", |_, pay| pay.amount = Money::ZERO),
         ("wrong_platform_for_scope", |_, pay| pay.scope = Scope::National),
-        ("not_visible", |_, pay| pay.location = province(44)),
         ("password_changed", |_, pay| pay.password_check = PasswordCheck { verifier_version: 7, matches: false }),
         ("wrong_password", |_, pay| pay.password_check = WRONG),
         ("account_not_found", |_, pay| pay.account = AccountSelector::Kind(mpss_domain::AccountKind::Bank)),
@@ -243,6 +242,7 @@ fn roaming_payment_with_two_faults_returns_earlier_refusal() {
         }),
         ("per_payment_limit_exceeded", |_, pay| pay.amount = Money::yuan(51)),
         ("insufficient_funds", |_, pay| pay.amount = Money::yuan(45)),
+        ("not_visible", |_, pay| pay.location = province(44)),
     ];
     for (at, (earlier, fault)) in faults.iter().enumerate() {
         for (later, other) in &faults[at..] {

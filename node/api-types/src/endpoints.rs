@@ -163,7 +163,7 @@ pub fn place_order(body: &PlaceOrderRequest<'_>) -> Request<OrderResponse> {
     Request::at("POST", &["orders"]).json(body)
 }
 
-/// Places an order with a payment code. `location` defaults to the province of the node.
+/// Places an order with a payment code. Only a channel may report a `location`.
 pub fn place_order_by_code(product: &str, quantity: u32, code: &str, location: Option<&str>) -> Request<OrderResponse> {
     let body = OrderByCodeRequest {
         product_id: product.into(),
@@ -213,7 +213,6 @@ pub fn sp_request_charge(msisdn: &str, product: &str, quantity: u32) -> Request 
         product_id: product.into(),
         quantity,
         account_kind: None,
-        location: None,
         reserve: false,
     };
     Request::at("POST", &["sp", "charges"]).json(body)

@@ -177,7 +177,8 @@ pub struct OrderByCodeRequest<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, pattern = "^([0-9][ -]?){18}$", example = "514401234567890124")]
     pub payment_code: Secret<'a>,
-    /// The province where the machine is. Defaults to the province of the receiving node.
+    /// The province where the machine is. Ignored unless the caller is a channel of the product's province. Without it,
+    /// the network locates the buyer of a roaming product.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "44")]
     pub location: Option<Str<'a>>,

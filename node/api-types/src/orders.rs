@@ -44,7 +44,8 @@ pub struct PlaceOrderRequest<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "app")]
     pub channel: Str<'a>,
-    /// Province in which the buyer is now. Defaults to the province of the node that receives the request.
+    /// Province in which the buyer is now. Ignored unless the caller is a channel of the product's province. Without it,
+    /// the network locates the buyer of a roaming product.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "44")]
     pub location: Option<Str<'a>>,
@@ -411,10 +412,6 @@ pub struct SpChargeRequest<'a> {
     #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "virtual")]
     pub account_kind: Option<Str<'a>>,
-    /// The subscriber's current province. Defaults to the province of the receiving node.
-    #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "44")]
-    pub location: Option<Str<'a>>,
     /// If true, the amount is only reserved until the SP captures it.
     #[serde(default)]
     pub reserve: bool,

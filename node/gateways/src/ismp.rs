@@ -6,6 +6,7 @@
 //! | `POST /ismp/v1/calls` `{"key","operation","msisdn","amount_fen","of"}` | `{"result":"approved","reference"}`, `{"result":"declined","reason"}` |
 //! | `GET /ismp/v1/calls/{key}` | the same, or `{"result":"never_seen"}` |
 //! | `GET /ismp/v1/lines/{msisdn}` | `{"status":"in_service","billing"}`, `{"status":"not_in_service"}` |
+//! | `GET /ismp/v1/lines/{msisdn}/location` | `{"province":"44"}`; `null` if the phone is abroad or not attached |
 //!
 //! Operations: `reserve` an amount, `confirm` all or part of a reservation, `cancel` a reservation (which also blocks
 //! one that has not arrived yet), and `credit` the bill. `of` is the key of the call referred to. `key` is the call id
@@ -16,7 +17,7 @@ use std::time::Duration;
 
 use mpss_domain::rails::call::{CallResult, CallStep};
 use mpss_domain::rails::funding::Billing;
-use mpss_domain::{Msisdn, Refusal};
+use mpss_domain::{Msisdn, ProvinceId, Refusal};
 use mpss_runtime::BoxFuture;
 use serde::{Deserialize, Serialize};
 
@@ -64,6 +65,8 @@ pub enum IsmpRequest {
     Query(String),
     /// Queries the status of a subscriber's line.
     Line(Msisdn),
+    /// Queries the province in which a phone is attached to the network.
+    Location(Msisdn),
 }
 
 /// Why the ISMP declined.
@@ -123,6 +126,13 @@ pub enum IsmpBilling {
     Postpaid,
 }
 
+/// Location of a phone: the response to [`IsmpRequest::Location`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct IsmpLocation {
+    /// Province code of two digits; `None` if the network does not know the location.
+    pub province: Option<String>,
+}
+
 /// Any response of the ISMP.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum IsmpResponse {
@@ -130,6 +140,8 @@ pub enum IsmpResponse {
     Call(IsmpCallResult),
     /// Response to a line status request.
     Line(IsmpLine),
+    /// Response to a location request.
+    Location(IsmpLocation),
 }
 
 /// Transport to the ISMP: HTTP or the simulator.
@@ -161,7 +173,7 @@ impl IsmpRail {
         match self.link.exchange(request, timeout).await {
             Ok(IsmpResponse::Call(response)) => interpret(response, step),
             // The response type does not match the request.
-            Ok(IsmpResponse::Line(_)) => CallResult::NoResponse,
+            Ok(IsmpResponse::Line(_) | IsmpResponse::Location(_)) => CallResult::NoResponse,
             Err(lost) => lost.into(),
         }
     }
@@ -215,7 +227,7 @@ impl RailGateway for IsmpRail {
     }
 }
 
-/// Timeout of a line status request.
+/// Timeout of a line status or location request.
 const LINE_STATUS_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl IsmpRail {
@@ -230,7 +242,20 @@ impl IsmpRail {
                 IsmpBilling::Postpaid => Billing::Postpaid,
             })),
             IsmpResponse::Line(IsmpLine::NotInService) => Ok(None),
-            IsmpResponse::Call(_) => Err(ExchangeError::Unknown),
+            IsmpResponse::Call(_) | IsmpResponse::Location(_) => Err(ExchangeError::Unknown),
+        }
+    }
+
+    /// Returns the province in which a phone is now, or `None` if the network does not know it.
+    ///
+    /// # Errors
+    /// Returns [`ExchangeError`] if there is no usable response.
+    pub async fn location_of(&self, msisdn: Msisdn) -> Result<Option<ProvinceId>, ExchangeError> {
+        match self.link.exchange(IsmpRequest::Location(msisdn), LINE_STATUS_TIMEOUT).await? {
+            IsmpResponse::Location(IsmpLocation { province }) => {
+                province.map(|code| code.parse().map_err(|_| ExchangeError::Unknown)).transpose()
+            }
+            IsmpResponse::Call(_) | IsmpResponse::Line(_) => Err(ExchangeError::Unknown),
         }
     }
 }
@@ -257,6 +282,9 @@ impl HttpIsmp {
             }
             IsmpRequest::Line(msisdn) => {
                 peer.get(&format!("/ismp/v1/lines/{msisdn}"), timeout).await.map(IsmpResponse::Line)
+            }
+            IsmpRequest::Location(msisdn) => {
+                peer.get(&format!("/ismp/v1/lines/{msisdn}/location"), timeout).await.map(IsmpResponse::Location)
             }
         }
     }

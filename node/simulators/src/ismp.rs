@@ -12,9 +12,10 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post, put};
 use axum::{Json, Router};
-use mpss_domain::Msisdn;
+use mpss_domain::{Msisdn, ProvinceId};
 use mpss_gateways::ismp::{
-    IsmpBilling, IsmpCall, IsmpCallResult, IsmpLine, IsmpLink, IsmpOperation, IsmpReason, IsmpRequest, IsmpResponse,
+    IsmpBilling, IsmpCall, IsmpCallResult, IsmpLine, IsmpLink, IsmpLocation, IsmpOperation, IsmpReason, IsmpRequest,
+    IsmpResponse,
 };
 use mpss_gateways::rail::ExchangeError;
 use mpss_runtime::{BoxFuture, Clock};
@@ -65,6 +66,7 @@ pub struct IsmpBook {
     /// The reconciliation ledger.
     pub books: Books,
     lines: BTreeMap<String, Line>,
+    locations: BTreeMap<Msisdn, ProvinceId>,
     keys: IdempotencyStore<IsmpCallResult>,
     reservations: BTreeMap<String, Reservation>,
     /// Number of calls executed successfully.
@@ -77,6 +79,9 @@ impl IsmpBook {
         self.keys.count();
         match request {
             IsmpRequest::Query(key) => IsmpResponse::Call(self.keys.query(key).unwrap_or(IsmpCallResult::NeverSeen)),
+            IsmpRequest::Location(msisdn) => {
+                IsmpResponse::Location(IsmpLocation { province: self.locations.get(msisdn).map(ToString::to_string) })
+            }
             IsmpRequest::Line(msisdn) => {
                 let line = self.line(*msisdn);
                 IsmpResponse::Line(if line.in_service {
@@ -174,6 +179,11 @@ impl IsmpBook {
         self.lines.insert(msisdn.to_string(), line);
     }
 
+    /// Moves a phone to `province`. Its location is unknown until the first move.
+    pub fn set_location(&mut self, msisdn: Msisdn, province: ProvinceId) {
+        self.locations.insert(msisdn, province);
+    }
+
     /// Returns the highest number of status queries for any one key.
     #[must_use]
     pub fn max_queries(&self) -> u32 {
@@ -229,9 +239,11 @@ impl IsmpSimulator {
             .route("/ismp/v1/calls", post(call))
             .route("/ismp/v1/calls/{key}", get(query))
             .route("/ismp/v1/lines/{msisdn}", get(line))
+            .route("/ismp/v1/lines/{msisdn}/location", get(location))
             .route(books::PATH, get(file))
             .route("/simulator/ismp", get(get_status))
             .route("/simulator/ismp/lines/{msisdn}", put(set_line).get(get_line))
+            .route("/simulator/ismp/lines/{msisdn}/location", put(set_location))
             .with_state(self.clone());
         self.faults
             .router("/simulator/ismp")
@@ -247,7 +259,7 @@ impl IsmpSimulator {
                 self.faults.draw_for(&call.msisdn)
             }
             IsmpRequest::Query(key) => self.faults.draw_for(&self.lines.of(key)),
-            IsmpRequest::Line(msisdn) => self.faults.draw_for(&msisdn.to_string()),
+            IsmpRequest::Line(msisdn) | IsmpRequest::Location(msisdn) => self.faults.draw_for(&msisdn.to_string()),
         }
     }
 
@@ -255,6 +267,7 @@ impl IsmpSimulator {
         let response = |refused: Option<&str>| match self.book.lock().respond(&request, refused.map(reason_named)) {
             IsmpResponse::Call(response) => Json(response).into_response(),
             IsmpResponse::Line(line) => Json(line).into_response(),
+            IsmpResponse::Location(location) => Json(location).into_response(),
         };
         over_http(self.draw_faults(&request), response).await
     }
@@ -273,6 +286,25 @@ async fn line(State(ismp): State<IsmpSimulator>, Path(msisdn): Path<String>) -> 
         Ok(msisdn) => ismp.respond(IsmpRequest::Line(msisdn)).await,
         Err(_) => StatusCode::BAD_REQUEST.into_response(),
     }
+}
+
+async fn location(State(ismp): State<IsmpSimulator>, Path(msisdn): Path<String>) -> Response {
+    match msisdn.parse() {
+        Ok(msisdn) => ismp.respond(IsmpRequest::Location(msisdn)).await,
+        Err(_) => StatusCode::BAD_REQUEST.into_response(),
+    }
+}
+
+async fn set_location(
+    State(ismp): State<IsmpSimulator>,
+    Path(msisdn): Path<String>,
+    Json(location): Json<IsmpLocation>,
+) -> Response {
+    let (Ok(msisdn), Some(Ok(province))) = (msisdn.parse(), location.province.as_deref().map(str::parse)) else {
+        return StatusCode::BAD_REQUEST.into_response();
+    };
+    ismp.book.lock().set_location(msisdn, province);
+    Json(location).into_response()
 }
 
 async fn file(

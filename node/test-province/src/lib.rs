@@ -17,7 +17,7 @@ use mpss_config::Settings;
 use mpss_core::caller::{Caller, CallerRequest};
 use mpss_core::context::context;
 use mpss_core::home::{Home, OpenAccount};
-use mpss_core::serving::{OrderKind, PlaceOrder, Serving};
+use mpss_core::serving::{Location, OrderKind, PlaceOrder, Serving};
 use mpss_core::staff::built_in;
 use mpss_core::supervision::Tree;
 use mpss_core::{context::Context, external::ExternalSystems};
@@ -426,7 +426,7 @@ pub fn purchase(msisdn: Msisdn, product: ProductId, digits: &str) -> PlaceOrder 
         account: AccountSelector::Kind(AccountKind::StoredValue),
         password: Some(password(digits)),
         channel: Channel::App,
-        location: guangdong(),
+        location: Location::unclaimed(guangdong()),
         kind: OrderKind::Plain,
     }
 }

@@ -227,6 +227,9 @@ fn decrypt(encrypted: &EncryptedPasswordMessage, home: ProvinceId, message: &Pay
 impl HomeRecords {
     fn pay(&mut self, message: &PaymentMessage, profile: HomeFaults) -> PeerResult {
         let known = self.payments.get(&message.payment_id).copied();
+        if known.is_none() && message.scope == "roaming" && message.location != message.serving {
+            return PeerResult::refused(mpss_domain::Refusal::NotVisible(mpss_domain::HiddenReason::NotVisiting));
+        }
         let (faults, refusal) = known.unwrap_or_else(|| {
             let decided = match profile {
                 HomeFaults::Refuses(number) => (RemotePaymentStatus::Declined, Some(number)),

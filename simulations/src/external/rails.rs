@@ -151,6 +151,13 @@ impl SimRails {
         })
     }
 
+    /// Moves a phone to `province`. An invalid number is ignored.
+    pub fn move_phone(&self, msisdn: &str, province: ProvinceId) {
+        if let Ok(msisdn) = msisdn.parse() {
+            self.ismp.lock().set_location(msisdn, province);
+        }
+    }
+
     /// Reads the ISMP's ledger.
     pub fn read_ismp<R>(&self, query: impl FnOnce(&IsmpBook) -> R) -> R {
         query(&self.ismp.lock())
@@ -194,6 +201,9 @@ impl IsmpLink for SimRails {
         let profile = match request {
             // A lookup moves no money, so it gets no faults.
             IsmpRequest::Line(_) => LinkFaults::default(),
+            IsmpRequest::Location(_) => {
+                return Box::pin(std::future::ready(Ok(self.ismp.lock().respond(&request, None))));
+            }
             IsmpRequest::Query(_) => query_faults(link),
             IsmpRequest::Call(_) => link.profile(),
         };

@@ -8,6 +8,7 @@ use std::time::Duration;
 use mpss_api_types::{
     OpenAccountRequest, OrderResponse, PlaceOrderRequest, ProductRequest, Request, Response, endpoints,
 };
+use mpss_core::staff::built_in::CHANNEL;
 use mpss_domain::products::Application;
 use mpss_domain::{Money, ProvinceId};
 use mpss_runtime::Random;
@@ -314,7 +315,14 @@ impl Caller {
 /// Returns the request for a purchase.
 pub fn purchase(subscriber: &SimSubscriber, products: &SimProduct) -> Request<OrderResponse> {
     let body = PlaceOrderRequest::new(&subscriber.msisdn, &products.product, PASSWORD);
-    endpoints::place_order(&body).with_field("account_kind", "virtual")
+    let request = endpoints::place_order(&body).with_field("account_kind", "virtual");
+    if products.scope != "roaming" {
+        return request;
+    }
+    // These nodes have no ISMP, so a channel reports the location.
+    request
+        .with_field("location", products.province.to_string())
+        .header("authorization", format!("Bearer {}", CHANNEL.token))
 }
 
 /// Records the outcome of a purchase and returns the order id, even if it was declined.

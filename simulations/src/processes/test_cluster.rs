@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use mpss_api_types::{Client, Request};
-pub use mpss_devtools::launcher::{Addresses, Ledgers, Mode, Node, Plan, Secret};
+pub use mpss_devtools::launcher::{Addresses, Ledgers, Mode, Node, Plan, Secret, Simulator};
 use mpss_devtools::launcher::{Cluster, Runner};
 use mpss_domain::{LogTime, ProvinceId};
 use serde_json::Value;

@@ -99,7 +99,7 @@ impl Decision {
 
 impl Reference {
     /// Checks, in order: the id belongs to another serving province, an earlier decision, the id's age, amount, number,
-    /// scope, payer. Refusals from the amount on are stored, unless they are transient.
+    /// scope, payer, location. Refusals from the amount on are stored, unless they are transient.
     pub(super) fn pay(&mut self, request: &PayRequest, by: Authorization) -> Result<Outcome, Refusal> {
         if request.serving == self.province || request.payment.province() != Some(request.serving) {
             return Err(Refusal::PaymentMismatch);
@@ -135,8 +135,9 @@ impl Reference {
         if (request.serving == ProvinceId::NATIONAL) != (request.scope == Scope::National) {
             return Err(Refusal::WrongPlatformForScope);
         }
-        check_visible(request.scope, request.serving, self.province, request.location)?;
+        check_visible(request.scope, request.serving, self.province, request.serving)?;
         let (account, bill) = self.check_payer(request.msisdn, request.account, by, request.amount)?;
+        check_visible(request.scope, request.serving, self.province, request.location)?;
         self.debit(&Debit {
             payment: request.payment,
             order: request.order,

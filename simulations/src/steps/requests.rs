@@ -134,7 +134,7 @@ impl StepRunner {
                 let quantity = step.get("quantity").unwrap_or("1");
                 let mut body = PlaceOrderRequest::new(&buyer.msisdn, &product, password);
                 body.quantity = quantity.parse().map_err(|_| format!("quantity={quantity}: a whole number"))?;
-                body.location = Some(here.to_string().into());
+                self.session.country().rails().move_phone(&buyer.msisdn, here);
                 body.account_kind = step.get("account").map(Str::from);
                 (here, endpoints::place_order(&body).cast())
             }

@@ -172,7 +172,7 @@ impl SubscriberWorkload {
             }
             Flow::Reversal => self.return_order(flow, key, random).await,
             Flow::Refund => self.return_order(flow, key, random).await,
-            Flow::Travel if random.chance(400_000) => self.location = self.me.home,
+            Flow::Travel if random.chance(400_000) => self.move_to(self.me.home),
             Flow::Travel => self.travel(random),
             Flow::BadInput => bad_requests::send(&self.session, &self.me, key, random).await,
             Flow::Conflict => self.conflict().await,
@@ -222,8 +222,13 @@ impl SubscriberWorkload {
         let elsewhere = provinces.iter().copied().filter(|other| !other.is_national() && *other != self.me.home);
         let elsewhere: Vec<_> = elsewhere.collect();
         if !elsewhere.is_empty() {
-            self.location = *random.pick(&elsewhere);
+            self.move_to(*random.pick(&elsewhere));
         }
+    }
+
+    fn move_to(&mut self, province: ProvinceId) {
+        self.location = province;
+        self.session.country().rails().move_phone(&self.me.msisdn, province);
     }
 
     /// Picks a product. The first of each kind is the busiest.
@@ -260,7 +265,6 @@ impl SubscriberWorkload {
     pub(super) fn order_body<'a>(&'a self, product: &'a SimProduct) -> PlaceOrderRequest<'a> {
         let mut order = PlaceOrderRequest::new(&self.me.msisdn, &product.product, self.password);
         order.account_kind = Some("virtual".into());
-        order.location = Some(self.location.to_string().into());
         if product.application == Application::Shopping {
             order.recipient_name = Some("王小明".into());
             order.recipient_phone = Some(self.me.msisdn.as_str().into());

@@ -12,6 +12,7 @@ import ssl
 import subprocess
 import time
 import urllib.parse
+import urllib.request
 import uuid
 from pathlib import Path
 
@@ -149,7 +150,9 @@ class Demo(DemoProcess):
         return credentials["msisdn"], account, self.listener("public", "51").request_ok("POST /v1/sessions", None, credentials)["token"]
 
     def buy(self, subscriber, product, province="44"):
-        """Buys with the payment password, waits for the delivery, and returns the order id."""
+        """Travels to `province`, buys with the payment password, waits for the delivery, and returns the order id."""
+        url, location = f"{self.ready['simulators']['ismp']}/simulator/ismp/lines/{subscriber[0]}/location", json.dumps({"province": province})
+        urllib.request.urlopen(urllib.request.Request(url, location.encode(), {"content-type": "application/json"}, method="PUT"), timeout=TIMEOUT).close()
         purchase = {"msisdn": subscriber[0], "product_id": product, "quantity": 1, "payment_password": PASSWORD, "channel": "app"}
         order = self.listener("public", province).request_ok("POST /v1/orders", None, purchase)["order_id"]
         expect("the order", self.public.request_ok(f"GET /v1/orders/{order}", subscriber[2], headers={"prefer": "wait=50"})["status"], "delivered")

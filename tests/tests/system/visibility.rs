@@ -5,7 +5,7 @@ use mpss_api_types::{Request, Response};
 use mpss_tests::fixture::{TIMEOUT, plan, with_cluster};
 use mpss_tests::harness::{Harness, NewProduct, purchase};
 use mpss_tests::seeded::SeededRng;
-use mpss_tests::test_cluster::{NATIONAL, Plan, UNLIMITED_SUBSCRIBERS};
+use mpss_tests::test_cluster::{NATIONAL, Plan, Simulator, UNLIMITED_SUBSCRIBERS};
 use mpss_tests::{number_table, poll};
 
 const PROVINCES: [&str; 3] = ["11", "44", "51"];
@@ -13,7 +13,7 @@ const PROVINCES: [&str; 3] = ["11", "44", "51"];
 const LOCATIONS: [&str; 4] = ["11", "44", "51", "31"];
 
 fn cluster_plan() -> Plan {
-    plan(&PROVINCES, 1).replicas("44", 3).set(UNLIMITED_SUBSCRIBERS)
+    Plan { has_rails: true, ..plan(&PROVINCES, 1) }.replicas("44", 3).set(UNLIMITED_SUBSCRIBERS)
 }
 
 /// A published product.
@@ -86,11 +86,12 @@ fn check_order(response: &Response, expected: Option<&str>, what: &str) -> Resul
 async fn every_order(harness: Harness<'_>, table: &Table) {
     let mut violations = Vec::new();
     let (mut requests, mut bought) = (0, 0);
+    let ismp = [harness.cluster.simulator_url(Simulator::Ismp)];
     let leader = harness.cluster.leader("44").await.number;
     for node in harness.cluster.nodes() {
         for product in &table.products {
             for (home, buyer) in &table.buyers {
-                // Without a location, the receiving node's province applies.
+                // The network locates the buyer if the channel reports no location or is of another province.
                 for text in LOCATIONS.iter().map(|location| Some(*location)).chain([None]) {
                     let location = text.unwrap_or(&node.province);
                     let role = if node.province == "44" && node.number == leader { " (leader)" } else { "" };
@@ -100,6 +101,11 @@ async fn every_order(harness: Harness<'_>, table: &Table) {
                         product.province,
                         node.process.name()
                     );
+                    if product.scope == "roaming" {
+                        let path = format!("/simulator/ismp/lines/{buyer}/location");
+                        let travel = Request::put(path, serde_json::json!({ "province": location }));
+                        harness.client.call(&ismp, &travel).await.expect("the ISMP moves the phone");
+                    }
                     let key = format!("v-{requests}");
                     let request = purchase(&key, buyer, &product.id, text);
                     let response =

@@ -17,6 +17,7 @@ use crate::access::{Route, route};
 use crate::api_request::{ApiRequest, HandlerResult};
 use crate::api_state::ApiState;
 use crate::errors::{of_path, unexpected};
+use crate::orders::validate_location;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(issue, AccountUse).forward_by_id::<AccountId>(), route!(place, CodePresent)]
@@ -80,8 +81,7 @@ pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Hand
         product: field::id::<ProductId>("product_id", input.product_id.as_str())?,
         quantity: field::within("quantity", input.quantity, 1..=QUANTITY_MAX)?,
         code: CodeDigits::parse(&field::ungrouped(input.payment_code.reveal())).ok_or_else(malformed)?,
-        location: (input.location.as_ref())
-            .map_or(Ok(api.here()), |province| field::province("location", province.as_str()))?,
+        location: validate_location(input.location.as_ref(), api.here())?,
     };
     api.check_province(order.product.province())?;
     // The request id covers a keyed digest of the code, because the code itself must not be stored.

@@ -7,7 +7,7 @@ use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
 use mpss_api_types::{OrderResponse, PlaceOrderRequest, RefundOrderRequest, ReverseOrderRequest};
 use mpss_core::request_error::RequestError;
-use mpss_core::serving::{OrderKind, PlaceOrder};
+use mpss_core::serving::{Location, OrderKind, PlaceOrder};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::ColdRef;
 use mpss_domain::command;
@@ -51,7 +51,13 @@ pub(super) fn routes() -> Vec<Route> {
 /// The response header that confirms a `Prefer` preference (RFC 7240).
 const PREFERENCE_APPLIED: HeaderName = HeaderName::from_static("preference-applied");
 
-/// Validates a purchase. The buyer's location defaults to `requested_at`.
+/// Validates the `location` field of a request that the province `received_in` received first.
+pub(crate) fn validate_location(claimed: Option<&Str<'_>>, received_in: ProvinceId) -> Result<Location, Problem> {
+    let claimed = claimed.map(|province| field::province("location", province.as_str())).transpose()?;
+    Ok(Location { received_in, claimed })
+}
+
+/// Validates a purchase that the province `requested_at` received first.
 pub(super) fn validate_order(request: &PlaceOrderRequest<'_>, requested_at: ProvinceId) -> Result<PlaceOrder, Problem> {
     let account = match (&request.account_id, &request.account_kind) {
         (Some(_), Some(_)) => {
@@ -69,8 +75,7 @@ pub(super) fn validate_order(request: &PlaceOrderRequest<'_>, requested_at: Prov
         account,
         password: payment_password(request)?,
         channel: field::choice("channel", request.channel.as_str(), &CHANNELS)?,
-        location: (request.location.as_ref())
-            .map_or(Ok(requested_at), |province| field::province("location", province.as_str()))?,
+        location: validate_location(request.location.as_ref(), requested_at)?,
         kind: purchase_kind(request)?,
     })
 }

@@ -21,7 +21,8 @@ pub(crate) fn routes() -> Vec<Route> {
 
 /// List the products available to a subscriber.
 ///
-/// Availability depends on the subscriber's home province and current location.
+/// Availability depends on the subscriber's home province and current location. The location is verified only at
+/// purchase, so that the catalogue does not disclose where a subscriber is.
 #[utoipa::path(
     get, path = "/v1/catalogue", tag = "catalogue", operation_id = "get_catalogue",
     params(

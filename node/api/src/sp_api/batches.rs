@@ -58,7 +58,7 @@ impl BatchKind for Charges {
 
     fn read(api: &ApiState, line: &Line<'_>) -> Result<(Msisdn, Self::Input), Problem> {
         let input: SpChargeRequest<'_> = line.json()?;
-        let charge = charges::validate(&input, line.sp()?, api.here())?;
+        let charge = charges::validate(&input, line.sp()?)?;
         api.admit(line.source(), charge.msisdn.number())?;
         Ok((charge.msisdn, (line.request(&input), charge)))
     }

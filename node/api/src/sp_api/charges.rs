@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use mpss_api_types::SpChargeRequest;
 use mpss_core::serving::ChargeRequest;
-use mpss_domain::{AccountKind, AccountSelector, Channel, Outcome, ProvinceId, SpId};
+use mpss_domain::{AccountKind, AccountSelector, Channel, Outcome, SpId};
 use mpss_http::validation::field::{self, QUANTITY_MAX};
 use mpss_http::{Problem, response};
 use serde::{Deserialize, Serialize};
@@ -23,13 +23,11 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(create, Credential::Sp), route!(charge, Credential::Sp)]
 }
 
-pub(super) fn validate(input: &SpChargeRequest<'_>, sp: SpId, here: ProvinceId) -> Result<ChargeRequest, Problem> {
+pub(super) fn validate(input: &SpChargeRequest<'_>, sp: SpId) -> Result<ChargeRequest, Problem> {
     let kind = input
         .account_kind
         .as_ref()
         .map_or(Ok(AccountKind::StoredValue), |kind| field::account_kind("account_kind", kind.as_str()))?;
-    let location =
-        (input.location.as_ref()).map_or(Ok(here), |province| field::province("location", province.as_str()))?;
     Ok(ChargeRequest {
         sp,
         product: field::id("product_id", input.product_id.as_str())?,
@@ -37,7 +35,6 @@ pub(super) fn validate(input: &SpChargeRequest<'_>, sp: SpId, here: ProvinceId) 
         quantity: field::within("quantity", input.quantity, 1..=QUANTITY_MAX)?,
         account: AccountSelector::Kind(kind),
         channel: Channel::Web,
-        location,
         reserve: input.reserve,
     })
 }
@@ -55,7 +52,7 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
     let sp = call.sp()?;
     let key = own_key(sp, &call)?;
     let input: SpChargeRequest<'_> = call.json()?;
-    let charge = validate(&input, sp, api.here())?;
+    let charge = validate(&input, sp)?;
     api.admit(call.source(), charge.msisdn.number())?;
     let reply = api.serving.request_charge(call.request(key, &input), charge).await?;
     let Outcome::Order(id) = reply.outcome else { return Err(unexpected(&reply)) };

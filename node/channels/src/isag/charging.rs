@@ -135,8 +135,6 @@ impl Charging<'_> {
                     quantity,
                     account: AccountSelector::Kind(self.isag.context.settings.isag.account()),
                     channel: Channel::Isag,
-                    // Parlay X does not carry the subscriber's location.
-                    location: self.isag.context.province,
                     reserve: matches!(operation, Operation::ReserveAmount { .. }),
                 };
                 self.isag.purchases.begin(request, charge_request).await?

@@ -8,10 +8,11 @@
 //!
 //! A retried request is recognized before the code is looked up, because by then the code is used.
 
-use mpss_domain::{AccountSelector, Channel, Command, Outcome, ProductId, ProvinceId, Purchase, Refusal, Reply, State};
+use mpss_domain::{AccountSelector, Channel, Command, Outcome, ProductId, Purchase, Refusal, Reply, State};
 use mpss_routing::CodeOwner;
 use mpss_secrets::code_digits::CodeDigits;
 
+use super::location::{Buyer, Location, Presence};
 use super::payment::PayerCredential;
 use super::{Serving, result_name};
 use crate::caller::{Caller, CallerRequest};
@@ -26,8 +27,8 @@ pub struct OrderByCode {
     pub quantity: u32,
     /// The payment code.
     pub code: CodeDigits,
-    /// The buyer's current province.
-    pub location: ProvinceId,
+    /// The location of the request.
+    pub location: Location,
 }
 
 impl Serving {
@@ -55,13 +56,21 @@ impl Serving {
         let owner = self.owner_of(&request.caller, &params.code).await?;
         let here = self.context.province;
         let home = params.code.home();
+        let buyer = Buyer {
+            msisdn: owner.msisdn,
+            home,
+            product: params.product,
+            location: params.location,
+            confirms_later: false,
+        };
+        let location = self.locate(&request, buyer).await?.province_or(home);
         let epoch = self.context.replica.read(|state| state.plan().epoch);
         let code = (home == here).then(|| self.context.pins.as_ref().map(|cipher| cipher.payment_code(&params.code)));
         let purchase = Purchase {
             msisdn: owner.msisdn,
             home,
             epoch,
-            location: params.location,
+            location,
             product: params.product,
             quantity: params.quantity,
             account: AccountSelector::Id(owner.account),
@@ -78,7 +87,11 @@ impl Serving {
     async fn complete_payment(&self, placed: Reply, code: CodeDigits) -> Result<Reply, RequestError> {
         match placed.outcome {
             Outcome::Order(_) if code.home() == self.context.province => self.paid_here(placed).await,
-            Outcome::Order(order) => self.request_payment(order, placed, PayerCredential::Code(code)).await,
+            Outcome::Order(order) => {
+                // `apply` has accepted the buyer's location.
+                let presence = Presence::In(self.context.province);
+                self.request_payment(order, placed, PayerCredential::Code(code), presence).await
+            }
             _ => Ok(placed),
         }
     }

@@ -11,10 +11,10 @@ use std::time::Duration;
 use mpss_domain::command;
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::{
-    AccountSelector, Channel, Command, Msisdn, OrderId, OrderStatus, ProductId, ProvinceId, Refusal, Reply, SpId, State,
+    AccountSelector, Channel, Command, Msisdn, OrderId, OrderStatus, ProductId, Refusal, Reply, SpId, State,
 };
 
-use super::{OrderKind, PlaceOrder, Serving};
+use super::{Location, OrderKind, PlaceOrder, Serving};
 use crate::caller::CallerRequest;
 use crate::request_error::RequestError;
 use crate::wait_for_state::wait_for_state;
@@ -34,8 +34,6 @@ pub struct ChargeRequest {
     pub account: AccountSelector,
     /// The channel of the request.
     pub channel: Channel,
-    /// The subscriber's current province.
-    pub location: ProvinceId,
     /// If `true`, the money is only held until [`Serving::charge_reservation`] captures it.
     pub reserve: bool,
 }
@@ -46,12 +44,13 @@ impl Serving {
     /// # Errors
     /// [`Refusal::ProductNotFound`] also for another SP's product; otherwise as [`Serving::place_order`].
     pub async fn request_charge(&self, request: CallerRequest, params: ChargeRequest) -> Result<Reply, RequestError> {
-        let ChargeRequest { sp, product, msisdn, quantity, account, channel, location, reserve } = params;
+        let ChargeRequest { sp, product, msisdn, quantity, account, channel, reserve } = params;
         let query = |state: &State| state.product(product).map(|product| product.terms().sp);
         if self.context.replica.read_linearizable(query).await? != Some(sp) {
             return Err(RequestError::refused(Refusal::ProductNotFound));
         }
         let kind = OrderKind::Consent { reserve };
+        let location = Location::unclaimed(self.context.province);
         let order = PlaceOrder { msisdn, product, quantity, account, password: None, channel, location, kind };
         self.place_order(request, order).await
     }

@@ -34,6 +34,7 @@ use crate::request_error::{RequestError, accepted};
 mod bills;
 mod by_code;
 mod charges;
+mod location;
 mod password_encryption;
 mod payment;
 mod settling;
@@ -41,6 +42,8 @@ mod settling;
 pub use bills::BillDetails;
 pub use by_code::OrderByCode;
 pub use charges::ChargeRequest;
+use location::Buyer;
+pub use location::Location;
 use payment::PayerCredential;
 pub(crate) use payment::{confirmation_message, product_note};
 
@@ -72,8 +75,8 @@ pub struct PlaceOrder {
     pub password: Option<PaymentPassword>,
     /// The channel of the request.
     pub channel: Channel,
-    /// The buyer's current province.
-    pub location: ProvinceId,
+    /// The location of the request.
+    pub location: Location,
     /// Kind of purchase, and its data.
     pub kind: OrderKind,
 }
@@ -169,6 +172,11 @@ impl Serving {
     ) -> Result<Reply, RequestError> {
         let &PlaceOrder { msisdn, product, quantity, account, channel, location, .. } = params;
         let OrderRoute { home, epoch, .. } = order_route;
+        let confirms_later = matches!(params.kind, OrderKind::Consent { .. });
+        let presence = self.locate(request, Buyer { msisdn, home, product, location, confirms_later }).await?;
+        // The order of a buyer who is away is placed like any other, and the home province refuses it after checking the
+        // password. An earlier refusal would tell anyone where the subscriber is.
+        let location = presence.province_or(if confirms_later { home } else { self.context.province });
         let code = self.home.six_digits();
         let without_password = input.is_absent;
         let build = |check: Option<PasswordCheck>| {
@@ -225,7 +233,7 @@ impl Serving {
             _ => PayerCredential::Bill,
         };
         match placed.outcome {
-            Outcome::Order(order) => self.request_payment(order, placed, proof).await,
+            Outcome::Order(order) => self.request_payment(order, placed, proof, presence).await,
             _ => Ok(placed),
         }
     }
@@ -244,7 +252,8 @@ impl Serving {
                 return Err(RequestError::Unavailable("no number plan is installed yet".into()));
             }
             let scope = state.product(params.product).map(|product| product.terms().scope);
-            let route = scope.map(|scope| mpss_routing::route(plan, at, params.msisdn, here, scope, params.location));
+            let route = scope
+                .map(|scope| mpss_routing::route(plan, at, params.msisdn, here, scope, params.location.unverified()));
             Ok(match route {
                 Some(Ok(Route::Local { epoch })) => OrderRoute { home: here, epoch, name: "local" },
                 Some(Ok(Route::Roaming { home, epoch })) => OrderRoute { home, epoch, name: "roaming" },

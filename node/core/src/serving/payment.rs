@@ -26,6 +26,7 @@ use mpss_secrets::password_encryption::HomeKey;
 use tokio::sync::oneshot;
 use tracing::Instrument;
 
+use super::location::Presence;
 use super::{RAIL_WAIT, Serving, password_encryption};
 use crate::context::Context;
 use crate::request_error::RequestError;
@@ -63,6 +64,7 @@ impl Serving {
         order: OrderId,
         placed: Reply,
         proof: PayerCredential,
+        presence: Presence,
     ) -> Result<Reply, RequestError> {
         let find = |state: &State| state.order(order).and_then(|order| progress(state, order));
         // If this replica is too far behind to see the order, the effect worker resolves it.
@@ -73,7 +75,11 @@ impl Serving {
             Some(PaymentProgress::Open(open, _)) if open.home == self.context.province => {
                 return self.paid_here(placed).await;
             }
+            Some(PaymentProgress::Open(..)) if presence == Presence::Unknown => None,
             Some(PaymentProgress::Open(open, mut message)) => {
+                if presence == Presence::Away {
+                    message.location = open.home.to_string();
+                }
                 let can_send = match &proof {
                     PayerCredential::Password(password, key, home) => {
                         let key =

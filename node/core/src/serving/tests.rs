@@ -267,7 +267,7 @@ async fn reversal_with_unreachable_home_province_returns_reversing() {
 /// Builds a terminal's order that is paid with a code from the other province.
 fn by_code(product: ProductId) -> OrderByCode {
     let code = CodeDigits::draw(sichuan(), &mpss_runtime::real::OsRandom);
-    OrderByCode { product, quantity: 1, code, location: guangdong() }
+    OrderByCode { product, quantity: 1, code, location: Location::unclaimed(guangdong()) }
 }
 
 async fn bike(node: &TestNode) -> ProductId {
@@ -424,7 +424,6 @@ async fn sp_can_charge_only_for_its_own_products() {
         quantity: 1,
         account: AccountSelector::Kind(mpss_domain::AccountKind::StoredValue),
         channel: Channel::Web,
-        location: guangdong(),
         reserve: false,
     };
     let result = node.serving.request_charge(node.request(), params(others)).await;

@@ -261,6 +261,8 @@ Set its behaviour while it runs; rates are per million:
 Set a subscriber's phone bill, in fen:
   curl -X PUT localhost:9102/simulator/ismp/lines/18912345678 -H 'content-type: application/json' \\
        -d '{\"in_service\": true, \"billing\": \"postpaid\", \"credit_fen\": 5000}'
+Move a phone to a province:
+  PUT /simulator/ismp/lines/18912345678/location {\"province\": \"44\"}
 Fault profile of one subscriber, with the remaining entries of next:
   PUT, GET /simulator/ismp/lines/18912345678/faults
 Show what it received:

@@ -113,6 +113,7 @@ impl<'a> Purchase<'a> {
         let (msisdn, quantity, account_kind) = (msisdn.to_string(), self.quantity, Some(self.account.into()));
         let single = PlaceOrderRequest::new(&msisdn, &self.product.id, self.password);
         endpoints::place_order(&PlaceOrderRequest { quantity, account_kind, bill_number, bill_amount, ..single })
+            .with_field("location", self.place().to_string())
     }
 
     fn describe(&self) -> String {

@@ -41,8 +41,7 @@ async fn create_order(request: &PageRequest, number: &str) -> Result<(u64, Strin
         payment_password: request.form.non_empty("payment_password").filter(|_| !confirm_by_sms).map(Into::into),
         confirm_by_sms,
         channel: "web".into(),
-        // The national platform may accept the order, so the buyer's location is explicit.
-        location: Some(request.portal.context.province.to_string().into()),
+        location: None,
         bill_number: optional("bill_number"),
         bill_amount: optional("bill_amount"),
         recipient_name: optional("recipient_name"),

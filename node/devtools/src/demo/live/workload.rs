@@ -51,7 +51,8 @@ pub(super) async fn run(
 }
 
 async fn buy(cluster: &Cluster, caller: &Client, buyer: &DemoSubscriber, product: &ShopProduct) -> Sale {
-    let purchase = endpoints::place_order(&PlaceOrderRequest::new(&buyer.msisdn.to_string(), &product.id, PASSWORD));
+    let purchase = endpoints::place_order(&PlaceOrderRequest::new(&buyer.msisdn.to_string(), &product.id, PASSWORD))
+        .with_field("location", product.place.to_string());
     let urls = cluster.urls(product.place);
     let mut response = caller.send(&urls, &purchase).await;
     if response.as_ref().is_ok_and(|response| response.code() == "insufficient_funds") {
