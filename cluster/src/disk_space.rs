@@ -204,6 +204,7 @@ fn may_use_reserve(command: &Command) -> bool {
             | Command::ChangeUser(_)
             | Command::RevokeToken(_)
             | Command::RevokeSpKey(_)
+            | Command::RecordLineEvent(_)
             | Command::PermitGroupChange(_)
             | Command::AcceptJournalLoss(_)
             | Command::DecideApproval(_)

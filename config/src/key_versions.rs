@@ -50,6 +50,7 @@ versioned! {
     Bank "bank" "rails.bank_inbound_key";
     Upp "upp" "upp.inbound_key";
     Sms "sms" "outbox.sms_inbound_key";
+    Ismp "ismp" "rails.ismp_inbound_key";
 }
 
 /// The versions of one key, each as 64 hex digits.

@@ -7,6 +7,7 @@ use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
     Key { path: "rails.ismp_url", kind: Kind::UrlOrEmpty },
+    Key { path: "rails.ismp_inbound_key", kind: Kind::LongKeyOrEmpty },
     Key { path: "rails.bank_address", kind: Kind::PartnerAddressOrEmpty },
     Key { path: "rails.bank_institution", kind: Kind::Digits { min: 8, max: 11 } },
     Key { path: "rails.bank_destination", kind: Kind::Digits { min: 8, max: 11 } },
@@ -39,6 +40,8 @@ pub struct RailSettings {
     /// Base URL of the ISMP (Integrated Service Management Platform), which holds phone bills. If it is empty,
     /// phone-bill accounts cannot be opened.
     pub ismp_url: String,
+    /// HMAC key of the ISMP's line events: 32 bytes as 64 hex digits; empty to reject them.
+    pub ismp_inbound_key: String,
     /// `[tls://]host:port` of the bank's front-end or the card switch; empty for none.
     pub bank_address: String,
     /// Acquiring institution code (field 32).
@@ -83,6 +86,12 @@ pub struct RailSettings {
 }
 
 impl RailSettings {
+    /// Returns the HMAC key of the ISMP's line events, if one is set.
+    #[must_use]
+    pub fn ismp_inbound_key_bytes(&self) -> Option<zeroize::Zeroizing<Vec<u8>>> {
+        hex::decode(&self.ismp_inbound_key).ok().filter(|key| !key.is_empty()).map(zeroize::Zeroizing::new)
+    }
+
     /// Returns the defaults, for tools that connect to a bank without a node.
     ///
     /// # Panics

@@ -37,7 +37,8 @@ pub const FORWARDED_PATH: &str = "/peer/v1/forwarded";
 /// Header with the method and target of the forwarded request, such as `GET /v1/orders/O…`.
 pub const FORWARDED_REQUEST_HEADER: &str = "mpss-forwarded-request";
 
-/// Header that names the subscriber whom the forwarding province authenticated.
+/// Header that names the subscriber whom the forwarding province authenticated: the number, then `;` and the time since
+/// which it is theirs, in ms since the Unix epoch.
 pub const FORWARDED_FOR_HEADER: &str = "mpss-forwarded-for";
 
 /// Header with the client's remaining timeout in ms. The server may skip work that cannot finish in this time.

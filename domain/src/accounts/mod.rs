@@ -7,6 +7,7 @@ pub(crate) mod cash_top_up;
 pub(crate) mod change_account;
 pub(crate) mod close_account;
 pub(crate) mod freeze_account;
+pub mod lines;
 pub(crate) mod movement;
 pub(crate) mod open_account;
 pub(crate) mod opening_code;
@@ -21,6 +22,7 @@ pub(crate) mod transfer_money;
 
 use serde::{Deserialize, Serialize};
 
+use crate::accounts::lines::Line;
 use crate::accounts::password::Credential;
 use crate::accounts::transfer::IncomingTransfer;
 use crate::accounts::transfer::Transfer;
@@ -41,6 +43,7 @@ pub(crate) struct AccountRows {
     pub(crate) attempts: Table<(BusinessDay, (Msisdn, Attempt)), u8, 64>,
     /// Account opening codes and their expiry, by day of expiry and phone number.
     pub(crate) opening_codes: Table<(BusinessDay, Msisdn), (u32, LogTime), 64>,
+    pub(crate) lines: Table<Msisdn, Line, 64>,
     pub(crate) by_id: Table<AccountId, Account, 32>,
     pub(crate) transfers: Table<TransferId, Transfer, 64>,
     /// Transfers from other provinces.

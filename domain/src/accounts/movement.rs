@@ -239,6 +239,9 @@ pub(crate) fn record_change(state: &mut State, id: AccountId, change: AccountCha
 /// Returns `true` if crediting `amount` keeps a stored-value account within its maximum balance, counting pending
 /// top-ups by recharge card and bank card. Only new money is checked; returned money is always credited.
 pub(crate) fn fits_balance_limit(state: &State, id: AccountId, amount: Money) -> bool {
+    if state.former_owner_of(id).is_some() {
+        return false;
+    }
     let account = state.account(id).expect("the rule has looked up the account");
     let tier = state.subscriber(account.msisdn).expect("an account belongs to a subscriber").tier;
     account.available

@@ -137,7 +137,7 @@ fn register(state: &mut State, opening: &OpenAccount) {
         tier: opening.tier,
         language: opening.language,
         credential: Credential {
-            version: 1,
+            version: state.password_version(opening.msisdn),
             verifier: opening.verifier.clone(),
             failures: 0,
             failures_day: BusinessDay(0),

@@ -36,7 +36,7 @@ pub struct PasswordCheck {
 /// A subscriber's verifier and the count of wrong attempts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Credential {
-    /// Starts at 1 and increases with each password change.
+    /// Starts at 1 and increases with each change of password, SIM or owner.
     pub version: u32,
     /// The current verifier.
     pub verifier: PasswordVerifier,

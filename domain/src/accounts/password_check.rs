@@ -118,13 +118,14 @@ pub(crate) fn check_unlocked(state: &State, msisdn: Msisdn) -> Result<(), Refusa
 /// Checks the password of the account's owner and returns the owner's number.
 ///
 /// # Errors
-/// [`Refusal::AccountNotFound`], then those of [`check_password`].
+/// [`Refusal::AccountNotFound`], also for a former owner's account; then those of [`check_password`].
 pub(crate) fn owner_of(
     state: &mut State,
     account: AccountId,
     password_check: PasswordCheck,
 ) -> Result<Msisdn, Refusal> {
-    let msisdn = state.account(account).ok_or(Refusal::AccountNotFound)?.msisdn;
+    let row = state.account(account).filter(|_| state.former_owner_of(account).is_none());
+    let msisdn = row.ok_or(Refusal::AccountNotFound)?.msisdn;
     let subscriber = state.accounts.subscribers.find(&msisdn).expect("an account belongs to a subscriber");
     check_password(state, subscriber, account, password_check)?;
     Ok(msisdn)

@@ -300,5 +300,9 @@ fn return_transfer(state: &mut State, transfer: &Transfer) {
             open_orders: OpenOrders::OneLess,
         },
     );
-    sms::notify::notify(state, transfer.payer, SmsContent::TransferReturned { transfer: id, amount, balance });
+    sms::notify::notify_owner(
+        state,
+        transfer.payer_account,
+        SmsContent::TransferReturned { transfer: id, amount, balance },
+    );
 }

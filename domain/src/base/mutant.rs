@@ -46,6 +46,8 @@ mutants! {
     FreezeNotNotified = "freeze-not-notified";
     /// An account stays frozen after its unfreeze date.
     UnfreezeSkipped = "unfreeze-skipped";
+    /// The former owner of a number keeps the password and the accounts, and so can spend on the next owner's bill.
+    FormerOwnerKeepsAccess = "former-owner-keeps-access";
     /// An external call that times out is treated as declined and is not reversed.
     TimeoutTreatedAsDecline = "timeout-treated-as-decline";
     /// An external call that is abandoned is not reversed.

@@ -599,6 +599,16 @@ refusals! {
     /// The account opens only with the code that has just been sent to the number.
     SmsCodeNeeded = 11312 "sms_code_needed" never "验证码已发送，请输入短信验证码"
         "A code was sent to the number. Send a new request with it in sms_code.";
+
+    /// This line event or a later one was already recorded.
+    LineEventOutdated = 11370 "line_event_outdated" never "该号码已有相同或更新的变更记录"
+        "This event or a later one of the line is already recorded. A new event needs a higher sequence number.";
+    /// The account belongs to the current owner of its number.
+    AccountNotClaimable = 11371 "account_not_claimable" never "账户仍属于当前机主，请凭支付密码办理"
+        "The account belongs to the current owner of its number, who can use or close it with the payment password.";
+    /// No active channel with this name handles cash.
+    AgentUnknown = 11372 "agent_unknown" never "代理点不存在"
+        "There is no such cash agent. Name an active channel that has a daily cash limit.";
 }
 
 impl Refusal {

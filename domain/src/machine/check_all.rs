@@ -304,7 +304,13 @@ fn check_accounts(state: &State, open: &OpenOrders) -> Result<(), String> {
         ensure(account.open_orders == counted, || {
             format!("{id} counts {} open orders, there are {counted}", account.open_orders)
         })?;
-        ensure(state.accounts.subscribers.get(&account.msisdn).is_some(), || format!("{id} belongs to no subscriber"))?;
+        if state.former_owner_of(*id).is_some() {
+            ensure(account.status == AccountStatus::Closed, || format!("{id} is open and belongs to a former owner"))?;
+        } else {
+            ensure(state.accounts.subscribers.get(&account.msisdn).is_some(), || {
+                format!("{id} belongs to no subscriber")
+            })?;
+        }
         if let AccountStatus::Frozen { until: Some(until) } = account.status {
             ensure(state.timers.get(&Timer::new(until, TimerKind::Unfreeze(*id))).is_some(), || {
                 format!("{id} has no unfreeze timer")

@@ -34,6 +34,8 @@ pub use crate::accounts::cash_top_up::TopUpCash;
 pub use crate::accounts::change_account::ChangeAccount;
 pub use crate::accounts::close_account::CloseAccount;
 pub use crate::accounts::freeze_account::{FreezeAccount, UnfreezeAccount};
+pub use crate::accounts::lines::claim::{ClaimBalance, ClaimPayee};
+pub use crate::accounts::lines::events::{LineEvent, RecordLineEvent};
 pub use crate::accounts::open_account::OpenAccount;
 pub use crate::accounts::opening_code::{OpenAccountByCode, OpeningCode};
 pub use crate::accounts::password_check::CheckPassword;
@@ -306,6 +308,8 @@ commands! {
     staff SetWebhookUrl(SetWebhookUrl) => sps::admit::set_webhook_url;
     plain OpenAccountByCode(Box<OpenAccountByCode>) => accounts::opening_code::open_account_by_code;
     plain RevokeSessions(RevokeSessions) => accounts::sign_out::revoke_sessions;
+    plain RecordLineEvent(RecordLineEvent) => accounts::lines::events::record_line_event;
+    staff ClaimBalance(ClaimBalance) => accounts::lines::claim::claim_balance;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

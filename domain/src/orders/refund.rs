@@ -166,7 +166,6 @@ pub(crate) fn refund_to_account(
     payment.status =
         if payment.refunded == payment.amount { PaymentStatus::Refunded } else { PaymentStatus::PartlyRefunded };
     let order = payment.order.expect("a captured payment has an order");
-    let msisdn = payment.msisdn.expect("a captured payment has a payer");
     let account = payment.account.expect("a captured payment has an account");
     if state.rail_payment(id).is_some() {
         payment_calls::refund_external(state, id, refund, amount);
@@ -185,5 +184,5 @@ pub(crate) fn refund_to_account(
         },
     );
     accounting::wallet_payment(state, id, against, PayableChange::Refunded(AnyId::of(refund)), amount);
-    sms::notify::notify(state, msisdn, SmsContent::Refunded { order, amount, balance });
+    sms::notify::notify_owner(state, account, SmsContent::Refunded { order, amount, balance });
 }

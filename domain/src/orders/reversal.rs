@@ -215,7 +215,6 @@ pub(crate) fn undo_payment(
     payment.reversal = Some(reversal);
     let amount = payment.amount;
     let order = payment.order.expect("a captured payment has an order");
-    let msisdn = payment.msisdn.expect("a captured payment has a payer");
     let account = payment.account.expect("a captured payment has an account");
     let day = bills::count::counted_day(state, id);
     bills::count::uncount_bill(state, id, amount);
@@ -232,5 +231,5 @@ pub(crate) fn undo_payment(
         },
     );
     accounting::wallet_payment(state, id, against, PayableChange::Reversed(AnyId::of(reversal)), amount);
-    sms::notify::notify(state, msisdn, SmsContent::Reversed { order, amount, balance });
+    sms::notify::notify_owner(state, account, SmsContent::Reversed { order, amount, balance });
 }

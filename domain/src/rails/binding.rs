@@ -275,6 +275,15 @@ pub(crate) fn expire_binding(state: &mut State, id: BindingId) {
     close_binding(state, id, BindingStatus::Expired);
 }
 
+/// Ends the confirmed bindings of a number. The caller closes their accounts.
+pub(crate) fn end_active_bindings(state: &mut State, msisdn: Msisdn) {
+    let rows = state.rails.bindings.iter().map(|(_, row)| row);
+    let active = rows.filter(|row| row.msisdn == msisdn && matches!(row.status, BindingStatus::Active(_)));
+    for id in active.map(|row| row.id).collect::<Vec<_>>() {
+        close_binding(state, id, BindingStatus::Ended);
+    }
+}
+
 /// Sets a binding's status, cancels its expiry timer, and notifies the bank.
 fn close_binding(state: &mut State, id: BindingId, status: BindingStatus) {
     let effect = state.add_effect(Effect::NotifyBank { binding: id });

@@ -11,7 +11,8 @@
 //! continues from there.
 
 use crate::accounting::events as accounting;
-use crate::base::ids::CallId;
+use crate::base::ids::{CallId, RailName};
+use crate::base::refusal::Refusal;
 use crate::rails;
 use crate::rails::QueryMode;
 use crate::rails::call::{Call, CallReport, CallResult, CallStep, Phase, Subject};
@@ -45,6 +46,10 @@ pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCa
             continue;
         }
         match call.phase {
+            Phase::Ready if would_reach_next_owner(state, call) => {
+                rails::calls::change_call(state, id, send);
+                record_result(state, id, &CallResult::Declined(Refusal::LineNotInService));
+            }
             Phase::Ready => rails::calls::change_call(state, id, send),
             Phase::Unknown if call.step.is_authorization() => rails::calls::change_call(state, id, query),
             // Do not resend after the deadline: reconciliation searches only the files up to that day.
@@ -54,6 +59,14 @@ pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCa
         }
     }
     Outcome::Done
+}
+
+/// Returns `true` if a call would debit or credit a number that its subscriber no longer has. The ISMP and the UPP
+/// identify accounts by number, so such a call is declined without transmission.
+fn would_reach_next_owner(state: &State, call: &Call) -> bool {
+    matches!(call.rail, RailName::Communication | RailName::Upp)
+        && !matches!(call.step, CallStep::Capture | CallStep::Release | CallStep::Undo)
+        && state.former_owner_of(call.account).is_some()
 }
 
 fn send(state: &mut State, call: &mut Call) {

@@ -223,9 +223,9 @@ pub(crate) fn notify_payer(
     text: impl FnOnce(crate::accounts::AccountKind) -> SmsContent,
 ) {
     let payment = state.payment(id).expect("the caller has found it");
-    let msisdn = payment.msisdn.expect("an external payment has a payer");
-    let kind = state.account(account_of(payment)).expect("an account is never removed").kind;
-    sms::notify::notify(state, msisdn, text(kind));
+    let account = account_of(payment);
+    let kind = state.account(account).expect("an account is never removed").kind;
+    sms::notify::notify_owner(state, account, text(kind));
 }
 
 /// Posts `amount` and adds a statement line of `change` to an externally funded account.

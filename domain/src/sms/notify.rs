@@ -1,15 +1,25 @@
 //! SMS notifications, sent to a subscriber for every account change (source §5.4).
 
 use crate::accounts::Subscriber;
-use crate::base::ids::Msisdn;
+use crate::base::ids::{AccountId, Msisdn};
 use crate::base::table::Slot;
 use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::effect::Effect;
 
-/// Queues an SMS to a subscriber, in the subscriber's language.
+/// Queues an SMS to a subscriber, in the subscriber's language. Does nothing if the number has no subscriber.
 pub(crate) fn notify(state: &mut State, msisdn: Msisdn, sms: SmsContent) {
-    notify_at(state, state.accounts.subscribers.find(&msisdn).expect("the recipient is a subscriber"), sms);
+    if let Some(subscriber) = state.accounts.subscribers.find(&msisdn) {
+        notify_at(state, subscriber, sms);
+    }
+}
+
+/// Queues an SMS to the owner of an account, unless the owner's line has ended. Use this for any event that can follow
+/// its request after a delay, because the number may have changed hands since.
+pub(crate) fn notify_owner(state: &mut State, account: AccountId, sms: SmsContent) {
+    if state.former_owner_of(account).is_none() {
+        notify(state, state.account(account).expect("an account is never removed").msisdn, sms);
+    }
 }
 
 /// Like [`notify`], but takes the slot of the subscriber's row.

@@ -18,7 +18,7 @@ pub enum CallerType {
     Channel,
     /// A channel that accepts cash.
     Agent,
-    /// An SP, the bank, the UPP, the SMSC or a voice gateway, authenticated by its signature.
+    /// An SP, the bank, the ISMP, the UPP, the SMSC or a voice gateway, authenticated by its signature.
     Partner,
     /// A node of this province, authenticated by its certificate.
     Replica,
@@ -95,10 +95,12 @@ permissions! {
     CodePresent "payment_code.present" [] => [] [Channel] [] "受理付款码" "Present a payment code at a till";
     CashTopUp "account.top_up_cash" [] => [] [Agent] [] "现金充值" "Top up in cash, within the daily limit";
     OwnUse "own.use" [] => [] [Subscriber] [] "查看本人卡密与票券" "Read own PINs, tickets and bank balance; confirm receipt; link a card";
-    PartnerCall "partner.call" [] => [] [Partner] [] "合作方调用" "Call as SP, bank, UPP, SMSC or voice gateway";
+    PartnerCall "partner.call" [] => [] [Partner] [] "合作方调用" "Call as SP, bank, ISMP, UPP, SMSC or voice gateway";
 
     SubscriberRead "subscriber.read" [Service1, Service2, Finance, Auditor] => [] [Subscriber] [AuditedRead] "查询用户" "Read a subscriber";
     SubscriberTier "subscriber.tier" [Service1, Service2] => [] [] [] "登记实名等级" "Record a real-name tier";
+    FormerOwnerRead "former_owner.read" [Service1, Service2, Finance, Auditor] => [] [] [AuditedRead] "查询原机主账户" "List the former owners of a number";
+    BalanceClaim "former_owner.claim" [Service1, Service2] => [Finance] [] [] "原机主余额认领" "Pay out a former owner's balance";
     OrderRead "order.read" [Service1, Service2, Finance, Auditor, Sp] => [] [Subscriber] [AuditedRead] "查询订单" "Read an order";
     OrderReverse "order.reverse" [Service1, Service2] => [Service2] [] [] "冲正" "Reverse an order";
     OrderRefund "order.refund" [Service1, Service2] => [Service2] [] [] "退款" "Refund an order";

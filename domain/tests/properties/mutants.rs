@@ -18,6 +18,16 @@ fn unbalanced_posting_stops_the_replica() {
 }
 
 #[test]
+#[should_panic(expected = "expected refused account_not_found")]
+fn former_owner_who_keeps_access_can_sign_in() {
+    let script = "mutant former-owner-keeps-access
+        open alice msisdn=18900000001
+        line alice terminated sequence=1
+        sign-in msisdn=18900000001 -> refused account_not_found";
+    crate::script::run_script("inline", script);
+}
+
+#[test]
 fn double_debit_on_retry_shows_in_the_balance() {
     let mut world = World::new(44);
     let account = world.open(msisdn(44, 0), None);

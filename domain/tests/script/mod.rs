@@ -45,6 +45,7 @@ mod confirmations;
 mod draws;
 mod effects;
 mod files;
+mod lines;
 mod names;
 mod national_products;
 mod orders;
@@ -303,6 +304,7 @@ impl Runner {
             "admit" | "suspend" | "resume" | "upload" | "list" | "review" | "publish" | "withdraw" | "delete" => {
                 self.catalogue_command(step)?
             }
+            "line" | "claim" => self.line_command(step)?,
             "import-products" => Self::import_command(step)?,
             "apply" | "decide" | "renew" | "grades" => self.admission_command(step)?,
             "draw" | "cancel-draw" => self.draw_command(step)?,

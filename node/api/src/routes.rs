@@ -47,6 +47,7 @@ const MODULES: &[fn() -> Vec<Route>] = &[
     rails::bank_balance::routes,
     accounts::statement::routes,
     accounts::subscribers::routes,
+    accounts::lines::routes,
     sps::routes,
     sps::keys::routes,
     sps::admission::routes,

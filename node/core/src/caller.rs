@@ -6,7 +6,7 @@ use std::fmt;
 use mpss_domain::accounting::notes::Note;
 use mpss_domain::audit::signatures::DebitEvidence;
 use mpss_domain::staff::{Name, Principal};
-use mpss_domain::{Command, CommandEnvelope, Msisdn, Origin, ProvinceId, Request as RequestId, SpId};
+use mpss_domain::{Command, CommandEnvelope, LogTime, Msisdn, Origin, ProvinceId, Request as RequestId, SpId};
 
 /// Identity of a caller.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -19,6 +19,8 @@ pub enum CallerIdentity {
     Sp(SpId),
     /// The bank.
     Bank,
+    /// The ISMP, reporting a line event.
+    Ismp,
     /// The unified payment platform.
     Upp,
     /// The SMSC, delivering an inbound SMS.
@@ -69,6 +71,8 @@ pub struct Caller {
     pub auth: AuthMethod,
     /// Accounting data that another province sent with its message.
     pub note: Option<Box<Note>>,
+    /// For a subscriber of another province, the time since which the number is theirs, as that province reports it.
+    pub owned_since: LogTime,
 }
 
 impl Caller {
@@ -78,7 +82,7 @@ impl Caller {
     /// Creates a caller without accounting data.
     #[must_use]
     pub const fn new(identity: CallerIdentity, auth: AuthMethod) -> Self {
-        Self { identity, auth, note: None }
+        Self { identity, auth, note: None, owned_since: LogTime(0) }
     }
 
     /// Returns the effective roles of a staff user, script or channel.
@@ -198,6 +202,7 @@ impl fmt::Display for Caller {
             CallerIdentity::Subscriber(_) => f.write_str("a subscriber"),
             CallerIdentity::Sp(sp) => write!(f, "SP {sp}"),
             CallerIdentity::Bank => f.write_str("the bank"),
+            CallerIdentity::Ismp => f.write_str("the ISMP"),
             CallerIdentity::Upp => f.write_str("the UPP"),
             CallerIdentity::Smsc => f.write_str("the SMSC"),
             CallerIdentity::Isag => f.write_str("the ISAG"),

@@ -26,6 +26,7 @@ pub(super) const KEYS: [(&str, &str, &str); 10] = [
     ("bank", "the bank needs a new one", PARTNER_HAS_SWITCHED),
     ("upp", "the UPP needs a new one", PARTNER_HAS_SWITCHED),
     ("sms", "the SMSC needs a new one", PARTNER_HAS_SWITCHED),
+    ("ismp", "the ISMP needs a new one", PARTNER_HAS_SWITCHED),
 ];
 const PARTNER_HAS_SWITCHED: &str =
     "once the partner has the new one, and mpss_other_key_requests_total has stopped increasing";

@@ -26,6 +26,8 @@ pub(super) fn names() -> Vec<&'static str> {
         Mutant::GuessesUnlimited,
         Mutant::PinFailuresShared,
         Mutant::StaffLockedByName,
+        // No workload reassigns a number.
+        Mutant::FormerOwnerKeepsAccess,
     ];
     let can_trigger = |mutant: &&Mutant| !excluded.contains(*mutant);
     let domain = Mutant::ALL.iter().filter(can_trigger).map(|mutant| mutant.name());

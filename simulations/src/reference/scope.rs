@@ -120,6 +120,8 @@ impl Reference {
             | Command::SendSms(_)
             | Command::CancelDraw(_)
             | Command::RecordTier(_)
+            | Command::RecordLineEvent(_)
+            | Command::ClaimBalance(_)
             | Command::UnfreezeByBackOffice(_)
             | Command::Enrol(_)
             | Command::SignIn(_)

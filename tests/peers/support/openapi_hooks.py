@@ -49,7 +49,7 @@ NON_SCHEMA_ERRORS = {
 }
 
 # Endpoints whose callers sign with a shared key: the bank, the UPP, the SMSC and voice gateways.
-SHARED_KEY_PATHS = ("/v1/bank/", "/v1/upp/", "/v1/sms/", "/v1/ivr/")
+SHARED_KEY_PATHS = ("/v1/bank/", "/v1/ismp/", "/v1/upp/", "/v1/sms/", "/v1/ivr/")
 
 keys = (f"openapi-{number}" for number in itertools.count(1))
 

@@ -54,7 +54,7 @@ pub(super) fn complete_return(state: &mut State, case: &CallCase, order: Option<
         (Some(order), _) => SmsContent::RefundedExternal { order, amount, kind },
         (None, _) => SmsContent::AdjustmentRefunded { amount, kind },
     };
-    notify::notify(state, call.msisdn, content);
+    notify::notify_owner(state, call.account, content);
     end_reversal(state, case);
 }
 

@@ -9,7 +9,7 @@ use crate::accounting::counterparty::Counterparty;
 use crate::accounting::reconciliation::Class;
 use crate::accounting::{events, posting};
 use crate::accounts::movement::{Movement, OpenOrders, Step};
-use crate::accounts::{AccountKind, AccountSelector, movement};
+use crate::accounts::{Account, AccountKind, AccountSelector, movement};
 use crate::base::ids::{AccountId, AdjustmentId, IssuedId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -65,7 +65,7 @@ fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<S
         Resolution::AcceptCounterparty if is_undone && is_owed_back => Some(Move::Refund),
         Resolution::Refund if is_owed_back => Some(Move::Refund),
         Resolution::CreditWallet if is_owed_back && row.doubt_outcome == DoubtOutcome::Declined => {
-            let account = state.select_account(row.msisdn?, AccountSelector::Kind(AccountKind::StoredValue))?;
+            let account = wallet_of(state, row)?;
             state.link(account.id).is_none().then_some(Move::CreditWallet(account.id))
         }
         Resolution::Claim if row.item.is_negative() || row.item == Money::ZERO && row.fen != Money::ZERO => {
@@ -173,6 +173,14 @@ fn move_item(state: &mut State, id: AdjustmentId, row: &Difference, effect: Move
     }
 }
 
+/// Returns the stored-value account of the subscriber whom a difference concerns, who may no longer have the number.
+fn wallet_of<'a>(state: &'a State, row: &Difference) -> Option<&'a Account> {
+    match row.case.as_ref().and_then(|case| state.former_owner_of(case.call.account)) {
+        Some(owner) => state.account(owner.wallet),
+        None => state.select_account(row.msisdn?, AccountSelector::Kind(AccountKind::StoredValue)),
+    }
+}
+
 fn move_wallet(state: &mut State, id: AdjustmentId, row: &Difference, account: AccountId, item: Money) {
     let case = row.case.as_deref().expect("the resolution was validated");
     let (step, kind) = if item.is_positive() {
@@ -187,7 +195,7 @@ fn move_wallet(state: &mut State, id: AdjustmentId, row: &Difference, account: A
         Movement { step, amount, reason, against, counterparty: None, open_orders: OpenOrders::Same },
     );
     cdrs::charge(state, |state| Cdr { amount, ..refunds::correction(state, kind, case, row.order, id) });
-    notify::notify(state, case.call.msisdn, SmsContent::Corrected { amount: item, balance });
+    notify::notify_owner(state, account, SmsContent::Corrected { amount: item, balance });
 }
 
 /// Returns the effect of a posted decision if it is still reversible. `already_debited` is the amount that earlier
@@ -212,14 +220,9 @@ fn posted_move(
     let effect = match decision.resolution {
         Resolution::AcceptCounterparty if row.is_booked() && !is_settled(&row.counterparty) => Some(Move::Book),
         Resolution::AcceptCounterparty | Resolution::Refund => None,
-        Resolution::CreditWallet => {
-            let account = row
-                .msisdn
-                .and_then(|msisdn| state.select_account(msisdn, AccountSelector::Kind(AccountKind::StoredValue)));
-            account
-                .filter(|account| account.available >= *item + already_debited)
-                .map(|account| Move::CreditWallet(account.id))
-        }
+        Resolution::CreditWallet => wallet_of(state, row)
+            .filter(|account| account.available >= *item + already_debited)
+            .map(|account| Move::CreditWallet(account.id)),
         Resolution::ChargeSp => row.sp.or(decision.sp).filter(|sp| !is_settled(&Counterparty::Sp(*sp))).map(Move::ToSp),
         Resolution::WriteOff => Some(Move::WriteOff),
         Resolution::Claim => Some(Move::Claim),

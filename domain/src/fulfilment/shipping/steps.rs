@@ -82,7 +82,9 @@ pub(crate) fn record_shipment(
     orders::progress::change_order(state, id, |state, order| {
         orders::progress::order_event(state, order, OrderEvent::Shipped)
     });
-    notify_buyer(state, msisdn, text);
+    if state.former_owner_at(msisdn, id).is_none() {
+        notify_buyer(state, msisdn, text);
+    }
     Ok(Outcome::Order(id))
 }
 

@@ -37,7 +37,7 @@ pub struct Confirm {
 /// [`Refusal::WrongCode`], counted against each confirmation that it was compared with;
 /// [`Refusal::ConfirmationExpired`]. If the subscriber
 /// agrees, steps 7 to 11 of [`crate::orders::purchase`] follow, with only [`Refusal::PasswordLocked`] in step 7; a
-/// refusal there declines the order.
+/// refusal there declines the order, as does [`Refusal::PasswordNeeded`] after a recent SIM change.
 pub(crate) fn confirm(
     state: &mut State,
     &Confirm { msisdn, order, code, agreed }: &Confirm,
@@ -72,6 +72,10 @@ pub(crate) fn confirm(
     if !agreed {
         close_confirmation(state, &row, Refusal::ConfirmationRefused);
         return Ok(Outcome::ConfirmationReply(Box::new(reply)));
+    }
+    if state.has_new_sim(msisdn) {
+        close_confirmation(state, &row, Refusal::PasswordNeeded);
+        return Err(Refusal::PasswordNeeded);
     }
     let payer = match payer::check_payer(state, msisdn, row.account, Authorization::Consent, row.amount) {
         Ok(payer) => payer,

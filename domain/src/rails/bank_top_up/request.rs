@@ -129,7 +129,7 @@ pub(crate) fn abandoned(state: &mut State, id: TopUpId, _: &Call) {
 
 fn credit_bank_top_up(state: &mut State, id: TopUpId, against: LedgerAccount) {
     let row = state.bank_top_up(id).expect("the caller has found it");
-    let (account, bank, msisdn, amount) = (row.account, row.bank, row.msisdn, row.amount);
+    let (account, bank, amount) = (row.account, row.bank, row.amount);
     #[cfg(feature = "mutants")]
     if row.status.is_final() {
         return;
@@ -150,19 +150,19 @@ fn credit_bank_top_up(state: &mut State, id: TopUpId, against: LedgerAccount) {
     payment_calls::journal_with_statement(state, bank, reason, Vec::new(), -amount);
     change_bank_top_up(state, id, |row| row.balance = balance);
     finish_bank_top_up(state, id, BankTopUpStatus::Credited);
-    sms::notify::notify(state, msisdn, SmsContent::ToppedUpByBank { amount, balance });
+    sms::notify::notify_owner(state, account, SmsContent::ToppedUpByBank { amount, balance });
 }
 
 fn refuse_bank_top_up(state: &mut State, id: TopUpId, refusal: Refusal) {
     let row = state.bank_top_up(id).expect("the caller has found it");
-    let (bank, msisdn, day, amount) = (row.bank, row.msisdn, row.day, row.amount);
+    let (bank, day, amount) = (row.bank, row.day, row.amount);
     #[cfg(feature = "mutants")]
     if row.status.is_final() {
         return;
     }
     payment_calls::uncount(state, bank, day, amount);
     finish_bank_top_up(state, id, BankTopUpStatus::Refused(refusal));
-    sms::notify::notify(state, msisdn, SmsContent::BankTopUpRefused { amount, reason: refusal });
+    sms::notify::notify_owner(state, bank, SmsContent::BankTopUpRefused { amount, reason: refusal });
 }
 
 fn finish_bank_top_up(state: &mut State, id: TopUpId, status: BankTopUpStatus) {

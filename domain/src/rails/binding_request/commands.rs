@@ -128,7 +128,7 @@ pub(crate) fn expire_binding_request(state: &mut State, id: BindingRequestId) {
     sms::notify::notify_number(state, msisdn, SmsContent::BindingRequestExpired { last_four });
 }
 
-fn close_binding_request(state: &mut State, id: BindingRequestId, status: BindingRequestStatus) {
+pub(crate) fn close_binding_request(state: &mut State, id: BindingRequestId, status: BindingRequestStatus) {
     let binding_request =
         state.rails.binding_requests.rows.get_mut(&id).expect("the caller has found the binding request");
     binding_request.status = status;

@@ -201,7 +201,7 @@ fn check_creditable(state: &State, id: TopUpId) -> Result<(), Refusal> {
 
 fn credit_recharge(state: &mut State, id: TopUpId, against: LedgerAccount) {
     let row = state.recharge(id).expect("the caller has found it");
-    let (account, msisdn, amount) = (row.account, row.msisdn, row.amount);
+    let (account, amount) = (row.account, row.amount);
     #[cfg(feature = "mutants")]
     if row.status.is_final() {
         return;
@@ -220,7 +220,7 @@ fn credit_recharge(state: &mut State, id: TopUpId, against: LedgerAccount) {
     );
     change_recharge(state, id, |row| row.balance = balance);
     finish_recharge(state, id, RechargeStatus::Credited);
-    sms::notify::notify(state, msisdn, SmsContent::RechargedByCard { amount, balance });
+    sms::notify::notify_owner(state, account, SmsContent::RechargedByCard { amount, balance });
 }
 
 fn refuse_recharge(state: &mut State, id: TopUpId, refusal: Refusal) {
@@ -230,16 +230,16 @@ fn refuse_recharge(state: &mut State, id: TopUpId, refusal: Refusal) {
     if row.status.is_final() {
         return;
     }
-    let account = state.accounts.by_id.get_mut(&account).expect("an account is never removed");
-    account.open_orders = account.open_orders.checked_sub(1).expect("every open top-up was counted");
+    let wallet = state.accounts.by_id.get_mut(&account).expect("an account is never removed");
+    wallet.open_orders = wallet.open_orders.checked_sub(1).expect("every open top-up was counted");
     finish_recharge(state, id, RechargeStatus::Refused(refusal));
     free_card(state, id);
     let locked = refusal == Refusal::RechargeCardUnknown && count_wrong_pin(state, msisdn, by_owner);
     if locked && by_owner {
         let until = state.now.business_day().next().start();
-        sms::notify::notify(state, msisdn, SmsContent::RechargeLocked { until });
+        sms::notify::notify_owner(state, account, SmsContent::RechargeLocked { until });
     } else {
-        sms::notify::notify(state, msisdn, SmsContent::RechargeRefused { reason: refusal });
+        sms::notify::notify_owner(state, account, SmsContent::RechargeRefused { reason: refusal });
     }
 }
 

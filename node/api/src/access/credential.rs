@@ -20,6 +20,8 @@ pub(crate) enum Credential {
     Sp,
     /// The key shared with the bank.
     Bank,
+    /// The key shared with the ISMP.
+    Ismp,
     /// The key shared with the UPP.
     Upp,
     /// The key shared with the SMSC.
@@ -77,6 +79,7 @@ impl ApiParts {
             let signed = self.verify_shared_key(call, key, no_key_detail).or_else(|problem| {
                 let name = match identity {
                     CallerIdentity::Bank => VersionedKey::Bank,
+                    CallerIdentity::Ismp => VersionedKey::Ismp,
                     CallerIdentity::Upp => VersionedKey::Upp,
                     CallerIdentity::Smsc => VersionedKey::Sms,
                     _ => return Err(problem),
@@ -97,6 +100,14 @@ impl ApiParts {
             }
             Credential::Bank => {
                 shared(CallerIdentity::Bank, self.context.rails.bank_inbound_key.as_deref(), "no bank is configured")
+            }
+            Credential::Ismp => {
+                let key = settings.rails.ismp_inbound_key_bytes();
+                shared(
+                    CallerIdentity::Ismp,
+                    key.as_ref().map(|key| key.as_slice()),
+                    "rails.ismp_inbound_key is not set",
+                )
             }
             Credential::Upp => {
                 shared(CallerIdentity::Upp, self.context.rails.upp_inbound_key.as_deref(), "no UPP is configured")

@@ -7,7 +7,7 @@ use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_core::request_error::RequestError;
 use mpss_core::staff::{SessionHolder, built_in, principal_in_session};
 use mpss_domain::staff::{Actor, CallerType, Permission, Principal};
-use mpss_domain::{Msisdn, ProvinceId, State};
+use mpss_domain::{LogTime, Msisdn, ProvinceId, State};
 use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem};
 use mpss_routing::PeerCall;
@@ -39,6 +39,11 @@ fn session(headers: &HeaderMap) -> Option<&str> {
         .or_else(|| bearer(headers).filter(|token| !is_token(token) && built_in::actor_of(token).is_none()))
 }
 
+/// Returns a subscriber of another province, who has had the number since `owned_since_ms`.
+fn remote_subscriber(msisdn: Msisdn, owned_since_ms: u64, auth: AuthMethod) -> Caller {
+    Caller { owned_since: LogTime(owned_since_ms), ..Caller::new(CallerIdentity::Subscriber(msisdn), auth) }
+}
+
 impl AccessCheck<'_> {
     /// Returns the caller and its renewed session token, if any. A credential is valid only at the listener of its
     /// caller type.
@@ -51,12 +56,14 @@ impl AccessCheck<'_> {
             && self.operation.is_open_to(CallerType::Subscriber)
         {
             if let Some(number) = headers.get(FORWARDED_FOR_HEADER).filter(|_| self.forwarder().is_some()) {
-                let msisdn = field::msisdn(FORWARDED_FOR_HEADER, number.to_str().unwrap_or_default())?;
-                return Ok((Caller::new(CallerIdentity::Subscriber(msisdn), AuthMethod::Certificate), None));
+                let text = number.to_str().unwrap_or_default();
+                let (number, since) = text.split_once(';').unwrap_or((text, "0"));
+                let (msisdn, since) =
+                    (field::msisdn(FORWARDED_FOR_HEADER, number)?, since.parse().map_err(|_| INVALID)?);
+                return Ok((remote_subscriber(msisdn, since, AuthMethod::Certificate), None));
             }
             if let Some(token) = session(headers) {
-                let (msisdn, renewed) = self.subscriber(token).await?;
-                return Ok((Caller::new(CallerIdentity::Subscriber(msisdn), AuthMethod::Session), renewed));
+                return self.subscriber(token).await;
             }
         }
         let (principal, renewed) = match (listener, bearer(headers)) {
@@ -164,7 +171,7 @@ impl AccessCheck<'_> {
         Ok((principal, Some(self.api.staff.renew_session(session))))
     }
 
-    async fn subscriber(&self, token: &str) -> Result<(Msisdn, Option<String>), Problem> {
+    async fn subscriber(&self, token: &str) -> Result<(Caller, Option<String>), Problem> {
         let (issuer, _) = issuer_of(token).ok_or(INVALID)?;
         if issuer != self.api.here() {
             return self.roaming_subscriber(issuer, token).await;
@@ -173,11 +180,14 @@ impl AccessCheck<'_> {
         let SessionHolder::Subscriber(msisdn, version) = session.of else { return Err(INVALID.into()) };
         self.read_credential(|state| (state.subscriber(msisdn)?.credential.session_version() == version).then_some(()))
             .await?;
-        Ok((msisdn, Some(self.api.staff.renew_session(session))))
+        Ok((
+            Caller::new(CallerIdentity::Subscriber(msisdn), AuthMethod::Session),
+            Some(self.api.staff.renew_session(session)),
+        ))
     }
 
     /// Validates a session at the province that issued it, which is trusted only about its own subscribers.
-    async fn roaming_subscriber(&self, issuer: ProvinceId, token: &str) -> Result<(Msisdn, Option<String>), Problem> {
+    async fn roaming_subscriber(&self, issuer: ProvinceId, token: &str) -> Result<(Caller, Option<String>), Problem> {
         // Limit the caller first, so that an anonymous one cannot exhaust this province's rate limit at the issuer.
         let channel = bearer(&self.parts.headers).filter(|token| is_token(token));
         if channel.is_some() || self.client().is_some() {
@@ -205,7 +215,11 @@ impl AccessCheck<'_> {
         let body: serde_json::Value = serde_json::from_slice(&reply.body).unwrap_or_default();
         match body["msisdn"].as_str().and_then(|number| number.parse().ok()) {
             Some(msisdn) if self.api.is_home(issuer, msisdn) => {
-                Ok((msisdn, reply.header(SESSION.as_str()).map(str::to_owned)))
+                let since = body["owned_since_ms"].as_u64().ok_or(INVALID)?;
+                Ok((
+                    remote_subscriber(msisdn, since, AuthMethod::Session),
+                    reply.header(SESSION.as_str()).map(str::to_owned),
+                ))
             }
             _ => Err(INVALID.into()),
         }
@@ -227,6 +241,11 @@ impl ApiParts {
         Ok(self.context.replica.read_linearizable(read).await.map_err(RequestError::from)?)
     }
 
+    /// Returns the time from which the records of `msisdn` belong to the calling subscriber.
+    pub(crate) fn owned_since(&self, caller: &Caller, msisdn: Msisdn) -> LogTime {
+        self.context.replica.read(|state| state.owned_since(msisdn)).max(caller.owned_since)
+    }
+
     /// Returns the header that identifies the caller of a forwarded request, if it is a subscriber.
     ///
     /// # Errors
@@ -238,7 +257,10 @@ impl ApiParts {
             CallerIdentity::Subscriber(msisdn) => {
                 match session(call.headers()).filter(|_| !self.is_home(self.here(), *msisdn)) {
                     Some(token) => Some((SESSION.to_string(), token.to_owned())),
-                    None => Some((FORWARDED_FOR_HEADER.to_owned(), msisdn.to_string())),
+                    None => {
+                        let since = self.owned_since(&call.caller, *msisdn);
+                        Some((FORWARDED_FOR_HEADER.to_owned(), format!("{msisdn};{}", since.0)))
+                    }
                 }
             }
             // An optional session goes only to the province that issued it.

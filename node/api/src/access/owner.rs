@@ -11,7 +11,7 @@ use mpss_domain::accounting::Counterparty;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::base::time::IdError;
 use mpss_domain::staff::{CallerType, Permission};
-use mpss_domain::{Msisdn, ProvinceId, Refusal, SpId, State};
+use mpss_domain::{LogTime, Msisdn, ProvinceId, Refusal, SpId, State};
 use mpss_http::guard::is_write;
 use mpss_http::query::Query;
 use mpss_http::validation::field;
@@ -25,12 +25,23 @@ pub(super) struct Row {
     pub(super) id: Option<String>,
     pub(super) customer: Option<Msisdn>,
     sp: Option<SpId>,
+    /// `None` if the path has no id.
+    tenure: Option<Tenure>,
     /// For an order, the province in which the buyer was located.
     location: Option<ProvinceId>,
     /// Another province owns the record, and checks ownership if the route forwards the request.
     is_remote: bool,
     /// The error for a missing record; `None` if the path names no record.
     missing: Option<Problem>,
+}
+
+/// The owner of a number to whom a record belongs.
+#[derive(Clone, Copy)]
+enum Tenure {
+    Current,
+    Former,
+    /// Whoever had the number at this time.
+    At(LogTime),
 }
 
 fn of_customer(msisdn: Msisdn) -> Row {
@@ -61,7 +72,12 @@ impl AccessCheck<'_> {
                 let may_vouch = |province| self.api.is_home(province, *msisdn) || row.location == Some(province);
                 let is_authenticated =
                     caller.auth != AuthMethod::Certificate || self.forwarder().is_some_and(may_vouch);
-                is_authenticated && (has_no_row || row.customer == Some(*msisdn))
+                let is_current = match row.tenure.unwrap_or(Tenure::Current) {
+                    Tenure::Current => true,
+                    Tenure::Former => false,
+                    Tenure::At(created) => created >= self.api.owned_since(caller, *msisdn),
+                };
+                is_authenticated && (has_no_row || row.customer == Some(*msisdn) && is_current)
             }
             CallerIdentity::Staff(principal, _) if principal.sp.is_some() => has_no_row || row.sp == principal.sp,
             _ => true,
@@ -100,7 +116,11 @@ impl AccessCheck<'_> {
         let top_up = |state: &State, id| {
             state.recharge(id).map(|row| row.msisdn).or_else(|| Some(state.bank_top_up(id)?.msisdn)).map(of_customer)
         };
-        let account = |state: &State, id| state.account(id).map(|row| of_customer(row.msisdn));
+        let account = |state: &State, id| {
+            // A wallet follows its owner to a new number, so its age does not identify the owner.
+            let tenure = if state.former_owner_of(id).is_some() { Tenure::Former } else { Tenure::Current };
+            state.account(id).map(|row| Row { tenure: Some(tenure), ..of_customer(row.msisdn) })
+        };
         let transfer = |state: &State, id| state.transfer(id).map(|row| of_customer(row.payer));
         let binding = |state: &State, id| state.binding_request(id).map(|row| of_customer(row.msisdn));
         let product = |state: &State, id| state.product(id).map(|row| of_sp(row.terms().sp));
@@ -145,6 +165,7 @@ impl AccessCheck<'_> {
             let found = self.api.context.replica.read_linearizable_with_cold(id, |state| find(state, id)).await;
             found.map_err(RequestError::from)?.unwrap_or_default()
         };
-        Ok(Row { id: Some(id.to_string()), missing: Some(missing.into().for_path_resource()), ..row })
+        let tenure = row.tenure.or(Some(Tenure::At(id.issued_at())));
+        Ok(Row { id: Some(id.to_string()), tenure, missing: Some(missing.into().for_path_resource()), ..row })
     }
 }

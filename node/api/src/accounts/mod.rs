@@ -23,6 +23,7 @@ use crate::api_state::ApiState;
 use crate::errors::{of_path, unexpected};
 
 pub(crate) mod account_response;
+pub(crate) mod lines;
 pub(crate) mod policy;
 pub(crate) mod statement;
 pub(crate) mod subscribers;

@@ -75,14 +75,17 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let limit = query.limit("limit", SMS_DEFAULT, SMS_MAX)?;
     // Cloning the state is cheap, and the scan then blocks no other request.
     let state = api.context.replica.read_linearizable(ProvinceState::clone).await.map_err(RequestError::from)?;
-    Ok(response::found(&sms_list(&state, msisdn, limit)))
+    // Only staff see the SMS to a number's former owners.
+    let own = msisdn.filter(|_| call.caller.principal().is_none());
+    let since = own.map_or(LogTime(0), |msisdn| api.owned_since(&call.caller, msisdn));
+    Ok(response::found(&sms_list(&state, msisdn, since, limit)))
 }
 
-fn sms_list(state: &ProvinceState, msisdn: Option<Msisdn>, limit: usize) -> SmsListResponse {
+fn sms_list(state: &ProvinceState, msisdn: Option<Msisdn>, since: LogTime, limit: usize) -> SmsListResponse {
     let mut waiting = 0;
     let mut messages: Vec<SmsDelivery> = Vec::new();
     if let Some(msisdn) = msisdn {
-        messages.extend(state.sms_records_of(msisdn).map(|text| delivery(state, text)));
+        messages.extend(state.sms_records_of(msisdn).filter(|text| text.at >= since).map(|text| delivery(state, text)));
     }
     for row in state.effects_from(EffectId(0)) {
         let Effect::Sms { to, .. } = row.effect else { continue };
@@ -90,7 +93,7 @@ fn sms_list(state: &ProvinceState, msisdn: Option<Msisdn>, limit: usize) -> SmsL
             continue;
         }
         waiting += 1;
-        if msisdn == Some(to) {
+        if msisdn == Some(to) && row.at >= since {
             messages.push(waiting_delivery(state, row.id, to, row.at));
         }
     }

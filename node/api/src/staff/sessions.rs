@@ -64,6 +64,8 @@ struct SessionInfo {
     /// The subscriber's phone number.
     #[schema(example = "18912345678")]
     msisdn: String,
+    /// Time before which the number had another owner, in ms since the Unix epoch; 0 if it had none.
+    owned_since_ms: u64,
 }
 
 /// Get the subscriber of a session.
@@ -71,11 +73,12 @@ struct SessionInfo {
     get, path = "/v1/sessions/current", tag = "staff", operation_id = "get_session",
     responses((status = 200, description = "The session is valid", body = SessionInfo)),
 )]
-async fn show(call: ApiRequest) -> HandlerResult {
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let CallerIdentity::Subscriber(msisdn) = call.caller.identity else {
         return Err(ErrorCode::CredentialNeeded.into());
     };
-    Ok(response::found(&SessionInfo { msisdn: msisdn.to_string() }))
+    let owned_since_ms = api.owned_since(&call.caller, msisdn).0;
+    Ok(response::found(&SessionInfo { msisdn: msisdn.to_string(), owned_since_ms }))
 }
 
 /// Sign in as a staff user.

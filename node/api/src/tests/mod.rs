@@ -43,6 +43,7 @@ mod forwarding;
 mod fuzz;
 mod guessing;
 mod ivr;
+mod lines;
 mod lost_records;
 mod national_products;
 mod openapi;

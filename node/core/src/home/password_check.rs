@@ -80,7 +80,7 @@ fn verify(context: &Context, owner: Owner, password: &PaymentPassword) -> Result
             Owner::Account(account) => state.account(account).map(|account| account.msisdn),
         };
         let subscriber = msisdn.and_then(|msisdn| state.subscriber(msisdn)).cloned();
-        (msisdn.unwrap_or_else(dummy_msisdn), subscriber)
+        (msisdn.map_or_else(dummy_msisdn, |msisdn| state.password_number(msisdn)), subscriber)
     });
     Ok(context.password_verifier.verify(msisdn, password, subscriber.as_ref())?)
 }

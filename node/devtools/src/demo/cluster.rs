@@ -99,7 +99,9 @@ impl DemoCluster {
             "inboxes": self.dirs(|settings| &settings.inbox),
             "portals": portals,
             "simulators": self.simulators(),
-            "inbound_keys": { "bank": key(Secret::Bank), "upp": key(Secret::Upp), "sms": key(Secret::Sms) },
+            "inbound_keys": {
+                "bank": key(Secret::Bank), "ismp": key(Secret::Ismp), "upp": key(Secret::Upp), "sms": key(Secret::Sms),
+            },
         })
     }
 

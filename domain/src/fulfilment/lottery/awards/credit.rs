@@ -189,8 +189,12 @@ fn pay_prize(state: &mut State, id: AwardId) {
 }
 
 /// Selects the requested kind of account, and waits if that account is inactive or at its cap. If the winner has none,
-/// or its provider declined, tries the policy's fallback kinds in order.
+/// or its provider declined, tries the policy's fallback kinds in order. A winner who no longer has the number is paid
+/// into the wallet, even if it is closed.
 fn select_destination(state: &State, prize: &Prize) -> Destination {
+    if let Some(winner) = state.former_owner_at(prize.msisdn, prize.order) {
+        return Destination::To(winner.wallet);
+    }
     let of_kind = |kind: AccountKind| {
         state
             .select_account(prize.msisdn, AccountSelector::Kind(kind))
@@ -241,7 +245,11 @@ fn pay_into_wallet(state: &mut State, prize: &Prize, account: AccountId) {
     );
     change_prize(state, prize.id, |prize| prize.status = PrizeStatus::Paid(account));
     accounting::prize_in_wallet(state, prize.id, prize.msisdn, prize.amount);
-    sms::notify::notify(state, prize.msisdn, SmsContent::Awarded { order: prize.order, amount: prize.amount, balance });
+    sms::notify::notify_owner(
+        state,
+        account,
+        SmsContent::Awarded { order: prize.order, amount: prize.amount, balance },
+    );
 }
 
 /// Posts a prize that the bank, ISMP or UPP has credited.
@@ -266,7 +274,7 @@ pub(crate) fn prize_is_paid(state: &mut State, id: AwardId, call: &Call) {
     change_prize(state, id, |prize| prize.status = PrizeStatus::Paid(call.account));
     accounting::call_charged(state, call);
     let kind = state.account(call.account).expect("an account is never removed").kind;
-    sms::notify::notify(state, call.msisdn, SmsContent::AwardedExternal { order, amount: call.amount, kind });
+    sms::notify::notify_owner(state, call.account, SmsContent::AwardedExternal { order, amount: call.amount, kind });
 }
 
 /// Marks a prize as in doubt because the result of its credit is unknown.

@@ -1,0 +1,199 @@
+//! Line events from the ISMP: termination (拆机), new owner (过户), new number (改号) and new SIM (补换卡).
+//!
+//! An event reports a fact, so neither a balance nor an open order can refuse it. Transactions in flight complete on
+//! the closed accounts.
+
+use serde::{Deserialize, Serialize};
+
+use crate::accounts::lines::{FormerOwner, Line};
+use crate::accounts::{Account, AccountKind, AccountStatus, Subscriber, freeze_account, movement};
+use crate::base::ids::{AccountId, Msisdn};
+use crate::base::money::Money;
+use crate::base::refusal::Refusal;
+use crate::base::time::LogTime;
+use crate::fulfilment::lottery::awards::credit;
+use crate::number_plan::home_check;
+use crate::orders::confirmation::reply;
+use crate::rails::binding;
+use crate::rails::binding_request::{BindingRequestStatus, commands};
+use crate::state::State;
+use crate::state::journal::AccountChange;
+use crate::state::outcome::Outcome;
+
+/// Time after a SIM change in which payments need the password, in ms. It lets the victim of a SIM swap notice it.
+const NEW_SIM_MS: u64 = 24 * 3_600_000;
+
+/// A change of a phone line.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum LineEvent {
+    /// The line was terminated.
+    Terminated,
+    /// The line was transferred to another person.
+    NewOwner,
+    /// The subscriber has this number instead. For a number of another province this equals a termination.
+    NewNumber(Msisdn),
+    /// The SIM card was replaced.
+    NewSim,
+}
+
+/// Records a change of a phone line. Runs in the home province.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct RecordLineEvent {
+    /// The number before the event.
+    pub msisdn: Msisdn,
+    /// The ISMP's sequence number, which is higher for each later event.
+    pub sequence: u64,
+    /// The change.
+    pub event: LineEvent,
+}
+
+/// Applies a line event.
+///
+/// # Errors
+/// Those of [`home_check::check_home_is_here`] if the number has no subscriber here; [`Refusal::LineEventOutdated`].
+pub(crate) fn record_line_event(state: &mut State, command: &RecordLineEvent) -> Result<Outcome, Refusal> {
+    let &RecordLineEvent { msisdn, sequence, event } = command;
+    // A subscriber's number may already have been ported to another operator.
+    if state.subscriber(msisdn).is_none() {
+        home_check::check_home_is_here(state, msisdn)?;
+    }
+    if is_outdated(state, msisdn, command) {
+        return Err(Refusal::LineEventOutdated);
+    }
+
+    // All checks have passed; nothing below may fail.
+    state.entry.digest.feed(command);
+    match event {
+        LineEvent::NewSim => change_sim(state, msisdn, sequence),
+        LineEvent::NewNumber(new)
+            if home_check::check_home_is_here(state, new).is_ok() && !is_outdated(state, new, command) =>
+        {
+            change_number(state, msisdn, new, sequence);
+        }
+        LineEvent::Terminated | LineEvent::NewOwner | LineEvent::NewNumber(_) => terminate(state, msisdn, sequence),
+    }
+    Ok(Outcome::Done)
+}
+
+fn is_outdated(state: &State, msisdn: Msisdn, command: &RecordLineEvent) -> bool {
+    state.accounts.lines.get(&msisdn).is_some_and(|line| {
+        command.sequence <= line.owner_sequence
+            || command.event == LineEvent::NewSim && command.sequence <= line.sim_sequence
+    })
+}
+
+fn line_mut(state: &mut State, msisdn: Msisdn) -> &mut Line {
+    state.accounts.lines.get_or_insert_with(msisdn, Line::default)
+}
+
+/// Revokes everything that the phone alone could use. The password stays valid.
+fn change_sim(state: &mut State, msisdn: Msisdn, sequence: u64) {
+    let until = state.now.plus_ms(NEW_SIM_MS);
+    let line = line_mut(state, msisdn);
+    (line.sim_sequence, line.sim_is_new_until) = (sequence, until);
+    expire_sms_codes(state, msisdn);
+    if let Some(subscriber) = state.accounts.subscribers.get_mut(&msisdn) {
+        // Sessions, and bills without a password, are valid for one version.
+        subscriber.credential.version += 1;
+    }
+}
+
+fn terminate(state: &mut State, msisdn: Msisdn, sequence: u64) {
+    #[cfg(feature = "mutants")]
+    if state.is_mutant(crate::base::mutant::Mutant::FormerOwnerKeepsAccess) {
+        return;
+    }
+    if let Some((_, wallet)) = end_ownership(state, msisdn, sequence) {
+        close(state, wallet);
+    }
+}
+
+/// Moves the subscriber, the password and the wallet. Other accounts end, because their providers know the old number.
+fn change_number(state: &mut State, old: Msisdn, new: Msisdn, sequence: u64) {
+    let password_number = state.password_number(old);
+    let sim_is_new_until = line_mut(state, old).sim_is_new_until;
+    let moving = end_ownership(state, old, sequence);
+    // The termination of the new number's previous line may not have arrived yet.
+    terminate(state, new, sequence);
+    let Some((mut subscriber, wallet)) = moving else { return };
+    (subscriber.msisdn, subscriber.accounts) = (new, [None; 3]);
+    subscriber.accounts[AccountKind::StoredValue as usize] = Some(wallet);
+    subscriber.credential.version = state.password_version(new);
+    let line = line_mut(state, new);
+    line.moved_password = Some((subscriber.credential.verifier.salt, password_number));
+    line.sim_is_new_until = line.sim_is_new_until.max(sim_is_new_until);
+    state.accounts.by_id.get_mut(&wallet).expect("an account is never removed").msisdn = new;
+    state.accounts.subscribers.insert(new, subscriber);
+}
+
+/// Removes the subscriber of a number, if any, and closes every account except the wallet. Returns both.
+fn end_ownership(state: &mut State, msisdn: Msisdn, sequence: u64) -> Option<(Subscriber, AccountId)> {
+    let line = line_mut(state, msisdn);
+    line.owner_sequence = sequence;
+    if line.sim_sequence < sequence {
+        line.sim_is_new_until = LogTime(0);
+    }
+    expire_sms_codes(state, msisdn);
+    if let Some(request) = state.rails.binding_requests.open.get(&msisdn).copied() {
+        commands::close_binding_request(state, request, BindingRequestStatus::Expired);
+    }
+    let subscriber = state.accounts.subscribers.remove(&msisdn)?;
+    binding::end_active_bindings(state, msisdn);
+
+    let wallet = subscriber.accounts[AccountKind::StoredValue as usize].filter(|id| state.link(*id).is_none());
+    let wallet = wallet.unwrap_or_else(|| create_closed_wallet(state, &subscriber));
+    let mut last_account = wallet;
+    for account in subscriber.accounts.into_iter().flatten().filter(|account| *account != wallet) {
+        close(state, account);
+        last_account = last_account.max(account);
+    }
+    let owner = FormerOwner { until: state.now, wallet, last_account };
+    let line = line_mut(state, msisdn);
+    line.former_owners.push(owner);
+    (line.password_version, line.moved_password) = (subscriber.credential.version, None);
+    credit::wake_prizes(state, msisdn);
+    Some((subscriber, wallet))
+}
+
+fn expire_sms_codes(state: &mut State, msisdn: Msisdn) {
+    for payment in state.confirmations_of(msisdn).map(|row| row.payment).collect::<Vec<_>>() {
+        reply::expire_confirmation(state, payment);
+    }
+    if let Some(waiting) = state.waiting_binding(msisdn).map(|row| row.id) {
+        binding::expire_binding(state, waiting);
+    }
+}
+
+/// Closes an account without an SMS, which would reach the next owner.
+fn close(state: &mut State, id: AccountId) {
+    if state.account(id).is_some_and(|account| account.status != AccountStatus::Closed) {
+        freeze_account::clear_freeze(state, id);
+        state.accounts.back_office_freezes.remove(&id);
+        state.accounts.by_id.get_mut(&id).expect("just found").status = AccountStatus::Closed;
+        movement::record_change(state, id, AccountChange::Closed);
+    }
+}
+
+/// Creates an account for money that arrives later for a subscriber who had no wallet.
+fn create_closed_wallet(state: &mut State, owner: &Subscriber) -> AccountId {
+    let id: AccountId = state.ids.issue(state.now, state.province);
+    let limits = state.policy.limits(AccountKind::StoredValue, owner.tier);
+    let account = Account {
+        id,
+        msisdn: owner.msisdn,
+        kind: AccountKind::StoredValue,
+        status: AccountStatus::Closed,
+        available: Money::ZERO,
+        held: Money::ZERO,
+        per_payment_limit: limits.per_payment,
+        daily_limit: limits.daily,
+        used: Money::ZERO,
+        used_day: state.now.business_day(),
+        open_orders: 0,
+        opened_at: state.now,
+        last_record: None,
+    };
+    state.accounts.by_id.insert(id, account);
+    movement::record_change(state, id, AccountChange::Closed);
+    id
+}

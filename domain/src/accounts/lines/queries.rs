@@ -1,0 +1,62 @@
+//! Queries that distinguish the current owner of a number from its former owners.
+
+use crate::accounts::lines::FormerOwner;
+use crate::base::ids::{AccountId, IssuedId, Msisdn};
+use crate::base::time::LogTime;
+use crate::state::State;
+
+impl State {
+    /// Returns the former owners of a number, oldest first.
+    #[must_use]
+    pub fn former_owners(&self, msisdn: Msisdn) -> &[FormerOwner] {
+        self.accounts.lines.get(&msisdn).map(|line| line.former_owners.as_slice()).unwrap_or_default()
+    }
+
+    /// Returns the log time from which a number's records belong to its current owner; zero if it has had no other.
+    #[must_use]
+    pub fn owned_since(&self, msisdn: Msisdn) -> LogTime {
+        self.former_owners(msisdn).last().map_or(LogTime(0), |owner| owner.until.plus_ms(1))
+    }
+
+    /// Returns the former owner to whom an account belongs, or `None` if it is a current subscriber's or unknown.
+    #[must_use]
+    pub fn former_owner_of(&self, account: AccountId) -> Option<&FormerOwner> {
+        let msisdn = self.account(account)?.msisdn;
+        let owner = self.former_owners(msisdn).iter().find(|owner| account <= owner.last_account)?;
+        // A wallet that came from another number may be older than a former owner's accounts.
+        let is_current = self.subscriber(msisdn).is_some_and(|row| row.accounts.contains(&Some(account)));
+        (!is_current).then_some(owner)
+    }
+
+    /// Returns the former owner who had the number when `id` was issued, or `None` if the current owner had it.
+    #[must_use]
+    pub fn former_owner_at(&self, msisdn: Msisdn, id: impl IssuedId) -> Option<&FormerOwner> {
+        self.former_owners(msisdn).iter().find(|owner| id.issued_at() <= owner.until)
+    }
+
+    /// Returns the version of a number's payment password or, if it has none, of its next one. It never decreases.
+    #[must_use]
+    pub fn password_version(&self, msisdn: Msisdn) -> u32 {
+        match self.subscriber(msisdn) {
+            Some(subscriber) => subscriber.credential.version,
+            None => self.accounts.lines.get(&msisdn).map_or(0, |line| line.password_version) + 1,
+        }
+    }
+
+    /// Returns the number that a subscriber had when the current password was set, which its tag covers.
+    #[must_use]
+    pub fn password_number(&self, msisdn: Msisdn) -> Msisdn {
+        match self.accounts.lines.get(&msisdn).and_then(|line| line.moved_password) {
+            Some((salt, number)) if self.subscriber(msisdn).is_some_and(|row| row.credential.verifier.salt == salt) => {
+                number
+            }
+            _ => msisdn,
+        }
+    }
+
+    /// Returns `true` if the SIM was replaced so recently that an SMS from it cannot authorize a payment.
+    #[must_use]
+    pub fn has_new_sim(&self, msisdn: Msisdn) -> bool {
+        self.accounts.lines.get(&msisdn).is_some_and(|line| self.now < line.sim_is_new_until)
+    }
+}

@@ -1,0 +1,35 @@
+//! Script steps for line events and claims.
+//!
+//! ```text
+//! line alice terminated sequence=1          also new_owner, new_sim, and new_number with to=18900000002
+//! claim alice amount=10.00 to=bob           or agent=counter
+//! ```
+
+use mpss_domain::Command;
+use mpss_domain::command::{ClaimBalance, ClaimPayee, LineEvent, RecordLineEvent};
+
+use super::Runner;
+use super::step::ScriptStep;
+
+impl Runner {
+    pub(super) fn line_command(&self, step: &ScriptStep<'_>) -> Result<Command, String> {
+        if step.keyword == "claim" {
+            let payee = match step.get("agent") {
+                Some(agent) => ClaimPayee::Agent(agent.parse().map_err(|_| "agent is a name")?),
+                None => ClaimPayee::Wallet(self.account(step.need("to")?)?),
+            };
+            let named = self.account(step.name(0)?)?;
+            let account = self.state.former_owner_of(named).map_or(named, |owner| owner.wallet);
+            return Ok(Command::ClaimBalance(ClaimBalance { account, amount: step.money("amount")?, payee }));
+        }
+        let event = match step.name(1)? {
+            "terminated" => LineEvent::Terminated,
+            "new_owner" => LineEvent::NewOwner,
+            "new_number" => LineEvent::NewNumber(self.msisdn(step.need("to")?)?),
+            "new_sim" => LineEvent::NewSim,
+            other => return Err(format!("no line event is called {other}")),
+        };
+        let sequence = step.need("sequence")?.parse().map_err(|_| "sequence is a number")?;
+        Ok(Command::RecordLineEvent(RecordLineEvent { msisdn: self.msisdn(step.name(0)?)?, sequence, event }))
+    }
+}

@@ -1,0 +1,165 @@
+//! Line events from the ISMP, and the balances of a number's former owners.
+
+use axum::extract::State;
+use mpss_core::request_error::RequestError;
+use mpss_domain::accounts::lines::FormerOwner;
+use mpss_domain::command::{ClaimBalance, ClaimPayee, LineEvent, RecordLineEvent};
+use mpss_domain::{AccountId, Command, LogTime, Msisdn};
+use mpss_http::approval::{OperationResult, operation_result};
+use mpss_http::validation::amount::amount;
+use mpss_http::validation::field::{self, AsString, NUMBER_MAX};
+use mpss_http::{ErrorCode, Problem, response};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::access::credential::Credential;
+use crate::access::{Route, route};
+use crate::api_request::{ApiRequest, HandlerResult};
+use crate::api_state::ApiState;
+use crate::staff;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        route!(record, Credential::Ismp),
+        route!(list, FormerOwnerRead).forward_by_msisdn(),
+        route!(claim, BalanceClaim).forward_by_id::<AccountId>(),
+    ]
+}
+
+/// A change of a phone line.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = RecordLineEvent)]
+struct LineEventRequest {
+    /// The number before the event.
+    #[schema(example = "18912345678")]
+    msisdn: String,
+    /// `terminated`, `new_owner`, `new_number` or `new_sim`.
+    #[schema(example = "terminated")]
+    event: String,
+    /// A number that is higher for each later event of the ISMP, such as the time of the event in ms.
+    #[schema(minimum = 1, example = 1)]
+    sequence: u64,
+    /// The subscriber's new number; only for a change of number.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "18987654321")]
+    new_msisdn: Option<String>,
+}
+
+fn validate_event(input: &LineEventRequest, msisdn: Msisdn) -> Result<LineEvent, Problem> {
+    let events = [
+        ("terminated", Some(LineEvent::Terminated)),
+        ("new_owner", Some(LineEvent::NewOwner)),
+        ("new_number", None),
+        ("new_sim", Some(LineEvent::NewSim)),
+    ];
+    let new = input.new_msisdn.as_deref().map(|new| field::msisdn("new_msisdn", new)).transpose()?;
+    match (field::choice("event", &input.event, &events)?, new) {
+        (Some(event), None) => Ok(event),
+        (None, Some(new)) if new != msisdn => Ok(LineEvent::NewNumber(new)),
+        (None, None) => Err(Problem::field(ErrorCode::MissingField, "new_msisdn", "required for new_number")),
+        (_, Some(_)) => {
+            let detail = "only for new_number, and must differ from msisdn";
+            Err(Problem::field(ErrorCode::ConflictingFields, "new_msisdn", detail))
+        }
+    }
+}
+
+/// Report a change of a phone line (拆机, 过户, 改号, 补换卡).
+///
+/// A termination or a new owner ends the password, sessions, accounts and card bindings. With a new number, the password
+/// and the stored-value account move. After a SIM change, sessions end and payments need the password for a day. Called
+/// by the ISMP.
+#[utoipa::path(
+    post, path = "/v1/ismp/line-events", tag = "accounts", operation_id = "record_line_event",
+    request_body = LineEventRequest,
+    responses((status = 200, description = "Recorded", body = OperationResult)),
+)]
+async fn record(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (key, input) = (call.key()?, call.json::<LineEventRequest>()?);
+    let msisdn = field::msisdn("msisdn", &input.msisdn)?;
+    let sequence = field::within("sequence", input.sequence, 1..=NUMBER_MAX)?;
+    let event = validate_event(&input, msisdn)?;
+    if let Some(home) = api.remote_home(msisdn)? {
+        return api.forward(&call, home).await;
+    }
+    let command = Command::RecordLineEvent(RecordLineEvent { msisdn, sequence, event });
+    let reply = api.propose(call.request(key, &input), command).await?;
+    Ok(operation_result(&reply, None))
+}
+
+/// A subscriber who no longer has the number.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = FormerOwner)]
+struct FormerOwnerInfo {
+    /// When the ownership ended.
+    #[schema(value_type = String, format = DateTime)]
+    until: AsString<LogTime>,
+    /// The stored-value account that holds the owner's balance.
+    #[schema(value_type = String, example = "A20260101120000000-44-00001")]
+    account_id: AsString<AccountId>,
+}
+
+/// The former owners of a number.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = FormerOwners)]
+struct FormerOwnersResponse {
+    /// Oldest first.
+    former_owners: Vec<FormerOwnerInfo>,
+    /// The home province's log index at which this was read.
+    log_index: u64,
+}
+
+/// List the former owners of a number.
+#[utoipa::path(
+    get, path = "/v1/subscribers/{msisdn}/former-owners", tag = "accounts", operation_id = "list_former_owners",
+    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
+    responses((status = 200, description = "The former owners", body = FormerOwnersResponse)),
+)]
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    call.query(&[])?;
+    let msisdn = call.msisdn()?;
+    let read = |state: &mpss_domain::State| {
+        let info =
+            |owner: &FormerOwner| FormerOwnerInfo { until: AsString(owner.until), account_id: AsString(owner.wallet) };
+        FormerOwnersResponse {
+            former_owners: state.former_owners(msisdn).iter().map(info).collect(),
+            log_index: state.index(),
+        }
+    };
+    let body = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
+    Ok(response::found(&body))
+}
+
+/// A claim to a former owner's balance.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = ClaimBalance)]
+struct ClaimRequest {
+    /// Amount in yuan.
+    #[schema(example = "20.00")]
+    amount: String,
+    /// The id of a stored-value account of this province or, for a payout in cash, `agent:` and the agent's name.
+    #[schema(example = "agent:counter")]
+    to: String,
+}
+
+/// Pay out the balance of a number's former owner (余额认领).
+///
+/// Check the claimant's identity against the operator's customer records first.
+#[utoipa::path(
+    post, path = "/v1/accounts/{id}/claims", tag = "accounts", operation_id = "claim_balance",
+    params(("id" = String, Path, description = "The former owner's account", example = "A20260101120000000-44-00001")),
+    request_body = ClaimRequest,
+    responses((status = 200, description = "Approved and paid", body = OperationResult)),
+)]
+async fn claim(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let (key, account): (_, AccountId) = (call.key()?, call.id()?);
+    let input: ClaimRequest = call.json()?;
+    let payee = match input.to.strip_prefix("agent:") {
+        Some(agent) => ClaimPayee::Agent(staff::name("to", agent)?),
+        None => ClaimPayee::Wallet(field::id("to", &input.to)?),
+    };
+    let command = Command::ClaimBalance(ClaimBalance { account, amount: amount("amount", &input.amount)?, payee });
+    staff::submit(&api, call.request(key, &input), command, None).await
+}

@@ -1,0 +1,87 @@
+//! Line events through the ISMP's endpoint, and what each owner of a number can read afterwards.
+
+use mpss_test_province::visitor;
+
+use super::*;
+
+const EVENTS: &str = "/v1/ismp/line-events";
+
+async fn start() -> TestApi {
+    let node = TestNode::start_with(|settings| settings.rails.ismp_inbound_key = "09".repeat(32)).await;
+    TestApi::with_node(node, |_| {})
+}
+
+/// Sends an event of the first local number, signed with a key of 32 equal bytes.
+async fn report(api: &TestApi, key_byte: u8, mut event: Value) -> TestResponse {
+    event["msisdn"] = json!(local(1).to_string());
+    let request = mpss_api_types::Request::post(EVENTS, &event).with_key(format!("event-{}", event["sequence"]));
+    let call = request.signed(&[key_byte; 32]).message(api.node.context.env.clock.real_ms());
+    let reply = send_once(&api.router, call, None).await;
+    TestResponse { status: StatusCode::from_u16(reply.status).unwrap(), headers: HeaderMap::new(), bytes: reply.body }
+}
+
+async fn sign_in(api: &TestApi, last: u64) -> String {
+    let body = json!({ "msisdn": local(last).to_string(), "payment_password": TEST_PASSWORD });
+    api.post("/v1/sessions", "sign-in", body).await.is(200).json()["token"].as_str().unwrap().to_owned()
+}
+
+async fn read(api: &TestApi, token: &str, path: &str) -> TestResponse {
+    api.execute(TestRequest::get(path).token(token)).await
+}
+
+#[tokio::test(start_paused = true)]
+async fn termination_ends_sessions_hides_history_and_leaves_the_balance_claimable() {
+    let api = start().await;
+    let (account, product) = (api.account(1, 10).await, api.product(Scope::Local).await);
+    let order = api.post("/v1/orders", "buy", purchase(1, &product)).await.is(201).json();
+    let history =
+        [format!("/v1/orders/{}", order["order_id"].as_str().unwrap()), format!("/v1/accounts/{account}/statement")];
+    let former = sign_in(&api, 1).await;
+    let event = json!({ "event": "terminated", "sequence": 1 });
+    report(&api, 8, event.clone()).await.is(401);
+    for path in &history {
+        read(&api, &former, path).await.is(200);
+    }
+    report(&api, 9, event).await.is(200);
+
+    api.node.advance_time(1_000).await;
+    api.account(1, 0).await;
+    let next = sign_in(&api, 1).await;
+    for path in &history {
+        read(&api, &former, path).await.is(401);
+        read(&api, &next, path).await.is(404);
+    }
+    let messages = read(&api, &next, &format!("/v1/sms?msisdn={}", local(1))).await.is(200).json();
+    assert_eq!(messages["sms"].as_array().unwrap().len(), 1, "only the opening: {messages}");
+
+    let owners = api.get(&format!("/v1/subscribers/{}/former-owners", local(1))).await.is(200).json();
+    assert_eq!(owners["former_owners"][0]["account_id"], account);
+    let to = api.account(2, 0).await;
+    api.post(&format!("/v1/accounts/{account}/claims"), "claim", json!({ "amount": "9.00", "to": to })).await.is(200);
+    assert_eq!(api.get(&format!("/v1/accounts/{to}")).await.json()["balance"], "9.00");
+}
+
+#[tokio::test(start_paused = true)]
+async fn password_and_wallet_survive_a_new_sim_and_a_new_number() {
+    let api = start().await;
+    let account = format!("/v1/accounts/{}", api.account(1, 10).await);
+    let new_number = json!({ "event": "new_number", "sequence": 2, "new_msisdn": local(2).to_string() });
+    for event in [json!({ "event": "new_sim", "sequence": 1 }), new_number] {
+        let session = sign_in(&api, 1).await;
+        report(&api, 9, event).await.is(200);
+        read(&api, &session, &account).await.is(401);
+    }
+    let session = sign_in(&api, 2).await;
+    assert_eq!(read(&api, &session, &account).await.is(200).json()["balance"], "10.00");
+}
+
+#[tokio::test(start_paused = true)]
+async fn roaming_order_is_hidden_from_the_next_owner() {
+    let api = start().await;
+    let order = api.node.paying_order(api.node.product(Scope::Roaming).await).await;
+    let (path, later) = (format!("/v1/orders/{order}"), api.node.context.env.clock.wall_ms() + 1_000);
+    for (since, status) in [(0, 200), (later, 404)] {
+        let forwarded = TestRequest::get(&path).anonymous().header(wire::FORWARDED_HEADER, "51");
+        api.execute(forwarded.header(wire::FORWARDED_FOR_HEADER, format!("{};{since}", visitor(1)))).await.is(status);
+    }
+}
