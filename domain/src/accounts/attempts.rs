@@ -53,6 +53,15 @@ pub(crate) fn release(state: &mut State, msisdn: Msisdn, attempt: Attempt) {
     }
 }
 
+/// Clears today's counts of a number, so that its next owner inherits no lock.
+pub(super) fn reset(state: &mut State, msisdn: Msisdn) {
+    use Attempt::{BindingCode, ConfirmationSms, OpeningCode, OpeningSms, OrderCode, Password, ReplyCode};
+    let today = state.now.business_day();
+    for attempt in [ConfirmationSms, OrderCode, ReplyCode, BindingCode, Password, OpeningSms, OpeningCode] {
+        state.accounts.attempts.remove(&(today, (msisdn, attempt)));
+    }
+}
+
 /// Removes a few rows of the days before `today`.
 pub(super) fn prune<K: Ord + Copy, V: Clone>(table: &mut Table<(BusinessDay, K), V, 64>, today: BusinessDay) {
     for _ in 0..PRUNED_PER_WRITE {

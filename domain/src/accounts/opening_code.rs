@@ -85,7 +85,7 @@ fn check_code(state: &mut State, msisdn: Msisdn, code: u32) -> Result<(), Refusa
     Err(Refusal::WrongCode)
 }
 
-fn remove_code(state: &mut State, msisdn: Msisdn) {
+pub(super) fn remove_code(state: &mut State, msisdn: Msisdn) {
     for key in keys_of(state, msisdn) {
         state.accounts.opening_codes.remove(&key);
     }

@@ -18,12 +18,12 @@ fn unbalanced_posting_stops_the_replica() {
 }
 
 #[test]
-#[should_panic(expected = "expected refused account_not_found")]
+#[should_panic(expected = "expected refused wrong_password")]
 fn former_owner_who_keeps_access_can_sign_in() {
     let script = "mutant former-owner-keeps-access
         open alice msisdn=18900000001
         line alice terminated sequence=1
-        sign-in msisdn=18900000001 -> refused account_not_found";
+        sign-in msisdn=18900000001 -> refused wrong_password";
     crate::script::run_script("inline", script);
 }
 

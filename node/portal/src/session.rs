@@ -72,10 +72,11 @@ impl Session {
     }
 }
 
-/// Returns true if the subscriber has signed out or changed the password since a session of this version began.
+/// Returns true if a sign-out, a password change or a line event has revoked the sessions of this version.
 pub(crate) fn is_revoked(state: &State, (msisdn, version): (Msisdn, u32)) -> bool {
     // A lagging replica may have an older version than the session.
-    state.subscriber(msisdn).is_some_and(|row| row.credential.session_version() > version)
+    state.subscriber(msisdn).map_or_else(|| state.password_version(msisdn), |row| row.credential.session_version())
+        > version
 }
 
 /// Keys for session cookies, CSRF tokens and idempotency keys.

@@ -6,7 +6,9 @@
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::lines::{FormerOwner, Line};
-use crate::accounts::{Account, AccountKind, AccountStatus, Subscriber, freeze_account, movement};
+use crate::accounts::{
+    Account, AccountKind, AccountStatus, Subscriber, attempts, freeze_account, movement, opening_code,
+};
 use crate::base::ids::{AccountId, Msisdn};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -134,6 +136,7 @@ fn end_ownership(state: &mut State, msisdn: Msisdn, sequence: u64) -> Option<(Su
         line.sim_is_new_until = LogTime(0);
     }
     expire_sms_codes(state, msisdn);
+    attempts::reset(state, msisdn);
     if let Some(request) = state.rails.binding_requests.open.get(&msisdn).copied() {
         commands::close_binding_request(state, request, BindingRequestStatus::Expired);
     }
@@ -150,12 +153,13 @@ fn end_ownership(state: &mut State, msisdn: Msisdn, sequence: u64) -> Option<(Su
     let owner = FormerOwner { until: state.now, wallet, last_account };
     let line = line_mut(state, msisdn);
     line.former_owners.push(owner);
-    (line.password_version, line.moved_password) = (subscriber.credential.version, None);
+    (line.password_version, line.moved_password) = (subscriber.credential.session_version(), None);
     credit::wake_prizes(state, msisdn);
     Some((subscriber, wallet))
 }
 
 fn expire_sms_codes(state: &mut State, msisdn: Msisdn) {
+    opening_code::remove_code(state, msisdn);
     for payment in state.confirmations_of(msisdn).map(|row| row.payment).collect::<Vec<_>>() {
         reply::expire_confirmation(state, payment);
     }

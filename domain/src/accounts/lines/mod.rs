@@ -21,7 +21,7 @@ pub(crate) struct Line {
     sim_sequence: u64,
     /// End of the period after a SIM change in which an SMS cannot authorize a payment.
     sim_is_new_until: LogTime,
-    /// The last password version of a former owner. Versions continue across owners, because sessions refer to them.
+    /// The last session version of a former owner. Later password versions are higher, so old sessions stay invalid.
     password_version: u32,
     /// The salt of a password that came with its owner from another number, and the number that its tag covers.
     moved_password: Option<([u8; 16], Msisdn)>,

@@ -36,6 +36,10 @@ async fn termination_ends_sessions_hides_history_and_leaves_the_balance_claimabl
     let order = api.post("/v1/orders", "buy", purchase(1, &product)).await.is(201).json();
     let history =
         [format!("/v1/orders/{}", order["order_id"].as_str().unwrap()), format!("/v1/accounts/{account}/statement")];
+    // A sign-out raises the session version, which the next owner's must exceed too.
+    api.node
+        .propose(mpss_domain::Command::RevokeSessions(mpss_domain::command::RevokeSessions { msisdn: local(1) }))
+        .await;
     let former = sign_in(&api, 1).await;
     let event = json!({ "event": "terminated", "sequence": 1 });
     report(&api, 8, event.clone()).await.is(401);
