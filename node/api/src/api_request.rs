@@ -128,6 +128,7 @@ impl ApiRequest {
         match &self.caller.identity {
             CallerIdentity::Subscriber(msisdn) => in_namespace_of(msisdn.number(), id(key)),
             CallerIdentity::Bank => id(key.in_namespace("bank")),
+            CallerIdentity::Ismp => id(key.in_namespace("ismp")),
             CallerIdentity::Upp => id(key.in_namespace("upp")),
             CallerIdentity::Smsc => id(key.in_namespace("smsc")),
             _ => id(self.channel_name().map_or(key, |name| key.in_namespace(&name))),

@@ -13,6 +13,7 @@ pub fn is_response(bytes: &[u8]) -> bool {
         | parse_json::<Vec<sp::WebhookResult>>(bytes).is_ok()
         | parse_json::<sp::BillResponse>(bytes).is_ok()
         | parse_json::<ismp::IsmpLine>(bytes).is_ok()
+        | parse_json::<ismp::IsmpLocation>(bytes).is_ok_and(|location| location.province.is_some())
         | parse_json::<upp_account::UppAccount>(bytes).is_ok();
     for step in [CallStep::Hold, CallStep::Debit, CallStep::Capture, CallStep::Undo] {
         is_valid |= parse_json(bytes).map(|response| ismp::interpret(response, step)).is_ok()

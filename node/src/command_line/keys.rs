@@ -11,7 +11,7 @@ use super::staff::settings_of;
 use super::{Align, Failure, Printer, Table};
 
 /// For each key: its name, the effect of losing it, and when an older version may be removed.
-pub(super) const KEYS: [(&str, &str, &str); 10] = [
+pub(super) const KEYS: [(&str, &str, &str); 11] = [
     ("password", "no password verifies", "once all subscribers and staff have set a password since; else keep it"),
     ("password_encryption", "roaming fails for 10 minutes", "an hour after the last node has switched"),
     (

@@ -118,6 +118,7 @@ impl Node {
         let province = Box::pin(TestNode::start_with(|settings| {
             settings.portal.session_key = hex::encode(KEY);
             settings.portal.address_requests_per_second = 0;
+            settings.rails.ismp_inbound_key = hex::encode(KEY);
             settings.outbox.sms_inbound_key = hex::encode(KEY);
             settings.ivr_gateways.insert("voice".into(), mpss_config::IvrGatewaySettings { key: hex::encode(KEY) });
         }))

@@ -31,8 +31,8 @@ pub type Routes<'a> = &'a dyn Fn(&Node, &Node) -> Addresses;
 pub enum Secret {
     /// The HMAC key of the bank's requests to a province.
     Bank(ProvinceId),
-    /// The HMAC key of the ISMP's requests.
-    Ismp,
+    /// The HMAC key of the ISMP's requests to a province.
+    Ismp(ProvinceId),
     /// The HMAC key of the SMSC's requests to a province.
     Sms(ProvinceId),
     /// The HMAC key of the UPP's requests to a province.
@@ -189,7 +189,7 @@ impl Layout {
                 ("rails.bank_terminal", format!("DEMO{province}01")),
                 ("rails.bank_merchant", format!("898{province}0148140001")),
                 ("rails.bank_inbound_key", shared(Secret::Bank(node.province_id()))),
-                ("rails.ismp_inbound_key", shared(Secret::Ismp)),
+                ("rails.ismp_inbound_key", shared(Secret::Ismp(node.province_id()))),
                 ("recharge.url", url(Simulator::Recharge, "")),
                 ("upp.inbound_key", shared(Secret::Upp(node.province_id()))),
                 ("upp.webhook_url", url(Simulator::Upp, "/upp/v1/webhooks")),
