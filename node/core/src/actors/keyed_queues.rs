@@ -39,6 +39,8 @@ pub(crate) struct KeyedQueues<K> {
 struct Queue {
     pending: VecDeque<EffectId>,
     in_flight: BTreeSet<EffectId>,
+    /// The ids in flight that have failed.
+    failed: BTreeSet<EffectId>,
     behind: Option<EffectId>,
 }
 
@@ -109,9 +111,16 @@ impl<K: Ord + Copy> KeyedQueues<K> {
         ids
     }
 
-    /// Returns the number of effects of one queue that are in flight.
+    /// Returns the number of effects of one queue that are in flight and not marked as failed.
     pub(crate) fn in_flight(&self, key: K) -> usize {
-        self.queues.get(&key).map_or(0, |queue| queue.in_flight.len())
+        self.queues.get(&key).map_or(0, |queue| queue.in_flight.len() - queue.failed.len())
+    }
+
+    /// Marks effects in flight as failed. They may never complete, so they must not count towards a limit.
+    pub(crate) fn mark_failed(&mut self, key: K, ids: Vec<EffectId>) {
+        if let Some(Queue { in_flight, failed, .. }) = self.queues.get_mut(&key) {
+            failed.extend(ids.into_iter().filter(|id| in_flight.contains(id)));
+        }
     }
 
     /// Removes effects that the state has completed.
@@ -119,6 +128,7 @@ impl<K: Ord + Copy> KeyedQueues<K> {
         if let Some(queue) = self.queues.get_mut(&key) {
             for id in ids {
                 queue.in_flight.remove(&id);
+                queue.failed.remove(&id);
             }
         }
     }
@@ -131,6 +141,7 @@ impl<K: Ord + Copy> KeyedQueues<K> {
         self.queued -= queue.pending.len();
         queue.pending.clear();
         queue.in_flight.clear();
+        queue.failed.clear();
     }
 
     /// Returns `true` if a queue has no pending, in-flight or skipped rows.

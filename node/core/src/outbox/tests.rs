@@ -261,3 +261,21 @@ async fn sp_that_asks_for_a_pause_gets_no_request_during_it() {
     let times = times.lock().clone();
     assert!(times[1] >= times[0] + PAUSE, "{times:?}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn failing_webhooks_beyond_the_in_flight_limit_do_not_block_a_new_order() {
+    let node = TestNode::start().await;
+    node.open(local(1), Money::yuan(100)).await;
+    let product = node.product_of("shop", Scope::Local, 60_000).await;
+    // The limit is eight batches of four.
+    for _ in 0..34 {
+        buy(&node, product).await;
+    }
+    let good = buy(&node, product).await;
+    let order_id = good.to_string();
+    let sp = FailingSp(move |webhooks: &[Webhook]| {
+        webhooks.iter().any(|webhook| webhook.order_id != order_id).then_some(NoResponse::Status(500))
+    });
+    let _actors = node.actors_with_sps(Arc::new(sp)).await;
+    until(&node, good, OrderStatus::Delivered).await;
+}

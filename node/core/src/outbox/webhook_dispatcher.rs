@@ -20,7 +20,7 @@ use crate::context::Context;
 use crate::supervision::ended;
 
 /// Maximum notifications in flight to one SP's actor, in full batches. Twice its concurrency, so that it never waits
-/// for the dispatcher.
+/// for the dispatcher. Those that have failed do not count.
 const IN_FLIGHT_BATCHES_MAX: usize = 2 * super::webhook_sender::REQUESTS_MAX;
 
 /// Maximum state reads per message, after which other messages are handled.
@@ -40,6 +40,8 @@ pub(crate) enum DispatcherMessage {
     More,
     /// These rows have been removed from the state.
     Done(SpId, Vec<EffectId>),
+    /// A request with these rows has failed. The SP's actor retries them.
+    Failed(SpId, Vec<EffectId>),
     /// An SP's actor has been idle for a while.
     Idle(SpId),
     /// The restart delay of a failed actor has elapsed.
@@ -107,6 +109,10 @@ impl Actor for WebhookDispatcher {
             }
             DispatcherMessage::Done(sp, ids) => {
                 dispatcher.queues.done(sp, ids);
+                dispatcher.feed(&myself, sp).await?;
+            }
+            DispatcherMessage::Failed(sp, ids) => {
+                dispatcher.queues.mark_failed(sp, ids);
                 dispatcher.feed(&myself, sp).await?;
             }
             DispatcherMessage::Idle(sp) => dispatcher.stop_idle(sp),

@@ -12,7 +12,7 @@
 //! When an order's deadline passes, a log tick removes the notification and reverses the order. This actor sees only
 //! that the row is gone.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
@@ -40,6 +40,9 @@ const ISOLATED_REQUESTS_MAX: usize = 2;
 
 /// Number of failures of an isolated notification that raises an alarm.
 const ALARM_FAILURES: u32 = 5;
+
+/// Number of isolated notifications that raises it too. They take turns, so each of many fails only rarely.
+const ALARM_ISOLATED: usize = 16;
 
 /// Time that an incomplete batch waits for more while another request is in flight.
 const LINGER: Duration = Duration::from_millis(5);
@@ -98,11 +101,29 @@ struct Failures {
     until: Duration,
 }
 
+/// A notification that has failed alone. The least is retried first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct IsolatedWebhook {
+    failures: Failures,
+    id: EffectId,
+}
+
+/// Half of a failed request. The greatest is retried first, so that new orders do not wait behind old failures.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Half {
+    /// Number of the request that carried the whole batch.
+    origin: u64,
+    size: usize,
+    ids: Vec<EffectId>,
+}
+
 /// A request in flight.
 struct Request {
     _task: Task,
-    /// The isolated notification that it carries; `None` for a batch.
-    isolated: Option<EffectId>,
+    /// Its own number, or the origin of the [`Half`] that it carries.
+    origin: u64,
+    /// `None` for a batch.
+    isolated: Option<IsolatedWebhook>,
 }
 
 /// State of an SP's actor.
@@ -120,12 +141,13 @@ pub(super) struct SenderState {
     stretch_percent: u32,
     /// Notifications to retry, by due time.
     later: VecDeque<(Duration, EffectId)>,
-    /// Halves of failed batches.
-    halves: VecDeque<Vec<EffectId>>,
+    halves: BTreeSet<Half>,
     /// Halves and new batches take turns, so that neither starves.
     is_turn_of_halves: bool,
     /// Notifications that have failed alone, including those in flight.
-    isolated: BTreeMap<EffectId, Failures>,
+    isolated: BTreeSet<IsolatedWebhook>,
+    /// Those of them that warrant an alarm.
+    failing: BTreeSet<EffectId>,
     /// The notification that the active alarm names.
     alarm: Option<EffectId>,
     requests: BTreeMap<u64, Request>,
@@ -168,9 +190,10 @@ impl Actor for WebhookSender {
             batch_until: Duration::ZERO,
             stretch_percent: 100,
             later: VecDeque::new(),
-            halves: VecDeque::new(),
+            halves: BTreeSet::new(),
             is_turn_of_halves: true,
-            isolated: BTreeMap::new(),
+            isolated: BTreeSet::new(),
+            failing: BTreeSet::new(),
             alarm: None,
             requests: BTreeMap::new(),
             next_request: 0,
@@ -223,8 +246,12 @@ impl SenderState {
     }
 
     fn on_result(&mut self, request: u64, DeliveryResult { removed, mut open, attempt }: DeliveryResult) {
-        let isolated = self.requests.remove(&request).and_then(|request| request.isolated);
-        let earlier = isolated.and_then(|id| self.isolated.remove(&id));
+        let Some(Request { origin, isolated, .. }) = self.requests.remove(&request) else { return };
+        if let Some(webhook) = isolated {
+            self.isolated.remove(&webhook);
+            self.failing.remove(&webhook.id);
+        }
+        let earlier = isolated.map(|webhook| webhook.failures);
         match attempt {
             Attempt::Skipped => self.retry_later(open),
             Attempt::Answered => {
@@ -237,18 +264,21 @@ impl SenderState {
                     self.isolated_failures = self.after_failure(self.isolated_failures);
                 } else {
                     self.batch_failures = self.after_failure(self.batch_failures);
+                    let _ = self.dispatcher.send_message(DispatcherMessage::Failed(self.sp, open.clone()));
                 }
                 if let [id] = open[..] {
                     let failures = self.after_failure(earlier.unwrap_or_default());
-                    self.isolated.insert(id, failures);
+                    self.isolated.insert(IsolatedWebhook { failures, id });
+                    if failures.count >= ALARM_FAILURES || self.isolated.len() >= ALARM_ISOLATED {
+                        self.failing.insert(id);
+                    }
                 } else {
                     let second = open.split_off(open.len() / 2);
-                    self.halves.extend([open, second]);
+                    self.halves.extend([open, second].map(|ids| Half { origin, size: ids.len(), ids }));
                 }
             }
         }
-        let failing = self.isolated.iter().find(|(_, failures)| failures.count >= ALARM_FAILURES).map(|(id, _)| *id);
-        self.set_alarm(failing);
+        self.set_alarm(self.failing.first().copied());
         if !removed.is_empty() {
             // If the dispatcher has stopped, this actor is stopped with it.
             let _ = self.dispatcher.send_message(DispatcherMessage::Done(self.sp, removed));
@@ -293,10 +323,10 @@ impl SenderState {
             self.batch_until = Duration::ZERO;
         }
         while now >= self.paused_until && self.requests.len() < REQUESTS_MAX {
-            if let Some(id) = self.next_isolated(now) {
-                self.send(myself, vec![id], Some(id));
-            } else if let Some(ids) = self.take_batch(now) {
-                self.send(myself, ids, None);
+            if let Some((_, webhook)) = self.next_isolated().filter(|(at, _)| *at <= now) {
+                self.send(myself, vec![webhook.id], self.next_request, Some(webhook));
+            } else if let Some((origin, ids)) = self.take_batch(now) {
+                self.send(myself, ids, origin, None);
             } else {
                 break;
             }
@@ -304,19 +334,16 @@ impl SenderState {
         self.set_timer(myself, now);
     }
 
-    /// Returns the isolated notification to send now: of those that are due, the one that has failed least often.
-    fn next_isolated(&self, now: Duration) -> Option<EffectId> {
-        let in_flight: Vec<EffectId> = self.requests.values().filter_map(|request| request.isolated).collect();
+    /// Returns the next isolated notification and its due time, unless too many are in flight.
+    fn next_isolated(&self) -> Option<(Duration, IsolatedWebhook)> {
+        let in_flight: Vec<IsolatedWebhook> = self.requests.values().filter_map(|request| request.isolated).collect();
         let requests_max = if self.isolated_failures.count == 0 { ISOLATED_REQUESTS_MAX } else { 1 };
-        if now < self.isolated_failures.until || in_flight.len() >= requests_max {
-            return None;
-        }
-        let due = self.isolated.iter().filter(|(id, failures)| failures.until <= now && !in_flight.contains(id));
-        due.min_by_key(|(_, failures)| **failures).map(|(id, _)| *id)
+        let next = *self.isolated.iter().find(|webhook| !in_flight.contains(webhook))?;
+        (in_flight.len() < requests_max).then_some((next.failures.until.max(self.isolated_failures.until), next))
     }
 
-    /// Removes and returns the batch to send now.
-    fn take_batch(&mut self, now: Duration) -> Option<Vec<EffectId>> {
+    /// Removes the batch to send now, and returns it with its origin.
+    fn take_batch(&mut self, now: Duration) -> Option<(u64, Vec<EffectId>)> {
         // After a failure, probe the SP with a single request.
         let is_probing =
             self.batch_failures.count > 0 && self.requests.values().any(|request| request.isolated.is_none());
@@ -326,12 +353,12 @@ impl SenderState {
         let batch_max = self.context.settings.outbox.webhook_batch_max.max(1);
         let is_due = self.pending.len() >= batch_max || (!self.pending.is_empty() && now >= self.send_at());
         if !is_due || (self.is_turn_of_halves && !self.halves.is_empty()) {
-            let half = self.halves.pop_front()?;
+            let half = self.halves.pop_last()?;
             self.is_turn_of_halves = false;
-            return Some(half);
+            return Some((half.origin, half.ids));
         }
         (self.is_turn_of_halves, self.sent_at) = (true, Some(now));
-        Some(self.pending.drain(..batch_max.min(self.pending.len())).collect())
+        Some((self.next_request, self.pending.drain(..batch_max.min(self.pending.len())).collect()))
     }
 
     /// Returns the time at which an incomplete batch is sent. After an idle period that time has already passed.
@@ -351,9 +378,9 @@ impl SenderState {
             let _ = self.dispatcher.send_message(DispatcherMessage::Idle(self.sp));
             self.idle_since = now;
         }
-        let failures = self.isolated.values().chain([&self.batch_failures, &self.isolated_failures]);
+        let isolated_at = self.next_isolated().map_or(Duration::ZERO, |(at, _)| at);
         let backing_off =
-            failures.map(|failures| failures.until).chain([self.paused_until]).filter(|at| *at > now).min();
+            [isolated_at, self.batch_failures.until, self.paused_until].into_iter().filter(|at| *at > now).min();
         let lingering = Some(self.send_at()).filter(|at| !self.pending.is_empty() && *at > now);
         let later = self.later.front().map(|(at, _)| *at);
         let next = [backing_off, lingering, later].into_iter().flatten().min();
@@ -361,7 +388,13 @@ impl SenderState {
         self.timer.set(&self.context.env, next, myself, SenderMessage::Timer);
     }
 
-    fn send(&mut self, myself: &ActorRef<SenderMessage>, ids: Vec<EffectId>, isolated: Option<EffectId>) {
+    fn send(
+        &mut self,
+        myself: &ActorRef<SenderMessage>,
+        ids: Vec<EffectId>,
+        origin: u64,
+        isolated: Option<IsolatedWebhook>,
+    ) {
         let request = self.next_request;
         self.next_request += 1;
         let unanswered =
@@ -374,7 +407,7 @@ impl SenderState {
             report.send(SenderMessage::Completed(request, result));
         };
         let task = Task::start(&self.context.env, "sp webhooks", Box::pin(work));
-        self.requests.insert(request, Request { _task: task, isolated });
+        self.requests.insert(request, Request { _task: task, origin, isolated });
     }
 }
 
@@ -414,7 +447,7 @@ async fn deliver(
         Err(error) => {
             tracing::warn!(%sp, %error, webhooks = count, "no valid response from an SP");
             metrics::counter!("mpss_webhooks_total", "result" => "no_response").increment(count);
-            let pause = error.requested_pause(context.env.clock.wall_ms());
+            let pause = error.requested_pause(context.env.clock.real_ms());
             return DeliveryResult { removed, open, attempt: Attempt::Failed(pause) };
         }
     };
@@ -474,7 +507,7 @@ fn results_for(
     about: &BTreeMap<EffectId, (OrderId, WebhookKind)>,
     responses: &[WebhookResult],
 ) -> BTreeMap<OrderId, bool> {
-    let requested: std::collections::BTreeSet<OrderId> = about.values().map(|(order, _)| *order).collect();
+    let requested: BTreeSet<OrderId> = about.values().map(|(order, _)| *order).collect();
     let mut known = BTreeMap::new();
     for response in responses {
         let accepted = match response.result.as_str() {
