@@ -33,8 +33,7 @@ impl CdrPush {
         let signature =
             mpss_secrets::shared_key_signature::signed(&self.key, at_ms, "PUT", &crate::target_of(&url), &bytes);
         let request = self.client.put(url).header(CONTENT_TYPE, "text/plain").header("mpss-signature", signature);
-        let status = request.body(bytes).send().await.map_err(NoResponse::Transport)?.status();
-        if status.is_success() { Ok(()) } else { Err(NoResponse::Status(status.as_u16())) }
+        crate::retry_after::check_status(&request.body(bytes).send().await.map_err(NoResponse::Transport)?)
     }
 }
 

@@ -108,11 +108,7 @@ fn parse_json<A: DeserializeOwned>(bytes: &[u8]) -> serde_json::Result<A> {
 /// Sends a request and returns the body of a 2xx response, up to the size limit.
 async fn read_body(request: reqwest::RequestBuilder) -> Result<Vec<u8>, NoResponse> {
     let mut response = request.send().await.map_err(NoResponse::Transport)?;
-    if !response.status().is_success() {
-        let status = response.status().as_u16();
-        let pause = retry_after::RetryAfter::of(status, response.headers());
-        return Err(pause.map_or(NoResponse::Status(status), |pause| NoResponse::Throttled(status, pause)));
-    }
+    retry_after::check_status(&response)?;
     let mut bytes = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(NoResponse::Transport)? {
         if bytes.len() + chunk.len() > RESPONSE_BYTES_MAX {

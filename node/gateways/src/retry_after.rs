@@ -4,6 +4,8 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use reqwest::header::{HeaderMap, RETRY_AFTER};
 
+use crate::NoResponse;
+
 /// The longest pause, so that one wrong header does not stop deliveries for days.
 const PAUSE_MAX: Duration = Duration::from_secs(300);
 
@@ -17,7 +19,7 @@ pub enum RetryAfter {
 }
 
 impl RetryAfter {
-    pub(crate) fn of(status: u16, headers: &HeaderMap) -> Option<Self> {
+    fn of(status: u16, headers: &HeaderMap) -> Option<Self> {
         let value = headers.get(RETRY_AFTER).filter(|_| matches!(status, 429 | 503))?.to_str().ok()?;
         match value.parse() {
             Ok(seconds) => Some(Self::Delay(Duration::from_secs(seconds))),
@@ -33,11 +35,30 @@ impl RetryAfter {
     }
 }
 
+/// Fails unless the status is 2xx.
+pub(crate) fn check_status(response: &reqwest::Response) -> Result<(), NoResponse> {
+    let status = response.status().as_u16();
+    match RetryAfter::of(status, response.headers()) {
+        Some(pause) => Err(NoResponse::Throttled(status, pause)),
+        None if response.status().is_success() => Ok(()),
+        None => Err(NoResponse::Status(status)),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use reqwest::header::HeaderValue;
 
     use super::*;
+
+    #[test]
+    fn error_of_a_response_has_its_pause() {
+        let pauses = [204_u16, 429, 500].map(|status| {
+            let response = http::Response::builder().status(status).header(RETRY_AFTER, "7").body("").expect("valid");
+            check_status(&reqwest::Response::from(response)).map_err(|error| error.requested_pause(0).as_secs())
+        });
+        assert_eq!(pauses, [Ok(()), Err(7), Err(0)]);
+    }
 
     #[test]
     fn seconds_and_dates_give_a_bounded_pause() {

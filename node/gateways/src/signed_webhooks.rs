@@ -31,7 +31,6 @@ impl SignedWebhookClient {
             mpss_secrets::shared_key_signature::signed(&self.key, at_ms, "POST", &super::target_of(&self.url), &body);
         let request = self.client.post(&self.url).header(CONTENT_TYPE, "application/json");
         let request = request.header("mpss-signature", signature).body(body);
-        let status = request.send().await.map_err(NoResponse::Transport)?.status();
-        if status.is_success() { Ok(()) } else { Err(NoResponse::Status(status.as_u16())) }
+        crate::retry_after::check_status(&request.send().await.map_err(NoResponse::Transport)?)
     }
 }

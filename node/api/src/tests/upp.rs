@@ -206,6 +206,33 @@ async fn pending_payment_ends_with_notification_retried_until_accepted() {
     assert_eq!((again.status, &again.body["code"]), (422, &json!("insufficient_funds")), "{again:?}");
 }
 
+#[tokio::test(start_paused = true)]
+async fn upp_that_asks_for_a_pause_gets_no_webhook_during_it() {
+    use mpss_gateways::NoResponse;
+    use mpss_gateways::retry_after::RetryAfter;
+    use mpss_gateways::upp::{UppWebhook, UppWebhooks};
+
+    /// Reports the time of each webhook, in ms.
+    struct BusyUpp(tokio::sync::mpsc::UnboundedSender<u64>);
+
+    impl UppWebhooks for BusyUpp {
+        fn notify(&self, _: UppWebhook, at_ms: u64) -> mpss_runtime::BoxFuture<'_, Result<(), NoResponse>> {
+            let _ = self.0.send(at_ms);
+            Box::pin(std::future::ready(Err(NoResponse::Throttled(429, RetryAfter::Delay(Duration::from_millis(300))))))
+        }
+    }
+
+    let (mut here, (sender, mut times)) = (UppFixture::open().await, tokio::sync::mpsc::unbounded_channel());
+    here._actors.stop().await;
+    here.api.node.context.rails.upp_webhooks = Some(Arc::new(BusyUpp(sender)));
+    here._actors = here.api.node.actors().await;
+    here.api.account(1, 0).await;
+    here.phone_bill(1).await;
+    assert_eq!(here.pay("N1", 1, "communication", 1_000).await.status, 202);
+    let (first, second) = (times.recv().await.unwrap(), times.recv().await.unwrap());
+    assert!(second >= first + 300, "{first}, {second}");
+}
+
 fn all_notified(state: &mpss_domain::State) -> Option<()> {
     let mut rows = state.effects_from(mpss_domain::EffectId(0));
     (!rows.any(|row| matches!(row.effect, mpss_domain::Effect::NotifyUpp { .. }))).then_some(())

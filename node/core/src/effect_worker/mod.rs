@@ -51,6 +51,10 @@ enum Kind {
     Confirm,
     /// Store-and-forward messages.
     Forward,
+    /// Webhooks to the bank.
+    BankWebhook,
+    /// Webhooks to the UPP.
+    UppWebhook,
     /// A call that is due immediately.
     Call(RailName),
     /// A call that is scheduled for later.
@@ -60,7 +64,7 @@ enum Kind {
 impl Kind {
     const fn running_max(self) -> usize {
         match self {
-            Self::Resolve | Self::Confirm | Self::Forward => RUNNING_MAX,
+            Self::Resolve | Self::Confirm | Self::Forward | Self::BankWebhook | Self::UppWebhook => RUNNING_MAX,
             Self::Call(_) | Self::CallLater(_) => RUNNING_CALLS_MAX,
         }
     }
@@ -82,6 +86,8 @@ pub(crate) enum WorkerMessage {
     Stepped(Lane, EffectId),
     /// A step has ended because the other province has lost a record.
     Postponed(Lane, EffectId),
+    /// A step has ended because the receiver has asked for a pause.
+    Throttled(Lane, EffectId, Duration),
     /// A test has moved the business clock.
     ClockMoved,
     /// The timer for delayed rows has fired.
@@ -122,6 +128,8 @@ struct LaneState {
     failures: BTreeMap<EffectId, u32>,
     /// Rows that wait for a lost record. They may never complete, so they must not fill the lane.
     postponed: BTreeSet<EffectId>,
+    /// End of the pause that the receiver has asked for.
+    paused_until: Duration,
 }
 
 impl Actor for EffectWorker {
@@ -186,6 +194,12 @@ impl Actor for EffectWorker {
             }
             WorkerMessage::Postponed(Lane(key), id) => {
                 worker.lanes.entry(key).or_default().postponed.insert(id);
+                worker.stepped(key, id);
+                worker.pump(&myself, key);
+            }
+            WorkerMessage::Throttled(Lane(key), id, pause) => {
+                let lane = worker.lanes.entry(key).or_default();
+                lane.paused_until = lane.paused_until.max(worker.context.env.clock.monotonic() + pause);
                 worker.stepped(key, id);
                 worker.pump(&myself, key);
             }
@@ -317,6 +331,10 @@ impl WorkerState {
                 self.queues.done(key, [id]);
                 continue;
             };
+            if now < lane.paused_until {
+                lane.later.insert((lane.paused_until, id));
+                continue;
+            }
             if row.not_before > wall {
                 lane.later.insert((now + Duration::from_millis(row.not_before.ms_since(wall)), id));
                 continue;
@@ -324,9 +342,7 @@ impl WorkerState {
             let report = CompletionGuard::new(myself.clone(), WorkerMessage::Stepped(Lane(key), id));
             let (context, leadership) = (self.context.clone(), self.leadership.clone());
             let work = async move {
-                let is_lost = steps::step(&context, &leadership, &row).await;
-                let ended = if is_lost { WorkerMessage::Postponed } else { WorkerMessage::Stepped };
-                report.send(ended(Lane(key), id));
+                report.send(steps::step(&context, &leadership, Lane(key), &row).await);
             };
             lane.running.insert(id, Task::start(&self.context.env, "effect step", Box::pin(work)));
         }

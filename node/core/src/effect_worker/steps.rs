@@ -31,7 +31,7 @@ use mpss_routing::wire::{AwardMessage, RemotePaymentStatus};
 use mpss_secrets::card_cipher::DecryptError;
 use tracing::Instrument;
 
-use super::{Kind, LaneKey};
+use super::{Kind, Lane, LaneKey, WorkerMessage};
 use crate::actors::leadership::{LeadershipTerm, RecordError};
 use crate::context::Context;
 
@@ -70,9 +70,8 @@ pub(super) fn lane_of(row: &EffectRow, here: ProvinceId) -> Option<LaneKey> {
         | Effect::RefundPayment { home, .. }
         | Effect::CapturePayment { home, .. }
         | Effect::CreditAward { home, .. } => Some((home, Kind::Forward)),
-        Effect::NotifyBank { .. } | Effect::RequestBinding { .. } | Effect::NotifyUpp { .. } => {
-            Some((here, Kind::Forward))
-        }
+        Effect::NotifyBank { .. } | Effect::RequestBinding { .. } => Some((here, Kind::BankWebhook)),
+        Effect::NotifyUpp { .. } => Some((here, Kind::UppWebhook)),
         Effect::Call { rail, .. } if row.not_before > row.at => Some((here, Kind::CallLater(rail))),
         Effect::Call { rail, .. } => Some((here, Kind::Call(rail))),
         Effect::CreditTransfer { payee_home, .. } => Some((payee_home, Kind::Forward)),
@@ -80,8 +79,8 @@ pub(super) fn lane_of(row: &EffectRow, here: ProvinceId) -> Option<LaneKey> {
     }
 }
 
-/// Makes one attempt of an effect. Returns `true` if it needs a record that the other province has lost.
-pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, row: &EffectRow) -> bool {
+/// Makes one attempt of an effect, and returns the message that reports its end.
+pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, lane: Lane, row: &EffectRow) -> WorkerMessage {
     let exchange = context.dispatch.exchange(context.replica.read(|state| note_of(state, &row.effect)));
     let driver = Step { context, leadership, exchange };
     let stepped = match row.effect {
@@ -101,6 +100,13 @@ pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, row: &E
         Effect::Sms { .. } | Effect::DeliveryWebhook { .. } | Effect::CancelWebhook { .. } => Ok(()),
     };
     let is_lost = matches!(stepped, Err(RetryReason::Peer(PeerError::RecordLost(_))));
+    let ended = match &stepped {
+        Err(RetryReason::Bank(error @ NoResponse::Throttled(..))) => {
+            WorkerMessage::Throttled(lane, row.id, error.requested_pause(context.env.clock.real_ms()))
+        }
+        _ if is_lost => WorkerMessage::Postponed(lane, row.id),
+        _ => WorkerMessage::Stepped(lane, row.id),
+    };
     let result = match stepped {
         Ok(()) => "recorded",
         Err(reason) if is_lost => {
@@ -121,7 +127,7 @@ pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, row: &E
         }
     };
     metrics::counter!("mpss_effect_steps_total", "result" => result).increment(1);
-    is_lost
+    ended
 }
 
 pub(super) struct Step<'a> {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use mpss_config::Partner;
 use mpss_domain::Command;
 use mpss_domain::command::RecordCdrFiles;
+use mpss_gateways::NoResponse;
 use mpss_gateways::cdr_push::CdrPush;
 use ractor::ActorProcessingErr;
 
@@ -85,7 +86,10 @@ pub(in crate::accounting) async fn run_pusher(context: Context, term: Leadership
         } else if let Err(error) = push(&context, &term, &billing, next).await {
             failures += 1;
             tracing::warn!(%error, file = next, failures, "billing did not accept a CDR file");
-            context.env.clock.sleep(PUSH_BACKOFF.delay(failures, &*random)).await;
+            let now_ms = context.env.clock.real_ms();
+            let pause =
+                error.downcast_ref::<NoResponse>().map_or(Duration::ZERO, |error| error.requested_pause(now_ms));
+            context.env.clock.sleep(PUSH_BACKOFF.delay(failures, &*random).max(pause)).await;
         } else {
             failures = 0;
         }
