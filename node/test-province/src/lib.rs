@@ -211,6 +211,14 @@ impl TestNode {
         Tree::start(&self.context, &external, fatal).await.unwrap()
     }
 
+    /// Starts the node's actors with another gateway to an SMSC without delivery receipts.
+    pub async fn actors_with_sms(&self, sms: Arc<dyn mpss_gateways::smsc::SmsGateway>) -> Tree {
+        let mut external = external_systems(&self.peers, &self.smsc, &self.sps);
+        external.sms = Some(sms);
+        let fatal = Arc::new(|reason: String| panic!("fatal actor error: {reason}"));
+        Tree::start(&self.context, &external, fatal).await.unwrap()
+    }
+
     pub async fn install_plan(&self, epoch: u64, mut ranges: Vec<NumberRange>) {
         ranges.sort_by_key(|range| range.first);
         let plan = NumberPlan { epoch, ranges, ..NumberPlan::default() };

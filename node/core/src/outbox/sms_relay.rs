@@ -7,13 +7,18 @@
 //!
 //! Sending one batch at a time preserves each subscriber's message order and leaves the CPU to purchases. Under load
 //! batches are full, so the cost per message is negligible.
+//!
+//! One message may be the cause of a failure, so a failed batch is retried in halves, still in order. Messages that
+//! keep failing are deferred: later ones overtake them, and they are retried with a backoff of their own.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_domain::accounts::Language;
 use mpss_domain::command;
 use mpss_domain::{Command, Effect, EffectId, EffectRow, ProvinceId, State};
+use mpss_gateways::NoResponse;
 use mpss_gateways::smsc::{OutboundSms, SmsGateway};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
@@ -26,6 +31,12 @@ use crate::context::Context;
 
 /// Time that an incomplete batch waits for more messages.
 const LINGER: Duration = Duration::from_millis(20);
+
+/// Number of consecutive failures after which the failing messages are deferred.
+const DEFER_AFTER: u32 = 3;
+
+/// Number after which whole batches are deferred. A new leader meets all deferred messages in a row.
+const DEFER_BATCH_AFTER: u32 = 5;
 
 /// The actor that relays SMS to the gateway. Without a gateway, messages stay in the outbox.
 pub(crate) struct SmsRelay;
@@ -40,9 +51,44 @@ pub(crate) enum RelayMessage {
     Sent {
         /// Messages to resend, because they were not accepted or not recorded.
         unsent: Vec<EffectId>,
-        /// `true` if the SMSC accepted at least one message and that was recorded.
-        has_progressed: bool,
+        attempt: Attempt,
     },
+}
+
+/// The result of one request.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Attempt {
+    /// The SMSC accepted at least one message, and that was recorded.
+    Accepted,
+    /// It responded and accepted none.
+    Rejected,
+    /// It gave no usable response, possibly because of one message.
+    Failed,
+    /// The failure is unrelated to the messages. The SMSC asked for this pause, which may be zero.
+    Unavailable(Duration),
+}
+
+/// Batches to resend, and their backoff.
+#[derive(Default)]
+struct RetryQueue {
+    batches: VecDeque<Vec<EffectId>>,
+    /// Number of consecutive failures.
+    failures: u32,
+    due_at: Duration,
+}
+
+impl RetryQueue {
+    /// Removes the first batch that still has rows, and returns them.
+    fn take(&mut self, context: &Context) -> Option<Vec<EffectRow>> {
+        loop {
+            let ids = self.batches.pop_front()?;
+            let rows: Vec<EffectRow> =
+                context.replica.read(|state| ids.iter().filter_map(|id| state.effect(*id)).cloned().collect());
+            if !rows.is_empty() {
+                return Some(rows);
+            }
+        }
+    }
 }
 
 /// State of the relay.
@@ -54,15 +100,16 @@ pub(crate) struct RelayState {
     timer: Timer,
     /// Rows before this one are sent or in flight.
     cursor: EffectId,
-    /// Messages to resend, oldest first.
-    retries: Vec<EffectId>,
+    /// Messages that new ones wait for, oldest first.
+    retries: RetryQueue,
+    deferred: RetryQueue,
     batch: Vec<EffectRow>,
     /// Time at which the batch is sent even if it is not full.
     send_by: Option<Duration>,
     sending: Option<Task>,
+    /// `true` if the current or last request carries deferred messages.
+    is_sending_deferred: bool,
     backoff: Backoff,
-    failures: u32,
-    paused_until: Duration,
 }
 
 impl Actor for SmsRelay {
@@ -90,13 +137,13 @@ impl Actor for SmsRelay {
             wakeup,
             timer: Timer::default(),
             cursor: EffectId(0),
-            retries: Vec::new(),
+            retries: RetryQueue::default(),
+            deferred: RetryQueue::default(),
             batch: Vec::new(),
             send_by: None,
             sending: None,
+            is_sending_deferred: false,
             backoff,
-            failures: 0,
-            paused_until: Duration::ZERO,
         })
     }
 
@@ -113,7 +160,7 @@ impl Actor for SmsRelay {
                 }
             }
             RelayMessage::Timer => relay.timer.clear(),
-            RelayMessage::Sent { unsent, has_progressed } => relay.on_sent(unsent, has_progressed),
+            RelayMessage::Sent { unsent, attempt } => relay.on_sent(unsent, attempt),
         }
         relay.pump(&myself);
         Ok(())
@@ -121,27 +168,71 @@ impl Actor for SmsRelay {
 }
 
 impl RelayState {
-    fn on_sent(&mut self, left: Vec<EffectId>, responded: bool) {
+    fn on_sent(&mut self, mut unsent: Vec<EffectId>, attempt: Attempt) {
         self.sending = None;
-        if responded && left.is_empty() {
-            self.failures = 0;
-        } else {
-            self.failures = self.failures.saturating_add(1);
-            let delay = self.backoff.delay(self.failures, &*self.context.env.random);
-            self.paused_until = self.context.env.clock.monotonic() + delay;
+        let (now, random) = (self.context.env.clock.monotonic(), &*self.context.env.random);
+        let is_deferred = self.is_sending_deferred;
+        let queue = if is_deferred { &mut self.deferred } else { &mut self.retries };
+        if attempt == Attempt::Accepted {
+            queue.failures = 0;
         }
-        self.retries = left;
+        if unsent.is_empty() {
+            return;
+        }
+        let is_split = attempt == Attempt::Failed && unsent.len() > 1;
+        let second = is_split.then(|| unsent.split_off(unsent.len() / 2));
+        // All new messages wait for the search, so its steps do not lengthen the backoff.
+        let is_searching = is_split && !is_deferred && queue.failures < DEFER_BATCH_AFTER;
+        queue.failures = queue.failures.saturating_add(u32::from(!is_searching));
+        queue.due_at = now + self.backoff.delay(if is_searching { 1 } else { queue.failures }, random);
+        let parts = std::iter::once(unsent).chain(second);
+        if is_deferred {
+            queue.batches.extend(parts);
+        } else {
+            parts.rev().for_each(|part| queue.batches.push_front(part));
+        }
+        if let Attempt::Unavailable(pause) = attempt {
+            for queue in [&mut self.retries, &mut self.deferred] {
+                queue.due_at = queue.due_at.max(now + pause);
+            }
+        } else if !is_deferred && !is_searching && self.retries.failures >= DEFER_AFTER {
+            let count = if self.retries.failures < DEFER_BATCH_AFTER { 1 } else { self.retries.batches.len() };
+            let first = message_id(self.context.province, self.retries.batches[0][0]);
+            tracing::warn!(%first, "the SMSC keeps failing on some messages; sending later ones first");
+            self.deferred.batches.extend(self.retries.batches.drain(..count));
+        }
     }
 
     /// Sends a batch if one is due and none is in flight.
     fn pump(&mut self, myself: &ActorRef<RelayMessage>) {
-        let env = &self.context.env;
-        let now = env.clock.monotonic();
+        let now = self.context.env.clock.monotonic();
         if self.sending.is_some() || self.gateway.is_none() {
             return;
         }
-        if now < self.paused_until {
-            self.timer.set(env, self.paused_until, myself, RelayMessage::Timer);
+        // After a deferred batch the others go first, so that neither kind starves.
+        if self.is_sending_deferred {
+            self.send_in_order(myself, now);
+        }
+        if self.sending.is_none() && !self.deferred.batches.is_empty() {
+            if now < self.deferred.due_at {
+                self.timer.set(&self.context.env, self.deferred.due_at, myself, RelayMessage::Timer);
+            } else if let Some(rows) = self.deferred.take(&self.context) {
+                self.send(myself, rows, true);
+            }
+        }
+        if self.sending.is_none() {
+            self.send_in_order(myself, now);
+        }
+    }
+
+    /// Sends the oldest retries or else new messages, if they are due.
+    fn send_in_order(&mut self, myself: &ActorRef<RelayMessage>, now: Duration) {
+        if now < self.retries.due_at {
+            self.timer.set(&self.context.env, self.retries.due_at, myself, RelayMessage::Timer);
+            return;
+        }
+        if let Some(rows) = self.retries.take(&self.context) {
+            self.send(myself, rows, false);
             return;
         }
         let batch_max = self.context.settings.outbox.sms_batch_max.max(1);
@@ -155,30 +246,28 @@ impl RelayState {
             return;
         }
         self.send_by = None;
-        self.send(myself);
+        let rows = std::mem::take(&mut self.batch);
+        self.send(myself, rows, false);
     }
 
-    /// Adds rows to the batch: first retries, then new rows.
+    /// Adds new rows to the batch.
     fn fill(&mut self, batch_max: usize) {
-        let retries = std::mem::take(&mut self.retries);
         let (replica, batch, cursor) = (&self.context.replica, &mut self.batch, &mut self.cursor);
-        if !retries.is_empty() {
-            replica.read(|state| batch.extend(retries.iter().filter_map(|id| state.effect(*id)).cloned()));
-        }
         while batch.len() < batch_max && replica.read(|state| collect_sms(state, cursor, batch, batch_max)) {}
     }
 
-    fn send(&mut self, myself: &ActorRef<RelayMessage>) {
+    fn send(&mut self, myself: &ActorRef<RelayMessage>, rows: Vec<EffectRow>, is_deferred: bool) {
         let Some(gateway) = self.gateway.clone() else { return };
-        let rows = std::mem::take(&mut self.batch);
+        self.is_sending_deferred = is_deferred;
         let ids: Vec<_> = rows.iter().map(|row| row.id).collect();
-        let report = CompletionGuard::new(myself.clone(), RelayMessage::Sent { unsent: ids, has_progressed: false });
+        let report = CompletionGuard::new(myself.clone(), RelayMessage::Sent { unsent: ids, attempt: Attempt::Failed });
         let (province, leadership) = (self.context.province, self.leadership.clone());
         let lag_ms = self.context.env.clock.wall_ms().saturating_sub(rows.first().map_or(0, |row| row.at.0));
         metrics::histogram!("mpss_sms_lag_seconds").record(Duration::from_millis(lag_ms));
+        let now_ms = self.context.env.clock.real_ms();
         let work = async move {
-            let (unsent, responded) = send(&*gateway, &leadership, province, rows).await;
-            report.send(RelayMessage::Sent { unsent, has_progressed: responded });
+            let (unsent, attempt) = send(&*gateway, &leadership, province, rows, now_ms).await;
+            report.send(RelayMessage::Sent { unsent, attempt });
         };
         self.sending = Some(Task::start(&self.context.env, "sms batch", Box::pin(work)));
     }
@@ -200,17 +289,18 @@ fn collect_sms(state: &State, cursor: &mut EffectId, batch: &mut Vec<EffectRow>,
     read == ROWS_PER_READ_MAX
 }
 
-/// Sends one batch and records the accepted messages. Returns the messages to resend, and whether any were recorded.
+/// Sends one batch and records the accepted messages. Returns the messages to resend.
 async fn send(
     gateway: &dyn SmsGateway,
     leadership: &LeadershipTerm,
     province: ProvinceId,
     rows: Vec<EffectRow>,
-) -> (Vec<EffectId>, bool) {
+    now_ms: u64,
+) -> (Vec<EffectId>, Attempt) {
     let messages: Vec<OutboundSms> = rows.iter().filter_map(|row| outbound_sms(province, row)).collect();
     let ids: Vec<EffectId> = rows.iter().map(|row| row.id).collect();
     if !leadership.is_current() {
-        return (ids, false);
+        return (ids, Attempt::Unavailable(Duration::ZERO));
     }
     #[cfg(feature = "mutants")]
     if crate::mutant::Mutant::SmsDroppedOnCrash.is_enabled()
@@ -219,14 +309,17 @@ async fn send(
             .await
             .is_err()
     {
-        return (ids, false);
+        return (ids, Attempt::Unavailable(Duration::ZERO));
     }
     let accepted = match gateway.send(messages).await {
         Ok(accepted) => accepted,
         Err(error) => {
             tracing::warn!(%error, messages = ids.len(), "cannot send SMS; retrying");
             metrics::counter!("mpss_sms_total", "result" => "no_response").increment(ids.len() as u64);
-            return (ids, false);
+            let is_unavailable = matches!(error, NoResponse::Throttled(..) | NoResponse::Status(429 | 503))
+                || matches!(&error, NoResponse::Transport(cause) if cause.is_connect());
+            let pause = error.requested_pause(now_ms);
+            return (ids, if is_unavailable { Attempt::Unavailable(pause) } else { Attempt::Failed });
         }
     };
     let mut accepted: Vec<&str> = accepted.iter().map(String::as_str).collect();
@@ -235,17 +328,17 @@ async fn send(
         ids.into_iter().partition(|id| accepted.binary_search(&message_id(province, *id).as_str()).is_ok());
     metrics::counter!("mpss_sms_total", "result" => "accepted").increment(accepted_ids.len() as u64);
     if accepted_ids.is_empty() {
-        return (left, false);
+        return (left, Attempt::Rejected);
     }
     match leadership
         .record(Command::AcknowledgeEffects(command::AcknowledgeEffects { effects: accepted_ids.clone() }))
         .await
     {
-        Ok(_) => (left, true),
+        Ok(_) => (left, Attempt::Accepted),
         Err(error) => {
             // They are resent with the same message ids, and the SMSC drops the duplicates.
             tracing::warn!(%error, messages = accepted_ids.len(), "cannot record sent SMS; retrying");
-            ([accepted_ids, left].concat(), false)
+            ([accepted_ids, left].concat(), Attempt::Unavailable(Duration::ZERO))
         }
     }
 }

@@ -10,6 +10,7 @@ use mpss_domain::accounting::AlarmCode;
 use mpss_domain::{Effect, EffectId, Money, OrderId, OrderStatus, Outcome, ProductId, Scope, State};
 use mpss_gateways::NoResponse;
 use mpss_gateways::retry_after::RetryAfter;
+use mpss_gateways::smsc::{OutboundSms, SmsGateway};
 use mpss_gateways::sp::{BillQuery, BillResponse, SpGateway, Webhook, WebhookKind, WebhookResult};
 use mpss_runtime::BoxFuture;
 use mpss_simulators::sms::{Behaviour, Mode};
@@ -83,6 +84,55 @@ async fn gateway_panic_loses_no_sms() {
     node.smsc.behave(Behaviour { mode: Mode::Accepts, delay_ms: 0 });
     wait_until_all_sms_sent(&node).await;
     assert_eq!((node.smsc.totals().accepted, node.smsc.totals().repetitions), (20, 0));
+}
+
+/// An SMSC that accepts the messages that its function returns.
+struct SelectiveSmsc<F>(F);
+
+type SmscResult = Result<Vec<OutboundSms>, NoResponse>;
+
+impl<F: Fn(Vec<OutboundSms>) -> SmscResult + Send + Sync + 'static> SmsGateway for SelectiveSmsc<F> {
+    fn send(&self, messages: Vec<OutboundSms>) -> BoxFuture<'_, Result<Vec<String>, NoResponse>> {
+        let ids = (self.0)(messages).map(|accepted| Vec::from_iter(accepted.into_iter().map(|sms| sms.message_id)));
+        Box::pin(std::future::ready(ids))
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn sms_that_always_fail_block_no_others_and_are_retried() {
+    for fails_request in [true, false] {
+        let node = TestNode::start().await;
+        queue_twenty_sms(&node).await;
+        let numbers = Arc::new(Mutex::new(Vec::from([1, 2, 3, 8].map(|last| local(last).to_string()))));
+        let bad = numbers.clone();
+        let smsc = SelectiveSmsc(move |mut messages: Vec<OutboundSms>| -> SmscResult {
+            let count = messages.len();
+            messages.retain(|sms| !bad.lock().contains(&sms.to));
+            if fails_request && messages.len() < count { Err(NoResponse::Status(500)) } else { Ok(messages) }
+        });
+        let _actors = node.actors_with_sms(Arc::new(smsc)).await;
+        node.until("only the failing SMS remain", |state| (sent_sms(state) == 8).then_some(())).await;
+        numbers.lock().clear();
+        wait_until_all_sms_sent(&node).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn smsc_that_asks_for_a_pause_gets_the_same_batch_after_it() {
+    const PAUSE: Duration = Duration::from_secs(2);
+    let node = TestNode::start().await;
+    node.open(local(1), Money::yuan(10)).await;
+    let requests = Arc::new(Mutex::new(Vec::<(Duration, usize)>::new()));
+    let (seen, clock) = (requests.clone(), node.context.env.clock.clone());
+    let smsc = SelectiveSmsc(move |messages: Vec<OutboundSms>| -> SmscResult {
+        let mut seen = seen.lock();
+        seen.push((clock.monotonic(), messages.len()));
+        if seen.len() == 1 { Err(NoResponse::Throttled(429, RetryAfter::Delay(PAUSE))) } else { Ok(messages) }
+    });
+    let _actors = node.actors_with_sms(Arc::new(smsc)).await;
+    wait_until_all_sms_sent(&node).await;
+    let requests = requests.lock().clone();
+    assert!(matches!(requests[..], [(first, 2), (second, 2)] if second >= first + PAUSE), "{requests:?}");
 }
 
 async fn buy(node: &TestNode, product: ProductId) -> OrderId {
