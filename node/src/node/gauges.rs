@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use mpss_cluster::Replica;
 use mpss_core::actors::keyed_queues::ROWS_PER_READ_MAX;
+use mpss_core::actors::scoped_gauge::ScopedGauge;
 use mpss_core::actors::tasks::Task;
 use mpss_core::context::Context;
-use mpss_domain::{Effect, EffectId};
+use mpss_domain::{Effect, EffectId, ProvinceId};
 
 /// Minimum interval between samples.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(2);
@@ -19,9 +20,12 @@ pub(super) fn start(context: &Context) -> Task {
     let here = context.clone();
     let work = async move {
         let clock = &here.env.clock;
+        let mut circuits = CircuitGauges::default();
         loop {
             let started = clock.monotonic();
             sample(&here).await;
+            let open = here.dispatch.open_circuits();
+            circuits.set(here.peer_urls().into_keys().map(|peer| (peer, open.contains(&peer))).collect());
             let elapsed = clock.monotonic().saturating_sub(started);
             clock.sleep(SAMPLE_INTERVAL.max(elapsed * INTERVAL_FACTOR)).await;
         }
@@ -63,10 +67,20 @@ async fn sample(context: &Context) {
         .filter_map(|kind| waiting.get(kind))
         .sum::<u32>();
     metrics::gauge!("mpss_open_orders").set(open);
-    let circuits = context.dispatch.open_circuits();
-    for province in context.peer_urls().into_keys() {
-        let open = u32::from(circuits.contains(&province));
-        metrics::gauge!("mpss_circuit_open", "peer" => province.to_string()).set(open);
+}
+
+/// The series of `mpss_circuit_open`.
+#[derive(Default)]
+struct CircuitGauges(BTreeMap<ProvinceId, ScopedGauge>);
+
+impl CircuitGauges {
+    /// Sets the gauges of `peers`, and resets those of former peers.
+    fn set(&mut self, peers: BTreeMap<ProvinceId, bool>) {
+        self.0.retain(|peer, _| peers.contains_key(peer));
+        for (peer, is_open) in peers {
+            let register = || ScopedGauge(metrics::gauge!("mpss_circuit_open", "peer" => peer.to_string()));
+            self.0.entry(peer).or_insert_with(register).0.set(u32::from(is_open));
+        }
     }
 }
 
@@ -113,5 +127,21 @@ async fn outbox_counts(context: &Context) -> BTreeMap<&'static str, u32> {
             return counts;
         }
         tokio::task::yield_now().await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn circuit_of_a_removed_province_is_no_longer_open() {
+        let recorder = metrics_exporter_prometheus::PrometheusBuilder::new().build_recorder();
+        let (mut gauges, sichuan) = (CircuitGauges::default(), ProvinceId::new(51).expect("a province"));
+        for (peers, value) in [(BTreeMap::from([(sichuan, true)]), 1), (BTreeMap::new(), 0)] {
+            metrics::with_local_recorder(&recorder, || gauges.set(peers));
+            let text = recorder.handle().render();
+            assert!(text.contains(&format!("mpss_circuit_open{{peer=\"51\"}} {value}")), "{text}");
+        }
     }
 }

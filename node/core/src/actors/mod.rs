@@ -3,5 +3,6 @@
 pub mod backoff;
 pub mod keyed_queues;
 pub mod leadership;
+pub mod scoped_gauge;
 pub mod tasks;
 pub mod wakeup;

@@ -20,6 +20,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use crate::actors::backoff::Backoff;
 use crate::actors::keyed_queues::KeyedQueues;
 use crate::actors::leadership::LeadershipTerm;
+use crate::actors::scoped_gauge::ScopedGauge;
 use crate::actors::tasks::{CompletionGuard, Task, Timer};
 use crate::actors::wakeup::Wakeup;
 use crate::context::Context;
@@ -109,6 +110,7 @@ pub(crate) struct WorkerState {
     lanes: BTreeMap<LaneKey, LaneState>,
     backoff: Backoff,
     more: bool,
+    in_flight_gauge: ScopedGauge,
     /// Tasks that receive responses to abandoned calls.
     _late: Vec<Task>,
     /// The last row that existed when this worker started.
@@ -170,6 +172,7 @@ impl Actor for EffectWorker {
             lanes: BTreeMap::new(),
             backoff,
             more: false,
+            in_flight_gauge: ScopedGauge(metrics::gauge!("mpss_effects_in_flight")),
         })
     }
 
@@ -354,7 +357,7 @@ impl WorkerState {
             self.timer.set(&self.context.env, next, myself, WorkerMessage::Timer);
         }
         let waiting: usize = self.lanes.keys().map(|key| self.queues.in_flight(*key)).sum();
-        metrics::gauge!("mpss_effects_in_flight").set(u32::try_from(waiting).unwrap_or(u32::MAX));
+        self.in_flight_gauge.0.set(u32::try_from(waiting).unwrap_or(u32::MAX));
     }
 }
 

@@ -14,6 +14,7 @@ use super::webhook_rate::RateMeter;
 use super::webhook_sender::{SenderArguments, SenderMessage, WebhookSender};
 use crate::actors::keyed_queues::KeyedQueues;
 use crate::actors::leadership::LeadershipTerm;
+use crate::actors::scoped_gauge::ScopedGauge;
 use crate::actors::tasks::Timer;
 use crate::actors::wakeup::Wakeup;
 use crate::context::Context;
@@ -58,6 +59,7 @@ pub(crate) struct DispatcherState {
     actors: BTreeMap<SpId, ActorRef<SenderMessage>>,
     /// Number of SPs being notified, for their rate limits.
     active_targets: Arc<AtomicU32>,
+    targets_gauge: ScopedGauge,
     rate: RateMeter,
     /// Restart time for each SP whose actor has failed.
     restart_at: BTreeMap<SpId, Duration>,
@@ -85,6 +87,7 @@ impl Actor for WebhookDispatcher {
             queues: KeyedQueues::new(),
             actors: BTreeMap::new(),
             active_targets: Arc::new(AtomicU32::new(0)),
+            targets_gauge: ScopedGauge(metrics::gauge!("mpss_webhook_targets_active")),
             rate: RateMeter::default(),
             restart_at: BTreeMap::new(),
             timer: Timer::default(),
@@ -210,7 +213,7 @@ impl DispatcherState {
     fn count(&self) {
         let active_targets = u32::try_from(self.actors.len()).unwrap_or(u32::MAX);
         self.active_targets.store(active_targets, Ordering::Relaxed);
-        metrics::gauge!("mpss_webhook_targets_active").set(active_targets);
+        self.targets_gauge.0.set(active_targets);
     }
 
     fn stop_idle(&mut self, sp: SpId) {

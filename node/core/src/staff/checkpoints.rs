@@ -12,6 +12,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use serde::{Deserialize, Serialize};
 
 use crate::actors::leadership::LeadershipTerm;
+use crate::actors::scoped_gauge::ScopedGauge;
 use crate::actors::tasks::{CompletionGuard, Task};
 use crate::context::Context;
 
@@ -65,7 +66,7 @@ impl Actor for Checkpointer {
         let (report, env) = (CompletionGuard::new(myself, ()), context.env.clone());
         let work = async move {
             let _report = report;
-            let missing = MissingGauge(metrics::gauge!("mpss_audit_not_witnessed"));
+            let missing = ScopedGauge(metrics::gauge!("mpss_audit_not_witnessed"));
             loop {
                 context.env.clock.sleep(Duration::from_millis(context.settings.audit.checkpoint_ms)).await;
                 let witnesses = witnesses_of(context.province, context.peer_urls().into_keys().collect());
@@ -77,15 +78,6 @@ impl Actor for Checkpointer {
 
     async fn handle(&self, _: ActorRef<()>, (): (), _: &mut Task) -> Result<(), ActorProcessingErr> {
         Err("the checkpointer stopped".into())
-    }
-}
-
-/// Resets the gauge on drop, so that a former leader does not keep the alarm raised.
-struct MissingGauge(metrics::Gauge);
-
-impl Drop for MissingGauge {
-    fn drop(&mut self) {
-        self.0.set(0);
     }
 }
 
