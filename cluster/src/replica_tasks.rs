@@ -419,6 +419,7 @@ impl ReplicaTasks {
             clock: clock.clone(),
             scope: scope.clone(),
             scrub: scrub.clone(),
+            backup_lock: Arc::default(),
         };
         scope.spawn_service("journal filler", filler.run());
         let scrub = JournalScrub {

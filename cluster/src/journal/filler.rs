@@ -31,6 +31,8 @@ const BACKOFF: Duration = Duration::from_millis(500);
 const LOSS_BACKOFF: Duration = Duration::from_secs(10);
 /// Timeout of one request.
 const TIMEOUT: Duration = Duration::from_secs(5);
+/// Timeout of one read of the backup, whose network share may hang.
+const BACKUP_TIMEOUT: Duration = Duration::from_secs(30);
 /// Time for which all replicas must lack a gap before the loss is confirmed. One may be repairing it from its backup.
 const CONFIRM_AFTER: Duration = Duration::from_secs(2);
 /// Time after which a gap is reported although some replicas have not responded.
@@ -102,6 +104,8 @@ pub(crate) struct Filler {
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) scope: Arc<NodeScope>,
     pub(crate) scrub: Scrub,
+    /// Held during a read of the backup, so that a share that hangs occupies only one thread.
+    pub(crate) backup_lock: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl Filler {
@@ -251,11 +255,23 @@ impl Filler {
                 round.unreachable.extend(fetched.is_none().then_some(node));
                 fetched.filter(|(_, end)| *end > gap.start)?
             }
+            Source::Backup(backup) => {
+                let guard = self.backup_lock.clone().try_lock_owned().ok()?;
+                let scan = self.blocking(|_| async move {
+                    let _guard = guard;
+                    backup.scan(range)
+                });
+                let scan = tokio::select! {
+                    biased;
+                    scan = scan => scan,
+                    () = self.clock.sleep(BACKUP_TIMEOUT) => Err(io::Error::from(io::ErrorKind::TimedOut)),
+                };
+                scan.map(|scan| (scan.frames, scan.end)).map_err(warn).ok()?
+            }
             local => {
                 let scan = self.blocking(|_| async move {
                     match local {
                         Source::Archive => files.scan_archive(range),
-                        Source::Backup(backup) => backup.scan(range),
                         _ => files.scan(range),
                     }
                 });

@@ -24,7 +24,7 @@ use super::printer::Printer;
 use super::staff::settings_of;
 
 /// Interval between attempts to open the backup directory.
-const OPEN_RETRY_INTERVAL: Duration = Duration::from_secs(10);
+const OPEN_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Starts the continuous backup if one is configured, and returns its directory. An unusable directory raises an alarm
 /// and is retried: a broken share must not stop every node that restarts.
@@ -58,7 +58,7 @@ async fn open_when_usable(dir: &Path, replica: &Replica) -> Arc<dyn Disk> {
             Err(error) => error,
         };
         if !std::mem::replace(&mut is_logged, true) {
-            tracing::error!(dir = %dir.display(), %error, "cannot open the backup; retrying every 10 s");
+            tracing::error!(dir = %dir.display(), %error, "cannot open the backup; retrying");
         }
         replica.report_backup_failure(format!("{}: {error}; check backup.dir", dir.display()));
         tokio::time::sleep(OPEN_RETRY_INTERVAL).await;

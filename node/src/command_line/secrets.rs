@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_api_types::{Client, endpoints};
@@ -103,6 +104,10 @@ pub(super) async fn check_at_start(client: &Client, settings: &Settings) -> Resu
 pub(super) async fn watch(client: Client, replica: Replica, settings: Settings, dirs: Vec<PathBuf>) -> String {
     let mut status = replica.watch();
     let mut was_compared = false;
+    let (settings, confirmed) = (Arc::new(settings), tokio::sync::watch::Sender::new(()));
+    for dir in dirs {
+        tokio::spawn(store_when_confirmed(dir, settings.clone(), confirmed.subscribe()));
+    }
     loop {
         if status.wait_for(|status| status.leader.is_some()).await.is_err() {
             // The node is shutting down.
@@ -121,13 +126,24 @@ pub(super) async fn watch(client: Client, replica: Replica, settings: Settings, 
         // A secret that no other node has confirmed may be this node's mistake.
         let is_compared = is_alone || !group.is_empty();
         was_compared |= is_compared;
-        let is_confirmed = is_compared && differences.is_empty();
-        for dir in dirs.iter().filter(|_| is_confirmed) {
-            if let Err(error) = known_secrets::store(dir, &settings) {
-                tracing::error!(dir = %dir.display(), %error, "cannot store the fingerprints of the secrets");
-            }
+        if is_compared && differences.is_empty() {
+            confirmed.send_replace(());
         }
         tokio::time::sleep(if was_compared { POLL_INTERVAL } else { FIRST_INTERVAL }).await;
+    }
+}
+
+/// Stores the fingerprints in `dir` after each confirmation. A backup directory may not exist yet, or may hang.
+async fn store_when_confirmed(dir: PathBuf, settings: Arc<Settings>, mut confirmed: tokio::sync::watch::Receiver<()>) {
+    let store = move || known_secrets::store(&dir, &settings).map_err(|error| format!("{}: {error}", dir.display()));
+    while confirmed.changed().await.is_ok() {
+        let mut is_logged = false;
+        while let Ok(Err(error)) = tokio::task::spawn_blocking(store.clone()).await {
+            if !std::mem::replace(&mut is_logged, true) {
+                tracing::error!(%error, "cannot store the fingerprints of the secrets; retrying");
+            }
+            tokio::time::sleep(FIRST_INTERVAL).await;
+        }
     }
 }
 
@@ -137,6 +153,27 @@ mod tests {
 
     fn with(secrets: &[(&str, &str)]) -> BTreeMap<String, String> {
         secrets.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
+    }
+
+    #[tokio::test]
+    async fn directory_that_hangs_blocks_neither_the_runtime_nor_another_directory() {
+        let [hanging, healthy] = [(); 2].map(|()| tempfile::tempdir().expect("a directory"));
+        let pipe = hanging.path().join("secrets.json");
+        assert!(std::process::Command::new("mkfifo").arg(&pipe).status().expect("runs").success());
+        let node = "node = { province = '44', number = 1, data_dir = '/x' }";
+        let text = format!("{node}\npassword.peppers.1 = '{}'", "5a".repeat(32));
+        let settings = Arc::new(Settings::parse(&text, "test", []).expect("settings"));
+        let store_once = |dir: &tempfile::TempDir| {
+            let (sender, confirmed) = tokio::sync::watch::channel(());
+            sender.send_replace(());
+            store_when_confirmed(dir.path().to_owned(), settings.clone(), confirmed)
+        };
+        let release = async {
+            store_once(&healthy).await;
+            std::fs::write(&pipe, "").expect("the reader waits");
+        };
+        futures::join!(store_once(&hanging), release);
+        assert!(pipe.is_file() && healthy.path().join("secrets.json").is_file());
     }
 
     #[test]

@@ -182,8 +182,11 @@ async fn province_is_restored_from_one_backup() {
     let own = std::fs::read_to_string(province.file("node-2.toml")).expect("settings");
     std::fs::write(province.file("node-2.toml"), format!("{own}\n[backup]\ndir = {backups:?}\n")).expect("settings");
 
+    std::fs::write(&backups, "").expect("a file in place of the directory");
     let nodes = province.start("log");
     let (account, order) = province.sell().await;
+    province.wait_for("/v1/storage?node=2", "check backup.dir").await;
+    std::fs::remove_file(&backups).expect("the directory can be created");
     // No SP delivers the order, so later entries depend on timing.
     let paid = async || {
         let statement = province.get(&format!("/v1/accounts/{account}/statement")).await?;
