@@ -78,6 +78,18 @@ async fn leader_without_space_hands_over_stores_nothing_and_catches_up_later() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn replica_without_space_can_neither_lead_nor_complete_a_majority() {
+    let group = serving_group(3).await;
+    let leader = group.leader().await;
+    let (replica, full) = (group.replica(leader), leader % 3 + 1);
+    leave_free(&group, full, EXHAUSTED_BYTES);
+    wait_for(group.replica(full), |replica| replica.disk_space().is_low).await;
+    for result in [replica.transfer_leadership(full).await, replica.change_voters(vec![leader, full]).await] {
+        assert!(format!("{result:?}").contains("is low on disk space"), "{result:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn leader_with_space_rejects_writes_if_followers_have_none() {
     let group = serving_group(3).await;
     let leader = group.leader().await;

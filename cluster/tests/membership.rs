@@ -60,6 +60,34 @@ async fn change_that_depends_on_a_dead_replica_is_refused_and_writes_continue() 
     replica.change_voters(vec![leader, live, dead, 4]).await.expect("three of four respond");
 }
 
+#[tokio::test(start_paused = true)]
+async fn group_shrinks_to_two_voters_only_after_the_third_has_stopped() {
+    let mut group = MemoryGroup::start(3).await;
+    let leader = group.leader().await;
+    propose(group.replica(leader), admit("before")).await;
+    let (leaves, stays) = (leader % 3 + 1, (leader + 1) % 3 + 1);
+    let early = group.replica(leader).change_voters(vec![leader, stays]).await;
+    assert!(matches!(&early, Err(MembershipError::Refused(reason)) if reason.contains("two voters")), "{early:?}");
+    group.crash(leaves, Crash::Kept);
+    group.replica(leader).change_voters(vec![leader, stays]).await.expect("it already depends on both");
+}
+
+#[tokio::test(start_paused = true)]
+async fn replica_that_is_far_behind_cannot_become_leader() {
+    let group = MemoryGroup::start(3).await;
+    let leader = group.leader().await;
+    let (replica, slow) = (group.replica(leader), leader % 3 + 1);
+    let index = propose(replica, admit("before")).await.index;
+    until(replica, "replication", |status| status.replicated.get(&slow) >= Some(&index)).await;
+    let hang = || -> mpss_runtime::BoxFuture<'static, ()> { Box::pin(std::future::pending()) };
+    group.devices[&slow].set_latency(std::sync::Arc::new(hang));
+    for _ in 0..1_010 {
+        propose(replica, support::tick()).await;
+    }
+    let refused = replica.transfer_leadership(slow).await;
+    assert!(matches!(&refused, Err(MembershipError::Refused(reason)) if reason.contains("behind")), "{refused:?}");
+}
+
 /// Options under which a leader times out in the first step of a membership change and leaves it incomplete.
 fn short_propose_timeout(options: &mut mpss_cluster::ReplicaOptions) {
     support::quick(options);

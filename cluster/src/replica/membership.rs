@@ -121,8 +121,9 @@ impl Replica {
     ///
     /// # Errors
     /// [`MembershipError::Refused`] for an unknown replica, if the group would depend on one that is unreachable, far
-    /// behind or low on disk space, or if a leaving voter has a more complete journal than at least half of the new
-    /// voters; [`MembershipError::NotLeader`] on another replica; [`MembershipError::Unknown`] on timeout.
+    /// behind or low on disk space, if removing a healthy voter leaves two, or if a leaving voter has a more complete
+    /// journal than at least half of the new voters; [`MembershipError::NotLeader`] on another replica;
+    /// [`MembershipError::Unknown`] on timeout.
     pub fn change_voters(&self, voters: Vec<u64>) -> BoxFuture<'_, Result<(), MembershipError>> {
         Box::pin(async move {
             let voters: BTreeSet<u64> = voters.into_iter().collect();
@@ -153,6 +154,10 @@ impl Replica {
             if voters.contains(&node) && (!has_majority || is_promoted || displaces_healthy) {
                 reasons.push(format!("replica {node} {impairment}, or leave it out of the voters"));
             }
+        }
+        // A probe cannot show that a replica will survive the change, and two voters tolerate no failure.
+        if reasons.is_empty() && removes_healthy && voters.len() == 2 && status.voters.len() > 2 {
+            reasons.push("two voters tolerate no failure: name a third, or first stop those that leave".to_owned());
         }
         if reasons.is_empty() { Ok(()) } else { Err(MembershipError::Refused(reasons.join("; "))) }
     }
