@@ -168,8 +168,8 @@ Examples:
   mpss status --url http://127.0.0.1:8080              all nodes of that node's group
   mpss status --url http://127.0.0.1:8080 --json | jq .")]
 pub struct StatusArguments {
-    /// Operator listener of a node, as https://host:port; repeat for each node. In development mode, http://host:port of
-    /// `listen.public`, from which the other nodes are discovered
+    /// Operator listener of a node, as https://host:port; in development mode, http://host:port of `listen.public`.
+    /// The other nodes of its group are found through it. May be repeated
     #[arg(long, value_name = "URL", required = true)]
     pub url: Vec<String>,
 

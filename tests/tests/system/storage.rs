@@ -151,7 +151,7 @@ impl<'a> Province<'a> {
 
     fn status(&self) -> Output {
         let (cluster, mut command) = (self.harness.cluster, Command::new(binary::mpss()));
-        command.arg("status").args(self.nodes.iter().map(|node| format!("--url=https://{}", node.operator)));
+        command.arg("status").arg(format!("--url=https://{}", self.nodes[0].operator));
         command.env("MPSS_TOKEN", cluster.credential(self.nodes[0].province_id(), "dev-operator"));
         command.env("MPSS_CA", cluster.root_certificate()).output().expect("mpss starts")
     }
@@ -207,6 +207,16 @@ async fn damage_records(harness: Harness<'_>) {
     until("the province is healthy again", TIMEOUT, async || {
         let status = province.status();
         if status.status.success() { Ok(()) } else { Err(printed(&status)) }
+    })
+    .await;
+
+    nodes[2].process.kill();
+    until("one URL shows every member, and the dead one as one problem", TIMEOUT, async || {
+        let status = province.status();
+        let text = printed(&status);
+        let has_rows = ["44-1", "44-2", "44-3", "unreachable"].iter().all(|cell| text.contains(cell));
+        let is_reported = status.status.code() == Some(1) && text.matches("replica 3 cannot be reached").count() == 1;
+        if has_rows && is_reported { Ok(()) } else { Err(text) }
     })
     .await;
 

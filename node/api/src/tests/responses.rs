@@ -431,6 +431,31 @@ async fn node_reports_its_status() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn cluster_view_of_one_node_has_its_checks() {
+    let api = TestApi::open().await;
+    assert!(api.get("/v1/cluster").await.is(200).json()["checks"].is_null());
+    let view = api.get("/v1/cluster?node=1").await.is(200).json();
+    assert_eq!((&view["checks"]["not_ready"], &view["checks"]["balanced"]), (&Value::Null, &json!(true)));
+    has(&view["checks"], &["log_index", "digest"]);
+    api.get("/v1/cluster?node=9").await.problem(400, "invalid_choice");
+}
+
+#[tokio::test(start_paused = true)]
+async fn status_page_links_to_replicas_only_in_development() {
+    let node = TestNode::start().await;
+    for (mode, has_link) in [(mpss_config::AuthMode::Development, true), (mpss_config::AuthMode::Production, false)] {
+        let mut context = node.context.clone();
+        Arc::make_mut(&mut context.settings).auth.mode = mode;
+        let (home, options) =
+            (Home::new(context.clone()), HttpOptions::new(&context.settings.http, Arc::new(String::new)));
+        let state = api(context.clone(), home.clone(), Serving::new(context, home), options).state;
+        let page = crate::node::status_page::show(axum::extract::State(state)).await;
+        let text = String::from_utf8(page.into_body().collect().await.unwrap().to_bytes().to_vec()).unwrap();
+        assert!(text.contains("127.0.0.1:1") && text.contains("<a href=\"http:") == has_link, "{text}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn membership_is_changed_by_naming_the_target_members() {
     let api = TestApi::open().await;
     let members = "/v1/cluster/members";
