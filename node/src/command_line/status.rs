@@ -475,7 +475,7 @@ mod tests {
     }
 
     #[test]
-    fn node_polled_through_another_is_judged_by_its_checks() {
+    fn node_polled_through_another_has_one_problem_per_failed_check() {
         let problems = |checks: Value| {
             let body = json!({ "province": "44", "reported_by": 2, "checks": checks });
             let relayed = NodeStatus { storage: Some(StorageResponse::default()), ..read_cluster(&body) };
