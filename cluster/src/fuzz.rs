@@ -13,6 +13,7 @@ pub use crate::network::wire::{fuzz_request as request, fuzz_response as respons
 pub use crate::snapshot::head::fuzz_head as snapshot_head;
 use crate::stored::{Identity, KnownIncarnations, SegmentStart, VoteRow};
 use crate::{codec, framed_file};
+use mpss_runtime::disk_cipher::DiskCipher;
 
 /// Returns `true` if `bytes` are a metadata file of a replica or a backup, with or without its checksum.
 #[must_use]
@@ -31,7 +32,7 @@ pub fn metadata(bytes: &[u8]) -> bool {
 #[must_use]
 pub fn journal(province: ProvinceId, bytes: &[u8]) -> bool {
     let frames = Extent { offset: 0, bytes: bytes.to_vec() }.into_frames(province);
-    let records = frames.filter(|frame| frame.record().is_ok()).count();
+    let records = frames.filter(|frame| frame.record(&DiskCipher::default()).is_ok()).count();
     codec::decode_body::<JournalRecord>(bytes).is_ok() || records > 0
 }
 

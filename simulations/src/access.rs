@@ -21,7 +21,7 @@ const PEPPER: [u8; 32] = [0x5a; 32];
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Returns the lines of a node's configuration file that concern access control. The limits per caller keep their defaults.
-pub(crate) fn settings(province: ProvinceId) -> [String; 4] {
+pub(crate) fn settings(province: ProvinceId) -> [String; 5] {
     [
         // Simulated SPs have neither addresses nor certificates.
         "outbound.webhook_exceptions = [\"*\"]".to_owned(),

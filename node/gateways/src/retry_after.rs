@@ -19,7 +19,7 @@ pub enum RetryAfter {
 }
 
 impl RetryAfter {
-    fn of(status: u16, headers: &HeaderMap) -> Option<Self> {
+    pub(crate) fn of(status: u16, headers: &HeaderMap) -> Option<Self> {
         let value = headers.get(RETRY_AFTER).filter(|_| matches!(status, 429 | 503))?.to_str().ok()?;
         match value.parse() {
             Ok(seconds) => Some(Self::Delay(Duration::from_secs(seconds))),
