@@ -1,6 +1,6 @@
 """Reads and verifies the charging record (CDR) files of MPSS, with Python's standard library alone.
 
-    python3 read_cdr.py /var/lib/mpss/cdr/CDR-*.txt
+    python3 read_cdr.py /srv/mpss/cdr/CDR-*.txt
 
 Prints a line for each file, with the SHA-256 that its receipt must contain. Exits with 1 at the first file that is damaged or
 out of sequence.

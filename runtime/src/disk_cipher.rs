@@ -33,6 +33,8 @@ pub enum Place {
     Record(u64),
     /// A snapshot chunk: the snapshot's last log index, and a chunk number below 2^24.
     Chunk(u64, u64),
+    /// The CDR file with this number.
+    CdrFile(u64),
 }
 
 impl Place {
@@ -41,6 +43,7 @@ impl Place {
             Self::Entry(at) => (1, at, 0),
             Self::Record(offset) => (2, offset, 0),
             Self::Chunk(index, chunk) => (3, index, chunk),
+            Self::CdrFile(number) => (4, number, 0),
         };
         let mut nonce = [kind; 12];
         nonce[1..9].copy_from_slice(&number.to_le_bytes());

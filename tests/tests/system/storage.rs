@@ -10,10 +10,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::StreamExt;
-use mpss_api_types::{OffsetRange, StorageResponse, endpoints};
+use mpss_api_types::{OffsetRange, PlaceOrderRequest, ProductRequest, Request, StorageResponse, endpoints};
 use mpss_cluster::journal::{RECORDS_DIR, file_name, file_range};
-use mpss_tests::fixture::{TIMEOUT, plan, with_cluster};
-use mpss_tests::harness::{Harness, NewProduct};
+use mpss_tests::fixture::{TIMEOUT, TestDir, plan, with_cluster};
+use mpss_tests::harness::{Harness, NewProduct, PASSWORD};
 use mpss_tests::poll::until;
 use mpss_tests::seeded::SeededRng;
 use mpss_tests::test_cluster::{Node, Plan, UNLIMITED_SUBSCRIBERS};
@@ -69,16 +69,20 @@ fn damage(node: &Node, frame: &Frame, seeded: &mut SeededRng) -> u64 {
     offset
 }
 
-/// Checks that only the owner can read `path`, and that no file below it, except for billing's, contains `msisdn`.
-fn assert_private(path: &Path, msisdn: &str) {
+/// Checks that only the owner can read `path`, and that no file below it contains one of `texts`, or a number among them
+/// as an integer.
+fn assert_private(path: &Path, texts: &[&str]) {
     assert_eq!(path.metadata().expect("it exists").permissions().mode() & 0o077, 0, "{}", path.display());
     if path.is_file() {
-        let (bytes, number) = (std::fs::read(path).expect("readable"), msisdn.parse::<u64>().expect("digits"));
-        for wanted in [msisdn.as_bytes(), number.to_le_bytes().as_slice(), number.to_be_bytes().as_slice()] {
-            assert_eq!(memchr::memmem::find(&bytes, wanted), None, "{}", path.display());
+        let bytes = std::fs::read(path).expect("readable");
+        for text in texts {
+            let integers = text.parse::<u64>().map(|number| [number.to_le_bytes(), number.to_be_bytes()]);
+            for wanted in integers.iter().flatten().map(|integer| integer.as_slice()).chain([text.as_bytes()]) {
+                assert_eq!(memchr::memmem::find(&bytes, wanted), None, "{text} in {}", path.display());
+            }
         }
-    } else if !path.ends_with("cdr") {
-        path.read_dir().expect("readable").for_each(|entry| assert_private(&entry.expect("an entry").path(), msisdn));
+    } else {
+        path.read_dir().expect("readable").for_each(|entry| assert_private(&entry.expect("an entry").path(), texts));
     }
 }
 
@@ -222,7 +226,7 @@ async fn damage_records(harness: Harness<'_>) {
 
     // One copy of the lost record reappears, and every replica loses another record.
     harness.cluster.stop();
-    assert_private(&nodes[0].data_dir, &province.buyer);
+    assert_private(&nodes[0].data_dir, &[province.buyer.as_str()]);
     nodes[0].flip_journal_bit(flipped[0]).expect("the damaged record is kept");
     for (node, frame) in nodes.iter().zip(&frames) {
         damage(node, frame, &mut seeded);
@@ -232,6 +236,45 @@ async fn damage_records(harness: Harness<'_>) {
     let merged = province.verify(&["--merge"]);
     assert!(merged.status.success(), "{}", printed(&merged));
     assert!(nodes.iter().all(|node| frames_of(node).starts_with(&frames)), "{}", printed(&merged));
+}
+
+#[test]
+fn data_directory_and_backup_contain_no_personal_data() {
+    let dir = TestDir::create();
+    let backup = dir.path().join("backup");
+    let plan = journal_plan().replicas(PROVINCE, 1).set(format!("backup.dir = '{}'", backup.display()));
+    with_cluster(plan, async |harness| Box::pin(search_for_personal_data(harness, &backup)).await);
+}
+
+async fn search_for_personal_data(harness: Harness<'_>, backup: &Path) {
+    let buyer = number_table::subscriber_of(PROVINCE, &mut SeededRng::from_environment());
+    let [name, phone, address] = ["欧阳王芳", "13987654321", "广州市天河区五山路381号"];
+    harness.open_with(PROVINCE, &buyer, 10_000).await;
+    let sp = harness.admit_sp(PROVINCE, "mall").await;
+    let upload = endpoints::upload_product(&ProductRequest::new(&sp, "shoes", "shopping", "local", "30.00"));
+    let product = harness.send_ok(PROVINCE, &upload).await.expect_text("product_id");
+    harness.send_ok(PROVINCE, &endpoints::approve_product(&product)).await;
+    harness.send_ok(PROVINCE, &endpoints::publish_product(&product)).await;
+    let order = endpoints::place_order(&PlaceOrderRequest::new(&buyer, &product, PASSWORD))
+        .with_field("recipient_name", name)
+        .with_field("recipient_phone", phone)
+        .with_field("recipient_address", address);
+    harness.send_ok(PROVINCE, &order).await;
+    let file = harness.send_ok(PROVINCE, &Request::post("/v1/cdr-files/close", serde_json::json!({}))).await;
+
+    let node = harness.cluster.nodes_of(PROVINCE).remove(0);
+    let stored = node.data_dir.join("cdr").join(format!("{}.enc", file.text("name")));
+    until("the CDR file is stored and the backup is current", TIMEOUT, async || {
+        let storage = harness.client.call(&[node.url()], &endpoints::storage()).await.expect("the storage status");
+        let is_current =
+            storage.backup.as_ref().is_some_and(|copy| copy.age_seconds.is_some() && copy.lag_entries == 0);
+        if is_current && stored.exists() { Ok(()) } else { Err(format!("{:?}", storage.backup)) }
+    })
+    .await;
+    harness.cluster.stop();
+    for dir in [node.data_dir.as_path(), backup] {
+        assert_private(dir, &[buyer.as_str(), name, phone, address]);
+    }
 }
 
 #[test]

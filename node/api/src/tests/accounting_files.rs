@@ -98,6 +98,38 @@ async fn collected_cdr_file_is_not_rewritten_and_deleted_directory_is_restored()
 }
 
 #[tokio::test(start_paused = true)]
+async fn cdr_file_is_encrypted_unless_exported_and_is_repaired_in_both_forms() {
+    let export = tempfile::tempdir().unwrap();
+    for (dir, suffix) in [("cdr", ".enc"), (export.path().to_str().unwrap(), "")] {
+        let (api, _actors) = with_three_top_ups(|settings| {
+            let keys = [("1".to_owned(), "5a".repeat(32))].into();
+            let versions = mpss_config::KeyVersions { keys, in_use: "1".into(), digest_key: None };
+            settings.key_versions.insert("disk".into(), versions);
+            settings.accounting.cdr_dir = dir.into();
+        })
+        .await;
+        let file = api.close_file("one").await;
+        let path = api.directory_of(dir).join(format!("{}{suffix}", file["name"].as_str().unwrap()));
+        let (stored, url) = (wait_for_file(&path).await, format!("/v1/cdr-files/{}", file["number"]));
+        let has_number = |bytes: &[u8]| String::from_utf8_lossy(bytes).contains(&local(1).to_string());
+        assert_eq!(has_number(&stored), suffix.is_empty());
+
+        let mut damaged = stored.clone();
+        damaged[100] ^= 1;
+        std::fs::write(&path, damaged).unwrap();
+        let _ = api.node.context.replica.scrub().request();
+        eventually("the repair", || std::fs::read(&path).unwrap() == stored).await;
+
+        // A later file takes this one's place in the cache, so that it is served from the directory.
+        let later = api.close_file("two").await;
+        wait_for_file(&path.with_file_name(format!("{}{suffix}", later["name"].as_str().unwrap()))).await;
+        super::lost_records::lose_journal(&api.node).await;
+        super::lost_records::accept_losses(&api.node).await;
+        assert!(has_number(&api.get(&url).await.is(200).bytes));
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn foreign_content_under_cdr_file_name_is_not_overwritten() {
     let (api, _actors) = with_three_top_ups(|_| {}).await;
     let (day, number) = api.node.context.replica.read(|state| (state.open_day(), state.last_cdr_file() + 1));
@@ -226,7 +258,7 @@ async fn refused_or_checked_file_is_not_stored() {
 
 #[tokio::test(start_paused = true)]
 async fn inbox_imports_files_in_order_and_reports_refusals() {
-    let (api, actors) = with_three_top_ups(|_| {}).await;
+    let (api, actors) = with_three_top_ups(|settings| settings.accounting.inbox = "inbox".into()).await;
     actors.stop().await;
     let ((day, ours), file, inbox) =
         (api.agent_entries().await, api.close_file("one").await, api.directory_of("inbox"));

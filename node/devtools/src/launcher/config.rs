@@ -138,6 +138,7 @@ impl Layout {
         lines.push(format!("outbound.webhook_exceptions = [\"{}\"]", self.simulator(Simulator::Sp)));
         if plan.mode != Mode::Production {
             values.push(("auth.mode", "development".to_owned()));
+            values.push(("accounting.inbox", "inbox".to_owned()));
             lines.extend(UNLIMITED_CALLERS.map(str::to_owned));
         }
         lines.extend(values.into_iter().map(|(key, value)| format!("{key} = {value:?}")));

@@ -7,7 +7,7 @@ use mpss_runtime::Disk;
 use crate::context::Context;
 
 /// File mode. The files contain subscriber numbers, so only the owner and its group may read them.
-const MODE: u32 = 0o640;
+pub(super) const MODE: u32 = 0o640;
 
 /// Runs blocking disk I/O without blocking the calling task.
 pub(in crate::accounting) async fn on_disk<R: Send + 'static>(
@@ -24,8 +24,13 @@ pub(in crate::accounting) async fn on_disk<R: Send + 'static>(
 
 /// Writes a file atomically and durably: it is never visible in part, even after a power failure (accounting 1.5).
 pub(in crate::accounting) async fn put(dir: &dyn Disk, name: &str, bytes: &[u8]) -> io::Result<()> {
+    put_with_mode(dir, name, bytes, MODE).await
+}
+
+/// Like [`put`], with the permissions `mode`.
+pub(super) async fn put_with_mode(dir: &dyn Disk, name: &str, bytes: &[u8], mode: u32) -> io::Result<()> {
     let hidden = format!(".{name}.tmp");
-    let file = dir.create(&hidden, MODE).await?;
+    let file = dir.create(&hidden, mode).await?;
     file.write_at(0, bytes).await?;
     file.sync().await?;
     dir.rename(&hidden, name).await?;

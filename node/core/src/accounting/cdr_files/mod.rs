@@ -1,8 +1,6 @@
 //! CDR files (话单文件, accounting 1.5, 1.6). The log records file boundaries; the contents are rendered from the
 //! journal on demand.
 
-use std::path::Path;
-
 use bytes::Bytes;
 use mpss_cluster::JournalStore;
 use mpss_domain::accounting::CDR_FILES;
@@ -10,10 +8,12 @@ use mpss_domain::accounting::cdrs::render::{RenderError, Renderer, is_copy_of};
 use mpss_domain::accounting::cdrs::{CdrFile, RenderedDigest};
 use mpss_domain::{Refusal, State};
 
+use self::dir::CdrDir;
 use super::journal::{self, JournalError};
 use crate::context::Context;
 use crate::request_error::RequestError;
 
+mod dir;
 pub(super) mod file_io;
 pub(super) mod leader;
 pub mod receipt;
@@ -106,10 +106,9 @@ async fn or_stored_copy(
     if !matches!(result, Ok(RenderedFile { lost: 1.., .. }) | Err(RequestError::RecordLost)) {
         return result;
     }
-    let (disk, path) = (context.env.disk.clone(), context.settings.accounting.cdr_dir.clone());
+    let Ok(dir) = Box::pin(CdrDir::open(context)).await else { return result };
     let stored = file_io::on_disk(context, async move {
-        let dir = disk.dir_at(Path::new(&path)).await?;
-        let bytes = file_io::read(&*dir, &file.name(), FILE_BYTES_MAX).await?.filter(|bytes| is_copy_of(file, bytes));
+        let bytes = dir.read(&file.name(), file.number, FILE_BYTES_MAX).await?.filter(|bytes| is_copy_of(file, bytes));
         Ok(bytes.map(|bytes| RenderedFile { file, digest: RenderedDigest::of(&bytes), bytes: bytes.into(), lost: 0 }))
     });
     Box::pin(stored).await.ok().flatten().map_or(result, Ok)

@@ -1,15 +1,13 @@
 //! Checks the files in the CDR directory against their trailers, and renders damaged ones again (decision 0114).
 
 use std::io;
-use std::path::Path;
-use std::sync::Arc;
 
 use mpss_cluster::scrub::{DataKind, ScrubPass};
 use mpss_domain::State;
 use mpss_domain::accounting::cdrs::render::is_intact;
-use mpss_runtime::Disk;
 
-use super::file_io::{self, on_disk};
+use super::dir::CdrDir;
+use super::file_io::on_disk;
 use super::{FILE_BYTES_MAX, RenderedFile, writer};
 use crate::context::Context;
 
@@ -27,20 +25,17 @@ pub(in crate::accounting) async fn run_scrub(context: Context) {
 }
 
 async fn check_all(context: &Context, pass: &mut ScrubPass) -> io::Result<()> {
-    let (disk, path) = (context.env.disk.clone(), context.settings.accounting.cdr_dir.clone());
-    let (names, dir) = on_disk(context, async move {
-        let dir = disk.dir_at(Path::new(&path)).await?;
-        let names = dir.list().await?;
-        Ok((names, dir))
-    })
-    .await?;
+    let dir = CdrDir::open(context).await?;
+    let disk = dir.disk.clone();
+    let names = on_disk(context, async move { disk.list().await }).await?;
     let last = context.replica.read(State::last_cdr_file);
     for name in names {
-        let Some(number) = number_in(&name).filter(|number| (1..=last).contains(number)) else { continue };
-        match check(context, pass, &dir, &name, number).await {
+        let Some(name) = name.strip_suffix(dir.suffix()) else { continue };
+        let Some(number) = number_in(name).filter(|number| (1..=last).contains(number)) else { continue };
+        match check(context, pass, &dir, name, number).await {
             // Billing may collect a file at any time.
             Err(error) if error.kind() != io::ErrorKind::NotFound => pass.unrepaired(format!(
-                "CDR file {name}: {error}; replace it with another node's copy or with GET /v1/cdr-files/{number}"
+                "CDR file {name}: {error}; replace it with another node's copy or, if exported, GET /v1/cdr-files/{number}"
             )),
             _ => {}
         }
@@ -56,11 +51,11 @@ fn number_in_header(bytes: &[u8]) -> Option<u64> {
     std::str::from_utf8(bytes.split(|byte| *byte == b'|').nth(4)?).ok()?.parse().ok()
 }
 
-async fn check(context: &Context, pass: &ScrubPass, dir: &Arc<dyn Disk>, name: &str, number: u64) -> io::Result<()> {
+async fn check(context: &Context, pass: &ScrubPass, dir: &CdrDir, name: &str, number: u64) -> io::Result<()> {
     let (source, path) = (dir.clone(), name.to_owned());
     let (is_sound, found) = on_disk(context, async move {
         // A file that cannot be read is repaired like an empty one.
-        let found = file_io::read(&*source, &path, FILE_BYTES_MAX).await.unwrap_or(Some(Vec::new()));
+        let found = source.read(&path, number, FILE_BYTES_MAX).await.unwrap_or(Some(Vec::new()));
         Ok((
             found.as_deref().is_none_or(|bytes| number_in_header(bytes) == Some(number) && is_intact(bytes)),
             found.unwrap_or_default(),
@@ -79,11 +74,11 @@ async fn check(context: &Context, pass: &ScrubPass, dir: &Arc<dyn Disk>, name: &
     let replaced = on_disk(context, async move {
         // The writer reports a foreign file of this name, and leaves it to the operator.
         let is_ours =
-            found.len() == bytes.len() || bytes.starts_with(&found) || writer::has_written(&*dir, number).await?;
+            found.len() == bytes.len() || bytes.starts_with(&found) || writer::has_written(&*dir.disk, number).await?;
         if is_ours {
             // A file that was collected in the meantime must not reappear.
-            dir.open_existing(&path).await?;
-            file_io::put(&*dir, &path, &bytes).await?;
+            dir.disk.open_existing(&dir.stored_name(&path)).await?;
+            dir.put(&path, number, &bytes).await?;
         }
         Ok(is_ours)
     });

@@ -5,8 +5,6 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::path::Path;
-use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_cluster::journal::JournalLoss;
@@ -15,6 +13,7 @@ use mpss_domain::accounting::AlarmCode;
 use mpss_domain::accounting::cdrs::RenderedDigest;
 use mpss_runtime::Disk;
 
+use super::dir::CdrDir;
 use super::file_io::{self, on_disk};
 use crate::accounting::alarms;
 use crate::accounting::worker::{Changes, RETRY};
@@ -118,13 +117,10 @@ impl Writer {
     /// Writes all missing files up to number `last`.
     async fn catch_up(&mut self, last: u64) -> Result<(), WriteError> {
         let context = self.context.clone();
-        let (disk, path) = (context.env.disk.clone(), context.settings.accounting.cdr_dir.clone());
-        let (dir, mut stored) = on_disk(&context, async move {
-            let dir = disk.dir_at(Path::new(&path)).await?;
-            let marker = file_io::read(&*dir, MARKER, MARKER_BYTES_MAX).await?;
-            Ok((dir, marker.and_then(|bytes| Marker::parse(&bytes)).unwrap_or_default()))
-        })
-        .await?;
+        let dir = CdrDir::open(&context).await?;
+        let disk = dir.disk.clone();
+        let stored = on_disk(&context, async move { file_io::read(&*disk, MARKER, MARKER_BYTES_MAX).await }).await?;
+        let mut stored = stored.and_then(|bytes| Marker::parse(&bytes)).unwrap_or_default();
         let mut marker = stored.clone();
         let skipped = context.replica.read(|state| state.skipped_cdr_files().clone());
         marker.differing.retain(|number| !skipped.contains(*number));
@@ -162,9 +158,9 @@ impl Writer {
                 on_disk(&context, async move {
                     // A directory that was emptied in the meantime must not be marked as up to date.
                     if before > 0 {
-                        dir.open_existing(MARKER).await?;
+                        dir.disk.open_existing(MARKER).await?;
                     }
-                    file_io::put(&*dir, MARKER, text.as_bytes()).await
+                    file_io::put_with_mode(&*dir.disk, MARKER, text.as_bytes(), dir.mode()).await
                 })
                 .await?;
                 stored = marker.clone();
@@ -180,12 +176,7 @@ impl Writer {
     }
 
     /// Writes a file, or notes in `marker` why it must be written later.
-    async fn write_and_mark(
-        &mut self,
-        dir: &Arc<dyn Disk>,
-        number: u64,
-        marker: &mut Marker,
-    ) -> Result<(), WriteError> {
+    async fn write_and_mark(&mut self, dir: &CdrDir, number: u64, marker: &mut Marker) -> Result<(), WriteError> {
         marker.differing.remove(&number);
         marker.postponed.remove(&number);
         let pending = match self.write(dir, number).await {
@@ -199,7 +190,7 @@ impl Writer {
     }
 
     /// Returns whether the file on disk has the expected contents, or `None` if it is missing or they are unknown.
-    async fn matches_rendered(&self, dir: &Arc<dyn Disk>, number: u64) -> Result<Option<bool>, WriteError> {
+    async fn matches_rendered(&self, dir: &CdrDir, number: u64) -> Result<Option<bool>, WriteError> {
         let context = &self.context;
         let Some(file) = context.replica.read(|state| Some(state.cdr_file(number)?.file)) else {
             return Ok(None);
@@ -210,13 +201,13 @@ impl Writer {
         };
         let (dir, name) = (dir.clone(), super::name(&file, lost));
         let found = async move {
-            Ok(file_io::read(&*dir, &name, expected.bytes).await?.map(|bytes| RenderedDigest::of(&bytes) == expected))
+            Ok(dir.read(&name, number, expected.bytes).await?.map(|bytes| RenderedDigest::of(&bytes) == expected))
         };
         Ok(on_disk(context, found).await?)
     }
 
     /// Writes a file. Returns `false` if a file of that name exists with different contents.
-    async fn write(&mut self, dir: &Arc<dyn Disk>, number: u64) -> Result<bool, WriteError> {
+    async fn write(&mut self, dir: &CdrDir, number: u64) -> Result<bool, WriteError> {
         let super::RenderedFile { file, bytes, lost, .. } =
             super::rendered_in_background(&self.context, number).await?;
         #[cfg(feature = "mutants")]
@@ -224,13 +215,14 @@ impl Writer {
         let (dir, name, suffix) =
             (dir.clone(), super::name(&file, lost), self.context.settings.accounting.cdr_done_suffix.clone());
         let written = on_disk(&self.context, async move {
-            match file_io::read(&*dir, &name, bytes.len() as u64).await? {
+            match dir.read(&name, number, bytes.len() as u64).await? {
                 Some(found) if found != bytes => return Ok(false),
                 Some(_) => {}
-                None => file_io::put(&*dir, &name, &bytes).await?,
+                None => dir.put(&name, number, &bytes).await?,
             }
             if !suffix.is_empty() {
-                file_io::put(&*dir, &format!("{name}{suffix}"), &[]).await?;
+                let done = dir.stored_name(&name) + &suffix;
+                file_io::put_with_mode(&*dir.disk, &done, &[], dir.mode()).await?;
             }
             Ok(true)
         });
