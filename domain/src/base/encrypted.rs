@@ -5,14 +5,14 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 macro_rules! encrypted {
-    ($($(#[doc = $doc:literal])* $name:ident;)*) => {$(
+    ($($(#[doc = $doc:literal])* $name:ident, $bytes_max:literal;)*) => {$(
         $(#[doc = $doc])*
         #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
         pub struct $name(pub(crate) Vec<u8>);
 
         impl $name {
             /// Maximum length of the ciphertext, in bytes.
-            pub const BYTES_MAX: usize = 128;
+            pub const BYTES_MAX: usize = $bytes_max;
 
             /// Wraps a ciphertext.
             #[must_use]
@@ -48,13 +48,15 @@ macro_rules! encrypted {
 
 encrypted! {
     /// Encrypted PIN of a card; revealed to its buyer, or verified with the recharge platform.
-    EncryptedPin;
+    EncryptedPin, 128;
     /// Encrypted bank card number of a binding request; sent to the bank.
-    EncryptedCardNumber;
+    EncryptedCardNumber, 128;
     /// Encrypted number of the bank account that an SP is paid into.
-    EncryptedBankAccount;
+    EncryptedBankAccount, 128;
     /// Encrypted digits of a payment code; shown to the subscriber who requested it.
-    EncryptedCode;
+    EncryptedCode, 128;
     /// Encrypted shared signing secret of an SP.
-    EncryptedSpSecret;
+    EncryptedSpSecret, 128;
+    /// Encrypted name, phone number and address of a shipment's recipient; sent to the SP.
+    EncryptedRecipient, 2_048;
 }

@@ -3,7 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use crate::accounting::PartyKey;
-use crate::base::ids::{AccountId, BindingRequestId, Msisdn, ProductId, SpApplicationId, SpId, SpKeyId, TopUpId};
+use crate::base::ids::{
+    AccountId, BindingRequestId, Msisdn, OrderId, ProductId, SpApplicationId, SpId, SpKeyId, TopUpId,
+};
 use crate::fulfilment::pin_cards::card::{CardNumber, CardSerial};
 use crate::sps::keys::SpKeyMaterial;
 use crate::state::State;
@@ -24,6 +26,8 @@ pub enum SecretLocation {
     SpSecret(SpId, SpKeyId),
     /// A counterparty's payout account, with the index of its version and the holder's name.
     PayoutAccount(PartyKey, u32, String),
+    /// The recipient of a shipment, with the buyer.
+    Recipient(OrderId, Msisdn),
 }
 
 /// Replaces ciphertexts. A value that was erased or changed in the meantime is skipped.
@@ -52,6 +56,7 @@ fn bytes_at<'a>(state: &'a mut State, location: &SecretLocation) -> Option<&'a m
         SecretLocation::PayoutAccount(party, index, _) => {
             &mut state.accounting.settlements.accounts.get_mut(party)?.get_mut(*index as usize)?.account.number.0
         }
+        SecretLocation::Recipient(order, _) => &mut state.shipping.rows.get_mut(order)?.to.as_mut()?.0,
         SecretLocation::SpSecret(sp, key) => match &mut state.sps.keys.rows.get_mut(&(*sp, *key))?.material {
             SpKeyMaterial::Secret(secret) => &mut secret.0,
             SpKeyMaterial::Public(_) => return None,
@@ -84,12 +89,17 @@ impl State {
                 .zip(rows)
                 .map(|(index, row)| (PayoutAccount(*party, index, row.holder.clone()), row.account.number.as_bytes()))
         });
+        let recipients = self.shipping.rows.iter().filter_map(move |(id, row)| {
+            let to = row.to.as_ref()?;
+            Some((Recipient(*id, self.order(*id)?.msisdn), to.as_bytes()))
+        });
         secrets
             .chain(accounts)
             .chain(payouts)
             .chain(cards)
             .chain(recharges)
             .chain(bindings)
+            .chain(recipients)
             .filter(|(_, bytes)| !bytes.is_empty())
     }
 }

@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::accounts::AccountSelector;
 use crate::accounts::password::PasswordCheck;
+use crate::base::encrypted::EncryptedRecipient;
 use crate::base::ids::{EffectId, Msisdn, OrderId, PaymentId, ProductId, ProvinceId, RefundId, ReversalId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -25,7 +26,6 @@ use crate::base::table::Table;
 use crate::base::time::LogTime;
 use crate::fulfilment::bills::Bill;
 use crate::fulfilment::payment_codes::PaymentCode;
-use crate::fulfilment::shipping::Recipient;
 use crate::number_plan::visibility::Scope;
 use crate::orders::confirmation::ConfirmationRequest;
 use crate::products::ProductRef;
@@ -504,7 +504,7 @@ pub enum PurchaseKind {
         without_password: bool,
     },
     /// A purchase of products that are shipped to this recipient (购物).
-    Shipped(Box<Recipient>),
+    Shipped(Box<EncryptedRecipient>),
     /// A purchase that a one-time payment code authorises; `None` when another province is home and verifies the code.
     Code(Option<PaymentCode>),
     /// A purchase that the subscriber confirms by SMS (二次确认).
@@ -520,7 +520,7 @@ impl PurchaseKind {
 
     /// Returns the recipient of a shipped purchase.
     #[must_use]
-    pub fn recipient(&self) -> Option<&Recipient> {
+    pub fn recipient(&self) -> Option<&EncryptedRecipient> {
         if let Self::Shipped(recipient) = self { Some(recipient) } else { None }
     }
 }

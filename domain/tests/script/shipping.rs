@@ -8,8 +8,8 @@
 //! ```
 
 use mpss_domain::Command;
+use mpss_domain::base::encrypted::EncryptedRecipient;
 use mpss_domain::command;
-use mpss_domain::fulfilment::shipping::Recipient;
 
 use super::Runner;
 use super::step::{ScriptStep, same};
@@ -36,8 +36,7 @@ impl Runner {
     }
 }
 
-/// Returns a recipient with this name; `-` gives one with empty fields.
-pub(super) fn recipient(name: &str) -> Recipient {
-    let text = |text: &str| if name == "-" { String::new() } else { text.to_owned() };
-    Recipient { name: text(name), phone: text("02088886666"), address: text("广州市天河区五山路381号") }
+/// Returns a recipient whose ciphertext is this name; `-` gives an empty one.
+pub(super) fn recipient(name: &str) -> EncryptedRecipient {
+    EncryptedRecipient::new(if name == "-" { Vec::new() } else { name.into() })
 }

@@ -27,6 +27,7 @@ pub mod national_products;
 pub mod national_products_puller;
 pub mod outbox;
 mod password_request;
+pub mod recipients;
 pub mod request_error;
 pub mod serving;
 pub mod sms;

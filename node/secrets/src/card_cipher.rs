@@ -1,4 +1,4 @@
-//! Encryption at rest for card PINs, bank card and account numbers, payment codes and SP secrets.
+//! Encryption at rest for card PINs, bank card and account numbers, payment codes, SP secrets and recipients.
 //!
 //! ```text
 //!  SP ─▶ load: plaintext ─▶ encrypted ─▶ log, state, snapshots ─▶ decrypted ─▶ shown to the buyer
@@ -15,11 +15,12 @@ use chacha20poly1305::{KeyInit, XChaCha20Poly1305, XNonce};
 use hmac::{Hmac, Mac};
 use mpss_config::{Settings, VersionedKey};
 use mpss_domain::base::encrypted::{
-    EncryptedBankAccount, EncryptedCardNumber, EncryptedCode, EncryptedPin, EncryptedSpSecret,
+    EncryptedBankAccount, EncryptedCardNumber, EncryptedCode, EncryptedPin, EncryptedRecipient, EncryptedSpSecret,
 };
 use mpss_domain::base::ids::{IssuedId, SpKeyId};
 use mpss_domain::fulfilment::payment_codes::PaymentCode;
 use mpss_domain::fulfilment::pin_cards::card::CardNumber;
+use mpss_domain::fulfilment::shipping::Recipient;
 use mpss_domain::machine::reencrypt::SecretLocation;
 use mpss_domain::rails::recharge::RechargeCard;
 use mpss_domain::{AccountId, Msisdn, ProductId, SpId};
@@ -130,6 +131,7 @@ impl CardCipher {
                 settlement_account_aad(name)
             }
             SecretLocation::SpSecret(sp, key) => sp_key_aad(*sp, *key),
+            SecretLocation::Recipient(_, buyer) => recipient_aad(*buyer),
         };
         if Self::decrypt_with(&self.ciphers[0], &aad, encrypted).is_ok() {
             return Ok(None);
@@ -194,6 +196,24 @@ impl CardCipher {
     ) -> Result<Zeroizing<String>, DecryptError> {
         let plaintext = self.decrypt(&settlement_account_aad(sp_name), encrypted.as_bytes())?;
         std::str::from_utf8(&plaintext).map(|number| Zeroizing::new(number.to_owned())).map_err(|_| DecryptError)
+    }
+
+    /// Encrypts the recipient of a shipment, bound to the buyer.
+    ///
+    /// # Panics
+    /// Never: a recipient is far below the cipher's size limit.
+    #[must_use]
+    pub fn encrypt_recipient(&self, buyer: Msisdn, to: &Recipient, random: &dyn Random) -> EncryptedRecipient {
+        let plaintext = serde_json::to_vec(to).expect("a recipient is JSON");
+        EncryptedRecipient::new(self.encrypt(&recipient_aad(buyer), &plaintext, random))
+    }
+
+    /// Decrypts the recipient of a shipment.
+    ///
+    /// # Errors
+    /// [`DecryptError`] if the key or buyer does not match.
+    pub fn decrypt_recipient(&self, buyer: Msisdn, encrypted: &EncryptedRecipient) -> Result<Recipient, DecryptError> {
+        serde_json::from_slice(&self.decrypt(&recipient_aad(buyer), encrypted.as_bytes())?).map_err(|_| DecryptError)
     }
 
     fn encrypt(&self, aad: &[u8], plaintext: &[u8], random: &dyn Random) -> Vec<u8> {
@@ -377,6 +397,13 @@ fn truncated_hmac(key: &[u8], text: &[u8]) -> u128 {
 fn card_number_aad(msisdn: Msisdn) -> Vec<u8> {
     let mut bytes = b"card number".to_vec();
     bytes.extend(msisdn.number().to_be_bytes());
+    bytes
+}
+
+/// Associated data that binds a recipient to the buyer. The order has no id yet when it is encrypted.
+fn recipient_aad(buyer: Msisdn) -> Vec<u8> {
+    let mut bytes = b"recipient".to_vec();
+    bytes.extend(buyer.number().to_be_bytes());
     bytes
 }
 

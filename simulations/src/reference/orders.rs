@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use mpss_domain::base::encrypted::EncryptedRecipient;
 use mpss_domain::base::ids::TrackingNumber;
 use mpss_domain::fulfilment::bills::Bill;
 use mpss_domain::fulfilment::lottery::Draw;
-use mpss_domain::fulfilment::shipping::Recipient;
 use mpss_domain::orders::{OrderEvent, ReversalReason, TimelineEntry};
 use mpss_domain::products::{Application, ProductRef};
 use mpss_domain::state::journal::{JournalBody, PostingReason};
@@ -43,7 +43,7 @@ pub(super) struct Sale {
     /// The draw it is a bet on.
     pub(super) draw: Option<Draw>,
     /// Recipient of the shipment.
-    pub(super) to: Option<Recipient>,
+    pub(super) to: Option<EncryptedRecipient>,
     /// Carrier and tracking number.
     pub(super) sent: Option<(String, TrackingNumber)>,
     /// `true` if tickets were issued at delivery.

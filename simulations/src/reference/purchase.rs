@@ -4,9 +4,9 @@
 
 use std::collections::BTreeMap;
 
+use mpss_domain::base::encrypted::EncryptedRecipient;
 use mpss_domain::fulfilment::bills::Bill;
 use mpss_domain::fulfilment::lottery::Draw;
-use mpss_domain::fulfilment::shipping::Recipient;
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::products::{ProductRef, ProductStatus, Terms};
 use mpss_domain::state::journal::PostingReason;
@@ -57,7 +57,7 @@ impl Reference {
     pub(super) fn place_order(
         &mut self,
         purchase: &Purchase,
-        (bill, to): (Option<Bill>, Option<&Recipient>),
+        (bill, to): (Option<Bill>, Option<&EncryptedRecipient>),
         by: Option<Authorization>,
     ) -> Result<Outcome, Refusal> {
         let &Purchase { msisdn, home, epoch, location, product, quantity, account, channel, password_check, .. } =
@@ -134,7 +134,7 @@ impl Reference {
     pub(super) fn check_deal(
         &self,
         purchase: &Purchase,
-        (bill, to): (Option<Bill>, Option<&Recipient>),
+        (bill, to): (Option<Bill>, Option<&EncryptedRecipient>),
     ) -> Result<Quote, Refusal> {
         let &Purchase { msisdn, home, epoch, location, product, quantity, .. } = purchase;
         let known = self.products.get(&product);

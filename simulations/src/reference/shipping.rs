@@ -1,7 +1,8 @@
 //! Shipping (购物; `docs/SPEC.md` §3). The status of a shipment is derived from its order's timeline.
 
+use mpss_domain::base::encrypted::EncryptedRecipient;
 use mpss_domain::base::ids::TrackingNumber;
-use mpss_domain::fulfilment::shipping::{Dispatch, Recipient, Shipment};
+use mpss_domain::fulfilment::shipping::{Dispatch, Shipment};
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::{Effect, LogTime, Msisdn, OrderId, OrderStatus, Outcome, Refusal, SmsContent, State};
@@ -12,8 +13,8 @@ use super::orders::Sale;
 
 /// Time after dispatch at which receipt is assumed, in ms.
 const RECEIPT_MS: u64 = 15 * 86_400_000;
-/// Maximum lengths of a name, a phone number and an address, in characters.
-const CHARS_MAX: [usize; 3] = [64, 20, 200];
+/// Maximum size of an encrypted recipient, in bytes.
+const RECIPIENT_BYTES_MAX: usize = 2_048;
 
 impl Sale {
     fn since(&self, event: OrderEvent) -> Option<LogTime> {
@@ -48,15 +49,14 @@ impl Sale {
 }
 
 impl Reference {
-    pub(super) fn check_recipient(&self, terms: &Terms, to: Option<&Recipient>) -> Result<(), Refusal> {
+    pub(super) fn check_recipient(&self, terms: &Terms, to: Option<&EncryptedRecipient>) -> Result<(), Refusal> {
         let is_sent = terms.application == Application::Shopping;
         match (is_sent, to) {
             (false, None) => Ok(()),
             (false, Some(_)) => Err(Refusal::ProductNotShippable),
             (true, None) => Err(Refusal::RecipientNeeded),
             (true, Some(to)) => {
-                let lengths = [&to.name, &to.phone, &to.address].map(|text| text.chars().count());
-                let fits = lengths.iter().zip(CHARS_MAX).all(|(length, most)| *length > 0 && *length <= most);
+                let fits = (1..=RECIPIENT_BYTES_MAX).contains(&to.as_bytes().len());
                 if fits { Ok(()) } else { Err(Refusal::RecipientNeeded) }
             }
         }

@@ -1,10 +1,10 @@
 //! PIN cards, tickets, bills and shipped products.
 
 use mpss_domain::base::encrypted::EncryptedPin;
+use mpss_domain::base::encrypted::EncryptedRecipient;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::fulfilment::bills::{Bill, BillCustomer};
 use mpss_domain::fulfilment::pin_cards::card::{CardLine, NewCard};
-use mpss_domain::fulfilment::shipping::Recipient;
 use mpss_domain::fulfilment::tickets::TicketId;
 use mpss_domain::products::{Application, Product, ProductStatus};
 use mpss_domain::{BusinessDay, Command, Money, OrderId, OrderStatus, ProductId, Purchase, command};
@@ -213,15 +213,13 @@ impl Walk {
 }
 
 /// Returns a recipient, usually valid.
-fn recipient(draw: &mut Draw) -> Recipient {
+fn recipient(draw: &mut Draw) -> EncryptedRecipient {
     let name = draw.of(&["王芳", "李雷", "韩梅梅"]);
-    let [name, phone, address] = match draw.below(30) {
-        0 => ["", "02088886666", "天河路"],
-        1 => [name, "020888866660208888666", "天河路"],
-        2 => [name, "1", ""],
-        _ => [name, "02088886666", "天河路"],
-    };
-    Recipient { name: name.into(), phone: phone.into(), address: address.into() }
+    EncryptedRecipient::new(match draw.below(30) {
+        0 | 1 => Vec::new(),
+        2 => vec![1; EncryptedRecipient::BYTES_MAX + 1],
+        _ => name.into(),
+    })
 }
 
 /// Returns a line of a batch, usually a valid, unexpired card.

@@ -8,7 +8,7 @@
 //! ```
 //!
 //! An order can be reversed until it is shipped; after that it can only be refunded. The buyer confirms receipt, or
-//! receipt is assumed after [`RECEIPT_MS`]. The recipient is personal data: it is stored only with the order, and
+//! receipt is assumed after [`RECEIPT_MS`]. The recipient is personal data: it is stored encrypted, and
 //! erased on receipt or when the order is void.
 
 pub(crate) mod check;
@@ -20,6 +20,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::encrypted::EncryptedRecipient;
 use crate::base::ids::{OrderId, TrackingNumber};
 use crate::base::table::Table;
 use crate::base::time::LogTime;
@@ -36,7 +37,7 @@ pub const ADDRESS_CHARS_MAX: usize = 200;
 /// Maximum length of a recipient's phone number, in characters.
 pub const PHONE_CHARS_MAX: usize = 20;
 
-/// Recipient and delivery address of a shipment.
+/// Recipient and delivery address of a shipment, in plaintext. Never part of a command or the state.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recipient {
     /// The recipient's name.
@@ -45,17 +46,6 @@ pub struct Recipient {
     pub phone: String,
     /// Delivery address.
     pub address: String,
-}
-
-impl Recipient {
-    /// Returns `true` if name, phone number and address are non-empty and within their length limits.
-    #[must_use]
-    pub fn is_well_formed(&self) -> bool {
-        let within = |text: &str, max| (1..=max).contains(&text.chars().count());
-        within(&self.name, NAME_CHARS_MAX)
-            && within(&self.phone, PHONE_CHARS_MAX)
-            && within(&self.address, ADDRESS_CHARS_MAX)
-    }
 }
 
 impl fmt::Debug for Recipient {
@@ -80,7 +70,7 @@ pub struct Dispatch {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Shipment {
     /// The recipient; `None` once erased.
-    pub to: Option<Recipient>,
+    pub to: Option<EncryptedRecipient>,
     /// Carrier and time; `None` before it was shipped.
     pub sent: Option<Dispatch>,
     /// Log time of the receipt; `None` until then.
@@ -110,18 +100,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn recipient_requires_all_fields_and_is_redacted_in_debug() {
-        let to = |name: &str, phone: &str, address: &str| Recipient {
-            name: name.into(),
-            phone: phone.into(),
-            address: address.into(),
-        };
-        let valid = to("王芳", "02088886666", "广州市天河区五山路381号");
-        assert!(valid.is_well_formed());
-        assert!(!format!("{valid:?}").contains('王'), "{valid:?}");
-        let long = "长".repeat(ADDRESS_CHARS_MAX + 1);
-        for invalid in [to("", "1", "x"), to("x", "", "x"), to("x", "1", ""), to("x", "1", &long)] {
-            assert!(!invalid.is_well_formed());
-        }
+    fn recipient_is_redacted_in_debug() {
+        let to = Recipient { name: "王芳".into(), phone: "02088886666".into(), address: "五山路381号".into() };
+        assert_eq!(format!("{to:?}"), "Recipient(******)");
     }
 }

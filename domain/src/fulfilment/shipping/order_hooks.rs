@@ -1,13 +1,14 @@
 //! Keeps shipments in step with their orders: created at purchase, closed on reversal or full refund.
 
+use crate::base::encrypted::EncryptedRecipient;
 use crate::base::ids::OrderId;
-use crate::fulfilment::shipping::{RECEIPT_MS, Recipient, Shipment};
+use crate::fulfilment::shipping::{RECEIPT_MS, Shipment};
 use crate::orders::{Order, OrderEvent, OrderStatus};
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
 
 /// Creates an order's shipment, with its recipient.
-pub(crate) fn create_shipment(state: &mut State, order: &Order, to: &Recipient) {
+pub(crate) fn create_shipment(state: &mut State, order: &Order, to: &EncryptedRecipient) {
     state.entry.digest.feed(&(order.id, to));
     let row = Shipment { to: Some(to.clone()), sent: None, received_at: None };
     state.shipping.rows.insert(order.id, row);

@@ -1,9 +1,10 @@
 //! Life cycle of a shipment: shipped, received.
 
+use crate::base::encrypted::EncryptedRecipient;
 use crate::base::ids::{Msisdn, OrderId, TrackingNumber};
 use crate::base::refusal::Refusal;
 use crate::fulfilment::shipping;
-use crate::fulfilment::shipping::{Dispatch, RECEIPT_MS, Recipient};
+use crate::fulfilment::shipping::{Dispatch, RECEIPT_MS};
 use crate::orders;
 use crate::orders::{OrderEvent, OrderStatus};
 use crate::products::{Application, Terms};
@@ -21,7 +22,7 @@ use serde_json::json;
 ///
 /// # Errors
 /// [`Refusal::RecipientNeeded`], [`Refusal::ProductNotShippable`].
-pub(crate) fn check_recipient(terms: &Terms, to: Option<&Recipient>) -> Result<(), Refusal> {
+pub(crate) fn check_recipient(terms: &Terms, to: Option<&EncryptedRecipient>) -> Result<(), Refusal> {
     let is_shipped = terms.application == Application::Shopping;
     match to {
         None if is_shipped => Err(Refusal::RecipientNeeded),

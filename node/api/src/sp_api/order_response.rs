@@ -1,6 +1,10 @@
 //! An order as its SP sees it. It contains no more of the buyer's personal data than the delivery webhook.
 
 use mpss_core::amount::Yuan;
+use mpss_core::context::Context;
+use mpss_core::recipients;
+use mpss_core::request_error::RequestError;
+use mpss_domain::base::encrypted::EncryptedRecipient;
 use mpss_domain::fulfilment::shipping::Recipient;
 use mpss_domain::products::Terms;
 use mpss_domain::{LogTime, Order, OrderId, ProductId, State};
@@ -15,7 +19,7 @@ pub(crate) struct SpOrderSnapshot {
     terms: Option<Terms>,
     bill_number: Option<String>,
     draw_id: Option<String>,
-    recipient: Option<Recipient>,
+    recipient: Option<EncryptedRecipient>,
 }
 
 impl SpOrderSnapshot {
@@ -48,8 +52,9 @@ impl SpOrderSnapshot {
     }
 
     /// Returns the current order, read at log entry `index`.
-    pub(super) fn now(&self, index: u64) -> SpOrderResponse {
-        SpOrderResponse { recipient: self.recipient.as_ref().map(RecipientInfo::of), ..self.body(u64::MAX, index) }
+    pub(super) fn now(&self, context: &Context, index: u64) -> Result<SpOrderResponse, RequestError> {
+        let to = self.recipient.as_ref().map(|to| recipients::decrypt(context, self.order.msisdn, to)).transpose()?;
+        Ok(SpOrderResponse { recipient: to.as_ref().map(RecipientInfo::of), ..self.body(u64::MAX, index) })
     }
 
     fn body(&self, as_of: u64, log_index: u64) -> SpOrderResponse {

@@ -63,7 +63,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let read = |state: &mpss_domain::State| SpOrderSnapshot::find(state, id);
     let found = api.now_or_final(id, wait.unwrap_or_default(), read, SpOrderSnapshot::is_final).await?;
     let (found, index) = found.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).for_path_resource())?;
-    let mut response = response::found(&found.now(index));
+    let mut response = response::found(&found.now(&api.context, index)?);
     if let Some(wait) = wait {
         preference_applied(&mut response, wait);
     }

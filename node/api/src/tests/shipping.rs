@@ -1,5 +1,7 @@
 //! Shipped products through the public API: recipient, shipment and receipt.
 
+use mpss_domain::machine::reencrypt::SecretLocation;
+
 use super::*;
 
 fn shopping_order(last: u64, product: &str) -> Value {
@@ -73,6 +75,36 @@ async fn product_is_shipped_and_received() {
         state.shipment_of(order).is_some_and(|row| row.to.is_some())
     });
     assert!(!known, "the recipient is erased after receipt");
+}
+
+#[tokio::test(start_paused = true)]
+async fn recipient_is_stored_only_under_the_vault_key() {
+    let api = TestApi::open().await;
+    api.account(1, 100).await;
+    let order = shopping_order(1, &api.shopping_product().await);
+    let closed = api.second_node(|context| context.pins = None);
+    execute(&closed, TestRequest::post("/v1/orders", "buy", &order)).await.problem(422, "vault_not_configured");
+    let placed = api.post("/v1/orders", "buy", order).await.is(201).json();
+    let id: mpss_domain::OrderId = placed["order_id"].as_str().unwrap().parse().unwrap();
+
+    let context = &api.node.context;
+    let state = context.replica.read(Clone::clone);
+    let stored = state.shipment_of(id).unwrap().to.as_ref().unwrap();
+    assert!(!String::from_utf8_lossy(stored.as_bytes()).contains("王芳"));
+    assert_eq!(mpss_core::recipients::decrypt(context, local(1), stored).unwrap().name, "王芳");
+    assert!(mpss_core::recipients::decrypt(context, local(2), stored).is_err());
+
+    // A key rotation finds it and can read it.
+    let location = SecretLocation::Recipient(id, local(1));
+    assert!(state.encrypted_values().any(|(found, _)| found == location));
+    let vault = context.pins.as_ref().unwrap();
+    assert_eq!(vault.reencrypt(&location, stored.as_bytes(), &*context.env.random), Ok(None));
+
+    let _actors = api.node.actors().await;
+    let settled = api.execute(TestRequest::get(format!("/v1/orders/{id}")).header("prefer", "wait=30")).await;
+    assert_eq!(settled.is(200).json()["status"], "delivered");
+    let webhooks = api.node.sps.batches.lock().concat();
+    assert_eq!(webhooks[0].recipient.as_ref().unwrap().name, "王芳");
 }
 
 #[tokio::test(start_paused = true)]

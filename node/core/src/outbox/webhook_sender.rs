@@ -31,6 +31,7 @@ use crate::actors::tasks::{CompletionGuard, Task, Timer};
 use crate::context::Context;
 use crate::outbox::webhook_dispatcher::DispatcherMessage;
 use crate::outbox::webhook_rate::{interval, max_delay, peak_percent, stretched};
+use crate::recipients;
 
 /// Maximum concurrent requests to one SP.
 pub(super) const REQUESTS_MAX: usize = 4;
@@ -307,8 +308,9 @@ impl SenderState {
         if std::mem::replace(&mut self.alarm, failing) == failing {
             return;
         }
-        let webhook =
-            failing.and_then(|id| self.context.replica.read(|state| batch(state, self.sp, &[id])).webhooks.pop());
+        let webhook = failing.and_then(|id| {
+            self.context.replica.read(|state| batch(&self.context, state, self.sp, &[id])).webhooks.pop()
+        });
         let about = webhook.map(|Webhook { webhook_id, order_id, .. }| {
             format!("webhook {webhook_id} for order {order_id} keeps failing; ask the SP to check its handler")
         });
@@ -436,9 +438,9 @@ async fn deliver(
     sp: SpId,
     ids: Vec<EffectId>,
 ) -> DeliveryResult {
-    let batch = context.replica.read(|state| batch(state, sp, &ids));
+    let batch = context.replica.read(|state| batch(context, state, sp, &ids));
     let (open, removed): (Vec<_>, Vec<_>) = ids.iter().copied().partition(|id| batch.about.contains_key(id));
-    if open.is_empty() || !leadership.is_current() {
+    if batch.webhooks.is_empty() || !leadership.is_current() {
         return DeliveryResult { removed, open, attempt: Attempt::Skipped };
     }
     let count = batch.webhooks.len() as u64;
@@ -522,7 +524,7 @@ fn results_for(
     known
 }
 
-fn batch(state: &State, sp: SpId, ids: &[EffectId]) -> Batch {
+fn batch(context: &Context, state: &State, sp: SpId, ids: &[EffectId]) -> Batch {
     let mut about = BTreeMap::new();
     let mut webhooks = Vec::with_capacity(ids.len());
     for id in ids {
@@ -532,8 +534,16 @@ fn batch(state: &State, sp: SpId, ids: &[EffectId]) -> Batch {
             Effect::CancelWebhook { order, .. } => (order, WebhookKind::Cancel),
             _ => continue,
         };
-        let Some(payload) = webhook(state, *id, order, kind) else { continue };
+        let Some(mut payload) = webhook(state, *id, order, kind) else { continue };
         about.insert(*id, (order, kind));
+        if kind == WebhookKind::Deliver
+            && let Some(to) = state.shipment_of(order).and_then(|row| row.to.as_ref())
+        {
+            let to = state.order(order).and_then(|order| recipients::decrypt(context, order.msisdn, to).ok());
+            // An SP must not accept an order that it cannot ship, so the notification stays open.
+            let Some(Recipient { name, phone, address }) = to else { continue };
+            payload.recipient = Some(ShippingRecipient { name, phone, address });
+        }
         webhooks.push(payload);
     }
     let url = state.sp(sp).map(|sp| sp.webhook_url.clone()).unwrap_or_default();
@@ -543,8 +553,6 @@ fn batch(state: &State, sp: SpId, ids: &[EffectId]) -> Batch {
 fn webhook(state: &State, id: EffectId, order: OrderId, kind: WebhookKind) -> Option<Webhook> {
     let order = state.order(order)?;
     let terms = state.terms_of(order)?;
-    let to = state.shipment_of(order.id).and_then(|row| row.to.clone());
-    let to = to.map(|Recipient { name, phone, address }| ShippingRecipient { name, phone, address });
     Some(Webhook {
         webhook_id: format!("{}-{}", state.province(), id.0),
         event_number: state.sp_event_of(id),
@@ -558,7 +566,7 @@ fn webhook(state: &State, id: EffectId, order: OrderId, kind: WebhookKind) -> Op
         amount: order.amount.to_string(),
         bill_number: state.bill_of(order.id).map(|bill| bill.number.to_string()),
         draw_id: state.draw_of(order.id).map(|draw| draw.id.to_string()),
-        recipient: to.filter(|_| kind == WebhookKind::Deliver),
+        recipient: None,
         serving_province: state.province().to_string(),
         msisdn_masked: order.msisdn.masked(),
         deliver_by: order.deliver_by.to_string(),

@@ -29,6 +29,7 @@ use crate::context::Context;
 use crate::home::Home;
 use crate::home::password_check::{Owner, propose_bound};
 use crate::password_request::PasswordRequest;
+use crate::recipients;
 use crate::request_error::{RequestError, accepted};
 
 mod bills;
@@ -179,15 +180,15 @@ impl Serving {
         let location = presence.province_or(if confirms_later { home } else { self.context.province });
         let code = self.home.six_digits();
         let without_password = input.is_absent;
+        let kind = match &params.kind {
+            OrderKind::Plain => command::PurchaseKind::Plain,
+            &OrderKind::Bill(bill) => command::PurchaseKind::Bill { bill: Box::new(bill), without_password },
+            OrderKind::Recipient(to) => {
+                command::PurchaseKind::Shipped(Box::new(recipients::encrypt(&self.context, msisdn, to)?))
+            }
+            &OrderKind::Consent { reserve } => command::PurchaseKind::Confirmed(ConfirmationRequest { code, reserve }),
+        };
         let build = |check: Option<PasswordCheck>| {
-            let kind = match &params.kind {
-                OrderKind::Plain => command::PurchaseKind::Plain,
-                &OrderKind::Bill(bill) => command::PurchaseKind::Bill { bill: Box::new(bill), without_password },
-                OrderKind::Recipient(to) => command::PurchaseKind::Shipped(Box::new(to.clone())),
-                &OrderKind::Consent { reserve } => {
-                    command::PurchaseKind::Confirmed(ConfirmationRequest { code, reserve })
-                }
-            };
             Command::PlaceOrder(Purchase {
                 msisdn,
                 home,
@@ -198,7 +199,7 @@ impl Serving {
                 account,
                 channel,
                 password_check: check,
-                kind,
+                kind: kind.clone(),
             })
         };
         if matches!(params.kind, OrderKind::Consent { .. })
