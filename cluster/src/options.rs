@@ -48,7 +48,7 @@ pub struct ReplicaOptions {
     pub state_version_max: StateVersion,
     /// Cold policy that this replica activates as the leader; `None` keeps the group's policy.
     pub cold_policy: Option<ColdPolicy>,
-    /// Age, in log time, at which journal files are compressed.
+    /// Age, in log time, at which journal files are archived.
     pub archive_after: Duration,
     /// Rate and frequency of the background scrub.
     pub scrub: ScrubOptions,

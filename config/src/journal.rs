@@ -23,7 +23,7 @@ pub struct JournalSettings {
     pub hot_ms: u64,
     /// Number of orders, payments or stored responses in memory above which they are evicted after 30 s.
     pub hot_rows_max: u64,
-    /// Age at which journal files are compressed, in days.
+    /// Age at which journal files are archived, in days.
     pub archive_after_days: u64,
 }
 
@@ -31,7 +31,7 @@ pub struct JournalSettings {
 const HOT_MIN_MS: u64 = 1_000;
 
 impl JournalSettings {
-    /// Age at which files of the journal are compressed.
+    /// Age at which files of the journal are archived.
     #[must_use]
     pub const fn archive_after(&self) -> Duration {
         Duration::from_secs(self.archive_after_days * 86_400)
