@@ -42,7 +42,7 @@ fn printed(output: &Output) -> String {
 
 /// Required steps, each with the fragments that one output line must contain.
 const STEPS: &[(&str, &[&str])] = &[
-    ("products are reviewed by a second user", &["decided_by_maker"]),
+    ("products are reviewed by a second user", &["reviews its own upload", "decided_by_maker"]),
     ("accounts are opened, money comes in", &["opens an account", "tops up", "+500.00"]),
     ("a local purchase", &["陈静 广东", "buys 体彩大乐透", "paid, delivered"]),
     ("the same product refused to a visitor", &["李娜 北京", "tries 体彩大乐透", "in 广东", "not_visible"]),
@@ -79,7 +79,7 @@ const STEPS: &[(&str, &[&str])] = &[
     ("too little money", &["insufficient_funds"]),
     ("the per-payment limit", &["per_payment_limit_exceeded"]),
     ("the daily limit", &["daily_limit_exceeded"]),
-    ("a wrong password", &["wrong_password"]),
+    ("a wrong password", &["wrong password 1", "wrong_password"]),
     ("a locked password", &["right password", "password_locked"]),
     ("an unassigned number", &["unknown_number"]),
     ("another operator's number", &["foreign_operator"]),
@@ -92,6 +92,12 @@ const STEPS: &[(&str, &[&str])] = &[
     ("more refunded than paid", &["refund_exceeds_paid"]),
     ("a frozen account", &["刘洋 四川", "account_frozen"]),
     ("money that comes back to a frozen account", &["刘洋 四川", "gets 50.00 of order"]),
+    ("the password of a number's former owner", &["old password", "wrong_password"]),
+    ("the former owner's balance", &["approves the claim", "+60.00"]),
+    ("guessed codes", &["guesses again", "sms_codes_locked"]),
+    ("a replayed bank request", &["not credited again"]),
+    ("the replay with another request id", &["new request id", "bad_signature"]),
+    ("an employee acting alone", &["approves it alone", "decided_by_maker"]),
     ("a flipped bit", &["44-3 scrubs", "repaired from another replica"]),
     ("a leader killed", &["leader 44-", "killed after"]),
     ("another leads", &["leads now"]),

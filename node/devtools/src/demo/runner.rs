@@ -261,6 +261,15 @@ impl<'p> DayRunner<'p> {
         None
     }
 
+    /// Checks that the response has `status`, and reports the result.
+    pub(crate) fn responded(&mut self, actor: &str, what: &str, status: u16, response: &Response) {
+        if response.status == status {
+            self.report_success(actor, what, None, response.elapsed);
+        } else {
+            self.report_failure(actor, format!("{what}: must get {status}, and got {response}"));
+        }
+    }
+
     /// Checks that the response is the refusal `code`, and reports the result.
     pub(crate) fn refused(&mut self, actor: &str, what: &str, code: &str, response: &Response) {
         if (400..500).contains(&response.status) && response.code() == code {

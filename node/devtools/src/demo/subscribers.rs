@@ -43,6 +43,10 @@ pub(crate) struct Subscribers {
     pub(crate) thrifty: DemoSubscriber,
     /// 广东: enters wrong passwords.
     pub(crate) forgetful: DemoSubscriber,
+    /// 广东: gives up the number.
+    pub(crate) former_owner: DemoSubscriber,
+    /// 广东: the same person, with another number.
+    pub(crate) claimant: DemoSubscriber,
     /// 广东: the concurrent buyers.
     pub(crate) crowd: Vec<DemoSubscriber>,
     /// A number in no range of the number plan.
@@ -72,13 +76,26 @@ impl Subscribers {
         };
         let [traveller] = take(draw(11, &["李娜"])?);
         let [payee, careful] = take(draw(51, &["张丽", "刘洋"])?);
-        let mut names = vec!["陈静", "黄伟", "何敏", "林涛"];
+        let mut names = vec!["陈静", "黄伟", "何敏", "林涛", "周明", "周明"];
         names.extend(["区一", "区二", "区三", "区四", "区五", "区六", "区七", "区八"]);
         let mut guangdong = draw(44, &names)?;
         let crowd = guangdong.split_off(names.len() - CROWD);
-        let [local, poor, thrifty, forgetful] = take(guangdong);
+        let [local, poor, thrifty, forgetful, former_owner, claimant] = take(guangdong);
         let (unknown, foreign) = (unassigned(&plan, None)?, unassigned(&plan, Some(Operator::ChinaMobile))?);
-        Ok(Self { traveller, local, payee, careful, poor, thrifty, forgetful, crowd, unknown, foreign })
+        Ok(Self {
+            traveller,
+            local,
+            payee,
+            careful,
+            poor,
+            thrifty,
+            forgetful,
+            former_owner,
+            claimant,
+            crowd,
+            unknown,
+            foreign,
+        })
     }
 }
 

@@ -5,6 +5,7 @@ use crate::command_line::Failure;
 
 mod accounts;
 mod applications;
+mod attacks;
 mod awards;
 mod catalogue;
 mod crash;
@@ -13,6 +14,7 @@ mod demo_products;
 mod disk_damage;
 mod external_accounts;
 mod purchases;
+mod reassigned_number;
 mod refusals;
 mod returns;
 mod sp_charges;
@@ -42,6 +44,8 @@ pub(crate) async fn run(runner: &mut DayRunner<'_>) -> Result<(), Failure> {
     returns::not_delivered(runner, &products).await?;
     returns::partial_refund(runner, lounge).await?;
     returns::frozen_account(runner, &products, card).await?;
+    reassigned_number::run(runner, &products).await?;
+    attacks::run(runner, &products).await?;
     disk_damage::flipped_bits(runner).await?;
     crash::leader_killed(runner, &products).await
 }
