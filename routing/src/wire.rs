@@ -11,6 +11,7 @@
 //! | `POST /peer/v1/transfers` | [`TransferMessage`] | `done` or `refused` |
 //! | `POST /peer/v1/awards` | [`AwardMessage`] | `done` or `refused` |
 //! | `POST /peer/v1/payment-codes` | [`CodeMessage`] | `code_of` or `refused` |
+//! | `POST /peer/v1/replays` | [`ReplayMessage`] | `done` or `refused` |
 //! | `GET /peer/v1/encryption-key` | none | `encryption_key` |
 //!
 //! A refusal is a normal response: 200 with a [`PeerResponse`]. Any other status carries a problem document
@@ -213,6 +214,18 @@ impl fmt::Debug for CodeOwnerMessage {
             .field("account_id", &self.account_id)
             .finish()
     }
+}
+
+/// `POST /peer/v1/replays`: counts a repeated order as a password attempt. Every message counts, so it is not retried.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ReplayMessage {
+    /// The buyer's number.
+    pub msisdn: String,
+    /// Whether the request has the password of the original one.
+    pub matches: bool,
+    /// Code of the serving province: two digits.
+    pub serving: String,
 }
 
 /// `POST /peer/v1/payment-codes`: looks up the owner of a payment code.

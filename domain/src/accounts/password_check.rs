@@ -82,6 +82,31 @@ pub(crate) fn check_sign_in_password(
     Ok(Outcome::Done)
 }
 
+/// Counts a repeated request as a password attempt. Runs in the home province.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct CountReplay {
+    /// The subscriber's number.
+    pub msisdn: Msisdn,
+    /// Whether the request has the password of the original one.
+    pub matches: bool,
+}
+
+/// Applies the comparison of a repeated request's password. A match changes nothing.
+///
+/// # Errors
+/// In this order: [`Refusal::PasswordLocked`], [`Refusal::WrongPassword`].
+pub(crate) fn count_replay(
+    state: &mut State,
+    &CountReplay { msisdn, matches }: &CountReplay,
+) -> Result<Outcome, Refusal> {
+    check_unlocked(state, msisdn)?;
+    if !matches {
+        let verifier_version = state.subscriber(msisdn).map_or(0, |subscriber| subscriber.credential.version);
+        check_password_of(state, msisdn, PasswordCheck { verifier_version, matches })?;
+    }
+    Ok(Outcome::Done)
+}
+
 /// Like [`check_password`], for any number. For a number without a password every attempt is wrong and counts towards
 /// the same lock, so the refusals do not reveal who is a subscriber.
 pub(crate) fn check_password_of(

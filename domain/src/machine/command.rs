@@ -38,7 +38,7 @@ pub use crate::accounts::lines::claim::{ClaimBalance, ClaimPayee};
 pub use crate::accounts::lines::events::{LineEvent, RecordLineEvent};
 pub use crate::accounts::open_account::OpenAccount;
 pub use crate::accounts::opening_code::{OpenAccountByCode, OpeningCode};
-pub use crate::accounts::password_check::CheckPassword;
+pub use crate::accounts::password_check::{CheckPassword, CountReplay};
 pub use crate::accounts::policy::Policy;
 pub use crate::accounts::real_name::RecordTier;
 pub use crate::accounts::sign_out::RevokeSessions;
@@ -310,6 +310,7 @@ commands! {
     plain RevokeSessions(RevokeSessions) => accounts::sign_out::revoke_sessions;
     plain RecordLineEvent(RecordLineEvent) => accounts::lines::events::record_line_event;
     staff ClaimBalance(ClaimBalance) => accounts::lines::claim::claim_balance;
+    plain CountReplay(CountReplay) => accounts::password_check::count_replay;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

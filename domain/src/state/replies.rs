@@ -14,6 +14,13 @@ impl State {
         queued.or_else(|| self.requests.reply_to(key))
     }
 
+    /// Returns `true` if a reply to this request, with any password, is in memory.
+    #[must_use]
+    pub fn knows_content(&self, request: Request) -> bool {
+        self.find_reply(request.key)
+            .is_some_and(|first| first.content == request.content || request.differs_only_in_password(first.content))
+    }
+
     /// Looks up a request. `order` is the order that its command refers to, if any.
     pub(crate) fn look_up(&mut self, request: Request, order: Option<OrderId>) -> RequestLookup {
         let found = self.find_request(request, order);

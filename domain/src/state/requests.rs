@@ -15,8 +15,8 @@ use crate::state::outcome::Outcome;
 /// Log time that one generation covers, in ms.
 const GENERATION_MS: u64 = 24 * 3_600_000;
 
-/// Number of repetitions with another password after which a stored reply is no longer returned. They are guesses that
-/// the password lockout does not see.
+/// Number of repetitions with another password after which a stored reply is no longer returned. This bounds guesses
+/// while the home province cannot count them, and guesses by response time.
 const PASSWORD_MISMATCHES_MAX: u8 = 5;
 
 /// The stored reply to the first execution of a request.

@@ -1,11 +1,14 @@
 //! Idempotency of requests that a payment password authorizes (`docs/decisions/0908-replays.md`).
 
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::ColdRef;
+use mpss_domain::command::CountReplay;
 use mpss_domain::orders::OrderEvent;
-use mpss_domain::{Outcome, Refusal, Reply, State};
+use mpss_domain::{AccountId, Command, Msisdn, OrderId, Outcome, ProvinceId, Refusal, Reply, Request, State};
+use mpss_routing::PeerError;
 use mpss_secrets::password::PaymentPassword;
 
-use crate::caller::{AuthMethod, CallerRequest};
+use crate::caller::{AuthMethod, Caller, CallerRequest};
 use crate::context::Context;
 use crate::request_error::RequestError;
 
@@ -14,63 +17,134 @@ const SKIPS_MAX: u8 = 8;
 /// The distance between the keys of successive attempts; an arbitrary odd number.
 const KEY_STEP: u128 = 0x6a09_e667_f3bc_c908_b2fb_1366_ea95_7d3f;
 
+/// The subscriber whose payment password is checked.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Owner {
+    /// The subscriber with this number.
+    Number(Msisdn),
+    /// The owner of this account.
+    Account(AccountId),
+}
+
+impl Owner {
+    /// Returns the number, and the province that counts its wrong passwords.
+    fn locate(self, state: &State) -> Option<(Msisdn, ProvinceId)> {
+        Some(match self {
+            Self::Number(msisdn) => {
+                (msisdn, state.plan().home_of(msisdn, state.now()).map_or(state.province(), |found| found.home))
+            }
+            Self::Account(account) => (state.account(account)?.msisdn, state.province()),
+        })
+    }
+}
+
 /// A request whose stored reply is returned only for the same password.
 pub(crate) struct PasswordRequest {
     pub(crate) request: CallerRequest,
+    /// `None` if the request is not bound to a password.
+    owner: Option<Owner>,
     skips: u8,
 }
 
 impl PasswordRequest {
-    /// Binds `request` to its password. For `subject` see [`CallerRequest::about`].
+    /// Binds `request` to the password that was given for `owner`.
     pub(crate) fn new(
         context: &Context,
         request: CallerRequest,
-        subject: u64,
+        owner: Owner,
         password: Option<&PaymentPassword>,
     ) -> Self {
-        let mut request = request.about(subject);
+        let mut request = request.about(match owner {
+            Owner::Number(msisdn) => msisdn.number(),
+            Owner::Account(account) => account.bits(),
+        });
         #[cfg(feature = "mutants")]
         let password = password.filter(|_| !crate::mutant::Mutant::ReplayWithoutPassword.is_enabled());
         // The ids of SMS and voice requests are not chosen by the caller, and each is applied once.
-        if let Some(password) = password.filter(|_| request.caller.auth != AuthMethod::CallingNumber) {
+        let password = password.filter(|_| request.caller.auth != AuthMethod::CallingNumber);
+        if let Some(password) = password {
             request.id =
                 request.id.map(|id| id.with_password_tag(context.password_verifier.request_tag(id.key, password)));
         }
-        Self { request, skips: 0 }
+        Self { request, owner: password.map(|_| owner), skips: 0 }
     }
 
-    /// Moves to the next key and returns `true` if `result` is a conflict with an attempt that had a wrong password.
-    /// That outcome is final, so every retry arrives at the same key.
-    pub(crate) async fn skip_failed_attempt(
+    /// Returns `true` if the caller may have `result`, and `false` if the request has moved to the next key and must
+    /// be proposed again.
+    ///
+    /// # Errors
+    /// The response in place of a `result` that would reveal whether the password is right, outside the lockout.
+    pub(crate) async fn is_final(
         &mut self,
         context: &Context,
         result: &Result<Reply, RequestError>,
     ) -> Result<bool, RequestError> {
-        let (Err(RequestError::Refused { refusal: Refusal::DuplicateRequest, .. }), Some(id)) =
-            (result, &mut self.request.id)
-        else {
-            return Ok(false);
+        let matches = match result {
+            Err(RequestError::Refused { refusal: Refusal::DuplicateRequest, replayed: false, .. }) => false,
+            Ok(Reply { replayed: true, .. }) | Err(RequestError::Refused { replayed: true, .. })
+                if self.owner.is_some() =>
+            {
+                true
+            }
+            _ => return Ok(true),
         };
-        let key = id.key;
-        let query = move |state: &State| had_wrong_password(state, key);
-        if self.skips == SKIPS_MAX
-            || !Box::pin(context.replica.read_linearizable_with_cold(ColdRef::Request(key), query)).await?
-        {
-            return Ok(false);
+        let Some(id) = self.request.id else { return Ok(true) };
+        Box::pin(self.check_repetition(context, id, matches)).await
+    }
+
+    async fn check_repetition(&mut self, context: &Context, id: Request, matches: bool) -> Result<bool, RequestError> {
+        let owner = self.owner;
+        let query = move |state: &State| {
+            let guessed = owner.filter(|_| state.knows_content(id)).and_then(|owner| owner.locate(state));
+            (stored_refusal(state, id.key), guessed)
+        };
+        let found = context.replica.read_linearizable_with_cold(ColdRef::Request(id.key), query).await;
+        match found.map_err(|_| RequestError::Unknown)? {
+            // This outcome is final, so every retry arrives at the same key.
+            (Some((Refusal::WrongPassword, _)), _) if !matches && self.skips < SKIPS_MAX => {
+                self.request.id = Some(Request { key: id.key.wrapping_add(KEY_STEP), ..id });
+                self.skips += 1;
+                Ok(false)
+            }
+            (Some((Refusal::WrongPassword, _)), _) | (_, None) => Ok(true),
+            // Any password gets this refusal, so it needs no count.
+            (Some((refusal @ Refusal::PasswordLocked(_), order)), _) => {
+                Err(RequestError::Refused { refusal, order, replayed: true })
+            }
+            (_, Some((msisdn, home))) => {
+                // Not `password_locked`: the original request may have succeeded.
+                if admit_replay(context, home, msisdn, matches).await { Ok(true) } else { Err(RequestError::Unknown) }
+            }
         }
-        id.key = key.wrapping_add(KEY_STEP);
-        self.skips += 1;
-        Ok(true)
     }
 }
 
-fn had_wrong_password(state: &State, key: u128) -> bool {
-    match state.reply_to(key).map(|reply| reply.outcome) {
-        Some(Outcome::Refused(refusal) | Outcome::OrderDeclined(_, refusal)) => refusal == Refusal::WrongPassword,
+/// Counts a repetition in the lockout, and returns `true` if its result may be revealed. A match goes through the log
+/// too, so that it cannot overtake parallel wrong guesses.
+async fn admit_replay(context: &Context, home: ProvinceId, msisdn: Msisdn, matches: bool) -> bool {
+    if home == context.province {
+        let command = Command::CountReplay(CountReplay { msisdn, matches });
+        let reply = context.propose(&CallerRequest::without_id(Caller::ANONYMOUS), command).await;
+        return reply
+            .is_ok_and(|reply| matches!(reply.outcome, Outcome::Done | Outcome::Refused(Refusal::WrongPassword)));
+    }
+    match context.dispatch.count_replay(home, msisdn, matches).await {
+        Ok(Err(Refusal::PasswordLocked(_) | Refusal::UpgradeInProgress)) | Err(PeerError::Busy(_)) => false,
+        // A buyer must be able to learn the outcome of an order while the home province is down.
+        Ok(_) | Err(_) => true,
+    }
+}
+
+/// Returns the refusal that is stored under `key`, with its order.
+fn stored_refusal(state: &State, key: u128) -> Option<(Refusal, Option<OrderId>)> {
+    match state.reply_to(key)?.outcome {
+        Outcome::Refused(refusal) => Some((refusal, None)),
+        Outcome::OrderDeclined(id, refusal) => Some((refusal, Some(id))),
         // Another province has verified the password.
-        Some(Outcome::Order(id)) => state.order(id).is_some_and(|order| {
-            order.timeline.iter().any(|entry| matches!(entry.event, OrderEvent::Declined(Refusal::WrongPassword)))
+        Outcome::Order(id) => state.order(id)?.timeline.iter().find_map(|entry| match entry.event {
+            OrderEvent::Declined(refusal) => Some((refusal, Some(id))),
+            _ => None,
         }),
-        _ => false,
+        _ => None,
     }
 }

@@ -70,6 +70,8 @@ pub struct HomeRecords {
     pub awards: BTreeMap<String, i64>,
     /// Method and path of every request, including duplicates.
     pub calls: Vec<String>,
+    /// For each repeated order, whether it had the original password. These are not listed in `calls`.
+    pub replays: Vec<bool>,
     /// Number of money movements.
     pub movements: u32,
     /// Passwords and payment codes received.
@@ -120,6 +122,22 @@ impl FakeHome {
                 Ok(PeerReply { status: 200, headers: Vec::new(), body })
             }
         }
+    }
+
+    /// Responds to the report of a repeated order. Five mismatches lock the password.
+    fn count_replay(&self, province: ProvinceId, call: &PeerCall) -> Result<PeerReply, PeerError> {
+        if *self.faults.borrow() == HomeFaults::Unreachable {
+            return Err(PeerError::Unreachable(province));
+        }
+        let message: wire::ReplayMessage = serde_json::from_slice(&call.body).unwrap();
+        let mut books = self.records.lock();
+        let result = match books.replays.iter().filter(|matches| !**matches).count() {
+            5.. => PeerResult::refused(mpss_domain::Refusal::PasswordLocked(mpss_domain::LogTime(1))),
+            _ if message.matches => PeerResult::Done,
+            _ => PeerResult::refused(mpss_domain::Refusal::WrongPassword),
+        };
+        books.replays.push(message.matches);
+        Ok(PeerReply { status: 200, headers: Vec::new(), body: wire::encode(&PeerResponse { result, log_index: 1 }) })
     }
 
     pub fn records(&self) -> HomeRecords {
@@ -269,6 +287,9 @@ impl PeerTransport for FakeHome {
             }
             if call.path == "/peer/v1/encryption-key" {
                 return self.key(province);
+            }
+            if call.path == "/peer/v1/replays" {
+                return self.count_replay(province, &call);
             }
             self.records.lock().calls.push(format!("{} {}", call.method, call.path));
             let profile = *self.faults.borrow();

@@ -44,6 +44,15 @@ impl Reference {
         self.check_password_of(msisdn, check_result).map(|()| Outcome::Done)
     }
 
+    /// A repeated request with another password is a wrong password. A lock refuses the same password too.
+    pub(super) fn count_replay(&mut self, msisdn: Msisdn, matches: bool) -> Result<Outcome, Refusal> {
+        if matches {
+            return self.check_unlocked(msisdn).map(|()| Outcome::Done);
+        }
+        let verifier_version = self.subscribers.get(&msisdn).map_or(0, |subscriber| subscriber.version);
+        self.check_password_of(msisdn, PasswordCheck { verifier_version, matches }).map(|()| Outcome::Done)
+    }
+
     /// Checks the password of any number. Without a subscriber every password is wrong, and the number locks too.
     pub(super) fn check_password_of(&mut self, msisdn: Msisdn, check_result: PasswordCheck) -> Result<(), Refusal> {
         if let Some(&newest) = self.subscribers.get(&msisdn).and_then(|subscriber| subscriber.accounts.last()) {

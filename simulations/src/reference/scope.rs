@@ -23,6 +23,7 @@ impl Reference {
             },
             Command::ChangeAccount(_)
             | Command::CheckPassword(_)
+            | Command::CountReplay(_)
             | Command::DecideApproval(_)
             | Command::PermitGroupChange(_)
             | Command::ChangeUser(_)

@@ -20,8 +20,10 @@ use mpss_routing::wire::FORWARDED_HEADER;
 const PASSWORD_PERIOD: Duration = Duration::from_secs(900);
 /// Time in which a budget for payment codes refills.
 const PAYMENT_CODE_PERIOD: Duration = Duration::from_secs(86_400);
-/// The refusals that count as a wrong guess. An unknown account counts, so that the budget does not reveal it.
-const WRONG_GUESSES: [Refusal; 5] = [
+/// The refusals that count as a wrong guess. An unknown account counts, so that the budget does not reveal it. A
+/// conflict counts, because it is the response to a replay with another password.
+const WRONG_GUESSES: [Refusal; 6] = [
+    Refusal::DuplicateRequest,
     Refusal::WrongPassword,
     Refusal::WrongCode,
     Refusal::AccountNotFound,

@@ -116,3 +116,17 @@ async fn till_gets_a_hundred_code_guesses_and_locks_out_only_itself() {
     let issued = api.post(&format!("/v1/accounts/{account}/payment-codes"), "code", issue).await.is(201).json();
     api.execute(present(issued["payment_code"].as_str().unwrap()).token(CHANNEL.token)).await.is(201);
 }
+
+#[tokio::test(start_paused = true)]
+async fn replay_with_another_password_counts_against_its_sender() {
+    let node = TestNode::start_with(|settings| settings.http.address_failures_max = 2).await;
+    let api = TestApi::with_node(node, |_| {});
+    let path = format!("/v1/accounts/{}/freeze", api.account(1, 0).await);
+    let freeze = |digits: &str| TestRequest::post(path.clone(), "k", &json!({"payment_password": digits}));
+    let (owner, attacker) = (client_at(&api, 1), client_at(&api, 2));
+    execute(&owner, freeze(TEST_PASSWORD)).await.is(200);
+    for (status, code) in [(422, "duplicate_request"), (422, "duplicate_request"), (429, "too_many_requests")] {
+        execute(&attacker, freeze(WRONG)).await.problem(status, code);
+    }
+    execute(&owner, freeze(TEST_PASSWORD)).await.is(200);
+}

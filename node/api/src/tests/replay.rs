@@ -164,7 +164,7 @@ async fn white_space_and_field_order_do_not_change_the_request() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn replay_needs_the_same_password_and_allows_five_guesses() {
+async fn replay_needs_the_same_password_and_counts_in_the_lockout() {
     let api = TestApi::open().await;
     let account = api.account(1, 0).await;
     let freeze = |digits: &str| {
@@ -172,10 +172,20 @@ async fn replay_needs_the_same_password_and_allows_five_guesses() {
     };
     api.execute(freeze("444445")).await.problem(422, "wrong_password");
     let first = api.execute(freeze(TEST_PASSWORD)).await.is(200);
-    for _ in 0..5 {
+    for _ in 0..4 {
         assert_eq!(api.execute(freeze(TEST_PASSWORD)).await.is(200).bytes, first.bytes);
         api.execute(freeze("555555")).await.problem(422, "duplicate_request");
     }
+    api.execute(freeze(TEST_PASSWORD)).await.problem(504, "outcome_unknown");
+    let during_lock = |digits: &str| freeze(digits).header("idempotency-key", "g");
+    let locked = api.execute(during_lock(TEST_PASSWORD)).await;
+    locked.problem(422, "password_locked");
+    assert_eq!(api.execute(during_lock("555555")).await.bytes, locked.bytes);
+
+    api.node.advance_time(86_400_000).await;
+    assert_eq!(api.execute(freeze(TEST_PASSWORD)).await.is(200).bytes, first.bytes);
+    // The fifth mismatch withholds this response for good.
+    api.execute(freeze("555555")).await.problem(422, "duplicate_request");
     api.execute(freeze(TEST_PASSWORD)).await.problem(422, "duplicate_request");
 }
 

@@ -10,6 +10,7 @@
 //! | `POST /peer/v1/transfers` | credit a transfer | done, refused |
 //! | `POST /peer/v1/awards` | credit a prize | done, refused |
 //! | `POST /peer/v1/payment-codes` | look up the owner of a payment code | code_of, refused |
+//! | `POST /peer/v1/replays` | count a repeated order as a password attempt | done, refused |
 //! | `GET /peer/v1/encryption-key` | get the public key for passwords | encryption_key |
 //! | `GET /peer/v1/clearing/{day}`, `…/buckets/{n}` | compare clearing entries | digests, entries |
 //! | `GET /peer/v1/position-reports/{day}` | report unposted sums to the national platform | sums |
@@ -87,6 +88,7 @@ const REFUNDS: &str = "/peer/v1/payments/{id}/refunds";
 const TRANSFERS: &str = "/peer/v1/transfers";
 const AWARDS: &str = "/peer/v1/awards";
 const CODES: &str = "/peer/v1/payment-codes";
+const REPLAYS: &str = "/peer/v1/replays";
 const ENCRYPTION_KEY: &str = "/peer/v1/encryption-key";
 
 /// Shared state of the inter-province API's handlers.
@@ -114,6 +116,7 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         (TRANSFERS, Method::POST),
         (AWARDS, Method::POST),
         (CODES, Method::POST),
+        (REPLAYS, Method::POST),
         (ENCRYPTION_KEY, Method::GET),
         (close::CLEARING, Method::GET),
         (close::BUCKETS, Method::GET),
@@ -146,6 +149,7 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         .route(TRANSFERS, post(credit))
         .route(AWARDS, post(award))
         .route(CODES, post(code_owner))
+        .route(REPLAYS, post(count_replay))
         .route(ENCRYPTION_KEY, get(encryption_key))
         .route(close::CLEARING, get(close::clearing))
         .route(close::BUCKETS, get(close::buckets))
@@ -365,6 +369,15 @@ async fn code_owner(State(peer): State<PeerState>, message: Message) -> HandlerR
         }
         Err(error) => Ok(encoded(&peer.response(Err(error))?)),
     }
+}
+
+/// Counts an order that was repeated in another province as a password attempt.
+async fn count_replay(State(peer): State<PeerState>, message: Message) -> HandlerResult {
+    let request: wire::ReplayMessage = message.read()?;
+    message.serving(&request.serving)?;
+    let msisdn = field::msisdn("msisdn", &request.msisdn)?;
+    let result = peer.home.count_replay(message.caller, msisdn, request.matches).await;
+    Ok(encoded(&peer.response(result)?))
 }
 
 /// Returns the status of a payment. The read is linearizable, because `unknown` makes the other province reverse.

@@ -528,3 +528,18 @@ async fn message_for_another_province_returns_403() {
     }
     assert_eq!(peer.balance(), 700);
 }
+
+#[tokio::test(start_paused = true)]
+async fn replays_with_another_password_lock_a_number_with_or_without_an_account() {
+    let peer = TestPeer::open().await;
+    let locked = Refusal::PasswordLocked(LogTime(0)).number();
+    for msisdn in [local(1), local(2)] {
+        let replay = |matches: bool| json!({"msisdn": msisdn.to_string(), "matches": matches, "serving": "51"});
+        for _ in 0..5 {
+            assert_eq!(peer.post(REPLAYS, &replay(true)).await.1["result"]["kind"], "done");
+            assert_eq!(peer.post(REPLAYS, &replay(false)).await.1["result"]["number"], Refusal::WrongPassword.number());
+        }
+        assert_eq!(peer.post(REPLAYS, &replay(true)).await.1["result"]["number"], locked);
+    }
+    assert_eq!(peer.post(PAYMENTS, &peer.payment(300)).await.1["result"]["number"], locked);
+}

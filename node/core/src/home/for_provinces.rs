@@ -98,6 +98,15 @@ impl Home {
         }
     }
 
+    /// Counts an order that was repeated in another province as a password attempt.
+    ///
+    /// # Errors
+    /// [`RequestError`] if the password differs or is locked, or the attempt cannot be committed.
+    pub async fn count_replay(&self, caller: Caller, msisdn: Msisdn, matches: bool) -> Result<Reply, RequestError> {
+        let command = Command::CountReplay(command::CountReplay { msisdn, matches });
+        self.propose(CallerRequest::without_id(caller), command).await
+    }
+
     /// Captures the hold for an order that another province has delivered.
     ///
     /// # Errors

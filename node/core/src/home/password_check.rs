@@ -4,23 +4,14 @@
 //! change before the command is applied. `apply` then detects the outdated verifier version, counts no attempt and
 //! refuses with `password_changed`, and verification is repeated once after a linearizable read.
 
-use mpss_domain::base::ids::IssuedId;
-use mpss_domain::{AccountId, Command, Msisdn, Outcome, PasswordCheck, Refusal, Reply};
+use mpss_domain::{Command, Msisdn, Outcome, PasswordCheck, Refusal, Reply};
 use mpss_secrets::password::PaymentPassword;
 
 use crate::caller::CallerRequest;
 use crate::context::Context;
+pub(crate) use crate::password_request::Owner;
 use crate::password_request::PasswordRequest;
 use crate::request_error::{RequestError, accepted};
-
-/// The subscriber whose payment password is checked.
-#[derive(Debug, Clone, Copy)]
-pub(crate) enum Owner {
-    /// The subscriber with this number.
-    Number(Msisdn),
-    /// The owner of this account.
-    Account(AccountId),
-}
 
 /// Returns the number that stands in for a nonexistent account, so that verification takes the same time.
 fn dummy_msisdn() -> Msisdn {
@@ -36,14 +27,10 @@ pub(crate) async fn propose_verified(
     password: PaymentPassword,
     build: impl Fn(PasswordCheck) -> Command + Send + Sync,
 ) -> Result<Reply, RequestError> {
-    let subject = match owner {
-        Owner::Number(msisdn) => msisdn.number(),
-        Owner::Account(account) => account.bits(),
-    };
-    let mut bound = PasswordRequest::new(context, request.clone(), subject, Some(&password));
+    let mut bound = PasswordRequest::new(context, request.clone(), owner, Some(&password));
     loop {
         let result = propose_bound(context, &bound.request, owner, password.clone(), &build).await;
-        if !bound.skip_failed_attempt(context, &result).await? {
+        if bound.is_final(context, &result).await? {
             return result;
         }
     }

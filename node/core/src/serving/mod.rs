@@ -131,10 +131,11 @@ impl Serving {
     pub async fn place_order(&self, request: CallerRequest, mut params: PlaceOrder) -> Result<Reply, RequestError> {
         // Moved out, so that it is zeroized once it is verified or encrypted, not only when the response is sent.
         let mut input = PasswordInput { is_absent: params.password.is_none(), password: params.password.take() };
-        let mut bound = PasswordRequest::new(&self.context, request, params.msisdn.number(), input.password.as_ref());
+        let mut bound =
+            PasswordRequest::new(&self.context, request, Owner::Number(params.msisdn), input.password.as_ref());
         loop {
             let result = self.route_and_place(&bound.request, &mut params, &mut input).await;
-            if !bound.skip_failed_attempt(&self.context, &result).await? {
+            if bound.is_final(&self.context, &result).await? {
                 return result;
             }
         }

@@ -81,6 +81,29 @@ async fn wrong_password_neither_takes_a_request_id_nor_replays_it() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn replays_of_all_orders_together_get_five_guesses() {
+    let node = TestNode::start().await;
+    node.open(local(1), Money::yuan(10)).await;
+    for (buyer, scope) in [(local(1), Scope::Local), (visitor(1), Scope::Roaming)] {
+        let (product, requests) = (node.product(scope).await, [node.request(), node.request()]);
+        let buy = |turn: usize, digits: &str| {
+            node.serving.place_order(requests[turn % 2].clone(), purchase(buyer, product, digits))
+        };
+        for turn in 0..5 {
+            assert_eq!(buy(turn, TEST_PASSWORD).await.unwrap().replayed, turn >= 2);
+            assert_eq!(result_name(&buy(turn, "862540").await), "duplicate_request");
+        }
+        for digits in ["862540", TEST_PASSWORD] {
+            assert_eq!(result_name(&buy(1, digits).await), "unknown");
+        }
+        if scope == Scope::Roaming {
+            node.peers.behave(HomeFaults::Unreachable);
+            assert!(buy(1, TEST_PASSWORD).await.unwrap().replayed, "an outage does not hide an order");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn declined_payment_is_refused_with_its_order_also_on_retry() {
     let node = TestNode::start().await;
     let product = node.product(Scope::Roaming).await;
