@@ -15,8 +15,11 @@ const KEYS_MAX: usize = 65_536;
 /// Interval at which an attempt checks whether earlier ones have finished.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// An attempt that is cancelled sooner counts as failed: its caller may have disconnected to avoid the count. A later
-/// cancellation is a timeout, and an outage must not lock callers out.
+/// cancellation has an unknown outcome.
 const EARLY_CANCEL: Duration = Duration::from_secs(1);
+/// Number of attempts with an unknown outcome that count as one failure. At full cost, one election would lock out
+/// every busy caller.
+const UNKNOWN_PER_FAILURE: u32 = 10;
 
 #[derive(Default)]
 struct Bucket {
@@ -51,7 +54,7 @@ impl FailureBudget {
         loop {
             let now = self.clock.monotonic();
             if self.reserve(key, now)? {
-                return Ok(Attempt { budget: self, key, begun: now, failed: None });
+                return Ok(Attempt { budget: self, key, begun: now, charge: None });
             }
             self.clock.sleep(POLL_INTERVAL).await;
         }
@@ -82,13 +85,20 @@ pub struct Attempt<'a> {
     budget: &'a FailureBudget,
     key: u64,
     begun: Duration,
-    failed: Option<bool>,
+    /// What the attempt adds to the bucket, once it has finished.
+    charge: Option<Duration>,
 }
 
 impl Attempt<'_> {
     /// Ends the attempt, and counts it if it has failed.
     pub fn finish(mut self, failed: bool) {
-        self.failed = Some(failed);
+        self.charge = Some(self.budget.cost * u32::from(failed));
+        drop(self);
+    }
+
+    /// Ends an attempt whose outcome is unknown, and counts a fraction of a failure.
+    pub fn finish_unknown(mut self) {
+        self.charge = Some(self.budget.cost / UNKNOWN_PER_FAILURE);
         drop(self);
     }
 }
@@ -99,8 +109,10 @@ impl Drop for Attempt<'_> {
         let mut buckets = self.budget.buckets.lock();
         let Some(bucket) = buckets.get_mut(&self.key) else { return };
         bucket.pending -= 1;
-        if self.failed.unwrap_or(now < self.begun + EARLY_CANCEL) {
-            bucket.empty_at = bucket.empty_at.max(now) + self.budget.cost;
+        let per_failure = if now < self.begun + EARLY_CANCEL { 1 } else { UNKNOWN_PER_FAILURE };
+        let charge = self.charge.unwrap_or_else(|| self.budget.cost / per_failure);
+        if !charge.is_zero() {
+            bucket.empty_at = bucket.empty_at.max(now) + charge;
         } else if bucket.pending == 0 && bucket.empty_at <= now {
             buckets.remove(&self.key);
         }
@@ -152,13 +164,19 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn early_disconnect_counts_and_timeout_does_not() {
-        let budget = budget(3, 900);
-        drop(budget.begin(1).await);
-        let slow = budget.begin(2).await;
+    async fn early_disconnect_counts_fully_and_unknown_outcome_as_a_tenth() {
+        let budget = budget(30, 86_400);
+        let mut slow = Vec::new();
+        for _ in 0..20 {
+            drop(budget.begin(1).await);
+            slow.push(budget.begin(2).await);
+            budget.begin(3).await.expect("within the budget").finish_unknown();
+        }
         tokio::time::advance(EARLY_CANCEL).await;
         drop(slow);
-        assert_eq!((exhaust(&budget, 1).await, exhaust(&budget, 2).await), (2, 3));
+        for (key, left) in [(1, 10), (2, 28), (3, 28)] {
+            assert_eq!(exhaust(&budget, key).await, left, "{key}");
+        }
     }
 
     #[tokio::test(start_paused = true)]

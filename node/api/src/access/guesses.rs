@@ -130,7 +130,10 @@ impl Guess<'_> {
 
     /// Finishes with the request's error code, if it has one.
     pub(crate) fn finish(self, code: Option<&str>) {
-        if let Some(attempt) = self.0 {
+        let Some(attempt) = self.0 else { return };
+        if code == Some(ErrorCode::OutcomeUnknown.code()) {
+            attempt.finish_unknown();
+        } else {
             attempt.finish(code.is_some_and(|code| WRONG_GUESSES.iter().any(|refusal| refusal.code() == code)));
         }
     }
@@ -143,7 +146,7 @@ impl Guess<'_> {
 
     /// Finishes with a response, and returns it unchanged.
     pub(crate) async fn finish_with_response(self, response: Response) -> Result<Response, Problem> {
-        if self.0.is_none() || !response.status().is_client_error() {
+        if self.0.is_none() || response.status().is_success() {
             self.finish(None);
             return Ok(response);
         }

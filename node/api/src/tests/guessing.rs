@@ -130,3 +130,13 @@ async fn replay_with_another_password_counts_against_its_sender() {
     }
     execute(&owner, freeze(TEST_PASSWORD)).await.is(200);
 }
+
+#[tokio::test(start_paused = true)]
+async fn guess_that_times_out_counts_against_its_sender() {
+    let node = TestNode::start_with(|settings| settings.http.address_failures_max = 1).await;
+    let api = TestApi::with_node(node, |_| {});
+    api.peers.replies(Reply::Never);
+    let attacker = client_at(&api, 1);
+    execute(&attacker, sign_in(visitor(1), WRONG)).await.problem(504, "outcome_unknown");
+    execute(&attacker, sign_in(visitor(1), WRONG)).await.problem(429, "too_many_requests");
+}

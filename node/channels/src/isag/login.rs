@@ -54,6 +54,11 @@ impl Login {
         if self.check.is_some() { AuthMethod::Digest } else { AuthMethod::Unauthenticated }
     }
 
+    /// Returns `true` if an SP has this number.
+    pub(crate) fn knows(&self, number: &str) -> bool {
+        self.sps.numbered(number).is_some()
+    }
+
     /// Authenticates the SP that sent `message`.
     ///
     /// # Errors

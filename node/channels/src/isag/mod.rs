@@ -85,7 +85,7 @@ struct IsagParts {
     body: BodyLimits,
     /// Rate limit of each SP for sending SMS.
     sms_rates: RateLimiter,
-    /// Rate limit of failed authentications, by address and claimed SP: all SPs behind an ISAG have its address.
+    /// Rate limit of failed authentications, by address and known SP: all SPs behind an ISAG have its address.
     failures: RateLimiter,
 }
 
@@ -228,7 +228,10 @@ impl IsagParts {
             return Err(named(Fault::Soap("soapenv:MustUnderstand", header.name.clone())));
         }
         let header = RequestHeader::read(&envelope.headers).map_err(named)?;
-        let sender = key_of((address, header.sp.as_deref().filter(|_| interface != Interface::SmsNotification)));
+        // All unknown numbers share a bucket. It is not the ISAG's own, which any SP behind it could then use up.
+        let claimed = (interface != Interface::SmsNotification)
+            .then(|| header.sp.as_deref().filter(|number| self.login.knows(number)));
+        let sender = key_of((address, claimed));
         self.failures.check(sender, clock.monotonic()).map_err(|_| named(Code::NoResources.with([])))?;
         let counted = |fault: Fault| match self.failures.admit(sender, clock.monotonic()) {
             Ok(()) => named(fault),

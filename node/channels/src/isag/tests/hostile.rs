@@ -78,10 +78,11 @@ async fn corrupt_messages_never_panic() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn failed_authentications_are_rate_limited_per_claimed_sp() {
+async fn failed_authentications_of_all_unknown_sps_share_one_rate_limit() {
     let fixture = Fixture::open_with(|settings| settings.http.address_requests_per_second = 1).await;
-    let unknown = "35100129";
-    for (number, code) in [(unknown, "POL0001"), (unknown, "POL0001"), (unknown, "SVC1000"), (NUMBER, "SVC0004")] {
+    for (number, code) in
+        [("35100127", "POL0001"), ("35100128", "POL0001"), ("35100129", "SVC1000"), (NUMBER, "SVC0004")]
+    {
         let (names, header) = (Namespaces::served(Family::ParlayX), fixture.header_of(number, ""));
         let request = message(names, Interface::AmountCharging, "chargeAmount", &header, "");
         assert_eq!(fixture.send("AmountCharging", request).await.fault().0, code);
