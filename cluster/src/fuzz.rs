@@ -38,6 +38,7 @@ pub fn journal(province: ProvinceId, bytes: &[u8]) -> bool {
 
 /// Returns `true` if `bytes` start with the state of a snapshot.
 #[must_use]
-pub fn snapshot_state(bytes: &[u8]) -> bool {
-    codec::decode_part::<State>(bytes).is_ok()
+pub fn snapshot_state(mut bytes: &[u8]) -> bool {
+    let length = bytes.len() as u64;
+    codec::decode_stream::<State>(&mut bytes, length).is_ok()
 }

@@ -44,7 +44,7 @@ pub(super) fn chunk_checksum(number: u64, bytes: &[u8]) -> u32 {
 
 /// Returns the length of a file with `content_bytes` of encoded state.
 pub(crate) fn file_bytes(content_bytes: u64) -> u64 {
-    HEAD_BYTES + content_bytes + content_bytes.div_ceil(CHUNK_BYTES as u64) * CHUNK_HEADER_BYTES
+    content_bytes.saturating_add(HEAD_BYTES + content_bytes.div_ceil(CHUNK_BYTES as u64) * CHUNK_HEADER_BYTES)
 }
 
 /// Returns the length of the file that holds `state`, or `None` if it cannot be encoded. Blocks.
@@ -353,7 +353,7 @@ pub(crate) async fn verify(disk: &Arc<dyn Disk>, snapshot: &SnapshotFile) -> io:
 pub(crate) async fn load(disk: &Arc<dyn Disk>, snapshot: &SnapshotFile) -> io::Result<State> {
     let source = Source::new(snapshot, disk.path().is_some()).await?;
     let mut chunks = ChunkReader::new(source, &snapshot.head, disk.cipher());
-    let state: State = codec::decode_stream(&mut chunks)?;
+    let state: State = codec::decode_stream(&mut chunks, snapshot.head.content_bytes)?;
     chunks.finish(&snapshot.head)?;
     if state.digest() != snapshot.head.state_digest || state.province() != snapshot.head.province {
         return Err(corrupt("the state does not match the header's digest"));
