@@ -113,8 +113,7 @@ def prepare(nation):
         "password": PASSWORD,
         "sp_key_id": key_id,
         "sp_secret": secret,
-        "bank_keys": list(nation.urls["inbound_keys"]["bank"].values()),
-        "upp_keys": list(nation.urls["inbound_keys"]["upp"].values()),
+        "partner_keys": {partner: list(nation.urls["inbound_keys"][partner].values()) for partner in ("bank", "ismp", "upp")},
         "provinces": ["00", *nation.urls["provinces"]],
     }
 

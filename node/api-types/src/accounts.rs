@@ -88,7 +88,7 @@ pub struct OpenAccountRequest<'a> {
     pub language: Option<Str<'a>>,
     /// The six-digit code that was sent to the number when an earlier request got `sms_code_needed`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = Password, pattern = "^[0-9]{6}$")]
+    #[schema(value_type = Option<String>, format = Password, pattern = "^([0-9][ -]?){6}$")]
     pub sms_code: Option<Secret<'a>>,
 }
 

@@ -32,7 +32,8 @@ DIGITS = re.compile(r"[0-9]{6}")
 # allowed characters, the earliest year, issued cursors, check digits, and versions that read from 0 but are set from 1.
 NON_SCHEMA_ERRORS = {
     "conflicting_fields": None,
-    "invalid_choice": {"holder_checked", "fallback", "auto"},
+    # `node` must be a current member of the group.
+    "invalid_choice": {"holder_checked", "fallback", "auto", "node"},
     "invalid_cursor": None,
     # The document gives no pattern for the query parameter sp_id.
     "invalid_id": {"difference_ids", "settlement_ids", "sp_id"},
@@ -48,7 +49,7 @@ NON_SCHEMA_ERRORS = {
     "weak_password": None,
 }
 
-# Endpoints whose callers sign with a shared key: the bank, the UPP, the SMSC and voice gateways.
+# Endpoints whose callers sign with a shared key: the bank, the ISMP, the UPP, the SMSC and voice gateways.
 SHARED_KEY_PATHS = ("/v1/bank/", "/v1/ismp/", "/v1/upp/", "/v1/sms/", "/v1/ivr/")
 
 keys = (f"openapi-{number}" for number in itertools.count(1))
@@ -124,6 +125,10 @@ class SigningAuth(requests.auth.AuthBase):
 
     def __call__(self, request):
         path = urllib.parse.urlsplit(request.url).path
+        # Only the fuzzing phase calls `map_headers`, and a replay for a locked password gets 504.
+        if isinstance(self.body(request), bytes) and b"payment_password" in self.body(request):
+            if re.fullmatch("[!-~]{1,64}", str(request.headers.get("Idempotency-Key", ""))):
+                request.headers["Idempotency-Key"] = secrets.token_hex(12)
         # A request with an unprintable header value cannot be signed.
         signable = all(str(value).isprintable() for value in request.headers.values())
         if path.startswith("/v1/sp/") and signable:
@@ -143,7 +148,7 @@ class SigningAuth(requests.auth.AuthBase):
         """Returns the `mpss-signature` header of the bank, the UPP and the SMSC."""
         url = urllib.parse.urlsplit(request.url)
         target = url.path + (f"?{url.query}" if url.query else "")
-        keys = PREPARED["upp_keys"] if url.path.startswith("/v1/upp/") else PREPARED["bank_keys"]
+        keys = PREPARED["partner_keys"].get(url.path.split("/")[2], PREPARED["partner_keys"]["bank"])
         at = int(time.time() * 1000)
         if "idempotency-key" in request.headers:
             target += "\n" + str(request.headers["idempotency-key"]).strip(" \t")

@@ -37,7 +37,7 @@ struct LineEventRequest {
     /// `terminated`, `new_owner`, `new_number` or `new_sim`.
     #[schema(example = "terminated")]
     event: String,
-    /// A number that is higher for each later event of the ISMP, such as the time of the event in ms.
+    /// 1 to 9223372036854775807, and higher for each later event of the ISMP, such as the time of the event in ms.
     #[schema(minimum = 1, example = 1)]
     sequence: u64,
     /// The subscriber's new number; only for a change of number.

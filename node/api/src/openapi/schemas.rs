@@ -1,8 +1,8 @@
 //! Adds value constraints to the OpenAPI schemas, so that a client can validate a request before sending it.
 //!
 //! The constraints are derived from each field's documentation. An example that is an id, phone number, amount,
-//! province or counterparty selects that format. Values in backticks form an enumeration if the example is one of them.
-//! `A to B` in the description of an integer gives its range.
+//! province, payee or counterparty selects that format. Values in backticks form an enumeration if the example is one of
+//! them. `A to B` in the description of an integer gives its range.
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -155,6 +155,8 @@ fn constrain_value(value: &mut Object, description: &str, example: Option<&Value
     } else if example == "bank" || example.strip_prefix("sp:").is_some_and(is_id) {
         let (provinces, identity) = (provinces().join("|"), ID_PATTERN.trim_end_matches('$'));
         value.pattern = Some(format!("^({COUNTERPARTY}|province:({provinces})|sp:S{identity})$"));
+    } else if example.starts_with("agent:") {
+        value.pattern = Some(format!("^(agent:[a-z0-9_-]{{1,32}}|A{})$", ID_PATTERN.trim_end_matches('$')));
     } else if is_id(example) {
         value.pattern = Some(format!("^{}{}", &example[..1], *ID_PATTERN));
     } else if value.max_length.is_some() && value.format.is_none() {
@@ -234,6 +236,8 @@ mod tests {
         assert_eq!(constraints_of("`open` or `cut`; it may stay `cut`", "cut"), (None, Some(2)));
         assert_eq!(constraints_of("As of any order: `delivering` until it is answered", "delivering"), (None, None));
         assert_eq!(constraints_of("Anything", "2026-a"), (None, None));
+        let (pattern, _) = constraints_of("An account, or `agent:` and a name", "agent:counter");
+        assert!(pattern.is_some_and(|pattern| pattern.starts_with("^(agent:[a-z0-9_-]{1,32}|A(20")));
         let (pattern, _) = constraints_of("What", "G20260101120000000-44-00001");
         assert!(pattern.is_some_and(|pattern| pattern.starts_with("^G(20([2-7]")));
     }
