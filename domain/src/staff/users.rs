@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::audit::record::{self, AuditRecord};
-use crate::base::ids::Msisdn;
+use crate::base::ids::{Msisdn, SpId};
 use crate::base::refusal::Refusal;
 use crate::staff::case::{Case, StaffCommand};
 use crate::staff::lockout::Lockout;
@@ -178,6 +178,16 @@ impl State {
     #[must_use]
     pub fn staff_number(&self, name: Name) -> u32 {
         self.staff_user(name).map_or(0, |user| user.number)
+    }
+
+    /// Returns a recorded actor as a user of the SP `viewer` may see it: the staff number for any user outside that SP.
+    /// The operator's staff, for whom `viewer` is `None`, see the sign-in name.
+    #[must_use]
+    pub fn actor_shown_to(&self, viewer: Option<SpId>, actor: &str) -> String {
+        match actor.parse().ok().and_then(|name| self.staff_user(name)) {
+            Some(user) if viewer.is_some() && user.grant.sp != viewer => user.number.to_string(),
+            _ => actor.to_owned(),
+        }
     }
 
     /// Returns the user with this company account.

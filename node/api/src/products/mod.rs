@@ -185,7 +185,12 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let read = |state: &mpss_domain::State| state.listed_product(id).cloned().map(|product| (product, state.index()));
     let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
     let (product, index) = found.ok_or_else(|| Problem::refused(Refusal::ProductNotFound).for_path_resource())?;
-    Ok(response::found(&product_response(&product, index)))
+    let viewer = call.caller.principal().and_then(|principal| principal.sp);
+    let uploaders: Vec<_> = api
+        .context
+        .replica
+        .read(|state| product.uploaded_by.split('、').map(|name| state.actor_shown_to(viewer, name)).collect());
+    Ok(response::found(&ProductResponse { uploaded_by: uploaders.join("、"), ..product_response(&product, index) }))
 }
 
 /// A page of products.

@@ -49,7 +49,7 @@ pub struct ApprovalResponse {
     pub reason: String,
     /// Roles that may approve it.
     pub approvers: Vec<String>,
-    /// The user who approved or rejected the request.
+    /// The user who approved or rejected the request. Users of an SP get the staff number instead of the name.
     pub checker: Option<String>,
     /// The time at which the request expires undecided. Requests for awards, adjustments and settlements do not expire.
     pub expires_at: Option<String>,
@@ -117,7 +117,7 @@ impl ApprovalResponse {
             maker: row.maker.to_string(),
             reason: row.reason.clone(),
             approvers: names_of(&row.approvers),
-            checker: checker.map(|name| name.to_string()),
+            checker: checker.map(|name| state.actor_shown_to(caller.sp, &name.to_string())),
             expires_at: row.expires_at.map(|at| at.to_string()),
             ..Self::default()
         };

@@ -169,3 +169,25 @@ async fn webhook_url_changes_only_after_approval() {
     api.decide(&pending, true, "dev-reviewer").await.is(200);
     assert_eq!(api.get(&path).await.text("webhook_url"), new);
 }
+
+#[tokio::test(start_paused = true)]
+async fn sp_user_sees_staff_numbers_instead_of_sign_in_names() {
+    let api = TestApi::open().await;
+    let sp = api.send("/v1/sps", json!({"name": "one", "webhook_url": "https://old.example/"})).await.text("sp_id");
+    mpss_core::staff::built_in::add_sp_user(&api.node.context, sp.parse().unwrap()).await.unwrap();
+    let number = api.node.context.replica.read(|state| state.staff_number("hua".parse().unwrap())).to_string();
+
+    let set = change("PUT", &format!("/v1/sps/{sp}/webhook"), json!({"webhook_url": "https://new.example/"}));
+    let pending = api.execute(set.token("dev-sp")).await.is(202).json();
+    api.decide(&pending, true, "dev-reviewer").await.is(200);
+    let approval = format!("/v1/approvals/{}", pending["approval_id"].as_str().unwrap());
+    let terms = json!({"sp_id": sp, "title": "t", "application": "ticketing", "scope": "local", "price": "1.00"});
+    let uploaded = api.post_as("dev-reviewer", "/v1/products", "upload", terms).await.is(201);
+    let product = format!("/v1/products/{}", uploaded.text("product_id"));
+
+    for (path, field) in [(approval, "checker"), (product, "uploaded_by")] {
+        for (token, shown) in [("dev-sp", number.as_str()), ("dev-reviewer", "hua")] {
+            assert_eq!(api.execute(TestRequest::get(path.as_str()).token(token)).await.is(200).text(field), shown);
+        }
+    }
+}
