@@ -511,6 +511,12 @@ def test_witness_refuses_a_diverging_audit_log(audit):
 
     other = [b"{}"] + audit.lines[1:]
     expect("one line changed", code_of(submit(other, len(other))), (422, "audit_log_diverged"))
+    alarm = next(line for line in (demo.data / "mpss.log").read_text().splitlines() if "audit log has diverged" in line)
+    logged = dict(re.findall(r"(\w+)=(\w+)", alarm))
+    expect("the claimed tree", (int(logged["claimed_size"]), logged["claimed_root"]), (len(other), root_of(other).hex()))
+    expect("the witnessed tree", (int(logged["witnessed_size"]) >= len(other), len(logged["witnessed_root"])), (True, 64))
+    if logged["witnessed_size"] == logged["claimed_size"]:
+        expect("the witnessed root", logged["witnessed_root"], root_of(audit.lines).hex())
     longer = other + [b"{}"] * 200
     # The real log grows meanwhile, so the witness's current size is queried first.
     until("a longer diverging log is refused", TIMEOUT, lambda: submit(longer, submit(longer, len(longer)).body["size"]).status == 422)

@@ -13,6 +13,8 @@ CA, PASSWORD = "44/tls/44.pem", "correct horse battery"
 
 def test_documented_commands_set_up_users_and_authentication(request, mpss):
     """Covers the first users, tokens, account recovery, and a certificate as second factor."""
+    from cryptography import x509
+
     port, network = processes.FIRST_PORT, processes.reserve_network()
     hosts = [f"{network}.{number}" for number in (1, 2, 3)]
     nodes = [Node("44", number, host) for number, host in enumerate(hosts, 1)]
@@ -40,10 +42,19 @@ def test_documented_commands_set_up_users_and_authentication(request, mpss):
         listeners[1].request_ok(f"POST /v1/approvals/{pending.split()[0]}/decision", bao["MPSS_TOKEN"], {"approved": True})
         return secret, listeners[1].request_ok(f"GET /v1/approvals/{pending.split()[0]}", bao["MPSS_TOKEN"])["approver_code"]
 
+    def install_server_certificate(days):
+        """Returns its expiry, in seconds since 1970."""
+        own = "req -x509 -newkey rsa:2048 -nodes -keyout server.key -out server.crt -subj /CN=pay -addext subjectAltName=DNS:pay.example.com"
+        processes.run("openssl", *own.split(), "-days", str(days))
+        Path("44/tls/server.pem").write_text(Path("server.crt").read_text() + Path("server.key").read_text())
+        return x509.load_pem_x509_certificate(Path("server.crt").read_bytes()).not_valid_after_utc.timestamp()
+
+    def reported_expiry():
+        gauges = [line for line in metrics.request_ok("GET /metrics").splitlines() if line.startswith("mpss_tls_certificate_expiry_timestamp_seconds{")]
+        return [float(line.split()[-1]) for line in gauges if 'of="server"' in line]
+
     run(f"init 44 --province 44 --port {port} --hosts {','.join(hosts)}")
-    own = "req -x509 -newkey rsa:2048 -nodes -keyout server.key -out server.crt -subj /CN=pay -addext subjectAltName=DNS:pay.example.com"
-    processes.run("openssl", *own.split())
-    Path("44/tls/server.pem").write_text(Path("server.crt").read_text() + Path("server.key").read_text())
+    expiry = install_server_certificate(30)
     listeners = [ListenerClient(f"https://{host}:{port + 5}", "44", CA) for host in hosts]
     for node, host in zip(nodes, hosts):
         config = Path(node.config)
@@ -61,7 +72,7 @@ def test_documented_commands_set_up_users_and_authentication(request, mpss):
     public.name = "pay.example.com"
     opening = public.request("POST /v1/accounts", channel, {"msisdn": "18922000001", "kind": "virtual", "payment_password": "739164"})
     expect("the channel's first request", code_of(opening), (422, "sms_code_needed"))
-    metrics.request_ok("GET /metrics")
+    until("the expiry of server.pem is a metric", TIMEOUT, lambda: reported_expiry() == [expiry])
     run("status " + " ".join(f"--url {listener.url}" for listener in listeners), {"MPSS_TOKEN": monitor})
     expect("the lists", ["prometheus" in run("token list", an)[0], "wei" in run("user list", an)[0]], [True, True])
     expect("one node", "second_node_needed" in run(f"user recover an --config {nodes[0].config}", code=1)[1], True)
@@ -79,3 +90,10 @@ def test_documented_commands_set_up_users_and_authentication(request, mpss):
         run(f"login {listeners[2].url} --province 44 --name {name}", {"MPSS_CERTIFICATE": "card.pem"}, f"{password}\n\n", code)
     auditor = enrol("shen", *approved("user add shen --role auditor", recovered))["MPSS_TOKEN"]
     expect("node starts in the audit log", any('"action":"node.start"' in line for line in listeners[0].request_ok("GET /v1/audit", auditor)["lines"]), True)
+
+    show = f"ca show --node {listeners[0].url} --config {nodes[0].config}"
+    expect("ca show lists server.pem", "pay, issued by" in run(show)[0], True)
+    expiry = install_server_certificate(3)
+    nodes[0].reload("a certificate in tls.dir expires soon")
+    expect("the expiry of the new server.pem", reported_expiry(), [expiry])
+    expect("ca show names it", "pay is valid only until" in "".join(run(show, code=1)), True)
