@@ -5,11 +5,13 @@
 
 use mpss_domain::{JournalRecord, ProvinceId, State};
 
+pub use crate::backup::files::fuzz_log as backup_log;
 use crate::backup::manifest::Manifest;
 pub use crate::codec::{CodecError, decode_batch as batch};
 use crate::journal::frame::Extent;
 pub use crate::log::recovery::fuzz_segment as segment;
 pub use crate::network::wire::{fuzz_request as request, fuzz_response as response};
+pub use crate::snapshot::file::fuzz_chunks as snapshot_chunks;
 pub use crate::snapshot::head::fuzz_head as snapshot_head;
 use crate::stored::{Identity, KnownIncarnations, SegmentStart, VoteRow};
 use crate::{codec, framed_file};

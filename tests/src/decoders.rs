@@ -75,6 +75,8 @@ pub const ALL: &[Decoder] = &[
     Decoder::new("sms_command", mpss_core::sms::is_command),
     Decoder::new("snapshot_head", mpss_cluster::fuzz::snapshot_head),
     Decoder::new("snapshot_state", mpss_cluster::fuzz::snapshot_state).with_rounds(200).with_seeds(files::state_seeds),
+    Decoder::new("snapshot_chunks", mpss_cluster::fuzz::snapshot_chunks).with_rounds(500),
+    Decoder::new("backup_log", mpss_cluster::fuzz::backup_log),
     Decoder::new("metadata", mpss_cluster::fuzz::metadata).with_seeds(files::metadata_seeds),
     Decoder::new("journal", files::journal).with_seeds(files::journal_seeds),
     Decoder::new("replica_frame", replica_frame).with_rounds(200).with_seeds(replica_frame_seeds),
@@ -91,9 +93,11 @@ pub const ALL: &[Decoder] = &[
     Decoder::new("close_certificate", signed::close_certificate).with_rounds(100).with_seeds(signed::close_seeds),
     Decoder::new("audit_export", signed::audit_export).with_rounds(100).with_seeds(signed::audit_seeds),
     Decoder::new("partner_response", mpss_gateways::fuzz::is_response).with_rounds(500),
+    Decoder::new("oidc", mpss_gateways::oidc::fuzz_response).with_rounds(100),
     Decoder::new("province_response", mpss_core::fuzz::is_response).with_rounds(500),
     Decoder::new("api_request", node::api_request).with_rounds(100).with_seeds(request_seeds::of_api),
     Decoder::new("portal_request", node::portal_request).with_rounds(50).with_seeds(request_seeds::of_portal),
+    Decoder::new("voice_call", node::voice_call).with_rounds(50),
     Decoder::new("peer_request", node::peer_request).with_rounds(100),
 ];
 

@@ -14,6 +14,7 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::{Buf, Bytes};
+use futures::FutureExt;
 use mpss_runtime::{Disk, DiskFile};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -176,9 +177,11 @@ impl LogReader {
             let is_candidate = epoch.is_none_or(|epoch| epoch == self.expected.first);
             if is_candidate && let Some((record, bytes)) = record::take(&self.buffer) {
                 self.buffer.advance(bytes);
-                self.seen.next = record.header.index + 1;
+                self.seen.next = record.header.index.saturating_add(1);
                 self.seen.bytes = self.read_bytes - self.buffer.len() as u64;
-                if (self.intact.next + 1, self.intact.bytes + bytes as u64) == (self.seen.next, self.seen.bytes) {
+                if (self.intact.next.saturating_add(1), self.intact.bytes + bytes as u64)
+                    == (self.seen.next, self.seen.bytes)
+                {
                     self.intact = self.seen;
                 }
                 return Some(record);
@@ -207,4 +210,19 @@ impl LogReader {
             format!("{} is damaged or missing: entry {next} cannot be read at byte {bytes}", self.expected.name())
         })
     }
+}
+
+/// Returns `true` if `bytes` are an intact log file that starts at entry 1, whatever the checksum of its first record.
+/// For fuzzing: no input may cause a panic.
+#[must_use]
+pub fn fuzz_log(bytes: &[u8]) -> bool {
+    let mut buffer = bytes.to_vec();
+    if let Some(first) = record::claimed_bytes(bytes).and_then(|length| bytes.get(..length)) {
+        buffer[4..8].copy_from_slice(&record::checksum(first).to_le_bytes());
+    }
+    let (seen, file_bytes, buffer) = (LogFile::empty(1), bytes.len() as u64, Bytes::from(buffer));
+    let mut reader =
+        LogReader { file: None, expected: seen, seen, intact: seen, file_bytes, read_bytes: file_bytes, buffer };
+    while reader.next().now_or_never().flatten().is_some() {}
+    reader.intact.bytes == file_bytes
 }

@@ -9,7 +9,7 @@
 
 mod blobs;
 mod error;
-mod files;
+pub(crate) mod files;
 pub(crate) mod inspection;
 mod journal_sum;
 pub(crate) mod manifest;

@@ -102,7 +102,7 @@ pub(crate) fn put(buffer: &mut Vec<u8>, header: &Header, payload: &[u8]) {
     buffer[start + 4..start + 8].copy_from_slice(&checksum.to_le_bytes());
 }
 
-fn checksum(record: &[u8]) -> u32 {
+pub(crate) fn checksum(record: &[u8]) -> u32 {
     crc32c::crc32c_append(crc32c::crc32c(&record[..4]), &record[8..])
 }
 

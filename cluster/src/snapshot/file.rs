@@ -271,11 +271,15 @@ struct ChunkReader {
 
 impl ChunkReader {
     fn new(source: Source, head: &SnapshotHead, cipher: &DiskCipher) -> Self {
+        Self { last_entry: head.journal_end().entry, ..Self::with_length(source, head.content_bytes, cipher) }
+    }
+
+    fn with_length(source: Source, content_bytes: u64, cipher: &DiskCipher) -> Self {
         Self {
             source,
             cipher: cipher.clone(),
-            last_entry: head.journal_end().entry,
-            content_bytes: head.content_bytes,
+            last_entry: 0,
+            content_bytes,
             offset: HEAD_BYTES,
             number: 0,
             read_bytes: 0,
@@ -338,6 +342,18 @@ impl Read for ChunkReader {
         self.at += copied;
         Ok(copied)
     }
+}
+
+/// Returns `true` if `bytes` are a content length (`u64`) and the chunks of that content. For fuzzing: no input may
+/// cause a panic.
+#[must_use]
+pub fn fuzz_chunks(bytes: &[u8]) -> bool {
+    let Some((length, rest)) = bytes.split_first_chunk::<8>() else { return false };
+    let content_bytes = u64::from_le_bytes(*length);
+    let source = Source::Copy(Bytes::copy_from_slice(rest));
+    let mut chunks = ChunkReader { offset: 0, ..ChunkReader::with_length(source, content_bytes, &NO_CIPHER) };
+    let is_complete = file_bytes(content_bytes) == HEAD_BYTES + rest.len() as u64;
+    io::copy(&mut chunks, &mut io::sink()).is_ok() && is_complete
 }
 
 /// Verifies all checksums of the content without decoding the state.

@@ -135,15 +135,7 @@ impl IsagSms {
         });
         let request = self.client.post(&options.url).header(CONTENT_TYPE, "text/xml; charset=utf-8");
         let (status, bytes) = super::exchange_any_status(request.header("soapaction", "\"\"").body(message)).await?;
-        // A non-SOAP response comes from an intermediary; the ISAG may still have received the request.
-        let body = Envelope::read(&bytes).map_err(|_| ExchangeError::Unknown)?.body;
-        if body.name == "Fault" {
-            return Ok(fault(&body));
-        }
-        if !status.is_success() || body.name != format!("{operation}Response") {
-            return Err(ExchangeError::Unknown);
-        }
-        Ok(SoapResponse::Success(body))
+        SoapResponse::read(operation, status.is_success(), &bytes)
     }
 
     async fn send(&self, text: WholeSms) -> Result<SubmitResult, ExchangeError> {
@@ -158,14 +150,39 @@ impl IsagSms {
                 reference.leaf("correlator", &text.name);
             });
         });
-        match response.await? {
-            SoapResponse::Success(body) => {
+        let response = response.await?;
+        response.into_submit_result(text.name)
+    }
+
+    async fn status(&self, request: &str) -> Result<ReceiptStatus, ExchangeError> {
+        let response = self.call("getSmsDeliveryStatus", None, |xml| xml.leaf("sms:requestIdentifier", request));
+        response.await?.into_receipt_status()
+    }
+}
+
+impl SoapResponse {
+    /// Parses the response to `operation`. `is_success` refers to the HTTP status.
+    fn read(operation: &str, is_success: bool, bytes: &[u8]) -> Result<Self, ExchangeError> {
+        // A non-SOAP response comes from an intermediary; the ISAG may still have received the request.
+        let body = Envelope::read(bytes).map_err(|_| ExchangeError::Unknown)?.body;
+        if body.name == "Fault" {
+            return Ok(fault(&body));
+        }
+        if !is_success || body.name != format!("{operation}Response") {
+            return Err(ExchangeError::Unknown);
+        }
+        Ok(Self::Success(body))
+    }
+
+    fn into_submit_result(self, correlator: String) -> Result<SubmitResult, ExchangeError> {
+        match self {
+            Self::Success(body) => {
                 let request = body.child("result").and_then(Element::trimmed_text);
                 // Without a request identifier, the SMS can be matched only by its correlator.
-                Ok(SubmitResult::Accepted(request.map_or(text.name, str::to_owned)))
+                Ok(SubmitResult::Accepted(request.map_or(correlator, str::to_owned)))
             }
-            SoapResponse::Fault { code, .. } if code == DUPLICATE_CORRELATOR => Ok(SubmitResult::Accepted(text.name)),
-            SoapResponse::Fault { code, variables, text } => {
+            Self::Fault { code, .. } if code == DUPLICATE_CORRELATOR => Ok(SubmitResult::Accepted(correlator)),
+            Self::Fault { code, variables, text } => {
                 let variable = variables.first().map_or("", String::as_str);
                 match fault_scope(&code, variable) {
                     FaultScope::Message => {
@@ -181,23 +198,26 @@ impl IsagSms {
         }
     }
 
-    async fn status(&self, request: &str) -> Result<ReceiptStatus, ExchangeError> {
-        let response = self.call("getSmsDeliveryStatus", None, |xml| xml.leaf("sms:requestIdentifier", request));
-        match response.await? {
-            SoapResponse::Success(body) => {
+    fn into_receipt_status(self) -> Result<ReceiptStatus, ExchangeError> {
+        match self {
+            Self::Success(body) => {
                 let element = body.child("result").and_then(|result| result.child("deliveryStatus"));
                 let status = element.and_then(Element::trimmed_text).and_then(DeliveryStatus::from_name);
                 Ok(status.map_or(ReceiptStatus::Unknown, DeliveryStatus::receipt_status))
             }
             // The ISAG does not know the message, or no longer does.
-            SoapResponse::Fault { code, .. }
-                if matches!(code.as_str(), "SVC0002" | "SVC0003" | "SVC0004" | "POL0010") =>
-            {
+            Self::Fault { code, .. } if matches!(code.as_str(), "SVC0002" | "SVC0003" | "SVC0004" | "POL0010") => {
                 Ok(ReceiptStatus::Unknown)
             }
-            SoapResponse::Fault { .. } => Err(ExchangeError::Unknown),
+            Self::Fault { .. } => Err(ExchangeError::Unknown),
         }
     }
+}
+
+/// Returns `true` if `bytes` are a conclusive response to either operation. For fuzzing.
+pub(crate) fn fuzz_response(bytes: &[u8]) -> bool {
+    SoapResponse::read("sendSms", true, bytes).and_then(|response| response.into_submit_result(String::new())).is_ok()
+        | SoapResponse::read("getSmsDeliveryStatus", true, bytes).and_then(SoapResponse::into_receipt_status).is_ok()
 }
 
 /// Scope of a fault: this message, or every message.

@@ -11,8 +11,8 @@ use mpss_secrets::staff_keys::digest;
 use reqwest::{Client, RequestBuilder, Url};
 use serde::Deserialize;
 
-use crate::read_json;
 use crate::tls::ClientTls;
+use crate::{parse_json, read_json};
 
 const TIMEOUT: Duration = Duration::from_secs(4);
 const ALGORITHMS: [Algorithm; 4] = [Algorithm::RS256, Algorithm::PS256, Algorithm::ES256, Algorithm::EdDSA];
@@ -66,6 +66,19 @@ struct KeySet {
 }
 
 impl KeySet {
+    /// Verifies an ID token of `issuer` for `client_id`.
+    fn verify_id_token(self, token: &str, issuer: &str, client_id: &str) -> Result<Claims, OidcError> {
+        let header = jsonwebtoken::decode_header(token)?;
+        if !ALGORITHMS.contains(&header.alg) {
+            return Err(format!("{:?} is not accepted for ID tokens", header.alg).into());
+        }
+        let mut rules = Validation::new(header.alg);
+        rules.set_required_spec_claims(&["iss", "aud", "exp", "sub"]);
+        rules.set_issuer(&[issuer]);
+        rules.set_audience(&[client_id]);
+        self.verify(token, header.kid.as_deref(), &rules)
+    }
+
     /// Verifies `token` with the signing keys named `id`, or with all signing keys if it names none.
     fn verify(self, token: &str, id: Option<&str>, rules: &Validation) -> Result<Claims, OidcError> {
         let keys = self.keys.into_iter().filter_map(|key| serde_json::from_value::<Jwk>(key).ok());
@@ -134,16 +147,8 @@ impl<'a> Provider<'a> {
         ];
         let request = authenticate(self.http.post(&self.document.token_endpoint), client_id, client_secret);
         let Tokens { id_token } = read_json(request.form(&form)).await?;
-        let header = jsonwebtoken::decode_header(&id_token)?;
-        if !ALGORITHMS.contains(&header.alg) {
-            return Err(format!("{:?} is not accepted for ID tokens", header.alg).into());
-        }
         let keys: KeySet = read_json(self.http.get(&self.document.jwks_uri)).await?;
-        let mut rules = Validation::new(header.alg);
-        rules.set_required_spec_claims(&["iss", "aud", "exp", "sub"]);
-        rules.set_issuer(&[issuer]);
-        rules.set_audience(&[client_id]);
-        let claims = keys.verify(&id_token, header.kid.as_deref(), &rules)?;
+        let claims = keys.verify_id_token(&id_token, issuer, client_id)?;
         if claims.nonce != attempt.nonce || claims.azp.is_some_and(|party| party != *client_id) {
             return Err("the token belongs to another sign-in".into());
         }
@@ -155,6 +160,17 @@ impl<'a> Provider<'a> {
 fn authenticate(request: RequestBuilder, id: &str, secret: &str) -> RequestBuilder {
     let [id, secret] = [id, secret].map(|text| form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>());
     request.basic_auth(id, Some(secret))
+}
+
+/// Returns `true` if `bytes` are a discovery document, claims, or one object with both a valid `id_token` and its
+/// `keys`. For fuzzing: no input may cause a panic.
+#[must_use]
+pub fn fuzz_response(bytes: &[u8]) -> bool {
+    if let (Ok(tokens), Ok(keys)) = (parse_json::<Tokens>(bytes), parse_json::<KeySet>(bytes)) {
+        return keys.verify_id_token(&tokens.id_token, "https://id.example", "mpss").is_ok();
+    }
+    parse_json::<Discovery>(bytes).is_ok_and(|document| Url::parse(&document.authorization_endpoint).is_ok())
+        | parse_json::<Claims>(bytes).is_ok()
 }
 
 #[cfg(test)]

@@ -53,7 +53,7 @@ struct SendRequest {
 }
 
 #[derive(Deserialize)]
-struct SendResponse {
+pub(crate) struct SendResponse {
     accepted: Vec<String>,
 }
 

@@ -15,16 +15,16 @@ use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::http::{self, HeaderMap, HeaderName, HeaderValue, Uri};
 use mpss_api::{HttpOptions, Listener, development};
-use mpss_api_types::Request;
+use mpss_api_types::{Request, encoded};
 use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_domain::sps::keys::SpKeyAlgorithm;
-use mpss_domain::{Money, Scope};
+use mpss_domain::{LogTime, Money, Scope};
 use mpss_routing::http::{NoReply, NodeLink};
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::BoxFuture;
 use mpss_secrets::message_signature::{CONTENT_DIGEST, Message, SignKey, Signature, Signer, content_digest};
 use mpss_test_province::{TEST_PASSWORD, TestNode, local, purchase};
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::runtime::Runtime;
 use tower::ServiceExt;
 
@@ -52,6 +52,28 @@ pub(super) fn peer_request(bytes: &[u8]) -> bool {
     with_node(async |node| {
         let Some(call) = node.parse(bytes, "application/json") else { return false };
         is_accepted(send(&node.peer, call, None).await)
+    })
+}
+
+/// Makes a call in which each line holds the form fields of one step after the first. A step without a `state` gets the
+/// signed one of the previous response.
+pub(super) fn voice_call(bytes: &[u8]) -> bool {
+    with_node(async |node| {
+        let started_at = encoded(&LogTime(node.province.context.env.clock.real_ms()).to_string());
+        let text = String::from_utf8_lossy(bytes).replace("$password", TEST_PASSWORD);
+        let (caller, mut state) = (local(1), String::new());
+        for (step, fields) in (1_u32..).zip(std::iter::once("digits=").chain(text.lines())) {
+            let signed = if fields.contains("state=") { String::new() } else { format!("state={state}&") };
+            let form = format!("caller={caller}&started_at={started_at}&step={step}&{signed}{fields}");
+            let request = format!("POST /v1/ivr/calls/$key/steps\ncontent-type: {FORM}\n\n{form}");
+            let Some(reply) = node.call_api(request.as_bytes()).await.filter(|reply| reply.status == 200) else {
+                return false;
+            };
+            let body: Value = serde_json::from_slice(&reply.body).expect("a step is JSON");
+            let Some(next) = body["state"].as_str() else { break };
+            next.clone_into(&mut state);
+        }
+        true
     })
 }
 
@@ -120,6 +142,7 @@ impl Node {
             settings.portal.address_requests_per_second = 0;
             settings.rails.ismp_inbound_key = hex::encode(KEY);
             settings.outbox.sms_inbound_key = hex::encode(KEY);
+            settings.ivr.state_key = hex::encode(KEY);
             settings.ivr_gateways.insert("voice".into(), mpss_config::IvrGatewaySettings { key: hex::encode(KEY) });
         }))
         .await;
@@ -130,6 +153,8 @@ impl Node {
         let (sp, order) = province.context.replica.read(|state| {
             (state.product(product).expect("a product").terms().sp, state.orders().next().expect("an order").id)
         });
+
+        Box::pin(mpss_core::staff::built_in::add_sp_user(&province.context, sp)).await.expect("a user of the SP");
 
         let mut context = province.context.clone();
         context.nodes = Arc::new(NoNetwork);
@@ -179,8 +204,12 @@ impl Node {
     }
 
     async fn call_api(&self, bytes: &[u8]) -> Option<PeerReply> {
-        // The replica would connect to the address of a new member.
-        let mut call = self.parse(bytes, "application/json").filter(|call| !call.path.contains("/cluster/members"))?;
+        let mut call = self.parse(bytes, "application/json")?;
+        if call.path.contains("/cluster/members") {
+            // The change must stay unapproved, or the replica would connect to the address of a new member.
+            call.headers.retain(|(name, _)| !name.eq_ignore_ascii_case("authorization"));
+            call.headers.push(("idempotency-key".to_owned(), format!("key-{}", self.inputs)));
+        }
         // Refills the rate limits, on virtual time.
         tokio::time::sleep(Duration::from_millis(10)).await;
         let mut caller = None;

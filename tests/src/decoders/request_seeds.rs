@@ -57,9 +57,14 @@ pub(super) fn of_portal() -> Vec<Seed> {
         let mut is_new = |method: &'static str, target: &str| {
             seen.insert((method, target.split('?').next().unwrap_or_default().replace(char::is_numeric, "")))
         };
-        for (user, start) in
-            [("subscriber", "/"), ("", "/open"), ("cai", "/finance"), ("hua", "/review"), ("wei", "/operator")]
-        {
+        for (user, start) in [
+            ("subscriber", "/"),
+            ("", "/open"),
+            ("cai", "/finance"),
+            ("hua", "/review"),
+            ("wei", "/operator"),
+            ("zhu", "/sp"),
+        ] {
             let mut pending = vec![start.to_owned()];
             while let Some(target) = pending.pop() {
                 let request = format!("GET {target}\nuser: {user}");
