@@ -23,6 +23,8 @@ pub struct ChangeAccount {
     pub password_check: PasswordCheck,
     /// Verifier of the new password; `None` keeps the current one.
     pub verifier: Option<PasswordVerifier>,
+    /// Whether the new password is the end of the owner's number. Only a caller with the current password may learn it.
+    pub is_from_number: bool,
     /// New per-payment limit, in fen; `None` keeps the current one.
     pub per_payment_limit: Option<Money>,
     /// New daily limit, in fen; `None` keeps the current one.
@@ -32,13 +34,23 @@ pub struct ChangeAccount {
 /// Changes an active account. A frozen account may be compromised, so it cannot be changed.
 ///
 /// # Errors
-/// Checks in this order: account, password, status, limits.
+/// Checks in this order: account, password, new password, status, limits.
 pub(crate) fn change_account(
     state: &mut State,
-    &ChangeAccount { account: id, password_check, ref verifier, per_payment_limit: per_payment, daily_limit: daily }: &ChangeAccount,
+    &ChangeAccount {
+        account: id,
+        password_check,
+        ref verifier,
+        is_from_number,
+        per_payment_limit: per_payment,
+        daily_limit: daily,
+    }: &ChangeAccount,
 ) -> Result<Outcome, Refusal> {
     let verifier = verifier.as_ref();
     let msisdn = password_check::owner_of(state, id, password_check)?;
+    if is_from_number {
+        return Err(Refusal::PasswordFromNumber);
+    }
     let account = state.account(id).expect("the account was looked up above");
     account.check_active()?;
     let kind = account.kind;

@@ -609,6 +609,10 @@ refusals! {
     /// No active channel with this name handles cash.
     AgentUnknown = 11372 "agent_unknown" never "代理点不存在"
         "There is no such cash agent. Name an active channel that has a daily cash limit.";
+
+    /// The new password is the last six digits of the subscriber's number.
+    PasswordFromNumber = 11400 "password_from_number" never "新密码不能是手机号码后六位"
+        "The new password is the end of the phone number. Choose another.";
 }
 
 impl Refusal {

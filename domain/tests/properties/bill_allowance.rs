@@ -216,6 +216,7 @@ impl Fixture {
                     account: self.accounts[payer],
                     password_check: PasswordCheck { verifier_version: self.passwords[payer], ..RIGHT },
                     verifier: Some(verifier()),
+                    is_from_number: false,
                     per_payment_limit: None,
                     daily_limit: None,
                 }));

@@ -193,6 +193,7 @@ impl Federation {
             account,
             password_check,
             verifier: Some(verifier()),
+            is_from_number: false,
             per_payment_limit: None,
             daily_limit: None,
         }));

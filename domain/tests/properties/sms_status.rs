@@ -81,6 +81,7 @@ fn run_moves(world: &mut World, step: &Move) {
                 account,
                 password_check: crate::properties::world::RIGHT,
                 verifier: None,
+                is_from_number: false,
                 per_payment_limit: Some(mpss_domain::Money::yuan(5)),
                 daily_limit: None,
             });

@@ -80,7 +80,8 @@ impl Runner {
             "change" => Command::ChangeAccount(command::ChangeAccount {
                 account,
                 password_check,
-                verifier: (step.get("new_password") == Some("yes")).then(verifier),
+                verifier: matches!(step.get("new_password"), Some("yes" | "number")).then(verifier),
+                is_from_number: step.get("new_password") == Some("number"),
                 per_payment_limit: step.maybe_money("per_payment")?,
                 daily_limit: step.maybe_money("daily")?,
             }),

@@ -45,22 +45,27 @@ impl PaymentPassword {
         std::str::from_utf8(self.0.as_slice()).expect("checked to be digits")
     }
 
-    /// Returns `true` for easily guessed passwords: one repeated digit, runs, repeated pairs and triples, the end of
-    /// the subscriber's own number, and a few well-known ones. Checked only when a password is set.
+    /// Returns `true` for a [common](Self::is_common) password and for the end of the subscriber's own number. Checked
+    /// only when a password is set.
     #[must_use]
     pub fn is_trivial(&self, msisdn: Msisdn) -> bool {
+        let number = Zeroizing::new(format!("{:06}", msisdn.number() % 1_000_000));
+        self.is_common() || number.as_str() == self.reveal()
+    }
+
+    /// Returns `true` for one repeated digit, runs, repeated pairs and triples, and a few well-known passwords.
+    #[must_use]
+    pub fn is_common(&self) -> bool {
         const WELL_KNOWN: [&[u8; 6]; 8] =
             [b"112233", b"332211", b"147258", b"258369", b"159357", b"789456", b"201314", b"131452"];
         let digits = &*self.0;
         let steps_by = |step: u8| digits.windows(2).all(|pair| (pair[0] - b'0' + step) % 10 == pair[1] - b'0');
         let repeats_after = |period: usize| (period..6).all(|at| digits[at] == digits[at - period]);
-        let number = Zeroizing::new(format!("{:06}", msisdn.number() % 1_000_000));
         steps_by(0)
             || steps_by(1)
             || steps_by(9)
             || repeats_after(2)
             || repeats_after(3)
-            || number.as_bytes() == digits.as_slice()
             || WELL_KNOWN.contains(&digits)
     }
 }

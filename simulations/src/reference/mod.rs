@@ -281,9 +281,13 @@ impl Reference {
             Command::CheckPassword(request) => self.sign_in(request.msisdn, request.password_check),
             Command::OpenAccount(_) => self.open_account(command),
             Command::ChangeAccount(command::ChangeAccount {
+                account, password_check, is_from_number: true, ..
+            }) => self.owner(*account, *password_check).and(Err(Refusal::PasswordFromNumber)),
+            Command::ChangeAccount(command::ChangeAccount {
                 account,
                 password_check,
                 verifier,
+                is_from_number: false,
                 per_payment_limit,
                 daily_limit,
             }) => self.change_account(*account, *password_check, verifier.as_ref(), *per_payment_limit, *daily_limit),

@@ -78,6 +78,7 @@ impl Walk {
                     account,
                     password_check: check_result,
                     verifier,
+                    is_from_number: false,
                     per_payment_limit,
                     daily_limit,
                 })

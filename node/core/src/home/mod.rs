@@ -202,14 +202,15 @@ impl Home {
     /// [`RequestError`] if the request is refused or cannot be committed.
     pub async fn change_account(&self, request: CallerRequest, params: ChangeAccount) -> Result<Reply, RequestError> {
         let ChangeAccount { account, password, new_password, per_payment_limit, daily_limit } = params;
-        let verifier = match new_password {
-            None => None,
+        let (verifier, is_from_number) = match new_password {
+            None => (None, false),
             Some(new) => {
-                let msisdn = self.owner_of(account).await?;
-                if new.is_trivial(msisdn) {
+                if new.is_common() {
                     return Err(RequestError::weak_password("new_payment_password"));
                 }
-                Some(self.context.password_verifier.verifier(msisdn, &new, &*self.context.env.random))
+                let msisdn = self.owner_of(account).await?;
+                let verifier = self.context.password_verifier.verifier(msisdn, &new, &*self.context.env.random);
+                (Some(verifier), new.is_trivial(msisdn))
             }
         };
         let build = |check| {
@@ -217,6 +218,7 @@ impl Home {
                 account,
                 password_check: check,
                 verifier: verifier.clone(),
+                is_from_number,
                 per_payment_limit,
                 daily_limit,
             })

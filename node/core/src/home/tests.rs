@@ -64,6 +64,7 @@ async fn password_changed_during_verification_is_verified_again() {
                 account,
                 password_check: check,
                 verifier: Some(verifier),
+                is_from_number: false,
                 per_payment_limit: None,
                 daily_limit: None,
             });
@@ -98,7 +99,11 @@ async fn weak_password_is_refused_only_when_set() {
         daily_limit: None,
     };
     // 189 0000 0001 ends in 000001.
-    let weak = node.home.change_account(node.request(), params).await;
+    assert_eq!(refused(node.home.change_account(node.request(), params.clone()).await), Refusal::PasswordFromNumber);
+    let stranger = ChangeAccount { password: password("591837"), ..params.clone() };
+    assert_eq!(refused(node.home.change_account(node.request(), stranger).await), Refusal::WrongPassword);
+    let common = ChangeAccount { new_password: Some(password("123456")), ..params };
+    let weak = node.home.change_account(node.request(), common).await;
     assert_eq!(weak.unwrap_err(), RequestError::weak_password("new_payment_password"));
     let guess = node.home.freeze(node.request(), account, password("123456"), None).await;
     assert_eq!(refused(guess), Refusal::WrongPassword, "as a guess it is counted like any other");

@@ -27,6 +27,7 @@ pub(super) fn concurrent_payments_respect_limit(fixture: &mut Fixture) -> Check 
         account: fixture.account,
         password_check: mpss_domain::PasswordCheck { verifier_version: 1, matches: true },
         verifier: None,
+        is_from_number: false,
         per_payment_limit: Some(Money::yuan(100)),
         daily_limit: Some(Money::yuan(150)),
     }));
