@@ -111,9 +111,11 @@ pub(crate) fn check_payer(
             None
         }
         Authorization::Bill(customer, password_check) => {
-            row.check_active()?;
-            allowance::check_bill_limits(state, owner, row.kind, amount)?;
-            row.check_funds(amount, is_local)?;
+            // Without the password, the refusal must not reveal the account's status or balance.
+            row.check_active()
+                .and_then(|()| allowance::check_bill_limits(state, owner, row.kind, amount))
+                .and_then(|()| row.check_funds(amount, is_local))
+                .map_err(|refusal| if password_check.is_some() { refusal } else { Refusal::PasswordNeeded })?;
             Some(BillPayer {
                 customer,
                 verifier_version: password_check.map(|password_check| password_check.verifier_version),

@@ -27,7 +27,7 @@
 //! refusals as any other.
 //!
 //! 7. the password: [`Refusal::PasswordLocked`], [`Refusal::PasswordChanged`], [`Refusal::WrongPassword`]; for a bill
-//!    without a password: [`Refusal::PasswordLocked`], [`Refusal::PasswordNeeded`]
+//!    without a password: [`Refusal::PasswordLocked`], [`Refusal::PasswordNeeded`], which also replaces steps 9 to 11
 //! 8. the account: [`Refusal::AccountNotFound`], [`Refusal::AccountKindUnsupported`]
 //! 9. the account's status: [`Refusal::AccountPending`], [`Refusal::AccountFrozen`], [`Refusal::AccountClosed`]
 //! 10. the account's limits, or for a bill the bill limits: [`Refusal::PerPaymentLimitExceeded`], then

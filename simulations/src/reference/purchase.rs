@@ -214,14 +214,16 @@ impl Reference {
             Authorization::Bill(customer, None) => self.check_no_password(msisdn, customer, (amount, limit))?,
         }
         let wallet = &self.wallets[&id];
-        check_in_use(wallet)?;
+        let has_password = !matches!(by, Authorization::Bill(_, None));
+        let disclosed = |refusal| if has_password { refusal } else { Refusal::PasswordNeeded };
+        check_in_use(wallet).map_err(disclosed)?;
         if matches!(by, Authorization::Bill(..)) {
-            self.check_bill_limits(msisdn, kind, amount)?;
+            self.check_bill_limits(msisdn, kind, amount).map_err(disclosed)?;
         } else {
             self.check_limits(id, amount)?;
         }
         if amount > wallet.balance() {
-            return Err(Refusal::InsufficientFunds);
+            return Err(disclosed(Refusal::InsufficientFunds));
         }
         Ok((id, Self::of_bill(kind, by)))
     }

@@ -40,6 +40,13 @@ impl OrderSnapshot {
         let account_kind = match order.account {
             AccountSelector::Kind(kind) => Some(kind),
             // The kind of another province's account is unknown here.
+            AccountSelector::Id(_) if order.home != state.province() => None,
+            // Any caller can name any account in an order that needs confirmation.
+            AccountSelector::Id(_)
+                if order.timeline.iter().any(|entry| entry.event == OrderEvent::ConfirmationRequested) =>
+            {
+                None
+            }
             AccountSelector::Id(id) => state.account(id).map(|account| account.kind),
         };
         let terms = state.terms_of(order).cloned();

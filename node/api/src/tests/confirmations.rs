@@ -165,3 +165,12 @@ async fn agent_sets_a_first_password_only_with_the_code_sent_to_the_number() {
     body["sms_code"] = json!(code);
     api.post_as("dev-agent", "/v1/accounts", "second", body).await.is(201);
 }
+
+#[tokio::test(start_paused = true)]
+async fn unconfirmed_order_does_not_describe_the_account_that_it_names() {
+    let api = TestApi::open().await;
+    let mut body = without_password(2, &api.product(Scope::Local).await);
+    body.as_object_mut().unwrap().remove("account_kind");
+    body["account_id"] = json!(api.account(1, 10).await);
+    assert!(api.post("/v1/orders", "order", body).await.is(201).json()["account_kind"].is_null());
+}
