@@ -248,9 +248,9 @@ refusals! {
     CardUnusable = 10004 "card_unusable" never "银行卡不可用" "The card cannot be used.";
     /// The phone line is not in service.
     LineNotInService = 10005 "line_not_in_service" never "号码未在服务状态" "The phone line is not in service.";
-    /// No binding is awaiting confirmation for this number.
-    BindingNotFound = 10006 "binding_not_found" missing "没有待确认的银行卡绑定"
-        "No card is waiting to be bound to this number.";
+    /// The binding does not exist, or has no account.
+    BindingNotFound = 10006 "binding_not_found" missing "银行卡绑定不存在或未生效"
+        "There is no such card binding, or it is not active.";
     /// The code does not match the one sent by SMS; the attempt was counted.
     WrongCode = 10007 "wrong_code" never "验证码错误" "The code does not match the one in the SMS.";
 

@@ -221,6 +221,8 @@ fn check_calls(state: &State) -> Result<(), String> {
         let timer = state.timers.get(&Timer::new(binding.until, TimerKind::BindingExpiry(*id))).is_some();
         let waits = binding.status == BindingStatus::Waiting;
         ensure(timer == waits, || format!("{id} is {:?} and its timer is set: {timer}", binding.status))?;
+        let indexed = state.rails.waiting_bindings.get(&binding.msisdn) == Some(id);
+        ensure(indexed == waits, || format!("{id} is {:?} and indexed as waiting: {indexed}", binding.status))?;
     }
     for rail in RailName::ALL {
         for account in [LedgerAccount::RailHeld(rail), LedgerAccount::RailReturning(rail)] {

@@ -46,8 +46,7 @@ impl State {
     /// Returns the subscriber's binding that awaits confirmation, if any.
     #[must_use]
     pub fn waiting_binding(&self, msisdn: Msisdn) -> Option<&Binding> {
-        let waits = |binding: &&Binding| binding.msisdn == msisdn && binding.status == BindingStatus::Waiting;
-        self.rails.bindings.iter().map(|(_, binding)| binding).find(waits)
+        self.binding(*self.rails.waiting_bindings.get(&msisdn)?)
     }
 }
 
@@ -99,6 +98,7 @@ pub(crate) fn bind_card(state: &mut State, msisdn: Msisdn, card: &Card, code: u3
     state.timers.insert(Timer::new(until, TimerKind::BindingExpiry(id)), ());
     state.entry.digest.feed(&binding);
     state.rails.bindings.insert(id, binding);
+    state.rails.waiting_bindings.insert(msisdn, id);
     send_binding_code(state, id);
     Ok(Outcome::Binding(id))
 }
@@ -140,12 +140,15 @@ pub struct ConfirmBinding {
 /// Confirms the waiting binding and opens an account funded by its card.
 ///
 /// # Errors
-/// In this order: [`Refusal::BindingNotFound`]; [`Refusal::SmsCodesLocked`]; [`Refusal::WrongCode`], which counts as a
-/// failed attempt; then the errors of opening an account.
+/// In this order: [`Refusal::SmsCodesLocked`]; [`Refusal::WrongCode`], which counts as a failed attempt, also if no
+/// binding is waiting, so that callers cannot search for one; then the errors of opening an account.
 pub(crate) fn confirm_binding(state: &mut State, command: &ConfirmBinding) -> Result<Outcome, Refusal> {
-    let binding = state.waiting_binding(command.msisdn).ok_or(Refusal::BindingNotFound)?;
-    let (id, code_matches) = (binding.id, binding.code == command.code);
     attempts::check(state, command.msisdn, Attempt::BindingCode, 1)?;
+    let Some(binding) = state.waiting_binding(command.msisdn) else {
+        attempts::count(state, command.msisdn, Attempt::BindingCode);
+        return Err(Refusal::WrongCode);
+    };
+    let (id, code_matches) = (binding.id, binding.code == command.code);
     if !code_matches {
         attempts::count(state, command.msisdn, Attempt::BindingCode);
         let row = state.rails.bindings.get_mut(&id).expect("just found");
@@ -289,6 +292,9 @@ fn close_binding(state: &mut State, id: BindingId, status: BindingStatus) {
     let effect = state.add_effect(Effect::NotifyBank { binding: id });
     let row = state.rails.bindings.get_mut(&id).expect("the caller has found the binding");
     let previous_effect = std::mem::replace(&mut row.pending_effect, effect);
+    if row.status == BindingStatus::Waiting {
+        state.rails.waiting_bindings.remove(&row.msisdn);
+    }
     row.status = status;
     let timer = Timer::new(row.until, TimerKind::BindingExpiry(id));
     let row = row.clone();

@@ -41,6 +41,7 @@ pub mod upp;
 use crate::base::ids::AccountId;
 use crate::base::ids::BindingId;
 use crate::base::ids::CallId;
+use crate::base::ids::Msisdn;
 use crate::base::ids::PaymentId;
 use crate::base::ids::RailName;
 use crate::base::table::Table;
@@ -56,6 +57,8 @@ pub(crate) struct RailRows {
     /// Serial number of the most recent call.
     pub(crate) last_serial: u64,
     pub(crate) bindings: Table<BindingId, funding::Binding, 64>,
+    /// The binding that awaits confirmation, by number.
+    pub(crate) waiting_bindings: Table<Msisdn, BindingId, 64>,
     pub(crate) binding_requests: binding_request::BindingRequests,
     pub(crate) recharges: recharge::Recharges,
     pub(crate) bank_top_ups: bank_top_up::BankTopUps,
