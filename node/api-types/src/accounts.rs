@@ -406,9 +406,10 @@ pub struct CardTopUpResponse {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "A20260101120000000-44-00002")]
     pub bank_account_id: Option<String>,
-    /// Number of the account's owner.
+    /// Number of the account's owner. Absent in the response that accepts the top-up.
+    #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "18912345678")]
-    pub msisdn: String,
+    pub msisdn: Option<String>,
     /// Amount in yuan; the card's value once that is known.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "50.00")]

@@ -7,8 +7,10 @@ use utoipa::ToSchema;
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[schema(as = SmsList)]
 pub struct SmsListResponse {
-    /// Number of SMS by delivery status, in this province.
-    pub totals: SmsTotals,
+    /// Number of SMS by delivery status, in this province. Only for staff.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = SmsTotals, required = false)]
+    pub totals: Option<SmsTotals>,
     /// The newest SMS to the requested number, oldest first, without their content.
     pub sms: Vec<SmsDelivery>,
     /// Position in the province's log at which this was read.

@@ -2,9 +2,9 @@
 
 use crate::accounting::balancing::suspense;
 use crate::accounting::events as accounting;
-use crate::accounts::AccountKind;
 use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
+use crate::accounts::{AccountKind, AccountStatus};
 use crate::base::encrypted::EncryptedPin;
 use crate::base::ids::{AccountId, Msisdn, RailName, TopUpId};
 use crate::base::money::Money;
@@ -38,6 +38,9 @@ pub struct TopUpByCard {
 
 /// Accepts a top-up and queues a hold on the card at the recharge platform.
 ///
+/// Only the owner learns the account's state. For other callers, a frozen or full account is refused after the hold,
+/// and any other unusable account is not found.
+///
 /// # Errors
 /// In this order: [`Refusal::RechargeCardUnknown`] if the encrypted PIN is malformed; account unknown, inactive or of
 /// an unsupported kind; number not homed here; [`Refusal::RechargeLocked`]; [`Refusal::RechargeCardUsed`] or
@@ -51,14 +54,17 @@ pub(crate) fn top_up_by_card(
         return Err(Refusal::RechargeCardUnknown);
     }
     let account = state.account(id).ok_or(Refusal::AccountNotFound)?;
-    account.check_active()?;
-    if account.kind != AccountKind::StoredValue {
-        return Err(Refusal::AccountKindUnsupported);
-    }
-    rails::calls::check_held_locally(state, id)?;
     let msisdn = account.msisdn;
-    home_check::check_home_is_here(state, msisdn)?;
     let by_owner = requester == Some(msisdn);
+    let disclosed = |refusal| if by_owner { refusal } else { Refusal::AccountNotFound };
+    if by_owner || !matches!(account.status, AccountStatus::Frozen { .. }) {
+        account.check_active().map_err(disclosed)?;
+    }
+    if account.kind != AccountKind::StoredValue {
+        return Err(disclosed(Refusal::AccountKindUnsupported));
+    }
+    rails::calls::check_held_locally(state, id).map_err(disclosed)?;
+    home_check::check_home_is_here(state, msisdn).map_err(disclosed)?;
     #[cfg(feature = "mutants")]
     let by_owner = by_owner || state.is_mutant(crate::base::mutant::Mutant::PinFailuresShared);
     let wrong = wrong_pins(state, msisdn, by_owner);
@@ -77,7 +83,7 @@ pub(crate) fn top_up_by_card(
     if usize::from(wrong) + checking >= usize::from(PIN_FAILURES_MAX) {
         return Err(Refusal::TooManyRecharges);
     }
-    if !movement::fits_balance_limit(state, id, Money::fen(1)) {
+    if by_owner && !movement::fits_balance_limit(state, id, Money::fen(1)) {
         return Err(Refusal::BalanceLimitExceeded);
     }
 

@@ -27,10 +27,7 @@ use crate::orders::preference_applied;
 use crate::rails::{bank_top_up, recharge};
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![
-        route!(create, AccountUse | CashTopUp).masked_for_all(),
-        route!(show, SubscriberRead).forward_by_id::<TopUpId>(),
-    ]
+    vec![route!(create, AccountUse | CashTopUp), route!(show, SubscriberRead).forward_by_id::<TopUpId>()]
 }
 
 /// Rejects fields that the top-up method does not use.
@@ -54,7 +51,7 @@ pub(crate) fn required_field<T>(field: &'static str, given: Option<T>, method: &
     given.ok_or_else(|| Problem::field(ErrorCode::MissingField, field, format!("required for a top-up {method}")))
 }
 
-/// A top-up in cash.
+/// A top-up in cash. Only the subscriber receives the new balance, by SMS.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = TopUp)]
 pub(crate) struct CashTopUpResponse {
@@ -67,9 +64,6 @@ pub(crate) struct CashTopUpResponse {
     /// Amount in yuan.
     #[schema(value_type = String, example = "100.00")]
     amount: Yuan,
-    /// The balance after the top-up, in yuan.
-    #[schema(value_type = String, example = "100.00")]
-    balance: Yuan,
     /// Position in the home province's log.
     log_index: u64,
 }
@@ -96,7 +90,7 @@ impl TopUpSnapshot {
                 status: RechargeStatus::Checking.name().to_owned(),
                 account_id: row.account.to_string(),
                 bank_account_id: None,
-                msisdn: row.msisdn.to_string(),
+                msisdn: Some(row.msisdn.to_string()),
                 amount: None,
                 balance: None,
                 refused_because: None,
@@ -123,7 +117,7 @@ impl TopUpSnapshot {
                     status: BankTopUpStatus::Pending.name().to_owned(),
                     account_id: row.account.to_string(),
                     bank_account_id: Some(row.bank.to_string()),
-                    msisdn: row.msisdn.to_string(),
+                    msisdn: Some(row.msisdn.to_string()),
                     amount: Some(row.amount.to_string()),
                     balance: None,
                     refused_because: None,
@@ -147,7 +141,8 @@ impl TopUpSnapshot {
     }
 
     fn into_initial(self, log_index: u64) -> CardTopUpResponse {
-        CardTopUpResponse { log_index, ..self.initial }
+        // Any caller can top up an account with a recharge card.
+        CardTopUpResponse { msisdn: None, log_index, ..self.initial }
     }
 
     fn into_current(self, log_index: u64) -> CardTopUpResponse {
@@ -228,14 +223,13 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
     };
     let request = call.request(key, &input);
     let reply = api.home.top_up_cash(request, account, money).await.map_err(of_path)?;
-    let Outcome::ToppedUp { top_up, account, amount, balance } = reply.outcome else {
+    let Outcome::ToppedUp { top_up, account, amount, .. } = reply.outcome else {
         return Err(unexpected(&reply));
     };
     let body = CashTopUpResponse {
         top_up_id: AsString(top_up),
         account_id: AsString(account),
         amount: Yuan(amount),
-        balance: Yuan(balance),
         log_index: reply.index,
     };
     Ok(response::changed(StatusCode::CREATED, &body, &reply))

@@ -20,7 +20,7 @@ use crate::errors::{of_path, unexpected};
 use crate::orders::validate_location;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(issue, AccountUse).forward_by_id::<AccountId>(), route!(place, CodePresent)]
+    vec![route!(issue, AccountUse).forward_by_id::<AccountId>(), route!(place, CodePresent).masked_for_all()]
 }
 
 /// Issue a one-time payment code (付款码).

@@ -78,7 +78,12 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     // Only staff see the SMS to a number's former owners.
     let own = msisdn.filter(|_| call.caller.principal().is_none());
     let since = own.map_or(LogTime(0), |msisdn| api.owned_since(&call.caller, msisdn));
-    Ok(response::found(&sms_list(&state, msisdn, since, limit)))
+    let mut list = sms_list(&state, msisdn, since, limit);
+    if call.caller.principal().is_none() {
+        // The totals would show whether an order for another number has caused an SMS.
+        list.totals = None;
+    }
+    Ok(response::found(&list))
 }
 
 fn sms_list(state: &ProvinceState, msisdn: Option<Msisdn>, since: LogTime, limit: usize) -> SmsListResponse {
@@ -100,7 +105,7 @@ fn sms_list(state: &ProvinceState, msisdn: Option<Msisdn>, since: LogTime, limit
     messages.drain(..messages.len().saturating_sub(limit));
     let totals = state.sms_totals();
     SmsListResponse {
-        totals: SmsTotals {
+        totals: Some(SmsTotals {
             waiting,
             sending: totals.of(SmsStatus::Sending),
             sent: totals.of(SmsStatus::Sent),
@@ -109,7 +114,7 @@ fn sms_list(state: &ProvinceState, msisdn: Option<Msisdn>, since: LogTime, limit
             superseded: totals.of(SmsStatus::Superseded),
             unknown: totals.of(SmsStatus::Unknown),
             unmatched_receipts: totals.unmatched,
-        },
+        }),
         sms: messages,
         log_index: state.index(),
     }

@@ -59,6 +59,7 @@ async fn payment_code_pays_once_without_number_or_password() {
     let ordered = api.present("buy", &product, &code).await.is(201);
     let order = ordered.json();
     assert_eq!((&order["amount"], &order["channel"]), (&json!("2.00"), &json!("pos")));
+    assert_eq!(order["msisdn"], local(1).masked());
     assert_eq!(api.balance(&account).await, "98.00");
     assert_eq!(api.present("buy", &product, &code).await.is(201).bytes, ordered.bytes, "the response is replayed");
     api.present("more", &product, &code).await.problem(422, "payment_code_used");

@@ -1,6 +1,8 @@
 //! Top-up by recharge card, through the public API, the call driver and a simulated platform.
 
+use mpss_core::sms::SmsCommands;
 use mpss_core::supervision::Tree;
+use mpss_domain::{Effect, EffectId};
 use mpss_gateways::recharge::RechargeRail;
 use mpss_simulators::faults::{FaultProfile, ScriptedFault};
 use mpss_simulators::recharge::{Card, CardStatus, RechargeSimulator};
@@ -63,6 +65,7 @@ async fn recharge_card_is_checked_used_and_credited_once() {
     let body = accepted.json();
     assert_eq!((&body["status"], &body["account_id"]), (&json!("checking"), &json!(alice)), "{body}");
     assert!(body.get("amount").is_none() && body.get("calls").is_none(), "{body}");
+    assert!(body.get("msisdn").is_none(), "the caller need not be the owner: {body}");
     let done = here.final_state(&accepted).await;
     assert_eq!(
         (&done["status"], &done["amount"], &done["balance"]),
@@ -180,7 +183,8 @@ async fn platform_refusal_is_reported_by_code_and_guessing_locks() {
     let path = format!("/v1/accounts/{bob}/freeze");
     here.api.post(&path, "f", json!({"payment_password": TEST_PASSWORD})).await.is(200);
     let before = here.platform.book.lock().counts();
-    here.top_up(&bob, "t-3", OTHER).await.problem(422, "account_frozen");
+    let own = TestRequest::post(format!("/v1/accounts/{bob}/top-ups"), "t-3", &by_card(OTHER)).subscriber(local(2));
+    here.api.execute(own).await.problem(422, "account_frozen");
     assert_eq!(here.platform.book.lock().counts(), before);
 }
 
@@ -232,4 +236,22 @@ async fn anonymous_wrong_pins_do_not_lock_out_the_owners_session() {
     let session = here.api.post("/v1/sessions", "session", sign_in).await.is(200).json();
     let path = format!("/v1/accounts/{alice}/top-ups");
     here.api.post_as(session["token"].as_str().unwrap(), &path, "own", by_card(PIN)).await.is(202);
+}
+
+#[tokio::test(start_paused = true)]
+async fn top_up_of_another_number_by_sms_does_not_reveal_its_account() {
+    let mut node = TestNode::start().await;
+    let vault = node.context.pins.clone().unwrap();
+    node.context.rails.recharge = Some(Arc::new(RechargeRail::new(Arc::new(RechargeSimulator::new(1)), vault)));
+    node.open(local(1), Money::ZERO).await;
+    let (commands, sender) = (SmsCommands::new(node.context.clone()), local(3));
+    for (payee, expected) in [(local(1), 0), (local(2), 0), (sender, 1)] {
+        commands.receive(node.request(), sender, &format!("CZ {payee} {PIN}")).await.unwrap();
+        let replies = node.context.replica.read(|state| {
+            let rows = state.effects_from(EffectId(0));
+            rows.filter(|row| matches!(row.effect, Effect::Sms { to, .. } if to == sender)).count()
+        });
+        assert_eq!(replies, expected, "{payee}");
+    }
+    assert_eq!(node.context.replica.read(|state| state.recharges().count()), 1);
 }

@@ -59,7 +59,7 @@ async fn account_life_cycle_from_opening_to_closing() {
     let response = api.post(&format!("/v1/accounts/{id}/top-ups"), "top-up", top_up).await.is(201);
     assert!(index(&response) > opened);
     let body = response.json();
-    assert_eq!((&body["amount"], &body["balance"]), (&json!("12.30"), &json!("12.30")));
+    assert_eq!((&body["amount"], body.get("balance")), (&json!("12.30"), None), "an agent reads no balance");
     assert!(body["top_up_id"].as_str().unwrap().starts_with('U'));
 
     let limits = json!({"payment_password": TEST_PASSWORD, "daily_limit": "300", "new_payment_password": "518274"});

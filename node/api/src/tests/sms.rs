@@ -87,6 +87,8 @@ async fn delivery_status_of_each_sms_is_listed() {
     }
     let path = format!("/v1/sms?msisdn={}", local(2));
     let listed = api.get(&path).await.is(200).json();
+    assert!(listed.get("totals").is_none(), "{listed}");
+    let listed = api.execute(TestRequest::get(&path).token("dev-service")).await.is(200).json();
     assert_eq!((&listed["totals"]["waiting"], &listed["sms"][0]["status"]), (&json!(3), &json!("waiting")));
     let find = |state: &mpss_domain::State| {
         let mut rows = state.effects_from(EffectId(0));
@@ -110,6 +112,7 @@ async fn delivery_status_of_each_sms_is_listed() {
     let row = &listed["sms"][0];
     assert_eq!((&row["status"], &row["reason"]), (&json!("failed"), &json!("UNDELIV 069")));
     assert!(row["final_at"].is_string());
+    let listed = api.execute(TestRequest::get(&path).token("dev-service")).await.is(200).json();
     assert_eq!((&listed["totals"]["failed"], &listed["totals"]["waiting"]), (&json!(1), &json!(2)));
     let totals = api.execute(TestRequest::get("/v1/sms").token("dev-service")).await.is(200).json();
     assert_eq!((totals["sms"].as_array().unwrap().len(), &totals["totals"]["failed"]), (0, &json!(1)));

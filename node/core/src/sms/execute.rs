@@ -129,13 +129,25 @@ impl SmsCommands {
     }
 
     /// Tops up the sender's or another subscriber's account with a recharge card.
-    pub(super) async fn top_up(&self, owner: Msisdn, request: CallerRequest, pin: CardPin) -> CommandResult {
+    pub(super) async fn top_up(
+        &self,
+        from: Msisdn,
+        owner: Msisdn,
+        request: CallerRequest,
+        pin: CardPin,
+    ) -> CommandResult {
         let (true, Some(cipher)) = (self.context.rails.recharge.is_some(), &self.context.pins) else {
             return Err(RequestError::refused(Refusal::RailUnavailable));
         };
-        let account = self.account(owner, Some(AccountKind::StoredValue)).await?;
-        self.home.top_up_by_card(request, cipher, account, &pin, None).await?;
-        Ok(None)
+        let result = match self.account(owner, Some(AccountKind::StoredValue)).await {
+            Ok(account) => self.home.top_up_by_card(request, cipher, account, &pin, None).await,
+            Err(error) => Err(error),
+        };
+        match result {
+            // An accepted top-up gets no reply either, so the sender cannot test numbers for accounts.
+            Err(RequestError::Refused { .. }) if owner != from => Ok(None),
+            result => result.map(|_| None),
+        }
     }
 
     /// Confirms a card binding.

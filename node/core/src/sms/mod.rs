@@ -258,7 +258,7 @@ impl SmsCommands {
                 self.home.transfer(request, from, payee, amount, password).await?;
                 Ok(None)
             }
-            SmsCommand::TopUp { payee, pin } => self.top_up(payee.unwrap_or(from), request, pin).await,
+            SmsCommand::TopUp { payee, pin } => self.top_up(from, payee.unwrap_or(from), request, pin).await,
             SmsCommand::Bind { code, password } => self.bind(from, request, code, password).await,
             SmsCommand::Confirm { code, agreed } => self.confirm(from, request, code, agreed).await,
         }

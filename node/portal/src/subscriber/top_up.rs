@@ -62,7 +62,7 @@ pub(super) async fn result(request: PageRequest) -> PageResult {
     let number = request.require_subscriber()?.to_string();
     let found = request.api().call(endpoints::top_up(request.id())).await;
     let top_up = match found {
-        Ok(top_up) if top_up.msisdn == number => top_up,
+        Ok(top_up) if top_up.msisdn.as_ref() == Some(&number) => top_up,
         Err(problem) if problem.status != 404 && problem.status != 400 => return Ok(request.error_page(&problem)),
         _ => return Ok(request.not_found()),
     };
