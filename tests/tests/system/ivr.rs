@@ -111,7 +111,7 @@ fn call_survives_leader_failure_between_steps() {
         let account = harness.open_with("44", &caller, MONEY).await;
 
         let mut call = Call::new(harness, "c-1", &caller);
-        let (prompts, response) = call.enter(&[None, Some("1"), Some("1")]).await;
+        let (prompts, response) = call.enter(&[None, Some("1"), Some("1"), Some(PASSWORD)]).await;
         assert_eq!(prompts[..4], ["account_virtual", "status_active", "available", "amount"], "{response}");
         assert_eq!(response["prompts"][3]["value"], json!(yuan(MONEY)));
 

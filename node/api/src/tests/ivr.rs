@@ -121,7 +121,7 @@ async fn caller_gets_balance_freezes_and_unfreezes_with_sms_notifications() {
     let api = ivr_api().await;
     api.account(1, 50).await;
     let mut call = api.start_call("c-1", local(1));
-    let (prompts, response) = api.enter_keys(&mut call, &["1", "1"]).await;
+    let (prompts, response) = api.enter_keys(&mut call, &["1", "1", TEST_PASSWORD]).await;
     assert_eq!(prompts, ["account_virtual", "status_active", "available", "amount", "menu", "menu_operator"]);
     assert_eq!(
         (&response["prompts"][3]["value"], &response["prompts"][3]["text"]),
@@ -143,8 +143,8 @@ async fn caller_gets_balance_freezes_and_unfreezes_with_sms_notifications() {
     assert_eq!((prompts, &response["transfer_to"]), (vec!["put_through".to_owned()], &json!("10000")));
     assert!(response["state"].is_null());
     // A caller without an account, in English.
-    let (prompts, response) = api.enter_keys(&mut api.start_call("c-2", local(2)), &["2", "1"]).await;
-    assert_eq!((prompts[0].as_str(), &response["language"]), ("no_accounts", &json!("en-US")));
+    let (prompts, response) = api.enter_keys(&mut api.start_call("c-2", local(2)), &["2", "1", TEST_PASSWORD]).await;
+    assert_eq!((prompts[0].as_str(), &response["language"]), ("refusal.wrong_password", &json!("en-US")));
 }
 
 #[tokio::test(start_paused = true)]
@@ -172,7 +172,8 @@ async fn repeated_step_gets_same_response_and_has_no_effect() {
     assert_eq!(api.sms_count(|text| matches!(text, SmsContent::AccountFrozen { .. })), 1);
     // Another node, the next step, and the last one once more.
     let other_node = api.second_node(|_| {});
-    let request = api.signed_step(&call.path(), &call.body(Some("1")), &KEY);
+    api.enter_keys(&mut call, &["1"]).await;
+    let request = api.signed_step(&call.path(), &call.body(Some(TEST_PASSWORD)), &KEY);
     assert_eq!(execute(&other_node, request).await.is(200).json()["prompts"][1]["id"], "status_frozen");
 }
 
@@ -349,4 +350,17 @@ async fn voicexml_gateway_gets_document_and_submits_its_form() {
     assert!(xml.contains("prompts/zh-CN/account_frozen.wav") && xml.contains("账户已冻结"), "{xml}");
     assert_eq!(api.account_is(1), AccountStatus::Frozen { until: None });
     assert!(!xml.contains(TEST_PASSWORD));
+}
+
+#[tokio::test(start_paused = true)]
+async fn forged_calling_number_reveals_neither_account_nor_balance() {
+    let api = ivr_api().await;
+    api.account(1, 50).await;
+    for last in [1, 2] {
+        for choice in ["1", "2", "3"] {
+            let (prompts, _) = api.enter_keys(&mut api.start_call(choice, local(last)), &["1", choice, WRONG]).await;
+            assert_eq!(prompts, ["refusal.wrong_password", "enter_password"], "{last}, {choice}");
+        }
+    }
+    assert_eq!(api.failures(1), 3);
 }

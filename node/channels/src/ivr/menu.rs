@@ -1,8 +1,8 @@
 //! The IVR menu as a pure state machine: the next step depends only on the state and the keys pressed.
 //!
 //! ```text
-//!  Language ─▶ Menu ─1─▶ balance ─▶ Menu          4─▶ Decision ─1,2─▶ Code ─▶ confirmation ─▶ Menu
-//!                ├─2,3─▶ Password ─▶ freeze, unfreeze ─▶ Menu        0─▶ operator   9─▶ Menu
+//!  Language ─▶ Menu ─4─▶ Decision ─1,2─▶ Code ─▶ confirmation ─▶ Menu
+//!                └─1,2,3─▶ Password ─▶ balance, freeze, unfreeze ─▶ Menu   0─▶ operator   9─▶ Menu
 //!                                        └─ wrong: repeat the prompt up to the attempt limit, then hang up
 //! ```
 
@@ -36,6 +36,8 @@ pub enum MenuPosition {
 /// An account operation that needs the payment password.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AccountAction {
+    /// Reads out the accounts and their balances.
+    Balance,
     /// Freezes the account (冻结).
     Freeze,
     /// Unfreezes the account (解冻).
@@ -56,9 +58,7 @@ pub struct CallState {
 /// An operation that the caller has chosen. `Debug` omits passwords and codes.
 #[derive(Clone)]
 pub enum CallOperation {
-    /// Reads out the accounts and their balances.
-    Balance,
-    /// Freezes or unfreezes the account.
+    /// An operation that needs the payment password.
     Account(AccountAction, PaymentPassword),
     /// Accepts or rejects a purchase.
     Confirm {
@@ -79,7 +79,7 @@ impl CallOperation {
     /// Returns the operation's name for logs.
     pub const fn name(&self) -> &'static str {
         match self {
-            Self::Balance => "balance",
+            Self::Account(AccountAction::Balance, _) => "balance",
             Self::Account(AccountAction::Freeze, _) => "freeze",
             Self::Account(AccountAction::Unfreeze, _) => "unfreeze",
             Self::Confirm { agreed: true, .. } => "agree",
@@ -153,7 +153,7 @@ pub fn handle_input(call_state: CallState, digits: &str, options: MenuOptions) -
         (MenuPosition::Language, "2") => {
             InputResult::CallStep(prompt(Vec::new(), Language::English, MenuPosition::Menu, options))
         }
-        (MenuPosition::Menu, "1") => InputResult::Run(CallOperation::Balance),
+        (MenuPosition::Menu, "1") => go_to(MenuPosition::Password(AccountAction::Balance)),
         (MenuPosition::Menu, "2") => go_to(MenuPosition::Password(AccountAction::Freeze)),
         (MenuPosition::Menu, "3") => go_to(MenuPosition::Password(AccountAction::Unfreeze)),
         (MenuPosition::Menu, "4") => go_to(MenuPosition::Decision),

@@ -7,8 +7,8 @@
 //! ```
 //!
 //! Nodes store no call state. The idempotency key of an operation is derived from the call id and the step number, so a
-//! repeated step gets the same response from any node and is applied once. The calling number is one authentication
-//! factor. An account change also needs the payment password, and a purchase needs the code sent by SMS. The domain
+//! repeated step gets the same response from any node and is applied once. A calling number can be forged, so the
+//! balance and account changes need the payment password, and a purchase needs the code sent by SMS. The domain
 //! reports account changes by SMS.
 
 use mpss_core::caller::{AuthMethod, Caller, CallerIdentity, CallerRequest};
@@ -19,8 +19,8 @@ use mpss_core::sms::SmsCommands;
 use mpss_domain::accounts::Language;
 use mpss_domain::sms::reply::SmsReply;
 use mpss_domain::{
-    AccountId, AccountKind, AccountSelector, AccountStatus, LogTime, Money, Msisdn, Operator, Outcome, Refusal, Reply,
-    Request, State,
+    AccountId, AccountKind, AccountSelector, AccountStatus, LogTime, Money, Msisdn, Operator, Outcome, Reply, Request,
+    State,
 };
 use sha2::{Digest, Sha256};
 
@@ -148,15 +148,18 @@ impl IvrEngine {
         operation: CallOperation,
     ) -> Result<(Vec<PromptPart>, Option<Reply>), RequestError> {
         match operation {
-            CallOperation::Balance => Ok((self.balance(caller).await?, None)),
             CallOperation::Account(action, password) => {
-                let account = self.account(caller).await?;
-                let (sentence, reply) = match action {
-                    AccountAction::Freeze => {
+                let (sentence, reply) = match (action, self.account(caller).await?) {
+                    (AccountAction::Freeze, Some(account)) => {
                         (Sentence::AccountFrozen, self.home.freeze(request, account, password, None).await?)
                     }
-                    AccountAction::Unfreeze => {
+                    (AccountAction::Unfreeze, Some(account)) => {
                         (Sentence::AccountUnfrozen, self.home.unfreeze(request, account, password).await?)
+                    }
+                    // For a number without an account, every password is wrong.
+                    (AccountAction::Balance, _) | (_, None) => {
+                        let reply = self.home.check_password(request, caller, password).await?;
+                        return Ok((self.balance(caller).await?, Some(reply)));
                     }
                 };
                 Ok((vec![PromptPart::Say(sentence)], Some(reply)))
@@ -192,15 +195,14 @@ impl IvrEngine {
 
     /// Returns the account to freeze or unfreeze. Falls back to a closed account, so that a step repeated after the
     /// closure is still the same request.
-    async fn account(&self, of: Msisdn) -> Result<AccountId, RequestError> {
+    async fn account(&self, of: Msisdn) -> Result<Option<AccountId>, RequestError> {
         let read = move |state: &State| {
             let accounts =
                 || ACCOUNT_KINDS.into_iter().filter_map(|kind| state.select_account(of, AccountSelector::Kind(kind)));
             let open = accounts().find(|account| account.status != AccountStatus::Closed);
             open.or_else(|| accounts().next()).map(|account| account.id)
         };
-        let found = self.context.replica.read_linearizable(read).await?;
-        found.ok_or(RequestError::refused(Refusal::AccountNotFound))
+        Ok(self.context.replica.read_linearizable(read).await?)
     }
 }
 

@@ -20,10 +20,11 @@ const RIGHT: &str = "739164";
 /// Number of steps after which a call counts as endless.
 const ENDLESS_STEPS: usize = 1_000;
 
-const POSITIONS: [MenuPosition; 7] = [
+const POSITIONS: [MenuPosition; 8] = [
     MenuPosition::Language,
     MenuPosition::Menu,
     MenuPosition::Decision,
+    MenuPosition::Password(AccountAction::Balance),
     MenuPosition::Password(AccountAction::Freeze),
     MenuPosition::Password(AccountAction::Unfreeze),
     MenuPosition::Code { agreed: true },
@@ -62,7 +63,8 @@ fn each_input_leads_to_the_expected_step() {
         (MenuPosition::Language, "3", "not_understood choose_language -> Language/1"),
         (MenuPosition::Language, "", "nothing_entered choose_language -> Language/1"),
         (MenuPosition::Language, "*", "not_understood choose_language -> Language/1"),
-        (MenuPosition::Menu, "1", "do balance"),
+        (MenuPosition::Menu, "1", "enter_password -> Password(Balance)/0"),
+        (MenuPosition::Password(AccountAction::Balance), "739164", "do balance"),
         (MenuPosition::Menu, "2", "enter_password -> Password(Freeze)/0"),
         (MenuPosition::Menu, "3", "enter_password -> Password(Unfreeze)/0"),
         (MenuPosition::Menu, "4", "agree_or_refuse -> Decision/0"),
@@ -226,13 +228,12 @@ fn run_call(keys: &[String], steps_max: usize) -> (usize, Vec<&'static str>) {
             InputResult::CallStep(next) => next,
             InputResult::Run(operation) => {
                 let result = match &operation {
-                    CallOperation::Balance => Ok(Vec::new()),
                     CallOperation::Account(_, password) if password.reveal() == RIGHT => Ok(Vec::new()),
                     CallOperation::Account(..) => Err(Refusal::WrongPassword),
                     CallOperation::Confirm { code: 42, .. } => Ok(Vec::new()),
                     CallOperation::Confirm { .. } => Err(Refusal::WrongCode),
                 };
-                if result.is_ok() && !matches!(operation, CallOperation::Balance) {
+                if result.is_ok() {
                     done.push(operation.name());
                 }
                 after_operation(call_state, result, OFFER)
@@ -254,7 +255,7 @@ proptest! {
         prop_assert!(steps <= 60, "{steps}");
         let was_entered = |secret: &str| keys.iter().any(|entry| entry.strip_suffix('#').unwrap_or(entry) == secret);
         for operation in done {
-            prop_assert!(was_entered(if matches!(operation, "freeze" | "unfreeze") { RIGHT } else { "000042" }), "{operation}");
+            prop_assert!(was_entered(if matches!(operation, "agree" | "refuse") { "000042" } else { RIGHT }), "{operation}");
         }
     }
 

@@ -76,7 +76,7 @@ fn step_mac(key: &[u8], of: &StepId<'_>, payload: &[u8]) -> Zeroizing<Vec<u8>> {
 }
 
 /// Wire numbers of the menu positions. A number is never reused.
-const POSITIONS: [(u8, MenuPosition); 7] = [
+const POSITIONS: [(u8, MenuPosition); 8] = [
     (1, MenuPosition::Language),
     (2, MenuPosition::Menu),
     (3, MenuPosition::Decision),
@@ -84,6 +84,7 @@ const POSITIONS: [(u8, MenuPosition); 7] = [
     (5, MenuPosition::Password(AccountAction::Unfreeze)),
     (6, MenuPosition::Code { agreed: true }),
     (7, MenuPosition::Code { agreed: false }),
+    (8, MenuPosition::Password(AccountAction::Balance)),
 ];
 
 fn position_number(position: MenuPosition) -> u8 {
