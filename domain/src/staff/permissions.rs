@@ -35,7 +35,7 @@ impl CallerType {
 /// A special treatment of a permission.
 #[derive(Debug, PartialEq, Eq)]
 enum Flag {
-    /// Tokens cannot have the permission. For approvals, the creation of credentials and the suspension of users.
+    /// Tokens cannot have the permission. For approvals, for creating credentials, and for locking out other callers.
     UsersOnly,
     /// A read is written to the audit log before it is served. For personal data and the audit log itself.
     AuditedRead,
@@ -115,7 +115,7 @@ permissions! {
     ProductWithdraw "product.withdraw" [Reviewer, Sp] => [] [] [] "下架商品" "Withdraw a product";
     ProductDelete "product.delete" [Reviewer, Sp] => [] [] [] "删除商品" "Delete a product";
     DrawSet "draw.set" [Reviewer, Sp] => [] [] [] "设置期次" "Set a lottery's draw";
-    DrawReopen "draw.reopen" [Reviewer, Sp] => [Finance] [] [] "重开已截止的期次" "Reopen a closed draw";
+    DrawReopen "draw.reopen" [Reviewer, Sp] => [Finance] [] [] "延期或重开期次" "Postpone or reopen a draw";
     DrawCancel "draw.cancel" [Reviewer, Sp] => [Finance] [] [] "取消期次并退款" "Cancel a draw and return its bets";
     CardsLoad "cards.load" [Reviewer, Sp] => [] [] [] "导入卡密" "Load PIN cards";
 
@@ -124,7 +124,7 @@ permissions! {
     SpAdmit "sp.admit" [Reviewer] => [] [] [UsersOnly] "审核入网申请" "Decide an application that another user entered";
     SpAdd "sp.add" [Reviewer, Operator] => [Reviewer] [] [] "直接新增商户" "Add an SP without an application";
     SpDocument "sp.document" [Reviewer, Operator] => [Reviewer] [] [] "更新商户证照" "Renew an SP's document";
-    SpSuspend "sp.suspend" [Reviewer, Operator, Service2] => [] [] [] "暂停商户" "Suspend an SP";
+    SpSuspend "sp.suspend" [Reviewer, Operator, Service2] => [] [] [UsersOnly] "暂停商户" "Suspend an SP";
     SpResume "sp.resume" [Reviewer] => [Operator] [] [] "恢复商户" "Resume an SP";
     SpWebhook "sp.webhook" [Reviewer, Sp] => [Reviewer] [] [] "修改商户通知地址" "Change an SP's webhook URL";
     SpKeySet "sp_key.set" [Sp, Reviewer] => [Security] [] [] "设置商户密钥" "Set an SP's key";
@@ -157,9 +157,9 @@ permissions! {
     UserSuspend "user.suspend" [Security, Operator] => [] [] [UsersOnly] "停用人员" "Suspend a user";
     UserRecover "user.recover" [] => [] [Replica] [] "紧急恢复登录" "Invite the first two users; from two nodes, reinvite any user";
     TokenCreate "token.create" EVERY_ROLE => [] [] [UsersOnly] "创建令牌" "Create a token with one's own roles";
-    TokenRevoke "token.revoke" [Security, Operator] => [] [] [] "吊销令牌" "Revoke a token";
+    TokenRevoke "token.revoke" [Security, Operator] => [] [] [UsersOnly] "吊销令牌" "Revoke a token";
     ChannelSet "channel.set" [Operator] => [Security] [] [UsersOnly] "设置渠道" "Set a channel, with a new token";
-    ChannelRevoke "channel.revoke" [Security, Operator] => [] [] [] "停用渠道" "Revoke a channel";
+    ChannelRevoke "channel.revoke" [Security, Operator] => [] [] [UsersOnly] "停用渠道" "Revoke a channel";
     ApprovalRead "approval.read" EVERY_ROLE => [] [] [] "查看复核事项" "Read approval requests that one has made or may approve";
     ApprovalDecide "approval.decide" EVERY_ROLE => [] [] [UsersOnly] "复核" "Approve or reject by this table; withdraw one's own";
     AuditRead "audit.read" [Auditor] => [] [] [AuditedRead] "查看审计日志" "Read the audit log";

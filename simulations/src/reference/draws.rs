@@ -23,10 +23,12 @@ impl Reference {
         Ok(Outcome::Product(product))
     }
 
-    /// Returns `true` if the command sets a draw that has closed, which needs approval.
+    /// Returns `true` if the command postpones or reopens a draw, which needs approval.
     pub(super) fn reopens_draw(&self, command: &Command) -> bool {
         let Command::SetDraw(request) = command else { return false };
-        self.closing.get(&(request.product, request.draw.id)).is_some_and(|closes_at| *closes_at <= self.now)
+        self.closing
+            .get(&(request.product, request.draw.id))
+            .is_some_and(|closes_at| *closes_at < request.draw.closes_at)
     }
 
     /// Returns the open draw if the product is currently a lottery.

@@ -56,10 +56,13 @@ pub struct SetDraw {
 
 impl StaffCommand for SetDraw {
     fn case(&self, state: &State) -> Case {
-        // The result of a closed draw may be known, so reopening it allows sure bets and refunds of lost ones.
+        // The result may be known after the announced close, so a later one allows sure bets and refunds of lost ones.
         let current = state.draw_record(self.product, self.draw.id).map(|known| known.closes_at);
-        let permission =
-            if current.is_some_and(|at| at <= state.now) { Permission::DrawReopen } else { Permission::DrawSet };
+        let permission = if current.is_some_and(|at| at < self.draw.closes_at) {
+            Permission::DrawReopen
+        } else {
+            Permission::DrawSet
+        };
         Case::of_product(state, permission, self.product)
             .before(current.map(|at| json!({ "closes_at": at.to_string() })))
             .after(json!({ "closes_at": self.draw.closes_at.to_string(), "draw_id": self.draw.id.to_string() }))

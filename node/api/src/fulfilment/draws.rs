@@ -58,7 +58,8 @@ fn body(product: ProductId, draw: Draw, cancelled_at: Option<LogTime>, log_index
 
 /// Open a lottery draw (期次).
 ///
-/// New bets belong to this draw until it closes. Sending the same draw again changes its closing time.
+/// New bets belong to this draw until it closes. Sending the same draw again changes its closing time; a later
+/// time needs approval.
 #[utoipa::path(
     put, path = "/v1/products/{id}/draw", tag = "catalogue", operation_id = "set_draw",
     params(("id" = String, Path, description = "The lottery", example = "G20260101120000000-44-00001")),

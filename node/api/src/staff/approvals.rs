@@ -8,7 +8,7 @@ use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_domain::staff::requests::{DecideApproval, PermitGroupChange};
 use mpss_domain::staff::users::UserChange;
-use mpss_domain::staff::{Actor, Approval, ApprovalRequest, ApprovalStatus, Principal, Role};
+use mpss_domain::staff::{Actor, Approval, ApprovalRequest, ApprovalStatus, Permission, Principal, Role};
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{ApprovalId, Command, Effect, Msisdn, Outcome, Refusal, State as ProvinceState};
 use mpss_http::approval::OperationResult;
@@ -25,6 +25,8 @@ use crate::api_state::ApiState;
 
 /// The time within which an approved change of the Raft group must be made, in ms.
 const PERMIT_MS: u64 = 3_600_000;
+/// The field of the change that has full account numbers.
+const ACCOUNT_NUMBER: &str = "number";
 
 pub(super) fn routes() -> Vec<Route> {
     vec![route!(list, ApprovalRead).unmasked(), route!(show, ApprovalRead).unmasked(), route!(decide, ApprovalDecide)]
@@ -197,10 +199,18 @@ fn account_number_change(api: &ApiState, state: &ProvinceState, row: &ApprovalRe
     let Command::SetPayoutAccount(new) = row.command()? else { return None };
     let current = state.payout_account(&new.counterparty, state.payout_account_version(&new.counterparty));
     Some(ApprovalChange {
-        field: "number".to_owned(),
+        field: ACCOUNT_NUMBER.to_owned(),
         before: current.map(|(holder, account)| api.account_number(holder, account)).unwrap_or_default(),
         after: api.account_number(&new.account.holder, &new.account.account),
     })
+}
+
+/// Writes an audit record if `body` has full account numbers.
+async fn audit_account_numbers(api: &ApiState, call: &ApiRequest, body: &ApprovalResponse) -> Result<(), Problem> {
+    if body.changes.iter().any(|change| change.field == ACCOUNT_NUMBER) {
+        Box::pin(api.audit_request(call, Permission::ApprovalRead, body.approval_id.clone(), None)).await?;
+    }
+    Ok(())
 }
 
 fn may_see(caller: &Principal, row: &ApprovalRequest) -> bool {
@@ -221,12 +231,12 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let rows = state
         .approval_requests()
         .filter(|row| Some(row.id) > after && row.status == ApprovalStatus::Pending && may_see(caller, row));
-    Ok(response::found(
-        &rows
-            .take(ApprovalResponse::PAGE)
-            .map(|row| ApprovalResponse::of(&api, &state, row, caller))
-            .collect::<Vec<_>>(),
-    ))
+    let page: Vec<_> =
+        rows.take(ApprovalResponse::PAGE).map(|row| ApprovalResponse::of(&api, &state, row, caller)).collect();
+    for body in &page {
+        audit_account_numbers(&api, &call, body).await?;
+    }
+    Ok(response::found(&page))
 }
 
 /// Get an approval request with a preview of its effects.
@@ -247,6 +257,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     {
         body.approver_code = Some(api.staff.approver_code(invitation));
     }
+    audit_account_numbers(&api, &call, &body).await?;
     Ok(response::found(&body))
 }
 

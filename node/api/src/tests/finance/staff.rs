@@ -105,6 +105,9 @@ async fn monitor_token_reads_only_status_and_no_token_suspends_a_user() {
 
     let script = api.execute(create("operator").token("dev-operator")).await.is(200).text("secret");
     api.post_as(&script, "/v1/users/mei/suspend", "script", json!({})).await.problem(403, "not_permitted");
+    for path in ["/v1/tokens/monitor/revoke", "/v1/tokens/app/revoke", "/v1/sps/S20260101120000000-44-00001/suspend"] {
+        api.post_as(&script, path, "script", json!({})).await.problem(403, "not_permitted");
+    }
     api.post_as("dev-operator", "/v1/users/mei/suspend", "user", json!({})).await.is(200);
 }
 
@@ -148,7 +151,9 @@ async fn payout_account_with_the_same_last_digits_is_shown_in_full_only_to_its_c
     {
         assert_eq!(api.execute(TestRequest::get("/v1/approvals").token(token)).await.json()[0]["changes"], changes);
     }
-    assert!(!api.get("/v1/audit").await.is(200).json().to_string().contains(new));
+    let log = api.get("/v1/audit").await.is(200).json().to_string();
+    assert!(!log.contains(new));
+    assert_eq!(log.matches("approval.read").count(), 1, "the checker's read is audited: {log}");
 }
 
 #[tokio::test(start_paused = true)]
