@@ -89,7 +89,7 @@ const MUST_NOT_USE: &[(&str, &[&str], &str)] = &[
 /// restricted; the MAC and the PIN block of ISO 8583 stay with their codec.
 const CRYPTOGRAPHY: &[&str] = &["hmac", "hpke", "chacha20poly1305", "argon2", "ed25519-dalek", "sm2"];
 
-fn root() -> PathBuf {
+pub(crate) fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("tests is in the workspace").to_path_buf()
 }
 
@@ -98,7 +98,7 @@ fn workspace_members() -> Vec<cargo_metadata::Package> {
 }
 
 /// Returns all files and directories below `directory`.
-fn entries_below(directory: &Path) -> Vec<PathBuf> {
+pub(crate) fn entries_below(directory: &Path) -> Vec<PathBuf> {
     let entries = directory.read_dir().into_iter().flatten().map(|entry| entry.expect("a readable entry").path());
     entries.flat_map(|path| entries_below(&path).into_iter().chain([path])).collect()
 }
