@@ -52,7 +52,7 @@ impl SubscriberWorkload {
             }
             4 => {
                 // The prefix and check digit are valid, so that the code counts as a guess and not as a typo.
-                let guess = format!("{}{:013}", &code[..2], random.below(10_000_000_000_000));
+                let guess = format!("{}{:013}", &code[..4], random.below(10_000_000_000_000));
                 let guess = format!("{guess}{}", check_digit(&guess));
                 self.at_machine(&one, &guess, key).await;
             }
