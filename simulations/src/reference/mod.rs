@@ -26,6 +26,7 @@ mod draws;
 mod ids;
 mod national_products;
 mod numbers;
+mod opening_codes;
 mod orders;
 mod outbox;
 mod password;
@@ -98,6 +99,7 @@ pub struct Reference {
     subscribers: BTreeMap<Msisdn, SubscriberModel>,
     /// Times of the password attempts for numbers that have no password.
     guesses: BTreeMap<Msisdn, Vec<LogTime>>,
+    opening_codes: BTreeMap<Msisdn, OpeningCodes>,
     wallets: BTreeMap<AccountId, Wallet>,
     frozen: BTreeSet<AccountId>,
     sps: BTreeMap<SpId, Sp>,
@@ -152,6 +154,7 @@ impl Reference {
             plan: NumberPlan::default(),
             subscribers: BTreeMap::new(),
             guesses: BTreeMap::new(),
+            opening_codes: BTreeMap::new(),
             wallets: BTreeMap::new(),
             frozen: BTreeSet::new(),
             sps: BTreeMap::new(),
@@ -280,6 +283,7 @@ impl Reference {
             Command::CountReplay(replay) => self.count_replay(replay.msisdn, replay.matches),
             Command::CheckPassword(request) => self.sign_in(request.msisdn, request.password_check),
             Command::OpenAccount(_) => self.open_account(command),
+            Command::OpenAccountByCode(request) => self.open_account_by_code(request),
             Command::ChangeAccount(command::ChangeAccount {
                 account, password_check, is_from_number: true, ..
             }) => self.owner(*account, *password_check).and(Err(Refusal::PasswordFromNumber)),
@@ -495,6 +499,17 @@ const fn is_day_close(command: &Command) -> bool {
 struct NationalProducts {
     changes: Vec<ProductChange>,
     upto: u64,
+}
+
+/// The SMS codes for opening an account of one number.
+#[derive(Debug, Clone, Default)]
+struct OpeningCodes {
+    /// The last code, unless it has opened an account, and its expiry.
+    current: Option<(u32, LogTime)>,
+    /// Times of the SMS that have not led to an account.
+    unanswered: Vec<LogTime>,
+    /// Times of the wrong codes.
+    wrong: Vec<LogTime>,
 }
 
 /// Pending effects.

@@ -13,6 +13,7 @@ impl Reference {
     pub fn knows(command: &Command) -> bool {
         match command {
             Command::OpenAccount(opening) => opening.funding.is_none(),
+            Command::OpenAccountByCode(request) => request.opening.funding.is_none(),
             Command::PlaceOrder(purchase) => match purchase.kind {
                 PurchaseKind::Plain | PurchaseKind::Bill { .. } | PurchaseKind::Shipped(_) => true,
                 PurchaseKind::Code(_) | PurchaseKind::Confirmed(_) => false,
@@ -108,7 +109,6 @@ impl Reference {
             | Command::RevokeSessions(_)
             | Command::TopUpByBank(_)
             | Command::Confirm(_)
-            | Command::OpenAccountByCode(_)
             | Command::ChargeReservation(_)
             | Command::RevokeSpKey(_)
             | Command::SetWebhookUrl(_)
