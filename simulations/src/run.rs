@@ -19,8 +19,8 @@ use crate::scenario::{FaultKind, Injection, Scenario, Target, injections};
 use crate::steps;
 use crate::stories;
 use crate::workload::{
-    ApiSession, CLIENT_HOST, FinanceWorkload, Fixtures, Flow, FlowWeights, SimProduct, WorkloadOptions, accept_losses,
-    create_product, create_subscribers, first_batch, load_cards, run_subscriber,
+    ApiSession, Attackers, CLIENT_HOST, FinanceWorkload, Fixtures, Flow, FlowWeights, SimProduct, WorkloadOptions,
+    accept_losses, create_product, create_subscribers, first_batch, load_cards, run_subscriber,
 };
 use crate::world::SeededRandom;
 use crate::world::clock::BEGIN_MS;
@@ -91,7 +91,7 @@ async fn execute(plan: &RunPlan) -> Record {
     let mut faults = None;
     let setup_result = runner.set_up(&plan.scenario).await;
     match setup_result {
-        Ok(fixtures) => faults = Some(runner.run_workload(plan, fixtures, schedule).await),
+        Ok((fixtures, attackers)) => faults = Some(runner.run_workload(plan, fixtures, attackers, schedule).await),
         // No fault has been injected yet, but a failed setup must not count as a pass.
         Err(reason) => runner.country.oracles().report_violation("setup succeeds", "SPEC.md §2, §3", reason),
     }
@@ -112,9 +112,9 @@ fn model_shortfall(scenario: &Scenario, counts: &BTreeMap<String, u64>) -> Optio
 }
 
 impl Runner {
-    /// Starts all machines, waits until each province has a leader and a number plan, and creates products and
-    /// subscribers.
-    async fn set_up(&mut self, scenario: &Scenario) -> Result<Arc<Fixtures>, String> {
+    /// Starts all machines, waits until each province has a leader and a number plan, and creates products,
+    /// subscribers and attackers.
+    async fn set_up(&mut self, scenario: &Scenario) -> Result<(Arc<Fixtures>, Attackers), String> {
         let mut starting = tokio::task::JoinSet::new();
         for name in self.country.names() {
             let country = self.country.clone();
@@ -160,7 +160,8 @@ impl Runner {
             fixtures.subscribers.len(),
             fixtures.products.len()
         ));
-        Ok(Arc::new(fixtures))
+        let attackers = Box::pin(Attackers::prepare(&self.session, &fixtures, scenario)).await?;
+        Ok((Arc::new(fixtures), attackers))
     }
 
     fn is_ready(&self) -> bool {
@@ -172,7 +173,13 @@ impl Runner {
     }
 
     /// Runs the workload while injecting faults, then heals and waits until idle.
-    async fn run_workload(&mut self, plan: &RunPlan, fixtures: Arc<Fixtures>, injections: Vec<Injection>) -> Faults {
+    async fn run_workload(
+        &mut self,
+        plan: &RunPlan,
+        fixtures: Arc<Fixtures>,
+        attackers: Attackers,
+        injections: Vec<Injection>,
+    ) -> Faults {
         let clock = self.country.clock().clone();
         let workload = &plan.scenario.workload;
         let begin = clock.monotonic();
@@ -200,6 +207,7 @@ impl Runner {
         for product in fixtures.products.iter().filter(|product| product.application == Application::CardSale) {
             workloads.spawn(load_cards(self.session.clone(), product.clone(), rules.clone(), until));
         }
+        attackers.start(workload, &mut workloads);
         if !plan.scenario.steps.is_empty() {
             workloads.spawn(steps::run(self.session.clone(), plan.scenario.steps.clone()));
         }

@@ -41,11 +41,14 @@ pub const REQUIRED_COVERAGE: &[&str] = &[
     "refund across provinces",
 ];
 
+/// Prefix of an attack's name as a coverage item and as a workload turn.
+pub(crate) const ATTACK_PREFIX: &str = "attack:";
+
 /// Counters by name. Cheap to clone.
 #[derive(Debug, Clone, Default)]
 pub struct Tally {
     counts: Arc<Mutex<BTreeMap<String, u64>>>,
-    coverage: Arc<Mutex<BTreeMap<&'static str, u64>>>,
+    coverage: Arc<Mutex<BTreeMap<String, u64>>>,
 }
 
 impl Tally {
@@ -53,8 +56,13 @@ impl Tally {
     #[must_use]
     pub fn new() -> Self {
         let tally = Self::default();
-        tally.coverage.lock().extend(REQUIRED_COVERAGE.iter().map(|name| (*name, 0)));
+        REQUIRED_COVERAGE.iter().for_each(|name| tally.require(name));
         tally
+    }
+
+    /// Adds a coverage item that a sweep must reach.
+    pub(crate) fn require(&self, name: &str) {
+        self.coverage.lock().insert(name.to_owned(), 0);
     }
 
     /// Increments the counter `name`.
@@ -76,7 +84,7 @@ impl Tally {
     /// Records one occurrence of the coverage item `name`.
     ///
     /// # Panics
-    /// If `name` is not in [`REQUIRED_COVERAGE`], because a sweep would not detect that it was missed.
+    /// If `name` is not a required item, because a sweep would not detect that it was missed.
     pub fn cover(&self, name: &str) {
         let mut seen = self.coverage.lock();
         *seen.get_mut(name).unwrap_or_else(|| panic!("{name:?} is not a required coverage item")) += 1;
@@ -88,9 +96,9 @@ impl Tally {
         self.counts.lock().clone()
     }
 
-    /// Returns the number of occurrences of each item of [`REQUIRED_COVERAGE`].
+    /// Returns the number of occurrences of each required coverage item.
     #[must_use]
     pub fn coverage(&self) -> BTreeMap<String, u64> {
-        self.coverage.lock().iter().map(|(name, times)| ((*name).to_owned(), *times)).collect()
+        self.coverage.lock().clone()
     }
 }

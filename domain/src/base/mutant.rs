@@ -102,6 +102,8 @@ mutants! {
     UppNotNotified = "upp-not-notified";
     /// A top-up by bank card in real-time mode is credited on request, before the bank responds.
     BankTopUpCreditedEarly = "bank-top-up-credited-early";
+    /// A top-up that the bank has pushed is credited again if it is repeated with a new idempotency key.
+    BankTopUpReplayed = "bank-top-up-replayed";
     /// The CDR file closed by a day cut reuses the number of the previous file.
     CdrFileNumberTwice = "cdr-file-number-twice";
     /// An SP's clearing entry is written at payment instead of at delivery.

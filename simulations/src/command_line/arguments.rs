@@ -165,8 +165,8 @@ pub(super) struct SweepArguments {
     /// Number of parallel processes; defaults to the number of CPUs
     #[arg(long)]
     pub(super) jobs: Option<usize>,
-    /// Coverage without which the sweep is inconclusive: `all` or `nothing`
-    #[arg(long, default_value = "all", value_parser = ["all", "nothing"])]
+    /// Coverage without which the sweep is inconclusive: `all`, `attacks` or `nothing`
+    #[arg(long, default_value = "all", value_parser = ["all", "attacks", "nothing"])]
     pub(super) require: String,
     /// Write the summary of the sweep to this file, as JSON
     #[arg(long, value_name = "FILE")]

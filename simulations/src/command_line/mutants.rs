@@ -8,26 +8,12 @@ pub(super) fn names() -> Vec<&'static str> {
     use mpss_domain::base::mutant::Mutant;
 
     // Domain tests cover these. The first needs a recharge platform that stays silent past its timeout, but in the
-    // simulation every system responds eventually. The others need a restore or an attacker.
+    // simulation every system responds eventually. The others need a restore.
     let excluded = [
         Mutant::RechargeLostAfterTimeout,
         Mutant::NumbersNotFenced,
         Mutant::PayoutsNotHeld,
         Mutant::LostPayoutNotDeducted,
-        Mutant::SmsCodesUnlimited,
-        Mutant::AccountRevealedBeforeProof,
-        Mutant::AccountOpenedWithoutProof,
-        // These need a dishonest employee.
-        Mutant::PoolFundedAlone,
-        Mutant::PayoutRedirectedAlone,
-        Mutant::ThresholdPerCommand,
-        // These need an attacker who guesses.
-        Mutant::CallerLimitsShared,
-        Mutant::GuessesUnlimited,
-        Mutant::PinFailuresShared,
-        Mutant::StaffLockedByName,
-        // No workload reassigns a number.
-        Mutant::FormerOwnerKeepsAccess,
     ];
     let can_trigger = |mutant: &&Mutant| !excluded.contains(*mutant);
     let domain = Mutant::ALL.iter().filter(can_trigger).map(|mutant| mutant.name());
@@ -37,8 +23,6 @@ pub(super) fn names() -> Vec<&'static str> {
         .chain(runtime)
         .chain(cluster)
         .chain(mpss_core::mutant::Mutant::ALL.iter().map(|mutant| mutant.name()))
-        // No workload repeats a request with another password.
-        .filter(|name| *name != "replay-without-password")
         .collect()
 }
 
@@ -95,6 +79,19 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
         | "blobs-not-scrubbed"
         | "bit-not-corrected"
         | "disk-reserve-ignored" => "disks",
+        "sms-codes-unlimited"
+        | "account-opened-without-proof"
+        | "former-owner-keeps-access"
+        | "account-revealed-before-proof"
+        | "replay-without-password"
+        | "guesses-unlimited"
+        | "caller-limits-shared"
+        | "pin-failures-shared"
+        | "staff-locked-by-name"
+        | "pool-funded-alone"
+        | "payout-redirected-alone"
+        | "threshold-per-command"
+        | "bank-top-up-replayed" => "attackers",
         "sp-oversold" => "rush",
         "code-pays-twice" | "replacement-card-used" => "all-parties",
         _ => DEFAULT_SCENARIO,

@@ -9,6 +9,7 @@ use crate::record::RunResult;
 use crate::report::sweep::SweepSummary;
 use crate::report::{json, sweep_html};
 use crate::scenario::{FaultKind, Scenario};
+use crate::tally::ATTACK_PREFIX;
 use crate::world::clock::BEGIN_MS;
 
 /// Returns the coverage items and the scenario's kinds of faults that never occurred.
@@ -74,8 +75,9 @@ pub(super) fn run(args: &SweepArguments) -> Result<u8, String> {
         None => {}
     }
     print!("{}", format_summary(&summary));
-    let missed = missed(&summary, &scenario);
-    if args.require == "all" && !missed.is_empty() {
+    let mut missed = missed(&summary, &scenario);
+    missed.retain(|item| args.require == "all" || args.require == "attacks" && item.starts_with(ATTACK_PREFIX));
+    if !missed.is_empty() {
         println!("inconclusive  not covered: {}", missed.join("; "));
         return Ok(INCONCLUSIVE);
     }

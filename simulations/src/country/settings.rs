@@ -8,7 +8,7 @@ use mpss_routing::http::ProvinceUrls;
 
 use super::{Country, Machine, name_of};
 use crate::access;
-use crate::external::{UPP_KEY, VAULT_KEY};
+use crate::external::{ISMP_KEY, UPP_KEY, VAULT_KEY};
 
 /// Base URLs of the nodes of a province.
 pub(super) fn urls(country: &Country, province: ProvinceId) -> ProvinceUrls {
@@ -43,6 +43,7 @@ pub(super) fn of(country: &Country, name: &str, machine: &Machine) -> Settings {
     line(format!("accounting.sign_key = \"{:02x}{}\"", machine.province.code(), "7e".repeat(31)));
     line("audit.checkpoint_ms = 15000".to_owned());
     line(format!("vault.key = \"{}\"", hex(&VAULT_KEY)));
+    line(format!("rails.ismp_inbound_key = \"{}\"", hex(&ISMP_KEY)));
     if country.plan().upp_accounts.contains(&machine.province) {
         line(format!("upp.inbound_key = \"{}\"", hex(UPP_KEY)));
         line("upp.account_url = \"https://upp\"".to_owned());

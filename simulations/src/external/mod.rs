@@ -8,7 +8,7 @@ mod sps;
 mod upp;
 
 pub use link::{Link, LinkFaults};
-pub(crate) use rails::{BANK_KEY, VAULT_KEY};
+pub(crate) use rails::{BANK_KEY, ISMP_KEY, VAULT_KEY};
 pub use rails::{Peer, SimRails, token_of};
 pub use smsc::SimSmsc;
 pub use sps::SimSps;

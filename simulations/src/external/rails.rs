@@ -32,6 +32,9 @@ use crate::world::{SeededRandom, SimSpawner, Trace};
 /// HMAC key of the bank's requests.
 pub(crate) const BANK_KEY: &[u8] = b"the bank's own key, thirty-two by";
 
+/// HMAC key of the ISMP's line events.
+pub(crate) const ISMP_KEY: [u8; 32] = [0x69; 32];
+
 /// Key that encrypts card PINs on every machine.
 pub(crate) const VAULT_KEY: [u8; 32] = [0xc3; 32];
 

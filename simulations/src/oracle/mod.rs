@@ -27,6 +27,7 @@ mod accounting;
 mod acknowledged;
 mod after_commit;
 mod agreement;
+pub(crate) mod attacks;
 mod awards;
 mod balance_reads;
 mod bill_payers;
@@ -156,6 +157,20 @@ pub enum Observation<'a> {
     WebhookReceived {
         /// The webhook.
         webhook: &'a Webhook,
+    },
+    /// The holder of a number under attack agreed to be debited. The first consent, of zero, marks the number.
+    Consent {
+        /// The number.
+        msisdn: mpss_domain::Msisdn,
+        /// The amount, in addition to earlier consents.
+        amount: mpss_domain::Money,
+    },
+    /// The bank collected a top-up, which it is about to push.
+    BankPush {
+        /// The bank's reference.
+        reference: &'a str,
+        /// The amount.
+        amount: mpss_domain::Money,
     },
     /// A process crashed.
     Crashed {

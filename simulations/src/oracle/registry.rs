@@ -2,7 +2,7 @@
 
 use super::cold_rows::Shadows;
 use super::{
-    Property, accounting, acknowledged, after_commit, agreement, awards, balance_reads, bill_payers, bills,
+    Property, accounting, acknowledged, after_commit, agreement, attacks, awards, balance_reads, bill_payers, bills,
     card_buyers, clearing, cold_rows, debits_at_home, deliveries, durability, finality, forgeries, group, idempotency,
     late_debits, limits, log_ids, log_time, milestones, money, one_debit, payment_codes, rails, recharges, replay,
     reversals, sms, sp_work, stock, storage, ticket_checks, upp, used_products, versions, visibility,
@@ -28,13 +28,17 @@ pub fn catalogue() -> Vec<(&'static str, &'static str)> {
     properties
         .iter()
         .map(|property| (property.name(), property.clause()))
-        .chain([cold_rows::SAME_REPLIES, storage::TRUE_REPORTS])
+        .chain([attacks::PRIVACY, cold_rows::SAME_REPLIES, storage::TRUE_REPORTS])
         .collect()
 }
 
 pub(crate) fn all_properties(tally: &Tally, twins: &Shadows) -> Vec<Box<dyn Property>> {
     let mut all: Vec<Box<dyn Property>> = vec![
         Box::<forgeries::Forgeries>::default(),
+        Box::<attacks::SubscriberProof>::default(),
+        Box::<attacks::BankReplays>::default(),
+        Box::<attacks::LoneEmployees>::default(),
+        Box::<attacks::Lockouts>::default(),
         Box::<durability::Durability>::default(),
         Box::<log_ids::LogIds>::default(),
         Box::<log_time::LogTimes>::default(),

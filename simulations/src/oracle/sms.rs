@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_domain::sms::SmsStatus;
-use mpss_domain::state::journal::{JournalBody, PostingReason};
+use mpss_domain::state::journal::{AccountChange, JournalBody, PostingReason};
 use mpss_domain::{Command, Effect, EffectId, Msisdn, ProvinceId, SmsContent};
 
 use super::{FinalState, Observation, Property};
@@ -53,6 +53,12 @@ impl Property for SmsDelivery {
                     continue;
                 }
                 JournalBody::Posted { statement: Some(line), .. } => line.account,
+                // An SMS about the end of a line would reach the number's next owner.
+                JournalBody::AccountChanged { account, change: AccountChange::Closed }
+                    if entry.state.former_owner_of(*account).is_some() =>
+                {
+                    continue;
+                }
                 JournalBody::AccountChanged { account, .. } => *account,
                 _ => continue,
             };
@@ -69,6 +75,7 @@ impl Property for SmsDelivery {
                     content,
                     SmsContent::ConfirmBinding { .. }
                         | SmsContent::ConfirmOpening { .. }
+                        | SmsContent::ConfirmPurchase { .. }
                         | SmsContent::Approved(..)
                         | SmsContent::AwardWaiting { .. }
                         | SmsContent::AwardTooLarge { .. }

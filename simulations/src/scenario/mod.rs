@@ -127,11 +127,25 @@ pub struct Workload {
     pub twice_ppm: u32,
     /// Share of purchases that go to the busiest SP, in parts per million.
     pub hot_sp_ppm: u32,
+    /// The attacks that run beside the subscribers.
+    pub attacks: Attacks,
     /// Relative weights of the subscribers' actions.
     pub weights: FlowWeights,
-    /// Workload turns to run, as `number:turn` (such as `13300046201:7`). `None` runs all.
+    /// Workload turns to run, as `number:turn` (such as `13300046201:7`) or `attack:name`. `None` runs all.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub only: Option<BTreeSet<String>>,
+}
+
+/// A set of attacks. Each includes the one before it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Attacks {
+    /// No attacks.
+    None,
+    /// One attack each by a guesser, a replayer, an agent and an insider. The reference model implements their commands.
+    Basic,
+    /// All attacks.
+    All,
 }
 
 impl Default for Workload {
@@ -142,6 +156,7 @@ impl Default for Workload {
             pause_ms: [50, 1_500],
             twice_ppm: 60_000,
             hot_sp_ppm: 300_000,
+            attacks: Attacks::Basic,
             weights: FlowWeights::default(),
             only: None,
         }
@@ -295,11 +310,12 @@ impl Scenario {
     }
 
     /// Returns `true` if the reference model must compare every log entry. That is so unless the scenario uses external
-    /// rails, awards, payment codes or the finance workload, which the model does not implement.
+    /// rails, awards, payment codes, all attacks or the finance workload, which the model does not implement.
     #[must_use]
     pub fn is_fully_modelled(&self) -> bool {
         let FlowWeights { bill, card, award, recharge, upp, codes, bank_top_up, .. } = self.workload.weights;
         [bill, card, award, recharge, upp, codes, bank_top_up] == [0; 7]
+            && self.workload.attacks != Attacks::All
             && self.topology.upp_accounts.is_empty()
             && self.midnights_ms().is_empty()
             && self.steps.split_whitespace().all(|word| !word.starts_with("kind=") || word == "kind=virtual")
@@ -350,6 +366,9 @@ impl Scenario {
         steps::check(&self.steps, self.workload.seconds)
             .map_err(|(line, reason)| invalid(format!("steps, line {line}"), reason))?;
         self.calendar.check()?;
+        if self.workload.attacks == Attacks::All && !self.midnights_ms().is_empty() {
+            return Err(invalid("workload.attacks", "attacks need a single day; remove calendar.midnights_ms"));
+        }
         self.workload.check(!self.steps.is_empty())?;
         self.faults.check(self)
     }

@@ -25,6 +25,7 @@ pub const NAMED: &[(&str, &str)] = &[
     ("interrupted-replacement", include_str!("../../scenarios/interrupted-replacement.toml")),
     ("lying-province", include_str!("../../scenarios/lying-province.toml")),
     ("stolen-certificate", include_str!("../../scenarios/stolen-certificate.toml")),
+    ("attackers", include_str!("../../scenarios/attackers.toml")),
 ];
 
 /// Parses the built-in scenario `name`. Returns `None` if there is none.

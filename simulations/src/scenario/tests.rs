@@ -16,9 +16,9 @@ fn built_in_scenarios_round_trip_through_toml() {
 }
 
 #[test]
-fn only_three_built_in_scenarios_are_partly_modelled() {
+fn only_four_built_in_scenarios_are_partly_modelled() {
     let partial = NAMED.iter().filter(|(_, text)| !Scenario::parse(text).expect("a scenario").is_fully_modelled());
-    assert_eq!(partial.map(|(name, _)| *name).collect::<Vec<_>>(), ["rails", "all-parties", "accounting"]);
+    assert_eq!(partial.map(|(name, _)| *name).collect::<Vec<_>>(), ["rails", "all-parties", "accounting", "attackers"]);
     assert!(Scenario::default().is_fully_modelled());
 }
 
@@ -77,6 +77,7 @@ fn invalid_scenario_error_names_the_key() {
         ("[topology]\nupp_accounts = [\"11\", \"00\"]", "topology.upp_accounts[1]"),
         ("[calendar]\nmidnights_ms = [20000, 21000]", "calendar.midnights_ms[1]"),
         ("[calendar]\nskew_ms = 60000", "calendar.skew_ms"),
+        ("[calendar]\nmidnights_ms = [20000]\n[workload]\nattacks = \"all\"", "workload.attacks"),
         ("[workload]\nseconds = 0", "workload.seconds"),
         ("[workload]\nseconds = \"long\"", "workload.seconds"),
         ("[workload]\npause_ms = [9, 3]", "workload.pause_ms"),

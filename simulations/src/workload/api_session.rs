@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use mpss_api::development;
+use mpss_api::{Listener, development};
 use mpss_api_types::{Request, endpoints};
 use mpss_core::staff::Session;
 use mpss_core::staff::built_in::USERS;
@@ -224,6 +224,13 @@ impl ApiSession {
         None
     }
 
+    /// Sends a request to one node, without retries. Returns whatever response arrives, also with status 429 or 5xx.
+    pub(super) async fn send_once(&self, node: &str, request: ClientRequest) -> Option<ClientResponse> {
+        let sent_ms = self.country.clock().elapsed_ms();
+        let reply = self.attempt(node, &request).await.ok()?;
+        Some(self.read(reply, 1, sent_ms))
+    }
+
     /// Returns whether the clock of `node` is so far ahead that a new session of any other node has expired there. Its
     /// status 401 then says nothing about the request or about earlier attempts.
     fn expires_all_sessions(&self, node: &str) -> bool {
@@ -250,6 +257,8 @@ impl ApiSession {
         let transport = move |mut call: PeerCall| async move {
             let now_ms = self.country.clock().real_ms();
             let listener = access::issuer(request.province, now_ms, &*self.random).authenticate(&mut call);
+            // A sign-in has no credential yet that would select its listener.
+            let listener = if call.path == "/v1/staff-sessions" { Listener::Operator } else { listener };
             link.send(&access::url(node, listener), &call, ATTEMPT_TIMEOUT).await
         };
         let login = self.logins.lock().get(&request.caller).map(|login| (login.password, login.session.clone()));

@@ -9,6 +9,7 @@ use mpss_domain::fulfilment::tickets::TicketId;
 use mpss_domain::{BusinessDay, LogTime, Money, ProvinceId};
 
 mod api_session;
+mod attackers;
 mod bad_requests;
 mod bets;
 mod bills;
@@ -33,6 +34,7 @@ mod upp;
 
 pub(crate) use api_session::CLIENT_HOST;
 pub use api_session::{ApiSession, Body, ClientRequest, ClientResponse};
+pub(crate) use attackers::Attackers;
 pub use card_loader::{first_batch, load_cards, pin_of};
 pub use finance::FinanceWorkload;
 pub(crate) use fixtures::PASSWORD;

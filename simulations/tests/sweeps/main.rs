@@ -65,6 +65,15 @@ fn stolen_certificate_violates_no_property() {
 }
 
 #[test]
+fn every_attack_completes_and_violates_no_property() {
+    let report = passes(&["sweep", "attackers", "--seeds", "1..4", "--require", "attacks"]);
+    assert!(report.contains("4 seeds, 0 violations"), "{report}");
+    for refusal in ["password_locked", "sms_codes_locked", "duplicate_request", "bad_signature", "decided_by_maker"] {
+        assert!(count(&report, refusal) > 0, "{refusal}: {report}");
+    }
+}
+
+#[test]
 fn same_seed_twice_gives_equal_traces() {
     let report = passes(&["twice", "--seeds", "2..3", "--seconds", "20"]);
     assert!(report.contains("2 seeds twice: 2 equal traces"), "{report}");
@@ -83,7 +92,7 @@ fn trace_depends_on_the_seed_and_not_on_the_log_level() {
 
 #[test]
 fn short_runs_with_every_fault_violate_no_property() {
-    let report = passes(&["sweep", "--seeds", "1..8", "--seconds", "30", "--require", "nothing"]);
+    let report = passes(&["sweep", "--seeds", "1..8", "--seconds", "30", "--require", "attacks"]);
     assert!(report.contains("8 seeds, 0 violations"), "{report}");
     assert_model_compared(&report, 100);
     assert!(count(&report, "crashes") > 10, "{report}");

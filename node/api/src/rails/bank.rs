@@ -251,6 +251,8 @@ pub(crate) async fn push(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let money = amount("amount", input.amount.as_str())?;
     let reference = text::code("bank_reference", input.bank_reference.as_str())?;
     let key = RequestKey::of_reference(&reference);
+    #[cfg(feature = "mutants")]
+    let key = if mpss_domain::base::mutant::Mutant::BankTopUpReplayed.is_enabled() { call.key()? } else { key };
     if let Some(owner) = api.remote_home(msisdn)? {
         return api.forward(&call, owner).await;
     }

@@ -93,7 +93,8 @@ impl ClearingEntries {
                 (!is_responder && is_compared && sides[0] != sides[1])
                     .then(|| format!("{} {id} is {:?} here, and {:?} at {peer}", line.kind.name(), sides[0], sides[1]))
             }
-            (party, Detail::Call { .. }, _) => {
+            // `BankReplays` compares each pushed top-up with the one that the bank has sent.
+            (party, Detail::Call { .. }, _) if line.kind != ClearingKind::Push => {
                 *self.rails.entry((province, party.clone())).or_default() += signed(line);
                 None
             }
