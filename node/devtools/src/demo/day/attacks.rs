@@ -55,6 +55,8 @@ async fn guessed_codes(runner: &mut DayRunner<'_>, products: &DemoProducts) -> R
     // The last order would stay open for minutes.
     let reversed = runner.caller.send(&urls, &endpoints::reverse_order(&order, "not ordered by the owner")).await?;
     runner.expect_success("客服", "reverses the order", reversed);
+    // An SMS names the maker and the checker.
+    runner.moved(victim.msisdn, 0, 1);
     Ok(())
 }
 
