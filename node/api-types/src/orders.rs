@@ -109,7 +109,9 @@ pub struct RefundOrderRequest<'a> {
 /// A subscriber's reply to a purchase confirmation.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = ConfirmOrder)]
+#[schema(as = ConfirmOrder, example = json!({
+    "msisdn": "18912345678", "order_id": "O20260101120000000-44-00001", "code": "482913", "decision": "agree"
+}))]
 pub struct ConfirmOrderRequest<'a> {
     /// The subscriber's number.
     #[serde(borrow)]
