@@ -205,10 +205,10 @@ impl TestNode {
 
     /// Starts the node's actors with another gateway to the SPs.
     pub async fn actors_with_sps(&self, sps: Arc<dyn mpss_gateways::sp::SpGateway>) -> Tree {
-        let mut external = external_systems(&self.peers, &self.smsc, &self.sps);
-        external.sps = sps;
+        let external = external_systems(&self.peers, &self.smsc, &self.sps);
+        let context = Context { sps, ..self.context.clone() };
         let fatal = Arc::new(|reason: String| panic!("fatal actor error: {reason}"));
-        Tree::start(&self.context, &external, fatal).await.unwrap()
+        Tree::start(&context, &external, fatal).await.unwrap()
     }
 
     /// Starts the node's actors with another gateway to an SMSC without delivery receipts.

@@ -303,6 +303,8 @@ impl PeerTransport for FakeHome {
                     let _ = tokio::time::timeout(deadline, released).await;
                     return Err(PeerError::Unknown(province));
                 }
+                // The fake has no public API for forwarded requests.
+                _ if call.path.starts_with("/v1/") => return Err(PeerError::Unreachable(province)),
                 HomeFaults::HoldsAfter => {
                     let result = self.execute(profile, province, &call);
                     if tokio::time::timeout(deadline, released).await.is_err() {

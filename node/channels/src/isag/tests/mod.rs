@@ -11,8 +11,9 @@ use axum::http::{HeaderMap, Request as HttpRequest, StatusCode};
 use http_body_util::BodyExt;
 use mpss_config::Settings;
 use mpss_core::caller::CallerRequest;
-use mpss_core::request_error::RequestError;
-use mpss_core::serving::{ChargeRequest, Serving};
+use mpss_core::context::Context;
+use mpss_core::request_error::{RequestError, accepted};
+use mpss_core::serving::ChargeRequest;
 use mpss_domain::{AccountId, LogTime, Money, OrderId, ProductId, Refusal, Reply, Request as RequestId, Scope, SpId};
 use mpss_gateways::isag_sps::{IsagSp, IsagSps};
 use mpss_gateways::parlay_x::names::{Family, Interface, Namespaces, Version};
@@ -21,7 +22,7 @@ use mpss_gateways::soap::{ENVELOPE, Element, Envelope};
 use mpss_http::in_flight::InFlight;
 use mpss_runtime::BoxFuture;
 use mpss_test_province::proposals::proposals;
-use mpss_test_province::{TEST_PASSWORD, TestNode, guangdong, local, purchase};
+use mpss_test_province::{TestNode, guangdong, local};
 use parking_lot::Mutex;
 use tower::ServiceExt;
 use zeroize::Zeroizing;
@@ -52,9 +53,9 @@ struct Fixture {
     next: Mutex<u64>,
 }
 
-/// [`Purchases`] with a scripted subscriber, on top of the real serving side.
+/// [`Purchases`] with a scripted subscriber, on top of a real replica.
 struct FakePurchases {
-    serving: Serving,
+    context: Context,
     behavior: Mutex<Behavior>,
     /// The charges that were started, with their request ids.
     started: Mutex<Vec<(RequestId, ChargeRequest)>>,
@@ -83,9 +84,20 @@ impl Purchases for FakePurchases {
             if let Behavior::StartFails(error) = self.behavior.lock().clone() {
                 return Err(error);
             }
-            let mut order = purchase(charge.msisdn, charge.product, TEST_PASSWORD);
-            order.quantity = charge.quantity;
-            self.serving.place_order(request, order).await
+            // Proposed directly: the serving side would bind the request id to a password, and a charge has none.
+            let order = mpss_domain::Purchase {
+                msisdn: charge.msisdn,
+                home: guangdong(),
+                epoch: 1,
+                location: guangdong(),
+                product: charge.product,
+                quantity: charge.quantity,
+                account: mpss_domain::AccountSelector::Kind(mpss_domain::AccountKind::StoredValue),
+                channel: mpss_domain::Channel::App,
+                password_check: Some(mpss_domain::PasswordCheck { verifier_version: 1, matches: true }),
+                kind: mpss_domain::command::PurchaseKind::Plain,
+            };
+            accepted(self.context.propose(&request, mpss_domain::Command::PlaceOrder(order)).await?)
         })
     }
 
@@ -235,7 +247,7 @@ impl Fixture {
         change(&mut settings);
         context.settings = Arc::new(settings);
         let subscriber = Arc::new(FakePurchases {
-            serving: node.serving.clone(),
+            context: node.context.clone(),
             behavior: Mutex::new(Behavior::Yes),
             started: Mutex::default(),
             ended: Mutex::default(),
