@@ -125,14 +125,16 @@ impl Fixture {
                 return "password_needed";
             }
         }
+        // Without the password, a refusal reveals nothing about the account.
+        let refused = |code: &'static str| if with_password { code } else { "password_needed" };
         if yuan > LIMITS[kind].0 {
-            return "per_payment_limit_exceeded";
+            return refused("per_payment_limit_exceeded");
         }
         if self.used(|paid| paid.payer == payer && paid.kind == kind) + yuan > LIMITS[kind].1 {
-            return "daily_limit_exceeded";
+            return refused("daily_limit_exceeded");
         }
         let available = self.world.state.account(self.accounts[payer]).expect("opened").available;
-        if kind == 0 && Money::yuan(yuan) > available { "insufficient_funds" } else { "ok" }
+        if kind == 0 && Money::yuan(yuan) > available { refused("insufficient_funds") } else { "ok" }
     }
 
     fn pay(&mut self, payer: usize, kind: usize, customer: usize, yuan: i64, with_password: bool) {

@@ -154,7 +154,8 @@ async fn visitors_order_is_accepted_here_and_paid_at_home() {
     assert_eq!((&message["order_id"], &message["amount_fen"]), (&order["order_id"], &json!(200)));
     let again = test_api.execute(make()).await.is(201);
     assert_eq!((again.bytes, again.headers.contains_key("idempotent-replayed")), (response.bytes, true));
-    assert_eq!(test_api.peers.calls().len(), 1, "a decided request is not sent again");
+    let later: Vec<_> = test_api.peers.calls().into_iter().skip(1).map(|(_, _, call)| call.path).collect();
+    assert_eq!(later, ["/peer/v1/replays"], "the password attempt is counted, but the payment is not sent again");
 }
 
 #[tokio::test(start_paused = true)]
