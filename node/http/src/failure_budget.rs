@@ -60,6 +60,20 @@ impl FailureBudget {
         }
     }
 
+    /// Counts a request at once, because its response will not show whether it has failed.
+    ///
+    /// # Errors
+    /// [`ErrorCode::TooManyRequests`] if the budget is used up.
+    pub fn charge(&self, key: u64) -> Result<(), Problem> {
+        let now = self.clock.monotonic();
+        if !self.reserve(key, now).unwrap_or(false) {
+            let detail = "too many requests of this kind from this caller; wait for the time in Retry-After";
+            return Err(Problem::detailed(ErrorCode::TooManyRequests, detail).retry_after(self.cost));
+        }
+        Attempt { budget: self, key, begun: now, charge: None }.finish(true);
+        Ok(())
+    }
+
     fn reserve(&self, key: u64, now: Duration) -> Result<bool, Problem> {
         let mut buckets = self.buckets.lock();
         if buckets.len() >= KEYS_MAX {

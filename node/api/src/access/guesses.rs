@@ -20,6 +20,8 @@ use mpss_routing::wire::FORWARDED_HEADER;
 const PASSWORD_PERIOD: Duration = Duration::from_secs(900);
 /// Time in which a budget for payment codes refills.
 const PAYMENT_CODE_PERIOD: Duration = Duration::from_secs(86_400);
+/// Size of an address's budget for unverified requests, relative to that for passwords. Honest requests count too.
+const UNVERIFIED_PER_FAILURE: u32 = 10;
 /// The refusals that count as a wrong guess. An unknown account counts, so that the budget does not reveal it. A
 /// conflict counts, because it is the response to a replay with another password.
 const WRONG_GUESSES: [Refusal; 6] = [
@@ -83,6 +85,7 @@ pub(crate) struct GuessLimits {
     channels: Option<FailureBudget>,
     payment_codes: Option<FailureBudget>,
     staff: Option<FailureBudget>,
+    unverified: Option<FailureBudget>,
 }
 
 impl GuessLimits {
@@ -94,6 +97,19 @@ impl GuessLimits {
             channels: budget(http.channel_failures_max, PASSWORD_PERIOD),
             payment_codes: budget(http.payment_code_failures_max, PAYMENT_CODE_PERIOD),
             staff: budget(http.address_failures_max, PASSWORD_PERIOD),
+            unverified: budget(http.address_failures_max.saturating_mul(UNVERIFIED_PER_FAILURE), PASSWORD_PERIOD),
+        }
+    }
+
+    /// Counts a request that is accepted before anything is verified, and uses up a daily limit of its number: an order
+    /// with confirmation by SMS, or a top-up by recharge card.
+    ///
+    /// # Errors
+    /// [`ErrorCode::TooManyRequests`] if the address has used up its budget.
+    pub(crate) fn admit_unverified(&self, source: Source) -> Result<(), Problem> {
+        match (source, &self.unverified) {
+            (Source::Anonymous(key) | Source::Subscriber(key), Some(budget)) => budget.charge(key),
+            _ => Ok(()),
         }
     }
 

@@ -211,6 +211,9 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
         }
     };
     api.admit(call.source(), account.bits())?;
+    if matches!(paid, TopUpPayment::RechargeCard(_)) {
+        api.guesses.admit_unverified(call.source())?;
+    }
     if let Some(owner) = api.remote_province(account.province()) {
         return api.forward(&call, owner).await;
     }

@@ -60,6 +60,9 @@ impl BatchKind for Orders {
         let input: PlaceOrderRequest<'_> = line.json()?;
         let order = validate_order(&input, api.here())?;
         api.admit(line.source(), order.msisdn.number())?;
+        if input.confirm_by_sms {
+            api.guesses.admit_unverified(line.source())?;
+        }
         Ok(match api.remote_province(order.product.province()) {
             Some(province) => (order.msisdn, Order::Remote(Box::new(line.to_single_request()), province)),
             None => (order.msisdn, Order::Local(line.request(&input), order)),

@@ -154,6 +154,9 @@ pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Hand
     // the same at every node.
     let order = validate_order(&input, call.forwarded_by().unwrap_or_else(|| api.here()))?;
     api.admit(call.source(), order.msisdn.number())?;
+    if input.confirm_by_sms {
+        api.guesses.admit_unverified(call.source())?;
+    }
     if let Some(owner) = api.remote_province(order.product.province()) {
         return api.forward(&call, owner).await;
     }

@@ -140,3 +140,29 @@ async fn guess_that_times_out_counts_against_its_sender() {
     execute(&attacker, sign_in(visitor(1), WRONG)).await.problem(504, "outcome_unknown");
     execute(&attacker, sign_in(visitor(1), WRONG)).await.problem(429, "too_many_requests");
 }
+
+#[tokio::test(start_paused = true)]
+async fn sms_orders_and_recharge_pins_share_a_budget_per_address() {
+    let node = TestNode::start_with(|settings| settings.http.address_failures_max = 1).await;
+    let api = TestApi::with_node(node, |_| {});
+    let (account, product) = (api.account(1, 0).await, api.product(Scope::Local).await);
+    let body = |msisdn: Msisdn| {
+        let msisdn = msisdn.to_string();
+        json!({"msisdn": msisdn, "product_id": product, "quantity": 1, "channel": "web", "confirm_by_sms": true})
+    };
+    let order = |msisdn: Msisdn| TestRequest::post("/v1/orders", &msisdn.to_string(), &body(msisdn)).anonymous();
+    let attacker = client_at(&api, 1);
+    for last in 10..20 {
+        execute(&attacker, order(local(last))).await.is(201);
+    }
+    execute(&attacker, order(local(1))).await.problem(429, "too_many_requests");
+    let lines = json!({"requests": [{"request_id": "line", "body": body(local(1))}]});
+    let batch = execute(&attacker, TestRequest::post("/v1/order-batches", "k", &lines).anonymous()).await;
+    assert_eq!(batch.json()["results"][0]["problem"]["code"], "too_many_requests");
+    let card = json!({"method": "recharge_card", "card_pin": "20000000"});
+    let top_up = TestRequest::post(format!("/v1/accounts/{account}/top-ups"), "k", &card).anonymous();
+    execute(&attacker, top_up).await.problem(429, "too_many_requests");
+
+    execute(&attacker, sign_in(local(1), TEST_PASSWORD)).await.is(200);
+    execute(&client_at(&api, 2), order(local(1))).await.is(201);
+}
