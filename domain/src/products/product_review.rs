@@ -3,7 +3,7 @@
 //!
 //! A change creates a new version, which must be reviewed again. Only the newest version can be sold, so the product is
 //! off sale meanwhile. As an exception, an approved or published product keeps its status if only the delivery deadline
-//! changes.
+//! changes, unless the operator's staff shorten it.
 
 use crate::base::ids::{ProductId, ProductReference};
 use crate::base::refusal::Refusal;
@@ -33,8 +33,10 @@ impl StaffCommand for UploadProduct {
             UploadTarget::Existing(id) => Case::of_product(state, Permission::ProductUpload, id),
             UploadTarget::New | UploadTarget::Referenced(_) => Case::of_sp(Permission::ProductUpload, self.terms.sp),
         };
-        Case { sp: case.sp.filter(|sp| *sp == self.terms.sp), ..case }
-            .after(json!({ "price": self.terms.price.to_string(), "title": self.terms.title }))
+        Case { sp: case.sp.filter(|sp| *sp == self.terms.sp), ..case }.after(json!({
+            "delivery_deadline_ms": self.terms.delivery_deadline_ms, "price": self.terms.price.to_string(),
+            "title": self.terms.title,
+        }))
     }
 }
 
@@ -128,7 +130,10 @@ pub(crate) fn upload_product(state: &mut State, product: Option<ProductId>, term
         let known = state.listed_product(id).filter(|product| product.terms().sp == terms.sp);
         let known = known.ok_or(Refusal::ProductNotFound)?;
         let passed = matches!(known.status, ProductStatus::Approved | ProductStatus::Published);
-        if passed && terms.differs_in_deadline_only(known.terms()) {
+        // A deadline that the SP cannot meet returns the money for orders that it delivers.
+        let is_shorter = terms.delivery_deadline_ms < known.terms().delivery_deadline_ms;
+        let needs_review = is_shorter && is_by_operator_staff(state);
+        if passed && !needs_review && terms.differs_in_deadline_only(known.terms()) {
             return Ok(change_deadline(state, id, terms));
         }
     }
@@ -166,6 +171,12 @@ pub(crate) fn upload_product(state: &mut State, product: Option<ProductId>, term
         national_products::changes::product_changed(state, id);
     }
     Ok(Outcome::Product(id))
+}
+
+/// Returns `true` if the current command comes from a user or token that does not belong to an SP.
+fn is_by_operator_staff(state: &State) -> bool {
+    let principal = state.entry.staff.as_ref().and_then(|(actor, _)| state.principal_of(*actor, state.now));
+    principal.is_some_and(|principal| principal.sp.is_none())
 }
 
 fn change_deadline(state: &mut State, id: ProductId, terms: Terms) -> Outcome {

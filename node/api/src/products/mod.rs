@@ -142,13 +142,14 @@ pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> Han
 
 /// Change a product.
 ///
-/// The product returns to review and is not sold until approved. Changing only the delivery deadline needs no review.
+/// The product returns to review and is not sold until approved. Changing only the delivery deadline needs no review,
+/// unless a reviewer shortens it.
 /// Existing orders keep their terms.
 #[utoipa::path(
     put, path = "/v1/products/{id}", tag = "catalogue", operation_id = "change_product",
     params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
     request_body = ProductRequest<'_>,
-    responses((status = 200, description = "Changed; in review, unless only the delivery deadline changed", body = ProductResponse)),
+    responses((status = 200, description = "Changed; `status` shows whether it needs a review", body = ProductResponse)),
 )]
 pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, id): (_, ProductId) = (call.key()?, call.id()?);

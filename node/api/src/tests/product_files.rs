@@ -174,7 +174,7 @@ async fn product_off_sale_can_be_deleted_and_is_then_not_found() {
         api.execute(TestRequest::change("PUT", format!("/v1/products/{product}"), key, body)).await
     };
     let mut slower = body.clone();
-    slower["delivery_deadline_ms"] = json!(30_000);
+    slower["delivery_deadline_ms"] = json!(90_000);
     for replayed in [None, Some("true")] {
         let response = change("slower", &slower).await.is(200);
         assert_eq!(
