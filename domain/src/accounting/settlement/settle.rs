@@ -140,7 +140,9 @@ pub(crate) fn settle(state: &mut State, command: &Settle) -> Result<Outcome, Ref
     let id = row.id;
     write::party_mut(state, &command.counterparty).last_settlement = Some(id);
     let kind = UncheckedKind::Settlements(command.counterparty.key().0);
-    let needs_checker = !thresholds::try_spend(state, kind, row.payout + row.expected, approval_from);
+    // One user can forge a file whose fees cancel the counterparty's whole debt, so these fees count too.
+    let file_fees: Money = row.run_fees.iter().map(|(_, fees)| fees.abs()).sum();
+    let needs_checker = !thresholds::try_spend(state, kind, row.payout + row.expected + file_fees, approval_from);
     if needs_checker {
         let approval = Some(requests::open(state, ApprovalSubject::Settlement(id), &approval_case(&row)));
         expected::store(state, Settlement { approval, ..row });
@@ -154,7 +156,7 @@ pub(crate) fn settle(state: &mut State, command: &Settle) -> Result<Outcome, Ref
 pub(crate) fn approval_case(row: &Settlement) -> Case {
     let about = vec![row.id.to_string(), row.counterparty.to_string()];
     Case { about, ..Case::new(Permission::SettlementCreate, row.id) }.after(json!({
-        "expected": row.expected.to_string(), "from_day": row.from_day.to_string(),
+        "expected": row.expected.to_string(), "fees": row.sums.fees.to_string(), "from_day": row.from_day.to_string(),
         "payout": row.payout.to_string(), "upto_day": row.upto_day.to_string(),
     }))
 }
