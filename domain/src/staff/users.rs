@@ -33,9 +33,14 @@ impl StaffCommand for ChangeUser {
         let name = self.name;
         match &self.change {
             UserChange::Add(new, _) => Case::new(Permission::UserAdd, name).after(audit_json(new)),
-            UserChange::Grant(new) => Case::new(Permission::UserRole, name)
-                .before(state.staff_user(name).map(|row| audit_json(&row.grant)))
-                .after(audit_json(new)),
+            UserChange::Grant(new) => {
+                let (old, mut after) = (state.staff_user(name).map(|row| &row.grant), audit_json(new));
+                // Two numbers can look the same when masked.
+                if old.and_then(|old| old.msisdn).zip(new.msisdn).is_some_and(|(old, new)| old != new) {
+                    after["msisdn_changed"] = true.into();
+                }
+                Case::new(Permission::UserRole, name).before(old.map(audit_json)).after(after)
+            }
             UserChange::Invite(_) => Case::new(Permission::UserFactor, name),
             UserChange::Suspend => Case::new(Permission::UserSuspend, name),
             UserChange::SignOut => Case { owner: Some(name), ..Case::new(Permission::SignOut, name) },

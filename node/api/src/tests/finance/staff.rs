@@ -196,3 +196,16 @@ async fn sp_user_sees_staff_numbers_instead_of_sign_in_names() {
         }
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn user_number_with_the_same_masked_form_is_shown_as_changed() {
+    let api = TestApi::open().await;
+    let set = |msisdn: &str| {
+        change("PUT", "/v1/users/mei", json!({"roles": ["service_1"], "msisdn": msisdn})).token("dev-security")
+    };
+    let first = api.execute(set("18922001111")).await.is(202).json();
+    api.decide(&first, true, "dev-security-2").await.is(200);
+    api.execute(set("18999991111")).await.is(202);
+    let shown = api.execute(TestRequest::get("/v1/approvals").token("dev-security-2")).await.json();
+    assert_eq!(shown[0]["changes"], json!([{"field": "msisdn_changed", "before": "", "after": "true"}]));
+}
