@@ -28,7 +28,8 @@ use crate::stored::MembershipRow;
 use crate::supported_versions::SupportedVersions;
 use crate::types::{RaftEntry, RaftPayload};
 
-pub(super) const IDENTITY: &str = "backup";
+/// Name of the file that identifies the replica of a backup.
+pub const IDENTITY: &str = "backup";
 pub(super) const MANIFEST: &str = "manifest";
 pub(super) const BLOB_LIST: &str = "blob-list";
 /// Temporary name of a file that is being written.

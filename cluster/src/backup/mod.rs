@@ -31,6 +31,7 @@ use mpss_runtime::{BoxFuture, Disk, Env};
 use crate::options::ReplicaOptions;
 
 pub use error::BackupError;
+pub use files::IDENTITY;
 pub use inspection::Tolerance;
 pub use position::{BackupPosition, OnProgress, Point};
 pub use progress::BackupStatus;

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 use mpss_cluster::Replica;
-use mpss_cluster::backup::{BackupError, BackupOptions, BackupPosition, Point, Tolerance, restore, verify};
+use mpss_cluster::backup::{BackupError, BackupOptions, BackupPosition, IDENTITY, Point, Tolerance, restore, verify};
 use mpss_config::Settings;
 use mpss_core::context::replica_options;
 use mpss_core::env::real_env;
@@ -25,6 +25,8 @@ use super::staff::settings_of;
 
 /// Interval between attempts to open the backup directory.
 const OPEN_RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// Interval between checks that the backup still exists.
+const PRESENCE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Starts the continuous backup if one is configured, and returns its directory. An unusable directory raises an alarm
 /// and is retried: a broken share must not stop every node that restarts.
@@ -44,8 +46,29 @@ pub(super) fn start_backup(settings: &Settings, replica: &Replica) -> Option<Pat
         // The task logs its own errors and continues.
         drop(replica.start_backup(BackupOptions { disk, snapshot_interval, snapshots_retained }));
         tracing::info!(dir = %path.display(), "backup started");
+        // The writer only appends, so it would report success on a share that was emptied or replaced.
+        let identity = path.join(IDENTITY);
+        loop {
+            until_removed(&identity).await;
+            tracing::error!(dir = %path.display(), "the backup has disappeared; copying it again; check backup.dir");
+            let _request = replica.scrub().request();
+        }
     });
     Some(dir)
+}
+
+/// Waits until `file` exists, and then until it no longer does.
+async fn until_removed(file: &Path) {
+    let mut has_existed = false;
+    loop {
+        let path = file.to_owned();
+        match tokio::task::spawn_blocking(move || path.try_exists()).await {
+            Ok(Ok(true)) => has_existed = true,
+            Ok(Ok(false)) if has_existed => return,
+            _ => {}
+        }
+        tokio::time::sleep(PRESENCE_INTERVAL).await;
+    }
 }
 
 async fn open_when_usable(dir: &Path, replica: &Replica) -> Arc<dyn Disk> {
@@ -182,5 +205,24 @@ pub(super) fn progress_printer() -> impl FnMut(&str) + Send {
         if std::mem::replace(&mut printed, seconds) < seconds {
             eprintln!("{seconds:>5} s  {step}");
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::timeout;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn backup_counts_as_removed_only_after_it_has_existed() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let (file, limit) = (dir.path().join(IDENTITY), PRESENCE_INTERVAL * 5);
+        let mut removed = Box::pin(until_removed(&file));
+        timeout(limit, &mut removed).await.expect_err("it is not written yet");
+        std::fs::write(&file, "").expect("written");
+        timeout(limit, &mut removed).await.expect_err("it exists");
+        std::fs::remove_file(&file).expect("removed");
+        timeout(limit, &mut removed).await.expect("the removal is noticed");
     }
 }
