@@ -78,6 +78,7 @@ impl Credentials {
         let response = dir.read_chain(&key)?;
         let name = NodeName { province: key.province.code(), number };
         let server = CertificateFile::open(dir.key.with_file_name("server.pem"))?;
+        dir.check_partner_files()?;
         let mut for_partners = BTreeMap::new();
         for partner in Partner::ALL {
             let path = dir.partner_file(partner, "client");

@@ -34,6 +34,21 @@ impl TlsDir {
         self.key.with_file_name("partners").join(format!("{}.{kind}.pem", partner.name()))
     }
 
+    /// Rejects a CA or client file of an unknown partner. If it were ignored, the system's CAs would stay trusted.
+    pub(crate) fn check_partner_files(&self) -> Result<(), TlsError> {
+        let names = Partner::ALL.map(|partner| partner.name());
+        let Ok(entries) = fs::read_dir(self.key.with_file_name("partners")) else { return Ok(()) };
+        for entry in entries.flatten() {
+            let file = entry.file_name().to_string_lossy().into_owned();
+            let partner = file.strip_suffix(".ca.pem").or_else(|| file.strip_suffix(".client.pem"));
+            if partner.is_some_and(|partner| !names.contains(&partner)) {
+                let error = TlsError::new(format!("unknown partner; expected one of {}", names.join(", ")));
+                return Err(error.in_file(&entry.path()));
+            }
+        }
+        Ok(())
+    }
+
     /// Reads the province's CA key.
     ///
     /// # Errors
@@ -148,4 +163,19 @@ fn replace(path: &Path, text: &str) -> io::Result<()> {
     file.sync_all()?;
     fs::rename(&unfinished, path)?;
     File::open(dir)?.sync_all()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn file_of_an_unknown_partner_is_rejected() {
+        for (name, is_valid) in [("smsc.ca.pem", true), ("sms.ca.pem", false), ("icbc.client.pem", false)] {
+            let dir = tempfile::tempdir().expect("a directory");
+            write(&dir.path().join("partners").join(name), "").expect("written");
+            let files = TlsDir::new(dir.path(), ProvinceId::new(44).expect("a province"));
+            assert_eq!(files.check_partner_files().is_ok(), is_valid, "{name}");
+        }
+    }
 }
