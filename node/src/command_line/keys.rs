@@ -20,7 +20,7 @@ pub(super) const KEYS: [(&str, &str, &str); 11] = [
         "a minute from now, and keep a copy for as long as older backups",
     ),
     ("tickets", "tickets must be fetched again", "once the tickets issued earlier are used or expired"),
-    ("disk", "no data directory or backup can be read", "at no time: older data stays encrypted with it"),
+    ("disk", "no data directory or backup can be read", "because older data stays encrypted with it"),
     ("portal", "all users must sign in again", "once earlier sessions have expired; removing it sooner signs them out"),
     ("ivr", "calls in progress fail", "ivr.call_lifetime_ms after the last node has switched"),
     ("bank", "the bank needs a new one", PARTNER_HAS_SWITCHED),
@@ -112,7 +112,8 @@ fn rotate(group: &Group, nodes: &Nodes, name: &str, printer: &mut Printer) -> Re
     } else {
         String::new()
     };
-    printer.line(format!("All nodes use version {newest} of {name}. Remove version {oldest} {condition}.{digests}"));
+    let action = if name == "disk" { "Keep" } else { "Remove" };
+    printer.line(format!("All nodes use version {newest} of {name}. {action} version {oldest} {condition}.{digests}"));
     Ok(())
 }
 
