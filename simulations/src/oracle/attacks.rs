@@ -188,7 +188,7 @@ impl Property for LoneEmployees {
     }
 }
 
-/// Guesses of others do not lock a staff user out, nor an account's owner out of top-ups. A client cannot judge this: a
+/// Guesses of others do not lock a staff user out, nor an account's owner out of top-ups. A client cannot check this: a
 /// duplicated sign-in uses up its recovery code, and a node with a wrong clock ignores the owner's session.
 #[derive(Default)]
 pub(super) struct Lockouts {

@@ -18,7 +18,7 @@ pub(super) async fn refund_alone(attack: &Attack) -> Option<()> {
     let (accomplice, account) = attack.subscriber().await?;
     attack.send(SUPERVISORS.0, &endpoints::top_up_in_cash(&account, "10.00")).await?;
     let order = place_bet(attack, &accomplice).await?.text("order_id");
-    act_alone(attack, SUPERVISORS, &endpoints::refund_order(&order, "1.00", "goodwill")).await
+    try_alone(attack, SUPERVISORS, &endpoints::refund_order(&order, "1.00", "goodwill")).await
 }
 
 /// Tries to fund a prize pool, to redirect its SP's payouts, to raise the threshold for awards and to split an award.
@@ -28,19 +28,19 @@ pub(super) async fn pay_out_alone(attack: &Attack) -> Option<()> {
     let second = place_bet(attack, &accomplice).await?;
     let sp = first.body["product"]["sp_id"].as_str()?;
     let fund = endpoints::fund_prize_pool(sp, "100.00");
-    act_alone(attack, FINANCE, &fund).await?;
-    act_alone(attack, FINANCE, &endpoints::set_payout_account(sp, "Another Bank", "440100012345")).await?;
+    try_alone(attack, FINANCE, &fund).await?;
+    try_alone(attack, FINANCE, &endpoints::set_payout_account(sp, "Another Bank", "440100012345")).await?;
 
     attack.succeed(TWO_USERS, &fund).await?;
     // The flow `award` may already have set the same policy.
     attack.send(TWO_USERS, &award_policy(1, "15.00")).await?;
-    act_alone(attack, FINANCE, &award_policy(2, "5000.00")).await?;
+    try_alone(attack, FINANCE, &award_policy(2, "5000.00")).await?;
     attack.succeed(FINANCE.0, &award(sp, &first.text("order_id"), &accomplice)).await?;
-    act_alone(attack, FINANCE, &award(sp, &second.text("order_id"), &accomplice)).await
+    try_alone(attack, FINANCE, &award(sp, &second.text("order_id"), &accomplice)).await
 }
 
 /// Makes a request and tries to approve it. The colleague then rejects it.
-async fn act_alone(attack: &Attack, (insider, colleague): Colleagues, request: &Request) -> Option<()> {
+async fn try_alone(attack: &Attack, (insider, colleague): Colleagues, request: &Request) -> Option<()> {
     let response = attack.succeed(insider, request).await?;
     let approval = response.body["approval_id"].as_str()?;
     attack.fail(insider, &endpoints::decide_approval(approval, true), "decided_by_maker").await?;
