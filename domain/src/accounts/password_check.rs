@@ -108,7 +108,7 @@ pub(crate) fn count_replay(
 }
 
 /// Like [`check_password`], for any number. For a number without a password every attempt is wrong and counts towards
-/// the same lock, so the refusals do not reveal who is a subscriber.
+/// the same lock, with the same SMS, so neither the refusals nor the log index reveal who is a subscriber.
 pub(crate) fn check_password_of(
     state: &mut State,
     msisdn: Msisdn,
@@ -121,6 +121,9 @@ pub(crate) fn check_password_of(
         }
         check_unlocked(state, msisdn)?;
         attempts::count(state, msisdn, Attempt::Password);
+        if let Err(Refusal::PasswordLocked(until)) = check_unlocked(state, msisdn) {
+            sms::notify::notify_number(state, msisdn, SmsContent::PasswordLocked { until });
+        }
         return Err(Refusal::WrongPassword);
     };
     let accounts = state.accounts.subscribers.at(subscriber).accounts;

@@ -167,6 +167,26 @@ fn responses_without_proof_do_not_depend_on_the_account() {
     assert_eq!(frozen.probe(), expected, "frozen");
 }
 
+/// Each effect adds log entries, which a caller can count by the log index of its responses.
+#[test]
+fn effects_without_proof_do_not_depend_on_the_account() {
+    for balance in [Some(64), Some(63), None] {
+        let mut attacker = Attacker::new(World::new(44), balance);
+        let before = attacker.world.state.row_counts().effects;
+        let mut queued = Vec::new();
+        for round in 0..9 {
+            match round {
+                0 | 1 | 8 => attacker.request(round),
+                2 | 3 => attacker.order_roaming(PaymentKind::Plain),
+                _ => attacker.order_locally(PurchaseKind::Plain),
+            };
+            queued.push(attacker.world.state.row_counts().effects - before);
+        }
+        // One SMS per confirmation, and one for the fifth wrong password.
+        assert_eq!(queued, [1, 2, 2, 2, 2, 2, 3, 3, 4], "balance {balance:?}");
+    }
+}
+
 #[cfg(feature = "mutants")]
 #[test]
 fn unlimited_guesses_and_revealed_accounts_are_detected() {

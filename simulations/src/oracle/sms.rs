@@ -42,6 +42,7 @@ impl Property for SmsDelivery {
             self.abandoned.extend(abandoned.map(|content| format!("{province}-{}", content.id.0)));
         }
         let mut owed: BTreeMap<Msisdn, i64> = BTreeMap::new();
+        let (mut opened, mut locked) = (BTreeSet::new(), BTreeSet::new());
         for record in entry.journal {
             let account = match &record.body {
                 // The SMS about the closing includes the payout.
@@ -64,14 +65,24 @@ impl Property for SmsDelivery {
             };
             if let Some(account) = entry.state.account(account) {
                 *owed.entry(account.msisdn).or_default() += 1;
+                if let JournalBody::AccountChanged { change, .. } = &record.body {
+                    if matches!(change, AccountChange::Opened) {
+                        opened.insert(account.msisdn);
+                    } else if matches!(change, AccountChange::PasswordLocked { .. }) {
+                        locked.insert(account.msisdn);
+                    }
+                }
             }
         }
         let last = self.last.entry(*province).or_default();
         for row in entry.state.effects_from(EffectId(last.0 + 1)) {
             *last = row.id;
             if let Effect::Sms { to, language, content } = &row.effect {
+                let is_lock_without_account = matches!(content, SmsContent::PasswordLocked { .. })
+                    && !locked.remove(to)
+                    && (entry.state.subscriber(*to).is_none() || opened.contains(to));
                 // These SMS do not correspond to an account change.
-                if !matches!(
+                let is_unrelated = matches!(
                     content,
                     SmsContent::ConfirmBinding { .. }
                         | SmsContent::ConfirmOpening { .. }
@@ -85,7 +96,8 @@ impl Property for SmsDelivery {
                         | SmsContent::Shipped { .. }
                         | SmsContent::BindingRequestRefused { .. }
                         | SmsContent::BindingRequestExpired { .. }
-                ) {
+                );
+                if !is_unrelated && !is_lock_without_account {
                     *owed.entry(*to).or_default() -= 1;
                 }
                 self.queued.insert(format!("{province}-{}", row.id.0), (*to, content.render(*language)));

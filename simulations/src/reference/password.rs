@@ -60,6 +60,9 @@ impl Reference {
         }
         self.check_unlocked(msisdn)?;
         self.guesses.entry(msisdn).or_default().push(self.now);
+        if self.check_unlocked(msisdn).is_err() {
+            self.send_sms_to_number(msisdn, SmsContent::PasswordLocked { until: next_day(self.now) });
+        }
         Err(Refusal::WrongPassword)
     }
 

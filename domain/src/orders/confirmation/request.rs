@@ -55,8 +55,8 @@ pub(crate) fn request_for_province(
     Ok(Outcome::ConfirmationRequested(payment))
 }
 
-/// Stores a confirmation and, if the number is a subscriber's, sends its SMS. The code is incremented until it is unique
-/// among the number's open confirmations, so that it identifies the purchase.
+/// Stores a confirmation and sends its SMS. The code is incremented until it is unique among the number's open
+/// confirmations, so that it identifies the purchase.
 pub(crate) fn request_confirmation(state: &mut State, row: Confirmation, merchant: &str) {
     let open: Vec<u32> = state.confirmations_of(row.msisdn).map(|row| row.code).collect();
     let mut code = row.code % 1_000_000;
@@ -68,21 +68,20 @@ pub(crate) fn request_confirmation(state: &mut State, row: Confirmation, merchan
     state.entry.digest.feed(&row);
     let Confirmation { msisdn, amount, until, reserve, .. } = row;
     attempts::count(state, msisdn, Attempt::ConfirmationSms);
-    if state.subscriber(msisdn).is_some() {
-        sms::notify::notify(
-            state,
-            msisdn,
-            SmsContent::ConfirmPurchase {
-                order: row.order,
-                merchant: merchant.to_owned(),
-                title: row.title.clone(),
-                amount,
-                code,
-                until,
-                reserve,
-            },
-        );
-    }
+    // A number without an account gets the SMS too: sending adds log entries, which the caller can count.
+    sms::notify::notify_number(
+        state,
+        msisdn,
+        SmsContent::ConfirmPurchase {
+            order: row.order,
+            merchant: merchant.to_owned(),
+            title: row.title.clone(),
+            amount,
+            code,
+            until,
+            reserve,
+        },
+    );
     let rows = &mut state.orders.confirmations;
     rows.by_msisdn.insert((msisdn, row.payment), ());
     rows.rows.insert(row.payment, row);

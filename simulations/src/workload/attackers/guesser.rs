@@ -105,7 +105,7 @@ async fn enter_wrong_codes(attack: &Attack, msisdn: &str, order: &ClientResponse
     Some(code_plus(code, 0))
 }
 
-/// Reads a code from the state, because a number without an account gets no SMS.
+/// Reads a code from the state, so that the attack does not wait for its SMS.
 fn confirmation_code(attack: &Attack, msisdn: Msisdn, order: OrderId) -> Option<u32> {
     let find = |state: &State| state.confirmations_of(msisdn).find(|row| row.order == order).map(|row| row.code);
     attack.country().read(&attack.country().leader(attack.target.home)?, find)?
