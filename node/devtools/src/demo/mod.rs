@@ -31,6 +31,7 @@ pub(crate) fn run(arguments: &DemoArguments, printer: &mut Printer) -> Result<()
     if let Some(Breakage::Books) = arguments.breakage {
         break_ledger()?;
     }
+    mpss_runtime::real::disk::restrict_umask();
     let mut dir = DataDir::open(arguments.data_dir.as_deref(), "demo")?;
     dir.start_logs(&arguments.log)?;
     let runtime = client_runtime()?;
