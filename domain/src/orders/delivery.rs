@@ -28,7 +28,17 @@ impl StaffCommand for RecordDeliveries {
     fn case(&self, state: &State) -> Case {
         match self.responses[..] {
             [(order, delivered)] => {
-                Case::of_order(state, Permission::OrderSettleDelivery, order).after(json!({ "delivered": delivered }))
+                let case = Case::of_order(state, Permission::OrderSettleDelivery, order);
+                // A refusal reverses the order, even one that is paid only after the request was made.
+                let is_open = |status: OrderStatus| {
+                    use OrderStatus::{AwaitingConfirmation, Created, Delivering, Paid, Paying, Reserved};
+                    matches!(status, Created | AwaitingConfirmation | Reserved | Paying | Paid | Delivering)
+                };
+                match state.order(order).filter(|row| !delivered && is_open(row.status)) {
+                    Some(row) => Case { returned: row.amount, ..case }
+                        .after(json!({ "amount": row.amount.to_string(), "delivered": false })),
+                    None => case.after(json!({ "delivered": delivered })),
+                }
             }
             // Staff record one delivery at a time; no role has this permission.
             _ => Case::new(Permission::PartnerCall, "deliveries"),

@@ -159,7 +159,9 @@ fn decide(state: &mut State, actor: Actor, decision: &DecideApproval) -> Result<
     } else if let Some((order, customer)) = case.order.zip(case.customer) {
         let approval = Approval { maker: row.maker, checker, index: state.index };
         state.staff.approvals.insert((order, row.id), approval);
-        if case.returned.is_positive() && state.former_owner_at(customer, order).is_none() {
+        // A refused delivery has no effect on an unpaid order, so only its reversal notifies the subscriber.
+        let is_returned = case.returned.is_positive() && case.permission != Permission::OrderSettleDelivery;
+        if is_returned && state.former_owner_at(customer, order).is_none() {
             let numbers = [row.maker, checker].map(|name| state.staff_number(name));
             notify_number(state, customer, SmsContent::Approved(order, numbers));
         }

@@ -139,7 +139,8 @@ fn write_entry(state: &State, order: &Order, sp: SpId, kind: ClearingKind, id: A
 
 impl StaffCommand for FeePlan {
     fn case(&self, state: &State) -> Case {
-        let current = state.fee_plans(self.sp).last().map(|last| last.to_json());
+        // The latest plan may start later, and a comparison with it would hide what changes on the first day.
+        let current = state.fee_plan_on(self.sp, self.valid_from).map(Self::to_json);
         Case::new(Permission::AgreementSet, self.sp).before(current).after(self.to_json())
     }
 }

@@ -89,7 +89,9 @@ impl StaffCommand for AccountingPolicy {
 
 impl StaffCommand for Agreement {
     fn case(&self, state: &State) -> Case {
-        let current = state.agreement_versions(&self.counterparty).last().map(|last| last.to_json());
+        // Terms that start before the latest version replace other terms too, so the checker sees all of them.
+        let latest = state.agreement_versions(&self.counterparty).last();
+        let current = latest.filter(|last| last.valid_from <= self.valid_from).map(Self::to_json);
         Case::new(Permission::AgreementSet, &self.counterparty).before(current).after(self.to_json())
     }
 }

@@ -51,9 +51,11 @@ pub struct RenewDocument {
 
 impl StaffCommand for RenewDocument {
     fn case(&self, _: &State) -> Case {
-        let Document { file, kind, valid_until, .. } = &*self.document;
-        Case::new(Permission::SpDocument, self.application)
-            .after(json!({ "file": file, "kind": kind.name(), "valid_until": valid_until.to_string() }))
+        let Document { file, kind, number, sha256, valid_until } = &*self.document;
+        Case::new(Permission::SpDocument, self.application).after(json!({
+            "document_number": number, "file": file, "kind": kind.name(), "sha256": sha256.map(hex::encode),
+            "valid_until": valid_until.to_string(),
+        }))
     }
 }
 

@@ -89,6 +89,13 @@ async fn sp_is_admitted_by_a_checker_and_its_account_number_stays_hidden() {
     let due = api.get("/v1/sp-documents?due_within_days=1").await.is(200).json();
     let due = due["documents"].as_array().unwrap();
     assert_eq!((due.len(), &due[0]["document"]["kind"], &due[0]["expired"]), (1, &json!("agreement"), &json!(false)));
+    let licence = json!({"document": application()["documents"][1]});
+    api.post_as("dev-reviewer", &format!("{path}/documents"), "r4", licence).await.is(202);
+    let queue = api.execute(TestRequest::get("/v1/approvals").token("dev-reviewer-2")).await.is(200).json();
+    for (field, after) in [("document_number", "A-1".to_owned()), ("sha256", "ab".repeat(32))] {
+        let change = json!({"field": field, "before": "", "after": after});
+        assert!(queue[0]["changes"].as_array().unwrap().contains(&change), "{queue}");
+    }
     let listed = api.get("/v1/sp-applications?status=admitted").await.is(200).json();
     assert_eq!(listed["applications"].as_array().unwrap().len(), 1);
     api.get("/v1/sp-applications/L20260101120000000-44-00001").await.problem(404, "sp_application_not_found");

@@ -75,3 +75,22 @@ async fn policy_keeps_omitted_fields_and_layout_is_accepted_as_toml() {
     );
     assert_eq!(api.agree(BANK, json!({"layout": "theirs"})).await["layout"], "theirs");
 }
+
+#[tokio::test(start_paused = true)]
+async fn terms_that_are_brought_forward_are_shown_to_the_checker() {
+    let api = TestApi::open_for_finance().await;
+    let sp = api.send("/v1/sps", json!({"name": "one", "webhook_url": "https://sp.example"})).await.text("sp_id");
+    let plan = format!("/v1/sps/{sp}/fee-plan");
+    for (path, mut terms, field) in [
+        (BANK, json!({"approval_from_fen": 900_000}), "approval_from_fen"),
+        (plan.as_str(), json!({"rules": [{"ppm": 1}]}), "rules.0.ppm"),
+    ] {
+        terms["valid_from"] = json!("2099-01-01");
+        api.agree(path, terms.clone()).await;
+        terms["valid_from"] = json!("2098-01-01");
+        let id = api.execute(change("PUT", path, terms).token(MAKER)).await.is(202).text("approval_id");
+        let approval = format!("/v1/approvals/{id}");
+        let shown = api.execute(TestRequest::get(&approval).token(CHECKER)).await.is(200).json();
+        assert!(shown["changes"].as_array().unwrap().iter().any(|row| row["field"] == field), "{shown}");
+    }
+}
