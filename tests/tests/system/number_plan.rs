@@ -123,7 +123,7 @@ async fn broken_plans(harness: Harness<'_>) {
         ("order", 11, &|lines| lines.swap(8, 9)),
         ("fields", 5, &|lines| lines[3].push_str(",more")),
         ("prefix", 9, &|lines| lines[7] = lines[7].replacen('1', "l", 1)),
-        ("empty line", 4, &|lines| lines[2].clear()),
+        ("empty cell", 4, &|lines| lines[2].replace_range(..7, "")),
     ];
     for (what, line, spoil) in broken {
         let mut lines = valid.clone();
