@@ -181,7 +181,7 @@ def test_debits_between_provinces_need_a_signature_that_openssl_verifies(sale):
     openssl("pkeyutl -verify -certin -inkey pay.pem -rawin -in base -sigfile signature")
     expect("the signed terms", f'"mpss-order": {payment} {order} {number} 6000\n' in stored["signature_base"], True)
 
-    path, listener = f"/peer/v1/payments/{payment}/capture", demo.listener("peer", certificate=demo.stolen_certificate("51"))
+    path, listener = f"/peer/v1/payments/{payment}/capture", demo.listener("peer", certificate=demo.stolen_certificate("51", "n1"))
     def capture(signer="pay.51", to="44", tail=""):
         body, file = '{"serving":"51"}', demo.stolen_certificate(signer[-2:], signer[:-3], "ed25519")
         blocks = re.findall("BEGIN CERTIFICATE-----(.*?)-----", Path(file).read_text().replace("\n", ""))
