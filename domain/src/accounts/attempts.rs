@@ -18,7 +18,7 @@ const PRUNED_PER_WRITE: usize = 4;
 /// The refusal of this kind of attempt.
 pub(crate) fn check(state: &State, msisdn: Msisdn, attempt: Attempt, count: usize) -> Result<(), Refusal> {
     #[cfg(feature = "mutants")]
-    if state.is_mutant(crate::base::mutant::Mutant::SmsCodesUnlimited) {
+    if attempt != Attempt::Password && state.is_mutant(crate::base::mutant::Mutant::SmsCodesUnlimited) {
         return Ok(());
     }
     let today = state.now.business_day();
