@@ -16,6 +16,7 @@ const TWO_USERS: &str = "operator";
 /// Tries to credit cash and to refund a delivered order.
 pub(super) async fn refund_alone(attack: &Attack) -> Option<()> {
     let (accomplice, account) = attack.subscriber().await?;
+    // The operator listener responds with `unknown_route` as long as no staff role may top up.
     attack.send(SUPERVISORS.0, &endpoints::top_up_in_cash(&account, "10.00")).await?;
     let order = place_bet(attack, &accomplice).await?.text("order_id");
     try_alone(attack, SUPERVISORS, &endpoints::refund_order(&order, "1.00", "goodwill")).await
