@@ -53,7 +53,7 @@ impl AccessCheck<'_> {
         }
         let (headers, listener) = (&self.parts.headers, self.listener);
         if matches!(listener, Some(Listener::Public | Listener::Forwarded))
-            && self.operation.is_open_to(CallerType::Subscriber)
+            && (self.operation.is_open_to(CallerType::Subscriber) || self.operation.is_open_to(CallerType::Channel))
         {
             if let Some(number) = headers.get(FORWARDED_FOR_HEADER).filter(|_| self.forwarder().is_some()) {
                 let text = number.to_str().unwrap_or_default();
