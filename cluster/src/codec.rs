@@ -82,8 +82,8 @@ pub(crate) fn encode_stream<T: Serialize>(value: &T, writer: &mut impl std::io::
     })
 }
 
-/// Decodes a value from a stream of at most `stream_bytes`. Allocations are proportional to that size, whatever lengths
-/// the stream claims.
+/// Decodes a value from a stream of at most `stream_bytes`. Allocations are proportional to that size, not to the
+/// lengths that the stream claims.
 pub(crate) fn decode_stream<T: DeserializeOwned>(
     reader: &mut impl std::io::Read,
     stream_bytes: u64,

@@ -213,7 +213,7 @@ impl LogReader {
     }
 }
 
-/// Returns `true` if `bytes` are an intact log file that starts at entry 1, whatever the checksum of its first record.
+/// Returns `true` if `bytes` are an intact log file that starts at entry 1, ignoring the checksum of its first record.
 /// For fuzzing: no input may cause a panic.
 #[must_use]
 pub fn fuzz_log(bytes: &[u8]) -> bool {

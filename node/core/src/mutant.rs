@@ -13,7 +13,7 @@ pub enum Mutant {
     ClaimedProvinceTrusted,
     /// The first CDR file that a replica writes after a leader change lacks a record.
     CdrLostAtLeaderChange,
-    /// A stored reply is returned whatever the password of the repetition.
+    /// A stored reply is returned even if the repetition has another password.
     ReplayWithoutPassword,
 }
 

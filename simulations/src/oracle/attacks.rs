@@ -23,7 +23,7 @@ pub(crate) const REPLAY: Label = ("a replayed request moves no money", "decision
 
 /// Period over which one user's awards are added up, in ms.
 const DAY_MS: u64 = 86_400_000;
-/// Number of recharge PINs that an account's owner may try in a day, whatever others have tried.
+/// Number of recharge PINs that an account's owner may try in a day, regardless of attempts by others.
 const OWNER_PINS: u32 = 5;
 
 /// A number under attack is debited by no more than its holder has agreed to. The consent comes from the workload, not

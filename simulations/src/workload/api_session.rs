@@ -224,7 +224,7 @@ impl ApiSession {
         None
     }
 
-    /// Sends a request to one node, without retries. Returns whatever response arrives, also with status 429 or 5xx.
+    /// Sends a request to one node, without retries. Returns any response, also with status 429 or 5xx.
     pub(super) async fn send_once(&self, node: &str, request: ClientRequest) -> Option<ClientResponse> {
         let sent_ms = self.country.clock().elapsed_ms();
         let reply = self.attempt(node, &request).await.ok()?;

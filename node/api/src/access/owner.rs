@@ -40,7 +40,7 @@ pub(super) struct Row {
 enum Tenure {
     Current,
     Former,
-    /// Whoever had the number at this time.
+    /// The owner of the number at this time.
     At(LogTime),
 }
 

@@ -237,8 +237,8 @@ pub(crate) struct PushTopUpResponse {
 
 /// Push a top-up into a virtual account (划账充值).
 ///
-/// Called by the bank. `bank_reference` serves as the request id: a repetition gets the first response, whatever its
-/// `Idempotency-Key`.
+/// Called by the bank. `bank_reference` serves as the request id: a repetition gets the first response, even with
+/// another `Idempotency-Key`.
 #[utoipa::path(
     post, path = "/v1/bank/top-ups", tag = "bank", operation_id = "push_top_up",
     request_body = PushTopUpRequest<'_>,

@@ -131,7 +131,8 @@ async fn refused_binding_gives_reason_and_can_be_requested_again() {
         decision: BindingDecision::Silent,
         ..BindingRequestScenario::default()
     });
-    let again = fixture.execute(1, "again", CARD).await.is(202).json();
+    let again = fixture.execute(1, "again", "6222 0212-3456 7890 128").await.is(202).json();
+    assert_eq!(again["card_last_four"], "0128");
     fixture.until(again["binding_request_id"].as_str().unwrap(), "acknowledged").await;
 }
 

@@ -166,3 +166,44 @@ async fn sms_orders_and_recharge_pins_share_a_budget_per_address() {
     execute(&attacker, sign_in(local(1), TEST_PASSWORD)).await.is(200);
     execute(&client_at(&api, 2), order(local(1))).await.is(201);
 }
+
+#[tokio::test(start_paused = true)]
+async fn channel_and_upp_each_have_one_budget_for_all_their_addresses() {
+    const KEY: [u8; 32] = [7; 32];
+    let mut node = TestNode::start_with(|settings| settings.http.channel_failures_max = 2).await;
+    node.context.rails.upp_inbound_key = Some(KEY.as_slice().into());
+    let api = TestApi::with_node(node, |_| {});
+    api.account(1, 100).await;
+    for (host, status, code) in [(1, 422, "wrong_password"), (2, 422, "wrong_password"), (3, 429, "too_many_requests")]
+    {
+        let (client, number) = (client_at(&api, host), format!("N{host}"));
+        execute(&client, sign_in(local(1), WRONG).token(CHANNEL.token)).await.problem(status, code);
+        let body = json!({
+            "order_number": number, "msisdn": local(1).to_string(), "account_kind": "virtual", "amount_fen": 100,
+            "title": "a flight", "payment_password": WRONG,
+        });
+        let now = api.node.context.env.clock.wall_ms();
+        let payment = TestRequest::post("/v1/upp/payments", &number, &body).signed(&KEY, now);
+        execute(&client, payment).await.problem(status, code);
+    }
+    execute(&client_at(&api, 3), sign_in(local(1), TEST_PASSWORD)).await.is(200);
+}
+
+#[tokio::test(start_paused = true)]
+async fn staff_sign_in_has_its_own_budget_per_address() {
+    let node = TestNode::start_with(|settings| settings.http.address_failures_max = 1).await;
+    let api = TestApi::with_node(node, |_| {});
+    api.account(1, 0).await;
+    // The names differ, so that the rate limit per name does not apply.
+    for (host, name, status, code) in [
+        (1, "ning", 422, "sign_in_refused"),
+        (1, "ming", 429, "too_many_requests"),
+        (2, "ling", 422, "sign_in_refused"),
+    ] {
+        let body = json!({"name": name, "password": "correct horse battery", "code": WRONG});
+        execute(&client_at(&api, host), TestRequest::post("/v1/staff-sessions", name, &body))
+            .await
+            .problem(status, code);
+    }
+    execute(&client_at(&api, 1), sign_in(local(1), TEST_PASSWORD)).await.is(200);
+}

@@ -97,7 +97,7 @@ async fn timed_out_recharge_is_queried_and_credited_once() {
     let alice = here.api.account(1, 0).await;
     // The platform executes both the reservation and the use, and both responses are lost.
     here.next(&[ScriptedFault::ResponseLost, ScriptedFault::None, ScriptedFault::ResponseLost]);
-    let accepted = here.top_up(&alice, "t-1", PIN).await.is(202);
+    let accepted = here.top_up(&alice, "t-1", "7309 5511-8842 9077 16").await.is(202);
     let path = accepted.header("location").unwrap().to_owned();
     let open = here.api.get(&path).await.is(200).json();
     assert!(open["calls"][0]["next_at"].is_string() && open["calls"][0]["deadline"].is_string(), "{open}");

@@ -218,7 +218,7 @@ async fn same_key_on_another_resource_is_another_request() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn pushed_top_up_is_credited_once_whatever_its_key() {
+async fn pushed_top_up_is_credited_once_with_any_key() {
     const KEY: [u8; 32] = [9; 32];
     let mut node = TestNode::start().await;
     node.context.rails.bank_inbound_key = Some(KEY.as_slice().into());

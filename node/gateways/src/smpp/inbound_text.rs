@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn command_is_read_whatever_coding_is_declared() {
+    fn command_is_read_with_any_declared_coding() {
         for text in ["余额", "YE", "冻结 739164", "Y123456"] {
             let little_endian: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
             for bytes in [text.as_bytes().to_vec(), GB18030.encode(text).0.into_owned(), ucs2(text), little_endian] {

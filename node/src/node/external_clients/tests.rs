@@ -3,8 +3,13 @@
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 use mpss_config::AuthMode;
+use mpss_domain::rails::call::{Call, CallKeys, CallStep, Phase, Subject};
+use mpss_domain::{EffectId, LogTime, Money, RailName};
 use mpss_gateways::NoResponse;
+use mpss_gateways::bank::webhooks::BindingWebhook;
+use mpss_gateways::rail::{RailGateway, RailRequest};
 use mpss_runtime::real::{TcpTransport, TokioSpawner, env_over};
+use mpss_test_province::local;
 use mpss_tls::ProvinceKey;
 use mpss_tls::directory::{TlsDir, write};
 use rustls::pki_types::PrivatePkcs8KeyDer;
@@ -29,9 +34,34 @@ fn server(name: &str) -> (TlsAcceptor, String) {
     (TlsAcceptor::from(Arc::new(config.unwrap())), [own.cert.pem(), own.signing_key.serialize_pem()].concat())
 }
 
+fn recharge_request() -> RailRequest {
+    let call = Call {
+        id: "C20260101120000000-44-00001".parse().unwrap(),
+        rail: RailName::Recharge,
+        step: CallStep::Hold,
+        subject: Subject::Recharge("U20260101120000000-44-00001".parse().unwrap()),
+        msisdn: local(1),
+        account: "A20260101120000000-44-00001".parse().unwrap(),
+        card: None,
+        amount: Money::ZERO,
+        keys: CallKeys { serial: 1, at: LogTime(0) },
+        original: None,
+        reference: String::new(),
+        phase: Phase::Querying,
+        sent: 1,
+        queries: 0,
+        first_sent_at: LogTime(0),
+        next_at: LogTime(0),
+        deadline: LogTime(0),
+        pending_effect: EffectId(0),
+        late_approval: None,
+    };
+    RailRequest { call, pin: None }
+}
+
 /// Returns `true` if the client of `partner` sends data to a server whose certificate is for `name` and is in the CA
 /// file of `trusted_for`.
-async fn sends_data(partner: Partner, trusted_for: Partner, name: &str) -> bool {
+async fn sends_data(partner: Partner, scheme: &str, trusted_for: Partner, name: &str) -> bool {
     let (dir, data_dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let (address, (acceptor, pem)) = (listener.local_addr().unwrap(), server(name));
@@ -46,9 +76,17 @@ async fn sends_data(partner: Partner, trusted_for: Partner, name: &str) -> bool 
     settings.outbox.request_timeout_ms = 60_000;
     settings.smpp.connect_timeout_ms = 60_000;
     settings.rails.bank_connect_timeout_ms = 60_000;
-    match partner {
-        Partner::Bank => settings.rails.bank_address = format!("tls://{address}"),
-        Partner::Smsc => settings.smpp.address = format!("tls://{address}"),
+    settings.rails.bank_inbound_key = "09".repeat(32);
+    settings.upp.inbound_key = "07".repeat(32);
+    let url = format!("{scheme}://{address}");
+    match (partner, scheme) {
+        (Partner::Bank, "tls") => settings.rails.bank_address = url,
+        (Partner::Bank, _) => settings.rails.bank_webhook_url = url,
+        (Partner::Smsc, "tls") => settings.smpp.address = url,
+        (Partner::Smsc, _) => settings.outbox.sms_url = url,
+        (Partner::Ismp, _) => settings.rails.ismp_url = url,
+        (Partner::Recharge, _) => settings.recharge.url = url,
+        (Partner::Upp, _) => settings.upp.account_url = url,
         _ => {}
     }
     let transport = Arc::new(TcpTransport::bind("127.0.0.1:0").await.unwrap());
@@ -56,10 +94,24 @@ async fn sends_data(partner: Partner, trusted_for: Partner, name: &str) -> bool 
     let (external, _) = external_systems(&settings, &env, &NodeTls::open(&settings).unwrap()).unwrap();
     let _smsc = external.smsc.as_ref().map(|connect| connect(&env));
     let notify = async {
-        if partner == Partner::Sp {
-            let plaintext = external.sps.notify(&format!("http://{address}/"), Vec::new()).await;
-            assert!(matches!(plaintext, Err(NoResponse::Forbidden(_))));
-            external.sps.notify(&format!("https://{address}/"), Vec::new()).await.unwrap_err();
+        let rails = &external.rails;
+        match (partner, scheme) {
+            (Partner::Bank, "https") => {
+                let webhook = BindingWebhook { binding_id: String::new(), status: "active", msisdn: String::new() };
+                rails.bank_webhooks.as_ref().unwrap().notify(webhook, 0).await.unwrap_err();
+            }
+            (Partner::Smsc, "https") => assert!(external.sms.as_ref().unwrap().send(Vec::new()).await.is_err()),
+            (Partner::Ismp, _) => assert!(rails.ismp.as_ref().unwrap().billing_of(local(1)).await.is_err()),
+            (Partner::Upp, _) => assert!(rails.upp.as_ref().unwrap().has_account(local(1)).await.is_err()),
+            (Partner::Recharge, _) => {
+                let _result = rails.recharge.as_ref().unwrap().query(&recharge_request()).await;
+            }
+            (Partner::Sp, _) => {
+                let plaintext = external.sps.notify(&format!("http://{address}/"), Vec::new()).await;
+                assert!(matches!(plaintext, Err(NoResponse::Forbidden(_))));
+                external.sps.notify(&format!("https://{address}/"), Vec::new()).await.unwrap_err();
+            }
+            _ => {}
         }
     };
     let receive = async {
@@ -71,12 +123,21 @@ async fn sends_data(partner: Partner, trusted_for: Partner, name: &str) -> bool 
 
 #[tokio::test]
 async fn partner_gets_data_only_with_its_own_ca_and_name() {
-    for partner in [Partner::Bank, Partner::Smsc, Partner::Sp] {
+    for (partner, scheme) in [
+        (Partner::Bank, "tls"),
+        (Partner::Smsc, "tls"),
+        (Partner::Bank, "https"),
+        (Partner::Ismp, "https"),
+        (Partner::Recharge, "https"),
+        (Partner::Smsc, "https"),
+        (Partner::Sp, "https"),
+        (Partner::Upp, "https"),
+    ] {
         for (trusted_for, name, expected) in
-            [(partner, "127.0.0.1", true), (partner, "other.example", false), (Partner::Upp, "127.0.0.1", false)]
+            [(partner, "127.0.0.1", true), (partner, "other.example", false), (Partner::Billing, "127.0.0.1", false)]
         {
-            let has_sent = Box::pin(sends_data(partner, trusted_for, name)).await;
-            assert_eq!(has_sent, expected, "{partner:?} {trusted_for:?} {name}");
+            let has_sent = Box::pin(sends_data(partner, scheme, trusted_for, name)).await;
+            assert_eq!(has_sent, expected, "{partner:?} {scheme} {trusted_for:?} {name}");
         }
     }
 }
