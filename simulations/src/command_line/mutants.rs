@@ -72,7 +72,6 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
         | "journal-repair-asks-one-replica"
         | "journal-loss-not-reported"
         | "journal-scrub-skips-old-files"
-        | "journal-index-not-rebuilt"
         | "log-not-scrubbed"
         | "snapshot-not-scrubbed"
         | "metadata-not-scrubbed"
@@ -92,6 +91,7 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
         | "payout-redirected-alone"
         | "threshold-per-command"
         | "bank-top-up-replayed" => "attackers",
+        "journal-index-not-rebuilt" => "lost-index",
         "sp-oversold" => "rush",
         "code-pays-twice" | "replacement-card-used" => "all-parties",
         _ => DEFAULT_SCENARIO,
@@ -102,7 +102,6 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
 /// one extra run.
 pub(super) fn likely_seed(mutant: &str) -> Option<u64> {
     match mutant {
-        "journal-index-not-rebuilt" => Some(35),
         "replacement-card-used" => Some(24),
         "stale-row-recalled" => Some(13),
         "limit-outside-apply" => Some(11),

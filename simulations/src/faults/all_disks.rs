@@ -48,7 +48,6 @@ impl Injector {
                 self.interrupt_power(injection, &names).await;
             }
             FaultKind::IndexLost => {
-                self.country.oracles().expect_repairs(province, &[DataKind::Journal]);
                 devices.iter().for_each(Device::clear_store_substitute);
                 self.interrupt_power(injection, &names).await;
             }

@@ -10,6 +10,7 @@ pub const NAMED: &[(&str, &str)] = &[
     ("leader-deaths", include_str!("../../scenarios/leader-deaths.toml")),
     ("bad-disks", include_str!("../../scenarios/bad-disks.toml")),
     ("disks", include_str!("../../scenarios/disks.toml")),
+    ("lost-index", include_str!("../../scenarios/lost-index.toml")),
     ("whole-nation", include_str!("../../scenarios/whole-nation.toml")),
     ("one-replica", include_str!("../../scenarios/one-replica.toml")),
     ("five-replicas", include_str!("../../scenarios/five-replicas.toml")),

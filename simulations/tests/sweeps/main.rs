@@ -142,6 +142,12 @@ fn accounting_is_covered_and_closes_every_day() {
 }
 
 #[test]
+fn lost_index_is_rebuilt_without_a_repair() {
+    let report = passes(&["sweep", "lost-index", "--seeds", "1..2", "--require", "nothing"]);
+    assert_eq!(count(&report, "index_lost"), 2, "{report}");
+}
+
+#[test]
 fn damage_on_all_disks_is_covered_and_violates_no_property() {
     let report = passes(&["sweep", "disks", "--seeds", "1..4", "--require", "nothing"]);
     assert!(report.contains("4 seeds, 0 violations"), "{report}");
