@@ -32,6 +32,8 @@ pub const NEEDS_APPROVER: &str = "2-";
 const RECOVERY_CODES: usize = 10;
 /// Number of digits in a one-time code.
 const CODE_DIGITS: usize = 6;
+/// Length of a one-time code's time step.
+const CODE_STEP_MS: u64 = 30_000;
 
 /// Verifies the credentials of staff users. Cheap to clone.
 #[derive(Clone)]
@@ -153,7 +155,9 @@ impl StaffAuth {
         let check = match self.hashed(move || long_password::verify(&password, &hash)).await? {
             false => SignInResult::Wrong,
             true if code.len() == CODE_DIGITS => {
-                totp_step(totp, code, self.real_ms()).map_or(SignInResult::WrongCode, SignInResult::Code)
+                // A restore invalidates steps by business time, which a demo or a test may have shifted.
+                let shift = |step: u64| self.context.env.clock.wall_ms_of(step * CODE_STEP_MS).div_ceil(CODE_STEP_MS);
+                totp_step(totp, code, self.real_ms()).map(shift).map_or(SignInResult::WrongCode, SignInResult::Code)
             }
             true if code.is_empty() => match client.filter(|client| *client.name == name.to_string()) {
                 Some(own) => SignInResult::Certificate(LogTime(self.context.env.clock.wall_ms_of(own.issued_ms))),
