@@ -441,6 +441,7 @@ impl Runner {
                 .map(|row| row.amount)
                 .sum::<Money>()
                 .to_string(),
+            "charges" => self.state.automatic_charges(day..=day).iter().map(|row| row.1).sum::<Money>().to_string(),
             "shortfall" => custody.shortfall.to_string(),
             "unexplained" => custody.unexplained.to_string(),
             "sweepable" => self.state.sweepable_surplus().to_string(),

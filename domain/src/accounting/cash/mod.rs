@@ -38,6 +38,8 @@ pub const ALLOCATIONS_MAX: usize = 1_050;
 pub const ALLOCATION_AMOUNT_MAX: Money = Money::fen(1_000_000_000_000);
 /// The kind of the entry that holds the opening balance of an account's earliest statement.
 pub const OPENING: &str = "opening";
+/// Largest charge that is booked automatically. It is the regulated maximum fee for one interbank transfer.
+const CHARGE_MAX: Money = Money::yuan(200);
 /// Number of days within which entries are related without a reference, and over which charges are limited.
 const WINDOW_DAYS: u32 = 30;
 

@@ -1,9 +1,12 @@
 //! Queries for statement entries and for the money that statements have yet to show.
 
-use crate::accounting::cash::{CashTarget, OpenItem, StatementEntry};
+use std::ops::RangeInclusive;
+
+use crate::accounting::balancing::Resolution;
+use crate::accounting::cash::{CHARGE_MAX, CashTarget, OpenItem, StatementEntry};
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::settlement::{ExpectedMovement, Payout, SettlementStatus};
-use crate::base::ids::{DifferenceId, RunId, SettlementId};
+use crate::base::ids::{DifferenceId, IssuedId, RunId, SettlementId};
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
 use crate::state::State;
@@ -32,6 +35,16 @@ impl State {
         self.difference(entry).map_or(Money::ZERO, |row| row.item)
     }
 
+    /// Returns the entries of `days` from which a bank charge was booked automatically, with that charge in fen. The
+    /// newest day comes first.
+    #[must_use]
+    pub fn automatic_charges(&self, days: RangeInclusive<BusinessDay>) -> Vec<(&StatementEntry, Money)> {
+        let entries = entries_from(self, -CHARGE_MAX, days).filter(|entry| entry.charged.is_positive());
+        let mut charges: Vec<_> = entries.map(|entry| (entry, entry.charged)).collect();
+        charges.sort_by_key(|(entry, charge)| std::cmp::Reverse((entry.day, *charge)));
+        charges
+    }
+
     /// Returns `true` if a tick will continue automatic cash application.
     #[must_use]
     pub fn is_applying_cash(&self) -> bool {
@@ -51,17 +64,22 @@ impl State {
     }
 
     /// Returns the pool deposits and payout returns that staff had recorded by `day` and the bank had not booked: the
-    /// payer, the day of the record and the amount in fen.
+    /// payer, the day of the record, the amount in fen, and whether a checker has approved the record.
     #[must_use]
-    pub fn inflows_in_transit(&self, day: BusinessDay) -> Vec<(Counterparty, BusinessDay, Money)> {
+    pub fn inflows_in_transit(&self, day: BusinessDay) -> Vec<(Counterparty, BusinessDay, Money, bool)> {
         let deposits = self.expected_movements().filter(|row| row.settlement.is_none());
-        let deposits = deposits.map(|row| (row.payer.clone(), row.day, row.amount - row.received_upto(day)));
+        let deposits = deposits.map(|row| (row.payer.clone(), row.day, row.amount - row.received_upto(day), true));
         let is_awaited =
             |row: &&Payout| row.paid_on.is_some_and(|on| on <= day) && row.returned_on.is_none_or(|on| on > day);
         let returns = open_payouts(self).filter(is_awaited).filter_map(|row| {
-            Some((self.settlement(row.settlement)?.counterparty.clone(), row.evidence.recorded_return?, row.amount))
+            Some((
+                self.settlement(row.settlement)?.counterparty.clone(),
+                row.evidence.recorded_return?,
+                row.amount,
+                false,
+            ))
         });
-        deposits.chain(returns).filter(|(_, since, amount)| *since <= day && amount.is_positive()).collect()
+        deposits.chain(returns).filter(|(_, since, amount, _)| *since <= day && amount.is_positive()).collect()
     }
 
     /// Returns everything that a statement is expected to show, or a payer may deduct.
@@ -122,6 +140,39 @@ fn open_movements(state: &State) -> impl Iterator<Item = &ExpectedMovement> {
 
 pub(crate) fn open_payouts(state: &State) -> impl Iterator<Item = &Payout> {
     state.accounting.cash.open_payouts.iter().filter_map(|(reference, ())| state.payout(*reference))
+}
+
+/// Returns the entries of at least `amount` that the bank booked on `days`.
+fn entries_from(
+    state: &State,
+    amount: Money,
+    days: RangeInclusive<BusinessDay>,
+) -> impl Iterator<Item = &StatementEntry> {
+    let rows = state.accounting.cash.by_amount.iter_from((amount, BusinessDay(0), DifferenceId::from_bits(0)));
+    let keys = rows.map(|(key, ())| *key).filter(move |(_, day, _)| days.contains(day));
+    keys.filter_map(|(.., id)| state.statement_entry(id))
+}
+
+/// Returns the credits of `days` that were booked as interest or refunded charges, or written off without a checker, in
+/// fen.
+pub(crate) fn unverified_income(state: &State, days: RangeInclusive<BusinessDay>) -> Money {
+    let mut total = Money::ZERO;
+    for entry in entries_from(state, Money::fen(1), days) {
+        for (target, amount) in &entry.allocations {
+            if matches!(target, CashTarget::InterestIncome | CashTarget::BankCharges) && amount.is_positive() {
+                total += *amount;
+            }
+        }
+        let resolved = state.difference(entry.id).filter(|row| row.status.is_final());
+        let adjustment =
+            resolved.and_then(|row| state.adjustment(row.adjustment?)).filter(|row| row.approval.is_none());
+        for (decision, item) in adjustment.into_iter().flat_map(|row| &row.decisions) {
+            if decision.difference == entry.id && decision.resolution == Resolution::WriteOff && item.is_positive() {
+                total += *item;
+            }
+        }
+    }
+    total
 }
 
 /// Returns the debit balance that `cash_in_transit` must have, in fen.

@@ -45,6 +45,27 @@ pub(super) fn is_interest(line: &Side) -> bool {
     is_deposit_interest(line) || mentions_any(line, &["利息", "interest"])
 }
 
+/// The words of a bank's own entries and of transfers between our accounts. Phrases precede their parts.
+const CHINESE_TERMS: &str = "手续 服务 管理 维护 工本 汇划 账户 帐户 对公 企业 单位 网上 网银 电子 银行 银企 直联 短信 通知 证书 回单 对账单 \
+    询证函 支票 凭证 跨行 同城 异地 转账 汇款 汇兑 电汇 邮电 结算 支付 付款 代付 代发 出款 交易 业务 批量 大额 小额 加急 活期 协定 存款 \
+    透支 结息 利息 计息 利率 积数 收入 支出 入账 收取 扣收 退回 退还 返还 冲正 备付金 存管 托管 监管 资金 头寸 内部 同名 调拨 划拨 划转 \
+    转入 转出 账号 户名 摘要 用途 附言 流水号 人民币 中国 费用 费 税 收 扣 退 年 季 月 日 度 笔 元 共 本 第 至 自 及 一 二 三 四";
+const ENGLISH_TERMS: &str = "account acct accrued and annual balance bank banking benm charge charges chg chrg cny comm commission \
+    credit custody debit deposit earned eref fee fees for from funds handling int interest internal maintenance management \
+    month monthly name of on online ordp overdraft own paid payment payout period quarter quarterly rate ref refund remi \
+    reversal rmb service sms statement swift tax the to transaction transfer vat wire jan feb mar apr may jun jul aug sep oct \
+    nov dec january february march april june july august september october november december";
+
+/// Returns `true` if the text has a word that is neither a banking term nor one of `own_names`. Many statements do not
+/// separate the other party from the remittance information, so any unknown word may be a name.
+pub(super) fn names_third_party(line: &Side, own_names: &[&str]) -> bool {
+    let known = own_names.iter().copied().filter(|name| !name.is_empty()).chain(CHINESE_TERMS.split(' '));
+    let rest = known.fold(line.note.to_ascii_lowercase(), |text, word| text.replace(&word.to_ascii_lowercase(), " "));
+    // A single ASCII letter is part of an id.
+    let mut words = rest.split(|letter: char| !letter.is_alphabetic()).filter(|word| word.len() > 1);
+    words.any(|word| !ENGLISH_TERMS.split(' ').any(|term| term == word))
+}
+
 /// Returns `true` if the line is marked or described as undoing an earlier entry.
 pub(super) fn is_reversal(line: &Side) -> bool {
     let words = ["退汇", "退票", "退回", "冲正", "冲账", "抹账", "return", "returned", "reversal"];
@@ -78,6 +99,19 @@ pub(super) fn ids<I: FromStr + Ord>(line: &Side) -> BTreeSet<I> {
 mod tests {
     use super::*;
     use crate::base::ids::SettlementId;
+
+    #[test]
+    fn text_with_an_unknown_word_names_a_third_party() {
+        let names =
+            |note: &str| names_third_party(&Side { note: note.to_owned(), ..Side::default() }, &["工商银行", ""]);
+        for note in ["", "/REMI/汇划手续费 3笔", "活期结息", "中国工商银行 账户管理费", "Account fee Q4"]
+        {
+            assert!(!names(note), "{note}");
+        }
+        for note in ["张三手续费", "/BENM/ACME/REMI/FEE", "中国银联 结息"] {
+            assert!(names(note), "{note}");
+        }
+    }
 
     #[test]
     fn wrapped_text_yields_whole_names_references_and_ids() {

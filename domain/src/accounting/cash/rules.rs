@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use crate::accounting::balancing::Side;
 use crate::accounting::cash::batches::expects_debit;
 use crate::accounting::cash::open_items::{CANDIDATES_MAX, OpenItems, entries_near, only};
-use crate::accounting::cash::{Allocation, CashTarget, OPENING, StatementEntry, WINDOW_DAYS, allocate, remittance};
+use crate::accounting::cash::{
+    Allocation, CHARGE_MAX, CashTarget, OPENING, StatementEntry, WINDOW_DAYS, allocate, remittance,
+};
 use crate::accounting::clearing::ClearingKind;
 use crate::accounting::reconciliation::Class;
 use crate::accounting::settlement::Payout;
@@ -14,8 +16,10 @@ use crate::base::money::Money;
 use crate::base::time::BusinessDay;
 use crate::state::State;
 
-/// Largest charge that is booked automatically. It is the regulated maximum fee for one interbank transfer.
-const CHARGE_MAX: Money = Money::yuan(200);
+/// Income up to this amount is plausible for any balance.
+const SMALL_INCOME: Money = Money::yuan(1);
+/// Banks credit interest at least once in this many days.
+const INTEREST_DAYS: u32 = 92;
 
 /// Returns the payouts that an entry quotes by reference, or else by settlement.
 fn quoted_payouts<'a>(state: &'a State, line: &Side) -> Vec<&'a Payout> {
@@ -204,15 +208,33 @@ fn transfer(state: &State, entry: &StatementEntry) -> Option<Vec<Allocation>> {
         })
     };
     let other = entries_near(state, entry, -entry.amount).into_iter().find(|other| {
-        let shares_reference = !entry.line.our_id.is_empty() && entry.line.our_id == other.line.our_id;
         // The originator of a debit can copy the details of a credit that has arrived, and can name any account.
         let (debit, credit) = if entry.amount.is_negative() { (entry, *other) } else { (*other, entry) };
         other.custody != entry.custody
             && debit.day <= credit.day
             && is_untouched(state, other)
-            && (shares_reference || names(credit, debit))
+            && names(credit, debit)
+            && !names_third_party(state, credit)
+            && !names_third_party(state, debit)
     })?;
     Some(offset(entry, other))
+}
+
+/// Returns `true` if an entry may name anyone but us and our custody banks.
+fn names_third_party(state: &State, entry: &StatementEntry) -> bool {
+    let policy = state.accounting_policy();
+    let accounts = policy.additional_custody_accounts.iter().map(|(_, row)| row).chain([&policy.custody_account]);
+    let names: Vec<_> = accounts.flat_map(|row| [row.name.as_str(), row.bank.as_str(), row.number.as_str()]).collect();
+    remittance::names_third_party(&entry.line, &names)
+}
+
+/// Returns the largest plausible credit from the bank itself: a quarter's interest at 4 % on the highest balance.
+fn income_max(state: &State, entry: &StatementEntry) -> Money {
+    let runs = state.runs_of(&entry.custody).filter(|run| run.day.0 + INTEREST_DAYS >= entry.day.0);
+    let balances =
+        runs.filter(|run| run.day <= entry.day || run.id == entry.run).filter_map(|run| run.file()?.balances);
+    let highest = balances.map(|(opening, closing)| opening.max(closing)).max().unwrap_or_default();
+    Money::fen(highest.as_fen() / 100).max(SMALL_INCOME)
 }
 
 /// Returns `true` if `charge` is within the limits for one entry and for the days around it.
@@ -239,12 +261,13 @@ fn charge_or_interest(state: &State, items: &OpenItems, entry: &StatementEntry) 
     let is_allowed = if amount.is_negative() {
         (is_interest || remittance::is_charge(line)) && may_charge(state, entry, -amount)
     } else if !remittance::is_deposit_interest(line) && items.resembles_receipt(state, amount) {
-        // A receipt that is booked as income would cover client money twice: in the balance, and as a receivable.
         false
     } else {
         remittance::is_coded(line) || is_interest && amount <= state.terms_on(&entry.custody, state.open_day()).auto_max
     };
-    is_allowed.then(|| vec![(if is_interest { CashTarget::InterestIncome } else { CashTarget::BankCharges }, amount)])
+    // The originator of a transfer chooses its text, and often its code.
+    let is_from_bank = is_allowed && amount <= income_max(state, entry) && !names_third_party(state, entry);
+    is_from_bank.then(|| vec![(if is_interest { CashTarget::InterestIncome } else { CashTarget::BankCharges }, amount)])
 }
 
 /// Returns the class of an entry's remainder, and the payout that it disagrees with.

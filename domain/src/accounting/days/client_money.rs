@@ -69,6 +69,13 @@ pub(super) fn at_cut(state: &State, row: &Day) -> Option<CutFunds> {
         }
         add_due_dates(state, rows, party, day, debtor);
     }
+    // A returned payout is paid again in full, so it does not offset the payee's debt.
+    for (key, party) in rows.parties.iter().filter(|(_, party)| party.returned.is_positive()) {
+        if party.counterparty != Counterparty::OwnFunds {
+            debtors.entry(*key).or_insert_with(|| blank(&party.counterparty)).debt += wide(party.returned);
+            *liabilities.entry(Liability::Payables).or_default() += wide(party.returned);
+        }
+    }
     for ((peer, since), _) in rows.pairs.iter() {
         if let Some(debtor) = debtors.get_mut(&Counterparty::Province(*peer).key()) {
             debtor.due_since = debtor.due_since.min(*since);

@@ -6,6 +6,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::accounting::cash::queries::unverified_income;
 use crate::accounting::counterparty::{Counterparty, PartyKey};
 use crate::accounting::days::client_money::{self, narrow, wide};
 use crate::accounting::days::value_dates::Holder;
@@ -87,7 +88,9 @@ pub struct Custody {
     pub provisional: bool,
     /// Coverage by the balance alone.
     pub strict: Coverage,
-    /// Coverage by the balance plus receivables that are not overdue.
+    /// Credits that were booked as income but could be payments of the receivables that are not overdue, in fen.
+    pub unverified_income: Money,
+    /// Coverage by the balance plus receivables that are not overdue, less `unverified_income`.
     pub with_due: Coverage,
     /// The amount by which `with_due` fails, in fen; otherwise zero.
     pub shortfall: Money,
@@ -118,6 +121,10 @@ impl State {
         let missing_day = accounts.iter().filter_map(|account| account.missing_day).chain(eve).max();
         let doubtful = money.receivables.iter().filter(|row| !row.overdue && Some(row.since) <= missing_day);
         let doubtful: i128 = doubtful.map(|row| wide(row.amount)).sum();
+        // A payment that was taken for income would count twice: in the balance, and as a receivable.
+        let oldest = money.receivables.iter().filter(|row| !row.overdue).map(|row| row.since).min();
+        let income = oldest.map_or(Money::ZERO, |since| unverified_income(self, since..=day)).min(money.due);
+        let due = wide(money.due) - wide(income);
         let surplus = balance.map(|balance| balance - wide(money.client));
         let cover = |due: i128, doubtful: i128| match surplus {
             Some(surplus) if surplus + due < 0 => Coverage::Failed,
@@ -130,8 +137,9 @@ impl State {
         debits.truncate(LISTED_MAX);
         Some(Custody {
             strict: cover(0, 0),
-            with_due: cover(wide(money.due), doubtful),
-            shortfall: narrow(surplus.map_or(0, |surplus| (-surplus - wide(money.due)).max(0))),
+            unverified_income: income,
+            with_due: cover(due, doubtful.min(due)),
+            shortfall: narrow(surplus.map_or(0, |surplus| (-surplus - due).max(0))),
             balance: balance.map(narrow),
             money,
             accounts,
@@ -231,9 +239,11 @@ fn restate(state: &State, row: &Day, funds: &CutFunds, unidentified: i128) -> Cl
     // The balances of the other counterparties are not stored, so only the unfavourable direction counts.
     add(Liability::Payables, received.into_values().map(|credit| credit.max(0)).sum());
     // A deposit that is only announced must not offset the payouts in `cash_in_transit`.
-    for (counterparty, since, amount) in state.inflows_in_transit(day) {
+    for (counterparty, since, amount, is_approved) in state.inflows_in_transit(day) {
         add(Liability::Payouts, wide(amount));
-        let overdue = (since.0 + 1..=day.0).any(|day| state.accounting_policy().is_working_day(BusinessDay(day)));
+        // One user can record a return that never happened.
+        let overdue =
+            !is_approved || (since.0 + 1..=day.0).any(|day| state.accounting_policy().is_working_day(BusinessDay(day)));
         receivables.push(Receivable { counterparty, amount, since, overdue });
     }
     liabilities.retain(|_, fen| *fen > 0);

@@ -149,13 +149,13 @@ fn cover_in_transit(state: &State, row: &Day, figures: &Custody) -> Option<(i128
         *by_day.entry(receivable.since).or_default() += if receivable.overdue { 0 } else { wide(receivable.amount) };
     }
     // A deposit or return that staff have only announced is no cover.
-    for (_, since, amount) in state.inflows_in_transit(row.cut.day) {
+    for (_, since, amount, _) in state.inflows_in_transit(row.cut.day) {
         by_day.entry(since).and_modify(|fen| *fen = (*fen - wide(amount)).max(0));
     }
     // Approved payouts need cash.
     let others = figures.money.liabilities.iter().filter(|(liability, _)| *liability != Liability::Payouts);
     let cover_max: i128 = others.map(|(_, amount)| wide(*amount)).sum();
-    let (fees, mut cover, mut best) = (net_fees(state, row.cut.day)?, 0_i128, (0, 0));
+    let (fees, mut cover, mut best) = (net_fees(state, row.cut.day)?, -wide(figures.unverified_income), (0, 0));
     for (since, fen) in by_day.into_iter().rev() {
         let Some(fees_before) = net_fees(state, BusinessDay(since.0.saturating_sub(1))) else { break };
         cover = (cover + fen).min(cover_max);

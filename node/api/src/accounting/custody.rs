@@ -38,7 +38,9 @@ struct CustodyResponse {
     /// Result of the check against the balance alone: `passed`, `failed` or `unknown`.
     #[schema(example = "passed")]
     strict: &'static str,
-    /// Result of the check against the balance plus `due_fen`.
+    /// Credits that were booked as income but could be payments of `due_fen`, in fen.
+    unverified_income_fen: i64,
+    /// Result of the check against the balance plus `due_fen`, less `unverified_income_fen`.
     #[schema(example = "passed")]
     with_due: &'static str,
     /// The 50 largest receivables, overdue ones first.
@@ -49,6 +51,21 @@ struct CustodyResponse {
     unexplained_fen: i64,
     /// The 50 largest of those debits.
     unexplained_debits: Vec<UnexplainedDebit>,
+    /// All bank charges of this day that were booked automatically, largest first.
+    charges: Vec<Charge>,
+}
+
+/// A bank charge that was booked without review.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = CustodyCharge)]
+struct Charge {
+    /// The statement entry.
+    entry_id: String,
+    /// The account.
+    #[schema(example = "custody")]
+    counterparty: String,
+    /// Amount in fen; positive.
+    fen: i64,
 }
 
 /// One kind of client money.
@@ -75,7 +92,7 @@ struct AccountBalance {
     /// otherwise `missing`, `gap`, `unmatched` or `other_account`.
     #[schema(example = "stated")]
     status: &'static str,
-    /// The last day whose statement is missing, or was imported before the day ended.
+    /// The last day whose statement is missing, or was created or imported before the day ended.
     #[schema(example = "2026-11-23")]
     missing_day: Option<String>,
 }
@@ -144,6 +161,11 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         day: row.day.to_string(),
         fen: -row.amount.as_fen(),
     });
+    let charges = state.automatic_charges(day..=day).into_iter().map(|(entry, charge)| Charge {
+        entry_id: entry.id.to_string(),
+        counterparty: entry.custody.to_string(),
+        fen: charge.as_fen(),
+    });
     Ok(response::found(&CustodyResponse {
         day: day.to_string(),
         client_fen: custody.money.client.as_fen(),
@@ -158,5 +180,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         shortfall_fen: custody.shortfall.as_fen(),
         unexplained_fen: custody.unexplained.as_fen(),
         unexplained_debits: debits.collect(),
+        unverified_income_fen: custody.unverified_income.as_fen(),
+        charges: charges.collect(),
     }))
 }

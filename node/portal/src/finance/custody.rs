@@ -9,7 +9,7 @@ use super::console::Console;
 use super::labels::Labelled;
 use crate::builder::{Cell, Chart, PageBuilder, ROWS, Table};
 use crate::request::{PageRequest, PageResult};
-use crate::routes::{CUSTODY, DIFFERENCES};
+use crate::routes::{CASH, CUSTODY, DIFFERENCES};
 
 /// Number of days shown.
 const DAYS: u32 = 30;
@@ -53,6 +53,10 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     };
     page.hint(&lang.t(format!("{day} 日终。客户备付金是代用户、商户和他省保管的资金，须由存管账户余额和未到期应收足额覆盖。"), format!("As of the end of {day}. Client funds are held for subscribers, merchants and other provinces. The custody account balance plus receivables not yet due must cover them.")));
     page.figures(names.into_iter().zip(cells(newest)).collect());
+    let income = newest.unverified_income;
+    if income.is_positive() {
+        page.hint(&lang.t(format!("利息等收入 {income} 元可能是应收款的回款，暂不计入覆盖金额。"), format!("Interest and other income of {income} could be payments of the receivables, and do not count as cover yet.")));
+    }
 
     let series =
         |of: fn(&Custody) -> Option<_>| days.iter().map(|(_, custody)| custody.as_ref().and_then(of)).collect();
@@ -83,7 +87,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     Ok(page.render(None))
 }
 
-/// Adds the unexplained debits of all days, and the parts of one day's balance and client funds.
+/// Adds the unexplained debits of all days, the recent charges, and the parts of one day's balance and client funds.
 fn add_details(console: &Console<'_>, page: &mut PageBuilder<'_>, custody: &Custody) {
     let (account, amount) = (console.t("存管账户", "Custody account"), console.t("金额", "Amount"));
     let mut debits = Table::new([account, console.t("日期", "Date"), amount]);
@@ -92,6 +96,13 @@ fn add_details(console: &Console<'_>, page: &mut PageBuilder<'_>, custody: &Cust
         debits.row([name, Cell::day(row.day), Cell::money(-row.amount)]);
     }
     page.section(console.t("不明支出", "Unexplained debits"), debits);
+
+    let mut charges = Table::new([account, console.t("日期", "Date"), amount]);
+    for (entry, charge) in console.state.automatic_charges(console.days_ago(DAYS)..=console.today()) {
+        let name = Cell::text(console.party(&entry.custody)).link(format!("{CASH}/{}", entry.id));
+        charges.row([name, Cell::day(entry.day), Cell::money(charge)]);
+    }
+    page.section(console.t("自动入账的银行手续费", "Bank charges booked automatically"), charges);
 
     let mut accounts = Table::new([account, console.t("状态", "Status"), amount]);
     for row in &custody.accounts {
