@@ -22,7 +22,7 @@ named_enum! {
         Carried "carried",
         /// Banks did not work, and the next statement has not arrived.
         Provisional "provisional",
-        /// The statement was imported before its day ended, and the next one does not confirm it.
+        /// The statement predates the end of its day or is contradicted, and the next one does not confirm it.
         Interim "interim",
         /// No statement covers the day.
         Missing "missing",
@@ -45,7 +45,7 @@ pub struct AccountBalance {
     /// The source of the balance.
     pub status: BalanceStatus,
     /// The last day whose entries may be missing: a working day between two statements, or one whose statement was
-    /// imported before it ended.
+    /// created or imported before it ended.
     pub missing_day: Option<BusinessDay>,
 }
 
@@ -172,7 +172,9 @@ impl State {
             let known =
                 all.iter().find(|one| one.day >= new.day).filter(|one| one.file.scope.account == file.scope.account)?;
             let differs = match known.file.scope.days.iter().find(|old| old.day == new.day) {
-                Some(old) if known.file.layout == file.layout && old.opening == new.opening => old != new,
+                Some(old) if known.file.layout == file.layout && old.opening == new.opening => {
+                    (old.closing, old.checksum) != (new.closing, new.checksum)
+                }
                 Some(old) => old.closing != new.closing,
                 None => known.day == new.day && known.closing != new.closing,
             };
@@ -211,12 +213,12 @@ impl State {
         let is_unmatched = |run: &Run| {
             run.file().is_some_and(|file| file.first_day(run.day) <= day) && (run.stale || run.trusted().is_none())
         };
-        let is_early =
-            |run: &&Run| run.day <= day && run.files.last().is_some_and(|(_, at, _)| at.business_day() <= run.day);
-        let early_day = self.runs_of(account).filter(is_early).map(|run| run.day).max();
-        let is_confirmed = |closing: Money| {
-            let later = all.iter().find(|one| one.day > day);
-            later.is_some_and(|one| one.opening == closing && last_working_day(day, one.first_day).is_none())
+        let early_day = self.runs_of(account).filter_map(|run| last_early_day(self, run, day)).max();
+        let following =
+            all.iter().find(|one| one.day > day).filter(|one| last_working_day(day, one.first_day).is_none());
+        let is_interim = |one: &Statement<'_>| match following {
+            Some(following) => following.opening != one.closing,
+            None => early_day == Some(day),
         };
         let (previous, next) = (all.iter().rfind(|one| one.day < day), all.iter().find(|one| one.day >= day));
         let (status, balance) = match (previous, next) {
@@ -225,9 +227,7 @@ impl State {
             }
             _ if pairs.iter().any(|(one, next)| one.closing != next.opening) => (BalanceStatus::Gap, None),
             _ if self.runs_of(account).any(is_unmatched) => (BalanceStatus::Unmatched, None),
-            (_, Some(next)) if early_day == Some(day) && next.day == day && !is_confirmed(next.closing) => {
-                (BalanceStatus::Interim, Some(next.closing))
-            }
+            (_, Some(next)) if next.day == day && is_interim(next) => (BalanceStatus::Interim, Some(next.closing)),
             (_, Some(next)) if next.first_day <= day => (BalanceStatus::Stated, Some(next.balance_on(day))),
             (Some(previous), _) if last_working_day(previous.day, day.next()).is_some() => {
                 (BalanceStatus::Missing, None)
@@ -242,6 +242,18 @@ impl State {
         // A confirmed balance does not rule out later entries that cancel each other.
         AccountBalance { account: account.clone(), balance, status, missing_day: missing_day.max(early_day) }
     }
+}
+
+/// Returns the last day up to `upto` whose statement in `run` was created or imported before that day ended.
+fn last_early_day(state: &State, run: &Run, upto: BusinessDay) -> Option<BusinessDay> {
+    let (file, imported_at, _) = run.files.last()?;
+    let created_early = file.scope.days.iter().filter(|one| {
+        // Banks write the end of a day as 23:59.
+        let end = one.as_of.map(|at| at.plus_ms(60_000)).filter(|end| end.business_day() <= one.day);
+        end.is_some_and(|end| state.terms_on(&run.counterparty, one.day).their_day(end) <= one.day)
+    });
+    let imported_early = (imported_at.business_day() <= run.day).then_some(run.day);
+    created_early.map(|one| one.day).chain(imported_early).filter(|day| *day <= upto).max()
 }
 
 /// Returns `true` if `file` was read for another number than the one that the policy has now.

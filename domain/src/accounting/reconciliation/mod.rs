@@ -153,6 +153,8 @@ pub struct StatementDay {
     pub closing: Money,
     /// A checksum of the entries, comparable between files of one layout.
     pub checksum: u32,
+    /// The creation time or the end of the period, whichever is earlier, if the file states one.
+    pub as_of: Option<LogTime>,
 }
 
 /// The end of the name of every layout whose files are dispute files.

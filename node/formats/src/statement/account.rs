@@ -41,6 +41,8 @@ pub struct Page {
     pub is_last: bool,
     /// Sum of the checksums of the booked entries, so their order does not count.
     pub(super) checksum: u32,
+    /// The time after which entries are not included, if the page states one.
+    pub(super) as_of: Option<LogTime>,
     pub(super) account_at: Position,
     pub(super) opening_at: Position,
     pub(super) closing_at: Position,
@@ -167,6 +169,7 @@ impl<'a, 'b> PageReader<'a, 'b> {
         (account_at, account): (Position, String),
         opening: Balance,
         closing: &Balance,
+        times: &[Option<LogTime>],
     ) -> Result<(), ReadError> {
         let Turnover { entries, credits_fen, debits_fen, checksum } = std::mem::take(&mut self.turnover);
         let Position(at, column) = closing.at;
@@ -196,6 +199,8 @@ impl<'a, 'b> PageReader<'a, 'b> {
             is_first: !opening.is_intermediate,
             is_last: !closing.is_intermediate,
             checksum,
+            // Some banks write a plain date as 00:00.
+            as_of: times.iter().flatten().copied().filter(|time| *time > closing.day.start()).min(),
             account_at,
             opening_at: opening.at,
             closing_at: closing.at,

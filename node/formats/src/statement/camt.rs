@@ -19,15 +19,19 @@ const REPEATED_CHARS_MAX: usize = 500;
 
 pub(super) fn read(file: &mut dyn Read, reader: &mut PageReader<'_, '_>) -> Result<(), ReadError> {
     let (mut statement, mut is_continued) = (Statement::default(), false);
+    let mut created_at = None;
     xml_events::walk(file, "camt.053", reader.validator.limits, &mut |element| {
         match element.path.split_once("/BkToCstmrStmt/").map_or("", |(_, path)| path) {
             "GrpHdr/MsgPgntn/LastPgInd" => is_continued = matches!(element.text, "false" | "0"),
             "Stmt/StmtPgntn/LastPgInd" => statement.is_continued = Some(matches!(element.text, "false" | "0")),
             "Stmt/Acct/Id/IBAN" | "Stmt/Acct/Id/Othr/Id" => statement.account = Some((element.at, element.text.into())),
+            "GrpHdr/CreDtTm" => created_at = rfc3339(element.text, Some(CHINA_OFFSET_S)),
+            "Stmt/CreDtTm" => statement.created_at = rfc3339(element.text, Some(CHINA_OFFSET_S)),
+            "Stmt/FrToDt/ToDtTm" => statement.period_end = rfc3339(element.text, Some(CHINA_OFFSET_S)),
             "Stmt/Acct/Ccy" => element.text.clone_into(&mut statement.currency),
             "Stmt/Bal" => statement.balance(element.at)?,
             "Stmt/Ntry" => take(&mut statement.item).book(element.at, reader)?,
-            "Stmt" => take(&mut statement).close(element.at, is_continued, reader)?,
+            "Stmt" => take(&mut statement).close(element.at, is_continued, created_at, reader)?,
             path => {
                 let Some(path) = path.strip_prefix("Stmt/Bal/").or_else(|| path.strip_prefix("Stmt/Ntry/")) else {
                     return Ok(());
@@ -53,6 +57,8 @@ struct Statement {
     /// Currency of the account, or else of the first amount.
     currency: String,
     is_continued: Option<bool>,
+    created_at: Option<LogTime>,
+    period_end: Option<LogTime>,
     opening: Option<Balance>,
     closing: Option<Balance>,
     item: Item,
@@ -147,12 +153,23 @@ impl Statement {
         Ok(())
     }
 
-    fn close(self, at: u64, is_message_continued: bool, reader: &mut PageReader<'_, '_>) -> Result<(), ReadError> {
+    fn close(
+        self,
+        at: u64,
+        is_message_continued: bool,
+        message_created_at: Option<LogTime>,
+        reader: &mut PageReader<'_, '_>,
+    ) -> Result<(), ReadError> {
         let opening = self.opening.ok_or_else(|| Fault::new(at, "Bal", "no opening balance (OPBD or PRCD)"))?;
         let mut closing = self.closing.ok_or_else(|| Fault::new(at, "Bal", "no closing balance (CLBD)"))?;
         closing.is_intermediate |= self.is_continued.unwrap_or(is_message_continued);
         let (at, account) = self.account.unwrap_or((at, String::new()));
-        reader.close((Position(at, "Acct"), account), opening, &closing)
+        reader.close(
+            (Position(at, "Acct"), account),
+            opening,
+            &closing,
+            &[message_created_at, self.created_at, self.period_end],
+        )
     }
 }
 

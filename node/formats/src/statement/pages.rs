@@ -88,6 +88,7 @@ pub(crate) fn days(pages: &[Page], expected: &FileExpectations<'_>) -> Result<Ve
         opening: Money::fen(pages[of_day[0].1].opening_fen),
         closing: Money::fen(pages[of_day[of_day.len() - 1].1].closing_fen),
         checksum: of_day.iter().map(|(_, index)| pages[*index].checksum).fold(0, u32::wrapping_add),
+        as_of: pages[of_day[of_day.len() - 1].1].as_of,
     });
     Ok(days.collect())
 }

@@ -3,7 +3,7 @@
 
 use std::io::Read;
 
-use mpss_domain::BusinessDay;
+use mpss_domain::{BusinessDay, LogTime};
 
 use super::account::{Balance, Booking, Category, PageReader, Position};
 use crate::amount::fen_of_yuan;
@@ -12,7 +12,7 @@ use crate::{Fault, ReadError, time};
 
 /// The tags that may follow the text of an entry. There, anything else is text, such as the wrapped time `:20:15`.
 const ENTRY_TAGS: [&str; 9] = ["60", "60F", "60M", "61", "62", "62F", "62M", "86", "NS"];
-const HEADER_TAGS: [&str; 3] = ["20", "25", "25P"];
+const HEADER_TAGS: [&str; 5] = ["13", "13D", "20", "25", "25P"];
 
 pub(super) fn read(file: &mut dyn Read, encoding: Encoding, reader: &mut PageReader<'_, '_>) -> Result<(), ReadError> {
     let mut lines = TextLines::new(file, reader.validator.limits);
@@ -39,6 +39,7 @@ pub(super) fn read(file: &mut dyn Read, encoding: Encoding, reader: &mut PageRea
 struct Message {
     encoding: Encoding,
     account: Option<(Position, String)>,
+    created_at: Option<LogTime>,
     /// Present while a page is open.
     opening: Option<Balance>,
     entry: Option<Entry>,
@@ -73,6 +74,10 @@ impl Message {
         }
         self.book(reader)?;
         let (position, value) = (Position(at, tag), self.encoding.decode_free_text(value).trim().to_owned());
+        if tag.starts_with("13") {
+            self.created_at = creation_time(&value);
+            return Ok(());
+        }
         self.is_complete = tag.starts_with("62");
         match &tag[..2] {
             "25" => self.account = Some((position, value)),
@@ -89,7 +94,8 @@ impl Message {
                     self.opening.take().ok_or_else(|| position.fault("a closing balance without an opening one"))?;
                 let account = if tag == "62M" { self.account.clone() } else { self.account.take() };
                 let account = account.unwrap_or((Position(opening.at.0, "25"), String::new()));
-                reader.close(account, opening, &balance(position, &value)?)?;
+                let created_at = if tag == "62M" { self.created_at } else { self.created_at.take() };
+                reader.close(account, opening, &balance(position, &value)?, &[created_at])?;
             }
             _ => {}
         }
@@ -122,6 +128,13 @@ fn balance(at: Position, text: &str) -> Result<Balance, Fault> {
         })
     };
     parse().ok_or_else(|| Fault::expected(at.0, at.1, text, "a balance"))
+}
+
+/// Parses field 13D, such as `2611231400+0800`. The older field 13 has no offset.
+fn creation_time(text: &str) -> Option<LogTime> {
+    let (day, rest) = date(text)?;
+    let (hour, minute, offset) = (rest.get(..2)?, rest.get(2..4)?, rest.get(4..)?);
+    time::rfc3339(&format!("{day}T{hour}:{minute}:00{offset}"), Some(time::CHINA_OFFSET_S))
 }
 
 /// Parses `YYMMDD`. Banks that compute interest on months of 30 days write 30 February.

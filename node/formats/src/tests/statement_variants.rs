@@ -32,6 +32,26 @@ fn mt940_dialects_yield_the_same_line() {
 }
 
 #[test]
+fn statement_with_a_creation_time_or_period_is_as_of_the_earliest() {
+    for (name, from, to, hour) in [
+        ("mt940", ":60F:", ":13D:2611230600+0000\n:60F:", 14),
+        ("camt053", "2026-11-24T01", "2026-11-23T14", 14),
+        ("camt053", "<Acct>", "<CreDtTm>2026-11-23T14:00:00</CreDtTm><Acct>", 14),
+        ("camt053", "<Acct>", "<FrToDt><ToDtTm>2026-11-23T14:00:00</ToDtTm></FrToDt><Acct>", 14),
+        ("camt053", "<Acct>", "<FrToDt><ToDtTm>2026-11-23T00:00:00</ToDtTm></FrToDt><Acct>", 25),
+    ] {
+        let file = if name == "mt940" {
+            message("1", 23, "5,", "", "5,").replace(from, to).into_bytes()
+        } else {
+            edited(name, from, to)
+        };
+        let Reader { layout, expected, limits } = Reader::of(name);
+        let days = crate::statement_days(&layout, std::io::Cursor::new(file), &expected, limits).expect("valid");
+        assert_eq!(days[0].as_of, Some(super::at(hour)), "{to}");
+    }
+}
+
+#[test]
 fn mt940_text_is_kept_whole_in_any_encoding() {
     let lines = mt940(":61:261123C1,NTRFR//B\n银联\n:86:at 14\n:20:15\n-\n:86:@@:61:x", "1001,");
     assert_eq!(lines, ["expected_in|R|B||100|0|done|银联 at 14:20:15- @@:61:x"]);

@@ -51,3 +51,19 @@ async fn custody_statement_of_two_days_gives_each_its_balance_and_debits() {
     let overlapping = api.execute(statement(ACCOUNT, [days[0]; 2], &days[..1])).await;
     assert_eq!(overlapping.is(422).text("code"), "file_mismatch");
 }
+
+#[tokio::test(start_paused = true)]
+async fn custody_statement_created_before_its_day_ended_does_not_pass() {
+    let api = TestApi::open_for_finance().await;
+    set_account(&api).await;
+    let day = api.next_day().await;
+    let (_actors, on, path) = (api.node.actors().await, date(day), format!("/v1/custody/{day}"));
+    for (time, strict) in [("1400", "unknown"), ("2359", "passed")] {
+        let text =
+            format!(":25:{ACCOUNT}\n:13D:{on}{time}\n:60F:C{on}CNY900015,\n:61:{on}D15,NCHG\n:62F:C{on}CNY900000,\n");
+        let run = api.execute(statement(ACCOUNT, [day; 2], &[]).body(text.as_str())).await.is(202).text("run_id");
+        api.execute(TestRequest::get(format!("/v1/reconciliations/{run}")).header("prefer", "wait=20")).await.is(200);
+        let figures = api.get(&path).await.of_schema("Custody");
+        assert_eq!((&figures["strict"], &figures["charges"][0]["fen"]), (&json!(strict), &json!(1500)));
+    }
+}
