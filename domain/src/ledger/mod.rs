@@ -69,7 +69,7 @@ pub enum LedgerAccount {
     InputVat,
     /// 自有资金: the company's own money. A debit balance was withdrawn from custody, a credit balance paid in.
     OwnFunds,
-    /// 未分配利润: the result of past years. Only manual entries post to it.
+    /// 未分配利润: the result of past years. Only manual entries and the year-end closing post to it.
     RetainedEarnings,
 }
 

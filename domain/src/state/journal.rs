@@ -246,6 +246,10 @@ pub enum PostingReason {
     Share(OrderId),
     /// A day's net positions with other provinces were posted.
     Positions(BusinessDay),
+    /// The cut of this day posted its month's output VAT. The posting belongs to that day, though its log time is later.
+    OutputVat(BusinessDay),
+    /// The cut of this day closed its year's income and expenses. The posting belongs to that day too.
+    YearEnd(BusinessDay),
 }
 
 /// One entry of a subscriber's statement.

@@ -8,6 +8,7 @@
 //! settle n1 with=shop upto=0 by=mei     check-settlement n1 by=lan [no]     see-settlement n1 status=approved payout=1.00
 //! cdr-policy version=1 holder=mpss bank=icbc account=1     payout-account shop     instruct n1     payout-result n1 returned
 //! cancel-payouts n1 n2 | all     sweep amount=1.00     see-drawn n1 with=shop count=1   names the newest settlement
+//! cdr-policy accrue_vat=yes close_year=yes
 //! cdr-policy holiday=4 second_account=2     see-month shop 2026-11=0.00,1.00     opening and closing balance, or a refusal
 //! check-day 0     positions 0 with=51 owes=1.00     certify 0     see-day 0 status=checked     alarms file_missing=1
 //! ```
@@ -233,6 +234,8 @@ impl Runner {
                         mpss_domain::accounting::terms::CustodyAccount { name, bank, number },
                     )
                 })),
+                accrue_vat: step.get("accrue_vat") == Some("yes"),
+                close_year: step.get("close_year") == Some("yes"),
                 holidays: Vec::from_iter(step.get("holiday").map(day).transpose()?),
                 ..AccountingPolicy::default()
             })),

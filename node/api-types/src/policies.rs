@@ -120,6 +120,10 @@ pub struct AccountingPolicyDocument {
     pub additional_custody_accounts: Option<BTreeMap<String, CustodyAccountDocument>>,
     /// Rate of the VAT that fees include, in parts per million; 0 to 1000000.
     pub vat_ppm: Option<u32>,
+    /// Whether the last cut of a month posts the output VAT in that month's fees.
+    pub accrue_vat: Option<bool>,
+    /// Whether the last cut of a year closes income and expenses to retained earnings.
+    pub close_year: Option<bool>,
     /// The company's legal name on invoices; if empty, the holder of the custody account.
     pub invoice_name: Option<String>,
     /// The company's taxpayer number (纳税人识别号); may be empty.

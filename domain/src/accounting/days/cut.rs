@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::accounting::cdrs::{CloseReason, files};
 use crate::accounting::clearing::ClearingRows;
 use crate::accounting::days::{BooksSnapshot, CheckInputs, Day, DayCut, DayStatus, OpenDay};
-use crate::accounting::general_ledger::periods;
+use crate::accounting::general_ledger::{closing, periods};
 use crate::accounting::{AlarmCode, alarms};
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
@@ -40,13 +40,24 @@ pub(crate) fn begin_entry(state: &mut State) {
         return;
     }
     let (first, today) = (state.open_day(), state.now.business_day());
+    let mut unrecorded = first;
     while state.open_day() < today {
-        let next = state.open_day().next().max(BusinessDay(today.0.saturating_sub(DAYS_KEPT)));
+        let day = state.open_day();
+        let next = day.next().max(BusinessDay(today.0.saturating_sub(DAYS_KEPT)));
+        if day.month() != next.month() {
+            let policy = state.accounting_policy();
+            // Skipped days share one record of balances, but the earlier ones must not show this day's entries.
+            if unrecorded < day && (policy.accrue_vat || policy.close_year) {
+                periods::record_balances(state, unrecorded);
+                unrecorded = day;
+            }
+            closing::end_month(state, next);
+        }
         cut(state);
         open(state, next);
     }
     if first < today {
-        periods::record_balances(state, first);
+        periods::record_balances(state, unrecorded);
     }
     if today.0 - first.0 > MIDNIGHTS_USUAL {
         alarms::raised::raise(state, AlarmCode::LogTimeJumped, format!("from {first} to {today}"));

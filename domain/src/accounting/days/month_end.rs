@@ -7,7 +7,7 @@ use crate::accounting::clearing::SettledTotals;
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::days::cut::DAYS_KEPT;
 use crate::accounting::days::{Day, MonthEnd, PartyBalance};
-use crate::accounting::fees::part_of;
+use crate::accounting::fees::vat_in;
 use crate::accounting::settlement::{Settlement, SettlementStatus};
 use crate::accounting::terms::Period;
 use crate::base::money::Money;
@@ -33,8 +33,7 @@ impl PartyMonth {
     /// Returns the VAT that `fees` include, rounded half away from zero.
     #[must_use]
     pub fn vat_in(&self, fees: Money) -> Money {
-        let vat = part_of(fees.abs(), self.vat_ppm.into(), (1_000_000 + self.vat_ppm).into());
-        if fees.is_negative() { -vat } else { vat }
+        vat_in(fees, self.vat_ppm)
     }
 }
 

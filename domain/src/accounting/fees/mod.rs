@@ -28,6 +28,12 @@ pub fn part_of(amount: Money, times: i128, by: i128) -> Money {
     rounded(i128::from(amount.as_fen()) * times, by)
 }
 
+/// Returns the VAT that `fees` include at a rate of `ppm`, rounded half away from zero.
+pub(crate) fn vat_in(fees: Money, ppm: u32) -> Money {
+    let vat = part_of(fees.abs(), ppm.into(), (1_000_000 + ppm).into());
+    if fees.is_negative() { -vat } else { vat }
+}
+
 fn rounded(parts: i128, by: i128) -> Money {
     Money::fen(i64::try_from((2 * parts + by) / (2 * by)).expect("a part does not exceed the whole"))
 }

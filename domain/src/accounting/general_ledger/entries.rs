@@ -93,10 +93,7 @@ fn post(state: &mut State, memo: &str, lines: Vec<(LedgerAccount, Money)>, rever
         // A dry run precedes the approval.
         None => (state.ids.issue(state.now, state.province), String::new()),
     };
-    state.books.post(&lines);
-    state.accounting.moved.post(&lines);
-    let reason = PostingReason::JournalEntry(id);
-    state.entry.record(None, JournalBody::Posted { reason, postings: lines.clone(), statement: None });
+    post_lines(state, PostingReason::JournalEntry(id), &lines);
     let (memo, maker) = (memo.to_owned(), state.entry.actor_name());
     let row = JournalEntry { id, at: state.now, memo, lines, maker, checker, reverses, reversal: None };
     state.entry.digest.feed(&row);
@@ -104,7 +101,14 @@ fn post(state: &mut State, memo: &str, lines: Vec<(LedgerAccount, Money)>, rever
     id
 }
 
-/// Returns the turnover of `account` in `books`, the ledger of `day`, without manual entries, which move no money.
+pub(super) fn post_lines(state: &mut State, reason: PostingReason, lines: &[(LedgerAccount, Money)]) {
+    state.books.post(lines);
+    state.accounting.moved.post(lines);
+    state.entry.record(None, JournalBody::Posted { reason, postings: lines.to_vec(), statement: None });
+}
+
+/// Returns the turnover of `account` in `books`, the ledger of `day`, without manual and period-end entries, which move
+/// no money.
 pub(crate) fn turnover_without_entries(
     state: &State,
     books: &Books,
@@ -112,8 +116,7 @@ pub(crate) fn turnover_without_entries(
     account: LedgerAccount,
 ) -> Turnover {
     let mut turnover = books.turnover(account);
-    let lines = state.journal_entries().filter(|row| row.at.business_day() <= day).flat_map(|row| &row.lines);
-    for (_, amount) in lines.filter(|(of, _)| *of == account) {
+    for amount in state.entry_amounts(account, BusinessDay(0), day) {
         turnover.debit -= i128::from(amount.as_fen().max(0));
         turnover.credit += i128::from(amount.as_fen().min(0));
     }
@@ -121,6 +124,20 @@ pub(crate) fn turnover_without_entries(
 }
 
 impl State {
+    /// Returns what the manual and period-end entries of the days from `from` to `to` have posted to `account`, in fen;
+    /// a debit is positive.
+    pub fn entry_amounts(
+        &self,
+        account: LedgerAccount,
+        from: BusinessDay,
+        to: BusinessDay,
+    ) -> impl Iterator<Item = Money> {
+        let manual = self.journal_entries().map(|row| (row.at.business_day(), &row.lines));
+        let automatic = self.accounting.ledger.period_ends.iter().map(|(day, lines)| (*day, lines));
+        let entries = manual.chain(automatic).filter(move |(day, _)| (from..=to).contains(day));
+        entries.flat_map(|(_, lines)| lines).filter(move |(of, _)| *of == account).map(|(_, amount)| *amount)
+    }
+
     /// Returns a posted manual journal entry.
     #[must_use]
     pub fn journal_entry(&self, id: ApprovalId) -> Option<&JournalEntry> {

@@ -2,6 +2,7 @@
 
 pub mod bank_reconciliation;
 pub mod chart;
+pub(crate) mod closing;
 pub mod entries;
 pub(crate) mod periods;
 
@@ -112,4 +113,8 @@ pub(crate) struct LedgerRows {
     pub(crate) chart: Arc<Vec<ChartAccount>>,
     pub(crate) voucher_layouts: Table<LayoutName, String, 4>,
     pub(crate) entries: Table<ApprovalId, JournalEntry, 16>,
+    /// The lines of the period-end entries of each day. Never pruned.
+    pub(crate) period_ends: Table<BusinessDay, Vec<(LedgerAccount, Money)>, 16>,
+    /// All fees earned before the current month, including VAT.
+    pub(crate) fees_before_month: Money,
 }

@@ -13,7 +13,7 @@ use crate::state::journal::JournalBody;
 /// Maximum number of open differences that a cut reads. Purchases wait meanwhile.
 const AGED_DIFFERENCES_MAX: usize = 20_000;
 
-/// Journals the balances of `day`, after it and any skipped days have been cut.
+/// Journals the balances of `day`, which also apply to the skipped days between it and the open day.
 pub(crate) fn record_balances(state: &mut State, day: BusinessDay) {
     let suspense = (state.accounting.balancing.open.len() <= AGED_DIFFERENCES_MAX).then(|| suspense_groups(state, day));
     let (wallets, others) = state.books.turnovers();

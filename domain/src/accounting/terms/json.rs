@@ -69,6 +69,7 @@ impl AccountingPolicy {
             "empty_every_open_ms": self.empty_every_open_ms, "holidays": days(&self.holidays), "working_days": days(&self.working_days),
             "net_debit_cap_fen": self.net_debit_cap.map(Money::as_fen), "positions_due": time_of_day(self.positions_due),
             "custody_account": account(&self.custody_account), "additional_custody_accounts": additional,
+            "accrue_vat": self.accrue_vat, "close_year": self.close_year,
             "vat_ppm": self.vat_ppm, "invoice_name": self.invoice_name, "tax_id": self.tax_id,
         })
     }

@@ -295,6 +295,10 @@ pub struct AccountingPolicy {
     pub additional_custody_accounts: Vec<(BankName, CustodyAccount)>,
     /// The rate of the VAT that fees include, in ppm.
     pub vat_ppm: u32,
+    /// Whether the last cut of a month posts the output VAT in that month's fees.
+    pub accrue_vat: bool,
+    /// Whether the last cut of a year closes income and expenses to retained earnings.
+    pub close_year: bool,
     /// The company's legal name on invoices; if empty, the holder of the primary custody account.
     pub invoice_name: String,
     /// The company's taxpayer number (纳税人识别号); may be empty.
@@ -316,6 +320,8 @@ impl Default for AccountingPolicy {
             custody_account: CustodyAccount::default(),
             additional_custody_accounts: Vec::new(),
             vat_ppm: 60_000,
+            accrue_vat: false,
+            close_year: false,
             invoice_name: String::new(),
             tax_id: String::new(),
         }

@@ -64,6 +64,8 @@ pub(crate) fn describe_reason(reason: &PostingReason) -> Option<(&'static str, O
         // These postings do not touch a subscriber's account.
         PostingReason::PoolFunded(_)
         | PostingReason::JournalEntry(_)
+        | PostingReason::OutputVat(_)
+        | PostingReason::YearEnd(_)
         | PostingReason::Parked(_)
         | PostingReason::Settlement(_)
         | PostingReason::Fee(_)

@@ -75,6 +75,8 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("holidays", "节假日", "Bank holidays"),
     ("working_days", "调休工作日", "Weekend working days"),
     ("vat_ppm", "增值税率", "VAT rate"),
+    ("accrue_vat", "月末自动计提销项税额", "Accrue output VAT at month end"),
+    ("close_year", "年末自动结转损益", "Close income and expenses at year end"),
     ("additional_custody_accounts", "其他存管账户", "Additional custody accounts"),
     ("net_debit_cap_fen", "省际净应付限额", "Net debit cap"),
     ("positions_due", "省际头寸时限（次日）", "Position deadline (next day)"),

@@ -57,12 +57,10 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 
 /// Adds the fees earned in the period, and the VAT that they include.
 fn add_vat(console: &Console<'_>, page: &mut PageBuilder<'_>, period: Period, lines: &[PeriodLine]) {
-    let entries =
-        console.state.journal_entries().filter(|row| (period.from..=period.to).contains(&row.at.business_day()));
-    let manual = entries.flat_map(|row| &row.lines).filter(|(account, _)| *account == LedgerAccount::FeeIncome);
-    let manual_debits: i128 = manual.map(|(_, amount)| i128::from(amount.as_fen())).sum();
+    let entries = console.state.entry_amounts(LedgerAccount::FeeIncome, period.from, period.to);
+    let transferred: i128 = entries.map(|amount| i128::from(amount.as_fen())).sum();
     let income = lines.iter().find(|line| line.account == "fee_income");
-    let gross = income.map_or(0, |line| line.credit - line.debit) + manual_debits;
+    let gross = income.map_or(0, |line| line.credit - line.debit) + transferred;
     let ppm = i128::from(console.state.accounting_policy().vat_ppm);
     let divisor = 1_000_000 + ppm;
     let vat = gross.signum() * ((gross.abs() * ppm + divisor / 2) / divisor);

@@ -48,6 +48,8 @@ fn validate_policy(input: &AccountingPolicyDocument, old: &AccountingPolicy) -> 
         custody_account: custody_account.unwrap_or_else(|| Ok(old.custody_account.clone()))?,
         additional_custody_accounts: additional.unwrap_or_else(|| Ok(old.additional_custody_accounts.clone()))?,
         vat_ppm: input.vat_ppm.unwrap_or(old.vat_ppm),
+        accrue_vat: input.accrue_vat.unwrap_or(old.accrue_vat),
+        close_year: input.close_year.unwrap_or(old.close_year),
         invoice_name: values::optional_name("invoice_name", input.invoice_name.as_ref().unwrap_or(&old.invoice_name))?,
         tax_id: values::registration_number("tax_id", input.tax_id.as_ref().unwrap_or(&old.tax_id))?,
     };

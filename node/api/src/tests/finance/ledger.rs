@@ -148,3 +148,24 @@ async fn lost_postings_become_one_voucher_after_acceptance() {
     assert_eq!(column(&rows, "reason"), ["record_lost"; 2]);
     assert_eq!(column(&rows, "debit"), ["10.00", "0.00"]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn period_end_entries_of_skipped_days_are_dated_inside_their_periods() {
+    let api = TestApi::open_for_finance().await;
+    let sp = api.partner(SpKeyAlgorithm::HmacSha256, 1).await.sp;
+    api.account(1, 100).await;
+    api.agree("/v1/accounting-policy", json!({"accrue_vat": true, "close_year": true})).await;
+    api.agree(&format!("/v1/sps/{sp}/fee-plan"), json!({"rules": [{"ppm": 106_000}]})).await;
+    let day = api.next_day().await.next().to_string();
+    api.sell(&sp, "100.00").await;
+    api.node.advance_time(380 * DAY_MS).await;
+    let (month, last) = (&day[..7], format!("{}-12-31", &day[..4]));
+    assert_eq!(figures(&api, &format!("period={day}"), "fee_income").await, [0, 0, 1_060, -1_060]);
+    assert_eq!(figures(&api, &format!("period={month}"), "output_vat").await, [0, 0, 60, -60]);
+    let rows = api.get(&format!("/v1/vouchers?period={last}")).await.rows();
+    let profit = rows.last().unwrap();
+    assert_eq!(
+        ["date", "account", "credit"].map(|name| profit[name].as_str()),
+        [last.as_str(), "retained_earnings", "10.00"]
+    );
+}

@@ -14,7 +14,7 @@ use super::period::{Period, PeriodUnit};
 use super::scan::{self, RecordSink};
 use crate::accounting::csv_writer::{Download, Field};
 use crate::accounting::journal::JournalError;
-use crate::accounting::reports::from_journal::describe;
+use crate::accounting::reports::from_journal::{describe, posting_day};
 use crate::context::Context;
 use crate::request_error::RequestError;
 
@@ -165,7 +165,7 @@ impl RecordSink for DetailFile {
                     .iter()
                     .map(|(account, amount)| (state.chart_account(&account.to_string()), i128::from(amount.as_fen())));
                 let voucher = Voucher {
-                    day: record.at.business_day(),
+                    day: posting_day(record),
                     id: format!("V{}-{}-{}", state.province(), position.index(), position.offset()),
                     reason,
                     description: manual
@@ -240,6 +240,8 @@ fn chinese(reason: &str) -> &str {
         "fee" => "计提手续费",
         "file_fees" => "通道手续费",
         "positions" => "省际清算",
+        "output_vat" => "计提销项税额",
+        "year_end" => "结转本年损益",
         "opening_balance" => "期初余额",
         "summary" => "汇总凭证",
         "record_lost" => "丢失记录汇总",

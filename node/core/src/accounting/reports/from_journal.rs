@@ -4,7 +4,7 @@ use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::cdrs::CdrKind;
 use mpss_domain::accounting::clearing::{ClearingKind, Detail};
 use mpss_domain::state::journal::{JournalBody, PostingReason};
-use mpss_domain::{JournalRecord, LedgerAccount, Money, State};
+use mpss_domain::{BusinessDay, JournalRecord, LedgerAccount, Money, State};
 
 use super::{ALL_ACCOUNTS, Contribution, Scope};
 use crate::accounting::csv_writer::{CsvWriter, Field, fen, optional, time, trusted, untrusted};
@@ -22,7 +22,7 @@ pub(super) fn postings(record: &JournalRecord, scope: &Scope, writer: &mut CsvWr
             let (label, reference) = describe(reason);
             writer.row(&[
                 time(record.at),
-                trusted(record.at.business_day()),
+                trusted(posting_day(record)),
                 trusted(record.position.index()),
                 trusted(name),
                 trusted(label),
@@ -31,6 +31,14 @@ pub(super) fn postings(record: &JournalRecord, scope: &Scope, writer: &mut CsvWr
                 fen((-*amount).max(Money::ZERO)),
             ]);
         }
+    }
+}
+
+/// Returns the accounting day of a posting.
+pub(in crate::accounting) fn posting_day(record: &JournalRecord) -> BusinessDay {
+    match &record.body {
+        JournalBody::Posted { reason: PostingReason::OutputVat(day) | PostingReason::YearEnd(day), .. } => *day,
+        _ => record.at.business_day(),
     }
 }
 
@@ -56,6 +64,8 @@ pub(in crate::accounting) fn describe(reason: &PostingReason) -> (&'static str, 
         PostingReason::FileFees(id) => ("file_fees", trusted(id)),
         PostingReason::Share(id) => ("share", trusted(id)),
         PostingReason::Positions(day) => ("positions", trusted(day)),
+        PostingReason::OutputVat(day) => ("output_vat", trusted(day)),
+        PostingReason::YearEnd(day) => ("year_end", trusted(day)),
     }
 }
 
@@ -73,9 +83,12 @@ pub(super) fn fees(record: &JournalRecord, state: &State) -> Option<Contribution
     Some((vec![trusted(sp), untrusted(name), trusted(product), untrusted(title)], sums))
 }
 
-/// Uses postings, so that each day's total is the movement of `channel_fees`.
+/// Uses postings, so that each day's total is the movement of `channel_fees` before the year-end closing.
 pub(super) fn channel_fees(record: &JournalRecord, _: &State) -> Option<Contribution> {
     let JournalBody::Posted { reason, postings, .. } = &record.body else { return None };
+    if matches!(reason, PostingReason::YearEnd(_)) {
+        return None;
+    }
     let fees = postings.iter().filter(|(account, _)| *account == LedgerAccount::ChannelFees);
     let fee = fees.map(|(_, amount)| amount.as_fen()).reduce(|sum, fee| sum + fee)?;
     let (contra, _) = postings.iter().find(|(account, _)| *account != LedgerAccount::ChannelFees)?;
