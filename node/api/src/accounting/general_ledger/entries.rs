@@ -45,9 +45,9 @@ struct NewJournalEntry {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct JournalEntryLine {
-    /// `fee_income`, `channel_fees`, `written_off`, `bank_charges`, `interest_income`, `output_vat`, `input_vat`,
-    /// `retained_earnings` or `own_funds`.
-    #[schema(example = "fee_income")]
+    /// The name or chart code of an income, expense, VAT or equity account or of own funds, such as `fee_income` or
+    /// `600101`. A response has the name.
+    #[schema(pattern = "^([a-z_]{1,32}|[0-9A-Z][0-9A-Z.-]{0,31})$", example = "fee_income")]
     account: String,
     /// The debit, 0 to 1000000000000.
     #[serde(default)]
@@ -120,15 +120,24 @@ impl EntryResponse {
 
 fn validate(request: &NewJournalEntry, state: &mpss_domain::State) -> Result<PostJournalEntry, Problem> {
     field::within("lines", request.lines.len(), 2..=LINES_MAX)?;
-    let mut lines = Vec::new();
+    let (chart, mut lines) = (state.chart(), Vec::new());
     for line in &request.lines {
         let debit = field::within("debit_fen", line.debit_fen, 0..=LINE_AMOUNT_MAX.as_fen())?;
         let credit = field::within("credit_fen", line.credit_fen, 0..=LINE_AMOUNT_MAX.as_fen())?;
         if (debit == 0) == (credit == 0) {
             return Err(Problem::field(ErrorCode::ConflictingFields, "lines", "a line has either a debit or a credit"));
         }
-        let Some(account) = LedgerAccount::OWN.iter().find(|account| account.to_string() == line.account) else {
-            let exists = state.is_ledger_account(&line.account);
+        let mut with_code = chart.iter().filter(|row| row.code == line.account);
+        let name = with_code.next().map_or(&line.account, |row| &row.account);
+        if with_code.next().is_some() {
+            return Err(Problem::field(
+                ErrorCode::InvalidChoice,
+                "account",
+                "several accounts have this code; give the name",
+            ));
+        }
+        let Some(account) = LedgerAccount::OWN.iter().find(|account| account.to_string() == *name) else {
+            let exists = state.is_ledger_account(name);
             let refusal = if exists { Refusal::ControlAccount } else { Refusal::LedgerAccountUnknown };
             return Err(Problem::refused(refusal).with_field("account"));
         };

@@ -169,3 +169,14 @@ async fn period_end_entries_of_skipped_days_are_dated_inside_their_periods() {
         [last.as_str(), "retained_earnings", "10.00"]
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn manual_entry_by_code_posts_to_the_only_account_with_that_code() {
+    let api = TestApi::open_for_finance().await;
+    api.execute(entry("190101", 500)).await.problem(422, "control_account");
+    let pending = api.execute(entry("22210102", 500)).await.is(202).json();
+    api.agree(CHART, json!({"accounts": [{"account": "input_vat", "code": "22210102", "name": "增值税"}]})).await;
+    api.execute(entry("22210102", 500)).await.problem(400, "invalid_choice");
+    api.decide(&pending, true, CHECKER).await.is(200);
+    assert_eq!(figures(&api, "by=day", "output_vat").await, [0, 0, 500, -500]);
+}
