@@ -158,7 +158,7 @@ def test_pandas_libreoffice_beancount_pycamt_and_mt940_read_our_files(demo):
     expect("LibreOffice's reading of an unescaped file", control[1], ["the formula of:=1+1", 417])
     cells = collections.Counter()
     for (name, content), opened in zip(files.items(), sheets):
-        rows = list(csv.reader(io.StringIO(content.decode())))
+        rows = list(csv.reader(io.StringIO(content.decode("utf-8-sig"))))
         if len(rows) < 2:
             raise CheckFailed(f"{name} has no lines")
         expect_rows(f"{name} by pandas as text", rows, read_with_pandas(content, dtype=str, keep_default_na=False))

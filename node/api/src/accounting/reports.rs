@@ -26,7 +26,7 @@ pub(super) fn routes() -> Vec<Route> {
 #[utoipa::path(
     get, path = "/v1/reports/{name}", tag = "accounting", operation_id = "get_report",
     params(
-        ("name" = String, Path, example = "fees", description = "`trial-balance`, `bank-reconciliation`, `journal`, `fees`, `channel-costs`, `channel-fees`, `turnover`, `settlement-time`, `refund-time`, `ageing` or `tax-withheld`"),
+        ("name" = String, Path, example = "fees", description = "`trial-balance`, `account-balances`, `bank-reconciliation`, `journal`, `fees`, `channel-costs`, `channel-fees`, `turnover`, `settlement-time`, `refund-time`, `ageing` or `tax-withheld`"),
         ("from" = Option<String>, Query, format = Date, description = "The first day; defaults to `to`", example = "2026-11-23"),
         ("to" = Option<String>, Query, format = Date, description = "The last day; defaults to today", example = "2026-11-24"),
         ("period" = Option<String>, Query, pattern = "^[0-9]{4}(-[0-9]{2}){0,2}$", description = "A year, month or day, in place of `from` and `to`", example = "2026-11"),

@@ -59,6 +59,13 @@ impl CsvWriter {
         self.0.row(&cells.collect::<Vec<_>>());
     }
 
+    /// Returns the first bytes of the file after a byte order mark, without which Excel reads Chinese text as GBK.
+    pub(super) fn take_with_bom(&mut self) -> Bytes {
+        let mut bytes = "\u{feff}".as_bytes().to_vec();
+        bytes.extend_from_slice(&self.take());
+        bytes.into()
+    }
+
     /// Returns the bytes written since the last call.
     pub(super) fn take(&mut self) -> Bytes {
         self.0.take().into()

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 
-use bytes::Bytes;
 use futures::StreamExt as _;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::clearing::ClearingKind;
@@ -43,14 +42,13 @@ pub async fn csv(
     });
     writer.balance = writer.oriented(writer.month.opening.owed);
     writer.write(first_day, "期初余额", [EMPTY; 3], [None, None, None, Some(writer.balance)]);
-    let mut head = "\u{feff}".as_bytes().to_vec();
-    head.extend_from_slice(&writer.csv.take());
+    let head = writer.csv.take_with_bom();
     let rest = futures::stream::try_unfold(Some(writer), |writer| async move {
         let Some(mut writer) = writer else { return Ok::<_, RequestError>(None) };
         let has_more = writer.write_part().await?;
         Ok(Some((writer.csv.take(), has_more.then_some(writer))))
     });
-    Ok(futures::stream::iter([Ok(Bytes::from(head))]).chain(rest).boxed())
+    Ok(futures::stream::iter([Ok(head)]).chain(rest).boxed())
 }
 
 struct MonthWriter {

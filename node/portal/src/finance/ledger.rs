@@ -49,7 +49,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     }
     add_vat(&console, &mut page, period, &lines);
     add_trial_balance(&console, &mut page, lines);
-    let file = format!("{REPORTS}/file?report=trial-balance&from={}&to={}", period.from, period.to);
+    let file = format!("{REPORTS}/file?report=account-balances&from={}&to={}", period.from, period.to);
     page.links(vec![Cell::text(console.t("下载科目余额表", "Download the trial balance")).link(file)]);
     add_export(&console, &mut page, period);
     Ok(page.render(None))
@@ -70,13 +70,8 @@ fn add_vat(console: &Console<'_>, page: &mut PageBuilder<'_>, period: Period, li
     ]);
 }
 
-fn add_trial_balance(console: &Console<'_>, page: &mut PageBuilder<'_>, mut lines: Vec<PeriodLine>) {
-    let amounts = |line: &PeriodLine| {
-        [line.opening, -line.opening, line.debit, line.credit, line.closing(), -line.closing()].map(|fen| fen.max(0))
-    };
-    lines.retain(|line| amounts(line) != [0; 6]);
-    lines.sort_by_cached_key(|line| console.state.chart_account(&line.account).code);
-    let total: [i128; 6] = std::array::from_fn(|index| lines.iter().map(|line| amounts(line)[index]).sum());
+fn add_trial_balance(console: &Console<'_>, page: &mut PageBuilder<'_>, lines: Vec<PeriodLine>) {
+    let (lines, total) = balances::tabulate(&console.state, lines);
     let mut table = Table::new([
         console.t("科目", "Account"),
         console.t("期初借方", "Opening debit"),
@@ -90,7 +85,7 @@ fn add_trial_balance(console: &Console<'_>, page: &mut PageBuilder<'_>, mut line
     for line in &lines {
         let name =
             Cell::text(days::account(console, &line.account)).caption(console.state.chart_account(&line.account).code);
-        let cells = amounts(line).map(|fen| if fen == 0 { Cell::count("") } else { Cell::fen(fen) });
+        let cells = line.columns().map(|fen| if fen == 0 { Cell::count("") } else { Cell::fen(fen) });
         table.row([name].into_iter().chain(cells));
     }
     table.total([Cell::text(console.t("全部科目合计", "All accounts"))].into_iter().chain(total.map(Cell::fen)));

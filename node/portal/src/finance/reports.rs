@@ -16,8 +16,8 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::AccountingRead).await?;
     let mut page = console.nav_page(REPORTS);
     page.hint(console.t(
-        "CSV 格式，金额单位为分。账龄和余额调节表以结束日期为准。",
-        "Reports are CSV files with amounts in fen. Ageing and bank reconciliation are as of the end date.",
+        "CSV 格式，金额单位为分（科目余额表为元）。账龄和余额调节表以结束日期为准。",
+        "Reports are CSV files with amounts in fen (account balances: yuan). Ageing and bank reconciliation are as of the end date.",
     ));
     let all = reports::REPORTS.iter().map(|report| (report.name, console.t(report.zh, report.en), "")).collect();
     let books = console.state.books_at(console.today()).unwrap_or_default();

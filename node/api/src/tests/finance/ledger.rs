@@ -180,3 +180,15 @@ async fn manual_entry_by_code_posts_to_the_only_account_with_that_code() {
     api.decide(&pending, true, CHECKER).await.is(200);
     assert_eq!(figures(&api, "by=day", "output_vat").await, [0, 0, 500, -500]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn account_balances_have_sides_in_yuan_and_a_total() {
+    let api = TestApi::open_for_finance().await;
+    api.account(1, 10).await;
+    api.next_day().await;
+    api.account(2, 5).await;
+    let file = api.get("/v1/reports/account-balances").await.is(200).bytes;
+    let text = std::str::from_utf8(&file).unwrap();
+    let end = "wallets,0.00,10.00,0.00,5.00,0.00,15.00\n,合计,,10.00,10.00,5.00,5.00,15.00,15.00\n";
+    assert!(text.starts_with("\u{feff}科目编码,") && text.ends_with(end), "{text}");
+}

@@ -34,6 +34,21 @@ impl PeriodLine {
     pub const fn closing(&self) -> i128 {
         self.opening + self.debit - self.credit
     }
+
+    /// Returns the debit and the credit of the opening balance, the movement and the closing balance; none is negative.
+    #[must_use]
+    pub fn columns(&self) -> [i128; 6] {
+        [self.opening, -self.opening, self.debit, self.credit, self.closing(), -self.closing()].map(|fen| fen.max(0))
+    }
+}
+
+/// Returns the lines that have a balance or postings, ordered by code, and the totals of their [`PeriodLine::columns`].
+#[must_use]
+pub fn tabulate(state: &State, mut lines: Vec<PeriodLine>) -> (Vec<PeriodLine>, [i128; 6]) {
+    lines.retain(|line| line.columns() != [0; 6]);
+    lines.sort_by_cached_key(|line| state.chart_account(&line.account).code);
+    let total: [i128; 6] = std::array::from_fn(|index| lines.iter().map(|line| line.columns()[index]).sum());
+    (lines, total)
 }
 
 /// Reads the journaled balances of a day. Returns `None` if it precedes the first day or is not cut.

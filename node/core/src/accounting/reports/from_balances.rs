@@ -6,8 +6,9 @@ use std::sync::Arc;
 use futures::{StreamExt as _, TryStreamExt as _};
 use mpss_domain::accounting::balancing::AGE_BANDS;
 use mpss_domain::{BusinessDay, Refusal, State};
+use mpss_formats::amount::yuan;
 
-use crate::accounting::csv_writer::{CsvWriter, Download, fen, trusted, untrusted};
+use crate::accounting::csv_writer::{CsvWriter, Download, EMPTY, fen, trusted, untrusted};
 use crate::accounting::differences::{self, BANDS};
 use crate::accounting::ledger::balances;
 use crate::accounting::ledger::period::{Period, PeriodUnit};
@@ -38,6 +39,25 @@ pub(super) fn trial_balance(
         writer.take()
     });
     parts.boxed()
+}
+
+/// Lists the trial balance for a bookkeeper (科目余额表): debit and credit columns in yuan, and their totals.
+pub(super) async fn account_balances(
+    context: &Context,
+    state: &State,
+    period: Period,
+    mut writer: CsvWriter,
+) -> Result<Download, RequestError> {
+    let (lines, total) = balances::tabulate(state, balances::of_period(context, state, period).await?);
+    let rows = lines.iter().map(|line| {
+        let row = state.chart_account(&line.account);
+        (vec![trusted(row.code), untrusted(&row.name), trusted(row.account)], line.columns())
+    });
+    for (mut fields, amounts) in rows.chain([(vec![EMPTY, trusted("合计"), EMPTY], total)]) {
+        fields.extend(amounts.map(|amount| trusted(yuan(amount))));
+        writer.row(&fields);
+    }
+    Ok(futures::stream::iter([Ok(writer.take_with_bom())]).boxed())
 }
 
 /// Lists the suspense items at the end of `day`, with the ages that they had then.

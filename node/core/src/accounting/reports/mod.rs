@@ -53,6 +53,7 @@ type Contribution = (Vec<Field>, [i64; 3]);
 #[derive(Debug, Clone, Copy)]
 enum Source {
     TrialBalance,
+    AccountBalances,
     Ageing,
     BankReconciliation,
     /// Computed from runs or settlements in the state.
@@ -77,6 +78,7 @@ const fn report(
 #[rustfmt::skip]
 pub static REPORTS: &[Report] = &[
     report("trial-balance", "试算平衡表", "Trial balance", Source::TrialBalance, "from to account code name opening_fen debit_fen credit_fen closing_fen"),
+    report("account-balances", "科目余额表", "Account balances", Source::AccountBalances, "科目编码 科目名称 平台科目 期初借方（元） 期初贷方（元） 本期借方（元） 本期贷方（元） 期末借方（元） 期末贷方（元）"),
     report("bank-reconciliation", "银行存款余额调节表", "Bank reconciliation statement", Source::BankReconciliation, "day account item name amount_fen entry_id booked_on posted_on their_id note"),
     report("journal", "科目明细账", "Journal of an account", Source::Listed(from_journal::postings), "time day log_index account reason reference debit_fen credit_fen"),
     report("fees", "手续费收入", "Fees by SP and product", Source::Summed(from_journal::fees), "sp_id sp_name product_id title sales_fen back_fen fees_fen"),
@@ -108,6 +110,7 @@ impl Report {
             Source::TrialBalance => {
                 return Ok(from_balances::trial_balance(context, state, period, scope.unit, writer));
             }
+            Source::AccountBalances => return from_balances::account_balances(context, &state, period, writer).await,
             Source::BankReconciliation => return bank_reconciliation::csv(context, &state, period.to, writer).await,
             Source::Ageing => return from_balances::ageing(context, &state, period.to, writer).await,
             Source::Rows(_) if period.from.max(state.first_ledger_day()) < state.rows_retained_from() => {
@@ -155,7 +158,11 @@ impl RecordSink for ReportFile {
 
     fn add(&mut self, record: &JournalRecord) {
         match self.source {
-            Source::TrialBalance | Source::Ageing | Source::BankReconciliation | Source::Rows(_) => {}
+            Source::TrialBalance
+            | Source::AccountBalances
+            | Source::Ageing
+            | Source::BankReconciliation
+            | Source::Rows(_) => {}
             Source::Listed(write) => write(record, &self.scope, &mut self.writer),
             Source::Summed(share) => {
                 let Some((fields, parts)) = share(record, &self.state) else { return };
