@@ -8,7 +8,7 @@
 //! settle n1 with=shop upto=0 by=mei     check-settlement n1 by=lan [no]     see-settlement n1 status=approved payout=1.00
 //! cdr-policy version=1 holder=mpss bank=icbc account=1     payout-account shop     instruct n1     payout-result n1 returned
 //! cancel-payouts n1 n2 | all     sweep amount=1.00     see-drawn n1 with=shop count=1   names the newest settlement
-//! cdr-policy accrue_vat=yes close_year=yes
+//! cdr-policy accrue_vat=yes close_year=yes  see-month shop late 2026-11=1.00,0.00     late payouts and receipts
 //! cdr-policy holiday=4 second_account=2     see-month shop 2026-11=0.00,1.00     opening and closing balance, or a refusal
 //! check-day 0     positions 0 with=51 owes=1.00     certify 0     see-day 0 status=checked     alarms file_missing=1
 //! ```
@@ -367,6 +367,9 @@ impl Runner {
                 "see-settlement" => self.settlement_field(step.name(0)?, key)?,
                 "see-month" => {
                     match self.state.party_month(&self.counterparty(step.name(0)?)?, number(&format!("{key}-01"))?) {
+                        Ok(month) if step.names.contains(&"late") => {
+                            format!("{},{}", month.late.paid, month.late.received)
+                        }
                         Ok(month) => format!("{},{}", month.opening.owed, month.closing.owed),
                         Err(refusal) => {
                             self.refused.insert(refusal.code());

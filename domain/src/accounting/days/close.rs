@@ -29,10 +29,11 @@ pub struct RecordDayCheck {
 /// # Errors
 /// [`Refusal::DayOpen`] if the day is not cut.
 pub(crate) fn record_check(state: &mut State, command: &RecordDayCheck) -> Result<Outcome, Refusal> {
+    let today = state.open_day();
     let row = state.accounting.days.days.get_mut(&command.day).ok_or(Refusal::DayOpen)?;
     if row.status == DayStatus::Cut {
         state.entry.digest.feed(command);
-        row.month_end = month_end::at_cut(row, state.accounting.terms.policy.vat_ppm);
+        row.month_end = month_end::at_cut(row, today, state.accounting.terms.policy.vat_ppm);
         row.report = Some(command.report.clone());
         if command.report.checks.len() == 9 && command.report.checks.iter().all(|check| check.ok) {
             (row.status, row.check_inputs) = (DayStatus::Checked, None);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::accounting::cdrs::{CloseReason, files};
 use crate::accounting::clearing::ClearingRows;
-use crate::accounting::days::{BooksSnapshot, CheckInputs, Day, DayCut, DayStatus, OpenDay};
+use crate::accounting::days::{BooksSnapshot, CheckInputs, Day, DayCut, DayStatus, OpenDay, ends_statement};
 use crate::accounting::general_ledger::{closing, periods};
 use crate::accounting::{AlarmCode, alarms};
 use crate::base::table::Table;
@@ -99,11 +99,18 @@ fn cut(state: &mut State) {
         certificate: None,
         suspense: rows.balancing.items,
         late_credits: Table::default(),
+        late_payments: Table::default(),
         month_end: None,
         books: Some(state.books.clone()),
         check_inputs: Some(Arc::new(inputs)),
     };
     state.accounting.days.days.insert(cut.day, day);
+    let eve = BusinessDay(cut.day.0.saturating_sub(1));
+    if !ends_statement(eve, cut.day.next())
+        && let Some(row) = state.accounting.days.days.get_mut(&eve)
+    {
+        (row.month_end, row.late_payments) = (None, Table::default());
+    }
     state.entry.record(None, JournalBody::DayCut(Box::new(cut)));
     // Work that grows with the number of counterparties is deferred to the next tick.
     state.timers.insert(Timer::new(state.now, TimerKind::AfterDayCut(cut.day)), ());

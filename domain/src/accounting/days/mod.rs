@@ -149,6 +149,20 @@ pub(crate) struct MonthEnd {
     pub(crate) vat_ppm: u32,
 }
 
+/// A counterparty's payments that the bank had booked by the end of a day and that were posted later, in fen.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LatePayments {
+    /// Payouts, less those that staff had recorded as paid before the bank paid them.
+    pub paid: Money,
+    /// Receipts and returned payouts, less other debits.
+    pub received: Money,
+}
+
+/// Returns `true` if a monthly statement ends on `day`: it is the last of its month, or the last that is cut.
+fn ends_statement(day: BusinessDay, open_day: BusinessDay) -> bool {
+    day.next() == open_day || day.month() != day.next().month()
+}
+
 /// The result of checking a day.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DayReport {
@@ -270,7 +284,9 @@ pub struct Day {
     pub suspense: Money,
     /// Credits posted after the cut for statement entries up to this day, in fen.
     pub(crate) late_credits: Table<(LedgerAccount, PartyKey), i128, 32>,
-    /// Set on the last day of a month once it is checked.
+    /// The payments that the bank and the ledger place on different sides of the cut, while the day ends a statement.
+    pub(crate) late_payments: Table<PartyKey, LatePayments, 32>,
+    /// Set once the day is checked, while it ends a statement.
     pub(crate) month_end: Option<MonthEnd>,
     pub(crate) books: Option<Books>,
     pub(crate) check_inputs: Option<std::sync::Arc<CheckInputs>>,

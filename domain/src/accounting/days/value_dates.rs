@@ -2,7 +2,7 @@
 //! lacks its entries. Each day keeps their totals.
 
 use crate::accounting::counterparty::{Counterparty, PartyKey};
-use crate::accounting::days::Liability;
+use crate::accounting::days::{LatePayments, Liability, ends_statement};
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
 use crate::ledger::LedgerAccount;
@@ -46,7 +46,7 @@ impl Holder {
 }
 
 /// Notes that `account` has just been credited for a statement entry of `bank_day`; a debit is negative. `party`
-/// identifies the agent if the account is `agent_cash`.
+/// identifies the agent if the account is `agent_cash`, and the payee if it is `payouts_in_flight`.
 pub(crate) fn record(
     state: &mut State,
     bank_day: BusinessDay,
@@ -60,9 +60,30 @@ pub(crate) fn record(
         Holder::Clients(_) | Holder::Company => PartyKey::default(),
         Holder::Itemized => return,
     };
+    if account == LedgerAccount::PayoutsInFlight {
+        change_late_payments(state, bank_day, party.key(), |late| late.paid -= credit);
+    } else if matches!(Holder::of(account), Holder::Party(_) | Holder::Agents) {
+        change_late_payments(state, bank_day, key, |late| late.received += credit);
+    }
     let days = &mut state.accounting.days.days;
     for day in days.iter_from(bank_day).map(|(day, _)| *day).collect::<Vec<_>>() {
         let row = days.get_mut(&day).expect("just listed");
         *row.late_credits.get_or_insert_with((account, key), || 0) += i128::from(credit.as_fen());
+    }
+}
+
+/// Changes a counterparty's reconciling items in each monthly statement that ends on or after `from`.
+pub(super) fn change_late_payments(
+    state: &mut State,
+    from: BusinessDay,
+    party: PartyKey,
+    change: impl Fn(&mut LatePayments),
+) {
+    let today = state.open_day();
+    let days = &mut state.accounting.days.days;
+    let ends: Vec<_> = days.iter_from(from).map(|(day, _)| *day).filter(|day| ends_statement(*day, today)).collect();
+    for day in ends {
+        let row = days.get_mut(&day).expect("just listed");
+        change(row.late_payments.get_or_insert_with(party, LatePayments::default));
     }
 }

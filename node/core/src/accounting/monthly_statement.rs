@@ -20,7 +20,7 @@ const COLUMNS: &str = "日期 项目 流水号 订单号 说明 金额（元） 
 /// A month with more entries gets one row per day and kind, because a worksheet has 1,048,576 rows.
 const ENTRIES_MAX: u64 = 1_000_000;
 
-/// Exports the statement of the month that begins on `first_day` as CSV.
+/// Exports the statement of the month that begins on `first_day` as CSV. That of the current month is provisional.
 ///
 /// # Errors
 /// The refusals of [`State::party_month`]; any error of [`super::journal::read`].
@@ -40,6 +40,11 @@ pub async fn csv(
         sums: BTreeMap::new(),
         balance: Money::ZERO,
     });
+    if writer.month.is_provisional {
+        let day = *writer.month.days.end();
+        let text = trusted(format!("本月尚未结束，数据截至 {day}，不作为开票依据"));
+        writer.write(day, "暂定对账单", [EMPTY, EMPTY, text], [None; 4]);
+    }
     writer.balance = writer.oriented(writer.month.opening.owed);
     writer.write(first_day, "期初余额", [EMPTY; 3], [None, None, None, Some(writer.balance)]);
     let head = writer.csv.take_with_bom();
@@ -75,7 +80,10 @@ impl MonthWriter {
     async fn write_part(&mut self) -> Result<bool, RequestError> {
         let Some(part) = self.entries.next_part().await? else {
             let fees = self.write_totals() + self.write_closing();
-            self.write_invoice(fees);
+            self.write_reconciliation();
+            if !self.month.is_provisional {
+                self.write_invoice(fees);
+            }
             self.write_settlements();
             return Ok(false);
         };
@@ -140,12 +148,36 @@ impl MonthWriter {
         }
         let meaning =
             if self.statement.counterparty.is_seller() { "正数为平台应付" } else { "正数为平台应收" };
-        self.write(day, "期末余额", [EMPTY, EMPTY, trusted(meaning)], [None, None, None, Some(self.balance)]);
+        let title = if self.month.is_provisional { "期末余额（暂定）" } else { "期末余额" };
+        self.write(day, title, [EMPTY, EMPTY, trusted(meaning)], [None, None, None, Some(self.balance)]);
         for (item, part) in [("其中：风险准备金", closing.reserve), ("其中：已结算未付款", closing.unpaid)]
         {
             self.write(day, item, [EMPTY; 3], [None, None, None, Some(self.oriented(part))]);
         }
         fees
+    }
+
+    /// Writes the reconciling items (未达账项) and the balance by the bank's dates. The next month opens without them.
+    fn write_reconciliation(&mut self) {
+        let (late, day, mut adjusted) = (self.month.late, *self.month.days.end(), self.balance);
+        let paid = if late.paid.is_negative() {
+            "调节：平台已付、银行未付"
+        } else {
+            "调节：银行已付、平台期后入账"
+        };
+        let received = if late.received.is_negative() {
+            "调节：其他期后入账及更正"
+        } else {
+            "调节：银行已收、平台期后入账"
+        };
+        for (item, owed) in [(paid, -late.paid), (received, late.received)] {
+            if owed != Money::ZERO {
+                let amount = self.oriented(owed);
+                adjusted += amount;
+                self.write(day, item, [EMPTY; 3], [Some(amount), None, None, None]);
+            }
+        }
+        self.write(day, "调节后余额", [EMPTY; 3], [None, None, None, Some(adjusted)]);
     }
 
     /// Writes what the VAT invoice for the month's fees needs. We invoice an SP; every other counterparty invoices us.

@@ -7,20 +7,27 @@ use super::console::Console;
 use crate::builder::{Field, Form, PageBuilder};
 use crate::request::{PageRequest, PageResult};
 
-/// Number of months offered.
+/// Number of past months offered.
 const MONTHS: usize = 12;
 
 /// Adds a form that requests a month from the page `action`.
 pub(crate) fn add_form(console: &Console<'_>, page: &mut PageBuilder<'_>, action: String) {
-    let days = console.state.days().map(|row| row.cut.day);
-    let months: Vec<_> = days.filter(|day| day.month() != day.next().month()).map(|day| day.month()).collect();
+    let mut months: Vec<_> = console.state.days().map(|row| row.cut.day.month()).collect();
+    months.dedup();
     page.heading(console.t("月度对账单", "Monthly statements"));
     if months.is_empty() {
-        page.empty_state(console.t("首个月结束后可下载。", "Statements are available after the first month ends."));
+        page.empty_state(console.t("首次日切后可下载。", "Statements are available after the first day ends."));
         return;
     }
-    let names = months.iter().rev().take(MONTHS).map(|month| format!("{}-{:02}", month / 100, month % 100));
-    let field = Field::select("month", console.t("月份", "Month"), names.map(|name| (name.clone(), name)));
+    let current = console.today().month();
+    let count = MONTHS + usize::from(months.contains(&current));
+    let options = months.iter().rev().take(count).map(|month| {
+        let name = format!("{}-{:02}", month / 100, month % 100);
+        let mark = if *month == current { console.t("（暂定）", " (provisional)") } else { "" };
+        let label = format!("{name}{mark}");
+        (name, label)
+    });
+    let field = Field::select("month", console.t("月份", "Month"), options);
     page.form(Form::get(action).field(field).button(console.t("下载", "Download")));
 }
 

@@ -59,11 +59,11 @@ async fn show_day(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
 /// Get the SP's statement of a month.
 ///
 /// Signed. In Chinese and in yuan, for a spreadsheet: opening balance, entries, payments, closing balance, and the VAT
-/// in the fees. Refused with `day_open` until the month has ended.
+/// in the fees. The current month is provisional: it ends on the last day that is cut, and has no VAT.
 #[utoipa::path(
     get, path = "/v1/sp/monthly-statements/{month}", tag = "sp", operation_id = "sp_get_monthly_statement",
     params(
-        ("month" = String, Path, pattern = "^20[0-9]{2}-(0[1-9]|1[0-2])$", description = "A calendar month that has ended", example = "2026-11"),
+        ("month" = String, Path, pattern = "^20[0-9]{2}-(0[1-9]|1[0-2])$", description = "A calendar month of which a day is cut", example = "2026-11"),
     ),
     responses((status = 200, description = "The statement", body = String, content_type = "text/csv")),
 )]

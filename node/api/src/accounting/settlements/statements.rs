@@ -94,12 +94,12 @@ async fn show_day(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
 /// Get an SP's statement of a month.
 ///
 /// In Chinese and in yuan, for a spreadsheet: opening balance, entries, payments, closing balance, and the VAT
-/// in the fees. Refused with `day_open` until the month has ended.
+/// in the fees. The current month is provisional: it ends on the last day that is cut, and has no VAT.
 #[utoipa::path(
     get, path = "/v1/sps/{id}/monthly-statements/{month}", tag = "accounting", operation_id = "get_sp_monthly_statement",
     params(
         ("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001"),
-        ("month" = String, Path, pattern = "^20[0-9]{2}-(0[1-9]|1[0-2])$", description = "A calendar month that has ended", example = "2026-11"),
+        ("month" = String, Path, pattern = "^20[0-9]{2}-(0[1-9]|1[0-2])$", description = "A calendar month of which a day is cut", example = "2026-11"),
     ),
     responses((status = 200, description = "The statement", body = String, content_type = "text/csv")),
 )]
@@ -110,12 +110,12 @@ async fn show_sp_month(State(api): State<ApiState>, call: ApiRequest) -> Handler
 /// Get a channel's or agent's statement of a month.
 ///
 /// In Chinese and in yuan, for a spreadsheet: opening balance, entries, payments, closing balance, and the VAT
-/// in the fees. Refused with `day_open` until the month has ended.
+/// in the fees. The current month is provisional: it ends on the last day that is cut, and has no VAT.
 #[utoipa::path(
     get, path = "/v1/agreements/{counterparty}/monthly-statements/{month}", tag = "accounting", operation_id = "get_monthly_statement",
     params(
         ("counterparty" = String, Path, description = "The counterparty, such as `bank` or `sp:ID`", example = "bank"),
-        ("month" = String, Path, pattern = "^20[0-9]{2}-(0[1-9]|1[0-2])$", description = "A calendar month that has ended", example = "2026-11"),
+        ("month" = String, Path, pattern = "^20[0-9]{2}-(0[1-9]|1[0-2])$", description = "A calendar month of which a day is cut", example = "2026-11"),
     ),
     responses((status = 200, description = "The statement", body = String, content_type = "text/csv")),
 )]

@@ -56,6 +56,10 @@ async fn payout_with_a_charge_and_a_return_in_mt940_is_booked_once() {
     assert_eq!(api.get(&settlement).await.text("status"), "paid");
     assert_eq!(api.get(file.header("location").unwrap()).await.bytes, file.bytes);
 
+    let rows = api.get(&format!("/v1/sps/{sp}/monthly-statements/{}", &paid_on.to_string()[..7])).await.rows();
+    let at = rows.iter().position(|row| row["项目"] == "调节：银行已付、平台期后入账").unwrap();
+    assert_eq!([&rows[at]["金额（元）"], &rows[at + 1]["余额（元）"]], ["-132.43", "0.00"]);
+
     let (day, credit) = (paid_on.next(), format!("C132,43NTRF{reference}//B70\n:86:退汇 户名不符"));
     let run = import(&api, day, &message(day, "865,57", &[credit.as_str()], "998,00")).await;
     assert_eq!(api.get(&settlement).await.text("status"), "returned");

@@ -204,7 +204,7 @@ async fn monthly_statement_has_balances_totals_and_vat() {
     api.refund(&order, "80.00").await;
     let month = format!("monthly-statements/{}", &day.to_string()[..7]);
     let own = TestRequest::get(format!("/v1/sp/{month}"));
-    api.as_sp(&partner, own.clone()).await.problem(422, "day_open");
+    assert_eq!(api.as_sp(&partner, own.clone()).await.rows()[0]["项目"], "暂定对账单");
     let total = api.settle(sp).await.1.pop().unwrap();
     assert_eq!([&total["amount_fen"], &total["fee_fen"], &total["net_fen"]], ["119000", "714", "118286"]);
     while api.next_day().await.month() == day.month() {}
@@ -225,7 +225,7 @@ async fn monthly_statement_has_balances_totals_and_vat() {
     ] {
         assert!(text.contains(part), "{part}: {text}");
     }
-    assert!(!text.contains("调账"), "{text}");
+    assert!(!text.contains("调账") && !text.contains("暂定"), "{text}");
     let agent = api.get(&format!("/v1/agreements/agent:agent/{month}")).await.rows();
     assert_eq!(agent.iter().find(|row| row["项目"] == "期末余额").unwrap()["余额（元）"], "1270.00");
     api.get(&format!("/v1/agreements/agent:unknown/{month}")).await.problem(404, "no_agreement");
